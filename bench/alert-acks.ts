@@ -4,18 +4,18 @@ import { fileURLToPath } from 'node:url'
 import { ChannelServer } from '../src/lab/servers/channels/channel-server.ts'
 import { WebhookEmulator } from '../src/lab/servers/channels/webhook.ts'
 import { AlertDaemon, PORT, TOKEN } from './alert-daemon.ts'
-import { type Acks, payload, postAll } from './hook-clients.ts'
+import { type AckStats, alertmanagerPayload, postAll } from './hook-clients.ts'
 import { median } from './median.ts'
-import { atLeast, atMost, type BenchModule } from './row.ts'
+import { type BenchModule, rowWithMaxRatio, rowWithMinRatio } from './row.ts'
 
 const CLIENTS = 64
-const POSTS = 6_000
+const POSTS_PER_ROUND = 6_000
 const ROUNDS = 3
 const MIN_RATE_RATIO = 0.5
 const MAX_P99_RATIO = 3
 
 /** Measures how fast the daemon durably acknowledges alerts over HTTP, compared with the same hooks without a store. */
-export const alertAcks: BenchModule = async () => {
+export const benchAlertAcks: BenchModule = async () => {
   const sink = await ChannelServer.open(new WebhookEmulator())
   const daemon = await AlertDaemon.start(`${sink.url}/hook`)
   const bare = spawn(process.execPath, [fileURLToPath(new URL('./hook-without-write.ts', import.meta.url))], {
@@ -29,19 +29,19 @@ export const alertAcks: BenchModule = async () => {
     let number = 0
     const round = async () => {
       const from = number
-      number += POSTS
-      const measured = await postAll(ours, (index) => payload(from + index), POSTS, CLIENTS)
+      number += POSTS_PER_ROUND
+      const measured = await postAll(ours, (index) => alertmanagerPayload(from + index), POSTS_PER_ROUND, CLIENTS)
       // The acknowledged alerts are processed first, so that the next round starts with an empty inbox.
       while ((await daemon.get<{ inbox: number }>('/api/v1/alerting')).inbox > 0)
         await new Promise((go) => setTimeout(go, 50))
-      return { ours: measured, peer: await postAll(peer, payload, POSTS, CLIENTS) }
+      return { ours: measured, peer: await postAll(peer, alertmanagerPayload, POSTS_PER_ROUND, CLIENTS) }
     }
     await round()
-    const rounds: { ours: Acks; peer: Acks }[] = []
+    const rounds: { ours: AckStats; peer: AckStats }[] = []
     for (let index = 0; index < ROUNDS; index += 1) rounds.push(await round())
     const refused = rounds.reduce((sum, each) => sum + each.ours.refused, 0)
     if (refused > 0) throw new Error(`${refused} posts were not acknowledged`)
-    return rows(rounds)
+    return resultRows(rounds)
   } finally {
     bare.stdin.end()
     await daemon.stop()
@@ -49,14 +49,14 @@ export const alertAcks: BenchModule = async () => {
   }
 }
 
-function rows(rounds: readonly { readonly ours: Acks; readonly peer: Acks }[]) {
-  const medians = (figure: keyof Acks) => ({
+function resultRows(rounds: readonly { readonly ours: AckStats; readonly peer: AckStats }[]) {
+  const medians = (figure: keyof AckStats) => ({
     ours: median(rounds.map(({ ours }) => ours[figure])),
     peer: median(rounds.map(({ peer }) => peer[figure])),
   })
   const name = `durable acks over HTTP, ${CLIENTS} clients (peer: the same without a write)`
   return [
-    atLeast(MIN_RATE_RATIO, { name, ...medians('perSecond'), unit: 'acks/s' }),
-    atMost(MAX_P99_RATIO, { name: 'their 99th percentile', ...medians('p99Ms'), unit: 'ms' }),
+    rowWithMinRatio(MIN_RATE_RATIO, { name, ...medians('perSecond'), unit: 'acks/s' }),
+    rowWithMaxRatio(MAX_P99_RATIO, { name: 'their 99th percentile', ...medians('p99Ms'), unit: 'ms' }),
   ]
 }

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { alertmanagerMissing, startAlertmanager } from '../test/peers/alertmanager.ts'
 import { AlertDaemon, PORT, TOKEN } from './alert-daemon.ts'
-import { type BenchModule, unlimited } from './row.ts'
+import { type BenchModule, rowWithoutLimit } from './row.ts'
 
 /** The number of alerts that are sent one at a time, each in its own group, to measure the latency to the sink. */
 const SEQUENTIAL_ALERTS = 200
@@ -19,11 +19,11 @@ type AlertReceiver = { readonly name: string; readonly post: (alerts: readonly o
  * Compares the delivery times of the watchdog, which writes each alert to disk first, and Alertmanager, which keeps
  * alerts in memory.
  */
-export const alertChain: BenchModule = async () => {
+export const benchAlertDelivery: BenchModule = async () => {
   const missing = alertmanagerMissing()
   if (missing !== undefined) return [{ name: 'alerts to a sink, beside Alertmanager', skipped: missing }]
   const sink = await Sink.open()
-  const alertmanager = await startAlertmanager(configuration(sink.url))
+  const alertmanager = await startAlertmanager(alertmanagerConfig(sink.url))
   const daemon = await AlertDaemon.start(sink.url, {
     alerts: ', groupWait: 0s, groupBy: [group]',
     rate: '{ burst: 1000, every: 1ms }',
@@ -34,17 +34,20 @@ export const alertChain: BenchModule = async () => {
       post: (alerts) => post(`${alertmanager.url}/api/v2/alerts`, alerts),
     }
     const hook = `http://127.0.0.1:${PORT}/hooks/alertmanager`
-    const ours: AlertReceiver = { name: 'ours', post: (alerts) => post(hook, asHook(alerts)) }
-    const alone = { ours: await oneByOne(ours, sink), theirs: await oneByOne(theirs, sink) }
-    const all = { ours: await allAtOnce(ours, sink), theirs: await allAtOnce(theirs, sink) }
+    const ours: AlertReceiver = { name: 'ours', post: (alerts) => post(hook, toWebhookPayload(alerts)) }
+    const alone = {
+      ours: await measureSequentialLatency(ours, sink),
+      theirs: await measureSequentialLatency(theirs, sink),
+    }
+    const all = { ours: await measureBurstMs(ours, sink), theirs: await measureBurstMs(theirs, sink) }
     return [
-      row(
+      latencyRow(
         `p50 from POST to the sink, one alert after another (peer: Alertmanager)`,
         percentile(alone.ours, 0.5),
         percentile(alone.theirs, 0.5),
       ),
-      row(`p99 of the same`, percentile(alone.ours, 0.99), percentile(alone.theirs, 0.99)),
-      row(
+      latencyRow(`p99 of the same`, percentile(alone.ours, 0.99), percentile(alone.theirs, 0.99)),
+      latencyRow(
         `${BURST_ALERTS.toLocaleString('en')} alerts at once, in groups of ten, until the sink has them all`,
         all.ours,
         all.theirs,
@@ -57,29 +60,29 @@ export const alertChain: BenchModule = async () => {
   }
 }
 
-async function oneByOne(way: AlertReceiver, sink: Sink): Promise<number[]> {
+async function measureSequentialLatency(way: AlertReceiver, sink: Sink): Promise<number[]> {
   const waits: number[] = []
   for (let index = 0; index < SEQUENTIAL_ALERTS; index += 1) {
     const id = `${way.name}-alone-${index}`
     const begun = performance.now()
-    await way.post([alertOf(id, id)])
+    await way.post([makeAlert(id, id)])
     await sink.has(id)
     waits.push(sink.arrivedAt(id) - begun)
   }
   return waits.sort((a, b) => a - b)
 }
 
-async function allAtOnce(way: AlertReceiver, sink: Sink): Promise<number> {
+async function measureBurstMs(way: AlertReceiver, sink: Sink): Promise<number> {
   const ids = Array.from({ length: BURST_ALERTS }, (_, index) => `${way.name}-all-${index}`)
   const begun = performance.now()
   for (let index = 0; index < ids.length; index += 10) {
-    await way.post(ids.slice(index, index + 10).map((id) => alertOf(id, `${way.name}-group-${index}`)))
+    await way.post(ids.slice(index, index + 10).map((id) => makeAlert(id, `${way.name}-group-${index}`)))
   }
   for (const id of ids) await sink.has(id)
   return Math.max(...ids.map((id) => sink.arrivedAt(id))) - begun
 }
 
-function alertOf(id: string, group: string): object {
+function makeAlert(id: string, group: string): object {
   return {
     labels: { alertname: 'Bench', severity: 'critical', id, group },
     annotations: { summary: id },
@@ -87,7 +90,7 @@ function alertOf(id: string, group: string): object {
   }
 }
 
-function asHook(alerts: readonly object[]): object {
+function toWebhookPayload(alerts: readonly object[]): object {
   return { version: '4', status: 'firing', alerts: alerts.map((alert) => ({ status: 'firing', ...alert })) }
 }
 
@@ -98,7 +101,7 @@ async function post(url: string, body: object): Promise<void> {
   await answer.arrayBuffer()
 }
 
-function configuration(sink: string): string {
+function alertmanagerConfig(sink: string): string {
   return [
     'route: { receiver: sink, group_by: [group], group_wait: 0s, group_interval: 1s, repeat_interval: 1h }',
     `receivers: [{ name: sink, webhook_configs: [{ url: "${sink}", send_resolved: false }] }]`,
@@ -108,8 +111,8 @@ function configuration(sink: string): string {
 
 const percentile = (sorted: readonly number[], part: number) => sorted[Math.floor(sorted.length * part)] ?? 0
 
-function row(name: string, ours: number, peer: number) {
-  return unlimited({ name, ours, peer, unit: 'ms' })
+function latencyRow(name: string, ours: number, peer: number) {
+  return rowWithoutLimit({ name, ours, peer, unit: 'ms' })
 }
 
 /** An HTTP server that accepts any POST and records when each alert first arrived. */
@@ -122,12 +125,12 @@ class Sink {
       for (const [, id] of Buffer.concat(chunks)
         .toString('utf8')
         .matchAll(/"id":"([\w-]+)"/g)) {
-        if (id !== undefined && !this.#arrived.has(id)) this.#arrived.set(id, now)
+        if (id !== undefined && !this.#arrivalTimes.has(id)) this.#arrivalTimes.set(id, now)
       }
       response.end('{}')
     })
   })
-  readonly #arrived = new Map<string, number>()
+  readonly #arrivalTimes = new Map<string, number>()
 
   static async open(): Promise<Sink> {
     const sink = new Sink()
@@ -141,11 +144,11 @@ class Sink {
   }
 
   arrivedAt(id: string): number {
-    return this.#arrived.get(id) as number
+    return this.#arrivalTimes.get(id) as number
   }
 
   async has(id: string): Promise<void> {
-    for (const begun = performance.now(); !this.#arrived.has(id); ) {
+    for (const begun = performance.now(); !this.#arrivalTimes.has(id); ) {
       if (performance.now() - begun > ARRIVAL_TIMEOUT_MS) throw new Error(`${id} did not arrive`)
       await sleep(1)
     }

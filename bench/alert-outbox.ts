@@ -2,45 +2,45 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { ChannelServer } from '../src/lab/servers/channels/channel-server.ts'
 import { WebhookEmulator } from '../src/lab/servers/channels/webhook.ts'
 import { AlertDaemon, PORT, TOKEN } from './alert-daemon.ts'
-import { payload, postAll } from './hook-clients.ts'
-import { type BenchModule, unlimited, within } from './row.ts'
+import { alertmanagerPayload, postAll } from './hook-clients.ts'
+import { type BenchModule, rowWithAbsoluteLimit, rowWithoutLimit } from './row.ts'
 
 const ALERTS = 10_000
-const MAX_MB = 150
+const MAX_MEMORY_MB = 150
 /** The channel's rate limit allows one message of at most 50 alerts every 20 ms. */
 const MIN_DRAIN_MS = (ALERTS / 50) * 20
 
-type Status = { readonly inbox: number; readonly channels: readonly { readonly queued: number }[] }
+type AlertingStatus = { readonly inbox: number; readonly channels: readonly { readonly queued: number }[] }
 
 /**
  * Queues ten thousand alerts for a channel that is down, then measures how the queue drains once the channel recovers.
  */
-export const alertOutbox: BenchModule = async () => {
-  const manners = new WebhookEmulator()
-  const sink = await ChannelServer.open(manners)
+export const benchAlertOutbox: BenchModule = async () => {
+  const emulator = new WebhookEmulator()
+  const sink = await ChannelServer.open(emulator)
   sink.mode = 'reset'
   const daemon = await AlertDaemon.start(`${sink.url}/hook`)
   try {
     const where = { host: '127.0.0.1', port: PORT, path: '/hooks/alertmanager', token: TOKEN }
-    await postAll(where, payload, ALERTS, 16)
+    await postAll(where, alertmanagerPayload, ALERTS, 16)
     const queued = async () => {
-      const { inbox, channels } = await daemon.get<Status>('/api/v1/alerting')
+      const { inbox, channels } = await daemon.get<AlertingStatus>('/api/v1/alerting')
       return inbox === 0 && (channels[0]?.queued ?? 0) >= ALERTS / 50
     }
     while (!(await queued())) await sleep(100)
-    let mostMb = daemon.memoryMb('VmRSS')
+    let peakMb = daemon.memoryMb('VmRSS')
     sink.mode = 'up'
     const begun = performance.now()
-    while (alertsIn(manners) < ALERTS) {
+    while (countDeliveredAlerts(emulator) < ALERTS) {
       await sleep(100)
-      mostMb = Math.max(mostMb, daemon.memoryMb('VmRSS'))
+      peakMb = Math.max(peakMb, daemon.memoryMb('VmRSS'))
     }
     const drainMs = performance.now() - begun
     const name = `memory with ${ALERTS.toLocaleString('en')} alerts behind a dead channel, and while it drains`
     const draining = 'draining them (peer: what the rate limit lets through)'
     return [
-      within(MAX_MB, { name, ours: mostMb, unit: 'MB' }),
-      unlimited({ name: draining, ours: drainMs, peer: MIN_DRAIN_MS, unit: 'ms' }),
+      rowWithAbsoluteLimit(MAX_MEMORY_MB, { name, ours: peakMb, unit: 'MB' }),
+      rowWithoutLimit({ name: draining, ours: drainMs, peer: MIN_DRAIN_MS, unit: 'ms' }),
     ]
   } finally {
     await daemon.stop()
@@ -48,7 +48,7 @@ export const alertOutbox: BenchModule = async () => {
   }
 }
 
-function alertsIn(manners: WebhookEmulator): number {
+function countDeliveredAlerts(manners: WebhookEmulator): number {
   let count = 0
   for (const { payload: message } of manners.deliveries.values()) {
     count += (message as unknown as { alerts: readonly unknown[] }).alerts.length

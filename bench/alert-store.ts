@@ -2,21 +2,21 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { AlertRows, AlertStore } from '../src/ports/alert-store.ts'
-import { delivery, eventOn, incident, notification, transactOrThrow } from '../src/store/alerts/samples.ts'
+import { delivery, eventForIncident, incident, notification, transactOrThrow } from '../src/store/alerts/samples.ts'
 import { openStore } from '../src/store/open.ts'
 import type { Store } from '../src/store/store.ts'
-import { calibrated } from './calibration.ts'
+import { calibratedRow } from './calibration.ts'
 import { median } from './median.ts'
-import { atMost, type BenchModule, type BenchRow } from './row.ts'
+import { type BenchModule, type BenchRow, rowWithMaxRatio } from './row.ts'
 
-const OUTBOX = 100_000
+const QUEUED_DELIVERIES = 100_000
 const MAX_START_MS = 1_000
-const TURNS = 500
+const DISPATCH_ITERATIONS = 500
 /**
  * Finding and postponing the most urgent delivery may be at most this many times slower with 100,000 queued deliveries
  * than with 2,000.
  */
-const MAX_TURN_RATIO = 3
+const MAX_DISPATCH_SLOWDOWN = 3
 const CHANNELS = ['discord', 'ntfy', 'email'] as const
 
 const now = () => ({ wallMs: Date.now(), bootId: 'bench', monoMs: performance.now() })
@@ -29,25 +29,25 @@ const LABELS = {
   instance: 'a:9100',
 }
 
-function open(directory: string): Store {
+function openStoreOrThrow(directory: string): Store {
   const opening = openStore({ directory, now })
   if (!opening.ok) throw new Error(opening.sentence)
   return opening.store
 }
 
 /** Fills the store with firing alerts, each with one queued message. A tenth of the messages are postponed. */
-function fill(alerts: AlertStore, count: number): void {
+function fillQueue(alerts: AlertStore, count: number): void {
   const createdMs = Date.now()
   for (let from = 0; from < count; from += 5_000) {
     transactOrThrow(alerts, (rows) => {
-      for (let index = from; index < Math.min(count, from + 5_000); index += 1) queueOne(rows, index, createdMs)
+      for (let index = from; index < Math.min(count, from + 5_000); index += 1) enqueueAlert(rows, index, createdMs)
     })
   }
 }
 
-function queueOne(rows: AlertRows, index: number, createdMs: number): void {
+function enqueueAlert(rows: AlertRows, index: number, createdMs: number): void {
   const { id } = rows.insertIncident(incident(`${index}`, { labels: LABELS, told: true, updatedMs: createdMs }))
-  const events = [eventOn(id)]
+  const events = [eventForIncident(id)]
   const made = rows.insertNotification(notification({ createdMs }), events)
   const dueMs = index % 10 === 0 ? createdMs + 3_600_000 : createdMs
   const times = { createdMs, dueMs, expiresMs: createdMs + 3 * 86_400_000 }
@@ -56,9 +56,9 @@ function queueOne(rows: AlertRows, index: number, createdMs: number): void {
 }
 
 /** Measures opening the store and the queries that the dispatcher runs before it sends its first message. */
-function startRow(directory: string): BenchRow {
+function measureStartup(directory: string): BenchRow {
   const started = performance.now()
-  const store = open(directory)
+  const store = openStoreOrThrow(directory)
   transactOrThrow(store.alerts, (rows) => {
     rows.requeueSending(Date.now())
     rows.nextDueMs(Date.now())
@@ -67,12 +67,12 @@ function startRow(directory: string): BenchRow {
   store.alerts.queues()
   const ours = performance.now() - started
   store.close()
-  return calibrated(`starting with ${OUTBOX.toLocaleString('en')} deliveries queued`, ours, MAX_START_MS)
+  return calibratedRow(`starting with ${QUEUED_DELIVERIES.toLocaleString('en')} deliveries queued`, ours, MAX_START_MS)
 }
 
 /** Returns the median milliseconds to find a channel's next delivery, postpone it, and query the next due time. */
-function turnMs(directory: string): number {
-  const store = open(directory)
+function medianDispatchMs(directory: string): number {
+  const store = openStoreOrThrow(directory)
   const turn = () =>
     transactOrThrow(store.alerts, (rows) => {
       const next = rows.nextDelivery('discord', Date.now())
@@ -81,7 +81,7 @@ function turnMs(directory: string): number {
       rows.dueHeld(Date.now(), 100)
       rows.nextDueMs(Date.now())
     })
-  const times = Array.from({ length: TURNS }, () => {
+  const times = Array.from({ length: DISPATCH_ITERATIONS }, () => {
     const started = performance.now()
     turn()
     return performance.now() - started
@@ -90,25 +90,25 @@ function turnMs(directory: string): number {
   return median(times)
 }
 
-function turnRow(few: string, many: string): BenchRow {
-  const [ours, peer] = [turnMs(many), turnMs(few)]
+function compareDispatchTimes(few: string, many: string): BenchRow {
+  const [ours, peer] = [medianDispatchMs(many), medianDispatchMs(few)]
   const name = 'one turn of a worker with 100,000 queued (peer: with 2,000)'
-  return atMost(MAX_TURN_RATIO, { name, ours, peer, unit: 'ms' })
+  return rowWithMaxRatio(MAX_DISPATCH_SLOWDOWN, { name, ours, peer, unit: 'ms' })
 }
 
-export const alertStore: BenchModule = async () => {
+export const benchAlertStore: BenchModule = async () => {
   const directory = mkdtempSync(join(tmpdir(), 'bench-alerts-'))
   const [few, many] = [join(directory, 'few'), join(directory, 'many')]
   try {
     for (const [state, count] of [
       [few, 2_000],
-      [many, OUTBOX],
+      [many, QUEUED_DELIVERIES],
     ] as const) {
-      const store = open(state)
-      fill(store.alerts, count)
+      const store = openStoreOrThrow(state)
+      fillQueue(store.alerts, count)
       store.close()
     }
-    return [startRow(many), turnRow(few, many)]
+    return [measureStartup(many), compareDispatchTimes(few, many)]
   } finally {
     rmSync(directory, { recursive: true, force: true })
   }

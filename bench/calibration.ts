@@ -1,4 +1,4 @@
-import { atMost, type BenchRow } from './row.ts'
+import { type BenchRow, rowWithMaxRatio } from './row.ts'
 
 /** The CPU time of the calibration workload on the reference machine, for which the benchmark limits were set. */
 const REFERENCE_MS = 10
@@ -11,9 +11,9 @@ const RUNS = 10
  * machine. The limit is scaled up if this machine runs the calibration workload more slowly. It is never scaled down,
  * because some timings include fixed waits.
  */
-export function calibrated(name: string, ms: number, referenceLimitMs: number, unit = 'ms'): BenchRow {
+export function calibratedRow(name: string, ms: number, referenceLimitMs: number, unit = 'ms'): BenchRow {
   const peer = Math.max(REFERENCE_MS, workloadMs())
-  return atMost(referenceLimitMs / REFERENCE_MS, { name: `${name} (peer: calibration)`, ours: ms, peer, unit })
+  return rowWithMaxRatio(referenceLimitMs / REFERENCE_MS, { name: `${name} (peer: calibration)`, ours: ms, peer, unit })
 }
 
 function workloadMs(): number {

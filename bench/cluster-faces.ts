@@ -2,7 +2,7 @@ import { Agent, get } from 'node:http'
 import { largeViews } from '../test/faces/cluster-situation.ts'
 import { FakeCluster } from '../test/faces/fake-cluster.ts'
 import { startTestServer } from '../test/faces/serving.ts'
-import { calibrated } from './calibration.ts'
+import { calibratedRow } from './calibration.ts'
 import type { BenchModule, BenchRow } from './row.ts'
 
 const NODES = 5
@@ -10,25 +10,25 @@ const GUESTS = 500
 const SCRAPES = 100
 /** Only the fastest batch counts, because other programs may be using the machine. */
 const BATCHES = 3
-const WARM_UP = 100
+const WARM_UP_SCRAPES = 100
 const LIMIT_MS = 10
 
 /**
  * Measures complete HTTP scrapes over loopback. The cluster data is replaced before each scrape, so no cached result is
  * reused. The server and the client share this thread, so the CPU time covers both.
  */
-export const clusterScrapes: BenchModule = async () => {
+export const benchClusterScrapes: BenchModule = async () => {
   const cluster = new FakeCluster(largeViews(NODES, GUESTS))
   const served = await startTestServer()
   served.daemon.watched = [cluster]
   const agent = new Agent({ keepAlive: true, maxSockets: 1 })
   const scrape = async (path: string) => {
     cluster.known = { ...cluster.known }
-    return bytesOf(`${served.url}${path}`, agent)
+    return fetchResponseSize(`${served.url}${path}`, agent)
   }
   try {
     const rows: BenchRow[] = []
-    for (const path of ['/metrics', '/pve']) rows.push(...(await measure(path, () => scrape(path))))
+    for (const path of ['/metrics', '/pve']) rows.push(...(await measureScrapes(path, () => scrape(path))))
     return rows
   } finally {
     agent.destroy()
@@ -36,9 +36,9 @@ export const clusterScrapes: BenchModule = async () => {
   }
 }
 
-async function measure(path: string, scrape: () => Promise<number>): Promise<BenchRow[]> {
+async function measureScrapes(path: string, scrape: () => Promise<number>): Promise<BenchRow[]> {
   let bytes = 0
-  for (let index = 0; index < WARM_UP; index += 1) bytes = await scrape()
+  for (let index = 0; index < WARM_UP_SCRAPES; index += 1) bytes = await scrape()
   const cpu = process.cpuUsage()
   let bestMs = Number.POSITIVE_INFINITY
   for (let batch = 0; batch < BATCHES; batch += 1) {
@@ -53,8 +53,8 @@ async function measure(path: string, scrape: () => Promise<number>): Promise<Ben
   const { user, system } = process.cpuUsage(cpu)
   const what = `${path} of ${NODES} nodes and ${GUESTS} guests, ${Math.round(bytes / 1024)} KiB`
   return [
-    calibrated(`${what}, p99 of the quietest ${SCRAPES}`, bestMs, LIMIT_MS),
-    calibrated(`${what}, mean`, (user + system) / 1000 / (BATCHES * SCRAPES), LIMIT_MS, 'CPU ms'),
+    calibratedRow(`${what}, p99 of the quietest ${SCRAPES}`, bestMs, LIMIT_MS),
+    calibratedRow(`${what}, mean`, (user + system) / 1000 / (BATCHES * SCRAPES), LIMIT_MS, 'CPU ms'),
   ]
 }
 
@@ -62,7 +62,7 @@ function percentile99(took: readonly number[]): number {
   return took.toSorted((a, b) => a - b)[Math.ceil(took.length * 0.99) - 1] ?? Number.NaN
 }
 
-function bytesOf(url: string, agent: Agent): Promise<number> {
+function fetchResponseSize(url: string, agent: Agent): Promise<number> {
   return new Promise((resolve, reject) => {
     get(url, { agent }, (incoming) => {
       let bytes = 0

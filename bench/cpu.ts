@@ -17,7 +17,7 @@ export function cpuSeconds(pid = process.pid): CpuSeconds {
 }
 
 /** Returns the CPU seconds that this process and its children spent on `act`. */
-export async function cpuOf(act: () => Promise<unknown>): Promise<CpuSeconds> {
+export async function measureCpuSeconds(act: () => Promise<unknown>): Promise<CpuSeconds> {
   const before = cpuSeconds()
   await act()
   const after = cpuSeconds()
@@ -28,7 +28,7 @@ export async function cpuOf(act: () => Promise<unknown>): Promise<CpuSeconds> {
  * Returns the CPU time that this process spent on `act`, in milliseconds. It is more precise than reading /proc, but
  * excludes child processes.
  */
-export async function cpuMsOf(act: () => Promise<unknown>): Promise<number> {
+export async function measureCpuMs(act: () => Promise<unknown>): Promise<number> {
   const before = process.cpuUsage()
   await act()
   const { user, system } = process.cpuUsage(before)

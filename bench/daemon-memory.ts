@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url'
 import { peer } from '../test/peers/find-peer.ts'
 import { loopbackAddresses } from './probing-targets.ts'
 import { builtProgram } from './programs.ts'
-import { type BenchModule, unlimited, within } from './row.ts'
+import { type BenchModule, rowWithAbsoluteLimit, rowWithoutLimit } from './row.ts'
 
 const TARGETS = 1_000
 const ROUNDS = 2
@@ -16,7 +16,7 @@ const INTERVAL_S = 25
 const LIMIT_MB = 110
 
 /** Measures the daemon's steady and peak memory with 1,000 hosts that are probed by both ICMP and HTTPS. */
-export const daemonMemory: BenchModule = async () => {
+export const benchDaemonMemory: BenchModule = async () => {
   const name = `memory of the daemon, ${TARGETS.toLocaleString('en')} hosts on icmp and https`
   const fping = peer('fping')
   if ('missing' in fping) return [{ name, skipped: fping.missing }]
@@ -27,24 +27,27 @@ export const daemonMemory: BenchModule = async () => {
   try {
     const [line] = (await once(server.stdout, 'data')) as [Buffer]
     const file = join(directory, 'config.yaml')
-    writeFileSync(file, configuration(directory, Number(line.toString())))
+    writeFileSync(file, daemonConfigYaml(directory, Number(line.toString())))
     const path = `${dirname(fping.path)}${delimiter}${process.env.PATH ?? ''}`
     const run = [builtProgram(), 'run', '--config', file]
     // A warm-up run fills Node's compile cache, so that the measured runs resemble a normal start.
-    await memoryOf(run, directory, path, 4_000)
-    const { peakMb: idle } = await memoryOf([builtProgram(), 'health'], directory, path, 0)
-    const { peakMb, residentMb } = await memoryOf(run, directory, path, (ROUNDS + 0.5) * INTERVAL_S * 1000)
+    await measureMemory(run, directory, path, 4_000)
+    const { peakMb: idle } = await measureMemory([builtProgram(), 'health'], directory, path, 0)
+    const { peakMb, residentMb } = await measureMemory(run, directory, path, (ROUNDS + 0.5) * INTERVAL_S * 1000)
     const figures = (what: string, ours: number) => {
       return { name: `${name}, ${what} (peer: one short command)`, ours, peer: idle, unit: 'MB' }
     }
-    return [within(LIMIT_MB, figures('in operation', residentMb)), unlimited(figures('peak at its start', peakMb))]
+    return [
+      rowWithAbsoluteLimit(LIMIT_MB, figures('in operation', residentMb)),
+      rowWithoutLimit(figures('peak at its start', peakMb)),
+    ]
   } finally {
     server.kill()
     rmSync(directory, { recursive: true, force: true })
   }
 }
 
-function configuration(directory: string, port: number): string {
+function daemonConfigYaml(directory: string, port: number): string {
   const hosts = loopbackAddresses(TARGETS).map(
     (address, index) =>
       `  - { name: h${index}, address: ${address}, probes: [icmp, { https: { port: ${port}, timeout: 1s } }] }`,
@@ -59,25 +62,25 @@ function configuration(directory: string, port: number): string {
   return `${[...head, ...hosts].join('\n')}\n`
 }
 
-type Memory = { readonly peakMb: number; readonly residentMb: number }
+type MemoryUsage = { readonly peakMb: number; readonly residentMb: number }
 
 /**
  * Runs a program until it exits, or stops it after `forMs`. `residentMb` is the maximum in the second half of the run.
  */
-async function memoryOf(
+async function measureMemory(
   [program = '', ...args]: readonly string[],
   directory: string,
   path: string,
   forMs: number,
-): Promise<Memory> {
+): Promise<MemoryUsage> {
   const child = spawn(program, args, { cwd: directory, env: { ...process.env, PATH: path }, stdio: 'ignore' })
   let peakMb = 0
   let residentMb = 0
   const ended = once(child, 'exit')
   const begun = performance.now()
   while (child.exitCode === null && (forMs === 0 || performance.now() < begun + forMs)) {
-    peakMb = Math.max(peakMb, statusMb(child, 'VmHWM'))
-    if (performance.now() > begun + forMs / 2) residentMb = Math.max(residentMb, statusMb(child, 'VmRSS'))
+    peakMb = Math.max(peakMb, readProcStatusMb(child, 'VmHWM'))
+    if (performance.now() > begun + forMs / 2) residentMb = Math.max(residentMb, readProcStatusMb(child, 'VmRSS'))
     await sleep(forMs === 0 ? 5 : 100)
   }
   child.kill('SIGTERM')
@@ -86,7 +89,7 @@ async function memoryOf(
 }
 
 /** Returns a memory figure from proc_pid_status(5) in megabytes. */
-function statusMb({ pid }: ChildProcess, field: 'VmHWM' | 'VmRSS'): number {
+function readProcStatusMb({ pid }: ChildProcess, field: 'VmHWM' | 'VmRSS'): number {
   try {
     const [, kilobytes] = new RegExp(`${field}:\\s+(\\d+) kB`).exec(readFileSync(`/proc/${pid}/status`, 'utf8')) ?? []
     return Number(kilobytes ?? 0) / 1024

@@ -2,23 +2,23 @@ import { SystemClock } from '../src/app/system-clock.ts'
 import { InProcess } from '../test/e2e/site/in-process.ts'
 import { LabSite } from '../test/e2e/site/lab-site.ts'
 import { until } from '../test/e2e/site/until.ts'
-import { calibrated } from './calibration.ts'
+import { calibratedRow } from './calibration.ts'
 import { median } from './median.ts'
 import type { BenchRow } from './row.ts'
 
 const RUNS = 5
 const LIMIT_MS = 250
-const VICTIM = 'pve2'
+const HUNG_HOST = 'pve2'
 
 /**
  * Measures the time from the probe result that marks a host as down until the first byte reaches the power strip. This
  * covers the commit, the queue, the connection and the request, using real sockets and an in-process emulator.
  */
-export async function firstByte(): Promise<readonly BenchRow[]> {
+export async function benchTimeToFirstByte(): Promise<readonly BenchRow[]> {
   const took: number[] = []
   for (let run = 0; run < RUNS; run += 1) took.push(await measureOnce())
   const row = (name: string, ms: number) =>
-    calibrated(`first byte to the strip after the deciding probe, ${name} of ${RUNS}`, ms, LIMIT_MS)
+    calibratedRow(`first byte to the strip after the deciding probe, ${name} of ${RUNS}`, ms, LIMIT_MS)
   return [row('median', median(took)), row('slowest', Math.max(...took))]
 }
 
@@ -38,10 +38,10 @@ async function measureOnce(): Promise<number> {
     let decidedMs = 0
     daemon.subscribe(({ code }) => {
       if (code !== 'host-down') return
-      const evidence = Object.values(daemon.state().hostsNow[VICTIM]?.latest ?? {})
+      const evidence = Object.values(daemon.state().hostsNow[HUNG_HOST]?.latest ?? {})
       decidedMs = Math.max(...evidence.map(({ receivedAt }) => receivedAt.monoMs))
     })
-    await site.lab.act({ kind: 'hang', host: VICTIM })
+    await site.lab.act({ kind: 'hang', host: HUNG_HOST })
     const strip = site.lab.strip('strip')
     const contact = () => (decidedMs === 0 ? undefined : strip.exchangeTimes().find((atMs) => atMs >= decidedMs))
     await until(() => contact() !== undefined, 30_000)

@@ -2,25 +2,25 @@ import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { collectGarbage } from './collect.ts'
 
-export type Acks = { readonly perSecond: number; readonly p99Ms: number; readonly refused: number }
+export type AckStats = { readonly perSecond: number; readonly p99Ms: number; readonly refused: number }
 
-const STATUS_AT = 'HTTP/1.1 '.length
+const STATUS_CODE_OFFSET = 'HTTP/1.1 '.length
 
 /** A minimal HTTP client that sends one request at a time over a persistent connection. */
-class Client {
+class RawHttpClient {
   readonly #socket: Socket
-  #answered: ((status: number) => void) | undefined
-  #text = ''
+  #onResponse: ((status: number) => void) | undefined
+  #buffer = ''
 
   constructor(socket: Socket) {
     this.#socket = socket
     socket.setNoDelay(true)
-    socket.setEncoding('latin1').on('data', (chunk: string) => this.#take(chunk))
+    socket.setEncoding('latin1').on('data', (chunk: string) => this.#onData(chunk))
   }
 
   send(request: Buffer): Promise<number> {
     return new Promise((resolve) => {
-      this.#answered = resolve
+      this.#onResponse = resolve
       this.#socket.write(request)
     })
   }
@@ -29,15 +29,15 @@ class Client {
     this.#socket.destroy()
   }
 
-  #take(chunk: string): void {
-    this.#text += chunk
-    const end = this.#text.indexOf('\r\n\r\n')
+  #onData(chunk: string): void {
+    this.#buffer += chunk
+    const end = this.#buffer.indexOf('\r\n\r\n')
     if (end < 0) return
-    const length = Number(/content-length: (\d+)/i.exec(this.#text)?.[1] ?? 0)
-    if (this.#text.length < end + 4 + length) return
-    const status = Number(this.#text.slice(STATUS_AT, STATUS_AT + 3))
-    this.#text = this.#text.slice(end + 4 + length)
-    this.#answered?.(status)
+    const length = Number(/content-length: (\d+)/i.exec(this.#buffer)?.[1] ?? 0)
+    if (this.#buffer.length < end + 4 + length) return
+    const status = Number(this.#buffer.slice(STATUS_CODE_OFFSET, STATUS_CODE_OFFSET + 3))
+    this.#buffer = this.#buffer.slice(end + 4 + length)
+    this.#onResponse?.(status)
   }
 }
 
@@ -51,7 +51,7 @@ export async function postAll(
   bodies: (index: number) => string,
   count: number,
   clients: number,
-): Promise<Acks> {
+): Promise<AckStats> {
   const { host, port, path, token } = where
   const authorization = token === undefined ? '' : `authorization: Bearer ${token}\r\n`
   const head = `POST ${path} HTTP/1.1\r\nhost: bench\r\n${authorization}content-type: application/json\r\n`
@@ -64,7 +64,7 @@ export async function postAll(
     Array.from({ length: clients }, async () => {
       const socket = connect({ host, port })
       await once(socket, 'connect')
-      const client = new Client(socket)
+      const client = new RawHttpClient(socket)
       await client.send(hello)
       return client
     }),
@@ -74,7 +74,7 @@ export async function postAll(
   let refused = 0
   collectGarbage()
   const started = performance.now()
-  const work = async (client: Client) => {
+  const work = async (client: RawHttpClient) => {
     for (let index = next++; index < count; index = next++) {
       const called = performance.now()
       const status = await client.send(requests[index] as Buffer)
@@ -89,7 +89,7 @@ export async function postAll(
 }
 
 /** Returns an Alertmanager webhook payload with one alert, about 1.5 kB in size. */
-export function payload(number: number): string {
+export function alertmanagerPayload(number: number): string {
   const labels = {
     alertname: 'HostDown',
     severity: 'critical',

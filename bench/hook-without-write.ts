@@ -9,11 +9,11 @@ const alerting = {
   accept: () => new Promise((resolve) => setImmediate(() => resolve({ ok: true }))),
   countHook: () => {},
 } as unknown as Alerting
-const gate = { maxBodyBytes: 4 * 1024 * 1024, check: () => true }
-const handle = serveHooks({ daemon: { alerting } as unknown as Daemon, gate: () => gate })
+const hookAuth = { maxBodyBytes: 4 * 1024 * 1024, check: () => true }
+const handleHook = serveHooks({ daemon: { alerting } as unknown as Daemon, gate: () => hookAuth })
 
 const server = createServer((incoming, outgoing) => {
-  if (!handle(incoming, outgoing)) outgoing.writeHead(404).end()
+  if (!handleHook(incoming, outgoing)) outgoing.writeHead(404).end()
 })
 server.listen(0, '127.0.0.1', () => console.log((server.address() as AddressInfo).port))
 process.stdin.resume().on('end', () => process.exit(0))

@@ -5,45 +5,50 @@ import { fileURLToPath } from 'node:url'
 import { LabSite } from '../test/e2e/site/lab-site.ts'
 import { median } from './median.ts'
 import { builtProgram } from './programs.ts'
-import { atMost, type BenchRow } from './row.ts'
+import { type BenchRow, rowWithMaxRatio } from './row.ts'
 
 const RUNS = 3
 const MAX_RATIO = 20
-const HOLD_MS = 1_000
-const NODE = fileURLToPath(new URL('../bin/node', import.meta.url))
+const OFF_HOLD_MS = 1_000
+const NODE_PATH = fileURLToPath(new URL('../bin/node', import.meta.url))
 
 /**
  * Measures how long a restarted watchdog takes to turn on an outlet whose power-on is overdue. The watchdog is killed
  * while the outlet is off, and restarted after the off time has elapsed. The baseline is the startup time of an empty
  * Node process.
  */
-export async function overdueOn(): Promise<readonly BenchRow[]> {
+export async function benchOverduePowerOn(): Promise<readonly BenchRow[]> {
   const took: number[] = []
   const bare: number[] = []
   const site = await LabSite.open()
   try {
     site.configure((configuration) => ({
       ...configuration,
-      recovery: { ...configuration.recovery, offHold: `${HOLD_MS}ms`, maxCyclesPerOutage: 100, maxCyclesPerDay: 100 },
+      recovery: {
+        ...configuration.recovery,
+        offHold: `${OFF_HOLD_MS}ms`,
+        maxCyclesPerOutage: 100,
+        maxCyclesPerDay: 100,
+      },
     }))
     for (let run = 0; run < RUNS; run += 1) {
-      took.push(await oneOverdue(site, builtProgram()))
-      bare.push(await bareStart())
+      took.push(await measureOverduePowerOn(site, builtProgram()))
+      bare.push(await measureNodeStartup())
     }
   } finally {
     await site.close()
   }
   const name = `overdue ON after the process starts, median of ${RUNS} (peer: the start of a bare Node)`
-  return [atMost(MAX_RATIO, { name, ours: median(took), peer: median(bare), unit: 'ms' })]
+  return [rowWithMaxRatio(MAX_RATIO, { name, ours: median(took), peer: median(bare), unit: 'ms' })]
 }
 
-async function oneOverdue(site: LabSite, program: string): Promise<number> {
+async function measureOverduePowerOn(site: LabSite, program: string): Promise<number> {
   const { lab } = site
   const first = await site.startWatching({ program })
   await lab.act({ kind: 'hang', host: 'pve2' })
   await first.sees(({ operations }) => operations[0]?.barrier === 'holding', 'the hold')
   await first.kill()
-  await setTimeout(HOLD_MS)
+  await setTimeout(OFF_HOLD_MS)
   const startMs = performance.now()
   const next = site.start({ program })
   const on = await lab.until(({ strips }) => strips[0]?.outlets[1]?.on === true, 30_000)
@@ -53,8 +58,8 @@ async function oneOverdue(site: LabSite, program: string): Promise<number> {
   return tookMs
 }
 
-async function bareStart(): Promise<number> {
+async function measureNodeStartup(): Promise<number> {
   const startMs = performance.now()
-  await event(spawn(NODE, ['-e', '0'], { stdio: 'ignore' }), 'exit')
+  await event(spawn(NODE_PATH, ['-e', '0'], { stdio: 'ignore' }), 'exit')
   return performance.now() - startMs
 }

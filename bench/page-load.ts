@@ -12,24 +12,24 @@ import { until } from '../test/e2e/site/until.ts'
 import { peer } from '../test/peers/find-peer.ts'
 import { cpuSeconds } from './cpu.ts'
 import { loopbackAddresses } from './probing-targets.ts'
-import { atMost, type BenchModule, type BenchRow } from './row.ts'
+import { type BenchModule, type BenchRow, rowWithMaxRatio } from './row.ts'
 
 const HOSTS = 1_000
-const PAGES = 50
+const OPEN_PAGES = 50
 const INTERVAL_S = 25
-const MEASURED_S = INTERVAL_S
+const MEASUREMENT_SECONDS = INTERVAL_S
 const MAX_RATIO = 10
 const PORT = 18_987
-const BASE = `http://127.0.0.1:${PORT}`
-const NAME = `CPU of the daemon, ${HOSTS.toLocaleString('en')} hosts and ${PAGES} open pages, no late round (peer: no page)`
+const BASE_URL = `http://127.0.0.1:${PORT}`
+const BENCHMARK_NAME = `CPU of the daemon, ${HOSTS.toLocaleString('en')} hosts and ${OPEN_PAGES} open pages, no late round (peer: no page)`
 
 /**
  * Measures the daemon's CPU use while many browsers have the status page open. It runs soon after startup, which is the
  * worst case: each probe round changes the history of every host, so every host is sent to every browser.
  */
-export const pageLoad: BenchModule = async () => {
+export const benchOpenPages: BenchModule = async () => {
   const fping = peer('fping')
-  if ('missing' in fping) return [{ name: NAME, skipped: fping.missing }]
+  if ('missing' in fping) return [{ name: BENCHMARK_NAME, skipped: fping.missing }]
   const directory = mkdtempSync(join(tmpdir(), 'bench-pages-'))
   const file = join(directory, 'config.yaml')
   const configuration = {
@@ -46,7 +46,7 @@ export const pageLoad: BenchModule = async () => {
   try {
     if (
       !(await until(() =>
-        health().then(
+        fetchHealth().then(
           ({ ready }) => ready,
           () => false,
         ),
@@ -63,26 +63,26 @@ export const pageLoad: BenchModule = async () => {
 
 async function measure(pid: number | undefined): Promise<BenchRow> {
   const alone = await percentOfCore(pid)
-  const pages = await Promise.all(Array.from({ length: PAGES }, openPage))
+  const pages = await Promise.all(Array.from({ length: OPEN_PAGES }, openPage))
   const ours = await percentOfCore(pid)
   if (pages.some(({ statusCode, destroyed }) => statusCode !== 200 || destroyed))
     throw new Error('a stream was refused or cut')
-  const row = atMost(MAX_RATIO, { name: NAME, ours, peer: alone, unit: '% core' })
-  return { ...row, ok: row.ok && (await health()).lateRounds === 0 }
+  const row = rowWithMaxRatio(MAX_RATIO, { name: BENCHMARK_NAME, ours, peer: alone, unit: '% core' })
+  return { ...row, ok: row.ok && (await fetchHealth()).lateRounds === 0 }
 }
 
 async function percentOfCore(pid: number | undefined): Promise<number> {
   const before = cpuSeconds(pid).own
-  await sleep(MEASURED_S * 1000)
-  return (100 * (cpuSeconds(pid).own - before)) / MEASURED_S
+  await sleep(MEASUREMENT_SECONDS * 1000)
+  return (100 * (cpuSeconds(pid).own - before)) / MEASUREMENT_SECONDS
 }
 
 function openPage(): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
-    get(`${BASE}${PAGE_PATHS.stream}`, (answer) => resolve(answer.resume())).on('error', reject)
+    get(`${BASE_URL}${PAGE_PATHS.stream}`, (answer) => resolve(answer.resume())).on('error', reject)
   })
 }
 
-async function health(): Promise<Health> {
-  return (await fetch(`${BASE}/api/v1/health`)).json() as Promise<Health>
+async function fetchHealth(): Promise<Health> {
+  return (await fetch(`${BASE_URL}/api/v1/health`)).json() as Promise<Health>
 }

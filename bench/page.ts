@@ -6,28 +6,28 @@ import { homeLabWithUps } from '../src/lab/world/index.ts'
 import { launchBrowser, openTab, SCREENS } from '../test/page/browser.ts'
 import { PageSite } from '../test/page/page-site.ts'
 import { missingPeers } from '../test/peers/find-peer.ts'
-import { calibrated } from './calibration.ts'
+import { calibratedRow } from './calibration.ts'
 import { median } from './median.ts'
 import { loopbackAddresses } from './probing-targets.ts'
-import { type BenchModule, type BenchRow, unlimited, within } from './row.ts'
+import { type BenchModule, type BenchRow, rowWithAbsoluteLimit, rowWithoutLimit } from './row.ts'
 
 /** The gzipped size of Uptime Kuma's entry script, which was measured separately. */
 const UPTIME_KUMA_KB = 620
 /** These settings emulate a slow 4G connection. Latency is in milliseconds, and throughput in bytes per second. */
-const NETWORK = { offline: false, latency: 150, downloadThroughput: 200_000, uploadThroughput: 93_750 }
+const SLOW_4G_NETWORK = { offline: false, latency: 150, downloadThroughput: 200_000, uploadThroughput: 93_750 }
 const CPU_SLOWDOWN = 4
 const HOSTS = 1_000
 const GUESTS = 500
 const UPDATES = 5_000
-const LOADS = 3
+const PAGE_LOADS = 3
 const ALERTS = 5
-const PARTS = { headline: '.headline h1', 'whole overview': '.host' }
+const SELECTORS = { headline: '.headline h1', 'whole overview': '.host' }
 /** This limit equals two frames at 60 Hz. */
 const MAX_FRAME_MS = 34
 
 /** Measures the page's size, load time, scrolling and memory growth in Chromium. */
 export const page: BenchModule = async () => {
-  const rows = await sizes()
+  const rows = await measureBundleSizes()
   const missing = missingPeers('chromium', 'fping')
   if (missing !== undefined) return [...rows, { name: 'the page in a browser', skipped: missing }]
   await using browser = await launchBrowser()
@@ -35,8 +35,8 @@ export const page: BenchModule = async () => {
     await using site = await PageSite.open({ pace: 1 })
     rows.push(
       await timeToRender(browser, site, 'headline', 1_000),
-      await delay(browser, site),
-      ...(await growth(browser, site)),
+      await measureAlertLatency(browser, site),
+      ...(await measureMemoryGrowth(browser, site)),
     )
   }
   await using site = await largeSite()
@@ -44,22 +44,22 @@ export const page: BenchModule = async () => {
     ...rows,
     await timeToRender(browser, site, 'headline'),
     await timeToRender(browser, site, 'whole overview'),
-    await scrolling(browser, site.url, '1,000 hosts', 'host-1', 'host-994'),
-    await scrolling(browser, `${site.url}#/guests`, '500 guests', 'guest-1', 'guest-499'),
+    await measureScrolling(browser, site.url, '1,000 hosts', 'host-1', 'host-994'),
+    await measureScrolling(browser, `${site.url}#/guests`, '500 guests', 'guest-1', 'guest-499'),
   ]
 }
 
-function row(name: string, ours: number, peer: number, unit: string, max: number): BenchRow {
-  return within(max, { name, ours, peer, unit })
+function limitRow(name: string, ours: number, peer: number, unit: string, max: number): BenchRow {
+  return rowWithAbsoluteLimit(max, { name, ours, peer, unit })
 }
 
-async function sizes(): Promise<BenchRow[]> {
+async function measureBundleSizes(): Promise<BenchRow[]> {
   const { files, chunks, firstScripts } = await bundlePage()
   const kb = (paths: readonly string[]) => paths.reduce((sum, path) => sum + files.get(`${path}.gz`)!.length, 0) / 1000
   const all = chunks.map(({ fileName }) => fileName)
   return [
-    row('script of the page, gzip (peer: Uptime Kuma)', kb(firstScripts), UPTIME_KUMA_KB, 'kB', 60),
-    row('script of the page with its graphs, gzip (peer: Uptime Kuma)', kb(all), UPTIME_KUMA_KB, 'kB', 60),
+    limitRow('script of the page, gzip (peer: Uptime Kuma)', kb(firstScripts), UPTIME_KUMA_KB, 'kB', 60),
+    limitRow('script of the page with its graphs, gzip (peer: Uptime Kuma)', kb(all), UPTIME_KUMA_KB, 'kB', 60),
   ]
 }
 
@@ -81,11 +81,11 @@ function largeSite(): Promise<PageSite> {
   })
 }
 
-async function slowPhone(browser: Browser): Promise<Page> {
+async function openOnSlowPhone(browser: Browser): Promise<Page> {
   const { page } = await openTab(browser, SCREENS.phone)
   const devtools = await page.context().newCDPSession(page)
   await devtools.send('Network.enable')
-  await devtools.send('Network.emulateNetworkConditions', NETWORK)
+  await devtools.send('Network.emulateNetworkConditions', SLOW_4G_NETWORK)
   await devtools.send('Emulation.setCPUThrottlingRate', { rate: CPU_SLOWDOWN })
   return page
 }
@@ -94,22 +94,22 @@ async function slowPhone(browser: Browser): Promise<Page> {
 async function timeToRender(
   browser: Browser,
   site: PageSite,
-  part: keyof typeof PARTS,
+  part: keyof typeof SELECTORS,
   maxMs?: number,
 ): Promise<BenchRow> {
   // When run from a Git checkout, the daemon bundles the page on the first request. This request keeps that out of the
   // measurement.
   await fetch(site.url)
   const times: number[] = []
-  for (let run = 0; run < LOADS; run += 1) {
-    await using phone = await slowPhone(browser)
+  for (let run = 0; run < PAGE_LOADS; run += 1) {
+    await using phone = await openOnSlowPhone(browser)
     await phone.addInitScript((selector) => {
       new MutationObserver((_, observer) => {
         if (document.querySelector(selector) === null) return
         observer.disconnect()
         requestAnimationFrame(() => setTimeout(() => console.info(performance.now())))
       }).observe(document, { childList: true, subtree: true })
-    }, PARTS[part])
+    }, SELECTORS[part])
     const [read] = await Promise.all([
       phone.waitForEvent('console', (line) => line.type() === 'info'),
       phone.goto(site.url),
@@ -118,12 +118,17 @@ async function timeToRender(
   }
   const hosts = site.configuration.hosts.length.toLocaleString('en')
   const name = `cold to the ${part} on a slow phone, ${hosts} hosts`
-  if (maxMs !== undefined) return calibrated(name, median(times), maxMs)
-  const peer = (UPTIME_KUMA_KB * 1e6) / NETWORK.downloadThroughput
-  return unlimited({ name: `${name} (peer: downloading ${UPTIME_KUMA_KB} kB)`, ours: median(times), peer, unit: 'ms' })
+  if (maxMs !== undefined) return calibratedRow(name, median(times), maxMs)
+  const peer = (UPTIME_KUMA_KB * 1e6) / SLOW_4G_NETWORK.downloadThroughput
+  return rowWithoutLimit({
+    name: `${name} (peer: downloading ${UPTIME_KUMA_KB} kB)`,
+    ours: median(times),
+    peer,
+    unit: 'ms',
+  })
 }
 
-async function delay(browser: Browser, site: PageSite): Promise<BenchRow> {
+async function measureAlertLatency(browser: Browser, site: PageSite): Promise<BenchRow> {
   await using tab = (await openTab(browser)).page
   await tab.goto(`${site.url}#/alerts`)
   const times: number[] = []
@@ -135,14 +140,14 @@ async function delay(browser: Browser, site: PageSite): Promise<BenchRow> {
     await tab.waitForFunction((text) => document.body.textContent?.includes(text), title)
     times.push(performance.now() - begunMs)
   }
-  return calibrated(`from an alert to an open page, slowest of ${ALERTS}`, Math.max(...times), 1_000)
+  return calibratedRow(`from an alert to an open page, slowest of ${ALERTS}`, Math.max(...times), 1_000)
 }
 
 /**
  * Measures memory growth over many updates. They are generated in the browser, because the daemon would take hours to
  * send them.
  */
-async function growth(browser: Browser, site: PageSite): Promise<BenchRow[]> {
+async function measureMemoryGrowth(browser: Browser, site: PageSite): Promise<BenchRow[]> {
   const overview = applyUpdate(undefined, await (await fetch(new URL(PAGE_PATHS.overview, site.url))).json())
   await using tab = (await openTab(browser)).page
   const devtools = await tab.context().newCDPSession(tab)
@@ -153,19 +158,19 @@ async function growth(browser: Browser, site: PageSite): Promise<BenchRow[]> {
   await tab.waitForFunction(() => Reflect.get(window, 'stream')?.readyState === EventSource.OPEN)
   // These first updates let the browser finish its JIT compilation.
   const warmUp = UPDATES / 10
-  await tab.evaluate(feed, { overview, from: 0, to: warmUp })
-  const before = await memoryOf(devtools)
-  await tab.evaluate(feed, { overview, from: warmUp, to: warmUp + UPDATES })
-  const after = await memoryOf(devtools)
+  await tab.evaluate(dispatchUpdates, { overview, from: 0, to: warmUp })
+  const before = await readPageMemory(devtools)
+  await tab.evaluate(dispatchUpdates, { overview, from: warmUp, to: warmUp + UPDATES })
+  const after = await readPageMemory(devtools)
   return [
-    row(
+    limitRow(
       'heap of the page after 5,000 updates (peer: before)',
       after.mb,
       before.mb,
       'MB',
       Number((before.mb + 1).toFixed(1)),
     ),
-    row(
+    limitRow(
       'DOM nodes of the page after 5,000 updates (peer: before)',
       after.nodes,
       before.nodes,
@@ -179,7 +184,15 @@ async function growth(browser: Browser, site: PageSite): Promise<BenchRow[]> {
  * Dispatches updates inside the browser and verifies that each one is rendered. Every update changes all hosts, the
  * alert and the event list.
  */
-async function feed({ overview, from, to }: { overview: Overview; from: number; to: number }): Promise<void> {
+async function dispatchUpdates({
+  overview,
+  from,
+  to,
+}: {
+  overview: Overview
+  from: number
+  to: number
+}): Promise<void> {
   for (let n = from; n < to; n += 1) {
     const sentence = `Update ${n}.`
     const hosts = overview.hosts.map((host) => ({ ...host, watts: n % 300, remarks: n % 2 ? [sentence] : [] }))
@@ -200,7 +213,7 @@ async function feed({ overview, from, to }: { overview: Overview; from: number; 
   }
 }
 
-async function memoryOf(devtools: CDPSession): Promise<{ mb: number; nodes: number }> {
+async function readPageMemory(devtools: CDPSession): Promise<{ mb: number; nodes: number }> {
   // Removed DOM nodes are released only with the next frame.
   await sleep(200)
   await devtools.send('HeapProfiler.collectGarbage')
@@ -209,8 +222,14 @@ async function memoryOf(devtools: CDPSession): Promise<{ mb: number; nodes: numb
 }
 
 /** Scrolls from top to bottom at 50 px per frame, which is like a brisk flick. */
-async function scrolling(browser: Browser, url: string, what: string, first: string, last: string): Promise<BenchRow> {
-  await using phone = await slowPhone(browser)
+async function measureScrolling(
+  browser: Browser,
+  url: string,
+  what: string,
+  first: string,
+  last: string,
+): Promise<BenchRow> {
+  await using phone = await openOnSlowPhone(browser)
   await phone.goto(url)
   await phone.getByText(first, { exact: true }).waitFor()
   const frames = await phone.evaluate(async () => {
@@ -226,5 +245,5 @@ async function scrolling(browser: Browser, url: string, what: string, first: str
   await phone.getByText(last, { exact: true }).waitFor()
   const p95 = frames.sort((a, b) => a - b)[Math.floor(frames.length * 0.95)]!
   const name = `scrolling ${what} on a slow phone, 95th percentile of ${frames.length} frames`
-  return calibrated(name, p95, MAX_FRAME_MS)
+  return calibratedRow(name, p95, MAX_FRAME_MS)
 }

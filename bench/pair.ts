@@ -9,7 +9,7 @@ import { missingPeers } from '../test/peers/find-peer.ts'
 import { cpuSeconds } from './cpu.ts'
 import { median } from './median.ts'
 import { builtProgram } from './programs.ts'
-import { atMost, type BenchModule, type BenchRow, unlimited } from './row.ts'
+import { type BenchModule, type BenchRow, rowWithMaxRatio, rowWithoutLimit } from './row.ts'
 
 const LEASE_MS = 15_000
 const MAX_FAILOVER_LEASES = 2
@@ -22,7 +22,7 @@ const OUTLETS = [0, 1, 2, 3]
  * Compares two instances on a three-member etcd with a single instance. All run on this machine with the default
  * timings.
  */
-export const pair: BenchModule = async () => {
+export const benchFailoverPair: BenchModule = async () => {
   const skipped = missingPeers('etcd')
   if (skipped !== undefined) return [{ name: 'several instances', skipped }]
   const network = await claimNetwork()
@@ -43,27 +43,30 @@ export const pair: BenchModule = async () => {
       await instances.join(1, undefined, options),
       await instances.join(2, undefined, options),
     ]
-    const [following, alone] = await Promise.all([idleCost(follower), idleCost(single)])
-    const [gatedMs, plainMs] = [await untilOff(site, leader), await untilOff(otherSite, single)]
+    const [following, alone] = await Promise.all([measureIdleUsage(follower), measureIdleUsage(single)])
+    const [gatedMs, plainMs] = [
+      await measurePowerOffLatency(site, leader),
+      await measurePowerOffLatency(otherSite, single),
+    ]
     await leader.kill()
     const diedMs = Date.now()
     await follower.logs('pair-failover')
     const failoverMs = Date.now() - diedMs
     return [
-      atMost(MAX_FAILOVER_LEASES, {
+      rowWithMaxRatio(MAX_FAILOVER_LEASES, {
         name: 'from kill -9 of the leader to the next one’s first decision (peer: the lease)',
         ours: failoverMs,
         peer: LEASE_MS,
         unit: 'ms',
       }),
-      row(
+      comparisonRow(
         `from the decision to the OFF at the strip, median of ${OUTLETS.length} (peer: one instance)`,
         gatedMs,
         plainMs,
         'ms',
       ),
-      row('CPU of a follower (peer: one instance)', following.cpuMs, alone.cpuMs, 'ms/min'),
-      row('memory of a follower (peer: one instance)', following.megabytes, alone.megabytes, 'MB'),
+      comparisonRow('CPU of a follower (peer: one instance)', following.cpuMs, alone.cpuMs, 'ms/min'),
+      comparisonRow('memory of a follower (peer: one instance)', following.megabytes, alone.megabytes, 'MB'),
     ]
   } finally {
     await instances.close()
@@ -71,12 +74,12 @@ export const pair: BenchModule = async () => {
   }
 }
 
-function row(name: string, ours: number, peer: number, unit: string): BenchRow {
-  return unlimited({ name, ours, peer, unit })
+function comparisonRow(name: string, ours: number, peer: number, unit: string): BenchRow {
+  return rowWithoutLimit({ name, ours, peer, unit })
 }
 
 /** Returns the memory of a daemon that has finished starting, and its CPU time per minute. */
-async function idleCost({ pid }: DaemonProcess) {
+async function measureIdleUsage({ pid }: DaemonProcess) {
   await setTimeout(SETTLE_MS)
   const before = cpuSeconds(pid).own
   await setTimeout(IDLE_MS)
@@ -84,7 +87,7 @@ async function idleCost({ pid }: DaemonProcess) {
   return { cpuMs: (cpuSeconds(pid).own - before) * 1000 * (60_000 / IDLE_MS), megabytes: kilobytes / 1024 }
 }
 
-async function untilOff(site: LabSite, daemon: DaemonProcess): Promise<number> {
+async function measurePowerOffLatency(site: LabSite, daemon: DaemonProcess): Promise<number> {
   const took: number[] = []
   for (const outlet of OUTLETS) {
     const off = site.lab

@@ -10,31 +10,31 @@ import { icmp } from '../src/drivers/probes/icmp.ts'
 import { runChild } from '../src/io/process/run-child.ts'
 import type { Probe, ProbeTarget } from '../src/ports/probe.ts'
 import { missingPeers } from '../test/peers/find-peer.ts'
-import { cpuMsOf, cpuOf } from './cpu.ts'
-import { medianPair, type Pair } from './median.ts'
+import { measureCpuMs, measureCpuSeconds } from './cpu.ts'
+import { type MeasurementPair, medianPair } from './median.ts'
 import { httpsTargets, icmpTargets, loopbackAddresses } from './probing-targets.ts'
-import { atMost, type BenchRow, type BenchSkip, within } from './row.ts'
+import { type BenchRow, type BenchSkip, rowWithAbsoluteLimit, rowWithMaxRatio } from './row.ts'
 
 const ICMP_TARGETS = 10_000
 const HTTPS_TARGETS = 1_000
 const HTTPS_BATCH = 200
 /** The number of measurement pairs is odd, so that there is a single median. */
-const HTTPS_PAIRS = 9
+const HTTPS_MEASUREMENT_PAIRS = 9
 const ROUND_MS = 30_000
 const MAX_ICMP_RATIO = 1.5
 const MAX_HTTPS_RATIO = 1.3
 const MAX_MEMORY_MB = 110
 
 /** Runs the probing benchmarks, which send traffic only to loopback addresses. */
-export async function probing(): Promise<(BenchRow | BenchSkip)[]> {
+export async function benchProbing(): Promise<(BenchRow | BenchSkip)[]> {
   const server = await startServer()
   try {
     const missing = missingPeers('fping')
     const needFping = (name: string): BenchSkip => ({ name, skipped: missing ?? '' })
     return [
-      missing ? needFping('10,000 ICMP targets') : await icmpCpu(),
-      await httpsCpu(server.port),
-      missing ? needFping('memory with 1,000 targets on ICMP and HTTPS') : memory(server.port),
+      missing ? needFping('10,000 ICMP targets') : await measureIcmpCpu(),
+      await measureHttpsCpu(server.port),
+      missing ? needFping('memory with 1,000 targets on ICMP and HTTPS') : measureProbeMemory(server.port),
     ]
   } finally {
     server.child.stdin?.end()
@@ -42,18 +42,18 @@ export async function probing(): Promise<(BenchRow | BenchSkip)[]> {
   }
 }
 
-async function icmpCpu(): Promise<BenchRow> {
+async function measureIcmpCpu(): Promise<BenchRow> {
   const probe = await icmp.create()
   const targets = icmpTargets(ICMP_TARGETS)
   await expectAllAlive(probe, targets.slice(0, 100))
-  const { own, children } = await cpuOf(() => expectAllAlive(probe, targets))
-  const peer = (await cpuOf(fpingAlone)).children
+  const { own, children } = await measureCpuSeconds(() => expectAllAlive(probe, targets))
+  const peer = (await measureCpuSeconds(runPlainFping)).children
   const name = `${ICMP_TARGETS.toLocaleString('en')} ICMP targets, one round (peer: fping alone)`
-  return atMost(MAX_ICMP_RATIO, { name, ours: own + children, peer, unit: 'CPU s' })
+  return rowWithMaxRatio(MAX_ICMP_RATIO, { name, ours: own + children, peer, unit: 'CPU s' })
 }
 
 /** Runs fping by itself with the same arguments as the ICMP probe, and discards its output. */
-async function fpingAlone(): Promise<void> {
+async function runPlainFping(): Promise<void> {
   const stdin = `127.0.0.1\n${loopbackAddresses(ICMP_TARGETS).join('\n')}\n`
   const args = ['-q', '-C', '1', '-p', '1500', '-t', '1500', '-i', '1']
   const command = ['-c', 'exec fping "$@" 2> /dev/null', 'sh', ...args]
@@ -61,23 +61,23 @@ async function fpingAlone(): Promise<void> {
   if (end.kind !== 'exited' || end.exitCode !== 0) throw new Error(`fping alone: ${JSON.stringify(end)}`)
 }
 
-async function httpsCpu(port: number): Promise<BenchRow> {
+async function measureHttpsCpu(port: number): Promise<BenchRow> {
   const probe = await https.create()
   const targets = httpsTargets(HTTPS_BATCH, port)
   const pair = async () => ({
-    ours: (await cpuMsOf(() => expectAllAlive(probe, targets))) / HTTPS_BATCH,
-    peer: (await cpuMsOf(() => bareConnects(port, HTTPS_BATCH))) / HTTPS_BATCH,
+    ours: (await measureCpuMs(() => expectAllAlive(probe, targets))) / HTTPS_BATCH,
+    peer: (await measureCpuMs(() => runPlainTlsRequests(port, HTTPS_BATCH))) / HTTPS_BATCH,
   })
   // The first measurement is a warm-up, so that JIT compilation is not measured.
   await pair()
-  const pairs: Pair[] = []
-  while (pairs.length < HTTPS_PAIRS) pairs.push(await pair())
+  const pairs: MeasurementPair[] = []
+  while (pairs.length < HTTPS_MEASUREMENT_PAIRS) pairs.push(await pair())
   await probe.close()
   const name = 'a fresh HTTPS probe (peer: bare tls.connect, request, answer)'
-  return atMost(MAX_HTTPS_RATIO, { name, ...medianPair(pairs), unit: 'CPU ms' })
+  return rowWithMaxRatio(MAX_HTTPS_RATIO, { name, ...medianPair(pairs), unit: 'CPU ms' })
 }
 
-async function bareConnects(port: number, count: number): Promise<void> {
+async function runPlainTlsRequests(port: number, count: number): Promise<void> {
   const request = 'GET / HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n'
   let left = count
   const one = () =>
@@ -99,7 +99,7 @@ async function bareConnects(port: number, count: number): Promise<void> {
  * Measures memory with a small young generation and a compile cache, like the daemon uses. Otherwise V8's young
  * generation grows to 48 MB while hardly used, and Node's TypeScript stripper takes another 20 MB.
  */
-function memory(port: number): BenchRow {
+function measureProbeMemory(port: number): BenchRow {
   const program = fileURLToPath(new URL('./probing-memory.ts', import.meta.url))
   const cache = mkdtempSync(join(tmpdir(), 'bench-cache-'))
   const run = (...args: readonly string[]) => {
@@ -115,7 +115,7 @@ function memory(port: number): BenchRow {
     const peer = run('0')
     const ours = run(`${HTTPS_TARGETS}`, `${port}`)
     const name = 'most memory, 1,000 targets on ICMP and HTTPS, probes only (peer: the same program, idle)'
-    return within(MAX_MEMORY_MB, { name, ours, peer, unit: 'MB' })
+    return rowWithAbsoluteLimit(MAX_MEMORY_MB, { name, ours, peer, unit: 'MB' })
   } finally {
     rmSync(cache, { recursive: true, force: true })
   }

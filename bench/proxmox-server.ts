@@ -12,12 +12,12 @@ const GUESTS = 500
 /** pveproxy keeps an idle connection for 5 s. The benchmark passes that time scaled to its faster clock. */
 const [idleMs = 5_000] = process.argv.slice(2).map(Number)
 
-const key = selfSigned('bench', '127.0.0.1', 'rsa')
-const dead = new Set<number>()
-const bodies = new Map<string, { readonly plain: Buffer; readonly packed: Buffer }>()
+const tlsCredentials = selfSigned('bench', '127.0.0.1', 'rsa')
+const deadNodes = new Set<number>()
+const cachedBodies = new Map<string, { readonly plain: Buffer; readonly packed: Buffer }>()
 const nodes = Array.from({ length: NODES }, (_, i) => `pve${i + 1}`)
 
-function data(node: string, path: string): unknown {
+function apiResponseData(node: string, path: string): unknown {
   const own = path.replace(`/nodes/${node}`, '/nodes/{node}').replace(/\/\d+/, '/{vmid}')
   switch (own) {
     case '/version':
@@ -28,7 +28,7 @@ function data(node: string, path: string): unknown {
         ...nodes.map((name, i) => ({ type: 'node', name, nodeid: i + 1, online: 1, local: Number(name === node) })),
       ]
     case '/cluster/resources':
-      return [...guests(), ...nodes.map(nodeRow), ...nodes.flatMap(storages)]
+      return [...guestResources(), ...nodes.map(nodeResource), ...nodes.flatMap(storageResources)]
     case '/cluster/ha/status/current':
       return nodes.map((name) => ({ type: 'lrm', node: name, status: `${name} (idle, watchdog standby, now)` }))
     case '/cluster/ha/status/manager_status':
@@ -48,7 +48,7 @@ function data(node: string, path: string): unknown {
   }
 }
 
-function guests(): unknown[] {
+function guestResources(): unknown[] {
   return Array.from({ length: GUESTS }, (_, i) => ({
     ...{ type: 'qemu', id: `qemu/${100 + i}`, vmid: 100 + i, name: `guest-${i}`, node: nodes[i % NODES] },
     ...{ status: 'running', template: 0, tags: 'prod;web', uptime: 1000 + i, cpu: i / 1000, maxcpu: 4 },
@@ -57,11 +57,11 @@ function guests(): unknown[] {
   }))
 }
 
-function nodeRow(node: string): unknown {
+function nodeResource(node: string): unknown {
   return { type: 'node', id: `node/${node}`, node, status: 'online', maxcpu: 32, cpu: 0.2, mem: 1e11, maxmem: 2e11 }
 }
 
-function storages(node: string): unknown[] {
+function storageResources(node: string): unknown[] {
   return ['local', 'local-zfs', 'nas', 'ceph'].map((storage) => ({
     ...{ type: 'storage', id: `storage/${node}/${storage}`, node, storage, status: 'available', plugintype: 'dir' },
     ...{ disk: 1e11, maxdisk: 1e12, content: 'images,backup' },
@@ -69,15 +69,15 @@ function storages(node: string): unknown[] {
 }
 
 function serve(index: number, request: IncomingMessage, response: ServerResponse): void {
-  if (dead.has(index)) return
+  if (deadNodes.has(index)) return
   const node = nodes[index] ?? ''
   const path = (request.url ?? '').replace('/api2/json', '').split('?')[0] ?? ''
   const id = `${node} ${path}`
-  let body = bodies.get(id)
+  let body = cachedBodies.get(id)
   if (body === undefined) {
-    const plain = Buffer.from(JSON.stringify({ data: data(node, path) }))
+    const plain = Buffer.from(JSON.stringify({ data: apiResponseData(node, path) }))
     body = { plain, packed: gzipSync(plain) }
-    if (!path.endsWith('/status')) bodies.set(id, body)
+    if (!path.endsWith('/status')) cachedBodies.set(id, body)
   }
   const packed = body.plain.length > 1024
   const bytes = packed ? body.packed : body.plain
@@ -90,7 +90,7 @@ function serve(index: number, request: IncomingMessage, response: ServerResponse
 }
 
 const ports = nodes.map(async (_, index) => {
-  const server = createServer(key, (request, response) => serve(index, request, response))
+  const server = createServer(tlsCredentials, (request, response) => serve(index, request, response))
   server.keepAliveTimeout = idleMs
   Object.assign(server, { keepAliveTimeoutBuffer: 0 })
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
@@ -98,6 +98,6 @@ const ports = nodes.map(async (_, index) => {
 })
 console.log((await Promise.all(ports)).join(' '))
 
-const lines = createInterface({ input: process.stdin })
-lines.on('line', (line) => dead.add(Number(line.replace('dead ', '')) - 1))
-lines.on('close', () => process.exit())
+const stdinLines = createInterface({ input: process.stdin })
+stdinLines.on('line', (line) => deadNodes.add(Number(line.replace('dead ', '')) - 1))
+stdinLines.on('close', () => process.exit())

@@ -6,40 +6,43 @@ import { watchCluster } from '../src/clients/proxmox/watch.ts'
 import { InMemorySecret } from '../src/config/secret.ts'
 import { elapsedMs } from '../src/core/time.ts'
 import type { ClusterWatch } from '../src/ports/cluster.ts'
-import { calibrated } from './calibration.ts'
+import { calibratedRow } from './calibration.ts'
 import { collectGarbage } from './collect.ts'
 import { cpuSeconds } from './cpu.ts'
-import { type BenchRow, within } from './row.ts'
+import { type BenchRow, rowWithAbsoluteLimit } from './row.ts'
 
 const POLL_MS = 15_000
 /** The clock runs this many times faster than real time, so a poll interval takes a quarter of a second. */
-const PACE = 60
+const CLOCK_SPEEDUP = 60
 const WARM_UP_POLLS = 40
 const POLLS = 40
 /**
  * Data age is measured on a slower clock, because otherwise a brief stall of the machine would count as a missed poll.
  */
-const AGE_PACE = 10
-const DEAD_POLLS = 4
+const STALENESS_CLOCK_SPEEDUP = 10
+const POLLS_WITH_DEAD_NODE = 4
 const MAX_CALLS = 45
 const MAX_KILOBYTES = 250
 /** The limit is 2 % of a core. */
 const MAX_CPU_MS = 0.02 * POLL_MS
-const MAX_AGE_POLLS = 2
+const MAX_DATA_AGE_IN_POLLS = 2
 /** The limit for the growth of the heap. Only `proxmox-memory` polls often enough to find a small leak. */
 const MAX_GROWTH_MB = 1
 /** The clock speedup for the long memory benchmark, which is the most that two cores can sustain. */
-const LONG_PACE = 150
-const LONG_POLLS = 10_000
+const LONG_RUN_CLOCK_SPEEDUP = 150
+const LONG_RUN_POLLS = 10_000
 const SAMPLE_EVERY_POLLS = 250
 
 type Server = { readonly child: ChildProcess; readonly ports: readonly number[] }
 
 /** Measures polling five nodes with 500 guests, which another process serves. */
-export async function proxmox(): Promise<readonly BenchRow[]> {
+export async function benchProxmoxPolling(): Promise<readonly BenchRow[]> {
   const server = await startServer()
   try {
-    return [...(await watching(server, PACE, steadyState)), await watching(server, AGE_PACE, withOneDead)]
+    return [
+      ...(await withClusterWatch(server, CLOCK_SPEEDUP, measureSteadyState)),
+      await withClusterWatch(server, STALENESS_CLOCK_SPEEDUP, measureWithDeadNode),
+    ]
   } finally {
     server.child.stdin?.end()
     await once(server.child, 'exit')
@@ -47,17 +50,17 @@ export async function proxmox(): Promise<readonly BenchRow[]> {
 }
 
 /** Measures heap growth over 10,000 polls, which simulates 42 hours in about 15 minutes. */
-export async function proxmoxMemory(): Promise<readonly BenchRow[]> {
+export async function benchProxmoxMemory(): Promise<readonly BenchRow[]> {
   const server = await startServer()
   try {
-    return [await watching(server, LONG_PACE, longGrowth)]
+    return [await withClusterWatch(server, LONG_RUN_CLOCK_SPEEDUP, measureHeapGrowth)]
   } finally {
     server.child.stdin?.end()
     await once(server.child, 'exit')
   }
 }
 
-async function longGrowth(watch: ClusterWatch, clock: PacedClock): Promise<BenchRow> {
+async function measureHeapGrowth(watch: ClusterWatch, clock: PacedClock): Promise<BenchRow> {
   await clock.sleep(WARM_UP_POLLS * POLL_MS)
   const polls = () => {
     const asked = watch.stats().filter(({ section }) => section === 'status')
@@ -65,7 +68,7 @@ async function longGrowth(watch: ClusterWatch, clock: PacedClock): Promise<Bench
   }
   const first = polls()
   const samples: number[] = []
-  while (polls() - first < LONG_POLLS) {
+  while (polls() - first < LONG_RUN_POLLS) {
     const next = first + (samples.length + 1) * SAMPLE_EVERY_POLLS
     while (polls() < next) await clock.sleep(POLL_MS)
     samples.push(heapMb())
@@ -73,10 +76,10 @@ async function longGrowth(watch: ClusterWatch, clock: PacedClock): Promise<Bench
   const quarter = Math.floor(samples.length / 4)
   const grown = Math.min(...samples.slice(-quarter)) - Math.min(...samples.slice(0, quarter))
   const name = `5 Proxmox nodes and 500 guests: heap grown over ${polls() - first} polls, last quarter against first`
-  return row(name, Math.max(0, grown), MAX_GROWTH_MB, 'MB')
+  return limitRow(name, Math.max(0, grown), MAX_GROWTH_MB, 'MB')
 }
 
-async function watching<T>(
+async function withClusterWatch<T>(
   server: Server,
   pace: number,
   measure: (watch: ClusterWatch, clock: PacedClock, server: Server) => Promise<T>,
@@ -102,35 +105,35 @@ async function watching<T>(
   }
 }
 
-async function steadyState(watch: ClusterWatch, clock: PacedClock): Promise<readonly BenchRow[]> {
+async function measureSteadyState(watch: ClusterWatch, clock: PacedClock): Promise<readonly BenchRow[]> {
   await clock.sleep(WARM_UP_POLLS * POLL_MS)
   const heapBefore = heapMb()
-  const before = costs(watch)
+  const before = requestTotals(watch)
   const cpu = cpuSeconds().own
   const began = clock.now()
   await clock.sleep(POLLS * POLL_MS)
   const spent = cpuSeconds().own - cpu
   const polls = elapsedMs(began, clock.now()) / POLL_MS
-  const after = costs(watch)
+  const after = requestTotals(watch)
   const views = Object.values(watch.views().views)
   const known = Object.keys(views[0]?.guests?.value ?? {}).length
   if (views.length !== 5 || known !== 100) throw new Error(`${views.length} views, ${known} guests of the first node`)
   const name = '5 Proxmox nodes and 500 guests'
   return [
-    row(`${name}: calls a poll`, (after.calls - before.calls) / polls, MAX_CALLS, 'calls'),
-    row(`${name}: a poll over the wire`, (after.bytes - before.bytes) / polls / 1000, MAX_KILOBYTES, 'kB'),
-    calibrated(`${name}: a poll`, (spent * 1000) / polls, MAX_CPU_MS, 'CPU ms'),
-    row(`${name}: heap grown after ${POLLS} polls`, Math.max(0, heapMb() - heapBefore), MAX_GROWTH_MB, 'MB'),
+    limitRow(`${name}: calls a poll`, (after.calls - before.calls) / polls, MAX_CALLS, 'calls'),
+    limitRow(`${name}: a poll over the wire`, (after.bytes - before.bytes) / polls / 1000, MAX_KILOBYTES, 'kB'),
+    calibratedRow(`${name}: a poll`, (spent * 1000) / polls, MAX_CPU_MS, 'CPU ms'),
+    limitRow(`${name}: heap grown after ${POLLS} polls`, Math.max(0, heapMb() - heapBefore), MAX_GROWTH_MB, 'MB'),
   ]
 }
 
-async function withOneDead(watch: ClusterWatch, clock: PacedClock, server: Server): Promise<BenchRow> {
+async function measureWithDeadNode(watch: ClusterWatch, clock: PacedClock, server: Server): Promise<BenchRow> {
   let oldestMs = 0
   await clock.sleep(2 * POLL_MS)
   server.child.stdin?.write('dead 5\n')
   // After one poll interval, the first call to the dead node has started.
   await clock.sleep(POLL_MS)
-  for (let i = 0; i < DEAD_POLLS * 5; i += 1) {
+  for (let i = 0; i < POLLS_WITH_DEAD_NODE * 5; i += 1) {
     await clock.sleep(POLL_MS / 5)
     const now = clock.now()
     for (const view of Object.values(watch.views().views)) {
@@ -141,10 +144,15 @@ async function withOneDead(watch: ClusterWatch, clock: PacedClock, server: Serve
     }
   }
   if (watch.views().views.pve5?.errors.status?.code !== 'timeout') throw new Error('the dead node was not noticed')
-  return row('the oldest view of a living node beside a dead one', oldestMs / POLL_MS, MAX_AGE_POLLS, 'polls')
+  return limitRow(
+    'the oldest view of a living node beside a dead one',
+    oldestMs / POLL_MS,
+    MAX_DATA_AGE_IN_POLLS,
+    'polls',
+  )
 }
 
-function costs(watch: ClusterWatch): { readonly calls: number; readonly bytes: number } {
+function requestTotals(watch: ClusterWatch): { readonly calls: number; readonly bytes: number } {
   const stats = watch.stats()
   return {
     calls: stats.reduce((sum, { calls }) => sum + calls, 0),
@@ -158,13 +166,13 @@ function heapMb(): number {
   return process.memoryUsage().heapUsed / 1024 / 1024
 }
 
-function row(name: string, ours: number, limit: number, unit: string): BenchRow {
-  return within(limit, { name, ours, unit })
+function limitRow(name: string, ours: number, limit: number, unit: string): BenchRow {
+  return rowWithAbsoluteLimit(limit, { name, ours, unit })
 }
 
 async function startServer(): Promise<Server> {
   const program = fileURLToPath(new URL('./proxmox-server.ts', import.meta.url))
-  const args = [program, String(Math.round(5_000 / PACE))]
+  const args = [program, String(Math.round(5_000 / CLOCK_SPEEDUP))]
   const child = spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] })
   const [said] = await once(child.stdout, 'data')
   return { child, ports: String(said).trim().split(' ').map(Number) }

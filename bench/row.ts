@@ -16,26 +16,29 @@ export type BenchSkip = { readonly name: string; readonly skipped: string }
 
 export type BenchModule = () => Promise<readonly (BenchRow | BenchSkip)[]>
 
-type Figures = Pick<BenchRow, 'name' | 'ours' | 'peer' | 'unit'>
+type Measurement = Pick<BenchRow, 'name' | 'ours' | 'peer' | 'unit'>
 
 /** Returns a row that has no limit. */
-export function unlimited(figures: Figures): BenchRow {
+export function rowWithoutLimit(figures: Measurement): BenchRow {
   return { ...figures, ratio: figures.ours / figures.peer, limit: 'none', ok: true }
 }
 
 /** Returns a result row that passes if the measurement is at most `times` the baseline. */
-export function atMost(times: number, figures: Figures): BenchRow {
-  return { ...unlimited(figures), limit: `<= ${times} x`, ok: figures.ours <= times * figures.peer }
+export function rowWithMaxRatio(times: number, figures: Measurement): BenchRow {
+  return { ...rowWithoutLimit(figures), limit: `<= ${times} x`, ok: figures.ours <= times * figures.peer }
 }
 
-export function atLeast(times: number, figures: Figures): BenchRow {
-  return { ...unlimited(figures), limit: `>= ${times} x`, ok: figures.ours >= times * figures.peer }
+export function rowWithMinRatio(times: number, figures: Measurement): BenchRow {
+  return { ...rowWithoutLimit(figures), limit: `>= ${times} x`, ok: figures.ours >= times * figures.peer }
 }
 
 /**
  * Returns a result row with an absolute limit. It is meant for sizes and counts, which do not depend on the speed of
  * the machine.
  */
-export function within(max: number, { peer = max, ...figures }: Omit<Figures, 'peer'> & { peer?: number }): BenchRow {
-  return { ...unlimited({ ...figures, peer }), limit: `${max} ${figures.unit}`, ok: figures.ours <= max }
+export function rowWithAbsoluteLimit(
+  max: number,
+  { peer = max, ...figures }: Omit<Measurement, 'peer'> & { peer?: number },
+): BenchRow {
+  return { ...rowWithoutLimit({ ...figures, peer }), limit: `${max} ${figures.unit}`, ok: figures.ours <= max }
 }

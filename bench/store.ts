@@ -5,9 +5,9 @@ import { DatabaseSync } from 'node:sqlite'
 import type { PowerOperation } from '../src/core/state/features/power.ts'
 import { openStore } from '../src/store/open.ts'
 import { operation, sampleEvent } from '../src/store/samples.ts'
-import { calibrated } from './calibration.ts'
+import { calibratedRow } from './calibration.ts'
 import { medianPair } from './median.ts'
-import { atLeast, type BenchRow } from './row.ts'
+import { type BenchRow, rowWithMinRatio } from './row.ts'
 
 const COMMITS = 500
 const ROUNDS = 5
@@ -22,13 +22,13 @@ const MAX_OPEN_MS = 500
 const now = () => ({ wallMs: Date.now(), bootId: 'bench', monoMs: performance.now() })
 
 /** Returns how many calls of `act` complete per second. */
-function rateOf(act: (index: number) => void): number {
+function callsPerSecond(act: (index: number) => void): number {
   const started = performance.now()
   for (let index = 0; index < COMMITS; index += 1) act(index)
   return (COMMITS * 1_000) / (performance.now() - started)
 }
 
-function bareRows(directory: string): (index: number) => void {
+function createPlainInserter(directory: string): (index: number) => void {
   const database = new DatabaseSync(join(directory, 'bare.sqlite'))
   database.exec('pragma locking_mode = exclusive; pragma journal_mode = wal; pragma synchronous = full')
   database.exec('create table row (key text primary key, value text)')
@@ -37,7 +37,11 @@ function bareRows(directory: string): (index: number) => void {
   return (index) => insert.run(`i${index % 50}`, value)
 }
 
-function engineCommits(directory: string): { commit: (index: number) => void; fill: () => void; close: () => void } {
+function createStoreCommitter(directory: string): {
+  commit: (index: number) => void
+  fill: () => void
+  close: () => void
+} {
   const opening = openStore({ directory, now })
   if (!opening.ok) throw new Error(opening.sentence)
   const { store } = opening
@@ -70,20 +74,23 @@ function engineCommits(directory: string): { commit: (index: number) => void; fi
 export function benchStore(): BenchRow[] {
   const directory = mkdtempSync(join(tmpdir(), 'bench-store-'))
   try {
-    const bare = bareRows(directory)
-    const engine = engineCommits(join(directory, 'state'))
-    const rounds = Array.from({ length: ROUNDS }, () => ({ ours: rateOf(engine.commit), peer: rateOf(bare) }))
+    const bare = createPlainInserter(directory)
+    const engine = createStoreCommitter(join(directory, 'state'))
+    const rounds = Array.from({ length: ROUNDS }, () => ({
+      ours: callsPerSecond(engine.commit),
+      peer: callsPerSecond(bare),
+    }))
     const { ours, peer } = medianPair(rounds)
     engine.fill()
     engine.close()
     return [
-      atLeast(MIN_RATE_RATIO, {
+      rowWithMinRatio(MIN_RATE_RATIO, {
         name: 'engine commits, on disk (peer: one bare SQLite row)',
         ours,
         peer,
         unit: 'commits/s',
       }),
-      openingRow(join(directory, 'state')),
+      measureStoreOpen(join(directory, 'state')),
     ]
   } finally {
     rmSync(directory, { recursive: true, force: true })
@@ -94,11 +101,11 @@ export function benchStore(): BenchRow[] {
  * Measures opening the store. This includes an integrity check of every database page, which delays an overdue power-on
  * after a restart.
  */
-function openingRow(directory: string): BenchRow {
+function measureStoreOpen(directory: string): BenchRow {
   const started = performance.now()
   const opening = openStore({ directory, now })
   const ours = performance.now() - started
   if (!opening.ok) throw new Error(opening.sentence)
   opening.store.close()
-  return calibrated(`opening and checking a state with ${EVENTS.toLocaleString('en')} events`, ours, MAX_OPEN_MS)
+  return calibratedRow(`opening and checking a state with ${EVENTS.toLocaleString('en')} events`, ours, MAX_OPEN_MS)
 }

@@ -6,29 +6,29 @@ import { SystemClock } from '../src/app/system-clock.ts'
 import { LAB_UPSD_USER } from '../src/lab/servers/index.ts'
 import { InProcess } from '../test/e2e/site/in-process.ts'
 import { LabSite, smallLab } from '../test/e2e/site/lab-site.ts'
-import { calibrated } from './calibration.ts'
+import { calibratedRow } from './calibration.ts'
 import { cpuSeconds } from './cpu.ts'
 import { median } from './median.ts'
-import { atMost, type BenchRow } from './row.ts'
+import { type BenchRow, rowWithMaxRatio } from './row.ts'
 
 const RUNS = 5
 const POLL_MS = 1_000
-const MAX_POLLS = 2
-const UNITS = 50
-const MEASURED_MS = 5_000
+const MAX_LATENCY_IN_POLLS = 2
+const UPS_COUNT = 50
+const MEASUREMENT_MS = 5_000
 /** The limit is 50 ms per second, or 5 % of a core. */
 const MAX_CPU_MS = 50
 
 /** Measures how quickly a power failure is detected, and the CPU cost of polling many UPSes. */
-export async function ups(): Promise<readonly BenchRow[]> {
-  return [...(await reaction()), await cpu()]
+export async function benchUps(): Promise<readonly BenchRow[]> {
+  return [...(await measureDetectionLatency()), await measurePollingCpu()]
 }
 
 /**
  * Measures the time from a mains failure until it is committed and reported, at the default poll interval of one
  * second.
  */
-async function reaction(): Promise<readonly BenchRow[]> {
+async function measureDetectionLatency(): Promise<readonly BenchRow[]> {
   const spec = { ...smallLab(), upses: [{ name: 'ups', strips: ['strip'], capacityWattHours: 165 }] }
   const site = await LabSite.open({ spec })
   const { upsd } = site.lab.state()
@@ -38,13 +38,13 @@ async function reaction(): Promise<readonly BenchRow[]> {
   const running = await InProcess.start(site, new SystemClock())
   try {
     await running.seesAllUp()
-    const polled = await failures(site, running, () => {})
+    const polled = await timePowerFailures(site, running, () => {})
     // This is what `ups notify` does when upsmon runs it as its NOTIFYCMD.
-    const notified = await failures(site, running, () => running.daemon.upsControl()?.look())
+    const notified = await timePowerFailures(site, running, () => running.daemon.upsControl()?.look())
     return [
-      row('a UPS on battery is reported, by poll, slowest', Math.max(...polled)),
-      row('by poll, median', median(polled)),
-      row('by a notification, slowest', Math.max(...notified)),
+      latencyRow('a UPS on battery is reported, by poll, slowest', Math.max(...polled)),
+      latencyRow('by poll, median', median(polled)),
+      latencyRow('by a notification, slowest', Math.max(...notified)),
     ]
   } finally {
     await running.stop()
@@ -52,7 +52,7 @@ async function reaction(): Promise<readonly BenchRow[]> {
   }
 }
 
-async function failures(site: LabSite, running: InProcess, notify: () => void): Promise<number[]> {
+async function timePowerFailures(site: LabSite, running: InProcess, notify: () => void): Promise<number[]> {
   const took: number[] = []
   for (let run = 0; run < RUNS; run += 1) {
     // Each failure starts at a different point between two polls.
@@ -69,31 +69,45 @@ async function failures(site: LabSite, running: InProcess, notify: () => void): 
   return took
 }
 
-function row(name: string, ours: number): BenchRow {
-  return atMost(MAX_POLLS, { name: `${name} of ${RUNS} (peer: the poll interval)`, ours, peer: POLL_MS, unit: 'ms' })
+function latencyRow(name: string, ours: number): BenchRow {
+  return rowWithMaxRatio(MAX_LATENCY_IN_POLLS, {
+    name: `${name} of ${RUNS} (peer: the poll interval)`,
+    ours,
+    peer: POLL_MS,
+    unit: 'ms',
+  })
 }
 
 /** Measures the daemon's CPU time with 50 UPSes polled every second, minus its CPU time without any. */
-async function cpu(): Promise<BenchRow> {
-  const child = spawn(process.execPath, [fileURLToPath(new URL('upsd-server.ts', import.meta.url)), String(UNITS)], {
-    stdio: ['pipe', 'pipe', 'inherit'],
-  })
+async function measurePollingCpu(): Promise<BenchRow> {
+  const child = spawn(
+    process.execPath,
+    [fileURLToPath(new URL('upsd-server.ts', import.meta.url)), String(UPS_COUNT)],
+    {
+      stdio: ['pipe', 'pipe', 'inherit'],
+    },
+  )
   try {
     const [printed] = (await once(child.stdout as NonNullable<ChildProcess['stdout']>, 'data')) as [Buffer]
     const port = Number(printed.toString())
-    const without = await daemonCpu(undefined)
-    const ours = (await daemonCpu(port)) - without
-    return calibrated(`one second of polling ${UNITS} UPSes`, (ours * 1e6) / MEASURED_MS, MAX_CPU_MS, 'CPU ms')
+    const without = await measureDaemonCpu(undefined)
+    const ours = (await measureDaemonCpu(port)) - without
+    return calibratedRow(
+      `one second of polling ${UPS_COUNT} UPSes`,
+      (ours * 1e6) / MEASUREMENT_MS,
+      MAX_CPU_MS,
+      'CPU ms',
+    )
   } finally {
     child.stdin?.end()
     await once(child, 'exit')
   }
 }
 
-async function daemonCpu(port: number | undefined): Promise<number> {
+async function measureDaemonCpu(port: number | undefined): Promise<number> {
   const site = await LabSite.open()
   if (port !== undefined) {
-    const units = Array.from({ length: UNITS }, (_, index) => ({
+    const units = Array.from({ length: UPS_COUNT }, (_, index) => ({
       name: `ups${index}`,
       server: '127.0.0.1',
       port,
@@ -107,7 +121,7 @@ async function daemonCpu(port: number | undefined): Promise<number> {
     await running.seesAllUp()
     await sleep(3_000)
     const before = cpuSeconds().own
-    await sleep(MEASURED_MS)
+    await sleep(MEASUREMENT_MS)
     return cpuSeconds().own - before
   } finally {
     await running.stop()

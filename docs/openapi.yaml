@@ -92,7 +92,7 @@ paths:
                     required: [ name, role, instances ]
                   referencesAnswer:
                     type: [ boolean, "null" ]
-                  selfIsolated: { description: when the last reference stopped responding, $ref: "#/components/schemas/Past" }
+                  selfIsolated: { description: when the last reference target stopped responding, $ref: "#/components/schemas/Past" }
                   storms:
                     type: array
                     items:
@@ -104,7 +104,7 @@ paths:
                   brokenProbes:
                     type: array
                     items: { type: string }
-                    description: probes that are broken
+                    description: the probes that cannot run
                   troubles:
                     description: the problems with hosts, power and clusters, most severe first
                     type: array
@@ -148,7 +148,7 @@ paths:
       tags: [ hosts ]
       operationId: host
       description: |-
-        One host: its evidence, every guard, and what happens next and when.
+        The probe results, safety checks and next planned step of one host.
 
         These fields also appear under their former names: `operations` as `plans`, `requests` as `claims`, `host.probes` as `channels`.
       parameters:
@@ -283,7 +283,7 @@ paths:
       tags: [ events ]
       operationId: stream
       description: |-
-        Events as they happen, as server-sent events: `id` is the event’s id, `data` one event. With `after`, stored events are sent first, so that none is missed after a reconnect.
+        Streams new events as server-sent events, with the event’s ID in `id` and its JSON in `data`. With `after`, stored events are sent first, so that none is missed after a reconnect.
 
         Socket only.
 
@@ -378,7 +378,7 @@ paths:
                   properties:
                     by: { type: string, pattern: "^[\\w.:@-]{1,64}$" }
                     order: { type: string, const: postpone }
-                    forMs: { type: integer, minimum: 1000, maximum: 31622400000, description: how much later the next stage begins }
+                    forMs: { type: integer, minimum: 1000, maximum: 31622400000, description: how long to delay the next shutdown stage }
                   required: [ by, order, forMs ]
                   additionalProperties: false
                 - type: object
@@ -503,7 +503,7 @@ paths:
       tags: [ export ]
       operationId: export
       description: |-
-        Exports the current situation as a file for `plan`.
+        Exports the current state as input for the `plan` command.
 
         Socket only.
       responses:
@@ -511,7 +511,7 @@ paths:
           description: Success.
           content:
             application/json:
-              schema: { description: the situation in the format that `plan FILE` reads; it contains no secrets }
+              schema: { description: the current state in the format that `plan FILE` reads; it contains no secrets }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/openapi.json:
     get:
@@ -629,7 +629,7 @@ paths:
                     propertyNames: { type: string }
                     additionalProperties: { type: integer }
                     description: the number of firing alerts, by severity
-                  inbox: { type: integer, description: the number of received items that have not been dispatched yet }
+                  inbox: { type: integer, description: the number of received alerts and events that are waiting to be processed }
                   channels:
                     type: array
                     items: { $ref: "#/components/schemas/NotificationChannel" }
@@ -875,7 +875,7 @@ paths:
       tags: [ deliveries ]
       operationId: replay
       description: |-
-        Puts dead letters back into the queue.
+        Queues undeliverable messages (dead letters) for delivery again.
 
         On the port: operators only.
       security:
@@ -1140,7 +1140,7 @@ paths:
       tags: [ audit ]
       operationId: audit
       description: |-
-        Checks what could reset a node, what the next failure would cost, and what alerting depends on. Takes a few seconds.
+        Audits the node watchdogs, the cluster’s fault tolerance and the dependencies of alerting. Takes a few seconds.
 
         On the port: with a login, or from this machine.
       responses:
@@ -1162,7 +1162,7 @@ paths:
       tags: [ nodes ]
       operationId: nodeWatchdog
       description: |-
-        The watchdog of one Proxmox node, inspected now. Takes a few seconds.
+        Inspects the watchdog of one Proxmox node. Takes a few seconds.
 
         On the port: with a login, or from this machine.
 
@@ -1238,7 +1238,7 @@ paths:
                       clients:
                         type: array
                         items: { type: integer }
-                        description: PIDs that connected; disconnects are not logged
+                        description: the PIDs of the processes that connected to watchdog-mux; disconnects are not logged
                     required: [ mux, lrm, crm, clients ]
                   inside:
                     description: facts read from the node over SSH
@@ -1459,7 +1459,7 @@ paths:
       tags: [ guest-watchdog ]
       operationId: guestWatchdog
       description: |-
-        The watchdog of one VM, inspected now. Takes a few seconds.
+        Inspects the watchdog of one VM. Takes a few seconds.
 
         On the port: with a login, or from this machine.
       parameters:
@@ -2005,7 +2005,7 @@ paths:
                   type: array
                   items: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$" }
                 securityOnly: { description: "default: as configured", type: boolean }
-                now: { description: do not wait for a window, type: boolean }
+                now: { description: do not wait for an update window, type: boolean }
               additionalProperties: false
       responses:
         "200":
@@ -2026,7 +2026,7 @@ paths:
                       properties:
                         code: { type: string }
                         sentence: { type: string }
-                        lasting: { description: true if a run does not wait for this objection to clear, type: boolean }
+                        lasting: { description: "true if this problem is not expected to clear by itself, so the update does not wait for it", type: boolean }
                       required: [ code, sentence ]
                   hosts:
                     readOnly: true
@@ -2088,7 +2088,7 @@ paths:
                             properties:
                               code: { type: string }
                               sentence: { type: string }
-                              lasting: { description: true if a run does not wait for this objection to clear, type: boolean }
+                              lasting: { description: "true if this problem is not expected to clear by itself, so the update does not wait for it", type: boolean }
                             required: [ code, sentence ]
                         warnings:
                           readOnly: true
@@ -2121,7 +2121,7 @@ paths:
                   type: array
                   items: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$" }
                 securityOnly: { description: "default: as configured", type: boolean }
-                now: { description: do not wait for a window, type: boolean }
+                now: { description: do not wait for an update window, type: boolean }
                 by: { type: string, pattern: "^[\\w.:@-]{1,64}$" }
               required: [ by ]
               additionalProperties: false
@@ -2211,7 +2211,7 @@ paths:
               type: object
               properties:
                 by: { type: string, pattern: "^[\\w.:@-]{1,64}$" }
-                now: { description: do not wait for a window, type: boolean }
+                now: { description: do not wait for an update window, type: boolean }
               required: [ by ]
               additionalProperties: false
       responses:
@@ -2403,7 +2403,7 @@ paths:
                     required: [ name, state ]
                     additionalProperties: false
                 ended: { type: boolean }
-                error: { description: why the run ended before its playbook did, type: string, minLength: 1, maxLength: 600, pattern: "^\\P{Cc}*$" }
+                error: { description: why the run ended before the playbook finished, type: string, minLength: 1, maxLength: 600, pattern: "^\\P{Cc}*$" }
               required: [ run ]
               additionalProperties: false
       responses:
@@ -2500,7 +2500,7 @@ paths:
       tags: [ ups ]
       operationId: ups
       description: |-
-        UPSes, the current power failure with every step of its plan, and past ones.
+        The status of each UPS, the progress of the current power failure, and past power failures.
 
         These fields also appear under their former names: `outage.stage` as `phase`, `ended[].stage` as `phase`.
       responses:
@@ -2696,7 +2696,7 @@ paths:
       tags: [ ups ]
       operationId: rehearseUps
       description: |-
-        Checks that each UPS, API, shell and power device could do its part of the plan, without changing anything.
+        Checks access to every UPS, API, shell and power device that the power failure plan needs, without changing anything.
 
         On the port: operators only.
       security:
@@ -2861,7 +2861,7 @@ paths:
       tags: [ ups ]
       operationId: upsForce
       description: |-
-        Sets FSD in upsd as the primary of a UPS. Every system that monitors the UPS shuts down now, even on mains.
+        Sets the forced shutdown (FSD) flag of a UPS in upsd. Every system that monitors the UPS shuts down now, even on mains.
 
         On the port: operators only.
       security:
@@ -3365,7 +3365,7 @@ components:
             id: { type: string }
             started: { $ref: "#/components/schemas/Past" }
             cycles: { type: integer }
-            wouldCycles: { type: integer, description: cycles that dry-run only reported }
+            wouldCycles: { type: integer, description: power cycles that were only reported because of dry-run mode }
             recovered: { $ref: "#/components/schemas/Past" }
           required: [ id, started, cycles, wouldCycles ]
         maxCycles: { type: integer, description: the limit of power cycles in one outage }
@@ -3475,7 +3475,7 @@ components:
           type: [ boolean, "null" ]
         since: { $ref: "#/components/schemas/Past" }
         failures: { type: integer, description: the number of consecutive failed checks }
-        identityOk: { description: whether the device matches the pinned identity, type: boolean }
+        identityOk: { description: whether the device’s identity matches the one recorded on first use, type: boolean }
         pinned:
           type: object
           properties:
@@ -3495,7 +3495,7 @@ components:
         name: { type: string }
         address: { type: string }
         answers:
-          description: whether the reference responds; null until it has been probed
+          description: whether the reference target responds; null until it has been probed
           type: [ boolean, "null" ]
         probes:
           type: array
@@ -3595,8 +3595,8 @@ components:
           description: a message for each problem
         loopLagMs: { type: number, description: how late the last round started }
         lastRound: { $ref: "#/components/schemas/Past" }
-        rounds: { type: integer, description: rounds since the process started }
-        lateRounds: { type: integer, description: rounds that started late or were lost }
+        rounds: { type: integer, description: the number of probe rounds since the process started }
+        lateRounds: { type: integer, description: probe rounds that started late or were skipped }
         storeWritable: { type: boolean }
         proved:
           description: the result of the self-check that outgoing heartbeats report
@@ -3792,14 +3792,14 @@ components:
         name: { type: string, description: the name of the cluster in the configuration }
         ownName: { description: the name of the cluster in Proxmox, type: string }
         trusted: { type: boolean, description: true if the data is recent and from a node with quorum; otherwise it is the last known state }
-        believed: { description: the node whose view is trusted, type: string }
+        believed: { description: the node whose data is used for the cluster-wide state, type: string }
         viewsAgree:
-          description: whether the nodes’ views agree; null if there are fewer than two
+          description: whether the nodes agree on the cluster state; null if fewer than two responded
           type: [ boolean, "null" ]
         differences:
           type: array
           items: { type: string }
-          description: the disagreements between the nodes’ views
+          description: the points on which the nodes disagree about the cluster state
         quorum: { $ref: "#/components/schemas/Quorum" }
         nodes:
           type: array
@@ -3845,13 +3845,13 @@ components:
       properties:
         name: { type: string }
         online:
-          description: whether the node is online according to the trusted view; null if unknown
+          description: whether the node is online according to a node with quorum; null if unknown
           type: [ boolean, "null" ]
         standing:
           type: string
           enum: [ fresh, no-quorum, stale, silent ]
-          description: the reliability of the node’s view; with `no-quorum` its data about other nodes may be outdated, and `silent` means never read
-        viewAgeMs: { description: the age of the node’s own view, type: number }
+          description: how reliable the node’s data is; with `no-quorum` its data about other nodes may be outdated, and `silent` means that it has never responded
+        viewAgeMs: { description: the time since the node was last polled successfully, type: number }
         sees:
           type: array
           items: { type: string }
@@ -3915,7 +3915,7 @@ components:
         armed:
           type: string
           enum: [ armed, standby, disarming, disarmed, unknown ]
-          description: reported since Proxmox VE 9.2
+          description: whether HA is armed; reported since Proxmox VE 9.2
         master: { type: string }
         services:
           type: array
@@ -4162,7 +4162,7 @@ components:
           description: why the node was down before its power was cut
           type: string
           enum: [ quorum-loss-fence, ha-client-expired, ha-client-died, watchdog-daemon-stopped, watchdog-daemon-crashed, watchdog-reset, host-stall, hardware-error, panic, power-loss, hard-reset, own-cycle, clean-reboot, clean-shutdown, update, abrupt-undetermined, cannot-tell ]
-        boot: { type: integer, description: "-1 is the newest, -2 the one before" }
+        boot: { type: integer, description: "the position of the reboot: -1 is the most recent, and -2 is the one before it" }
         bootId: { description: the ID of the new boot, type: string }
         began: { description: when the new boot began, $ref: "#/components/schemas/Past" }
         lastLife: { description: the last sign of life before the reboot, $ref: "#/components/schemas/Past" }

@@ -6,13 +6,13 @@ import { build, type OutputChunk, type Plugin } from 'rolldown'
 import { bundlePage } from './page/bundle.ts'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
-const target = resolve(process.argv[2] ?? join(root, 'dist'))
+const outputDir = resolve(process.argv[2] ?? join(root, 'dist'))
 
 /**
  * The data directories that the program reads at run time. All chunks are written directly to `dist/`, so paths
  * relative to `import.meta` resolve to them.
  */
-const DATA = {
+const DATA_DIRECTORIES = {
   'src/store/migrations': 'migrations',
   'deploy/node': 'node',
   'src/clients/ssh/updates/host-scripts': 'host-scripts',
@@ -50,7 +50,7 @@ const rewriteEntryPointUrls: Plugin = {
  * Escapes non-ASCII characters, because V8 uses twice the memory for a source that contains any character beyond
  * Latin-1. The escapes are equivalent in strings, templates and patterns, and keep the line numbers of the source map.
  */
-function onlyAscii(code: string): string {
+function escapeNonAscii(code: string): string {
   return code.replace(/[^\0-\x7f]/g, (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, '0')}`)
 }
 
@@ -66,7 +66,7 @@ function inlineBuiltinImports(code: string): string {
 }
 
 /** Collects the licences of the bundled packages, which must be distributed with them. */
-function licences(chunks: readonly OutputChunk[]): string {
+function collectLicences(chunks: readonly OutputChunk[]): string {
   const packages = new Set(
     chunks.flatMap(({ moduleIds }) =>
       moduleIds.flatMap((id) => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(id.replace(/^\0/, ''))?.[0] ?? []),
@@ -88,7 +88,7 @@ const { output } = await build({
   plugins: [rewriteEntryPointUrls],
   checks: { ineffectiveDynamicImport: false },
   output: {
-    dir: target,
+    dir: outputDir,
     cleanDir: true,
     format: 'esm',
     // Minifying would save no memory, and error reports need the original names and lines.
@@ -102,14 +102,16 @@ const { output } = await build({
     chunkFileNames: '[name]-[hash].js',
   },
 })
-for (const [from, to] of Object.entries(DATA)) cpSync(join(root, from), join(target, to), { recursive: true })
+for (const [from, to] of Object.entries(DATA_DIRECTORIES))
+  cpSync(join(root, from), join(outputDir, to), { recursive: true })
 const chunks = output.filter((file) => file.type === 'chunk')
-for (const { fileName, code } of chunks) writeFileSync(join(target, fileName), onlyAscii(inlineBuiltinImports(code)))
-const page = await bundlePage()
-mkdirSync(join(target, 'page/assets'), { recursive: true })
-for (const [path, body] of page.files) writeFileSync(join(target, 'page', path), body)
-writeFileSync(join(target, 'LICENSES.txt'), licences([...chunks, ...page.chunks]))
-const kilobytes = Math.round(chunks.reduce((sum, { code }) => sum + code.length, 0) / 1000)
+for (const { fileName, code } of chunks)
+  writeFileSync(join(outputDir, fileName), escapeNonAscii(inlineBuiltinImports(code)))
+const bundledPage = await bundlePage()
+mkdirSync(join(outputDir, 'page/assets'), { recursive: true })
+for (const [path, body] of bundledPage.files) writeFileSync(join(outputDir, 'page', path), body)
+writeFileSync(join(outputDir, 'LICENSES.txt'), collectLicences([...chunks, ...bundledPage.chunks]))
+const codeKilobytes = Math.round(chunks.reduce((sum, { code }) => sum + code.length, 0) / 1000)
 console.log(
-  `${relative(process.cwd(), target)}/ written: ${chunks.length} files of code, ${kilobytes.toLocaleString('en')} kB.`,
+  `${relative(process.cwd(), outputDir)}/ written: ${chunks.length} files of code, ${codeKilobytes.toLocaleString('en')} kB.`,
 )

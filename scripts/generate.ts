@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { generatedFiles } from '../src/app/configuration/texts.ts'
 import { generatedDocuments } from '../src/cli/documents.ts'
 import { generatedDashboards } from './grafana/files.ts'
-import { holdsPage } from './holds-page.ts'
+import { generateHoldsDoc } from './holds-page.ts'
 import { prometheusRule } from './prometheus-rule.ts'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
@@ -15,7 +15,7 @@ for (const [path, content] of Object.entries({
   ...generatedFiles(),
   ...generatedDocuments(),
   ...generatedDashboards(),
-  ...holdsPage(),
+  ...generateHoldsDoc(),
   ...prometheusRule(root),
 })) {
   mkdirSync(dirname(`${root}${path}`), { recursive: true })

@@ -2,7 +2,7 @@ import { HOLD_REASONS, HOLDS } from '../src/core/actions/holds.ts'
 import type { HoldRule } from '../src/core/actions/holds-rules.ts'
 
 /** Generates docs/holds.md, which lists the conditions that block each action. */
-export function holdsPage(): Readonly<Record<string, string>> {
+export function generateHoldsDoc(): Readonly<Record<string, string>> {
   const notes: string[] = []
   const cell = (rules: readonly HoldRule[]) =>
     rules.map(({ code, when }) => {

@@ -42,7 +42,7 @@ function git(...args: string[]): string {
  * Returns the package version. A tagged release uses the plain version, and other commits get a suffix that sorts by
  * date.
  */
-function versionOf(date: Date): string {
+function packageVersion(date: Date): string {
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
   const commit = git('rev-parse', 'HEAD').slice(0, 8)
   const isReleased = git('tag', '--points-at', 'HEAD').split('\n').includes(`v${version}`)
@@ -51,7 +51,7 @@ function versionOf(date: Date): string {
 }
 
 /** Returns the date of the sources instead of the current time, so that the package is reproducible. */
-function dateOf(): Date {
+function sourceDate(): Date {
   const seconds = process.env.SOURCE_DATE_EPOCH || git('log', '-1', '--format=%ct')
   return seconds === '' ? statSync(join(root, 'package.json')).mtime : new Date(Number(seconds) * 1000)
 }
@@ -146,8 +146,8 @@ function main(): number {
     console.error('dpkg-deb is missing. Install dpkg, which Debian and its derivatives include.')
     return 69
   }
-  const date = dateOf()
-  const version = values.version ?? versionOf(date)
+  const date = sourceDate()
+  const version = values.version ?? packageVersion(date)
   if (!/^\d[\w.+~-]*$/.test(version)) {
     console.error(
       `${version} is not a Debian version. It must begin with a digit and contain only letters, digits and .+~-`,

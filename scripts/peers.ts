@@ -3,10 +3,10 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { Apt } from './peers/apt.ts'
 import { RECIPES } from './peers/recipes.ts'
-import { executable, type PeerLocation, unpack } from './peers/unpack.ts'
+import { isExecutable, type PeerLocation, unpackRecipe } from './peers/unpack.ts'
 
-const CACHE = fileURLToPath(new URL('../.cache/peers', import.meta.url))
-const BUDGET_MS = 1_200_000
+const CACHE_DIR = fileURLToPath(new URL('../.cache/peers', import.meta.url))
+const INSTALL_TIMEOUT_MS = 1_200_000
 
 /**
  * Provides the third-party programs that tests use, such as fping, a BMC simulator, fence agents and promtool.
@@ -15,9 +15,9 @@ const BUDGET_MS = 1_200_000
  * for missing programs. If a program is unavailable, its tests are skipped with that reason.
  */
 export async function installPeers(report: (line: string) => void): Promise<void> {
-  mkdirSync(CACHE, { recursive: true })
-  const signal = AbortSignal.timeout(BUDGET_MS)
-  const apt = new Apt(join(CACHE, 'apt'), signal)
+  mkdirSync(CACHE_DIR, { recursive: true })
+  const signal = AbortSignal.timeout(INSTALL_TIMEOUT_MS)
+  const apt = new Apt(join(CACHE_DIR, 'apt'), signal)
   const paths: Record<string, string | null> = {}
   const reasons: Record<string, string> = {}
   // The recipes run sequentially, because they share one download directory and one package cache.
@@ -28,7 +28,7 @@ export async function installPeers(report: (line: string) => void): Promise<void
       ? { path: installed }
       : recipe.ownRoot && process.getuid?.() !== 0
         ? { reason: 'only root can run a separate Debian system' }
-        : await unpack(recipe, CACHE, apt, signal, report)
+        : await unpackRecipe(recipe, CACHE_DIR, apt, signal, report)
     for (const name of [recipe.name, ...(recipe.also ?? [])]) {
       // A recipe's additional programs are always in the same directory as its main program, even if they are installed
       // system-wide.
@@ -39,9 +39,9 @@ export async function installPeers(report: (line: string) => void): Promise<void
       report(`test peers: no ${recipe.name}, its tests will be skipped: ${found.reason}`)
     }
   }
-  const draft = join(CACHE, `peers.json.${process.pid}`)
+  const draft = join(CACHE_DIR, `peers.json.${process.pid}`)
   writeFileSync(draft, `${JSON.stringify({ ...paths, reasons }, null, 2)}\n`)
-  renameSync(draft, join(CACHE, 'peers.json'))
+  renameSync(draft, join(CACHE_DIR, 'peers.json'))
 }
 
 function findInstalled(name: string): string | undefined {
@@ -49,7 +49,7 @@ function findInstalled(name: string): string | undefined {
   return folders
     .filter((folder) => folder.startsWith('/'))
     .map((folder) => join(folder, name))
-    .find(executable)
+    .find(isExecutable)
 }
 
 if (import.meta.main) await installPeers((line) => console.error(line))

@@ -1,17 +1,17 @@
 import { readFileSync } from 'node:fs'
 import { parse, stringify } from 'yaml'
 
-const RULES = ['rules', 'rules-proxmox', 'rules-power'].map((name) => `deploy/prometheus/${name}.yml`)
+const RULE_FILES = ['rules', 'rules-proxmox', 'rules-power'].map((name) => `deploy/prometheus/${name}.yml`)
 
 /** Returns the alerting rules as a resource for the Prometheus Operator, keyed by its path in the repository. */
 export function prometheusRule(root: string): Readonly<Record<string, string>> {
-  const groups = RULES.flatMap((path) => parse(readFileSync(`${root}${path}`, 'utf8')).groups)
+  const groups = RULE_FILES.flatMap((path) => parse(readFileSync(`${root}${path}`, 'utf8')).groups)
   const rule = {
     apiVersion: 'monitoring.coreos.com/v1',
     kind: 'PrometheusRule',
     metadata: { name: 'proxmox-watchdog' },
     spec: { groups },
   }
-  const head = `# Generated from ${RULES.join(', ')} by \`npm run generate\`; do not edit.`
+  const head = `# Generated from ${RULE_FILES.join(', ')} by \`npm run generate\`; do not edit.`
   return { 'deploy/kubernetes/monitoring/prometheus-rule.yaml': `${head}\n${stringify(rule, { lineWidth: 0 })}` }
 }

@@ -6,16 +6,16 @@ import { fileURLToPath } from 'node:url'
 import { parseCLI } from 'vitest/node'
 import { installPeers } from './peers.ts'
 import { buildProgram } from './test/built-program.ts'
-import { DEEP, needsPeers, SUITE_VARIABLE, SUITES, testFiles } from './test/suites.ts'
-import { closingLines, SUMMARY_FILE, type Summary, type TestNote } from './test/summary.ts'
+import { DEEP_TEST_FILES, needsPeers, SUITE_VARIABLE, SUITES, testFiles } from './test/suites.ts'
+import { formatSummary, SUMMARY_FILE_VARIABLE, type Summary, type TestWithReason } from './test/summary.ts'
 
 /**
  * This script runs one test suite and prints a summary. The first argument names the suite, and the rest are passed to
  * vitest. If they include paths, only those files run, regardless of their suite.
  */
 const root = fileURLToPath(new URL('..', import.meta.url))
-const signals = ['SIGINT', 'SIGTERM'] as const
-let stoppedBy: (typeof signals)[number] | undefined
+const forwardedSignals = ['SIGINT', 'SIGTERM'] as const
+let receivedSignal: (typeof forwardedSignals)[number] | undefined
 
 /**
  * These checks run in parallel before the quick suite, and count as one test each. tsc is single-threaded because more
@@ -31,8 +31,8 @@ const CHECKS: Readonly<Record<string, readonly [string, ...string[]]>> = {
 type ToolResult = { readonly exitCode: number; readonly why: string }
 
 /** Runs a development tool on this Node version, forwards signals to it, and waits until it exits. */
-function tool(name: string, args: readonly string[], env: Record<string, string> = {}): Promise<ToolResult> {
-  if (stoppedBy) return Promise.resolve({ exitCode: 1, why: stoppedBy })
+function runTool(name: string, args: readonly string[], env: Record<string, string> = {}): Promise<ToolResult> {
+  if (receivedSignal) return Promise.resolve({ exitCode: 1, why: receivedSignal })
   const path = `${dirname(process.execPath)}${delimiter}${process.env.PATH ?? ''}`
   const child = spawn(join(root, 'node_modules/.bin', name), args, {
     cwd: root,
@@ -43,10 +43,10 @@ function tool(name: string, args: readonly string[], env: Record<string, string>
     // A terminal already sends SIGINT to the whole process group, and a second one would make vitest skip its cleanup.
     if (signal !== 'SIGINT' || !process.stdin.isTTY) child.kill(signal)
   }
-  for (const signal of signals) process.on(signal, forward)
+  for (const signal of forwardedSignals) process.on(signal, forward)
   return new Promise((resolve) => {
     const done = (ended: ToolResult) => {
-      for (const signal of signals) process.off(signal, forward)
+      for (const signal of forwardedSignals) process.off(signal, forward)
       resolve(ended)
     }
     child.once('error', (error) => done({ exitCode: 1, why: error.message }))
@@ -54,13 +54,13 @@ function tool(name: string, args: readonly string[], env: Record<string, string>
   })
 }
 
-async function vitest(args: readonly string[], env: Record<string, string>): Promise<Summary> {
+async function runVitest(args: readonly string[], env: Record<string, string>): Promise<Summary> {
   const dir = mkdtempSync(join(tmpdir(), 'test-summary-'))
   const file = join(dir, 'summary.json')
   try {
     const reporters = ['--reporter=minimal', `--reporter=${join(root, 'scripts/test/reporter.ts')}`]
-    const ended = await tool('vitest', ['run', ...reporters, ...args], { ...env, [SUMMARY_FILE]: file })
-    const summary = read(file) ?? { passed: 0, failed: [], skipped: [] }
+    const ended = await runTool('vitest', ['run', ...reporters, ...args], { ...env, [SUMMARY_FILE_VARIABLE]: file })
+    const summary = readSummary(file) ?? { passed: 0, failed: [], skipped: [] }
     if (ended.exitCode === 0 || summary.failed.length > 0) return summary
     return { ...summary, failed: [{ name: 'vitest', why: `ended with ${ended.why}` }] }
   } finally {
@@ -68,7 +68,7 @@ async function vitest(args: readonly string[], env: Record<string, string>): Pro
   }
 }
 
-function read(file: string): Summary | undefined {
+function readSummary(file: string): Summary | undefined {
   try {
     return JSON.parse(readFileSync(file, 'utf8'))
   } catch {
@@ -76,36 +76,41 @@ function read(file: string): Summary | undefined {
   }
 }
 
-for (const signal of signals) {
+for (const signal of forwardedSignals) {
   process.on(signal, () => {
-    stoppedBy = signal
+    receivedSignal = signal
   })
 }
 const [name, ...args] = process.argv.slice(2)
 const suite = SUITES.find((one) => one === name)
 if (suite === undefined) throw new Error(`The first argument must be one of ${SUITES.join(', ')}.`)
 const { filter: paths } = parseCLI(['vitest', 'run', ...args], { allowUnknownOptions: true })
-const isWhole = paths.length === 0
+const runsWholeSuite = paths.length === 0
 // As in vitest, a path argument selects every file whose path contains it.
-const isNamed = (file: string) => paths.some((path) => join(root, file).includes(path.replace(/^\.\/|:\d+$/g, '')))
-const files = isWhole ? testFiles(suite) : testFiles().filter(isNamed)
-const isQuick = isWhole && suite === 'quick'
+const matchesPathFilter = (file: string) =>
+  paths.some((path) => join(root, file).includes(path.replace(/^\.\/|:\d+$/g, '')))
+const files = runsWholeSuite ? testFiles(suite) : testFiles().filter(matchesPathFilter)
+const isQuickSuite = runsWholeSuite && suite === 'quick'
 
-const checks = isQuick ? Object.entries(CHECKS) : []
+const checks = isQuickSuite ? Object.entries(CHECKS) : []
 if (checks.length > 0) console.log('Checking types and lint.')
-const checked = checks.map(async ([name, [program, ...words]]) => ({ name, ...(await tool(program, words)) }))
-if (!isQuick && files.some(needsPeers)) await installPeers((line) => console.error(line))
-const failedChecks: TestNote[] = (await Promise.all(checked)).filter(({ exitCode }) => exitCode !== 0)
+const checkResults = checks.map(async ([name, [program, ...words]]) => ({ name, ...(await runTool(program, words)) }))
+if (!isQuickSuite && files.some(needsPeers)) await installPeers((line) => console.error(line))
+const failedChecks: TestWithReason[] = (await Promise.all(checkResults)).filter(({ exitCode }) => exitCode !== 0)
 // The program is built only for a whole suite that passed its checks. Running from source is faster for a few files,
 // and code that fails the checks may not build.
-const BUILT_PROGRAM = isWhole && failedChecks.length === 0 && !stoppedBy ? buildProgram() : ''
-const deeper = suite === 'deep' ? Object.assign({}, ...Object.values(DEEP), process.env) : {}
-const tests = await vitest(args, { ...deeper, BUILT_PROGRAM, [SUITE_VARIABLE]: isWhole ? suite : '' })
+const BUILT_PROGRAM = runsWholeSuite && failedChecks.length === 0 && !receivedSignal ? buildProgram() : ''
+const deepSuiteEnv = suite === 'deep' ? Object.assign({}, ...Object.values(DEEP_TEST_FILES), process.env) : {}
+const testResults = await runVitest(args, {
+  ...deepSuiteEnv,
+  BUILT_PROGRAM,
+  [SUITE_VARIABLE]: runsWholeSuite ? suite : '',
+})
 const summary: Summary = {
-  passed: tests.passed + checks.length - failedChecks.length,
-  failed: [...failedChecks, ...tests.failed],
-  skipped: tests.skipped,
+  passed: testResults.passed + checks.length - failedChecks.length,
+  failed: [...failedChecks, ...testResults.failed],
+  skipped: testResults.skipped,
 }
-process.stdout.write(`${closingLines(summary).join('\n')}\n`)
-if (stoppedBy) process.exitCode = 128 + constants.signals[stoppedBy]
+process.stdout.write(`${formatSummary(summary).join('\n')}\n`)
+if (receivedSignal) process.exitCode = 128 + constants.signals[receivedSignal]
 else if (summary.failed.length > 0) process.exitCode = 1

@@ -1,15 +1,15 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { holdsPage } from '../scripts/holds-page.ts'
+import { generateHoldsDoc } from '../scripts/holds-page.ts'
 import { type ActionPurpose, HOLD_REASONS, HOLDS, holdsOn } from '../src/core/actions/holds.ts'
 import type { HoldTarget } from '../src/core/actions/holds-rules.ts'
 import { decide } from '../src/core/decide.ts'
-import { decidePaired } from '../src/core/pair/decide.ts'
+import { decideWithMultipleInstances } from '../src/core/pair/decide.ts'
 import { makeRequest } from '../src/core/power/requests.ts'
 import { Draft } from '../src/core/state/draft.ts'
 import type { PowerRequest } from '../src/core/state/features/power.ts'
 import type { PowerOutage } from '../src/core/state/features/ups.ts'
-import type { Order, State } from '../src/core/state/types.ts'
+import type { OperatorRequest, State } from '../src/core/state/types.ts'
 import { NOON } from './faces/clock.ts'
 import { healthySiteState } from './faces/situation.ts'
 import { onBattery, outageOf, UPS } from './faces/ups-situation.ts'
@@ -23,7 +23,7 @@ function edited(change: (draft: Draft) => void, state = healthySiteState()): Sta
   return draft.state
 }
 
-const ordered = (order: Order) => decide(healthySiteState(), { kind: 'operator', order }, NOON).state
+const ordered = (order: OperatorRequest) => decide(healthySiteState(), { kind: 'operator', order }, NOON).state
 const paused = (target: string) => ordered({ order: 'pause', target, by: 'anna', reason: 'a test' })
 const requested = (fields: Pick<PowerRequest, 'target' | 'purpose' | 'goal' | 'blocks'>) =>
   edited((draft) => makeRequest(draft, { ...fields, by: 'anna', reason: 'a test', until: 'release' }))
@@ -44,7 +44,7 @@ function onMainsAgain(outage: PowerOutage): State {
 function follower(): State {
   const policy = { witnesses: 0, aloneForMs: 0, whenAlone: 'act' } as const
   const pair = { role: 'follower', refusal: 'b leads.', policy, vantages: {} } as const
-  return decidePaired(healthySiteState(), { kind: 'pair', pair }, NOON).state
+  return decideWithMultipleInstances(healthySiteState(), { kind: 'pair', pair }, NOON).state
 }
 
 type Expected = Partial<Record<ActionPurpose, string>>
@@ -190,7 +190,7 @@ test('an update stops for dry-run, and waits for a pause', () => {
 })
 
 test('the table in the documentation is up to date', () => {
-  for (const [path, text] of Object.entries(holdsPage())) {
+  for (const [path, text] of Object.entries(generateHoldsDoc())) {
     expect(readFileSync(new URL(`../${path}`, import.meta.url), 'utf8'), 'Run npm run generate.').toBe(text)
   }
 })

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { loadConfiguration } from '../../src/app/configuration/load.ts'
 import { createLog } from '../../src/app/log.ts'
-import { type Started, startDaemon } from '../../src/app/start.ts'
+import { type StartedDaemon, startDaemon } from '../../src/app/start.ts'
 import { SystemClock } from '../../src/app/system-clock.ts'
 import type { AlertUpdate } from '../../src/core/alert-catalog/types.ts'
 import { ChannelServer } from '../../src/lab/servers/channels/channel-server.ts'
@@ -13,40 +13,40 @@ import { alertUpdate } from '../../src/store/alerts/samples.ts'
 import type { BenchModule } from '../row.ts'
 import { measureGrowth } from './grown.ts'
 
-const ALERTS = { of: 'alerts', usual: 500 }
+const ALERT_SCALE = { of: 'alerts', usual: 500 }
 const ALERTS_PER_POST = 10
 const FIRST_PORT = 18_800
 
 /** Measures accepting alerts while their channel is down, and restarting with those alerts queued. */
-export const growingAlerts: BenchModule = async () => {
+export const benchAlertScaling: BenchModule = async () => {
   const sink = await ChannelServer.open(new WebhookEmulator())
   sink.mode = 'reset'
   const directory = mkdtempSync(join(tmpdir(), 'bench-growing-alerts-'))
   const states = new Map<number, string>()
   try {
     const takenIn = await measureGrowth({
-      ...ALERTS,
+      ...ALERT_SCALE,
       name: 'taking alerts in, until each is queued',
       prepare: async (count, index) => {
         const state = mkdtempSync(join(directory, 'state-'))
         states.set(count, state)
-        const started = await start(state, sink.url, index)
-        return { run: () => acceptAlerts(started, count), close: () => stop(started) }
+        const started = await startBenchDaemon(state, sink.url, index)
+        return { run: () => acceptAlerts(started, count), close: () => stopBenchDaemon(started) }
       },
     })
     const begun = await measureGrowth({
-      ...ALERTS,
+      ...ALERT_SCALE,
       name: 'start with alerts queued',
       prepare: (count, index) => {
         const state = mkdtempSync(join(directory, 'state-'))
         cpSync(states.get(count) as string, state, { recursive: true })
-        let started: Started | undefined
+        let started: StartedDaemon | undefined
         return {
           run: async () => {
-            started = await start(state, sink.url, index)
-            await settled(started)
+            started = await startBenchDaemon(state, sink.url, index)
+            await waitForEmptyInbox(started)
           },
-          close: () => (started === undefined ? undefined : stop(started)),
+          close: () => (started === undefined ? undefined : stopBenchDaemon(started)),
         }
       },
     })
@@ -57,7 +57,7 @@ export const growingAlerts: BenchModule = async () => {
   }
 }
 
-async function start(stateDirectory: string, sink: string, index: number): Promise<Started> {
+async function startBenchDaemon(stateDirectory: string, sink: string, index: number): Promise<StartedDaemon> {
   const text = [
     `stateDirectory: ${stateDirectory}`,
     `http: { listen: 127.0.0.1, port: ${FIRST_PORT + index} }`,
@@ -72,28 +72,28 @@ async function start(stateDirectory: string, sink: string, index: number): Promi
   return started
 }
 
-async function acceptAlerts(started: Started, count: number): Promise<void> {
+async function acceptAlerts(started: StartedDaemon, count: number): Promise<void> {
   for (let from = 0; from < count; from += ALERTS_PER_POST) {
     const outcome = await started.daemon.alerting.accept(
-      Array.from({ length: ALERTS_PER_POST }, (_, at) => alertOf(from + at)),
+      Array.from({ length: ALERTS_PER_POST }, (_, at) => makeAlert(from + at)),
     )
     if (!outcome.ok) throw new Error(outcome.sentence)
   }
-  await settled(started)
+  await waitForEmptyInbox(started)
 }
 
-const alertOf = (index: number): AlertUpdate =>
+const makeAlert = (index: number): AlertUpdate =>
   alertUpdate(`Alert${Math.floor(index / ALERTS_PER_POST)}`, {
     fingerprint: index.toString(16).padStart(16, '0'),
     labels: { alertname: `Alert${Math.floor(index / ALERTS_PER_POST)}`, instance: `host${index}` },
     startsMs: Date.now(),
   })
 
-async function settled({ daemon }: Started): Promise<void> {
+async function waitForEmptyInbox({ daemon }: StartedDaemon): Promise<void> {
   while (daemon.alerting.status().inbox > 0) await sleep(10)
 }
 
-function stop(started: Started): Promise<void> {
+function stopBenchDaemon(started: StartedDaemon): Promise<void> {
   const hurry = new AbortController()
   hurry.abort()
   return started.stop(hurry.signal)

@@ -9,23 +9,23 @@ import { SystemClock } from '../../src/app/system-clock.ts'
 import { analyzeRebootFiles } from '../../src/cli/journal/judge.ts'
 import { breadcrumb } from '../../src/store/samples.ts'
 import type { BenchModule } from '../row.ts'
-import { measureGrowth, type Work } from './grown.ts'
+import { measureGrowth, type PreparedRun } from './grown.ts'
 
 /** Measures how the cost grows with the number and size of files. */
-export const growingFiles: BenchModule = async () => [
+export const benchFileScaling: BenchModule = async () => [
   await measureGrowth({
     name: 'start, until the first ON is under way',
     of: 'breadcrumbs',
     usual: 1_000,
-    prepare: start,
+    prepare: prepareStartup,
   }),
-  await measureGrowth({ name: 'why --journal', of: 'lines', usual: 20_000, prepare: why }),
+  await measureGrowth({ name: 'why --journal', of: 'lines', usual: 20_000, prepare: prepareJournalAnalysis }),
 ]
 
 /**
  * Prepares a startup with `count` breadcrumb files. The daemon reads and sorts all of them before it acts on the first.
  */
-function start(count: number): Work {
+function prepareStartup(count: number): PreparedRun {
   const directory = mkdtempSync(join(tmpdir(), 'bench-growth-'))
   mkdirSync(join(directory, 'breadcrumbs'))
   for (let index = 0; index < count; index += 1) {
@@ -49,7 +49,7 @@ function start(count: number): Work {
   }
 }
 
-function why(count: number): Work {
+function prepareJournalAnalysis(count: number): PreparedRun {
   const directory = mkdtempSync(join(tmpdir(), 'bench-growth-'))
   const journal = join(directory, 'journal.txt')
   const lines = Array.from({ length: count }, (_, index) => {

@@ -1,6 +1,6 @@
 import { collectGarbage } from '../collect.ts'
-import { medianPair, type Pair } from '../median.ts'
-import { atMost, type BenchRow } from '../row.ts'
+import { type MeasurementPair, medianPair } from '../median.ts'
+import { type BenchRow, rowWithMaxRatio } from '../row.ts'
 
 /** The maximum slowdown allowed for a tenfold larger input. Quadratic growth would cause a slowdown of 100. */
 const MAX_GROWTH = 15
@@ -13,7 +13,7 @@ const PAIRS_BEFORE_FAILURE = 5
  * Work that is faster than this is repeated within one measurement, so that a single garbage collection does not
  * dominate it.
  */
-const MIN_MS = 40
+const MIN_MEASUREMENT_MS = 40
 const REPEATS = 4
 
 /** A benchmark that can run at different sizes. `prepare` sets up one run and returns the work to measure. */
@@ -23,10 +23,10 @@ export type ScalingBenchmark = {
   readonly of: string
   readonly usual: number
   /** `index` distinguishes the runs that are prepared together. */
-  readonly prepare: (size: number, index: number) => Work | Promise<Work>
+  readonly prepare: (size: number, index: number) => PreparedRun | Promise<PreparedRun>
 }
 
-export type Work = { readonly run: () => unknown; readonly close?: () => unknown }
+export type PreparedRun = { readonly run: () => unknown; readonly close?: () => unknown }
 
 /**
  * Compares the cost at ten times the usual size with the cost at the usual size, in CPU time of this thread. It
@@ -37,15 +37,15 @@ export type Work = { readonly run: () => unknown; readonly close?: () => unknown
 export async function measureGrowth({ name, of, usual, prepare }: ScalingBenchmark): Promise<BenchRow> {
   // The first run is a warm-up, so that JIT compilation is not measured.
   await measureBatch(prepare, usual, 1)
-  const count = (await measureBatch(prepare, usual, 1)) * SCALE_FACTOR < MIN_MS ? REPEATS : 1
+  const count = (await measureBatch(prepare, usual, 1)) * SCALE_FACTOR < MIN_MEASUREMENT_MS ? REPEATS : 1
   const title = `${name}, ${(usual * SCALE_FACTOR).toLocaleString('en')} ${of} (peer: ${usual.toLocaleString('en')})`
   const endMs = performance.now() + BUDGET_MS
-  const pairs: Pair[] = []
+  const pairs: MeasurementPair[] = []
   for (;;) {
     const ours = (await measureBatch(prepare, usual * SCALE_FACTOR, count)) / count
     const peer = (await measureBatch(prepare, usual, count * SCALE_FACTOR)) / (count * SCALE_FACTOR)
     pairs.push({ ours, peer })
-    const row = atMost(MAX_GROWTH, { name: title, ...medianPair(pairs), unit: 'CPU ms' })
+    const row = rowWithMaxRatio(MAX_GROWTH, { name: title, ...medianPair(pairs), unit: 'CPU ms' })
     if (performance.now() >= endMs && (row.ok || pairs.length >= PAIRS_BEFORE_FAILURE)) return row
   }
 }
@@ -54,10 +54,10 @@ export async function measureGrowth({ name, of, usual, prepare }: ScalingBenchma
  * The objects of the last run are kept alive through the next garbage collection. Otherwise V8 would free their hidden
  * classes and compiled code, and the next measurement would include recompiling it.
  */
-const lastRun: { works?: readonly Work[] } = {}
+const lastRun: { works?: readonly PreparedRun[] } = {}
 
 async function measureBatch(prepare: ScalingBenchmark['prepare'], size: number, count: number): Promise<number> {
-  const works: Work[] = []
+  const works: PreparedRun[] = []
   for (let index = 0; index < count; index += 1) works.push(await prepare(size, index))
   collectGarbage()
   const before = process.threadCpuUsage()

@@ -5,44 +5,44 @@ import { parseSituation } from '../../src/api/situation.ts'
 import { renderPlan } from '../../src/cli/render/plan.ts'
 import { renderStatus } from '../../src/cli/render/status.ts'
 import { painter } from '../../src/cli/text/paint.ts'
-import { planSituation } from '../../src/core/plan/plan.ts'
+import { previewNextDecision } from '../../src/core/plan/plan.ts'
 import { situationOf } from '../../src/core/plan/situation.ts'
 import { createMetrics } from '../../src/http/metrics/metrics.ts'
 import { statusOf } from '../../src/http/views/status.ts'
 import { openStore } from '../../src/store/open.ts'
-import { calibrated } from '../calibration.ts'
+import { calibratedRow } from '../calibration.ts'
 import type { BenchModule, BenchRow } from '../row.ts'
 import { measureGrowth, memoizeBySize, type ScalingBenchmark } from './grown.ts'
-import { configurationOf, LargeSite, LargeSiteDaemon, textOf } from './site.ts'
+import { LargeSite, LargeSiteDaemon, largeSiteYaml, parseConfigOrThrow } from './site.ts'
 
-const HOSTS = { of: 'hosts', usual: 500 }
+const HOST_SCALE = { of: 'hosts', usual: 500 }
 /** This many failed probe rounds are enough to mark each host as down and to run its safety checks a few times. */
 const FAILED_ROUNDS = 5
-const CANVAS = { paint: painter(false), columns: 100 }
+const RENDER_OPTIONS = { paint: painter(false), columns: 100 }
 
-const textFor = memoizeBySize(textOf)
-const configurationFor = memoizeBySize((size, index) => configurationOf(textFor(size, index)))
-const aliveAt = memoizeBySize(async (size, index) => {
-  const site = LargeSite.of(configurationFor(size, index))
+const cachedConfigYaml = memoizeBySize(largeSiteYaml)
+const cachedConfiguration = memoizeBySize((size, index) => parseConfigOrThrow(cachedConfigYaml(size, index)))
+const siteWithAllHostsUp = memoizeBySize(async (size, index) => {
+  const site = LargeSite.of(cachedConfiguration(size, index))
   site.start()
-  site.lookAtDevices()
+  site.pollDevices()
   for (let round = 0; round < 5; round += 1) await site.round('life')
   return site
 })
-const deadAt = memoizeBySize(async (size, index) => {
-  const site = (await aliveAt(size, index)).copy()
+const siteWithAllHostsDown = memoizeBySize(async (size, index) => {
+  const site = (await siteWithAllHostsUp(size, index)).copy()
   for (let round = 0; round < FAILED_ROUNDS; round += 1) await site.round('silence')
   return site
 })
 
 /** The benchmarks whose cost grows with the number of hosts. */
-const PARTS: readonly (Omit<ScalingBenchmark, 'of' | 'usual'> & { readonly limitMs?: number })[] = [
-  { name: 'reading the configuration', prepare: (size) => ({ run: () => configurationOf(textFor(size)) }) },
+const BENCHMARKS: readonly (Omit<ScalingBenchmark, 'of' | 'usual'> & { readonly limitMs?: number })[] = [
+  { name: 'reading the configuration', prepare: (size) => ({ run: () => parseConfigOrThrow(cachedConfigYaml(size)) }) },
   {
     name: 'start',
     prepare: (size, index) =>
       withStore(() => {
-        const site = LargeSite.of(configurationFor(size, index))
+        const site = LargeSite.of(cachedConfiguration(size, index))
         return [site, () => site.start()]
       }),
   },
@@ -50,9 +50,9 @@ const PARTS: readonly (Omit<ScalingBenchmark, 'of' | 'usual'> & { readonly limit
     name: 'a check of each power device',
     prepare: (size, index) =>
       withStore(() => {
-        const site = LargeSite.of(configurationFor(size, index))
+        const site = LargeSite.of(cachedConfiguration(size, index))
         site.start()
-        return [site, () => site.lookAtDevices()]
+        return [site, () => site.pollDevices()]
       }),
   },
   {
@@ -60,7 +60,7 @@ const PARTS: readonly (Omit<ScalingBenchmark, 'of' | 'usual'> & { readonly limit
     limitMs: 100,
     prepare: (size, index) =>
       withStore(async () => {
-        const site = (await aliveAt(size, index)).copy()
+        const site = (await siteWithAllHostsUp(size, index)).copy()
         return [site, () => site.round('life')]
       }),
   },
@@ -68,7 +68,7 @@ const PARTS: readonly (Omit<ScalingBenchmark, 'of' | 'usual'> & { readonly limit
     name: `${FAILED_ROUNDS} rounds in which all die`,
     prepare: (size, index) =>
       withStore(async () => {
-        const site = (await aliveAt(size, index)).copy()
+        const site = (await siteWithAllHostsUp(size, index)).copy()
         return [
           site,
           async () => {
@@ -82,44 +82,44 @@ const PARTS: readonly (Omit<ScalingBenchmark, 'of' | 'usual'> & { readonly limit
     limitMs: 500,
     prepare: (size, index) =>
       withStore(async () => {
-        const site = (await deadAt(size, index)).copy()
+        const site = (await siteWithAllHostsDown(size, index)).copy()
         return [site, () => site.round('silence')]
       }),
   },
   {
     name: 'plan FILE, all dead',
     prepare: async (size, index) => {
-      const site = await deadAt(size, index)
+      const site = await siteWithAllHostsDown(size, index)
       const text = JSON.stringify(situationOf(site.state, site.now()))
-      return { run: () => planned(text) }
+      return { run: () => renderPlanFromJson(text) }
     },
   },
   {
     name: '/metrics, all dead',
     prepare: async (size, index) => {
-      const metrics = createMetrics(new LargeSiteDaemon((await deadAt(size, index)).copy()))
+      const metrics = createMetrics(new LargeSiteDaemon((await siteWithAllHostsDown(size, index)).copy()))
       return { run: () => metrics.scrape(), close: () => metrics.close() }
     },
   },
   {
     name: 'status, all dead',
     prepare: async (size, index) => {
-      const daemon = new LargeSiteDaemon((await deadAt(size, index)).copy())
-      return { run: () => renderStatus(JSON.parse(JSON.stringify(statusOf(daemon, []))), CANVAS) }
+      const daemon = new LargeSiteDaemon((await siteWithAllHostsDown(size, index)).copy())
+      return { run: () => renderStatus(JSON.parse(JSON.stringify(statusOf(daemon, []))), RENDER_OPTIONS) }
     },
   },
 ]
 
-function planned(text: string): string {
+function renderPlanFromJson(text: string): string {
   const parsed = parseSituation(JSON.parse(text))
   if (!parsed.ok) throw new Error(parsed.sentences.join('; '))
-  return renderPlan(planSituation(parsed.situation), CANVAS)
+  return renderPlan(previewNextDecision(parsed.situation), RENDER_OPTIONS)
 }
 
-type Prepared = [site: LargeSite, run: () => unknown]
+type SiteAndRun = [site: LargeSite, run: () => unknown]
 
 /** Attaches an on-disk store to the site, because the daemon writes each decision to disk. */
-async function withStore(make: () => Prepared | Promise<Prepared>) {
+async function withStore(make: () => SiteAndRun | Promise<SiteAndRun>) {
   const directory = mkdtempSync(join(tmpdir(), 'bench-growth-'))
   const [site, run] = await make()
   const opening = openStore({ directory, now: () => site.now() })
@@ -134,12 +134,12 @@ async function withStore(make: () => Prepared | Promise<Prepared>) {
   }
 }
 
-export const growingHosts: BenchModule = async () => {
+export const benchHostScaling: BenchModule = async () => {
   const rows: BenchRow[] = []
-  for (const { limitMs, ...part } of PARTS) {
-    const row = await measureGrowth({ ...HOSTS, ...part })
+  for (const { limitMs, ...part } of BENCHMARKS) {
+    const row = await measureGrowth({ ...HOST_SCALE, ...part })
     rows.push(row)
-    if (limitMs !== undefined) rows.push(calibrated(`${part.name}, 5,000 hosts`, row.ours, limitMs, row.unit))
+    if (limitMs !== undefined) rows.push(calibratedRow(`${part.name}, 5,000 hosts`, row.ours, limitMs, row.unit))
   }
   return rows
 }

@@ -1,11 +1,16 @@
 // This program runs one scaling benchmark, as in `main.ts hosts`, and prints its rows as JSON.
-import { growingAlerts } from './alerts.ts'
-import { growingClusters } from './clusters.ts'
-import { growingFiles } from './files.ts'
-import { growingHosts } from './hosts.ts'
+import { benchAlertScaling } from './alerts.ts'
+import { benchClusterScaling } from './clusters.ts'
+import { benchFileScaling } from './files.ts'
+import { benchHostScaling } from './hosts.ts'
 
-const PARTS = { hosts: growingHosts, clusters: growingClusters, alerts: growingAlerts, files: growingFiles }
+const BENCHMARKS = {
+  hosts: benchHostScaling,
+  clusters: benchClusterScaling,
+  alerts: benchAlertScaling,
+  files: benchFileScaling,
+}
 
-const part = PARTS[process.argv[2] as keyof typeof PARTS]
-console.log(JSON.stringify(await part()))
+const selectedBenchmark = BENCHMARKS[process.argv[2] as keyof typeof BENCHMARKS]
+console.log(JSON.stringify(await selectedBenchmark()))
 process.exit(0)

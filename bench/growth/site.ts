@@ -1,4 +1,4 @@
-import { targetsOf } from '../../src/app/assemble.ts'
+import { probeTargetsOf } from '../../src/app/assemble.ts'
 import { loadConfiguration } from '../../src/app/configuration/load.ts'
 import type { Configuration } from '../../src/config/configuration.ts'
 import { toPolicy } from '../../src/config/policy.ts'
@@ -16,10 +16,10 @@ import type { Journal } from '../../src/ports/journal.ts'
 import type { Probe } from '../../src/ports/probe.ts'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
 
-const OUTLETS = 24
-const CLUSTER = 20
+const OUTLETS_PER_STRIP = 24
+const SMALL_CLUSTER_SIZE = 20
 const INTERVAL_MS = 30_000
-const WATTS = 80
+const WATTS_PER_HOST = 80
 
 /**
  * Returns the configuration of a large site. Half of the hosts are in one cluster and the rest in many small ones. Each
@@ -27,9 +27,9 @@ const WATTS = 80
  * device or cluster. Each `site` has different host names, because V8 interns equal strings and ten small sites would
  * otherwise benefit from the CPU cache.
  */
-export function textOf(hosts: number, site = 0): string {
+export function largeSiteYaml(hosts: number, site = 0): string {
   const indexes = Array.from({ length: hosts }, (_, index) => index)
-  const strips = indexes.slice(0, Math.ceil(hosts / OUTLETS))
+  const strips = indexes.slice(0, Math.ceil(hosts / OUTLETS_PER_STRIP))
   return [
     'mode: act',
     'references: [{ name: gateway, address: 192.0.2.254 }]',
@@ -42,15 +42,15 @@ export function textOf(hosts: number, site = 0): string {
     ),
     'hosts:',
     ...indexes.map((host) => {
-      const cluster = host % 2 === 0 ? 'main' : `small${Math.floor(host / 2 / CLUSTER)}`
-      const power = `[{ device: strip${Math.floor(host / OUTLETS)}, outlet: ${host % OUTLETS} }]`
+      const cluster = host % 2 === 0 ? 'main' : `small${Math.floor(host / 2 / SMALL_CLUSTER_SIZE)}`
+      const power = `[{ device: strip${Math.floor(host / OUTLETS_PER_STRIP)}, outlet: ${host % OUTLETS_PER_STRIP} }]`
       return `  - { name: site${site}-host${host}, address: 10.${host >> 16}.${(host >> 8) & 255}.${host & 255}, cluster: ${cluster}, power: ${power}, fallback: [{ device: bmc${host} }] }`
     }),
     '',
   ].join('\n')
 }
 
-export function configurationOf(text: string): Configuration {
+export function parseConfigOrThrow(text: string): Configuration {
   const loaded = loadConfiguration({ text, env: {} })
   if (!loaded.ok)
     throw new Error(
@@ -62,38 +62,38 @@ export function configurationOf(text: string): Configuration {
   return loaded.configuration
 }
 
-const NO_DISK: Journal = { load: () => EMPTY_SNAPSHOT, commit: () => ({ ok: true }), close: () => {} }
+const NO_OP_JOURNAL: Journal = { load: () => EMPTY_SNAPSHOT, commit: () => ({ ok: true }), close: () => {} }
 
-const atMs = (monoMs: number): At => ({ wallMs: 1_700_000_000_000 + monoMs, bootId: 'boot', monoMs })
+const timestampAt = (monoMs: number): At => ({ wallMs: 1_700_000_000_000 + monoMs, bootId: 'boot', monoMs })
 
 /**
  * Runs the daemon's probe rounds without a network. Each probe returns immediately, and the reference target always
  * responds.
  */
-class InstantProbing {
+class InstantProber {
   readonly #rounds: ProbeRounds
-  #says: 'life' | 'silence' = 'life'
-  #now = atMs(0)
+  #probeResult: 'life' | 'silence' = 'life'
+  #now = timestampAt(0)
 
   constructor(configuration: Configuration) {
-    const targets = targetsOf(configuration)
-    const probes = Object.fromEntries(targets.map(({ kind, proves }) => [kind, this.#probe(kind, proves)]))
+    const targets = probeTargetsOf(configuration)
+    const probes = Object.fromEntries(targets.map(({ kind, proves }) => [kind, this.#createFakeProbe(kind, proves)]))
     const clock = { now: () => this.#now, pace: 1, sleep: async () => {} }
     this.#rounds = new ProbeRounds({ targets, probes, clock, vantage: 'here' })
   }
 
   ask(round: number, says: 'life' | 'silence', now: At): Promise<readonly Evidence[]> {
-    this.#says = says
+    this.#probeResult = says
     this.#now = now
     return this.#rounds.ask(round, INTERVAL_MS, new AbortController().signal)
   }
 
-  #probe(kind: string, proves: Evidence['proves']): Probe {
+  #createFakeProbe(kind: string, proves: Evidence['proves']): Probe {
     return {
       kind,
       round: async (targets) =>
         targets.map(({ id }) => {
-          const says = id.startsWith(REFERENCE_PREFIX) ? 'life' : this.#says
+          const says = id.startsWith(REFERENCE_PREFIX) ? 'life' : this.#probeResult
           return { id, says, proves: says === 'life' ? proves : 'none', durationMs: 1, detail: says }
         }),
       close: async () => {},
@@ -106,22 +106,22 @@ class InstantProbing {
  * state.
  */
 export class LargeSite {
-  readonly #probing: InstantProbing
-  #memory: StateKeeper
+  readonly #prober: InstantProber
+  #stateKeeper: StateKeeper
   #nowMs: number
   #round: number
 
-  private constructor(probing: InstantProbing, state: State, nowMs: number, round: number) {
-    this.#probing = probing
-    this.#memory = new StateKeeper(NO_DISK, state)
+  private constructor(probing: InstantProber, state: State, nowMs: number, round: number) {
+    this.#prober = probing
+    this.#stateKeeper = new StateKeeper(NO_OP_JOURNAL, state)
     this.#nowMs = nowMs
     this.#round = round
   }
 
   static of(configuration: Configuration): LargeSite {
     return new LargeSite(
-      new InstantProbing(configuration),
-      initialState(EMPTY_SNAPSHOT, toPolicy(configuration), atMs(0)),
+      new InstantProber(configuration),
+      initialState(EMPTY_SNAPSHOT, toPolicy(configuration), timestampAt(0)),
       0,
       0,
     )
@@ -132,25 +132,25 @@ export class LargeSite {
   }
 
   get state(): State {
-    return this.#memory.state
+    return this.#stateKeeper.state
   }
 
   now(): At {
-    return atMs(this.#nowMs)
+    return timestampAt(this.#nowMs)
   }
 
   /** Returns an independent copy of the site. */
   copy(): LargeSite {
-    return new LargeSite(this.#probing, this.state, this.#nowMs, this.#round)
+    return new LargeSite(this.#prober, this.state, this.#nowMs, this.#round)
   }
 
   /** Writes all further decisions to `journal`. */
   writeTo(journal: Journal): void {
-    this.#memory = new StateKeeper(journal, this.state)
+    this.#stateKeeper = new StateKeeper(journal, this.state)
   }
 
   take(input: Input): void {
-    this.#memory.take(decide(this.state, input, this.now()))
+    this.#stateKeeper.take(decide(this.state, input, this.now()))
   }
 
   start(): void {
@@ -161,10 +161,10 @@ export class LargeSite {
    * Reports the readings of all power devices in one batch, as the daemon does in its first minute if processing is
    * slow.
    */
-  lookAtDevices(): void {
+  pollDevices(): void {
     const looks = this.policy.devices.map(({ name: device, outlets }): DevicePoll => {
       const readings = Object.fromEntries(
-        outlets.map(({ outlet }) => [outlet, { state: 'on' as const, watts: WATTS, at: this.now() }]),
+        outlets.map(({ outlet }) => [outlet, { state: 'on' as const, watts: WATTS_PER_HOST, at: this.now() }]),
       )
       return { kind: 'device-read', device, identity: { deviceId: device, model: 'M' }, readings, areAll: true }
     })
@@ -174,7 +174,7 @@ export class LargeSite {
   async round(says: 'life' | 'silence'): Promise<void> {
     this.#nowMs += INTERVAL_MS
     this.#round += 1
-    const evidence = await this.#probing.ask(this.#round, says, this.now())
+    const evidence = await this.#prober.ask(this.#round, says, this.now())
     this.take({ kind: 'round', round: this.#round, evidence })
   }
 }

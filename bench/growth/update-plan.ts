@@ -7,7 +7,7 @@ import { memoizeBySize, type ScalingBenchmark } from './grown.ts'
 /**
  * Returns the data that `updates plan` reads from three nodes with `count` guests, a fifth of which are managed by HA.
  */
-const questionAt = memoizeBySize((count): UpdateForecastInput => {
+const forecastInputForGuestCount = memoizeBySize((count): UpdateForecastInput => {
   const guests = Array.from({ length: count }, (_, index) => ({
     vmid: 100 + index,
     name: `vm${index}`,
@@ -27,12 +27,12 @@ const questionAt = memoizeBySize((count): UpdateForecastInput => {
   return { ...made, state, observation, now }
 })
 
-export const UPDATE_PLAN: ScalingBenchmark = {
+export const UPDATE_PLAN_BENCHMARK: ScalingBenchmark = {
   name: 'the plan of a rolling update',
   of: 'guests',
   usual: 200,
   prepare: (guests) => {
-    const question = structuredClone(questionAt(guests))
+    const question = structuredClone(forecastInputForGuestCount(guests))
     return { run: () => forecastUpdate(question) }
   },
 }

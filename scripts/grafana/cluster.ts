@@ -1,5 +1,5 @@
-import { dashboard, labelVariable } from './dashboard.ts'
-import { bars, lines, type Size, stat, table, timeline } from './panels.ts'
+import { buildDashboard, labelVariable } from './dashboard.ts'
+import { barGaugePanel, type PanelSize, statPanel, tablePanel, timelinePanel, timeSeriesPanel } from './panels.ts'
 
 const CLUSTER_SELECTOR = '{cluster="$cluster"}'
 const NODE_SELECTOR = '{cluster="$cluster",node=~"$node"}'
@@ -9,28 +9,28 @@ const NODE_SELECTOR = '{cluster="$cluster",node=~"$node"}'
  * the cluster, because two clusters may have nodes with the same name. If each node is scraped separately, any target
  * is used.
  */
-const pve = (metric: string, which: string) =>
+const pveMetric = (metric: string, which: string) =>
   `(pve_${metric}{instance="$cluster",${which}} or on (id) pve_${metric}{${which}})`
 
 const nodeMetric = (metric: string) =>
-  `max by (node) (label_replace(${pve(metric, 'id=~"node/($node)"')}, "node", "$1", "id", "node/(.+)"))`
+  `max by (node) (label_replace(${pveMetric(metric, 'id=~"node/($node)"')}, "node", "$1", "id", "node/(.+)"))`
 
-const CORES = nodeMetric('cpu_usage_limit')
-const CPU = nodeMetric('cpu_usage_ratio')
+const NODE_CORES = nodeMetric('cpu_usage_limit')
+const NODE_CPU_USAGE = nodeMetric('cpu_usage_ratio')
 const MEMORY_USED = nodeMetric('memory_usage_bytes')
-const MEMORY = nodeMetric('memory_size_bytes')
+const MEMORY_TOTAL = nodeMetric('memory_size_bytes')
 
 /** Adds the guest's name to each series, and keeps only the guests on the chosen nodes. */
 const guestMetric = (value: string) =>
-  `max by (id, name) (${value} * on (instance, id) group_left (name) ${pve('guest_info', 'node=~"$node"')})`
+  `max by (id, name) (${value} * on (instance, id) group_left (name) ${pveMetric('guest_info', 'node=~"$node"')})`
 
 const guestThroughput = (metric: string) => `sum(${guestMetric(`rate(pve_${metric}_total[$__rate_interval])`)})`
 
-const STAT_SIZE: Size = { width: 6, height: 4 }
-const HALF: Size = { width: 12, height: 8 }
-const LOAD = ['green', [0.8, 'orange'], [0.95, 'red']] as const
+const STAT_SIZE: PanelSize = { width: 6, height: 4 }
+const HALF_WIDTH: PanelSize = { width: 12, height: 8 }
+const LOAD_THRESHOLDS = ['green', [0.8, 'orange'], [0.95, 'red']] as const
 
-export const clusterDashboard = dashboard({
+export const clusterDashboard = buildDashboard({
   uid: 'proxmox-watchdog-cluster',
   title: 'Proxmox cluster',
   about: 'The quorum margin of the cluster, and the state and load of its nodes, guests and storage.',
@@ -46,19 +46,19 @@ export const clusterDashboard = dashboard({
   sections: [
     {
       panels: [
-        stat('Tolerated node failures', STAT_SIZE, {
+        statPanel('Tolerated node failures', STAT_SIZE, {
           about: 'How many more nodes can fail in the worst case without the cluster losing quorum.',
           queries: [{ expr: `min(proxmox_watchdog_cluster_quorum_margin${CLUSTER_SELECTOR})` }],
           steps: ['red', [1, 'green']],
           runbook: ['PveMarginZero'],
         }),
-        stat('Quorum', STAT_SIZE, {
+        statPanel('Quorum', STAT_SIZE, {
           about: 'Without quorum nothing can be started or changed, and HA resets the nodes.',
           queries: [{ expr: `max(proxmox_watchdog_cluster_quorate${CLUSTER_SELECTOR})` }],
           states: { 1: ['Yes', 'green'], 0: ['Lost', 'red'] },
           runbook: ['PveQuorumLost'],
         }),
-        stat('Nodes offline', STAT_SIZE, {
+        statPanel('Nodes offline', STAT_SIZE, {
           about: 'Nodes that are offline in their cluster now.',
           queries: [
             { expr: `count(max by (node) (proxmox_watchdog_cluster_node_online${NODE_SELECTOR}) == 0) or vector(0)` },
@@ -66,26 +66,26 @@ export const clusterDashboard = dashboard({
           steps: ['green', [1, 'red']],
           runbook: ['PveNodeOffline'],
         }),
-        stat('Running guests', STAT_SIZE, {
+        statPanel('Running guests', STAT_SIZE, {
           about: 'Virtual machines and containers.',
           queries: [{ expr: `sum(max by (guest) (proxmox_watchdog_cluster_guest_running${NODE_SELECTOR}))` }],
           runbook: ['PveGuestDown'],
         }),
-        stat('CPU', STAT_SIZE, {
+        statPanel('CPU', STAT_SIZE, {
           about: 'CPU usage across all cores of the selected nodes.',
-          queries: [{ expr: `sum(${CPU} * ${CORES}) / sum(${CORES})` }],
+          queries: [{ expr: `sum(${NODE_CPU_USAGE} * ${NODE_CORES}) / sum(${NODE_CORES})` }],
           unit: 'percentunit',
           decimals: 0,
-          steps: LOAD,
+          steps: LOAD_THRESHOLDS,
         }),
-        stat('Memory', STAT_SIZE, {
+        statPanel('Memory', STAT_SIZE, {
           about: 'Memory usage across the selected nodes.',
-          queries: [{ expr: `sum(${MEMORY_USED}) / sum(${MEMORY})` }],
+          queries: [{ expr: `sum(${MEMORY_USED}) / sum(${MEMORY_TOTAL})` }],
           unit: 'percentunit',
           decimals: 0,
-          steps: LOAD,
+          steps: LOAD_THRESHOLDS,
         }),
-        stat('Fullest storage', STAT_SIZE, {
+        statPanel('Fullest storage', STAT_SIZE, {
           about: 'The usage of the fullest storage.',
           queries: [{ expr: `max(proxmox_watchdog_cluster_storage_used_ratio${NODE_SELECTOR})` }],
           unit: 'percentunit',
@@ -93,7 +93,7 @@ export const clusterDashboard = dashboard({
           steps: ['green', [0.8, 'orange'], [0.9, 'red']],
           runbook: ['PveStorageFull'],
         }),
-        stat('Guests without backup', STAT_SIZE, {
+        statPanel('Guests without backup', STAT_SIZE, {
           about: 'Guests that no enabled backup job covers.',
           queries: [
             {
@@ -108,37 +108,37 @@ export const clusterDashboard = dashboard({
     {
       title: 'Load',
       panels: [
-        lines(
+        timeSeriesPanel(
           'CPU',
           { width: 24, height: 10 },
           {
             about: 'CPU usage of each node, and of the whole cluster weighted by cores.',
             queries: [
-              { expr: `sum(${CPU} * ${CORES}) / sum(${CORES})`, legend: 'cluster' },
-              { expr: CPU, legend: '{{node}}' },
+              { expr: `sum(${NODE_CPU_USAGE} * ${NODE_CORES}) / sum(${NODE_CORES})`, legend: 'cluster' },
+              { expr: NODE_CPU_USAGE, legend: '{{node}}' },
             ],
             unit: 'percentunit',
             min: 0,
             colours: { cluster: 'text' },
           },
         ),
-        lines('Memory', HALF, {
+        timeSeriesPanel('Memory', HALF_WIDTH, {
           about: 'Memory usage of each node.',
-          queries: [{ expr: `${MEMORY_USED} / ${MEMORY}`, legend: '{{node}}' }],
+          queries: [{ expr: `${MEMORY_USED} / ${MEMORY_TOTAL}`, legend: '{{node}}' }],
           unit: 'percentunit',
           min: 0,
           max: 1,
         }),
-        bars('Busiest guests', HALF, {
+        barGaugePanel('Busiest guests', HALF_WIDTH, {
           about: 'The ten guests with the highest CPU usage at the end of the time range, relative to their cores.',
           queries: [{ expr: `topk(10, ${guestMetric('pve_cpu_usage_ratio')})`, legend: '{{name}}' }],
           unit: 'percentunit',
           decimals: 0,
           min: 0,
           max: 1,
-          steps: LOAD,
+          steps: LOAD_THRESHOLDS,
         }),
-        lines('Guest network traffic', HALF, {
+        timeSeriesPanel('Guest network traffic', HALF_WIDTH, {
           about: 'The total network traffic of all guests.',
           queries: [
             { expr: guestThroughput('network_receive_bytes'), legend: 'received' },
@@ -147,7 +147,7 @@ export const clusterDashboard = dashboard({
           unit: 'Bps',
           min: 0,
         }),
-        lines('Guest disk I/O', HALF, {
+        timeSeriesPanel('Guest disk I/O', HALF_WIDTH, {
           about: 'The total disk throughput of all guests.',
           queries: [
             { expr: guestThroughput('disk_read_bytes'), legend: 'read' },
@@ -161,9 +161,9 @@ export const clusterDashboard = dashboard({
     {
       title: 'Margin',
       panels: [
-        lines(
+        timeSeriesPanel(
           'Votes',
-          HALF,
+          HALF_WIDTH,
           {
             about: 'Quorum is lost when fewer votes are present than needed.',
             queries: [
@@ -177,7 +177,7 @@ export const clusterDashboard = dashboard({
           },
           { steps: true },
         ),
-        timeline('Members', HALF, {
+        timelinePanel('Members', HALF_WIDTH, {
           about: 'Which nodes were members of the cluster.',
           queries: [
             { expr: `max by (node) (proxmox_watchdog_cluster_node_online${NODE_SELECTOR})`, legend: '{{node}}' },
@@ -185,7 +185,7 @@ export const clusterDashboard = dashboard({
           states: { 1: ['online', 'green'], 0: ['offline', 'red'] },
           runbook: ['PveNodeOffline'],
         }),
-        lines('Storage', HALF, {
+        timeSeriesPanel('Storage', HALF_WIDTH, {
           about: 'Usage of each storage. For local storage, the fullest node is shown.',
           queries: [
             {
@@ -199,16 +199,16 @@ export const clusterDashboard = dashboard({
           steps: ['transparent', [0.9, 'red']],
           runbook: ['PveStorageFull'],
         }),
-        nodes(HALF),
+        nodesTable(HALF_WIDTH),
       ],
     },
   ],
 })
 
-function nodes(size: Size) {
+function nodesTable(size: PanelSize) {
   const yes = { 1: ['yes', 'orange'], 0: ['no', 'text'] } as const
   const own = (metric: string) => ({ expr: `max by (node) (${metric}${NODE_SELECTOR})` })
-  return table('Nodes', size, {
+  return tablePanel('Nodes', size, {
     about: 'The state of each node at the end of the time range.',
     queries: [
       own('proxmox_watchdog_cluster_node_online'),

@@ -1,56 +1,64 @@
-import { DATA_SOURCE, link, type SizedPanel } from './panels.ts'
+import { DATA_SOURCE, linkWithDefaults, type SizedPanel } from './panels.ts'
 import type { Dashboard, Panel, Variable } from './schema.ts'
 
 /** This is the schema of Grafana 10.3. Later versions migrate it on load, whereas 10.3 cannot load a newer schema. */
 const SCHEMA_VERSION = 39
-const COLUMNS = 24
-const TAG = 'proxmox-watchdog'
+const GRID_COLUMNS = 24
+const DASHBOARD_TAG = 'proxmox-watchdog'
 
-export type Section = { readonly title?: string; readonly panels: readonly SizedPanel[] }
+export type DashboardSection = { readonly title?: string; readonly panels: readonly SizedPanel[] }
 
 export type DashboardSpec = {
   readonly uid: string
   readonly title: string
   readonly about: string
   readonly variables: readonly Variable[]
-  readonly sections: readonly Section[]
+  readonly sections: readonly DashboardSection[]
 }
 
 /**
  * Builds an importable dashboard. It lays out the panels and adds the links, annotations and variables that all
  * dashboards share.
  */
-export function dashboard({ uid, title, about, variables, sections }: DashboardSpec): Dashboard {
+export function buildDashboard({ uid, title, about, variables, sections }: DashboardSpec): Dashboard {
   return {
     uid,
     title,
     description: about,
-    tags: [TAG],
+    tags: [DASHBOARD_TAG],
     schemaVersion: SCHEMA_VERSION,
     editable: true,
     graphTooltip: 1,
     time: { from: 'now-24h', to: 'now' },
     refresh: '1m',
-    links: [link({ title: 'Proxmox watchdog', type: 'dashboards', tags: [TAG], includeVars: true, keepTime: true })],
+    links: [
+      linkWithDefaults({
+        title: 'Proxmox watchdog',
+        type: 'dashboards',
+        tags: [DASHBOARD_TAG],
+        includeVars: true,
+        keepTime: true,
+      }),
+    ],
     annotations: { list: ANNOTATIONS },
-    templating: { list: [DATA_SOURCE_VARIABLE, ...variables, RUNBOOK] },
+    templating: { list: [DATA_SOURCE_VARIABLE, ...variables, RUNBOOK_VARIABLE] },
     panels: layOutPanels(sections),
   }
 }
 
 /** Lays out panels from left to right, and starts a new row when a panel does not fit. */
-function layOutPanels(sections: readonly Section[]): Panel[] {
+function layOutPanels(sections: readonly DashboardSection[]): Panel[] {
   const placed: Panel[] = []
   let top = 0
   for (const { title, panels } of sections) {
     if (title !== undefined) {
-      placed.push({ ...heading(title), id: placed.length + 1, gridPos: { x: 0, y: top, w: COLUMNS, h: 1 } })
+      placed.push({ ...headingRow(title), id: placed.length + 1, gridPos: { x: 0, y: top, w: GRID_COLUMNS, h: 1 } })
       top += 1
     }
     let x = 0
     let lineHeight = 0
     for (const { panel, width, height } of panels) {
-      if (x + width > COLUMNS) {
+      if (x + width > GRID_COLUMNS) {
         top += lineHeight
         x = 0
         lineHeight = 0
@@ -64,7 +72,7 @@ function layOutPanels(sections: readonly Section[]): Panel[] {
   return placed
 }
 
-const heading = (title: string) => ({ type: 'row', title, collapsed: false, panels: [] })
+const headingRow = (title: string) => ({ type: 'row', title, collapsed: false, panels: [] })
 
 const DATA_SOURCE_VARIABLE: Variable = {
   name: 'datasource',
@@ -75,7 +83,7 @@ const DATA_SOURCE_VARIABLE: Variable = {
 }
 
 /** The path matches `runbook_url` in the alert rules, so that one search and replace updates both. */
-const RUNBOOK: Variable = {
+const RUNBOOK_VARIABLE: Variable = {
   name: 'runbook',
   description: 'Where you read the runbook',
   type: 'constant',

@@ -1,4 +1,4 @@
-import type { FieldConfig, Kinds, Link, Panel, Transformation } from './schema.ts'
+import type { FieldConfig, Link, Panel, PanelTypes, Transformation } from './schema.ts'
 
 /** A PromQL query. Its legend names each series by its labels, such as `{{host}}`. */
 export type Query = { readonly expr: string; readonly legend?: string }
@@ -6,10 +6,10 @@ export type Query = { readonly expr: string; readonly legend?: string }
 /** Colour thresholds: the base colour, followed by pairs of a lower bound and a colour. */
 export type Thresholds = readonly [string, ...(readonly [number, string])[]]
 /** Maps numeric state values to their text and colour. */
-export type States = Readonly<Record<string, readonly [text: string, colour: string]>>
+export type StateMappings = Readonly<Record<string, readonly [text: string, colour: string]>>
 
 /** The width is in columns of the 24-column grid, and the height in rows of 38 pixels. */
-export type Size = { readonly width: number; readonly height: number }
+export type PanelSize = { readonly width: number; readonly height: number }
 
 export type FieldOptions = {
   readonly unit?: string
@@ -19,7 +19,7 @@ export type FieldOptions = {
   /** The text to show instead of "No data". */
   readonly nothing?: string
   readonly steps?: Thresholds
-  readonly states?: States
+  readonly states?: StateMappings
   /** Fixed colours for individual series, keyed by legend. */
   readonly colours?: Readonly<Record<string, string>>
 }
@@ -33,14 +33,14 @@ export type PanelSpec = FieldOptions & {
 }
 
 /** A panel that has not been positioned on the grid yet. */
-export type SizedPanel = Size & { readonly panel: Panel }
+export type SizedPanel = PanelSize & { readonly panel: Panel }
 
 export const DATA_SOURCE = { type: 'prometheus', uid: `\${datasource}` } as const
 const NEUTRAL_COLOUR = 'text'
 
 /** Builds a stat panel, which shows the value of each series at the end of the time range. */
-export function stat(title: string, size: Size, spec: PanelSpec): SizedPanel {
-  const options: Kinds['stat']['options'] = {
+export function statPanel(title: string, size: PanelSize, spec: PanelSpec): SizedPanel {
+  const options: PanelTypes['stat']['options'] = {
     reduceOptions: { calcs: ['lastNotNull'], fields: '', values: false },
     orientation: 'auto',
     colorMode: 'value',
@@ -51,18 +51,23 @@ export function stat(title: string, size: Size, spec: PanelSpec): SizedPanel {
     textMode: spec.queries.some(({ legend }) => legend !== undefined) ? 'value_and_name' : 'value',
     wideLayout: true,
   }
-  return build('stat', title, size, spec, options, {}, 'instant')
+  return buildPanel('stat', title, size, spec, options, {}, 'instant')
 }
 
-type Lines = { readonly stacked?: boolean; readonly bars?: boolean; readonly steps?: boolean }
+type TimeSeriesDrawOptions = { readonly stacked?: boolean; readonly bars?: boolean; readonly steps?: boolean }
 
 /** Builds a time series panel whose legend shows the mean, maximum and last value. */
-export function lines(title: string, size: Size, spec: PanelSpec, { stacked, bars, steps }: Lines = {}): SizedPanel {
-  const options: Kinds['timeseries']['options'] = {
+export function timeSeriesPanel(
+  title: string,
+  size: PanelSize,
+  spec: PanelSpec,
+  { stacked, bars, steps }: TimeSeriesDrawOptions = {},
+): SizedPanel {
+  const options: PanelTypes['timeseries']['options'] = {
     legend: { calcs: ['mean', 'max', 'lastNotNull'], displayMode: 'table', placement: 'bottom', showLegend: true },
     tooltip: { mode: 'multi', sort: 'desc' },
   }
-  const style: Kinds['timeseries']['style'] = {
+  const style: PanelTypes['timeseries']['style'] = {
     drawStyle: bars ? 'bars' : 'line',
     lineInterpolation: steps ? 'stepAfter' : 'linear',
     lineWidth: bars ? 0 : 2,
@@ -72,12 +77,16 @@ export function lines(title: string, size: Size, spec: PanelSpec, { stacked, bar
     stacking: { mode: stacked || bars ? 'normal' : 'none', group: 'A' },
     thresholdsStyle: { mode: spec.steps === undefined ? 'off' : 'dashed' },
   }
-  return build('timeseries', title, size, spec, options, style, 'range')
+  return buildPanel('timeseries', title, size, spec, options, style, 'range')
 }
 
 /** Builds a state timeline, which shows each series as a band coloured by its state. */
-export function timeline(title: string, size: Size, spec: PanelSpec & { readonly states: States }): SizedPanel {
-  const options: Kinds['state-timeline']['options'] = {
+export function timelinePanel(
+  title: string,
+  size: PanelSize,
+  spec: PanelSpec & { readonly states: StateMappings },
+): SizedPanel {
+  const options: PanelTypes['state-timeline']['options'] = {
     mergeValues: true,
     rowHeight: 0.85,
     showValue: 'never',
@@ -85,12 +94,12 @@ export function timeline(title: string, size: Size, spec: PanelSpec & { readonly
     legend: { calcs: [], displayMode: 'list', placement: 'bottom', showLegend: true },
     tooltip: { mode: 'single', sort: 'none' },
   }
-  return build('state-timeline', title, size, spec, options, { fillOpacity: 80, lineWidth: 0 }, 'range')
+  return buildPanel('state-timeline', title, size, spec, options, { fillOpacity: 80, lineWidth: 0 }, 'range')
 }
 
 /** Builds a bar gauge, which shows the value of each series at the end of the time range. */
-export function bars(title: string, size: Size, spec: PanelSpec): SizedPanel {
-  const options: Kinds['bargauge']['options'] = {
+export function barGaugePanel(title: string, size: PanelSize, spec: PanelSpec): SizedPanel {
+  const options: PanelTypes['bargauge']['options'] = {
     reduceOptions: { calcs: ['lastNotNull'], fields: '', values: false },
     orientation: 'horizontal',
     displayMode: 'basic',
@@ -103,10 +112,10 @@ export function bars(title: string, size: Size, spec: PanelSpec): SizedPanel {
     maxVizHeight: 300,
     legend: { calcs: [], displayMode: 'list', placement: 'bottom', showLegend: false },
   }
-  return build('bargauge', title, size, spec, options, {}, 'instant')
+  return buildPanel('bargauge', title, size, spec, options, {}, 'instant')
 }
 
-export type Column = FieldOptions & {
+export type TableColumn = FieldOptions & {
   readonly name: string
   readonly link?: { readonly title: string; readonly url: string }
 }
@@ -115,13 +124,13 @@ export type Column = FieldOptions & {
  * Builds a table. `columns` is keyed by field name, which is a label or `Value #A` for the first query and so on.
  * Columns appear in that order, and all other fields are hidden.
  */
-export function table(
+export function tablePanel(
   title: string,
-  size: Size,
-  spec: PanelSpec & { readonly columns: Readonly<Record<string, Column>> },
+  size: PanelSize,
+  spec: PanelSpec & { readonly columns: Readonly<Record<string, TableColumn>> },
 ): SizedPanel {
-  const options: Kinds['table']['options'] = { cellHeight: 'sm', frameIndex: 0, showHeader: true }
-  const style: Kinds['table']['style'] = { align: 'auto', cellOptions: { type: 'auto' }, inspect: false }
+  const options: PanelTypes['table']['options'] = { cellHeight: 'sm', frameIndex: 0, showHeader: true }
+  const style: PanelTypes['table']['style'] = { align: 'auto', cellOptions: { type: 'auto' }, inspect: false }
   const fields = Object.keys(spec.columns)
   const transformations: Transformation[] = [
     { id: 'merge', options: {} },
@@ -135,7 +144,7 @@ export function table(
       },
     },
   ]
-  const { panel } = build('table', title, size, spec, options, style, 'table')
+  const { panel } = buildPanel('table', title, size, spec, options, style, 'table')
   const overrides = Object.values(spec.columns).map(({ name, link, ...look }) => {
     const coloured = look.steps !== undefined || look.states !== undefined
     const properties = [
@@ -152,7 +161,7 @@ export function table(
 type QueryMode = 'instant' | 'range' | 'table'
 
 /** Time series get one colour per series. All other panels are coloured by their thresholds. */
-const COLOURED_BY = {
+const COLOUR_MODES = {
   timeseries: 'palette-classic',
   stat: 'thresholds',
   bargauge: 'thresholds',
@@ -160,13 +169,13 @@ const COLOURED_BY = {
   table: 'thresholds',
 } as const
 
-function build<Name extends keyof Kinds>(
+function buildPanel<Name extends keyof PanelTypes>(
   type: Name,
   title: string,
-  size: Size,
+  size: PanelSize,
   spec: PanelSpec,
-  options: Kinds[Name]['options'],
-  style: Kinds[Name]['style'],
+  options: PanelTypes[Name]['options'],
+  style: PanelTypes[Name]['style'],
   form: QueryMode,
 ): SizedPanel {
   const panel: Panel = {
@@ -174,10 +183,10 @@ function build<Name extends keyof Kinds>(
     title,
     description: spec.about,
     datasource: DATA_SOURCE,
-    targets: spec.queries.map((query, index) => target(query, index, form)),
+    targets: spec.queries.map((query, index) => queryTarget(query, index, form)),
     options: { ...options },
     fieldConfig: {
-      defaults: { ...fieldConfig(spec), color: { mode: COLOURED_BY[type] }, custom: { ...style } },
+      defaults: { ...fieldConfig(spec), color: { mode: COLOUR_MODES[type] }, custom: { ...style } },
       overrides: Object.entries(spec.colours ?? {}).map(([name, fixedColor]) => ({
         matcher: { id: 'byName', options: name },
         properties: [{ id: 'color', value: { mode: 'fixed', fixedColor } }],
@@ -188,7 +197,7 @@ function build<Name extends keyof Kinds>(
   return { ...size, panel }
 }
 
-function target({ expr, legend }: Query, index: number, form: QueryMode) {
+function queryTarget({ expr, legend }: Query, index: number, form: QueryMode) {
   return {
     refId: String.fromCharCode('A'.charCodeAt(0) + index),
     datasource: DATA_SOURCE,
@@ -209,7 +218,7 @@ function fieldConfig({ unit, decimals, min, max, nothing, steps, states }: Field
     ...(min === undefined ? {} : { min }),
     ...(max === undefined ? {} : { max }),
     ...(nothing === undefined ? {} : { noValue: nothing }),
-    ...(states === undefined ? {} : { mappings: [{ type: 'value', options: mapping(states) }] }),
+    ...(states === undefined ? {} : { mappings: [{ type: 'value', options: valueMappings(states) }] }),
     thresholds: {
       mode: 'absolute',
       steps: [{ value: null, color: base }, ...further.map(([value, color]) => ({ value, color }))],
@@ -217,20 +226,24 @@ function fieldConfig({ unit, decimals, min, max, nothing, steps, states }: Field
   }
 }
 
-function mapping(states: States) {
+function valueMappings(states: StateMappings) {
   const options = Object.entries(states).map(([value, [text, color]], index) => [value, { text, color, index }])
   return Object.fromEntries(options)
 }
 
 /** Returns a link to an alert's section in the runbook. The runbook's URL is a dashboard variable. */
 function runbookLink(alert: string): Link {
-  return link({ title: `Runbook: ${alert}`, url: `\${runbook:raw}#${alert.toLowerCase()}`, targetBlank: true })
+  return linkWithDefaults({
+    title: `Runbook: ${alert}`,
+    url: `\${runbook:raw}#${alert.toLowerCase()}`,
+    targetBlank: true,
+  })
 }
 
 /**
  * Fills in the defaults of a link. Grafana requires every property, even those that do not apply to the link's type.
  */
-export function link(some: Pick<Link, 'title'> & Partial<Link>): Link {
+export function linkWithDefaults(some: Pick<Link, 'title'> & Partial<Link>): Link {
   const rest = { icon: 'external link', tooltip: '', tags: [], asDropdown: false, includeVars: false, keepTime: false }
   return { type: 'link', ...rest, targetBlank: false, ...some }
 }

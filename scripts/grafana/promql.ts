@@ -1,13 +1,13 @@
-import type { States } from './panels.ts'
+import type { StateMappings } from './panels.ts'
 
 /**
  * Converts a metric that is 1 for the current state and 0 for all others into one number per `by` label. Returns the
  * expression and the mapping from numbers to states.
  */
-export function stateOf<Name extends string>(
+export function enumStateQuery<Name extends string>(
   metric: { readonly name: string; readonly label: string; readonly where?: string; readonly by: string },
   states: Readonly<Record<Name, readonly [text: string, colour: string]>>,
-): { readonly expr: string; readonly states: States } {
+): { readonly expr: string; readonly states: StateMappings } {
   const known = Object.entries<readonly [string, string]>(states)
   const where = metric.where === undefined ? '' : `,${metric.where}`
   const each = known.map(([state], index) => `${metric.name}{${metric.label}="${state}"${where}} * ${index}`)
@@ -25,8 +25,8 @@ export const increaseInRange = (counter: string) =>
   `((${counter} unless ${counter} offset $__range) or round(increase(${counter}[$__range])))`
 
 /** Returns an expression that counts the series that match a condition, or is 0 if none does. */
-export const count = (condition: string) => `count(${condition}) or vector(0)`
+export const countOrZero = (condition: string) => `count(${condition}) or vector(0)`
 
 /** Adds a placeholder series named "none" that appears while the expression returns nothing. */
-export const orNone = (expr: string, label: string) =>
+export const orPlaceholderSeries = (expr: string, label: string) =>
   `${expr} or on () label_replace(vector(0), "${label}", "none", "", "")`

@@ -33,13 +33,16 @@ export type Variable = Json<grafana.VariableModel>
 export type FieldConfig = Json<grafana.FieldConfig>
 export type Transformation = Json<grafana.DataTransformerConfig>
 
-type Kind<Options, Style = object> = { readonly options: Json<Options>; readonly style: Partial<Json<Style>> }
+type PanelTypeSchema<Options, Style = object> = {
+  readonly options: Json<Options>
+  readonly style: Partial<Json<Style>>
+}
 
 /** The panel types in use, keyed by Grafana's name for them. */
-export type Kinds = {
-  readonly stat: Kind<StatOptions>
-  readonly timeseries: Kind<TimeSeriesOptions, TimeSeriesStyle>
-  readonly 'state-timeline': Kind<StateTimelineOptions, StateTimelineStyle>
-  readonly bargauge: Kind<BarGaugeOptions>
-  readonly table: Kind<TableOptions, TableStyle>
+export type PanelTypes = {
+  readonly stat: PanelTypeSchema<StatOptions>
+  readonly timeseries: PanelTypeSchema<TimeSeriesOptions, TimeSeriesStyle>
+  readonly 'state-timeline': PanelTypeSchema<StateTimelineOptions, StateTimelineStyle>
+  readonly bargauge: PanelTypeSchema<BarGaugeOptions>
+  readonly table: PanelTypeSchema<TableOptions, TableStyle>
 }

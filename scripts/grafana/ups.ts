@@ -1,16 +1,16 @@
 import type { OutageHostStep } from '../../src/core/state/features/ups.ts'
-import { dashboard, labelVariable } from './dashboard.ts'
-import { lines, type Size, stat, timeline } from './panels.ts'
-import { stateOf } from './promql.ts'
+import { buildDashboard, labelVariable } from './dashboard.ts'
+import { type PanelSize, statPanel, timelinePanel, timeSeriesPanel } from './panels.ts'
+import { enumStateQuery } from './promql.ts'
 
 const UPS_SELECTOR = '{ups=~"$ups"}'
-const byUps = (metric: string) => ({ expr: `max by (ups) (${metric}${UPS_SELECTOR})`, legend: '{{ups}}' })
-const named = (metric: string, what: string) => ({ ...byUps(metric), legend: `{{ups}} ${what}` })
+const queryByUps = (metric: string) => ({ expr: `max by (ups) (${metric}${UPS_SELECTOR})`, legend: '{{ups}}' })
+const labelledUpsQuery = (metric: string, what: string) => ({ ...queryByUps(metric), legend: `{{ups}} ${what}` })
 
-const STAT_SIZE: Size = { width: 6, height: 4 }
-const HALF: Size = { width: 12, height: 8 }
+const STAT_SIZE: PanelSize = { width: 6, height: 4 }
+const HALF_WIDTH: PanelSize = { width: 12, height: 8 }
 
-const step = stateOf<OutageHostStep>(
+const hostStepState = enumStateQuery<OutageHostStep>(
   { name: 'proxmox_watchdog_power_failure_host_step', label: 'step', by: 'host' },
   {
     running: ['running', 'green'],
@@ -24,7 +24,7 @@ const step = stateOf<OutageHostStep>(
   },
 )
 
-export const upsDashboard = dashboard({
+export const upsDashboard = buildDashboard({
   uid: 'proxmox-watchdog-ups',
   title: 'Proxmox UPS',
   about: 'How long the battery lasts, whether that is enough to shut everything down, and how a power failure went.',
@@ -32,31 +32,31 @@ export const upsDashboard = dashboard({
   sections: [
     {
       panels: [
-        stat('Power source', STAT_SIZE, {
+        statPanel('Power source', STAT_SIZE, {
           about: 'A UPS that stops responding on battery still counts as on battery.',
-          queries: [byUps('proxmox_watchdog_ups_on_battery')],
+          queries: [queryByUps('proxmox_watchdog_ups_on_battery')],
           states: { 0: ['mains', 'green'], 1: ['battery', 'red'] },
           nothing: 'unknown',
           runbook: ['UpsOnBattery', 'UpsNotHeard'],
         }),
-        stat('Charge', STAT_SIZE, {
+        statPanel('Charge', STAT_SIZE, {
           about: 'The charge level of the battery.',
-          queries: [byUps('network_ups_tools_battery_charge')],
+          queries: [queryByUps('network_ups_tools_battery_charge')],
           unit: 'percent',
           decimals: 0,
           steps: ['red', [30, 'orange'], [70, 'green']],
           runbook: ['UpsLowBattery'],
         }),
-        stat('Battery runtime', STAT_SIZE, {
+        statPanel('Battery runtime', STAT_SIZE, {
           about: 'The remaining runtime that the UPS estimates at its current load.',
-          queries: [byUps('network_ups_tools_battery_runtime')],
+          queries: [queryByUps('network_ups_tools_battery_runtime')],
           unit: 's',
           decimals: 0,
           steps: ['red', [300, 'orange'], [600, 'green']],
         }),
-        stat('Runtime margin', STAT_SIZE, {
+        statPanel('Runtime margin', STAT_SIZE, {
           about: 'The runtime left after a full shutdown. A negative value means that the battery is too small.',
-          queries: [byUps('proxmox_watchdog_ups_budget_margin_seconds')],
+          queries: [queryByUps('proxmox_watchdog_ups_budget_margin_seconds')],
           unit: 's',
           decimals: 0,
           nothing: 'nothing is shut down',
@@ -68,34 +68,34 @@ export const upsDashboard = dashboard({
     {
       title: 'Battery and load',
       panels: [
-        lines('Charge', HALF, {
+        timeSeriesPanel('Charge', HALF_WIDTH, {
           about: 'The charge level of the battery.',
-          queries: [byUps('network_ups_tools_battery_charge')],
+          queries: [queryByUps('network_ups_tools_battery_charge')],
           unit: 'percent',
           min: 0,
           max: 100,
         }),
-        lines('Runtime and shutdown time', HALF, {
+        timeSeriesPanel('Runtime and shutdown time', HALF_WIDTH, {
           about: 'How long the battery lasts, and how long it takes to shut down everything that it powers.',
           queries: [
-            named('network_ups_tools_battery_runtime', 'runtime'),
-            named('proxmox_watchdog_ups_budget_need_seconds', 'needed'),
+            labelledUpsQuery('network_ups_tools_battery_runtime', 'runtime'),
+            labelledUpsQuery('proxmox_watchdog_ups_budget_need_seconds', 'needed'),
           ],
           unit: 's',
           min: 0,
           runbook: ['UpsBudgetTooSmall'],
         }),
-        lines('Load', HALF, {
+        timeSeriesPanel('Load', HALF_WIDTH, {
           about: 'The load as a percentage of the UPS capacity.',
-          queries: [byUps('network_ups_tools_ups_load')],
+          queries: [queryByUps('network_ups_tools_ups_load')],
           unit: 'percent',
           min: 0,
           steps: ['transparent', [90, 'red']],
           runbook: ['UpsOverload'],
         }),
-        lines('Voltage', HALF, {
+        timeSeriesPanel('Voltage', HALF_WIDTH, {
           about: 'Mains voltage, if the UPS reports it.',
-          queries: [byUps('network_ups_tools_input_voltage')],
+          queries: [queryByUps('network_ups_tools_input_voltage')],
           unit: 'volt',
           nothing: 'Not reported by the UPS',
         }),
@@ -104,16 +104,16 @@ export const upsDashboard = dashboard({
     {
       title: 'Power failures',
       panels: [
-        timeline('Power', HALF, {
+        timelinePanel('Power', HALF_WIDTH, {
           about: 'When each UPS was on battery.',
-          queries: [byUps('proxmox_watchdog_ups_on_battery')],
+          queries: [queryByUps('proxmox_watchdog_ups_on_battery')],
           states: { 0: ['mains', 'green'], 1: ['battery', 'red'] },
           runbook: ['PowerFailure'],
         }),
-        timeline('Hosts', HALF, {
+        timelinePanel('Hosts', HALF_WIDTH, {
           about: 'The progress of each host through the power failure plan.',
-          queries: [{ expr: step.expr, legend: '{{host}}' }],
-          states: step.states,
+          queries: [{ expr: hostStepState.expr, legend: '{{host}}' }],
+          states: hostStepState.states,
           runbook: ['PowerFailureHost', 'PowerHostNotBack'],
         }),
       ],

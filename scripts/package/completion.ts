@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 
 /** Returns a shell function that sets `commands` and `options` to the words that may follow the given subcommands. */
-function table(program: Command): string {
+function commandLookupFunction(program: Command): string {
   const arms = (command: Command, path: string): string[] => {
     const commands = command.commands.map((sub) => sub.name())
     const options = [...command.options, ...program.options].flatMap(({ long, short }) => long ?? short ?? [])
@@ -18,7 +18,7 @@ ${arms(program, '').join('\n')}
 /** Returns the bash completion script. Option values and host names fall back to the shell's file name completion. */
 export function bashCompletion(program: Command): string {
   return `# Completion of proxmox-watchdog for bash, made from its commands.
-${table(program)}
+${commandLookupFunction(program)}
 
 _proxmox_watchdog() {
   local path='' commands options word
@@ -39,7 +39,7 @@ complete -o default -F _proxmox_watchdog proxmox-watchdog
 export function zshCompletion(program: Command): string {
   return `#compdef proxmox-watchdog
 # Completion of proxmox-watchdog for zsh, made from its commands.
-${table(program)}
+${commandLookupFunction(program)}
 
 local at='' commands options word
 for word in \${words[2,CURRENT-1]}; do

@@ -5,7 +5,7 @@ import { buildProgram } from '../../src/cli/program.ts'
 import { NULL_CLI } from '../../src/cli/reference.ts'
 import { bashCompletion, fishCompletion, zshCompletion } from './completion.ts'
 import { ensureNode } from './ensure-node.ts'
-import { manual } from './manual.ts'
+import { renderManPage } from './manual.ts'
 import { stripElf } from './strip-elf.ts'
 
 /** A file or symbolic link in the package, with its path from the root. The mode defaults to 0644. */
@@ -13,7 +13,7 @@ export type PackageFile =
   | { readonly path: string; readonly content: string | Buffer; readonly mode?: number }
   | { readonly path: string; readonly link: string }
 
-export type PackageFacts = {
+export type PackageBuildInfo = {
   readonly root: string
   /** The directory that contains the built program. */
   readonly built: string
@@ -23,12 +23,12 @@ export type PackageFacts = {
   readonly maintainer: string
 }
 
-const HOME = 'usr/lib/proxmox-watchdog'
-const ANSIBLE = 'usr/share/proxmox-watchdog/ansible'
-const DOC = 'usr/share/doc/proxmox-watchdog'
+const INSTALL_DIR = 'usr/lib/proxmox-watchdog'
+const ANSIBLE_DIR = 'usr/share/proxmox-watchdog/ansible'
+const DOC_DIR = 'usr/share/doc/proxmox-watchdog'
 
 /** Returns all files that the package installs. */
-export function debFiles(facts: PackageFacts): PackageFile[] {
+export function debFiles(facts: PackageBuildInfo): PackageFile[] {
   const { root, version, date } = facts
   const read = (path: string) => readFileSync(join(root, path))
   const node = ensureNode(root, facts.cpu)
@@ -41,17 +41,17 @@ export function debFiles(facts: PackageFacts): PackageFile[] {
       .map((path) => ({ path: `${to}/${path}`, content: readFileSync(join(from, path)) }))
   const notices = [readFileSync(join(facts.built, 'LICENSES.txt')), `Node.js\n\n${readFileSync(join(node, 'LICENSE'))}`]
   return [
-    { path: `${HOME}/bin/proxmox-watchdog`, content: read('bin/proxmox-watchdog'), mode: 0o755 },
-    { path: `${HOME}/bin/node`, content: read('bin/node'), mode: 0o755 },
-    { path: `${HOME}/bin/node-here`, content: stripElf(readFileSync(join(node, 'bin/node'))), mode: 0o755 },
-    { path: `${HOME}/package.json`, content: '{ "name": "proxmox-watchdog", "type": "module" }\n' },
-    ...folder(facts.built, `${HOME}/dist`, /^(?!LICENSES)/),
+    { path: `${INSTALL_DIR}/bin/proxmox-watchdog`, content: read('bin/proxmox-watchdog'), mode: 0o755 },
+    { path: `${INSTALL_DIR}/bin/node`, content: read('bin/node'), mode: 0o755 },
+    { path: `${INSTALL_DIR}/bin/node-here`, content: stripElf(readFileSync(join(node, 'bin/node'))), mode: 0o755 },
+    { path: `${INSTALL_DIR}/package.json`, content: '{ "name": "proxmox-watchdog", "type": "module" }\n' },
+    ...folder(facts.built, `${INSTALL_DIR}/dist`, /^(?!LICENSES)/),
     { path: 'usr/bin/proxmox-watchdog', link: '../lib/proxmox-watchdog/bin/proxmox-watchdog' },
     {
       path: 'usr/lib/systemd/system/proxmox-watchdog.service',
-      content: unit(read('deploy/systemd/proxmox-watchdog.service')),
+      content: packagedSystemdUnit(read('deploy/systemd/proxmox-watchdog.service')),
     },
-    ...folder(join(root, 'deploy/ansible'), ANSIBLE, /(?<!\.pyc)$/).map((file) => ({
+    ...folder(join(root, 'deploy/ansible'), ANSIBLE_DIR, /(?<!\.pyc)$/).map((file) => ({
       ...file,
       mode: file.content.toString().startsWith('#!') ? 0o755 : 0o644,
     })),
@@ -61,7 +61,7 @@ export function debFiles(facts: PackageFacts): PackageFile[] {
       content: read(`deploy/systemd/${name}`)
         .toString()
         .replace('/opt/proxmox-watchdog/deploy/ansible/', '/usr/bin/')
-        .replace('/opt/proxmox-watchdog/', `/${DOC}/`),
+        .replace('/opt/proxmox-watchdog/', `/${DOC_DIR}/`),
     })),
     { path: 'usr/lib/sysusers.d/proxmox-watchdog.conf', content: read('deploy/debian/sysusers.conf') },
     { path: 'usr/share/lintian/overrides/proxmox-watchdog', content: read('deploy/debian/lintian-overrides') },
@@ -72,48 +72,48 @@ export function debFiles(facts: PackageFacts): PackageFile[] {
       path: 'usr/share/fish/vendor_completions.d/proxmox-watchdog.fish',
       content: fishCompletion(program),
     },
-    { path: 'usr/share/man/man1/proxmox-watchdog.1.gz', content: pack(manual(program, version, date)) },
+    { path: 'usr/share/man/man1/proxmox-watchdog.1.gz', content: gzipBest(renderManPage(program, version, date)) },
     {
-      path: `${DOC}/copyright`,
+      path: `${DOC_DIR}/copyright`,
       content: `${read('LICENSE')}
 The licences of the bundled components are in notices.gz in this directory.
 `,
     },
     {
-      path: `${DOC}/notices.gz`,
-      content: pack(
+      path: `${DOC_DIR}/notices.gz`,
+      content: gzipBest(
         notices.join(`
 ${'='.repeat(80)}
 
 `),
       ),
     },
-    { path: `${DOC}/changelog.gz`, content: pack(changelog(facts)) },
-    { path: `${DOC}/NEWS.md.gz`, content: pack(read('CHANGELOG.md')) },
-    { path: `${DOC}/README.md`, content: read('README.md') },
-    ...folder(join(root, 'docs'), `${DOC}/docs`, /\.md$/),
-    ...folder(join(root, 'examples'), `${DOC}/examples`),
-    ...folder(join(root, 'deploy/prometheus'), `${DOC}/examples/prometheus`, /^[^.]+\.yml$/),
+    { path: `${DOC_DIR}/changelog.gz`, content: gzipBest(debianChangelog(facts)) },
+    { path: `${DOC_DIR}/NEWS.md.gz`, content: gzipBest(read('CHANGELOG.md')) },
+    { path: `${DOC_DIR}/README.md`, content: read('README.md') },
+    ...folder(join(root, 'docs'), `${DOC_DIR}/docs`, /\.md$/),
+    ...folder(join(root, 'examples'), `${DOC_DIR}/examples`),
+    ...folder(join(root, 'deploy/prometheus'), `${DOC_DIR}/examples/prometheus`, /^[^.]+\.yml$/),
   ].map((file) => ('link' in file ? file : { mode: 0o644, ...file }))
 }
 
-const pack = (text: string | Buffer) => gzipSync(text, { level: 9 })
+const gzipBest = (text: string | Buffer) => gzipSync(text, { level: 9 })
 
 /**
  * Rewrites the systemd unit for a git checkout to use the package's paths. The resulting unit does not start without a
  * configuration file.
  */
-function unit(ofClone: Buffer): string {
+function packagedSystemdUnit(ofClone: Buffer): string {
   return ofClone
     .toString()
     .replace(
       /^Documentation=.*$/m,
-      `Documentation=man:proxmox-watchdog(1) file:///${DOC}/README.md\nAssertPathExists=/etc/proxmox-watchdog/config.yaml`,
+      `Documentation=man:proxmox-watchdog(1) file:///${DOC_DIR}/README.md\nAssertPathExists=/etc/proxmox-watchdog/config.yaml`,
     )
     .replaceAll('/opt/proxmox-watchdog/bin/', '/usr/bin/')
 }
 
-function changelog({ version, date, maintainer }: PackageFacts): string {
+function debianChangelog({ version, date, maintainer }: PackageBuildInfo): string {
   const day = date.toUTCString().replace('GMT', '+0000')
   return `proxmox-watchdog (${version}) stable; urgency=medium\n\n  * See NEWS.md.gz in this directory for the changes.\n\n -- ${maintainer}  ${day}\n`
 }

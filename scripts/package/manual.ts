@@ -1,6 +1,6 @@
 import type { Command, Option } from 'commander'
 
-const FILES = [
+const DOCUMENTED_FILES = [
   [
     '/etc/proxmox-watchdog/config.yaml',
     'The configuration. Use config.example.yaml in the same directory as a starting point.',
@@ -15,17 +15,18 @@ const escapeRoff = (text: string) =>
     .replaceAll('\\', '\\e')
     .replaceAll('-', '\\-')
     .replaceAll(/^(?=[.'])/gm, '\\&')
-const item = (term: string, text: string) => `.TP\n.B ${escapeRoff(term)}\n${escapeRoff(text)}`
-const options = (list: readonly Option[]) => list.map(({ flags, description }) => item(flags, `${description}.`))
+const roffItem = (term: string, text: string) => `.TP\n.B ${escapeRoff(term)}\n${escapeRoff(text)}`
+const optionItems = (list: readonly Option[]) =>
+  list.map(({ flags, description }) => roffItem(flags, `${description}.`))
 
 /** Generates the proxmox-watchdog(1) man page from the commands. The details of each command are in its `--help`. */
-export function manual(program: Command, version: string, date: Date): string {
+export function renderManPage(program: Command, version: string, date: Date): string {
   const commands = program.commands.map((command) => {
     const words = command.registeredArguments.map((argument) =>
       argument.required ? argument.name() : `[${argument.name()}]`,
     )
     const subcommands = command.commands.map((sub) => sub.name()).join('|')
-    return item([command.name(), subcommands, ...words].filter(Boolean).join(' '), `${command.description()}.`)
+    return roffItem([command.name(), subcommands, ...words].filter(Boolean).join(' '), `${command.description()}.`)
   })
   return `${[
     `.TH PROXMOX\\-WATCHDOG 1 "${date.toISOString().slice(0, 10)}" "proxmox\\-watchdog ${version}"`,
@@ -41,9 +42,9 @@ export function manual(program: Command, version: string, date: Date): string {
     '.SH COMMANDS',
     ...commands,
     '.SH OPTIONS',
-    ...options(program.options),
+    ...optionItems(program.options),
     '.SH FILES',
-    ...FILES.map(([path, text]) => item(path, text)),
+    ...DOCUMENTED_FILES.map(([path, text]) => roffItem(path, text)),
     '.SH EXIT STATUS',
     escapeRoff(
       '0 on success or if the answer is yes, and 1 if the answer is no. docs/exit-codes.md lists the other codes.',

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs'
 
 const HEADER_BYTES = 64
-const ALLOCATED = 2n
-const NO_BITS = 8
+const SHF_ALLOC = 2n
+const SHT_NOBITS = 8
 
-type Section = { readonly header: Buffer; readonly offset: number; readonly end: number; readonly isKept: boolean }
+type ElfSection = { readonly header: Buffer; readonly offset: number; readonly end: number; readonly isKept: boolean }
 
 /**
  * Removes symbols and debugging data from a 64-bit little-endian ELF program. Unlike strip(1), it works for any
@@ -15,11 +15,11 @@ export function stripElf(elf: Buffer): Buffer {
     throw new Error('This is not a 64-bit ELF program.')
   const start = Number(elf.readBigUInt64LE(40))
   const namesAt = elf.readUInt16LE(62)
-  const sections = Array.from({ length: elf.readUInt16LE(60) }, (_, index): Section => {
+  const sections = Array.from({ length: elf.readUInt16LE(60) }, (_, index): ElfSection => {
     const header = Buffer.from(elf.subarray(start + index * HEADER_BYTES, start + (index + 1) * HEADER_BYTES))
     const offset = Number(header.readBigUInt64LE(24))
-    const size = header.readUInt32LE(4) === NO_BITS ? 0 : Number(header.readBigUInt64LE(32))
-    const isKept = index === 0 || index === namesAt || (header.readBigUInt64LE(8) & ALLOCATED) !== 0n
+    const size = header.readUInt32LE(4) === SHT_NOBITS ? 0 : Number(header.readBigUInt64LE(32))
+    const isKept = index === 0 || index === namesAt || (header.readBigUInt64LE(8) & SHF_ALLOC) !== 0n
     return { header, offset, end: offset + size, isKept }
   })
   const names = sections[namesAt]
@@ -27,7 +27,7 @@ export function stripElf(elf: Buffer): Buffer {
   const loaded = Math.max(...sections.filter((section) => section.isKept && section !== names).map(({ end }) => end))
   const kept = sections.filter(({ isKept }) => isKept)
   // Sections refer to each other by index, so the references must be updated.
-  const renumber = (old: number) => Math.max(0, kept.indexOf(sections[old] as Section))
+  const renumber = (old: number) => Math.max(0, kept.indexOf(sections[old] as ElfSection))
   for (const { header } of kept) {
     header.writeUInt32LE(renumber(header.readUInt32LE(40)), 40)
     if (header.readUInt32LE(44) < sections.length && (header.readBigUInt64LE(8) & 0x40n) !== 0n) {

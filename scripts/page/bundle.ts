@@ -7,12 +7,12 @@ import { join } from 'node:path'
 import { brotliCompressSync, constants, gzipSync } from 'node:zlib'
 import { build, type OutputChunk } from 'rolldown'
 
-const WEB = join(import.meta.dirname, '../../src/web')
+const WEB_SOURCE_DIR = join(import.meta.dirname, '../../src/web')
 /**
  * This Brotli level is ten times as fast as the maximum, and its output is 10% larger. Speed matters in a git checkout,
  * where the user waits for the bundler.
  */
-const QUICK_BROTLI = 9
+const FAST_BROTLI_QUALITY = 9
 
 export type BundledPage = {
   /** The files by path. Each text file also has `PATH.gz` and `PATH.br` versions. */
@@ -24,7 +24,7 @@ export type BundledPage = {
 
 export async function bundlePage(brotliQuality: number = constants.BROTLI_MAX_QUALITY): Promise<BundledPage> {
   const { output } = await build({
-    cwd: WEB,
+    cwd: WEB_SOURCE_DIR,
     input: 'main.tsx',
     platform: 'browser',
     write: false,
@@ -42,13 +42,15 @@ export async function bundlePage(brotliQuality: number = constants.BROTLI_MAX_QU
   })
   const [entry] = output
   const chunks = output.filter((file) => file.type === 'chunk')
-  const style = styleSheet(join(WEB, 'style.css'))
+  const style = styleSheet(join(WEB_SOURCE_DIR, 'style.css'))
   const stylePath = `assets/style-${hash('sha256', style).slice(0, 8)}.css`
   const plain: (readonly [string, string | Buffer])[] = [
     ['index.html', indexHtml(entry, stylePath)],
     [stylePath, style],
     ...chunks.map(({ fileName, code }) => [fileName, code] as const),
-    ...readdirSync(join(WEB, 'static')).map((name) => [name, readFileSync(join(WEB, 'static', name))] as const),
+    ...readdirSync(join(WEB_SOURCE_DIR, 'static')).map(
+      (name) => [name, readFileSync(join(WEB_SOURCE_DIR, 'static', name))] as const,
+    ),
   ]
   const files = new Map<string, Buffer>()
   for (const [path, content] of plain) {
@@ -72,13 +74,13 @@ function styleSheet(file: string): string {
 
 function indexHtml(entry: OutputChunk, stylePath: string): string {
   const preloads = entry.imports.map((path) => `<link rel="modulepreload" href="${path}">`).join('')
-  return readFileSync(join(WEB, 'index.html'), 'utf8')
+  return readFileSync(join(WEB_SOURCE_DIR, 'index.html'), 'utf8')
     .replace(/"(?:\.\/)?main\.tsx"/, `"${entry.fileName}"`)
     .replace(/"(?:\.\/)?style\.css"/, `"${stylePath}"`)
     .replace('</head>', `${preloads}</head>`)
 }
 
 if (import.meta.main) {
-  const { files } = await bundlePage(QUICK_BROTLI)
+  const { files } = await bundlePage(FAST_BROTLI_QUALITY)
   process.stdout.write(JSON.stringify([...files].map(([path, body]) => [path, body.toString('base64')])))
 }

@@ -3,13 +3,13 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { launchBrowser } from '../../test/page/browser.ts'
 
-const STATIC = join(import.meta.dirname, '../../src/web/static')
+const STATIC_DIR = join(import.meta.dirname, '../../src/web/static')
 
 // The corners are made square, because a phone applies its own mask to an icon.
-const svg = readFileSync(join(STATIC, 'icon.svg'), 'utf8').replace(/ rx="\d+"/, '')
+const svg = readFileSync(join(STATIC_DIR, 'icon.svg'), 'utf8').replace(/ rx="\d+"/, '')
 await using browser = await launchBrowser()
 for (const size of [192, 512]) {
   const page = await browser.newPage({ viewport: { width: size, height: size } })
   await page.setContent(`<body style="margin: 0">${svg}</body>`)
-  await page.screenshot({ path: join(STATIC, `icon-${size}.png`) })
+  await page.screenshot({ path: join(STATIC_DIR, `icon-${size}.png`) })
 }

@@ -6,7 +6,7 @@ import { PASSWORD, PageSite } from '../../test/page/page-site.ts'
 import { missingPeers } from '../../test/peers/find-peer.ts'
 import { installPeers } from '../peers.ts'
 
-async function take(page: Page, name: string): Promise<void> {
+async function takeScreenshot(page: Page, name: string): Promise<void> {
   const path = `docs/pictures/${name}.png`
   await page.screenshot({ path: join(import.meta.dirname, '../..', path), animations: 'disabled' })
   console.log(`${path} written.`)
@@ -26,12 +26,12 @@ console.error('Waiting a minute for the history bars to fill ...')
 await desktop.getByRole('img', { name: 'of the last 30 rounds' }).first().waitFor()
 await phone.getByRole('button', { name: /pve2 on/ }).click()
 await phone.getByText('Warnings').waitFor()
-await take(phone, 'action')
+await takeScreenshot(phone, 'action')
 await phone.getByRole('button', { name: 'Cancel' }).click()
 
 await site.lab.act({ kind: 'hang', host: 'pve3' })
 await desktop.getByText('it is off, and will be turned on again').waitFor()
-await take(desktop, 'overview')
+await takeScreenshot(desktop, 'overview')
 
 await desktop.getByRole('heading', { name: 'All 5 hosts are up.' }).waitFor()
 await site.lab.act({ kind: 'mains-off' })
@@ -40,4 +40,4 @@ await phone
   .filter({ hasText: /^[1-3]:/ })
   .waitFor()
 await phone.evaluate(() => scrollTo(0, 0))
-await take(phone, 'power-failure')
+await takeScreenshot(phone, 'power-failure')

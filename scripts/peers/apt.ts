@@ -5,7 +5,7 @@ import { join } from 'node:path'
 export type RunResult = { readonly ok: boolean; readonly stdout: string; readonly stderr: string }
 
 /** Runs a program until it exits. It never rejects, and reports a failure to start in `stderr`. */
-export function run(
+export function runCommand(
   command: string,
   args: readonly string[],
   options: { cwd?: string; signal: AbortSignal; env?: NodeJS.ProcessEnv; timeout?: number },
@@ -29,7 +29,7 @@ export function run(
 export class Apt {
   readonly #dir: string
   readonly #signal: AbortSignal
-  #update: Promise<boolean> | undefined
+  #listsUpdate: Promise<boolean> | undefined
 
   constructor(dir: string, signal: AbortSignal) {
     this.#dir = dir
@@ -37,14 +37,16 @@ export class Apt {
     for (const part of ['lists/partial', 'cache/archives/partial']) mkdirSync(join(dir, part), { recursive: true })
   }
 
-  static systemHasLists(): boolean {
-    return hasLists('/var/lib/apt/lists')
+  static systemHasPackageLists(): boolean {
+    return hasPackageLists('/var/lib/apt/lists')
   }
 
   /** Fetches private package lists, once per run. It succeeds if at least one source responds. */
-  updateOwnLists(): Promise<boolean> {
-    this.#update ??= this.#run('own', ['update', '-qq']).then(() => hasLists(join(this.#dir, 'lists')))
-    return this.#update
+  updatePrivateLists(): Promise<boolean> {
+    this.#listsUpdate ??= this.#runAptGet('own', ['update', '-qq']).then(() =>
+      hasPackageLists(join(this.#dir, 'lists')),
+    )
+    return this.#listsUpdate
   }
 
   /**
@@ -58,8 +60,8 @@ export class Apt {
   ): Promise<string[] | { reason: string }> {
     const installed = status === undefined ? [] : ['-o', `Dir::State::status=${status}`]
     const wanted = ['install', '--simulate', '--no-install-recommends', ...packages]
-    const ran = await this.#run(lists, [...installed, ...wanted])
-    if (!ran.ok) return { reason: lastError(ran.stderr) }
+    const ran = await this.#runAptGet(lists, [...installed, ...wanted])
+    if (!ran.ok) return { reason: lastAptError(ran.stderr) }
     return [...ran.stdout.matchAll(/^Inst (\S+) (?:\[[^\]]*\] )?\((\S+)/gm)].map(([, name, version]) => {
       return `${name}=${version}`
     })
@@ -70,11 +72,11 @@ export class Apt {
     packages: readonly string[],
     into: string,
   ): Promise<{ reason: string } | null> {
-    const ran = await this.#run(lists, ['download', '-qq', ...packages], into)
-    return ran.ok ? null : { reason: lastError(ran.stderr) }
+    const ran = await this.#runAptGet(lists, ['download', '-qq', ...packages], into)
+    return ran.ok ? null : { reason: lastAptError(ran.stderr) }
   }
 
-  #run(lists: 'system' | 'own', args: readonly string[], cwd?: string): Promise<RunResult> {
+  #runAptGet(lists: 'system' | 'own', args: readonly string[], cwd?: string): Promise<RunResult> {
     const options = ['Acquire::http::Timeout=15', 'Acquire::https::Timeout=15', 'Acquire::Retries=1']
     // When run as root, apt downloads as its own user, who cannot write to this directory.
     options.push('APT::Sandbox::User=root', `Dir::Cache=${this.#dir}/cache`)
@@ -83,11 +85,11 @@ export class Apt {
     if (lists === 'own') options.push(`Dir::State::lists=${this.#dir}/lists`)
     const env = { ...process.env, LC_ALL: 'C', DEBIAN_FRONTEND: 'noninteractive' }
     const dashed = options.flatMap((option) => ['-o', option])
-    return run('apt-get', [...dashed, ...args], { ...(cwd && { cwd }), signal: this.#signal, env })
+    return runCommand('apt-get', [...dashed, ...args], { ...(cwd && { cwd }), signal: this.#signal, env })
   }
 }
 
-function hasLists(folder: string): boolean {
+function hasPackageLists(folder: string): boolean {
   try {
     return readdirSync(folder).some((name) => /_Packages(\.\w+)?$/.test(name))
   } catch {
@@ -95,7 +97,7 @@ function hasLists(folder: string): boolean {
   }
 }
 
-function lastError(stderr: string): string {
+function lastAptError(stderr: string): string {
   const lines = stderr.split('\n').filter((line) => line.trim() !== '')
   const line = lines.findLast((text) => text.startsWith('E: ')) ?? lines.at(-1) ?? 'no reason given'
   return `apt-get: ${line.replace(/^E: /, '').trim()}`

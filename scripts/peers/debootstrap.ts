@@ -1,6 +1,6 @@
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { run } from './apt.ts'
+import { runCommand } from './apt.ts'
 
 /** These settings speed up the installation by skipping fsync, documentation and translations. */
 const DPKG_SETTINGS = `force-unsafe-io
@@ -24,18 +24,18 @@ export async function debootstrap(
 ): Promise<{ readonly reason: string } | null> {
   const names = readdirSync(work).filter((name) => name.endsWith('.deb'))
   const tool = names.find((name) => name.startsWith('debootstrap_')) ?? ''
-  const unpacked = await run('dpkg-deb', ['-x', join(work, tool), join(work, 'debootstrap')], { signal })
+  const unpacked = await runCommand('dpkg-deb', ['-x', join(work, tool), join(work, 'debootstrap')], { signal })
   if (!unpacked.ok) return { reason: `dpkg-deb: ${unpacked.stderr.trim()}` }
   const release = readFileSync('/etc/os-release', 'utf8')
   const suite = /^VERSION_CODENAME=(\w+)$/m.exec(release)?.[1] ?? 'stable'
-  const archive = await packages(
+  const archive = await makePackageTarball(
     work,
     names.filter((name) => name !== tool),
     suite,
     signal,
   )
   const share = join(work, 'debootstrap/usr/share/debootstrap')
-  const ran = await run(
+  const ran = await runCommand(
     'unshare',
     [
       ...[...UNSHARE_FLAGS, 'sh', join(work, 'debootstrap/usr/sbin/debootstrap')],
@@ -55,7 +55,7 @@ export async function debootstrap(
   return null
 }
 
-const EXTEND = `
+const EXTEND_ROOT_SCRIPT = `
 base=$1 work=$2 root=$3
 cp -a "$base" "$root"
 cd "$root"
@@ -79,12 +79,17 @@ export async function extendRoot(
   signal: AbortSignal,
 ): Promise<{ readonly reason: string } | null> {
   const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', LC_ALL: 'C.UTF-8', DEBIAN_FRONTEND: 'noninteractive' }
-  const script = ['sh', '-ec', EXTEND, 'sh', base, work, root, DPKG_SETTINGS]
-  const ran = await run('unshare', [...UNSHARE_FLAGS, ...script], { signal, timeout: 0, env })
+  const script = ['sh', '-ec', EXTEND_ROOT_SCRIPT, 'sh', base, work, root, DPKG_SETTINGS]
+  const ran = await runCommand('unshare', [...UNSHARE_FLAGS, ...script], { signal, timeout: 0, env })
   return ran.ok ? null : { reason: `apt-get install: ${ran.stderr.trim().split('\n').slice(-3).join(' ')}` }
 }
 
-async function packages(work: string, names: readonly string[], suite: string, signal: AbortSignal): Promise<string> {
+async function makePackageTarball(
+  work: string,
+  names: readonly string[],
+  suite: string,
+  signal: AbortSignal,
+): Promise<string> {
   const folder = join(work, 'packages')
   const write = (path: string, text: string) => {
     mkdirSync(join(folder, path, '..'), { recursive: true })
@@ -97,11 +102,11 @@ async function packages(work: string, names: readonly string[], suite: string, s
   write('debootstrap/base', '')
   write('etc/dpkg/dpkg.cfg.d/making', DPKG_SETTINGS)
   const lists = `var/lib/apt/lists/deb.debian.org_debian_dists_${suite}_main_binary`
-  const { stdout } = await run('dpkg', ['--print-architecture'], { signal })
+  const { stdout } = await runCommand('dpkg', ['--print-architecture'], { signal })
   write(`${lists}-${stdout.trim()}_Packages`, '')
   mkdirSync(join(folder, archives), { recursive: true })
   for (const file of names) renameSync(join(work, file), join(folder, archives, file))
-  await run('tar', ['-C', folder, '-cf', `${folder}.tar`, '.'], { signal })
+  await runCommand('tar', ['-C', folder, '-cf', `${folder}.tar`, '.'], { signal })
   rmSync(folder, { recursive: true })
   return `${folder}.tar`
 }

@@ -34,7 +34,17 @@ export type Recipe = {
   readonly check: { readonly args: readonly string[]; readonly says: RegExp }
 }
 
-const DEBIAN = ['apt', '?essential', 'systemd', 'systemd-sysv', 'sudo', 'procps', 'libstdc++6', 'fping', 'iputils-ping']
+const BASE_DEBIAN_PACKAGES = [
+  'apt',
+  '?essential',
+  'systemd',
+  'systemd-sysv',
+  'sudo',
+  'procps',
+  'libstdc++6',
+  'fping',
+  'iputils-ping',
+]
 
 export const RECIPES: readonly Recipe[] = [
   // These checks send a real ping to loopback, because an unpacked program lacks the capability that lets ordinary
@@ -103,8 +113,8 @@ export const RECIPES: readonly Recipe[] = [
     name: 'systemctl',
     packages: [
       // Debian 12 requires this marker package for a merged /usr. Later releases do not have it.
-      [...DEBIAN, 'usr-is-merged'],
-      DEBIAN,
+      [...BASE_DEBIAN_PACKAGES, 'usr-is-merged'],
+      BASE_DEBIAN_PACKAGES,
     ],
     bare: ['debootstrap'],
     ownRoot: true,

@@ -13,7 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import { Apt, run } from './apt.ts'
+import { Apt, runCommand } from './apt.ts'
 import { debootstrap, extendRoot } from './debootstrap.ts'
 import type { Recipe } from './recipes.ts'
 
@@ -37,7 +37,7 @@ const FONTS_CONF = `<fontconfig>
  * library path. Nothing outside `cache` is changed. The work is skipped if the stamp file shows that the recipe and the
  * system are unchanged.
  */
-export async function unpack(
+export async function unpackRecipe(
   recipe: Recipe,
   cache: string,
   apt: Apt,
@@ -45,13 +45,13 @@ export async function unpack(
   report: (line: string) => void,
 ): Promise<PeerLocation> {
   const home = join(cache, recipe.name)
-  const stamp = stampOf(recipe)
+  const stamp = recipeFingerprint(recipe)
   const wrapper = join(home, 'run', recipe.name)
-  if (read(join(home, 'stamp')) === stamp) {
-    const broken = read(join(home, 'broken'))
+  if (readFileIfExists(join(home, 'stamp')) === stamp) {
+    const broken = readFileIfExists(join(home, 'broken'))
     return broken === undefined ? { path: wrapper } : { reason: broken }
   }
-  if (!executable('/usr/bin/apt-get') || !executable('/usr/bin/dpkg-deb')) {
+  if (!isExecutable('/usr/bin/apt-get') || !isExecutable('/usr/bin/dpkg-deb')) {
     return { reason: `${recipe.name} is not installed, and cannot be downloaded without apt` }
   }
   report(`test peers: unpacking ${recipe.name} into the cache (once)`)
@@ -59,7 +59,7 @@ export async function unpack(
   try {
     const fetched = await fetchDebs(recipe, apt, work)
     if (fetched) return fetched
-    const made = await assemble(recipe, work, signal)
+    const made = await installAndVerify(recipe, work, signal)
     // Failures are cached too, so that a program that cannot run here is not downloaded again each time.
     if (made) writeFileSync(join(work, 'broken'), made.reason)
     writeFileSync(join(work, 'stamp'), stamp)
@@ -78,12 +78,12 @@ export async function unpack(
 /** Downloads the packages using the system's package lists, or private lists if those are missing or stale. */
 async function fetchDebs(recipe: Recipe, apt: Apt, into: string): Promise<{ reason: string } | null> {
   let reason = 'apt has no package lists'
-  const base = baseRoot(recipe, into)
+  const base = baseRootPath(recipe, into)
   const status = base ? join(base, 'var/lib/dpkg/status') : recipe.ownRoot && '/dev/null'
   if (status && !existsSync(status)) return { reason: `it needs the root of ${recipe.basedOn}, which is missing` }
   for (const lists of ['system', 'own'] as const) {
-    if (lists === 'system' && !Apt.systemHasLists()) continue
-    if (lists === 'own' && !(await apt.updateOwnLists())) return { reason: 'apt could not fetch its package lists' }
+    if (lists === 'system' && !Apt.systemHasPackageLists()) continue
+    if (lists === 'own' && !(await apt.updatePrivateLists())) return { reason: 'apt could not fetch its package lists' }
     for (const group of recipe.packages.length > 0 ? recipe.packages : [[]]) {
       const wanted = group.length > 0 ? await apt.missing(lists, group, status) : []
       if ('reason' in wanted) {
@@ -100,16 +100,16 @@ async function fetchDebs(recipe: Recipe, apt: Apt, into: string): Promise<{ reas
   return { reason }
 }
 
-function baseRoot(recipe: Recipe, work: string): string | undefined {
+function baseRootPath(recipe: Recipe, work: string): string | undefined {
   return recipe.basedOn && join(work, '..', recipe.basedOn, 'root')
 }
 
-async function assemble(recipe: Recipe, work: string, signal: AbortSignal): Promise<{ reason: string } | null> {
+async function installAndVerify(recipe: Recipe, work: string, signal: AbortSignal): Promise<{ reason: string } | null> {
   const root = join(work, 'root')
-  const base = baseRoot(recipe, work)
+  const base = baseRootPath(recipe, work)
   const failed = base
     ? await extendRoot(base, work, root, signal)
-    : await (recipe.ownRoot ? debootstrap : extract)(work, root, signal)
+    : await (recipe.ownRoot ? debootstrap : extractDebs)(work, root, signal)
   if (failed) return failed
   rmSync(join(root, 'usr/share/doc'), { recursive: true, force: true })
   rmSync(join(root, 'usr/share/man'), { recursive: true, force: true })
@@ -122,16 +122,16 @@ async function assemble(recipe: Recipe, work: string, signal: AbortSignal): Prom
     writeFileSync(join(work, 'run', name), wrapperScript(recipe, program, root), { mode: 0o755 })
   }
   const wrapper = join(work, 'run', recipe.name)
-  const ran = await run(wrapper, recipe.check.args, { signal })
+  const ran = await runCommand(wrapper, recipe.check.args, { signal })
   if (recipe.check.says.test(ran.stdout + ran.stderr)) return null
   const lines = (ran.stderr || ran.stdout).trim().split('\n')
   return { reason: `${recipe.name} was unpacked but does not run here: ${lines.at(-1)}` }
 }
 
 /** Extracts all packages in `work` into `root` without running their maintainer scripts. */
-async function extract(work: string, root: string, signal: AbortSignal): Promise<{ reason: string } | null> {
+async function extractDebs(work: string, root: string, signal: AbortSignal): Promise<{ reason: string } | null> {
   for (const deb of readdirSync(work).filter((name) => name.endsWith('.deb'))) {
-    const ran = await run('dpkg-deb', ['-x', join(work, deb), root], { signal })
+    const ran = await runCommand('dpkg-deb', ['-x', join(work, deb), root], { signal })
     if (!ran.ok) return { reason: `dpkg-deb: ${ran.stderr.trim()}` }
     rmSync(join(work, deb))
   }
@@ -167,14 +167,20 @@ function wrapperScript(recipe: Recipe, program: string, root: string): string {
   return `${lines.join('\n')}\n`
 }
 
-function stampOf(recipe: Recipe): string {
+function recipeFingerprint(recipe: Recipe): string {
   // The result depends on the user, because only root can open a raw socket.
   const user = process.getuid?.() === 0 ? 'root' : 'user'
-  const inputs = [JSON.stringify(recipe), recipe.check.says.source, process.arch, read('/etc/os-release'), user]
+  const inputs = [
+    JSON.stringify(recipe),
+    recipe.check.says.source,
+    process.arch,
+    readFileIfExists('/etc/os-release'),
+    user,
+  ]
   return createHash('sha256').update(inputs.join('\n')).digest('hex')
 }
 
-function read(path: string): string | undefined {
+function readFileIfExists(path: string): string | undefined {
   try {
     return readFileSync(path, 'utf8')
   } catch {
@@ -182,7 +188,7 @@ function read(path: string): string | undefined {
   }
 }
 
-export function executable(path: string): boolean {
+export function isExecutable(path: string): boolean {
   try {
     accessSync(path, constants.X_OK)
     return true

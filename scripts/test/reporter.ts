@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs'
 import type { Reporter, SerializedError, TestCase, TestModule } from 'vitest/node'
-import { SUMMARY_FILE, type Summary, type TestNote } from './summary.ts'
+import { SUMMARY_FILE_VARIABLE, type Summary, type TestWithReason } from './summary.ts'
 
 type ConsoleLog = Parameters<NonNullable<Reporter['onUserConsoleLog']>>[0]
 
-const PROGRESS_EVERY_MS = 15_000
+const PROGRESS_INTERVAL_MS = 15_000
 
 /**
  * Prints the progress of the run and records its results for the summary. A skipped test gives its reason with
@@ -13,22 +13,22 @@ const PROGRESS_EVERY_MS = 15_000
 export default class SummaryReporter implements Reporter {
   readonly #warnings = new Map<string, string[]>()
   readonly #startMs = performance.now()
-  #files = 0
+  #fileCount = 0
   #filesDone = 0
-  #shownMs = performance.now()
+  #lastProgressMs = performance.now()
 
   onTestRunStart(files: readonly unknown[]): void {
-    this.#files = files.length
+    this.#fileCount = files.length
     console.log(`Running ${files.length} test ${files.length === 1 ? 'file' : 'files'}.`)
   }
 
   onTestModuleEnd(): void {
     this.#filesDone += 1
     const nowMs = performance.now()
-    if (nowMs - this.#shownMs < PROGRESS_EVERY_MS) return
-    this.#shownMs = nowMs
+    if (nowMs - this.#lastProgressMs < PROGRESS_INTERVAL_MS) return
+    this.#lastProgressMs = nowMs
     console.log(
-      `  ${this.#filesDone} of ${this.#files} files done after ${Math.round((nowMs - this.#startMs) / 1000)} s`,
+      `  ${this.#filesDone} of ${this.#fileCount} files done after ${Math.round((nowMs - this.#startMs) / 1000)} s`,
     )
   }
 
@@ -39,13 +39,13 @@ export default class SummaryReporter implements Reporter {
   }
 
   onTestRunEnd(modules: readonly TestModule[], unhandled: readonly SerializedError[]): void {
-    const file = process.env[SUMMARY_FILE]
+    const file = process.env[SUMMARY_FILE_VARIABLE]
     if (file === undefined) return
-    const failed: TestNote[] = unhandled.map((error) => ({
+    const failed: TestWithReason[] = unhandled.map((error) => ({
       name: 'an error outside of any test',
       why: firstLine(error),
     }))
-    const skipped: TestNote[] = []
+    const skipped: TestWithReason[] = []
     let passed = 0
     for (const module of modules) {
       // If a file cannot be loaded or a setup hook fails, its tests are not counted, so the error is reported instead.
@@ -63,13 +63,13 @@ export default class SummaryReporter implements Reporter {
         const name = `${module.relativeModuleId} > ${test.fullName}`
         if (result.state === 'passed') passed += 1
         else if (result.state === 'failed') failed.push({ name, why: firstLine(result.errors[0]) })
-        else skipped.push({ name, why: this.#reason(module, test) })
+        else skipped.push({ name, why: this.#skipReason(module, test) })
       }
     }
     writeFileSync(file, JSON.stringify({ passed, failed, skipped } satisfies Summary))
   }
 
-  #reason(module: TestModule, test: TestCase): string {
+  #skipReason(module: TestModule, test: TestCase): string {
     const result = test.result()
     if (result.state === 'skipped' && result.note) return result.note
     for (let suite = test.parent; suite.type === 'suite'; suite = suite.parent) {

@@ -15,7 +15,7 @@ export type Suite = (typeof SUITES)[number]
 export const SUITE_VARIABLE = 'TEST_SUITE'
 
 /** `npm test` runs these files, except the slow ones below and those that need a third-party program. */
-const QUICK = [
+const QUICK_TEST_PATTERNS = [
   'src/**',
   'test/*',
   'test/{faces,golden,pair,power-devices,released,scripts}/**',
@@ -26,7 +26,7 @@ const QUICK = [
 /**
  * These tests start the program many times, or spend more than five seconds of CPU time on large or generated inputs.
  */
-const SLOW = [
+const SLOW_TEST_PATTERNS = [
   // The resource limit tests are slow because they process oversized inputs with a small heap.
   ...CAPPED,
   'src/cli/*',
@@ -46,10 +46,10 @@ const SLOW = [
  * This file is in both suites: `system` runs it for the drivers that need a third-party program, and `quick` for the
  * others.
  */
-export const CONTRACTS = 'test/power-devices/contract.test.ts'
+export const CONTRACT_TEST_FILE = 'test/power-devices/contract.test.ts'
 
 /** The test files that `npm run test:deep` runs, each with the environment variables that enable its longest tests. */
-export const DEEP: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+export const DEEP_TEST_FILES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'test/e2e/pair/chaos.test.ts': { PAIR_FAULTS: '1000' },
   'test/e2e/rolling-update.test.ts': { HUNG_REBOOT: '1' },
   'test/patching/playbooks.test.ts': { PATCHING_FAULTS: '1' },
@@ -66,11 +66,12 @@ export const matches = (file: string, patterns: readonly string[]) => patterns.s
  * file that `quick` does not.
  */
 export function testFiles(suite?: string): string[] {
-  if (suite === 'deep') return Object.keys(DEEP)
+  if (suite === 'deep') return Object.keys(DEEP_TEST_FILES)
   const all = globSync('{src,test}/**/*.test.ts', { cwd: root }).sort()
   if (!suite) return all
-  const isQuick = (file: string) => matches(file, QUICK) && !matches(file, SLOW) && !needsPeers(file)
-  return all.filter((file) => file === CONTRACTS || isQuick(file) === (suite === 'quick'))
+  const isQuick = (file: string) =>
+    matches(file, QUICK_TEST_PATTERNS) && !matches(file, SLOW_TEST_PATTERNS) && !needsPeers(file)
+  return all.filter((file) => file === CONTRACT_TEST_FILE || isQuick(file) === (suite === 'quick'))
 }
 
 /**

@@ -1,17 +1,17 @@
-export type TestNote = { readonly name: string; readonly why: string }
+export type TestWithReason = { readonly name: string; readonly why: string }
 
 /** The results of a test run, including the names and reasons of failed and skipped tests. */
 export type Summary = {
   readonly passed: number
-  readonly failed: readonly TestNote[]
-  readonly skipped: readonly TestNote[]
+  readonly failed: readonly TestWithReason[]
+  readonly skipped: readonly TestWithReason[]
 }
 
 /** The environment variable that tells the reporter, which runs in another process, where to write the summary. */
-export const SUMMARY_FILE = 'TEST_SUMMARY_FILE'
+export const SUMMARY_FILE_VARIABLE = 'TEST_SUMMARY_FILE'
 
 /** Returns the summary of `npm test`, which lists the skipped and failed tests and ends with a line of counts. */
-export function closingLines(summary: Summary): string[] {
+export function formatSummary(summary: Summary): string[] {
   const lines: string[] = ['']
   for (const [why, [first, ...others]] of Map.groupBy(summary.skipped, ({ why }) => why)) {
     lines.push(`skipped: ${first?.name}${others.length > 0 ? `, and ${others.length} more` : ''} (${why})`)

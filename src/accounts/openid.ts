@@ -3,7 +3,7 @@ import type { Revealable } from '../config/secret.ts'
 import { failure, type Result } from '../core/result.ts'
 import type { OpenIdFailure } from '../ports/access.ts'
 import type { RoleGroups } from './roles.ts'
-import { derive, randomSecret } from './secrets.ts'
+import { deriveSecret, randomSecret } from './secrets.ts'
 
 export type OpenIdSettings = RoleGroups & {
   readonly issuer: string
@@ -14,7 +14,7 @@ export type OpenIdSettings = RoleGroups & {
   readonly groupsClaim: string
 }
 
-type Person = { readonly name: string; readonly groups: readonly string[] }
+type OpenIdUser = { readonly name: string; readonly groups: readonly string[] }
 
 const TIMEOUT_S = 5
 /** Concurrent logins are limited because anyone can start one, and each holds a connection to the provider. */
@@ -25,7 +25,7 @@ export const MAX_OPENID_CALLS = 4
  * browser keeps, so an abandoned login leaves no state on the server.
  */
 export class OpenId {
-  #calls = 0
+  #callsInFlight = 0
 
   start(settings: OpenIdSettings, redirectUri: string) {
     return this.#withProvider(settings, async (provider) => {
@@ -33,9 +33,9 @@ export class OpenId {
       const url = client.buildAuthorizationUrl(provider, {
         redirect_uri: redirectUri,
         scope: [...new Set(['openid', ...settings.scopes])].join(' '),
-        state: derive(attempt, 'state'),
-        nonce: derive(attempt, 'nonce'),
-        code_challenge: await client.calculatePKCECodeChallenge(derive(attempt, 'verifier')),
+        state: deriveSecret(attempt, 'state'),
+        nonce: deriveSecret(attempt, 'nonce'),
+        code_challenge: await client.calculatePKCECodeChallenge(deriveSecret(attempt, 'verifier')),
         code_challenge_method: 'S256',
       })
       return { url: url.href, attempt }
@@ -43,12 +43,12 @@ export class OpenId {
   }
 
   finish(settings: OpenIdSettings, callback: URL, attempt: string) {
-    return this.#withProvider(settings, async (provider, login): Promise<Person> => {
+    return this.#withProvider(settings, async (provider, login): Promise<OpenIdUser> => {
       const tokens = await login.send(() =>
         client.authorizationCodeGrant(provider, callback, {
-          expectedState: derive(attempt, 'state'),
-          expectedNonce: derive(attempt, 'nonce'),
-          pkceCodeVerifier: derive(attempt, 'verifier'),
+          expectedState: deriveSecret(attempt, 'state'),
+          expectedNonce: deriveSecret(attempt, 'nonce'),
+          pkceCodeVerifier: deriveSecret(attempt, 'verifier'),
         }),
       )
       // The claims are always present, because openid-client requires an ID token whenever a nonce is expected.
@@ -58,8 +58,8 @@ export class OpenId {
       const hasMore = !isComplete && provider.serverMetadata().userinfo_endpoint !== undefined
       const claims = { ...(hasMore ? await client.fetchUserInfo(provider, tokens.access_token, id.sub) : {}), ...id }
       return {
-        name: [claims.preferred_username, claims.email].find(isText) ?? id.sub,
-        groups: [(claims as client.IDToken)[settings.groupsClaim]].flat().filter(isText),
+        name: [claims.preferred_username, claims.email].find(isNonEmptyString) ?? id.sub,
+        groups: [(claims as client.IDToken)[settings.groupsClaim]].flat().filter(isNonEmptyString),
       }
     })
   }
@@ -70,16 +70,16 @@ export class OpenId {
    */
   async #withProvider<Value>(
     { issuer, clientId, clientSecret }: OpenIdSettings,
-    use: (provider: client.Configuration, login: ClientLogin) => Promise<Value>,
+    use: (provider: client.Configuration, login: ClientAuthenticator) => Promise<Value>,
   ): Promise<Result<Value, OpenIdFailure>> {
-    if (this.#calls >= MAX_OPENID_CALLS) {
+    if (this.#callsInFlight >= MAX_OPENID_CALLS) {
       return failure('unreachable', `${MAX_OPENID_CALLS} logins are already waiting for ${issuer}.`)
     }
-    this.#calls += 1
+    this.#callsInFlight += 1
     let provider: client.Configuration | undefined
     try {
       const url = new URL(issuer)
-      const login = new ClientLogin(clientId, clientSecret.reveal())
+      const login = new ClientAuthenticator(clientId, clientSecret.reveal())
       provider = await client.discovery(url, clientId, undefined, login.authenticate, {
         timeout: TIMEOUT_S,
         // The configuration allows plain HTTP only for a provider on this machine.
@@ -88,9 +88,9 @@ export class OpenId {
       return { ok: true, ...(await use(provider, login)) }
     } catch (error) {
       const code = provider === undefined ? 'unreachable' : 'refused'
-      return failure(code, `A login through ${issuer} failed: ${reasonOf(error)}.`)
+      return failure(code, `A login through ${issuer} failed: ${describeOpenIdError(error)}.`)
     } finally {
-      this.#calls -= 1
+      this.#callsInFlight -= 1
     }
   }
 }
@@ -100,21 +100,21 @@ export class OpenId {
  * basic authentication, but some providers do not decode them. Unlike openid-client, this class leaves dashes, dots and
  * underscores unencoded, which works with both kinds of provider.
  */
-class ClientLogin {
+class ClientAuthenticator {
   readonly #secret: string
-  readonly #basic: string
-  readonly #isEncoded: boolean
-  #isInForm = false
+  readonly #basicCredentials: string
+  readonly #neededUrlEncoding: boolean
+  #sendsSecretInBody = false
 
   constructor(id: string, secret: string) {
     this.#secret = secret
-    this.#basic = `${encodeURIComponent(id)}:${encodeURIComponent(secret)}`
-    this.#isEncoded = this.#basic !== `${id}:${secret}`
+    this.#basicCredentials = `${encodeURIComponent(id)}:${encodeURIComponent(secret)}`
+    this.#neededUrlEncoding = this.#basicCredentials !== `${id}:${secret}`
   }
 
   readonly authenticate: client.ClientAuth = (server, metadata, body, headers) => {
-    if (this.#isInForm) client.ClientSecretPost(this.#secret)(server, metadata, body, headers)
-    else headers.set('authorization', `Basic ${btoa(this.#basic)}`)
+    if (this.#sendsSecretInBody) client.ClientSecretPost(this.#secret)(server, metadata, body, headers)
+    else headers.set('authorization', `Basic ${btoa(this.#basicCredentials)}`)
   }
 
   /**
@@ -128,21 +128,21 @@ class ClientLogin {
       const mayBeMisread =
         error instanceof client.WWWAuthenticateChallengeError ||
         (error instanceof client.ResponseBodyError && error.error !== 'invalid_grant')
-      if (!this.#isEncoded || !mayBeMisread) throw error
-      this.#isInForm = true
+      if (!this.#neededUrlEncoding || !mayBeMisread) throw error
+      this.#sendsSecretInBody = true
       return request()
     }
   }
 }
 
-function isText(value: unknown): value is string {
+function isNonEmptyString(value: unknown): value is string {
   return typeof value === 'string' && value !== ''
 }
 
 /** Describes an error by its message and OAuth error code only, because its other fields can contain tokens. */
-function reasonOf(error: unknown): string {
+function describeOpenIdError(error: unknown): string {
   if (!(error instanceof Error)) return 'unknown error'
   if (error instanceof client.WWWAuthenticateChallengeError) return 'not authorized; check clientId and clientSecret'
   const detail = 'error' in error ? error.error : error.cause instanceof Error ? error.cause.message : undefined
-  return isText(detail) ? `${error.message} (${detail.slice(0, 200)})` : error.message
+  return isNonEmptyString(detail) ? `${error.message} (${detail.slice(0, 200)})` : error.message
 }

@@ -1,7 +1,7 @@
 import { type Revealable, SecretMissing } from '../config/secret.ts'
 import type { AuthenticationResult, Credentials } from '../ports/access.ts'
 import { type RoleGroups, roleOf } from './roles.ts'
-import { constantTimeEquals, derive } from './secrets.ts'
+import { constantTimeEquals, deriveSecret } from './secrets.ts'
 
 export type ProxySettings = RoleGroups & {
   readonly secret: Revealable
@@ -43,5 +43,5 @@ export function proxyUser(shown: Credentials, settings: ProxySettings): Authenti
   const role = roleOf(groups, settings)
   if (role === undefined)
     return { problem: `${name} is not in any group listed in http.proxy.operators or http.proxy.viewers.` }
-  return { identity: { name, role, via: 'proxy' }, csrf: derive(text(SECRET_HEADER), `csrf ${name}`) }
+  return { identity: { name, role, via: 'proxy' }, csrf: deriveSecret(text(SECRET_HEADER), `csrf ${name}`) }
 }

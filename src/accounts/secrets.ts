@@ -9,7 +9,7 @@ export const randomSecret = (bytes = 32): string => randomBytes(bytes).toString(
 export const digest = (secret: string): string => hash('sha256', secret, 'base64url')
 
 /** Derives a purpose-specific value that does not reveal `secret`. */
-export function derive(secret: string, purpose: string): string {
+export function deriveSecret(secret: string, purpose: string): string {
   return createHmac('sha256', secret).update(purpose).digest('base64url')
 }
 
@@ -22,14 +22,14 @@ export function constantTimeEquals(shown: string, wanted: string): boolean {
  * would keep a smaller one.
  */
 const SCRYPT_COST = { N: 2 ** 15, r: 8, p: 3 }
-const SCHEME = `scrypt:${SCRYPT_COST.N}:${SCRYPT_COST.r}:${SCRYPT_COST.p}`
+const HASH_SCHEME_PREFIX = `scrypt:${SCRYPT_COST.N}:${SCRYPT_COST.r}:${SCRYPT_COST.p}`
 
 /** Hashes a password off the main thread. The result has the form `scrypt:N:r:p$SALT$KEY`. */
 export function hashPassword(password: string, salt = randomSecret(16)): Promise<string> {
   return new Promise((resolve, reject) => {
     // The password is normalized because keyboards compose accented letters in different ways.
     scrypt(password.normalize('NFKC'), salt, 32, { ...SCRYPT_COST, maxmem: 2 ** 26 }, (error, key) =>
-      error === null ? resolve([SCHEME, salt, key.toString('base64url')].join('$')) : reject(error),
+      error === null ? resolve([HASH_SCHEME_PREFIX, salt, key.toString('base64url')].join('$')) : reject(error),
     )
   })
 }

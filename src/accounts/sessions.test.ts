@@ -5,7 +5,7 @@ import { DatabaseSync } from 'node:sqlite'
 import { expect, it, onTestFinished } from 'vitest'
 import { ahead } from '../../test/faces/clock.ts'
 import { AccountFile, MAX_SESSIONS_PER_USER } from '../store/accounts.ts'
-import { MAX_UNSAVED_SESSIONS, SESSION_MS, Sessions } from './sessions.ts'
+import { MAX_UNSAVED_SESSIONS, SESSION_LIFETIME_MS, Sessions } from './sessions.ts'
 
 function rig() {
   const directory = mkdtempSync(join(tmpdir(), 'watchdog-sessions-'))
@@ -30,7 +30,7 @@ function rig() {
 it.each(['password', 'openid'] as const)('a session opened by %s expires after its lifetime', (via) => {
   const { clock, open, isValid } = rig()
   const session = open('anna', via)
-  clock.ms = SESSION_MS[via] - 1
+  clock.ms = SESSION_LIFETIME_MS[via] - 1
   expect(isValid(session)).toBe(true)
   clock.ms += 1
   expect(isValid(session)).toBe(false)

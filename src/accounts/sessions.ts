@@ -6,7 +6,7 @@ import { digest, randomSecret } from './secrets.ts'
 
 const DAY_MS = 86_400_000
 /** The session lifetimes. OpenID sessions are short because the user's groups are fetched only at login. */
-export const SESSION_MS = { password: 30 * DAY_MS, openid: DAY_MS }
+export const SESSION_LIFETIME_MS = { password: 30 * DAY_MS, openid: DAY_MS }
 export const MAX_UNSAVED_SESSIONS = 100
 
 /** Stores login sessions, keyed by a digest of the cookie value. */
@@ -16,7 +16,7 @@ export class Sessions {
   /**
    * Sessions that could not be stored. They last until a restart, so that a full disk does not lock out the operator.
    */
-  readonly #unsaved = new Map<string, StoredSession>()
+  readonly #unsavedSessions = new Map<string, StoredSession>()
 
   constructor(store: AccountStore, clock: Clock) {
     this.#store = store
@@ -25,18 +25,18 @@ export class Sessions {
 
   open(login: Pick<StoredSession, 'name' | 'via' | 'basis'>): NewSession {
     const session = randomSecret()
-    const forMs = SESSION_MS[login.via]
+    const forMs = SESSION_LIFETIME_MS[login.via]
     const nowMs = Math.round(this.#clock.now().wallMs)
     const row = { ...login, hash: digest(session), expiresMs: nowMs + forMs }
-    if (!this.#store.addSession(row, nowMs).ok) this.#unsaved.set(row.hash, row)
-    const [oldest = ''] = this.#unsaved.keys()
-    if (this.#unsaved.size > MAX_UNSAVED_SESSIONS) this.#unsaved.delete(oldest)
+    if (!this.#store.addSession(row, nowMs).ok) this.#unsavedSessions.set(row.hash, row)
+    const [oldest = ''] = this.#unsavedSessions.keys()
+    if (this.#unsavedSessions.size > MAX_UNSAVED_SESSIONS) this.#unsavedSessions.delete(oldest)
     return { session, forMs }
   }
 
   find(session: string): Result<{ value: StoredSession | undefined }> {
     const hash = digest(session)
-    const unsaved = this.#unsaved.get(hash)
+    const unsaved = this.#unsavedSessions.get(hash)
     const found = unsaved === undefined ? this.#store.session(hash) : { ok: true as const, value: unsaved }
     const isOver = found.ok && found.value !== undefined && found.value.expiresMs <= this.#clock.now().wallMs
     return isOver ? { ok: true, value: undefined } : found
@@ -44,6 +44,6 @@ export class Sessions {
 
   end(session: string): Result {
     const hash = digest(session)
-    return this.#unsaved.delete(hash) ? { ok: true } : this.#store.removeSession(hash)
+    return this.#unsavedSessions.delete(hash) ? { ok: true } : this.#store.removeSession(hash)
   }
 }

@@ -20,9 +20,9 @@ export const PAUSE_AFTER_FAILURE_MS = 500
 export class LoginThrottle {
   readonly #clock: Clock
   /** The failures per client address, ordered from the least to the most recent attempt. */
-  readonly #sources = new Map<string, { failures: number; lastMs: number }>()
+  readonly #failuresByAddress = new Map<string, { failures: number; lastMs: number }>()
   #queue: Promise<unknown> = Promise.resolve()
-  #queued = 0
+  #queuedCount = 0
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -30,16 +30,16 @@ export class LoginThrottle {
 
   async attempt(source: string, check: () => Promise<boolean>): Promise<Result<unknown, LoginFailure>> {
     const nowMs = this.#clock.now().monoMs
-    this.#forget(nowMs)
-    const record = this.#sources.get(source) ?? { failures: 0, lastMs: nowMs }
+    this.#pruneOldFailures(nowMs)
+    const record = this.#failuresByAddress.get(source) ?? { failures: 0, lastMs: nowMs }
     const waitMs = record.lastMs + delayAfterFailures(record.failures) - nowMs
     if (waitMs > 0) return throttledFailure('Too many failed logins from this address.', waitMs)
-    if (this.#queued >= MAX_QUEUED_LOGINS) return throttledFailure('Too many logins are waiting.', 1000)
+    if (this.#queuedCount >= MAX_QUEUED_LOGINS) return throttledFailure('Too many logins are waiting.', 1000)
     // The attempt is counted as a failure in advance, so that concurrent guesses are throttled too.
     record.failures += 1
     record.lastMs = nowMs
-    this.#sources.delete(source)
-    this.#sources.set(source, record)
+    this.#failuresByAddress.delete(source)
+    this.#failuresByAddress.set(source, record)
     if (!(await this.#checkSerially(check))) return failure('unauthorized', 'The name or the password is wrong.')
     // A successful login does not clear earlier failures. Otherwise a viewer could reset the count between guesses at
     // an operator's password.
@@ -48,24 +48,24 @@ export class LoginThrottle {
   }
 
   #checkSerially(check: () => Promise<boolean>): Promise<boolean> {
-    this.#queued += 1
+    this.#queuedCount += 1
     const turn = this.#queue.then(async () => {
       try {
         if (await check()) return true
         await this.#clock.sleep(PAUSE_AFTER_FAILURE_MS)
         return false
       } finally {
-        this.#queued -= 1
+        this.#queuedCount -= 1
       }
     })
     this.#queue = turn.catch(() => undefined)
     return turn
   }
 
-  #forget(nowMs: number): void {
-    for (const [source, { lastMs }] of this.#sources) {
+  #pruneOldFailures(nowMs: number): void {
+    for (const [source, { lastMs }] of this.#failuresByAddress) {
       if (nowMs - lastMs < FORGET_AFTER_MS) return
-      this.#sources.delete(source)
+      this.#failuresByAddress.delete(source)
     }
   }
 }

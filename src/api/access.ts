@@ -4,7 +4,7 @@ export type SocketRoute = {
   [Name in RouteName]: (typeof ROUTES)[Name]['on'] extends 'socket' ? Name : never
 }[RouteName]
 
-export type PortRule = {
+export type HttpAccessRule = {
   /**
    * The required role. Requests from this machine count as `viewer`, unless `http.read` is `login` or `http.url` names
    * another host.
@@ -21,7 +21,7 @@ export type PortRule = {
  * The role required to call each Unix socket route over the HTTP port. A new route does not compile until it is listed
  * here.
  */
-export const PORT_RULES: Readonly<Record<SocketRoute, PortRule>> = {
+export const HTTP_ACCESS_RULES: Readonly<Record<SocketRoute, HttpAccessRule>> = {
   // These routes are socket-only, because a backup writes a file to any path that the caller chooses.
   backup: { needs: 'socket' },
   export: { needs: 'socket' },

@@ -1,8 +1,16 @@
 import { z } from 'zod'
 import { ALERT_SEVERITIES, ALERT_SOURCES, DELIVERY_STATES, type TimelineKind } from '../core/alert-catalog/types.ts'
-import { problem } from './power.ts'
+import { codedErrorSchema } from './power.ts'
 import type { Route } from './route.ts'
-import { by, comment, forMs, future, instant, line, past } from './values.ts'
+import {
+  callerNameSchema,
+  comment,
+  durationMsSchema,
+  futureTimeSchema,
+  isoTimestampSchema,
+  pastTimeSchema,
+  singleLineString,
+} from './values.ts'
 
 export const delivery = z.object({
   id: z.int(),
@@ -16,14 +24,14 @@ export const delivery = z.object({
       '`merged`: included in an earlier message to the same channel. `dropped`: delivered by the other relay, or no ' +
         'longer needed. `dead`: rejected permanently, or expired',
     ),
-  created: past,
-  due: future.optional().describe('the time of the next attempt, while the message is queued'),
-  expires: future.optional().describe('when the message expires, while it is queued'),
+  created: pastTimeSchema,
+  due: futureTimeSchema.optional().describe('the time of the next attempt, while the message is queued'),
+  expires: futureTimeSchema.optional().describe('when the message expires, while it is queued'),
   attempts: z.int(),
   plain: z.boolean().describe('whether the message is sent as plain text because the channel rejected its formatting'),
   digest: z.boolean(),
-  delivered: past.optional(),
-  lastError: problem.optional(),
+  delivered: pastTimeSchema.optional(),
+  lastError: codedErrorSchema.optional(),
 })
 export type Delivery = z.infer<typeof delivery>
 
@@ -55,14 +63,14 @@ export const deliveriesQuery = z.strictObject({
 
 export const replayRequest = z
   .strictObject({
-    by,
+    by: callerNameSchema,
     ids: z
       .array(z.int().min(1))
       .min(1)
       .max(MAX_DELIVERIES)
       .optional()
       .describe('the IDs of the dead letters to replay'),
-    channel: line(255)
+    channel: singleLineString(255)
       .optional()
       .describe('replay all dead letters of this channel; without `ids` or `channel`, all are replayed'),
   })
@@ -98,16 +106,16 @@ export const alert = z.object({
   labels: stringMap,
   annotations: stringMap,
   link: z.string().optional().describe('the URL of a page with more information'),
-  started: past,
-  ended: past.optional(),
-  updated: past.describe('when the source last reported the alert'),
+  started: pastTimeSchema,
+  ended: pastTimeSchema.optional(),
+  updated: pastTimeSchema.describe('when the source last reported the alert'),
   notified: z.boolean().describe('whether a notification was ever queued for the alert'),
-  acknowledged: z.object({ by: z.string(), since: past, comment: z.string() }).optional(),
+  acknowledged: z.object({ by: z.string(), since: pastTimeSchema, comment: z.string() }).optional(),
   muted: z
-    .object({ by: z.enum(['silence', 'inhibition']), id: z.int(), since: past })
+    .object({ by: z.enum(['silence', 'inhibition']), id: z.int(), since: pastTimeSchema })
     .optional()
     .describe('the silence or inhibiting alert that suppresses notifications'),
-  reminder: future.optional().describe('when the next reminder is sent, if it is still firing'),
+  reminder: futureTimeSchema.optional().describe('when the next reminder is sent, if it is still firing'),
 })
 export type Alert = z.infer<typeof alert>
 
@@ -132,7 +140,7 @@ export const alertsQuery = z.strictObject({
     .describe('the maximum number of entries to return'),
 })
 
-export const timelineEntry = z.object({ at: instant, kind: z.enum(TIMELINE_KINDS), sentence: z.string() })
+export const timelineEntry = z.object({ at: isoTimestampSchema, kind: z.enum(TIMELINE_KINDS), sentence: z.string() })
 
 export const alertReport = z.object({
   alert,
@@ -143,7 +151,7 @@ export const alertReport = z.object({
 })
 export type AlertReport = z.infer<typeof alertReport>
 
-export const acknowledgement = z.strictObject({ by, comment })
+export const acknowledgeRequest = z.strictObject({ by: callerNameSchema, comment })
 
 /** The response to a request that changes an alert, a silence or a delivery. */
 export const alertChangeResponse = z.object({ ok: z.boolean(), code: z.string(), sentence: z.string() })
@@ -151,8 +159,8 @@ export const alertChangeResponse = z.object({ ok: z.boolean(), code: z.string(),
 export const silence = z.object({
   id: z.int(),
   matchers: z.array(z.string()).describe('an alert is silenced if all of these match'),
-  started: past,
-  ends: future,
+  started: pastTimeSchema,
+  ends: futureTimeSchema,
   by: z.string(),
   comment: z.string(),
 })
@@ -161,13 +169,13 @@ export type Silence = z.infer<typeof silence>
 export const silences = z.object({ silences: z.array(silence).describe('the active silences') })
 
 export const silenceRequest = z.strictObject({
-  by,
+  by: callerNameSchema,
   matchers: z
-    .array(line(1024))
+    .array(singleLineString(1024))
     .min(1)
     .max(32)
     .describe('as in Alertmanager: `host=pve2`, `alertname!=X`, `host=~"pve.*"`, `!~`'),
-  forMs: forMs.describe('the duration of the silence in milliseconds'),
+  forMs: durationMsSchema.describe('the duration of the silence in milliseconds'),
   comment,
 })
 
@@ -175,29 +183,34 @@ export const silenceResponse = alertChangeResponse.extend({
   id: z.int().optional().describe('the ID of the new silence'),
 })
 
-export const endSilenceRequest = z.strictObject({ by })
+export const endSilenceRequest = z.strictObject({ by: callerNameSchema })
 
-const counts = z.record(z.string(), z.int())
+const countsByName = z.record(z.string(), z.int())
 
 export const notificationChannel = z.object({
   name: z.string(),
   type: z.string(),
   local: z.boolean().describe('whether the channel works without the site’s internet connection'),
-  failing: z.object({ since: past, error: problem.optional() }).optional(),
+  failing: z.object({ since: pastTimeSchema, error: codedErrorSchema.optional() }).optional(),
   queued: z.int().describe('the number of queued messages'),
-  oldestQueued: past.optional(),
+  oldestQueued: pastTimeSchema.optional(),
   dead: z.int().describe('the number of messages that could not be delivered'),
-  lastDelivered: past.optional(),
+  lastDelivered: pastTimeSchema.optional(),
   delivered: z.int().describe('the number of messages delivered since the process started'),
-  failures: counts.describe('failed attempts since the process started, by error code'),
+  failures: countsByName.describe('failed attempts since the process started, by error code'),
   servers: z
-    .array(z.object({ name: z.string(), away: z.object({ since: past, error: problem.optional() }).optional() }))
+    .array(
+      z.object({
+        name: z.string(),
+        away: z.object({ since: pastTimeSchema, error: codedErrorSchema.optional() }).optional(),
+      }),
+    )
     .optional()
     .describe('the servers of a channel that notifies all of them; `away` is set if the last request failed'),
 })
 export type NotificationChannel = z.infer<typeof notificationChannel>
 
-export const drillLeg = z.object({
+export const drillChannelResultSchema = z.object({
   channel: z.string(),
   ok: z.boolean(),
   proof: z
@@ -209,58 +222,58 @@ export const drillLeg = z.object({
   latencyMs: z.number().optional(),
   sentence: z.string(),
 })
-export type DrillLeg = z.infer<typeof drillLeg>
+export type DrillChannelResult = z.infer<typeof drillChannelResultSchema>
 
-export const drill = z.object({ started: past, ok: z.boolean(), legs: z.array(drillLeg) })
+export const drill = z.object({ started: pastTimeSchema, ok: z.boolean(), legs: z.array(drillChannelResultSchema) })
 export type Drill = z.infer<typeof drill>
 
-export const heartbeatOut = z.object({
+export const outgoingHeartbeatSchema = z.object({
   name: z.string(),
   type: z.string(),
-  last: past.optional().describe('when the last heartbeat was sent'),
+  last: pastTimeSchema.optional().describe('when the last heartbeat was sent'),
   ok: z.boolean().optional().describe('whether the last heartbeat was accepted'),
   sentence: z.string().optional(),
 })
 
-export const heartbeatIn = z.object({
+export const incomingHeartbeatSchema = z.object({
   name: z.string(),
   state: z
     .enum(['waiting', 'well', 'ill', 'missing'])
     .describe('`waiting`: none received yet; `well`: healthy; `ill`: the sender reports a problem'),
   sentence: z.string(),
-  last: past.optional(),
+  last: pastTimeSchema.optional(),
   periodMs: z.number().optional().describe('the configured or learned interval between heartbeats'),
-  due: future.optional().describe('when the next heartbeat becomes overdue'),
+  due: futureTimeSchema.optional().describe('when the next heartbeat becomes overdue'),
 })
 
-export const alerting = z.object({
-  firing: counts.describe('the number of firing alerts, by severity'),
+export const alertingReportSchema = z.object({
+  firing: countsByName.describe('the number of firing alerts, by severity'),
   inbox: z.int().describe('the number of received alerts and events that are waiting to be processed'),
   channels: z.array(notificationChannel),
   drill: drill.optional().describe('the most recent drill'),
-  drillWorked: past.optional().describe('when the last fully successful drill started'),
-  drillDue: future.optional(),
-  heartbeatsOut: z.array(heartbeatOut),
-  heartbeatsIn: z.array(heartbeatIn),
-  hooks: z.record(z.string(), counts).describe('requests to each hook since the process started, by result'),
+  drillWorked: pastTimeSchema.optional().describe('when the last fully successful drill started'),
+  drillDue: futureTimeSchema.optional(),
+  heartbeatsOut: z.array(outgoingHeartbeatSchema),
+  heartbeatsIn: z.array(incomingHeartbeatSchema),
+  hooks: z.record(z.string(), countsByName).describe('requests to each hook since the process started, by result'),
 })
-export type AlertingReport = z.infer<typeof alerting>
+export type AlertingReport = z.infer<typeof alertingReportSchema>
 
 /** The summary of the alerting report that a health check includes. */
-export const alertingBrief = z.object({
-  firing: counts.describe('the number of firing alerts, by severity'),
+export const alertingSummarySchema = z.object({
+  firing: countsByName.describe('the number of firing alerts, by severity'),
   inbox: z.int(),
   queued: z.int().describe('the number of queued messages across all channels'),
   dead: z.int().describe('the number of messages that could not be delivered'),
   channels: z.int(),
-  failing: z.array(z.object({ channel: z.string(), since: past })).describe('channels that are failing'),
+  failing: z.array(z.object({ channel: z.string(), since: pastTimeSchema })).describe('channels that are failing'),
   away: z
-    .array(z.object({ channel: z.string(), server: z.string(), since: past }))
+    .array(z.object({ channel: z.string(), server: z.string(), since: pastTimeSchema }))
     .optional()
     .describe('failing servers of channels that still have a working one'),
-  drill: z.object({ started: past, ok: z.boolean() }).optional().describe('the most recent drill'),
+  drill: z.object({ started: pastTimeSchema, ok: z.boolean() }).optional().describe('the most recent drill'),
 })
-export type AlertingBrief = z.infer<typeof alertingBrief>
+export type AlertingSummary = z.infer<typeof alertingSummarySchema>
 
 export const selfCheck = z.object({
   healthy: z.boolean(),
@@ -268,12 +281,12 @@ export const selfCheck = z.object({
 })
 
 export const channelTestRequest = z.strictObject({
-  channel: line(255).optional().describe('the channel to test; the default is all channels'),
+  channel: singleLineString(255).optional().describe('the channel to test; the default is all channels'),
 })
 
 export const channelTestResponse = z.object({
   ok: z.boolean().describe('whether every channel worked'),
-  legs: z.array(drillLeg),
+  legs: z.array(drillChannelResultSchema),
 })
 
 /** The API routes for alerts and their delivery. */
@@ -298,7 +311,7 @@ export const ALERT_ROUTES = {
     path: '/api/v1/alerting',
     on: 'both',
     says: 'The health of alerting: channels, queues, the last drill, heartbeats, hooks.',
-    answer: alerting,
+    answer: alertingReportSchema,
   },
   silences: { method: 'GET', path: '/api/v1/silences', on: 'both', says: 'Active silences.', answer: silences },
   deliveries: {
@@ -314,7 +327,7 @@ export const ALERT_ROUTES = {
     path: '/api/v1/alerts/:id/ack',
     on: 'socket',
     says: 'Acknowledges an alert, which stops reminders and escalation.',
-    body: acknowledgement,
+    body: acknowledgeRequest,
     answer: alertChangeResponse,
     noWith: 409,
   },

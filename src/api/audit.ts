@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import type { Route } from './route.ts'
-import { future, past } from './values.ts'
+import { futureTimeSchema, pastTimeSchema } from './values.ts'
 
 export const finding = z.object({
   code: z.string().describe('a stable code, listed in docs/audit.md'),
@@ -47,27 +47,27 @@ const nodeWatchdogResponse = z.object({
   sentence: z.string(),
 })
 
-const request = z.object({
+const disarmStateSchema = z.object({
   goal: z.enum(['disarmed', 'armed']),
   forGood: z.boolean(),
   by: z.string(),
   reason: z.string().optional(),
-  since: past,
-  rearm: future.optional().describe('when the watchdog is re-armed automatically'),
+  since: pastTimeSchema,
+  rearm: futureTimeSchema.optional().describe('when the watchdog is re-armed automatically'),
   settled: z.boolean(),
   note: z.string(),
 })
 
-export const nodeWatchdogWork = z.object({
-  request: request.optional().describe('the current request to arm or disarm, if there is one'),
+export const nodeWatchdogProgressSchema = z.object({
+  request: disarmStateSchema.optional().describe('the current request to arm or disarm, if there is one'),
   working: z.boolean().describe('whether the request is still in progress'),
-  steps: z.array(z.object({ id: z.int(), at: past, sentence: z.string() })).describe('oldest first'),
+  steps: z.array(z.object({ id: z.int(), at: pastTimeSchema, sentence: z.string() })).describe('oldest first'),
 })
-export type NodeWatchdogWorkResponse = z.infer<typeof nodeWatchdogWork>
+export type NodeWatchdogProgressResponse = z.infer<typeof nodeWatchdogProgressSchema>
 
-const state = z.enum(['active', 'closed', 'unknown'])
+const watchdogClientStateSchema = z.enum(['active', 'closed', 'unknown'])
 
-const nodeWatchdogStatus = nodeWatchdogWork.extend({
+const nodeWatchdogStatus = nodeWatchdogProgressSchema.extend({
   cluster: z.string(),
   node: z.string(),
   armed: z.string().describe('the HA state of the whole cluster: armed, standby, disarming, disarmed or unknown'),
@@ -77,8 +77,8 @@ const nodeWatchdogStatus = nodeWatchdogWork.extend({
     .object({
       mux: z.enum(['running', 'ended', 'unknown']),
       driver: z.string().optional(),
-      lrm: state,
-      crm: state,
+      lrm: watchdogClientStateSchema,
+      crm: watchdogClientStateSchema,
       clients: z
         .array(z.int())
         .describe('the PIDs of the processes that connected to watchdog-mux; disconnects are not logged'),
@@ -137,7 +137,7 @@ export const AUDIT_ROUTES = {
     on: 'socket',
     says: 'The progress of arming or disarming a node’s watchdog. The node is not contacted.',
     query: nodeWatchdogQuery,
-    answer: nodeWatchdogWork,
+    answer: nodeWatchdogProgressSchema,
   },
   disarmNodeWatchdog: {
     method: 'POST',

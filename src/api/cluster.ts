@@ -2,9 +2,9 @@ import { z } from 'zod'
 import { HISTORY_METRICS } from '../core/history/metrics.ts'
 import { TIMEFRAMES } from '../core/history/timeframe.ts'
 import type { Route } from './route.ts'
-import { instant, past, trouble } from './values.ts'
+import { isoTimestampSchema, pastTimeSchema, siteProblemSchema } from './values.ts'
 
-export const guestsBrief = z.object({
+export const guestSummarySchema = z.object({
   total: z.int().describe('the number of guests, excluding templates'),
   running: z.int(),
   stopped: z.int(),
@@ -19,7 +19,7 @@ export const guestsBrief = z.object({
     .optional()
     .describe('guests that no enabled backup job covers; missing if the jobs could not be read'),
 })
-export type GuestsBrief = z.infer<typeof guestsBrief>
+export type GuestCountSummary = z.infer<typeof guestSummarySchema>
 
 export const guest = z.object({
   id: z.string().describe('an ID such as `qemu/100` or `lxc/101`'),
@@ -49,7 +49,7 @@ export const guest = z.object({
   memoryBytes: z.number(),
   memoryMaxBytes: z.number(),
   backedUp: z.boolean().optional().describe('whether an enabled backup job covers the guest'),
-  lastBackup: past.optional().describe('the last successful backup in the task lists'),
+  lastBackup: pastTimeSchema.optional().describe('the last successful backup in the task lists'),
   ageMs: z.number().describe('the age of this data'),
 })
 export type Guest = z.infer<typeof guest>
@@ -64,7 +64,7 @@ export const guests = z.object({
 export type Guests = z.infer<typeof guests>
 
 const ratio = z.number().describe('0 to 1')
-const standing = z
+const viewReliabilitySchema = z
   .enum(['fresh', 'no-quorum', 'stale', 'silent'])
   .describe(
     'how reliable the node’s data is; with `no-quorum` its data about other nodes may be outdated, and `silent` means that it has never responded',
@@ -76,7 +76,7 @@ export const clusterNode = z.object({
     .boolean()
     .nullable()
     .describe('whether the node is online according to a node with quorum; null if unknown'),
-  standing,
+  standing: viewReliabilitySchema,
   viewAgeMs: z.number().optional().describe('the time since the node was last polled successfully'),
   sees: z.array(z.string()).describe('the nodes that this node sees as members'),
   seenBy: z.array(z.string()).describe('the recently polled nodes that see this node as a member'),
@@ -118,7 +118,7 @@ export const quorum = z.object({
 })
 export type Quorum = z.infer<typeof quorum>
 
-export const ha = z.object({
+export const haStatusSchema = z.object({
   ageMs: z.number(),
   armed: z
     .enum(['armed', 'standby', 'disarming', 'disarmed', 'unknown'])
@@ -133,7 +133,7 @@ export const ha = z.object({
     }),
   ),
 })
-export type Ha = z.infer<typeof ha>
+export type Ha = z.infer<typeof haStatusSchema>
 
 export const clusterStorage = z.object({
   storage: z.string(),
@@ -152,7 +152,7 @@ export const replicationJob = z.object({
   guest: z.int(),
   source: z.string(),
   target: z.string(),
-  lastSync: past.optional().describe('the last successful sync; missing if there was none'),
+  lastSync: pastTimeSchema.optional().describe('the last successful sync; missing if there was none'),
   failures: z.int().describe('the number of consecutive failures'),
   durationS: z.number(),
   error: z.string().optional(),
@@ -168,7 +168,7 @@ export const runningTask = z.object({
   type: z.string(),
   id: z.string().describe('the guest or other object that the task acts on'),
   user: z.string(),
-  started: past,
+  started: pastTimeSchema,
 })
 export type RunningTask = z.infer<typeof runningTask>
 
@@ -195,14 +195,14 @@ export const cluster = z.object({
   differences: z.array(z.string()).describe('the points on which the nodes disagree about the cluster state'),
   quorum: quorum.optional(),
   nodes: z.array(clusterNode),
-  ha: ha.optional(),
-  guests: guestsBrief,
+  ha: haStatusSchema.optional(),
+  guests: guestSummarySchema,
   storages: z.array(clusterStorage),
   replication: z.array(replicationJob),
   tasks: z.array(runningTask).describe('the running tasks'),
   ceph: z.object({ health: z.string(), checks: z.array(z.string()) }).optional(),
   notRead: z.array(readFailure).describe('the data that could not be read'),
-  troubles: z.array(trouble).optional().describe('the problems of the cluster, most severe first'),
+  troubles: z.array(siteProblemSchema).optional().describe('the problems of the cluster, most severe first'),
 })
 export type Cluster = z.infer<typeof cluster>
 
@@ -253,8 +253,8 @@ export const history = z.object({
   title: z.string().describe('the display name of the target'),
   metric: z.enum(HISTORY_METRICS),
   cf: z.enum(['AVERAGE', 'MAX']),
-  from: instant,
-  to: instant,
+  from: isoTimestampSchema,
+  to: isoTimestampSchema,
   timeframe: z.enum(TIMEFRAMES.map(([name]) => name)).describe('the timeframe of the Proxmox round-robin data'),
   resolutionS: z.number().nullable().describe('the seconds between points; null if there are fewer than two'),
   reaches: z.boolean().describe('false if the range starts before the oldest available data'),

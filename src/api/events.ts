@@ -1,9 +1,9 @@
 import { z } from 'zod'
-import { instant } from './values.ts'
+import { isoTimestampSchema } from './values.ts'
 
 export const event = z.object({
   id: z.int().optional().describe('increases with each event; missing if the event could not be stored'),
-  at: instant,
+  at: isoTimestampSchema,
   code: z.string().describe('a stable code, listed in docs/codes.md'),
   severity: z.enum(['debug', 'info', 'warning', 'critical']),
   sentence: z.string(),
@@ -25,7 +25,7 @@ export const eventsQuery = z.strictObject({
   code: z.string().max(64).optional().describe('return only events with this code'),
   operation: z.string().max(64).optional().describe('return only events for this power operation'),
   intent: z.string().max(64).optional().describe('former name of `operation`'),
-  since: instant.optional().describe('return only events from this time on'),
+  since: isoTimestampSchema.optional().describe('return only events from this time on'),
   after: z.coerce.number().int().min(0).optional().describe('return only events with a greater ID'),
   limit: z.coerce
     .number()

@@ -8,21 +8,21 @@ const guestSelector = z.strictObject({
   guest: shortString.describe('the guest’s name, its number, or an ID such as qemu/100'),
   cluster: shortString.optional().describe('required if the guest matches in several clusters'),
 })
-const order = guestSelector.extend({ by: shortString })
+const guestWatchdogRequest = guestSelector.extend({ by: shortString })
 
-const action = z.enum(WATCHDOG_ACTIONS)
-const device = z.object({ model: z.string(), action }).optional()
+const watchdogActionSchema = z.enum(WATCHDOG_ACTIONS)
+const watchdogDeviceSchema = z.object({ model: z.string(), action: watchdogActionSchema }).optional()
 
-const status = z.object({
+const guestWatchdogStatusSchema = z.object({
   cluster: z.string(),
   guest: z.string(),
   name: z.string(),
   node: z.string(),
   verdict: z.enum(WATCHDOG_VERDICTS),
   sentence: z.string(),
-  device: device.describe('the watchdog device that the VM currently has'),
+  device: watchdogDeviceSchema.describe('the watchdog device that the VM currently has'),
   pending: z
-    .object({ device, sentence: z.string() })
+    .object({ device: watchdogDeviceSchema, sentence: z.string() })
     .optional()
     .describe('the change that takes effect at the VM’s next start'),
   inside: z
@@ -38,9 +38,9 @@ const status = z.object({
   resets: z.object({ watchdog: z.number(), probable: z.number(), recovery: z.number() }),
   untestable: z.string().optional().describe('why a test would be refused now'),
 })
-export type GuestWatchdogResponse = z.infer<typeof status>
+export type GuestWatchdogResponse = z.infer<typeof guestWatchdogStatusSchema>
 
-const test = z.object({ state: z.enum(['running', 'passed', 'failed']), sentence: z.string() })
+const watchdogTestSchema = z.object({ state: z.enum(['running', 'passed', 'failed']), sentence: z.string() })
 
 export const GUEST_WATCHDOG_ROUTES = {
   guestWatchdog: {
@@ -49,34 +49,34 @@ export const GUEST_WATCHDOG_ROUTES = {
     on: 'socket',
     says: 'Inspects the watchdog of one VM. Takes a few seconds.',
     query: guestSelector,
-    answer: status,
+    answer: guestWatchdogStatusSchema,
   },
   enableGuestWatchdog: {
     method: 'POST',
     path: '/api/v1/guest-watchdog/enable',
     on: 'socket',
     says: 'Gives a VM an i6300esb watchdog. It does not restart the VM.',
-    body: order.extend({
-      action: action.optional().describe('the default is the VM’s current action, or `reset`'),
+    body: guestWatchdogRequest.extend({
+      action: watchdogActionSchema.optional().describe('the default is the VM’s current action, or `reset`'),
       inside: z.boolean().default(false).describe('also configure systemd in the guest to feed the watchdog'),
     }),
-    answer: status,
+    answer: guestWatchdogStatusSchema,
   },
   disableGuestWatchdog: {
     method: 'POST',
     path: '/api/v1/guest-watchdog/disable',
     on: 'socket',
     says: 'Removes the watchdog of a VM. It does not restart the VM.',
-    body: order,
-    answer: status,
+    body: guestWatchdogRequest,
+    answer: guestWatchdogStatusSchema,
   },
   testGuestWatchdog: {
     method: 'POST',
     path: '/api/v1/guest-watchdog/test',
     on: 'socket',
     says: 'Crashes the kernel of a VM to test its watchdog. Responds once the test has started.',
-    body: order.extend({ confirm: shortString.describe('the name of the VM') }),
-    answer: test,
+    body: guestWatchdogRequest.extend({ confirm: shortString.describe('the name of the VM') }),
+    answer: watchdogTestSchema,
   },
   guestWatchdogTest: {
     method: 'GET',
@@ -84,6 +84,6 @@ export const GUEST_WATCHDOG_ROUTES = {
     on: 'socket',
     says: 'The progress or result of the last test of a VM’s watchdog.',
     query: guestSelector,
-    answer: test,
+    answer: watchdogTestSchema,
   },
 } as const satisfies Record<string, Route>

@@ -1,8 +1,8 @@
 import { z } from 'zod'
 
 const stringMap = z.record(z.string().min(1), z.string({ error: 'a string is expected' }))
-const link = z.url({ protocol: /^https?$/, error: 'an http or https URL is expected' }).max(2048)
-const instant = z.iso
+const httpUrlSchema = z.url({ protocol: /^https?$/, error: 'an http or https URL is expected' }).max(2048)
+const timestampWithOffsetSchema = z.iso
   .datetime({ offset: true, error: 'a time such as 2025-03-01T12:00:00Z is expected' })
   .refine((text) => !Number.isNaN(Date.parse(text)), 'a time such as 2025-03-01T12:00:00Z is expected')
 
@@ -21,10 +21,10 @@ export const genericAlert = z
     summary: z.string().optional().describe('a one-line summary. Default: the title'),
     description: z.string().optional(),
     annotations: stringMap.optional().describe('additional strings that are stored with the alert'),
-    runbookUrl: link.optional(),
-    link: link.optional().describe('the URL of a page with more information'),
-    startsAt: instant.optional().describe('Default: now'),
-    endsAt: instant.optional().describe('only with `resolved`. Default: now'),
+    runbookUrl: httpUrlSchema.optional(),
+    link: httpUrlSchema.optional().describe('the URL of a page with more information'),
+    startsAt: timestampWithOffsetSchema.optional().describe('Default: now'),
+    endsAt: timestampWithOffsetSchema.optional().describe('only with `resolved`. Default: now'),
   })
   .refine((alert) => alert.title !== undefined || (alert.labels?.alertname ?? '') !== '', {
     path: ['title'],

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { PORT_RULES, type SocketRoute } from './access.ts'
+import { HTTP_ACCESS_RULES, type SocketRoute } from './access.ts'
 import * as alerts from './alerts.ts'
 import { finding } from './audit.ts'
 import * as clusters from './cluster.ts'
@@ -12,8 +12,8 @@ import { reboot } from './reboots.ts'
 import type { Route } from './route.ts'
 import { ROUTES } from './routes.ts'
 import { OPENID_CALLBACK_PATH, OPENID_START_PATH, SESSION_ROUTES, session } from './session.ts'
-import { health, host, probe, reference, refusal } from './status.ts'
-import { future, past } from './values.ts'
+import { guardRefusalSchema, health, host, probe, referenceTargetSchema } from './status.ts'
+import { futureTimeSchema, pastTimeSchema } from './values.ts'
 
 type Schema = z.core.JSONSchema.JSONSchema
 
@@ -23,13 +23,13 @@ type Schema = z.core.JSONSchema.JSONSchema
 const COMPONENT_SCHEMAS: Readonly<Record<string, z.ZodType>> = {
   Host: host,
   Probe: probe,
-  Refusal: refusal,
+  Refusal: guardRefusalSchema,
   Outlet: power.outlet,
   Device: power.device,
-  Reference: reference,
+  Reference: referenceTargetSchema,
   PowerOperation: power.operation,
-  Leg: power.leg,
-  PowerRequest: power.request,
+  Leg: power.outletStepSchema,
+  PowerRequest: power.powerRequestSchema,
   Event: event,
   Health: health,
   HookAnswer: hookResponse,
@@ -38,25 +38,25 @@ const COMPONENT_SCHEMAS: Readonly<Record<string, z.ZodType>> = {
   Silence: alerts.silence,
   NotificationChannel: alerts.notificationChannel,
   Drill: alerts.drill,
-  DrillLeg: alerts.drillLeg,
-  HeartbeatIn: alerts.heartbeatIn,
-  HeartbeatOut: alerts.heartbeatOut,
+  DrillLeg: alerts.drillChannelResultSchema,
+  HeartbeatIn: alerts.incomingHeartbeatSchema,
+  HeartbeatOut: alerts.outgoingHeartbeatSchema,
   Cluster: clusters.cluster,
   ClusterNode: clusters.clusterNode,
   Quorum: clusters.quorum,
-  Ha: clusters.ha,
+  Ha: clusters.haStatusSchema,
   ClusterStorage: clusters.clusterStorage,
   ReplicationJob: clusters.replicationJob,
   RunningTask: clusters.runningTask,
   Unread: clusters.readFailure,
-  GuestsBrief: clusters.guestsBrief,
+  GuestsBrief: clusters.guestSummarySchema,
   Guest: clusters.guest,
   HistoryLine: clusters.historyLine,
-  AlertingBrief: alerts.alertingBrief,
+  AlertingBrief: alerts.alertingSummarySchema,
   AuditFinding: finding,
-  Problem: power.problem,
-  Past: past,
-  Future: future,
+  Problem: power.codedErrorSchema,
+  Past: pastTimeSchema,
+  Future: futureTimeSchema,
   Reboot: reboot,
   Session: session,
   Error: apiError,
@@ -69,7 +69,7 @@ The socket accepts every call from anyone who may open it. Anyone who reaches th
 
 Responses may gain fields. An optional field is missing if it has no value.`
 
-const HOOK_ACCESS =
+const HOOK_ACCESS_NOTE =
   'Port only, and only if the configuration enables it. It never redirects, and 200 means that the payload has been written to disk. See docs/hooks.md.'
 
 const SECURITY_SCHEMES = {
@@ -94,16 +94,16 @@ export function openApiDocument() {
       tags: [path.replace('/api/v1', '').split('/')[1]],
       ...rest,
       ...(parameters.length > 0 && { parameters }),
-      ...(body && { requestBody: { required: !isBodyOptional, content: json(inputSchema(body)) } }),
+      ...(body && { requestBody: { required: !isBodyOptional, content: jsonContent(inputSchema(body)) } }),
       responses: { ...responses, default: { $ref: '#/components/responses/Error' } },
     }
   }
   for (const [name, route] of routes) add(route.method, route.path, routeOperation(name, route, ofAnswer(route.answer)))
   for (const [name, { method, path, says, body, answer }] of hooks) {
     const hook = {
-      description: `${says}\n\n${HOOK_ACCESS}`,
+      description: `${says}\n\n${HOOK_ACCESS_NOTE}`,
       security: [{ hookToken: [] }, { hookLogin: [] }, { hookQuery: [] }],
-      responses: { 200: { description: 'Accepted.', content: json(ofAnswer(answer)) } },
+      responses: { 200: { description: 'Accepted.', content: jsonContent(ofAnswer(answer)) } },
     }
     const takesGet = method.includes('GET')
     add('POST', path, {
@@ -136,19 +136,21 @@ type OpenApiOperation = {
 }
 
 const schemaRef = (name: string) => ({ $ref: `#/components/schemas/${name}` })
-const json = (schema: object) => ({ 'application/json': { schema } })
+const jsonContent = (schema: object) => ({ 'application/json': { schema } })
 
-const METRICS = { 200: { description: 'Metrics in the text format of Prometheus.', content: { 'text/plain': {} } } }
-const REDIRECT = { 302: { description: 'The browser is redirected.' } }
+const METRICS_RESPONSES = {
+  200: { description: 'Metrics in the text format of Prometheus.', content: { 'text/plain': {} } },
+}
+const REDIRECT_RESPONSES = { 302: { description: 'The browser is redirected.' } }
 
 function healthCheck(operationId: string, healthy: string): OpenApiOperation {
-  const content = json({
+  const content = jsonContent({
     anyOf: [schemaRef('Health'), inputSchema(z.object({ live: z.boolean(), ready: z.boolean() }))],
   })
   const access = 'If `http.read` is `login`, a caller without a login gets only `live` and `ready`.'
   return {
     operationId,
-    description: `A health check for load balancers and Kubernetes. ${access}\n\n${formerNames('health')}`,
+    description: `A health check for load balancers and Kubernetes. ${access}\n\n${describeFormerNames('health')}`,
     responses: { 200: { description: healthy, content }, 503: { description: 'The body has the reasons.', content } },
   }
 }
@@ -158,7 +160,7 @@ const OTHER_ROUTES: Readonly<Record<string, OpenApiOperation>> = {
   '/metrics': {
     operationId: 'metrics',
     description: 'Metrics for Prometheus. See docs/metrics.md.',
-    responses: METRICS,
+    responses: METRICS_RESPONSES,
   },
   '/pve': {
     operationId: 'pveMetrics',
@@ -168,7 +170,10 @@ const OTHER_ROUTES: Readonly<Record<string, OpenApiOperation>> = {
       cluster: z.string().optional().describe('`0` or `false` omits the metrics of the cluster'),
       node: z.string().optional().describe('`0` or `false` omits the metrics of the node'),
     }),
-    responses: { ...METRICS, '4XX': { description: 'The target is missing or unknown, or a login is required.' } },
+    responses: {
+      ...METRICS_RESPONSES,
+      '4XX': { description: 'The target is missing or unknown, or a login is required.' },
+    },
   },
   '/healthz': healthCheck('healthz', 'The loop is running and the state can be written.'),
   '/readyz': healthCheck('readyz', 'The loop is running, the state can be written, and the first round has finished.'),
@@ -176,16 +181,16 @@ const OTHER_ROUTES: Readonly<Record<string, OpenApiOperation>> = {
     operationId: 'startOpenId',
     description: 'Starts a login with OpenID Connect in a browser. Port only.',
     query: z.object({ to: z.string().optional().describe('the part of the page to return to, such as `#/alerts/7`') }),
-    responses: REDIRECT,
+    responses: REDIRECT_RESPONSES,
   },
   [OPENID_CALLBACK_PATH]: {
     operationId: 'finishOpenId',
     description: 'The identity provider sends the browser back to this address. Port only.',
-    responses: REDIRECT,
+    responses: REDIRECT_RESPONSES,
   },
 }
 
-const ACCESS = {
+const ACCESS_NOTES = {
   both: '',
   port: 'Port only.',
   socket: 'Socket only.',
@@ -195,12 +200,12 @@ const ACCESS = {
 
 function routeOperation(name: string, route: Route, schema: Schema): OpenApiOperation {
   const { on, says, query, body, stream, noWith } = route
-  const needs = on === 'socket' ? PORT_RULES[name as SocketRoute].needs : on
+  const needs = on === 'socket' ? HTTP_ACCESS_RULES[name as SocketRoute].needs : on
   // OpenAPI 3.1 cannot describe the items of a stream, so this extension mirrors `itemSchema` from OpenAPI 3.2.
-  const content = stream ? { 'text/event-stream': { 'x-itemSchema': schema } } : json(schema)
+  const content = stream ? { 'text/event-stream': { 'x-itemSchema': schema } } : jsonContent(schema)
   return {
     operationId: name,
-    description: [says, ACCESS[needs], formerNames(name)].filter((part) => part !== '').join('\n\n'),
+    description: [says, ACCESS_NOTES[needs], describeFormerNames(name)].filter((part) => part !== '').join('\n\n'),
     ...(needs === 'operator' && { security: [{ token: ['operator'] }] }),
     query,
     body,
@@ -211,7 +216,7 @@ function routeOperation(name: string, route: Route, schema: Schema): OpenApiOper
   }
 }
 
-function formerNames(route: string): string {
+function describeFormerNames(route: string): string {
   const fields = Object.entries(FORMER_FIELDS[route] ?? {}).map(([path, former]) => `\`${path}\` as \`${former}\``)
   return fields.length === 0 ? '' : `These fields also appear under their former names: ${fields.join(', ')}.`
 }
@@ -219,7 +224,7 @@ function formerNames(route: string): string {
 function errorResponse(): object {
   const rows = Object.entries(API_ERRORS).map(([code, [status, says]]) => `| \`${code}\` | ${status} | ${says} |`)
   const description = ['The call failed.', '', '| code | status | meaning |', '|---|---|---|', ...rows].join('\n')
-  return { description, content: json(schemaRef('Error')) }
+  return { description, content: jsonContent(schemaRef('Error')) }
 }
 
 function parametersOf(path: string, query: z.ZodType = z.object({})): object[] {
@@ -234,7 +239,9 @@ function parametersOf(path: string, query: z.ZodType = z.object({})): object[] {
 }
 
 function inputSchema(schema: z.ZodType): Schema {
-  return withoutSchemaId(z.toJSONSchema(schema, { io: 'input', override: ({ jsonSchema }) => dropNoise(jsonSchema) }))
+  return withoutSchemaId(
+    z.toJSONSchema(schema, { io: 'input', override: ({ jsonSchema }) => removeRedundantConstraints(jsonSchema) }),
+  )
 }
 
 /** Converts all response schemas together, so that zod writes a reference wherever one contains a named schema. */
@@ -246,7 +253,7 @@ function responseSchemas(answers: readonly z.ZodType[]) {
   const { schemas } = z.toJSONSchema(registry, {
     uri: (id) => schemaRef(id).$ref,
     override: ({ jsonSchema }) => {
-      dropNoise(jsonSchema)
+      removeRedundantConstraints(jsonSchema)
       // Additional properties are allowed, because responses may gain fields and also include renamed fields under
       // their old names.
       if (jsonSchema.additionalProperties === false) delete jsonSchema.additionalProperties
@@ -269,7 +276,7 @@ function withoutSchemaId({ $schema, $id, ...schema }: Schema): Schema {
 /**
  * Removes the redundant constraints that zod adds: the safe range of every integer, and the pattern of every date-time.
  */
-function dropNoise(schema: Schema): void {
+function removeRedundantConstraints(schema: Schema): void {
   if (schema.minimum === Number.MIN_SAFE_INTEGER) delete schema.minimum
   if (schema.maximum === Number.MAX_SAFE_INTEGER) delete schema.maximum
   if (schema.format === 'date-time') delete schema.pattern

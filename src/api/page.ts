@@ -34,17 +34,17 @@ export const PAGE_PATHS = {
 export const HEARTBEAT_MS = 2_000
 
 /** Unix milliseconds on the watchdog's clock. Compare it with `OverviewUpdate.now`, never with the browser's clock. */
-export type Moment = number
+export type ServerTimeMs = number
 
 /** The status level that selects a display colour. `unknown` is used for states that are neutral or not known yet. */
 export type Tone = 'ok' | 'unknown' | 'warning' | 'critical'
 
 /** A sentence for display. If `due` is set, the page appends a countdown to that time. */
-export type Sentence = { readonly sentence: string; readonly due?: Moment }
+export type TimedSentence = { readonly sentence: string; readonly due?: ServerTimeMs }
 export type StatusMessage = { readonly tone: Tone; readonly sentence: string }
 
 /** The parts of the overview that are sent in full whenever they change. */
-export type Sections = {
+export type OverviewSections = {
   /**
    * The state of the redundant watchdog instances, or null if there is only one. `leaderUrl` links to the leader's page
    * if this instance is not the leader.
@@ -53,7 +53,7 @@ export type Sections = {
   /**
    * The summary at the top of the page. `doing` describes the watchdog's response, and `host` names the affected host.
    */
-  readonly headline: StatusMessage & { readonly doing?: Sentence; readonly host?: string }
+  readonly headline: StatusMessage & { readonly doing?: TimedSentence; readonly host?: string }
   /** The problems other than the headline, with the most severe first. */
   readonly troubles: readonly StatusMessage[]
   /** The reasons why notifications are not being delivered, if any. The page shows them above everything else. */
@@ -66,18 +66,18 @@ export type Sections = {
   }
   readonly watchdog: {
     readonly version: string
-    readonly started: Moment
+    readonly started: ServerTimeMs
     readonly intervalMs: number
-    readonly lastRound?: Moment
+    readonly lastRound?: ServerTimeMs
     /** True if probe rounds have stopped, so that the host data is old even though the connection works. */
     readonly stale: boolean
     /** The names of the notification channels that a drill can use. */
     readonly channels: readonly string[]
   }
   /** The power failure banner, which counts down to `next.due`. It is null if there is no power failure. */
-  readonly powerFailure: (StatusMessage & { readonly since: Moment; readonly next?: Sentence }) | null
+  readonly powerFailure: (StatusMessage & { readonly since: ServerTimeMs; readonly next?: TimedSentence }) | null
   /** The UPS status, or null if no UPS is configured. `plan` has one sentence for each stage. */
-  readonly ups: { readonly units: readonly UnitRow[]; readonly plan: readonly string[] } | null
+  readonly ups: { readonly units: readonly UpsUnitRow[]; readonly plan: readonly string[] } | null
   /** The state of host updates, or null if they are not configured. `hosts` lists the hosts that can be updated. */
   readonly updates: {
     readonly schedule: string
@@ -89,7 +89,7 @@ export type Sections = {
   /** The latest guest patching run, or null until Ansible has reported one. */
   readonly patching: {
     readonly state: PatchRunResponse['state']
-    readonly started: Moment
+    readonly started: ServerTimeMs
     readonly sentences: readonly string[]
   } | null
   /**
@@ -105,7 +105,7 @@ export type Sections = {
 }
 
 /** The parts of the overview that are sent row by row. Each table is in display order, with problems first. */
-export type Tables = {
+export type OverviewTables = {
   readonly hosts: readonly HostRow[]
   readonly devices: readonly DeviceRow[]
   readonly clusters: readonly ClusterRow[]
@@ -115,18 +115,18 @@ export type Tables = {
   readonly alerts: readonly AlertRow[]
 }
 
-export type Overview = Sections & Tables
+export type Overview = OverviewSections & OverviewTables
 
 /** The characters that encode the result of each round in `HostRow.answers`. */
 export const ROUND_SYMBOLS = { all: '+', some: '~', none: '-', unknown: '?' } as const
-export const BAR_ROUNDS = 30
+export const HISTORY_BAR_ROUNDS = 30
 
 export type HostRow = Pick<Host, 'address' | 'cluster' | 'verdict' | 'maxCycles' | 'watchedOnly'> & {
   /** The name of the host. */
   readonly id: string
   readonly tone: Tone
-  readonly since?: Moment
-  /** The probe results of up to `BAR_ROUNDS` rounds, oldest first, with one character per round. */
+  readonly since?: ServerTimeMs
+  /** The probe results of up to `HISTORY_BAR_ROUNDS` rounds, oldest first, with one character per round. */
   readonly answers: string
   readonly watts?: number
   /** The number of power cycles in the current outage. */
@@ -138,7 +138,7 @@ export type HostRow = Pick<Host, 'address' | 'cluster' | 'verdict' | 'maxCycles'
   /** The warnings about this host, in the same wording as the `status` command. */
   readonly remarks: readonly string[]
   /** The watchdog's next step for this host. It is missing if the host is healthy. */
-  readonly next?: Sentence
+  readonly next?: TimedSentence
   /** The host's Proxmox node name, which is used to look up graphs, reboots and the node watchdog. */
   readonly node?: string
 }
@@ -197,7 +197,7 @@ export type GuestRow = {
 export type UpdateRunRow = {
   readonly state: UpdateRunResponse['state']
   /** The start time of the run, or its end time once it has ended. */
-  readonly since: Moment
+  readonly since: ServerTimeMs
   readonly progress: string
   readonly doneRatio: number
   readonly sentences: readonly string[]
@@ -209,15 +209,15 @@ export type UpdateRunRow = {
     readonly name: string
     readonly text: string
     readonly tone: Tone
-    readonly since?: Moment
+    readonly since?: ServerTimeMs
     readonly details: string
   }[]
 }
 
-export type UnitRow = Omit<UpsUnit, 'since'> & { readonly tone: Tone; readonly since?: Moment }
+export type UpsUnitRow = Omit<UpsUnit, 'since'> & { readonly tone: Tone; readonly since?: ServerTimeMs }
 
 export type AlertRow = Pick<Alert, 'id' | 'severity' | 'name' | 'summary'> & {
-  readonly started: Moment
+  readonly started: ServerTimeMs
   readonly host?: string
   readonly acknowledgedBy?: string
   readonly muted?: 'silence' | 'inhibition'
@@ -227,20 +227,20 @@ export type AlertRow = Pick<Alert, 'id' | 'severity' | 'name' | 'summary'> & {
 
 /** These limits on the number and length of matchers keep a silence request within its schema. */
 const MAX_MATCHERS = 32
-const MATCHER = /^[\w.-]{1,200}="\P{Cc}{0,400}"$/u
+const VALID_MATCHER = /^[\w.-]{1,200}="\P{Cc}{0,400}"$/u
 
 /** Returns a matcher for every label that can have one, so that the silence does not match other alerts. */
 export function matchersOf(labels: Alert['labels']): string[] {
   return Object.entries(labels)
     .map(([name, value]) => `${name}="${value.replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`)
-    .filter((matcher) => MATCHER.test(matcher))
+    .filter((matcher) => VALID_MATCHER.test(matcher))
     .slice(0, MAX_MATCHERS)
 }
 
 export type SilenceRow = {
   readonly id: number
   readonly matchers: readonly string[]
-  readonly ends: Moment
+  readonly ends: ServerTimeMs
   readonly by: string
   readonly comment: string
 }
@@ -249,9 +249,9 @@ export type SilenceRow = {
 export type OverviewUpdate = {
   /** An opaque value for `?after=`. The server responds to a version from before a restart with the full overview. */
   readonly version: string
-  readonly now: Moment
-  readonly sections?: Partial<Sections>
-  readonly tables?: { readonly [Name in keyof Tables]?: TableUpdate<Tables[Name][number]> }
+  readonly now: ServerTimeMs
+  readonly sections?: Partial<OverviewSections>
+  readonly tables?: { readonly [Name in keyof OverviewTables]?: TableUpdate<OverviewTables[Name][number]> }
 }
 
 export type Row = { readonly id: string | number }
@@ -269,7 +269,7 @@ export type TableUpdate<T extends Row> = { readonly rows: readonly T[]; readonly
 export function applyUpdate(before: Overview | undefined, { sections, tables }: OverviewUpdate): Overview {
   if (before !== undefined && sections === undefined && tables === undefined) return before
   const changed = Object.entries<TableUpdate<Row>>(tables ?? {}).map(([name, { rows, order }]) => {
-    const old: readonly Row[] = before?.[name as keyof Tables] ?? []
+    const old: readonly Row[] = before?.[name as keyof OverviewTables] ?? []
     const byId = new Map([...old, ...rows].map((row) => [row.id, row]))
     return [name, order?.map((id) => byId.get(id)) ?? [...byId.values()]]
   })

@@ -1,12 +1,12 @@
 import { z } from 'zod'
-import { past } from './values.ts'
+import { pastTimeSchema } from './values.ts'
 
 const instance = z.object({
   name: z.string(),
   role: z.enum(['leader', 'follower', 'detached', 'observer', 'not-responding', 'unknown']),
   version: z.string(),
   url: z.string().optional(),
-  heard: past.describe('when the instance was last seen in etcd'),
+  heard: pastTimeSchema.describe('when the instance was last seen in etcd'),
   hostsUp: z
     .int()
     .optional()
@@ -16,11 +16,11 @@ const instance = z.object({
 })
 export type Instance = z.infer<typeof instance>
 
-export const pair = z.object({
+export const instancePairSchema = z.object({
   name: z.string().describe('the name of this instance'),
   role: z.enum(['leader', 'follower', 'detached']),
-  leader: z.object({ name: z.string(), url: z.string().optional(), since: past.optional() }).optional(),
+  leader: z.object({ name: z.string(), url: z.string().optional(), since: pastTimeSchema.optional() }).optional(),
   etcdError: z.string().optional().describe('why etcd cannot be used'),
   instances: z.array(instance),
 })
-export type Pair = z.infer<typeof pair>
+export type Pair = z.infer<typeof instancePairSchema>

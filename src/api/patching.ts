@@ -1,48 +1,48 @@
 import { z } from 'zod'
 import { PATCH_STATES } from '../core/patching/run.ts'
 import type { Route } from './route.ts'
-import { forMs, line, past } from './values.ts'
+import { durationMsSchema, pastTimeSchema, singleLineString } from './values.ts'
 
 const patchedGuest = z.strictObject({
-  name: line(255),
+  name: singleLineString(255),
   state: z.enum(PATCH_STATES),
-  step: line(200).optional().describe('the running task, or the one that failed'),
-  error: line(600).optional(),
+  step: singleLineString(200).optional().describe('the running task, or the one that failed'),
+  error: singleLineString(600).optional(),
   packages: z.int().min(0).optional().describe('the number of packages to update'),
   held: z.int().min(0).optional().describe('packages that apt held back'),
   reboot: z.enum(['done', 'due']).optional(),
-  wayBack: line(600).optional().describe('how to undo the change'),
-  skipped: line(200).optional().describe('why the guest cannot be patched'),
+  wayBack: singleLineString(600).optional().describe('how to undo the change'),
+  skipped: singleLineString(200).optional().describe('why the guest cannot be patched'),
 })
 
 export const patchReport = z.strictObject({
   run: z.string().regex(/^[\w-]{1,64}$/, 'letters, digits, _ and - are expected, at most 64'),
-  playbook: line(255).optional(),
+  playbook: singleLineString(255).optional(),
   guests: z.array(patchedGuest).default([]).describe('the guests whose state has changed'),
   ended: z.boolean().optional(),
-  error: line(600).optional().describe('why the run ended before the playbook finished'),
+  error: singleLineString(600).optional().describe('why the run ended before the playbook finished'),
 })
 
 export const patchRun = z.object({
   id: z.string(),
   playbook: z.string().optional(),
   state: z.enum(['running', 'succeeded', 'failed']),
-  started: past,
-  reported: past.describe('the time of the last report, which is the end time of a finished run'),
+  started: pastTimeSchema,
+  reported: pastTimeSchema.describe('the time of the last report, which is the end time of a finished run'),
   sentence: z.string(),
   guests: z.array(patchedGuest),
 })
 export type PatchRunResponse = z.infer<typeof patchRun>
 
-const guest = { cluster: line(255).optional(), vmid: z.int().min(100) }
+const guestIdFields = { cluster: singleLineString(255).optional(), vmid: z.int().min(100) }
 
 export const restorePointRequest = z.discriminatedUnion('action', [
-  z.strictObject({ action: z.literal('protect'), ...guest, maxBackupAgeMs: forMs }),
-  z.strictObject({ action: z.literal('roll-back'), ...guest, snapshot: line(40) }),
-  z.strictObject({ action: z.literal('release'), ...guest }),
+  z.strictObject({ action: z.literal('protect'), ...guestIdFields, maxBackupAgeMs: durationMsSchema }),
+  z.strictObject({ action: z.literal('roll-back'), ...guestIdFields, snapshot: singleLineString(40) }),
+  z.strictObject({ action: z.literal('release'), ...guestIdFields }),
 ])
 
-const outcome = z.object({ ok: z.boolean(), sentence: z.string() })
+const patchingResponse = z.object({ ok: z.boolean(), sentence: z.string() })
 
 export const PATCHING_ROUTES = {
   inventory: {
@@ -69,7 +69,7 @@ export const PATCHING_ROUTES = {
     on: 'socket',
     says: 'Records the progress of an Ansible run. When the run ends, its summary is sent once.',
     body: patchReport,
-    answer: outcome,
+    answer: patchingResponse,
     noWith: 409,
   },
   restorePoint: {
@@ -80,7 +80,7 @@ export const PATCHING_ROUTES = {
       'Takes a snapshot of a guest or finds a verified backup (`protect`), rolls the guest back, or removes those ' +
       'snapshots (`release`). Responds when the Proxmox task has ended.',
     body: restorePointRequest,
-    answer: outcome.extend({
+    answer: patchingResponse.extend({
       snapshot: z.string().optional(),
       wayBack: z.string().optional(),
       rollsBack: z.boolean().optional().describe('whether the guest may be rolled back automatically'),

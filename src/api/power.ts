@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { by, forMs, future, line, past } from './values.ts'
+import { callerNameSchema, durationMsSchema, futureTimeSchema, pastTimeSchema, singleLineString } from './values.ts'
 
-export const problem = z.object({ code: z.string(), sentence: z.string() })
+export const codedErrorSchema = z.object({ code: z.string(), sentence: z.string() })
 
 export const outlet = z.object({
   device: z.string(),
@@ -16,12 +16,12 @@ export const outlet = z.object({
   maxWatts: z.number().optional().describe('the configured power limit'),
   overLimit: z.boolean(),
   protected: z.boolean().describe('whether the outlet can only be switched manually, with --protected'),
-  read: past.optional().describe('when the outlet was last read'),
+  read: pastTimeSchema.optional().describe('when the outlet was last read'),
   offByUs: z.boolean().describe('whether the watchdog turned the outlet off and must turn it on again'),
-  deviceTimer: future.optional().describe('when a timer inside the device will turn the outlet on'),
-  offByPersonSince: past.optional(),
+  deviceTimer: futureTimeSchema.optional().describe('when a timer inside the device will turn the outlet on'),
+  offByPersonSince: pastTimeSchema.optional(),
   tripped: z.string().optional().describe('why the device’s own protection turned the outlet off'),
-  offOnPurpose: z.object({ by: z.string(), since: past }).optional(),
+  offOnPurpose: z.object({ by: z.string(), since: pastTimeSchema }).optional(),
 })
 export type Outlet = z.infer<typeof outlet>
 
@@ -29,19 +29,19 @@ export const device = z.object({
   name: z.string(),
   driver: z.string(),
   reachable: z.boolean().nullable().describe('null until the device has been checked'),
-  since: past.optional(),
+  since: pastTimeSchema.optional(),
   failures: z.int().describe('the number of consecutive failed checks'),
   identityOk: z.boolean().optional().describe('whether the device’s identity matches the one recorded on first use'),
-  pinned: z.object({ deviceId: z.string(), model: z.string(), since: past }).optional(),
-  lastError: problem.optional(),
-  faults: z.array(problem).optional().describe('faults that make the outlets of hosts unreliable'),
+  pinned: z.object({ deviceId: z.string(), model: z.string(), since: pastTimeSchema }).optional(),
+  lastError: codedErrorSchema.optional(),
+  faults: z.array(codedErrorSchema).optional().describe('faults that make the outlets of hosts unreliable'),
 })
 export type Device = z.infer<typeof device>
 
 export const outlets = z.object({ outlets: z.array(outlet), devices: z.array(device) })
 export type Outlets = z.infer<typeof outlets>
 
-export const leg = z.object({
+export const outletStepSchema = z.object({
   device: z.string(),
   outlet: z.string(),
   step: z.enum(['planned', 'arming', 'turning-off', 'off', 'turning-on', 'settling', 'on']),
@@ -49,8 +49,8 @@ export const leg = z.object({
   state: z.enum(['on', 'off', 'unknown']).optional().describe('the most recently read state'),
   watts: z.number().optional(),
   owesOn: z.boolean().describe('whether the watchdog turned the outlet off and has not yet verified that it is on'),
-  deviceTimer: future.optional(),
-  lastError: problem.optional(),
+  deviceTimer: futureTimeSchema.optional(),
+  lastError: codedErrorSchema.optional(),
 })
 
 export const operation = z.object({
@@ -62,17 +62,17 @@ export const operation = z.object({
   barrier: z.enum(['checking', 'all-off', 'holding', 'all-on', 'stuck']),
   level: z.int().describe('the power devices in use: 0 is the primary, 1 the fallback'),
   basis: z.array(z.string()).describe('the evidence for the decision'),
-  created: past,
+  created: pastTimeSchema,
   holdMs: z.number(),
-  holdEnds: future.optional(),
-  mustBeOnBy: future.optional(),
-  aborted: problem.optional(),
+  holdEnds: futureTimeSchema.optional(),
+  mustBeOnBy: futureTimeSchema.optional(),
+  aborted: codedErrorSchema.optional(),
   verifiesMapping: z.boolean(),
-  legs: z.array(leg),
+  legs: z.array(outletStepSchema),
 })
 export type Operation = z.infer<typeof operation>
 
-export const request = z.object({
+export const powerRequestSchema = z.object({
   id: z.string(),
   target: z.string().describe('a host, outlet:DEVICE/OUTLET, or * for every host'),
   purpose: z.string(),
@@ -80,22 +80,22 @@ export const request = z.object({
   reason: z.string(),
   goal: z.enum(['on', 'off', 'cycle', 'hands-off']),
   blocks: z.array(z.string()),
-  made: past,
-  ends: future.optional().describe('when the request expires; missing if it lasts until it is released'),
+  made: pastTimeSchema,
+  ends: futureTimeSchema.optional().describe('when the request expires; missing if it lasts until it is released'),
   renewed: z.boolean().describe('whether the request expires unless its owner renews it'),
 })
-export type PowerRequest = z.infer<typeof request>
+export type PowerRequest = z.infer<typeof powerRequestSchema>
 
-const name = line(255)
-const reason = line(500)
+const targetNameSchema = singleLineString(255)
+const reasonSchema = singleLineString(500)
 
 const switchOrder = z
   .strictObject({
-    by,
+    by: callerNameSchema,
     order: z.literal('switch'),
-    target: name.describe('a host, or DEVICE/OUTLET'),
+    target: targetNameSchema.describe('a host, or DEVICE/OUTLET'),
     goal: z.enum(['on', 'off', 'cycle']),
-    reason,
+    reason: reasonSchema,
     protected: z.boolean().default(false).describe('switch the outlet even if it is protected'),
     verify: z.boolean().optional().describe('run a supervised cycle that verifies the outlet mapping'),
     holdMs: z
@@ -105,7 +105,7 @@ const switchOrder = z
       .optional()
       .describe('the time between OFF and ON; overrides the configured time'),
     untilMs: z
-      .union([forMs, z.literal('release')])
+      .union([durationMsSchema, z.literal('release')])
       .optional()
       .describe('required for `off`: how long the outlet stays off, or `release` for no limit'),
   })
@@ -118,21 +118,33 @@ const switchOrder = z
     message: 'only a cycle can verify a mapping',
   })
 
-export const order = z.discriminatedUnion('order', [
+export const orderRequestSchema = z.discriminatedUnion('order', [
   switchOrder,
-  z.strictObject({ by, order: z.literal('pause'), target: name, forMs: forMs.optional(), reason }),
-  z.strictObject({ by, order: z.literal('resume'), target: name }),
   z.strictObject({
-    by,
-    order: z.literal('postpone'),
-    forMs: forMs.describe('how long to delay the next shutdown stage'),
+    by: callerNameSchema,
+    order: z.literal('pause'),
+    target: targetNameSchema,
+    forMs: durationMsSchema.optional(),
+    reason: reasonSchema,
   }),
-  z.strictObject({ by, order: z.literal('maintenance'), host: name, forMs, reason }),
-  z.strictObject({ by, order: z.literal('maintenance-end'), host: name }),
-  z.strictObject({ by, order: z.literal('clear-lockout'), host: name }),
-  z.strictObject({ by, order: z.literal('accept-device'), device: name }),
+  z.strictObject({ by: callerNameSchema, order: z.literal('resume'), target: targetNameSchema }),
+  z.strictObject({
+    by: callerNameSchema,
+    order: z.literal('postpone'),
+    forMs: durationMsSchema.describe('how long to delay the next shutdown stage'),
+  }),
+  z.strictObject({
+    by: callerNameSchema,
+    order: z.literal('maintenance'),
+    host: targetNameSchema,
+    forMs: durationMsSchema,
+    reason: reasonSchema,
+  }),
+  z.strictObject({ by: callerNameSchema, order: z.literal('maintenance-end'), host: targetNameSchema }),
+  z.strictObject({ by: callerNameSchema, order: z.literal('clear-lockout'), host: targetNameSchema }),
+  z.strictObject({ by: callerNameSchema, order: z.literal('accept-device'), device: targetNameSchema }),
 ])
-export type OrderRequest = z.input<typeof order>
+export type OrderRequest = z.input<typeof orderRequestSchema>
 
 export const orderResponse = z.object({
   ok: z.boolean(),

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { REBOOT_CAUSES, type RebootCause } from '../core/reboots/types.ts'
 import type { Route } from './route.ts'
-import { past } from './values.ts'
+import { pastTimeSchema } from './values.ts'
 
 const causes = Object.keys(REBOOT_CAUSES) as [RebootCause, ...RebootCause[]]
 const cause = z.enum(causes)
@@ -33,8 +33,8 @@ export type RebootVerdictReport = z.infer<typeof rebootVerdict>
 export const reboot = rebootVerdict.extend({
   boot: z.int().describe('the position of the reboot: -1 is the most recent, and -2 is the one before it'),
   bootId: z.string().optional().describe('the ID of the new boot'),
-  began: past.describe('when the new boot began'),
-  lastLife: past.optional().describe('the last sign of life before the reboot'),
+  began: pastTimeSchema.describe('when the new boot began'),
+  lastLife: pastTimeSchema.optional().describe('the last sign of life before the reboot'),
 })
 export type Reboot = z.infer<typeof reboot>
 

@@ -1,5 +1,5 @@
 import type { AlertDefinition } from '../core/alert-catalog/own-types.ts'
-import { OWN_ALERTS } from '../core/alert-catalog/table.ts'
+import { BUILT_IN_ALERTS } from '../core/alert-catalog/table.ts'
 import { EVENT_CODES, GUARDS } from '../core/codes.ts'
 import { durationText } from '../core/phrase.ts'
 
@@ -9,7 +9,7 @@ export function renderCodesReference(): string {
   const happenings = Object.entries(EVENT_CODES).map(
     ([code, [severity, sentence]]) => `| \`${code}\` | ${severity} | ${sentence} |`,
   )
-  const alerts = Object.entries<AlertDefinition>(OWN_ALERTS).map(([name, alert]) => {
+  const alerts = Object.entries<AlertDefinition>(BUILT_IN_ALERTS).map(([name, alert]) => {
     const after =
       alert.kind === 'notice'
         ? 'immediately, one time'

@@ -5,7 +5,7 @@ import { CLUSTER_ROUTES } from './cluster.ts'
 import { event, events, eventsQuery, streamQuery } from './events.ts'
 import { GUEST_WATCHDOG_ROUTES } from './guest-watchdog.ts'
 import { PATCHING_ROUTES } from './patching.ts'
-import { order, orderResponse, outlets } from './power.ts'
+import { orderRequestSchema, orderResponse, outlets } from './power.ts'
 import { REBOOT_ROUTES } from './reboots.ts'
 import type { Route } from './route.ts'
 import { health, hostReport, status } from './status.ts'
@@ -76,7 +76,7 @@ export const ROUTES = {
     path: '/api/v1/orders',
     on: 'socket',
     says: 'Submits an order to switch power, pause, resume, start or end maintenance, clear a lockout, accept a replaced device, or postpone a power failure stage.',
-    body: order,
+    body: orderRequestSchema,
     answer: orderResponse,
     noWith: 409,
   },

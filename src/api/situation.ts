@@ -3,8 +3,8 @@ import { SITUATION_FORMAT, SITUATION_VERSION, type Situation } from '../core/pla
 import { mapDurable } from '../core/state/types.ts'
 import type { UpsPolicy } from '../core/state/ups-policy.ts'
 
-const moment = z.looseObject({ wallMs: z.number(), bootId: z.string(), monoMs: z.number() })
-const rows = z.record(z.string(), z.looseObject({})).default({})
+const timestampSchema = z.looseObject({ wallMs: z.number(), bootId: z.string(), monoMs: z.number() })
+const tableRowsSchema = z.record(z.string(), z.looseObject({})).default({})
 
 /**
  * The numeric UPS settings, in milliseconds or percent. They may be missing only if no host is powered by a UPS,
@@ -25,7 +25,7 @@ const UPS_NUMERIC_SETTINGS = [
   'outletHoldMs',
 ] as const satisfies readonly (keyof UpsPolicy)[]
 
-const ups = z
+const upsPolicySchema = z
   .looseObject({
     units: z.array(z.looseObject({ name: z.string(), deadMs: z.number().nonnegative() })),
     hosts: z.array(z.looseObject({ host: z.string(), units: z.array(z.string()) })),
@@ -44,17 +44,17 @@ const ups = z
  * The schema of an exported state snapshot. It checks the overall structure and every number used to compute times, but
  * trusts the rows because the program wrote them. Omitted collections default to empty.
  */
-const situation = z.looseObject({
+const situationSchema = z.looseObject({
   format: z.literal(SITUATION_FORMAT),
   version: z.literal(SITUATION_VERSION),
-  at: moment,
+  at: timestampSchema,
   state: z.looseObject({
     policy: z.looseObject({
       mode: z.enum(['dry-run', 'act']),
       intervalMs: z.number().positive(),
       failureThreshold: z.int().positive(),
       deviceCheckMs: z.number().positive(),
-      ups: ups.optional(),
+      ups: upsPolicySchema.optional(),
       hosts: z.array(
         z.looseObject({
           name: z.string(),
@@ -65,15 +65,21 @@ const situation = z.looseObject({
       references: z.array(z.looseObject({})),
       devices: z.array(z.looseObject({ name: z.string(), outlets: z.array(z.looseObject({})) })),
     }),
-    ...mapDurable(() => rows),
-    hostsNow: rows,
-    devicesNow: rows,
+    ...mapDurable(() => tableRowsSchema),
+    hostsNow: tableRowsSchema,
+    devicesNow: tableRowsSchema,
     roundNow: z.looseObject({
-      now: z.looseObject({ round: z.number(), at: moment, startedAt: moment, graceFrom: moment, lastTickAt: moment }),
+      now: z.looseObject({
+        round: z.number(),
+        at: timestampSchema,
+        startedAt: timestampSchema,
+        graceFrom: timestampSchema,
+        lastTickAt: timestampSchema,
+      }),
     }),
-    feeds: rows,
-    upsNow: rows,
-    powerSites: rows,
+    feeds: tableRowsSchema,
+    upsNow: tableRowsSchema,
+    powerSites: tableRowsSchema,
   }),
 })
 
@@ -83,7 +89,7 @@ export function parseSituation(
 ):
   | { readonly ok: true; readonly situation: Situation }
   | { readonly ok: false; readonly sentences: readonly string[] } {
-  const parsed = situation.safeParse(json)
+  const parsed = situationSchema.safeParse(json)
   if (parsed.success) return { ok: true, situation: parsed.data as unknown as Situation }
   const sentences = parsed.error.issues
     .slice(0, 10)

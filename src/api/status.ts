@@ -1,21 +1,21 @@
 import { z } from 'zod'
-import { alertingBrief, selfCheck } from './alerts.ts'
+import { alertingSummarySchema, selfCheck } from './alerts.ts'
 import { event } from './events.ts'
-import { pair } from './pair.ts'
-import { device, operation, outlet, request } from './power.ts'
-import { future, instant, past, trouble } from './values.ts'
+import { instancePairSchema } from './pair.ts'
+import { device, operation, outlet, powerRequestSchema } from './power.ts'
+import { futureTimeSchema, isoTimestampSchema, pastTimeSchema, siteProblemSchema } from './values.ts'
 
 export const health = z.object({
   live: z.boolean().describe('whether the probe loop is running and the state can be written'),
   ready: z.boolean().describe('whether the watchdog is live and has finished its first round'),
   reasons: z.array(z.string()).describe('a message for each problem'),
   loopLagMs: z.number().describe('how late the last round started'),
-  lastRound: past.optional(),
+  lastRound: pastTimeSchema.optional(),
   rounds: z.int().describe('the number of probe rounds since the process started'),
   lateRounds: z.int().describe('probe rounds that started late or were skipped'),
   storeWritable: z.boolean(),
   proved: selfCheck.optional().describe('the result of the self-check that outgoing heartbeats report'),
-  alerting: alertingBrief.optional().describe('the health of alerting'),
+  alerting: alertingSummarySchema.optional().describe('the health of alerting'),
 })
 export type Health = z.infer<typeof health>
 
@@ -25,53 +25,53 @@ export const probe = z.object({
   says: z.enum(['life', 'silence', 'probe-broken']).optional(),
   detail: z.string().optional(),
   noSuchName: z.boolean().optional().describe('whether the host’s address is a name that does not resolve'),
-  asked: past.optional(),
+  asked: pastTimeSchema.optional(),
   durationMs: z.number().optional(),
 })
 
-export const refusal = z.object({ code: z.string(), sentence: z.string() })
+export const guardRefusalSchema = z.object({ code: z.string(), sentence: z.string() })
 
-export const next = z.object({ sentence: z.string(), due: future.optional() })
+export const nextStepSchema = z.object({ sentence: z.string(), due: futureTimeSchema.optional() })
 
 export const host = z.object({
   name: z.string(),
   address: z.string(),
   cluster: z.string(),
   verdict: z.enum(['up', 'wedged', 'down', 'unknown']),
-  since: past.optional(),
+  since: pastTimeSchema.optional(),
   failures: z.int().describe('the number of consecutive rounds without a reply'),
   failureThreshold: z.int(),
-  lastLife: past.optional(),
+  lastLife: pastTimeSchema.optional(),
   probes: z.array(probe),
   outage: z
     .object({
       id: z.string(),
-      started: past,
+      started: pastTimeSchema,
       cycles: z.int(),
       wouldCycles: z.int().describe('power cycles that were only reported because of dry-run mode'),
-      recovered: past.optional(),
+      recovered: pastTimeSchema.optional(),
     })
     .optional(),
   maxCycles: z.int().describe('the limit of power cycles in one outage'),
   cyclesInDay: z.int().describe('power cycles in the last 24 hours'),
-  lockout: z.object({ since: past, sentence: z.string() }).optional(),
-  bootGraceUntil: future.optional(),
+  lockout: z.object({ since: pastTimeSchema, sentence: z.string() }).optional(),
+  bootGraceUntil: futureTimeSchema.optional(),
   mapping: z.object({
-    verified: past.optional(),
+    verified: pastTimeSchema.optional(),
     proven: z
       .array(z.string())
       .optional()
       .describe('the outlets that a verified cycle or a recovery has shown to power the host'),
-    verifying: future.optional().describe('the deadline for the host to respond in a supervised cycle'),
-    suspect: z.object({ since: past, sentence: z.string() }).optional(),
-    doubts: z.array(refusal).optional().describe('device readings that contradict the configured outlets'),
+    verifying: futureTimeSchema.optional().describe('the deadline for the host to respond in a supervised cycle'),
+    suspect: z.object({ since: pastTimeSchema, sentence: z.string() }).optional(),
+    doubts: z.array(guardRefusalSchema).optional().describe('device readings that contradict the configured outlets'),
   }),
   runsHere: z.boolean(),
   watchedOnly: z.boolean().describe('true if the host has no power device'),
   outlets: z.array(outlet),
-  holds: z.array(refusal).describe('the guards that currently block a power cycle'),
-  heldSince: past.optional(),
-  next: next.optional().describe('missing for a healthy host with nothing pending'),
+  holds: z.array(guardRefusalSchema).describe('the guards that currently block a power cycle'),
+  heldSince: pastTimeSchema.optional(),
+  next: nextStepSchema.optional().describe('missing for a healthy host with nothing pending'),
 })
 export type Host = z.infer<typeof host>
 
@@ -79,15 +79,15 @@ export const hostReport = z.object({
   host,
   sentence: z.string().optional().describe('a summary of the host’s state'),
   guards: z
-    .array(refusal.extend({ holds: z.boolean() }))
+    .array(guardRefusalSchema.extend({ holds: z.boolean() }))
     .describe('every guard that applies, whether or not it blocks a power cycle'),
   operations: z.array(operation),
-  requests: z.array(request),
+  requests: z.array(powerRequestSchema),
 })
 export type HostReport = z.infer<typeof hostReport>
 export type Probe = z.infer<typeof probe>
 
-export const reference = z.object({
+export const referenceTargetSchema = z.object({
   name: z.string(),
   address: z.string(),
   answers: z.boolean().nullable().describe('whether the reference target responds; null until it has been probed'),
@@ -96,25 +96,30 @@ export const reference = z.object({
 
 export const status = z.object({
   version: z.string(),
-  at: instant,
-  started: past,
+  at: isoTimestampSchema,
+  started: pastTimeSchema,
   configuration: z.string().describe('the path of the configuration file, or `environment`'),
   mode: z.enum(['dry-run', 'act']).describe('the mode in effect'),
   dryRunForced: z.string().optional().describe('why dry-run is in effect although the configured mode is `act`'),
-  round: z.object({ number: z.int(), intervalMs: z.number(), started: past.optional() }),
+  round: z.object({ number: z.int(), intervalMs: z.number(), started: pastTimeSchema.optional() }),
   health,
-  pair: pair.optional().describe('the leader and the state of each instance; missing if this instance runs alone'),
+  pair: instancePairSchema
+    .optional()
+    .describe('the leader and the state of each instance; missing if this instance runs alone'),
   referencesAnswer: z.boolean().nullable(),
-  selfIsolated: past.optional().describe('when the last reference target stopped responding'),
-  storms: z.array(z.object({ cluster: z.string(), since: past })),
+  selfIsolated: pastTimeSchema.optional().describe('when the last reference target stopped responding'),
+  storms: z.array(z.object({ cluster: z.string(), since: pastTimeSchema })),
   brokenProbes: z.array(z.string()).describe('the probes that cannot run'),
-  troubles: z.array(trouble).optional().describe('the problems with hosts, power and clusters, most severe first'),
+  troubles: z
+    .array(siteProblemSchema)
+    .optional()
+    .describe('the problems with hosts, power and clusters, most severe first'),
   hosts: z.array(host),
-  references: z.array(reference),
+  references: z.array(referenceTargetSchema),
   devices: z.array(device),
   otherOutlets: z.array(outlet).describe('outlets that power no host'),
   operations: z.array(operation).describe('power operations in progress'),
-  requests: z.array(request).describe('active power requests'),
+  requests: z.array(powerRequestSchema).describe('active power requests'),
   events: z.array(event).describe('the most recent events, oldest first'),
 })
 export type Status = z.infer<typeof status>

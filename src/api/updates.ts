@@ -1,12 +1,12 @@
 import { z } from 'zod'
 import { HOST_STEPS } from '../core/state/features/updates.ts'
 import type { Route } from './route.ts'
-import { by, future, line, past } from './values.ts'
+import { callerNameSchema, futureTimeSchema, pastTimeSchema, singleLineString } from './values.ts'
 
 export const RUN_STATES = ['running', 'waiting', 'paused', 'stopped', 'aborting', 'aborted', 'finished'] as const
 
-const sentences = z.array(z.string()).readonly()
-const objections = z
+const messageListSchema = z.array(z.string()).readonly()
+const updateBlockersSchema = z
   .array(
     z.object({
       code: z.string(),
@@ -19,7 +19,7 @@ const objections = z
   )
   .readonly()
 
-const placement = z.object({
+const guestPlacementSchema = z.object({
   guest: z.string(),
   name: z.string(),
   way: z.enum(['ha', 'migrate', 'shut-down', 'with-host', 'stay', 'blocked']),
@@ -30,15 +30,15 @@ const placement = z.object({
 const hostUpdate = z.object({
   host: z.string(),
   step: z.enum(HOST_STEPS),
-  since: past.describe('when the step began'),
+  since: pastTimeSchema.describe('when the step began'),
   tookMs: z.number().optional().describe('how long the update took, once it has finished'),
   result: z
     .enum(['not-updated', 'incomplete', 'updated', 'up-to-date'])
     .describe('`incomplete` means that the host may have been changed and was not verified'),
   packages: z.number().optional(),
-  rebootReasons: sentences,
-  guests: z.array(placement.extend({ step: z.enum(['leaving', 'away', 'back', 'left']) })),
-  notes: sentences,
+  rebootReasons: messageListSchema,
+  guests: z.array(guestPlacementSchema.extend({ step: z.enum(['leaving', 'away', 'back', 'left']) })),
+  notes: messageListSchema,
 })
 export type HostUpdateResponse = z.infer<typeof hostUpdate>
 
@@ -51,10 +51,10 @@ const updateRun = z.object({
   code: z.string().optional().describe('why the run is waiting, paused or stopped'),
   sentence: z.string().describe('what the run is doing, or how it ended'),
   securityOnly: z.boolean(),
-  started: past,
-  ended: past.optional(),
+  started: pastTimeSchema,
+  ended: pastTimeSchema.optional(),
   leftMs: z.number().optional().describe('the remaining time, estimated from the finished hosts'),
-  leftovers: sentences.describe('the temporary changes that an active run has not undone yet'),
+  leftovers: messageListSchema.describe('the temporary changes that an active run has not undone yet'),
   hosts: z.array(hostUpdate).describe('in the order in which they are updated'),
 })
 export type UpdateRunResponse = z.infer<typeof updateRun>
@@ -64,8 +64,8 @@ const updates = z.object({
     .object({
       hosts: z.array(z.string()).readonly(),
       automatic: z.boolean(),
-      windows: sentences,
-      opens: future.optional().describe('when the next window opens; missing while a run may start'),
+      windows: messageListSchema,
+      opens: futureTimeSchema.optional().describe('when the next window opens; missing while a run may start'),
     })
     .optional()
     .describe('missing if updates are not configured'),
@@ -77,7 +77,7 @@ const updatePlan = z.object({
   securityOnly: z.boolean(),
   startsInMs: z.number(),
   takesMs: z.number().describe('a rough estimate'),
-  objections,
+  objections: updateBlockersSchema,
   hosts: z
     .array(
       z.object({
@@ -89,38 +89,38 @@ const updatePlan = z.object({
           .readonly()
           .optional()
           .describe('missing if the host could not be checked'),
-        rebootReasons: sentences,
+        rebootReasons: messageListSchema,
         ifRebootHangs: z.string().optional(),
-        guests: z.array(placement).readonly(),
+        guests: z.array(guestPlacementSchema).readonly(),
         steps: z.array(z.object({ atMs: z.number(), step: z.enum(HOST_STEPS), what: z.string() })).readonly(),
         takesMs: z.number(),
-        objections,
-        warnings: sentences,
+        objections: updateBlockersSchema,
+        warnings: messageListSchema,
       }),
     )
     .readonly(),
 })
 export type UpdatePlan = z.infer<typeof updatePlan>
 
-const now = z.boolean().optional().describe('do not wait for an update window')
+const skipWindowFlag = z.boolean().optional().describe('do not wait for an update window')
 
 export const updateOptions = z.strictObject({
-  only: z.array(line(255)).min(1).max(1000).optional().describe('default: every host'),
+  only: z.array(singleLineString(255)).min(1).max(1000).optional().describe('default: every host'),
   securityOnly: z.boolean().optional().describe('default: as configured'),
-  now,
+  now: skipWindowFlag,
 })
 
 export const UPDATE_REQUESTS = {
-  run: updateOptions.extend({ by }),
-  pause: z.strictObject({ by }),
-  resume: z.strictObject({ by, now }),
+  run: updateOptions.extend({ by: callerNameSchema }),
+  pause: z.strictObject({ by: callerNameSchema }),
+  resume: z.strictObject({ by: callerNameSchema, now: skipWindowFlag }),
   abort: z.strictObject({
-    by,
+    by: callerNameSchema,
     force: z.boolean().optional().describe('end the run immediately without undoing its changes'),
   }),
 }
 
-const answer = z.object({ ok: z.boolean(), code: z.string(), sentence: z.string() })
+const updateOrderResponse = z.object({ ok: z.boolean(), code: z.string(), sentence: z.string() })
 
 const orderRoute = (order: keyof typeof UPDATE_REQUESTS, says: string) =>
   ({
@@ -129,7 +129,7 @@ const orderRoute = (order: keyof typeof UPDATE_REQUESTS, says: string) =>
     on: 'socket',
     says,
     body: UPDATE_REQUESTS[order],
-    answer,
+    answer: updateOrderResponse,
     noWith: 409,
   }) as const
 

@@ -1,11 +1,11 @@
 import { z } from 'zod'
 import type { Route } from './route.ts'
-import { future, instant, past } from './values.ts'
+import { futureTimeSchema, isoTimestampSchema, pastTimeSchema } from './values.ts'
 
-const unit = z.object({
+const upsUnitSchema = z.object({
   name: z.string(),
   supply: z.enum(['mains', 'battery', 'unknown']),
-  since: past.optional().describe('when the UPS switched to this supply'),
+  since: pastTimeSchema.optional().describe('when the UPS switched to this supply'),
   heard: z.boolean().describe('whether the UPS responded recently'),
   why: z.string().optional().describe('why the UPS is not responding'),
   status: z.array(z.string()).describe('the NUT status flags, such as OL, OB and LB'),
@@ -15,38 +15,38 @@ const unit = z.object({
   watts: z.number().optional(),
   forcedShutdown: z.enum(['none', 'latched', 'ordered']),
 })
-export type UpsUnit = z.infer<typeof unit>
+export type UpsUnit = z.infer<typeof upsUnitSchema>
 
-const stage = z.object({
+const shutdownStageSchema = z.object({
   name: z.string(),
-  postponedTo: future.optional().describe('when the stage begins, if an operator has postponed it'),
-  begun: past.optional(),
+  postponedTo: futureTimeSchema.optional().describe('when the stage begins, if an operator has postponed it'),
+  begun: pastTimeSchema.optional(),
   why: z.string().optional(),
   committed: z.boolean().describe('whether the stage will be completed even if mains returns'),
-  finished: past.optional(),
+  finished: pastTimeSchema.optional(),
   waits: z.string().optional().describe('why the stage is deferred until the last stage'),
 })
 
-const outage = z.object({
+const powerOutageSchema = z.object({
   id: z.string(),
-  started: instant,
-  ended: instant.optional(),
+  started: isoTimestampSchema,
+  ended: isoTimestampSchema.optional(),
   stage: z.enum(['on-battery', 'returning', 'over']).describe('the state of the power failure as a whole'),
   dryRun: z.boolean(),
-  stages: z.array(stage).describe('the stages of the shutdown plan'),
-  hosts: z.array(z.object({ host: z.string(), step: z.string(), since: past, error: z.string().optional() })),
+  stages: z.array(shutdownStageSchema).describe('the stages of the shutdown plan'),
+  hosts: z.array(z.object({ host: z.string(), step: z.string(), since: pastTimeSchema, error: z.string().optional() })),
   guests: z.array(z.object({ guest: z.string(), name: z.string(), node: z.string(), step: z.string() })),
   clusters: z.array(z.object({ cluster: z.string(), ha: z.string(), ceph: z.string() })),
   report: z.string().optional().describe('a summary, once the power failure is over'),
-  story: z.array(z.object({ at: instant, sentence: z.string() })),
+  story: z.array(z.object({ at: isoTimestampSchema, sentence: z.string() })),
 })
-export type UpsOutage = z.infer<typeof outage>
+export type UpsOutage = z.infer<typeof powerOutageSchema>
 
 export const upsStatusResponse = z.object({
   configured: z.boolean(),
-  units: z.array(unit),
-  outage: outage.optional().describe('the current power failure'),
-  ended: z.array(outage).describe('past power failures, newest first'),
+  units: z.array(upsUnitSchema),
+  outage: powerOutageSchema.optional().describe('the current power failure'),
+  ended: z.array(powerOutageSchema).describe('past power failures, newest first'),
 })
 export type UpsStatusResponse = z.infer<typeof upsStatusResponse>
 
@@ -65,12 +65,12 @@ export const upsSetRequest = z.strictObject({
 })
 export const upsForceRequest = z.strictObject({ ups: z.string().min(1) })
 
-export const rehearsedPart = z.object({
+export const rehearsalResultSchema = z.object({
   about: z.string().describe('the UPS, cluster or host'),
   result: z.enum(['ok', 'hint', 'failed']),
   sentence: z.string(),
 })
-export type RehearsedPart = z.infer<typeof rehearsedPart>
+export type RehearsalCheckResult = z.infer<typeof rehearsalResultSchema>
 
 export const UPS_ROUTES = {
   ups: {
@@ -92,7 +92,7 @@ export const UPS_ROUTES = {
     path: '/api/v1/ups/rehearse',
     on: 'socket',
     says: 'Checks access to every UPS, API, shell and power device that the power failure plan needs, without changing anything.',
-    answer: z.object({ parts: z.array(rehearsedPart) }),
+    answer: z.object({ parts: z.array(rehearsalResultSchema) }),
   },
   upsCommands: {
     method: 'GET',

@@ -1,25 +1,30 @@
 import { z } from 'zod'
 
-export const instant = z.iso.datetime().describe('a point in time, UTC')
+export const isoTimestampSchema = z.iso.datetime().describe('a point in time, UTC')
 
 /**
  * A time in the past. `at` is for display. `agoMs` comes from the monotonic clock, so it stays correct if the wall
  * clock jumps.
  */
-export const past = z.object({ at: instant, agoMs: z.number().describe('milliseconds since then') })
-export type Past = z.infer<typeof past>
+export const pastTimeSchema = z.object({
+  at: isoTimestampSchema,
+  agoMs: z.number().describe('milliseconds since then'),
+})
+export type PastTime = z.infer<typeof pastTimeSchema>
 
-export const future = z.object({
-  at: instant,
+export const futureTimeSchema = z.object({
+  at: isoTimestampSchema,
   inMs: z.number().describe('milliseconds until then; negative if overdue'),
 })
-export type Future = z.infer<typeof future>
+export type FutureTime = z.infer<typeof futureTimeSchema>
 
 /**
  * The name of the caller for the event history, such as `cli:root`. The socket does not verify it. On the port it is
  * set from the login.
  */
-export const by = z.string().regex(/^[\w.:@-]{1,64}$/, 'letters, digits and . : @ _ - are expected, at most 64')
+export const callerNameSchema = z
+  .string()
+  .regex(/^[\w.:@-]{1,64}$/, 'letters, digits and . : @ _ - are expected, at most 64')
 
 const ONE_LINE = /^\P{Cc}*$/u
 const ONE_LINE_EXPECTED = 'one line of text is expected'
@@ -27,17 +32,17 @@ const ONE_LINE_EXPECTED = 'one line of text is expected'
 /**
  * Returns a schema for one line of text. Control characters are rejected, because they would end up in tables and logs.
  */
-export const line = (max: number) => z.string().min(1).max(max).regex(ONE_LINE, ONE_LINE_EXPECTED)
+export const singleLineString = (max: number) => z.string().min(1).max(max).regex(ONE_LINE, ONE_LINE_EXPECTED)
 
 export const comment = z.string().max(500).regex(ONE_LINE, ONE_LINE_EXPECTED).default('')
 
-export const forMs = z
+export const durationMsSchema = z
   .int()
   .min(1000)
   .max(366 * 86_400_000)
 
-export const trouble = z.object({
+export const siteProblemSchema = z.object({
   severity: z.enum(['critical', 'warning']),
   sentence: z.string().describe('a message that starts with the problem'),
 })
-export type Trouble = z.infer<typeof trouble>
+export type SiteProblem = z.infer<typeof siteProblemSchema>

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { loadConfiguration } from '../config/load.ts'
-import { withGateway } from './assemble.ts'
+import { withGatewayReference } from './assemble.ts'
 import { REGISTRIES } from './registry.ts'
 
 const GATEWAY = '192.168.1.1'
@@ -13,7 +13,9 @@ describe('the default gateway', () => {
   const asked = (text: string, gateway?: string) => {
     const loaded = loadConfiguration({ file: 'a.yaml', text, env: {} }, REGISTRIES)
     if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
-    return withGateway(loaded.configuration, gateway).references.map(({ name, address }) => `${name} ${address}`)
+    return withGatewayReference(loaded.configuration, gateway).references.map(
+      ({ name, address }) => `${name} ${address}`,
+    )
   }
 
   it.each([

@@ -12,7 +12,7 @@ import { ownAddresses } from './configuration/surroundings.ts'
 import { defaultGateway } from './default-gateway.ts'
 import { lookUpDriver, REGISTRIES } from './registry.ts'
 
-export type Assembly = {
+export type DaemonComponents = {
   readonly policy: Policy
   readonly probing: ProbeRounds
   readonly devices: readonly PowerDevice[]
@@ -22,14 +22,14 @@ export type Assembly = {
 }
 
 /** Creates the policy, probes and power devices for a configuration, without using them yet. */
-export async function assemble(configuration: Configuration, clock: Clock): Promise<Assembly> {
-  const referenced = withGateway(configuration)
+export async function createComponents(configuration: Configuration, clock: Clock): Promise<DaemonComponents> {
+  const referenced = withGatewayReference(configuration)
   const policy = scaleTimeouts(toPolicy(referenced, ownAddresses()), clock)
   const isConfigured = referenced === configuration
-  const targets = targetsOf(referenced)
+  const targets = probeTargetsOf(referenced)
   const [devices, probes] = await Promise.all([createDevices(configuration), createProbes(targets)])
   return {
-    policy: isConfigured ? policy : { ...policy, references: policy.references.map(asStandIn) },
+    policy: isConfigured ? policy : { ...policy, references: policy.references.map(markAsFallbackReference) },
     probing: new ProbeRounds({ targets, probes, clock, vantage: 'here' }),
     devices,
     wakeOnLan: await loadWakeOnLan(configuration),
@@ -43,10 +43,10 @@ function createDevices({ powerDevices }: Configuration): Promise<PowerDevice[]> 
   )
 }
 
-async function loadWakeOnLan({ hosts, ups }: Configuration): Promise<Assembly['wakeOnLan']> {
+async function loadWakeOnLan({ hosts, ups }: Configuration): Promise<DaemonComponents['wakeOnLan']> {
   if (ups === undefined && hosts.every(({ wakeOnLan }) => wakeOnLan === undefined)) return undefined
-  const { wakeByPacket } = await import('../clients/wake-on-lan/magic-packet.ts')
-  return ({ mac, broadcast, port }) => wakeByPacket(mac, broadcast, port)
+  const { sendWakeOnLan } = await import('../clients/wake-on-lan/magic-packet.ts')
+  return ({ mac, broadcast, port }) => sendWakeOnLan(mac, broadcast, port)
 }
 
 /** Creates one probe for each probe type (such as ICMP or TCP) that the targets use. */
@@ -65,28 +65,28 @@ function scaleTimeouts(policy: Policy, clock: Clock): Policy {
   return { ...policy, devices, offLeavesWithinMs: OFF_SEND_DEADLINE_MS * clock.pace }
 }
 
-export function targetsOf({ hosts, references }: Configuration): RoundTarget[] {
+export function probeTargetsOf({ hosts, references }: Configuration): RoundTarget[] {
   return [
-    ...hosts.flatMap(({ name, address, channels }) => channels.map((probe) => targetOf(name, address, probe))),
+    ...hosts.flatMap(({ name, address, channels }) => channels.map((probe) => toProbeTarget(name, address, probe))),
     ...references.flatMap(({ name, address, channels }) =>
-      channels.map((probe) => targetOf(`${REFERENCE_PREFIX}${name}`, address, probe)),
+      channels.map((probe) => toProbeTarget(`${REFERENCE_PREFIX}${name}`, address, probe)),
     ),
   ]
 }
 
-function targetOf(of: string, address: string, probe: ProbeConfiguration): RoundTarget {
+function toProbeTarget(of: string, address: string, probe: ProbeConfiguration): RoundTarget {
   const { name, kind, settings, proves } = probe
   return { of, name, kind, address, settings, proves }
 }
 
-const asStandIn = (reference: ReferencePolicy): ReferencePolicy => ({ ...reference, standsIn: true })
+const markAsFallbackReference = (reference: ReferencePolicy): ReferencePolicy => ({ ...reference, standsIn: true })
 
 /**
  * Adds the default gateway as an ICMP reference target if none is configured. Otherwise, with only one host running,
  * the watchdog could not distinguish a fault in its own network from a dead host. A gateway that ignores ICMP can only
  * block a recovery, never cause one.
  */
-export function withGateway(configuration: Configuration, gateway = defaultGateway()): Configuration {
+export function withGatewayReference(configuration: Configuration, gateway = defaultGateway()): Configuration {
   const icmp = defaultGatewayProbe(configuration, gateway)
   if (gateway === undefined || icmp === undefined) return configuration
   return { ...configuration, references: [{ name: 'default gateway', address: gateway, channels: [icmp] }] }

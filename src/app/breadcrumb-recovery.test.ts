@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { Input, State } from '../core/state/types.ts'
 import type { Clock } from '../ports/clock.ts'
-import { breadcrumbsIn } from '../store/breadcrumbs.ts'
+import { openBreadcrumbFolder } from '../store/breadcrumbs.ts'
 import { breadcrumb, removeDirectory, temporaryDirectory } from '../store/samples.ts'
 import { BreadcrumbRecovery } from './breadcrumb-recovery.ts'
 
@@ -34,7 +34,7 @@ function opened({ payable = () => true }: { payable?: (outlet: string) => boolea
   let sleeps = 0
   let highest = 0
   const owed = new BreadcrumbRecovery({
-    breadcrumbs: breadcrumbsIn(directory),
+    breadcrumbs: openBreadcrumbFolder(directory),
     clock: {
       sleep: async () => {
         sleeps++
@@ -61,7 +61,7 @@ test('a few breadcrumbs are processed at startup, oldest first, and unreadable o
   const begun = owed.begin()
   expect(begun.breadcrumbs.map(({ outlet }) => outlet)).toEqual(['2', '1', '0'])
   expect(begun.unreadBreadcrumbs).toBeUndefined()
-  expect(owed.concerns('strip')).toBe(false)
+  expect(owed.hasPendingOutlets('strip')).toBe(false)
   await owed.run()
   expect(events).toEqual([])
   expect(notes).toEqual([expect.stringMatching(/^1 breadcrumb cannot be read: odd\.json\. An outlet .* Check that/)])
@@ -73,9 +73,9 @@ test('thousands of breadcrumbs are processed in batches after startup, configure
   const { owed, events, notes, paid, sleeps } = opened()
   expect(owed.begin()).toEqual({ breadcrumbs: [], unreadBreadcrumbs: { lastId: 3_999 } })
   // The affected devices are unknown until all breadcrumbs have been read.
-  expect(owed.concerns('another')).toBe(true)
+  expect(owed.hasPendingOutlets('another')).toBe(true)
   await owed.run()
-  expect(owed.concerns('another')).toBe(false)
+  expect(owed.hasPendingOutlets('another')).toBe(false)
   expect(owed.left).toBe(0)
   const expected = Array.from({ length: 4_000 }, (_, index) => 3_999 - index).filter((index) => index % 3 !== 2)
   expect(paid()).toEqual(['7', '3', ...expected.filter((index) => index !== 7 && index !== 3).map(String)])

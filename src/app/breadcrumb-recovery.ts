@@ -9,7 +9,7 @@ import type { BreadcrumbFolder } from '../store/breadcrumbs.ts'
  * The maximum number of breadcrumbs (files that record an outlet left off) to process during startup. It is enough for
  * 50 hosts with two power supplies each.
  */
-const MAX_AT_START = 100
+const MAX_STARTUP_BREADCRUMBS = 100
 /**
  * Larger numbers of breadcrumb files are processed in batches, so that probe rounds and other work can run in between.
  */
@@ -17,12 +17,12 @@ const READ_BATCH_SIZE = 50
 const RESTORE_BATCH_SIZE = 20
 /** The next batch is delayed while this many outlets are still being turned back on. */
 const MAX_IN_FLIGHT = 100
-const PAUSE_MS = 250
+const BATCH_PAUSE_MS = 250
 /** The next batch starts after this time at the latest, so that unresponsive outlets do not block the others. */
-const STALLED_MS = 30_000
-const MAX_NAMED = 8
+const MAX_BATCH_WAIT_MS = 30_000
+const MAX_LISTED_NAMES = 8
 
-type Parts = {
+type BreadcrumbRecoveryParts = {
   readonly breadcrumbs: BreadcrumbFolder
   readonly clock: Clock
   readonly state: () => State
@@ -44,16 +44,16 @@ type PendingBreadcrumb = {
 
 /** Turns on every outlet that an earlier process turned off and left off, however many there are. */
 export class BreadcrumbRecovery {
-  readonly #parts: Parts
+  readonly #parts: BreadcrumbRecoveryParts
   readonly #closing = new AbortController()
   /** The breadcrumb files that are still to be processed. The next one is at the end of the list. */
-  #waiting: PendingBreadcrumb[] = []
+  #pendingBreadcrumbs: PendingBreadcrumb[] = []
   /** The number of pending breadcrumbs per device, or undefined until all breadcrumbs have been read. */
-  #devices: Map<string, number> | undefined = new Map()
-  #unread: readonly string[] = []
-  #unreadable: readonly string[] = []
+  #pendingCountByDevice: Map<string, number> | undefined = new Map()
+  #unreadFiles: readonly string[] = []
+  #unreadableFiles: readonly string[] = []
 
-  constructor(parts: Parts) {
+  constructor(parts: BreadcrumbRecoveryParts) {
     this.#parts = parts
   }
 
@@ -63,36 +63,36 @@ export class BreadcrumbRecovery {
   begin(): StartupBreadcrumbs {
     const { breadcrumbs } = this.#parts
     const names = breadcrumbs.names()
-    if (names.length > MAX_AT_START) {
-      this.#unread = names
-      this.#devices = undefined
+    if (names.length > MAX_STARTUP_BREADCRUMBS) {
+      this.#unreadFiles = names
+      this.#pendingCountByDevice = undefined
       return { breadcrumbs: [], unreadBreadcrumbs: { lastId: breadcrumbs.lastId(names) } }
     }
     const { marks: found, unreadable } = breadcrumbs.list()
-    this.#unreadable = unreadable
-    return { breadcrumbs: found.toSorted((a, b) => a.offAtWallMs - b.offAtWallMs).map(foundBreadcrumb) }
+    this.#unreadableFiles = unreadable
+    return { breadcrumbs: found.toSorted((a, b) => a.offAtWallMs - b.offAtWallMs).map(toFoundBreadcrumb) }
   }
 
   /** Reports whether this device may have an outlet that the watchdog left off and has not started to turn back on. */
-  concerns(device: string): boolean {
-    return this.#devices === undefined || (this.#devices.get(device) ?? 0) > 0
+  hasPendingOutlets(device: string): boolean {
+    return this.#pendingCountByDevice === undefined || (this.#pendingCountByDevice.get(device) ?? 0) > 0
   }
 
   get left(): number {
-    return this.#waiting.length + this.#unread.length
+    return this.#pendingBreadcrumbs.length + this.#unreadFiles.length
   }
 
   async run(): Promise<void> {
-    if (this.#unread.length === 0) return this.#reportUnrecoverable(this.#unreadable, [])
+    if (this.#unreadFiles.length === 0) return this.#reportUnrecoverable(this.#unreadableFiles, [])
     await this.#readAll()
     const { signal } = this.#closing
     let stalledMs = 0
-    while (this.#waiting.length > 0 && !signal.aborted) {
-      if (this.#inFlightCount() < MAX_IN_FLIGHT || stalledMs >= STALLED_MS) {
+    while (this.#pendingBreadcrumbs.length > 0 && !signal.aborted) {
+      if (this.#inFlightCount() < MAX_IN_FLIGHT || stalledMs >= MAX_BATCH_WAIT_MS) {
         stalledMs = 0
         this.#restoreNextBatch()
-      } else stalledMs += PAUSE_MS
-      await this.#parts.clock.sleep(PAUSE_MS, signal)
+      } else stalledMs += BATCH_PAUSE_MS
+      await this.#parts.clock.sleep(BATCH_PAUSE_MS, signal)
     }
   }
 
@@ -109,7 +109,7 @@ export class BreadcrumbRecovery {
     const waiting: PendingBreadcrumb[] = []
     const unreadable: string[] = []
     const orphans: string[] = []
-    for (const [index, name] of this.#unread.entries()) {
+    for (const [index, name] of this.#unreadFiles.entries()) {
       if (index % READ_BATCH_SIZE === 0) await clock.sleep(0, this.#closing.signal)
       if (this.#closing.signal.aborted) return
       const breadcrumb = breadcrumbs.read(name)
@@ -121,19 +121,21 @@ export class BreadcrumbRecovery {
       }
     }
     waiting.sort((a, b) => Number(a.isKnown) - Number(b.isKnown) || b.offAtWallMs - a.offAtWallMs)
-    this.#waiting = waiting
-    this.#unread = []
-    this.#devices = new Map()
-    for (const { device } of waiting) this.#devices.set(device, (this.#devices.get(device) ?? 0) + 1)
+    this.#pendingBreadcrumbs = waiting
+    this.#unreadFiles = []
+    this.#pendingCountByDevice = new Map()
+    for (const { device } of waiting)
+      this.#pendingCountByDevice.set(device, (this.#pendingCountByDevice.get(device) ?? 0) + 1)
     this.#parts.feed({ kind: 'marks-found', breadcrumbs: [] })
     this.#reportUnrecoverable(unreadable, orphans)
   }
 
   #restoreNextBatch(): void {
-    const next = this.#waiting.splice(-RESTORE_BATCH_SIZE).reverse()
+    const next = this.#pendingBreadcrumbs.splice(-RESTORE_BATCH_SIZE).reverse()
     const found = next.flatMap(({ name }) => this.#parts.breadcrumbs.read(name) ?? [])
-    this.#parts.feed({ kind: 'marks-found', breadcrumbs: found.map(foundBreadcrumb) })
-    for (const { device } of next) this.#devices?.set(device, (this.#devices.get(device) ?? 1) - 1)
+    this.#parts.feed({ kind: 'marks-found', breadcrumbs: found.map(toFoundBreadcrumb) })
+    for (const { device } of next)
+      this.#pendingCountByDevice?.set(device, (this.#pendingCountByDevice.get(device) ?? 1) - 1)
   }
 
   #inFlightCount(): number {
@@ -163,10 +165,10 @@ export class BreadcrumbRecovery {
 const keyOf = (device: string, outlet: string) => outletKey({ device, outlet })
 
 function abbreviateList(names: readonly string[]): string {
-  const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : ''
-  return `${names.slice(0, MAX_NAMED).join(', ')}${more}`
+  const more = names.length > MAX_LISTED_NAMES ? ` and ${names.length - MAX_LISTED_NAMES} more` : ''
+  return `${names.slice(0, MAX_LISTED_NAMES).join(', ')}${more}`
 }
 
-function foundBreadcrumb({ offAtWallMs, bootId, offAtMonoMs, ...breadcrumb }: Breadcrumb): FoundBreadcrumb {
+function toFoundBreadcrumb({ offAtWallMs, bootId, offAtMonoMs, ...breadcrumb }: Breadcrumb): FoundBreadcrumb {
   return { ...breadcrumb, offAt: { wallMs: offAtWallMs, bootId, monoMs: offAtMonoMs } }
 }

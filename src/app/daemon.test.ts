@@ -9,10 +9,10 @@ import type { Policy } from '../core/state/policy.ts'
 import type { Event } from '../core/state/types.ts'
 import { ProbeRounds } from '../engine/probe-rounds.ts'
 import type { OutletReading, PowerDevice } from '../ports/power-device.ts'
-import { breadcrumbsIn } from '../store/breadcrumbs.ts'
+import { openBreadcrumbFolder } from '../store/breadcrumbs.ts'
 import { openStore } from '../store/open.ts'
 import { breadcrumb } from '../store/samples.ts'
-import type { Assembly } from './assemble.ts'
+import type { DaemonComponents } from './assemble.ts'
 import { type DaemonParts, RunningDaemon } from './daemon.ts'
 import { SystemClock } from './system-clock.ts'
 
@@ -82,12 +82,12 @@ function daemonOn(strip: PowerDevice, part: Partial<DaemonParts> = {}, directory
   const opened = openStore({ directory, now: () => clock.now() })
   if (!opened.ok) throw new Error(opened.sentence)
   const probing = new ProbeRounds({ targets: [], probes: {}, clock, vantage: 'here' })
-  const assembly: Assembly = { policy: POLICY, probing, devices: [strip], configuration: NOTHING_ELSE }
+  const assembly: DaemonComponents = { policy: POLICY, probing, devices: [strip], configuration: NOTHING_ELSE }
   const daemon = new RunningDaemon({
     about: { version: '0', startedAt: clock.now(), pid: 1, configuration: 'test', stateDirectory: directory },
     clock,
     store: opened.store,
-    breadcrumbs: breadcrumbsIn(directory),
+    breadcrumbs: openBreadcrumbFolder(directory),
     assembly,
     reassemble: async () => ({ ok: true, assembly, note: 'again' }),
     onFatal: () => {},
@@ -144,7 +144,7 @@ test('a reload that hits an internal error is rejected, and the watchdog keeps r
 
 test('hundreds of breadcrumbs are all processed while monitoring continues', async () => {
   const directory = temporary()
-  const breadcrumbs = breadcrumbsIn(directory)
+  const breadcrumbs = openBreadcrumbFolder(directory)
   const folder = join(directory, 'breadcrumbs')
   mkdirSync(folder)
   for (let index = 0; index < 120; index++) {

@@ -6,14 +6,14 @@ import { situationOf } from '../core/plan/situation.ts'
 import { explainHost } from '../core/recovery/explain.ts'
 import type { Result } from '../core/result.ts'
 import { initialState } from '../core/state/initial.ts'
-import type { Event, Order, State } from '../core/state/types.ts'
+import type { Event, OperatorRequest, State } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 import type { AlertPath } from '../engine/alerting/alert-path.ts'
 import { DeviceChecks } from '../engine/device-checks.ts'
 import { DeviceQueues } from '../engine/device-queues.ts'
 import { Engine } from '../engine/engine.ts'
 import { HostHistories } from '../engine/host-histories.ts'
-import { LOST_ROUNDS_LIMIT, Rounds } from '../engine/rounds.ts'
+import { MAX_SKIPPED_ROUNDS, RoundScheduler } from '../engine/rounds.ts'
 import type { ReportedHealth, WebhookAuth } from '../ports/alerting.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { ClusterWatch } from '../ports/cluster.ts'
@@ -23,7 +23,7 @@ import type {
   DaemonHealth,
   DaemonInfo,
   EventQuery,
-  Explanation,
+  HostExplanation,
   ProbeStat,
   ReloadAnswer,
   StoredEvent,
@@ -39,8 +39,8 @@ import type { UpsControl } from '../ports/ups.ts'
 import type { BreadcrumbFolder } from '../store/breadcrumbs.ts'
 import { JournalWithReserve } from '../store/order-reserve.ts'
 import type { Store } from '../store/store.ts'
-import { AlertService, loadSenders, type Senders } from './alerting/alert-service.ts'
-import type { Assembly } from './assemble.ts'
+import { type AlertSenders, AlertService, loadSenders } from './alerting/alert-service.ts'
+import type { DaemonComponents } from './assemble.ts'
 import { BreadcrumbRecovery } from './breadcrumb-recovery.ts'
 import { OptionalServices } from './optional-services.ts'
 import type { PairService } from './pair/pair-service.ts'
@@ -51,20 +51,25 @@ export type DaemonParts = {
   readonly clock: Clock
   readonly store: Store
   readonly breadcrumbs: BreadcrumbFolder
-  readonly assembly: Assembly
+  readonly assembly: DaemonComponents
   readonly nodeAccess?: ClientsParts['nodeAccess']
   /** The class for multi-instance operation, which is imported only if `pair` is configured. */
   readonly PairService?: typeof PairService
   /** Reads the configuration again, and returns either the new components or the reason for rejecting it. */
-  readonly reassemble: (signal: AbortSignal) => Promise<Reassembled>
+  readonly reassemble: (signal: AbortSignal) => Promise<ReloadedComponents>
   /** Called when the process must exit so that its supervisor restarts it. */
   readonly onFatal: (sentence: string) => void
   readonly log: (level: 'info' | 'warn' | 'error', sentence: string) => void
 }
 
-export type Reassembled = Result<{ assembly: Assembly; note: string }>
+export type ReloadedComponents = Result<{ assembly: DaemonComponents; note: string }>
 
-type PreparedReload = Result<{ assembly: Assembly; note: string; senders: Senders; useServices: () => Promise<void> }>
+type PreparedReload = Result<{
+  assembly: DaemonComponents
+  note: string
+  senders: AlertSenders
+  useServices: () => Promise<void>
+}>
 
 /**
  * At startup, loading the other services is delayed by up to this long, so that pending power commands are sent first.
@@ -72,7 +77,7 @@ type PreparedReload = Result<{ assembly: Assembly; note: string; senders: Sender
 const STARTUP_COMMAND_WAIT_MS = 1_000
 const PRUNE_EVERY_MS = 60_000
 const MAX_EVENTS = 10_000
-const MAX_FIRING = 10_000
+const MAX_FIRING_ALERTS = 10_000
 
 /** The running watchdog. It runs the engine, the probe rounds and the device checks on one store, and backs the API. */
 export class RunningDaemon implements Daemon {
@@ -80,27 +85,27 @@ export class RunningDaemon implements Daemon {
   readonly histories = new HostHistories()
   readonly #parts: DaemonParts
   readonly #engine: Engine
-  readonly #rounds: Rounds
-  readonly #checks: DeviceChecks
+  readonly #probeRounds: RoundScheduler
+  readonly #deviceChecks: DeviceChecks
   readonly #breadcrumbRecovery: BreadcrumbRecovery
   readonly #services: OptionalServices
   readonly #pairService: PairService | undefined
   #alertService: AlertService | undefined
-  readonly #queues: DeviceQueues
+  readonly #deviceQueues: DeviceQueues
   readonly #listeners = new Set<(event: Event) => void>()
-  #probing: Assembly['probing']
-  #wakeOnLan: Assembly['wakeOnLan']
-  #http: Configuration['http']
+  #probing: DaemonComponents['probing']
+  #wakeOnLan: DaemonComponents['wakeOnLan']
+  #httpConfig: Configuration['http']
   /**
    * The power devices from a reloaded configuration. Each replaces its predecessor once no power operation is using it.
    */
   #pendingDevices: PowerDevice[] = []
   #pruneTimer: NodeJS.Timeout | undefined
   readonly #stopping = new AbortController()
-  #reloading: Promise<unknown> = Promise.resolve()
+  #currentReload: Promise<unknown> = Promise.resolve()
   #nextReload: Promise<ReloadAnswer> | undefined
-  readonly #loading = Promise.withResolvers<void>()
-  #running: Promise<unknown> = Promise.resolve()
+  readonly #servicesLoaded = Promise.withResolvers<void>()
+  #backgroundLoops: Promise<unknown> = Promise.resolve()
 
   constructor(parts: DaemonParts) {
     const { clock, store, breadcrumbs, assembly } = parts
@@ -108,8 +113,8 @@ export class RunningDaemon implements Daemon {
     this.#parts = parts
     this.#probing = assembly.probing
     this.#wakeOnLan = assembly.wakeOnLan
-    this.#http = assembly.configuration.http
-    this.#queues = new DeviceQueues(assembly.devices, clock)
+    this.#httpConfig = assembly.configuration.http
+    this.#deviceQueues = new DeviceQueues(assembly.devices, clock)
     this.#pairService = this.#createPair()
     const journal = new JournalWithReserve(store, parts.about.stateDirectory)
     this.#engine = new Engine({
@@ -118,7 +123,7 @@ export class RunningDaemon implements Daemon {
       journal,
       breadcrumbs,
       probing: assembly.probing,
-      queues: this.#queues,
+      queues: this.#deviceQueues,
       wakeOnLan: (to) => this.#wakeOnLan?.(to),
       actions: { run: (action) => this.loaded.then(() => this.#services.run(action)) },
       updates: () => this.#services.updates,
@@ -141,13 +146,13 @@ export class RunningDaemon implements Daemon {
         write: (changes) => this.#engine.write(changes),
         state: () => this.#engine.state,
         order: (order) => this.#engine.orderUpdate(order),
-        firing: () => this.#alerts.path.list({ status: 'firing', limit: MAX_FIRING }),
+        firing: () => this.#alerts.path.list({ status: 'firing', limit: MAX_FIRING_ALERTS }),
         eventsSince: (sinceWallMs) => this.events({ sinceWallMs, limit: MAX_EVENTS }),
         log: parts.log,
       },
       assembly.configuration,
     )
-    this.#rounds = new Rounds(
+    this.#probeRounds = new RoundScheduler(
       this.#engine,
       clock,
       assembly.probing,
@@ -161,8 +166,8 @@ export class RunningDaemon implements Daemon {
       feed: (input) => this.#engine.feed(input),
       note: (code, sentence) => this.note(code, sentence),
     })
-    this.#checks = new DeviceChecks(this.#engine, clock, this.#queues, (device) =>
-      this.#breadcrumbRecovery.concerns(device),
+    this.#deviceChecks = new DeviceChecks(this.#engine, clock, this.#deviceQueues, (device) =>
+      this.#breadcrumbRecovery.hasPendingOutlets(device),
     )
   }
 
@@ -177,7 +182,7 @@ export class RunningDaemon implements Daemon {
       configuration,
       log,
       version: about.version,
-      queues: this.#queues,
+      queues: this.#deviceQueues,
       histories: this.histories,
       state: () => this.#engine.state,
       feed: (input) => this.#engine.feed(input),
@@ -199,8 +204,8 @@ export class RunningDaemon implements Daemon {
     // first commands before anything else runs.
     this.#engine.feed({ kind: 'wake' })
     // Reloading and stopping both wait on this promise, so neither can run before the services have started.
-    this.#reloading = this.#startServices(storeLost)
-    this.#running = this.#breadcrumbRecovery.run()
+    this.#currentReload = this.#startServices(storeLost)
+    this.#backgroundLoops = this.#breadcrumbRecovery.run()
     this.#pruneTimer = setInterval(() => this.#parts.store.prune(), PRUNE_EVERY_MS)
   }
 
@@ -209,12 +214,12 @@ export class RunningDaemon implements Daemon {
    * make the first round time out.
    */
   watch(): void {
-    this.#running = Promise.all([this.#running, this.#rounds.run(), this.#checks.run()])
+    this.#backgroundLoops = Promise.all([this.#backgroundLoops, this.#probeRounds.run(), this.#deviceChecks.run()])
   }
 
   /** Resolves when all components are loaded. Power is restored to outlets without waiting for it. */
   get loaded(): Promise<void> {
-    return this.#loading.promise
+    return this.#servicesLoaded.promise
   }
 
   /**
@@ -222,7 +227,7 @@ export class RunningDaemon implements Daemon {
    */
   async #startServices(storeLost: string | undefined): Promise<void> {
     const { clock, store, assembly, log } = this.#parts
-    await this.#queues.commandsDone(AbortSignal.timeout(STARTUP_COMMAND_WAIT_MS))
+    await this.#deviceQueues.commandsDone(AbortSignal.timeout(STARTUP_COMMAND_WAIT_MS))
     const senders = await loadSenders(assembly.configuration.alerting, clock.pace)
     this.#alertService = new AlertService({
       clock,
@@ -230,7 +235,7 @@ export class RunningDaemon implements Daemon {
       configuration: assembly.configuration.alerting,
       feed: (input) => this.#engine.feed(input),
       state: () => this.#engine.state,
-      health: () => ({ lostRounds: this.#rounds.health().lost, storeOk: this.#engine.storeOk }),
+      health: () => ({ lostRounds: this.#probeRounds.health().lost, storeOk: this.#engine.storeOk }),
       senders,
       reminds: (incident) => this.#pairService?.reminds(incident) ?? true,
       pageUrl: assembly.configuration.http.url,
@@ -240,7 +245,7 @@ export class RunningDaemon implements Daemon {
     const useServices = await this.#services.prepare(assembly.configuration)
     // This call installs the services synchronously, so the API can use them without waiting for their sockets to open.
     const started = useServices()
-    this.#loading.resolve()
+    this.#servicesLoaded.resolve()
     await started
     await this.#pairService?.start(storeLost)
   }
@@ -254,14 +259,14 @@ export class RunningDaemon implements Daemon {
   async stop(signal: AbortSignal): Promise<void> {
     clearInterval(this.#pruneTimer)
     this.#stopping.abort()
-    this.#rounds.close()
-    this.#checks.close()
+    this.#probeRounds.close()
+    this.#deviceChecks.close()
     this.#breadcrumbRecovery.close()
     await this.#engine.stop(signal)
-    await this.#reloading
-    await this.#queues.close()
+    await this.#currentReload
+    await this.#deviceQueues.close()
     await this.#services.stop()
-    await this.#running
+    await this.#backgroundLoops
     await this.#probing.close()
     // Alerting stops last, so that events from the shutdown itself can still be delivered.
     await this.#alerts.stop(signal)
@@ -278,7 +283,7 @@ export class RunningDaemon implements Daemon {
 
   /** Returns the current HTTP settings, which control who may read and who may act. */
   httpSettings(): Configuration['http'] {
-    return this.#http
+    return this.#httpConfig
   }
 
   images(): ImageCheck | undefined {
@@ -340,7 +345,7 @@ export class RunningDaemon implements Daemon {
     return this.#engine.now()
   }
 
-  explain(host: string): Explanation | undefined {
+  explain(host: string): HostExplanation | undefined {
     return explainHost(this.#engine.state, host, this.now())
   }
 
@@ -349,12 +354,12 @@ export class RunningDaemon implements Daemon {
     return outcome.ok ? outcome.events.toReversed() : []
   }
 
-  order(order: Order): Promise<OrderAnswer> {
+  order(order: OperatorRequest): Promise<OrderAnswer> {
     return this.#engine.order(order)
   }
 
   health(): DaemonHealth {
-    const { rounds, lateRounds, loopLagMs, lost } = this.#rounds.health()
+    const { rounds, lateRounds, loopLagMs, lost } = this.#probeRounds.health()
     const round = this.#engine.state.roundNow.now
     const reasons: string[] = []
     if (!this.#engine.storeOk) reasons.push('The state cannot be written.')
@@ -362,7 +367,7 @@ export class RunningDaemon implements Daemon {
     const first = round !== undefined && round.round > 0
     const { intervalMs } = this.#engine.state.policy
     const sinceMs = round === undefined ? 0 : this.now().monoMs - round.at.monoMs
-    if (sinceMs > LOST_ROUNDS_LIMIT * intervalMs) reasons.push('No probe round has finished for three intervals.')
+    if (sinceMs > MAX_SKIPPED_ROUNDS * intervalMs) reasons.push('No probe round has finished for three intervals.')
     const live = reasons.length === 0
     if (!first) reasons.push('The first probe round has not finished yet.')
     return {
@@ -378,7 +383,7 @@ export class RunningDaemon implements Daemon {
 
   /** Reports whether probe rounds are still running. If they are not, the process must be restarted. */
   roundsAreOnTime(): boolean {
-    return this.#rounds.health().lost < LOST_ROUNDS_LIMIT
+    return this.#probeRounds.health().lost < MAX_SKIPPED_ROUNDS
   }
 
   probeStats(): readonly ProbeStat[] {
@@ -387,11 +392,11 @@ export class RunningDaemon implements Daemon {
 
   /** Reloads the configuration. All requests that arrive during a reload are coalesced into one further reload. */
   reload(): Promise<ReloadAnswer> {
-    this.#nextReload ??= this.#reloading.then(() => {
+    this.#nextReload ??= this.#currentReload.then(() => {
       this.#nextReload = undefined
       return this.#reload()
     })
-    this.#reloading = this.#nextReload.catch(() => undefined)
+    this.#currentReload = this.#nextReload.catch(() => undefined)
     return this.#nextReload
   }
 
@@ -408,8 +413,8 @@ export class RunningDaemon implements Daemon {
     const old = this.#probing
     this.#probing = probing
     this.#wakeOnLan = next.assembly.wakeOnLan
-    this.#http = configuration.http
-    this.#rounds.useProbing(probing)
+    this.#httpConfig = configuration.http
+    this.#probeRounds.setProber(probing)
     this.#pairService?.reconfigure(configuration)
     this.#engine.reconfigure(policy, probing)
     this.#alerts.reconfigure(configuration.alerting, next.senders, configuration.http.url)
@@ -429,7 +434,7 @@ export class RunningDaemon implements Daemon {
       const senders = await loadSenders(configuration.alerting, this.#parts.clock.pace)
       return { ...next, senders, useServices: await this.#services.prepare(configuration) }
     } catch (error) {
-      return { ok: false, sentence: `internal error (${messageOf(error)}).` }
+      return { ok: false, sentence: `internal error (${errorMessageOf(error)}).` }
     }
   }
 
@@ -452,7 +457,7 @@ export class RunningDaemon implements Daemon {
         listener(event)
       } catch (error) {
         // An exception in an event listener must not prevent the engine from running its side effects.
-        process.emitWarning(`A listener failed: ${messageOf(error)}`)
+        process.emitWarning(`A listener failed: ${errorMessageOf(error)}`)
       }
     }
     this.#alertService?.healthMayHaveChanged()
@@ -469,7 +474,7 @@ export class RunningDaemon implements Daemon {
     )
     const idle = this.#pendingDevices.filter(({ name }) => !used.has(name))
     this.#pendingDevices = this.#pendingDevices.filter(({ name }) => used.has(name))
-    await Promise.all(this.#queues.replace(idle).map((device) => device.close()))
+    await Promise.all(this.#deviceQueues.replace(idle).map((device) => device.close()))
   }
 
   #reportLateRound(sentence: string, fatal: boolean): void {
@@ -478,6 +483,6 @@ export class RunningDaemon implements Daemon {
   }
 }
 
-function messageOf(error: unknown): string {
+function errorMessageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error)
 }

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 
 /** Returns the IPv4 address of the default gateway from the Linux routing table, or undefined if there is none. */
-export function defaultGateway(table = readTable()): string | undefined {
+export function defaultGateway(table = readRoutingTable()): string | undefined {
   for (const line of table.split('\n').slice(1)) {
     const [, destination, gateway] = line.split('\t')
     if (destination === '00000000' && gateway !== undefined && gateway !== '00000000') return hexToAddress(gateway)
@@ -18,7 +18,7 @@ function hexToAddress(hex: string): string {
     .join('.')
 }
 
-function readTable(): string {
+function readRoutingTable(): string {
   try {
     return readFileSync('/proc/net/route', 'utf8')
   } catch {

@@ -5,7 +5,7 @@ import { escapeInvisible } from '../core/visible.ts'
 
 export type Log = Logger
 
-const LEVEL_OF: Record<Severity, 'debug' | 'info' | 'warn' | 'error'> = {
+const LOG_LEVEL_BY_SEVERITY: Record<Severity, 'debug' | 'info' | 'warn' | 'error'> = {
   debug: 'debug',
   info: 'info',
   warning: 'warn',
@@ -19,7 +19,7 @@ const LEVEL_LABELS: Record<number, string> = {
   50: 'ERROR',
   60: 'FATAL',
 }
-const COLOUR: Record<number, string> = { 20: '\x1b[2m', 40: '\x1b[33m', 50: '\x1b[31;1m', 60: '\x1b[31;1m' }
+const LEVEL_COLOURS: Record<number, string> = { 20: '\x1b[2m', 40: '\x1b[33m', 50: '\x1b[31;1m', 60: '\x1b[31;1m' }
 
 /**
  * Creates a logger that writes JSON lines, or readable lines on a terminal. It uses stdout, which supervisors capture.
@@ -33,7 +33,7 @@ export function createLog(level: string, stream: NodeJS.WriteStream = process.st
 /** Writes an event to the log at the level of its severity. */
 export function logEvent(log: Log, event: Event): void {
   const { severity, at, sentence, ...about } = event
-  log[LEVEL_OF[severity]](about, sentence)
+  log[LOG_LEVEL_BY_SEVERITY[severity]](about, sentence)
 }
 
 function prettyStream(stream: NodeJS.WriteStream, colour: boolean): DestinationStream {
@@ -48,7 +48,7 @@ export function prettyLine(entry: Record<string, unknown>, colour: boolean): str
   const { level, time, msg, err } = entry as { level: number; time: number; msg?: string; err?: { stack?: string } }
   const clock = new Date(time).toLocaleTimeString('en-GB')
   const word = (LEVEL_LABELS[level] ?? String(level)).padEnd(5)
-  const paint = colour ? (COLOUR[level] ?? '') : ''
+  const paint = colour ? (LEVEL_COLOURS[level] ?? '') : ''
   const guards = Array.isArray(entry.guards) ? ` [${entry.guards.join(', ')}]` : ''
   const stack = err?.stack === undefined ? '' : `\n${err.stack}`
   return `${clock} ${paint}${word}${paint === '' ? '' : '\x1b[0m'} ${escapeInvisible(`${msg ?? ''}${guards}${stack}`)}`

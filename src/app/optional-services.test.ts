@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Configuration } from '../config/configuration.ts'
-import { keyOf } from '../core/state/features/disarm.ts'
+import { disarmKeyOf } from '../core/state/features/disarm.ts'
 import type { Input, State } from '../core/state/types.ts'
 import { openStore } from '../store/open.ts'
 import { OptionalServices } from './optional-services.ts'
@@ -69,7 +69,7 @@ test('a node left disarmed in a cluster that is no longer configured raises its 
     madeAt: then,
     since: then,
   }
-  const { inputs, start } = servicesWith({}, { [keyOf(row)]: row })
+  const { inputs, start } = servicesWith({}, { [disarmKeyOf(row)]: row })
   await start()
   await expect
     .poll(() => inputs)

@@ -1,7 +1,7 @@
 import type { Configuration } from '../config/configuration.ts'
 import { CLUSTER_ALERTS } from '../core/alert-catalog/cluster-table.ts'
 import type { AuditFinding } from '../core/audit/types.ts'
-import { liveRun } from '../core/queries/live-update.ts'
+import { activeUpdateRun } from '../core/queries/live-update.ts'
 import { failure } from '../core/result.ts'
 import type { PatchingService } from '../engine/patching/patching-service.ts'
 import type { UpdateLoop } from '../engine/updates/update-loop.ts'
@@ -10,19 +10,19 @@ import type { ClusterWatch } from '../ports/cluster.ts'
 import type { Patching, PatchRuns } from '../ports/patching.ts'
 import { ownAddresses } from './configuration/surroundings.ts'
 import type { ImageService } from './images/image-service.ts'
-import type { Clients, ClientsParts } from './proxmox/clients.ts'
+import type { ClientsParts, ClusterClients } from './proxmox/clients.ts'
 import type { ClusterService } from './proxmox/cluster-service.ts'
 import type { ClusterServiceParts } from './proxmox/parts.ts'
 import type { UpdateServiceParts } from './updates/update-service.ts'
 import type { UpsService } from './ups/ups-service.ts'
 
-type Parts = Omit<ClusterServiceParts, 'configuration' | 'patchRuns' | 'clients'> &
+type OptionalServicesParts = Omit<ClusterServiceParts, 'configuration' | 'patchRuns' | 'clients'> &
   Pick<ClientsParts, 'nodeAccess'> &
   Pick<UpdateServiceParts, 'order' | 'firing'>
-type Proxmox = Pick<ClusterService, 'hostOf' | 'nodeWatchdogs' | 'guestWatchdogs' | 'reboots' | 'stop'>
-type Ups = Pick<UpsService, 'control' | 'use' | 'close'>
+type ProxmoxServiceApi = Pick<ClusterService, 'hostOf' | 'nodeWatchdogs' | 'guestWatchdogs' | 'reboots' | 'stop'>
+type UpsServiceApi = Pick<UpsService, 'control' | 'use' | 'close'>
 
-const NO_PROXMOX: Proxmox = {
+const NO_PROXMOX: ProxmoxServiceApi = {
   hostOf: () => undefined,
   guestWatchdogs: () => undefined,
   nodeWatchdogs: () => undefined,
@@ -30,7 +30,7 @@ const NO_PROXMOX: Proxmox = {
   stop: async () => {},
 }
 
-const NO_UPS: Ups = {
+const NO_UPS: UpsServiceApi = {
   control: undefined,
   use: async () => {},
   close: async () => {},
@@ -41,25 +41,25 @@ const NO_UPS: Ups = {
  * finish its work. Until then, a placeholder returns empty results.
  */
 export class OptionalServices {
-  readonly #parts: Parts
+  readonly #parts: OptionalServicesParts
   #configuration: Configuration
   images: ImageService | undefined
   updates: UpdateLoop | undefined
   #patching: PatchingService | undefined
   #proxmox: ClusterService | undefined
-  #clients: Clients | undefined
+  #clients: ClusterClients | undefined
   #ups = NO_UPS
 
-  constructor(parts: Parts, configuration: Configuration) {
+  constructor(parts: OptionalServicesParts, configuration: Configuration) {
     this.#parts = parts
     this.#configuration = configuration
   }
 
-  get proxmox(): Proxmox {
+  get proxmox(): ProxmoxServiceApi {
     return this.#proxmox ?? NO_PROXMOX
   }
 
-  get ups(): Ups {
+  get ups(): UpsServiceApi {
     return this.#ups
   }
 
@@ -136,10 +136,10 @@ export class OptionalServices {
 
   readonly #hostOf = (cluster: string, node: string) => this.proxmox.hostOf(cluster, node)
 
-  async #loadClients(): Promise<Clients> {
+  async #loadClients(): Promise<ClusterClients> {
     if (this.#clients !== undefined) return this.#clients
-    const { Clients } = await import('./proxmox/clients.ts')
-    this.#clients ??= new Clients({ ...this.#parts, hostOf: this.#hostOf })
+    const { ClusterClients } = await import('./proxmox/clients.ts')
+    this.#clients ??= new ClusterClients({ ...this.#parts, hostOf: this.#hostOf })
     return this.#clients
   }
 
@@ -166,7 +166,7 @@ export class OptionalServices {
    * the run can be aborted.
    */
   async #createUpdates({ updates }: Configuration): Promise<UpdateLoop | undefined> {
-    if (updates === undefined && liveRun(this.#parts.state()) === undefined) return undefined
+    if (updates === undefined && activeUpdateRun(this.#parts.state()) === undefined) return undefined
     const { createUpdateService } = await import('./updates/update-service.ts')
     const clients = await this.#loadClients()
     await clients.loadUpdaters()
@@ -180,7 +180,7 @@ export class OptionalServices {
     })
   }
 
-  async #createUps(): Promise<Ups> {
+  async #createUps(): Promise<UpsServiceApi> {
     const { UpsService } = await import('./ups/ups-service.ts')
     const { watches, shells } = await this.#loadClients()
     return new UpsService({ ...this.#parts, watches, shells, hostOf: this.#hostOf })

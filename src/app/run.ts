@@ -5,13 +5,13 @@ import type { LoadResult } from '../config/load.ts'
 import { DEFAULT_STATE_DIRECTORY } from '../config/locate.ts'
 import { formatProblems } from '../config/problem.ts'
 import { escapeInvisible } from '../core/visible.ts'
-import { breadcrumbsIn } from '../store/breadcrumbs.ts'
+import { openBreadcrumbFolder } from '../store/breadcrumbs.ts'
 import { loadConfiguration } from './configuration/load.ts'
 import { readInChildProcess } from './configuration/read-in-child.ts'
 import { exitOnInternalError, forceExitAfter, ignoreOutputErrors } from './last-resort.ts'
 import { createLog, type Log } from './log.ts'
-import { notifyServiceWatchdog, serviceWatchdog } from './service-watchdog.ts'
-import { type Started, startDaemon } from './start.ts'
+import { notifyServiceWatchdog, readSystemdWatchdogSettings } from './service-watchdog.ts'
+import { type StartedDaemon, startDaemon } from './start.ts'
 import { onStopSignals } from './stop-signals.ts'
 import { SystemClock } from './system-clock.ts'
 
@@ -29,12 +29,12 @@ export type RunOptions = {
  * A graceful shutdown waits this long for outlets to be turned back on. It must be less than TimeoutStopSec in the
  * systemd unit.
  */
-const STOP_WITHIN_MS = 150_000
+const GRACEFUL_STOP_TIMEOUT_MS = 150_000
 /**
  * The process is forced to exit if the shutdown takes longer than this. Outlets that are still off remain recorded on
  * disk.
  */
-const FORCE_EXIT_MS = STOP_WITHIN_MS + 20_000
+const FORCE_EXIT_MS = GRACEFUL_STOP_TIMEOUT_MS + 20_000
 /** The process is forced to exit if it is still alive this long after everything has been closed. */
 const EXIT_AFTER_CLOSE_MS = 10_000
 
@@ -88,7 +88,7 @@ export async function runDaemon(options: RunOptions): Promise<ExitReason> {
     return started.code
   }
   setTimeout(flushCompileCache, FLUSH_COMPILE_CACHE_MS).unref()
-  const watched = serviceWatchdog(options.env)
+  const watched = readSystemdWatchdogSettings(options.env)
   const stopNotifying =
     watched === undefined
       ? undefined
@@ -112,7 +112,7 @@ function withStateDirectory(configuration: Configuration, { stateDirectory }: Ru
 /** Returns warnings about outlets that an earlier process turned off, because a failed startup leaves them off. */
 function outletsLeftOffWarnings({ env, stateDirectory }: RunOptions): string[] {
   const directory = stateDirectory ?? (env.STATE_DIRECTORY?.split(':')[0] || DEFAULT_STATE_DIRECTORY)
-  const breadcrumbs = breadcrumbsIn(directory)
+  const breadcrumbs = openBreadcrumbFolder(directory)
   const names = breadcrumbs.names()
   const sentences = names
     .slice(0, MAX_LISTED_OUTLETS)
@@ -127,7 +127,7 @@ function outletsLeftOffWarnings({ env, stateDirectory }: RunOptions): string[] {
 
 /** Reloads on SIGHUP until `ending` resolves, then stops the daemon. `hurry` aborts the graceful stop. */
 async function superviseSignals(
-  started: Started,
+  started: StartedDaemon,
   log: Log,
   ending: PromiseWithResolvers<ExitReason>,
   hurry: AbortController,
@@ -141,7 +141,7 @@ async function superviseSignals(
   if (tcp.ok) log.info(`Serving the page, /metrics, /healthz and /api/v1 on port ${tcp.port}.`)
   const end = await ending.promise
   const lastResort = forceExitAfter(FORCE_EXIT_MS)
-  const deadline = setTimeout(() => hurry.abort(), STOP_WITHIN_MS)
+  const deadline = setTimeout(() => hurry.abort(), GRACEFUL_STOP_TIMEOUT_MS)
   await started.stop(hurry.signal)
   clearTimeout(deadline)
   clearTimeout(lastResort)

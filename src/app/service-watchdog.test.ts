@@ -2,7 +2,7 @@ import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { notifyServiceWatchdog, serviceWatchdog } from './service-watchdog.ts'
+import { notifyServiceWatchdog, readSystemdWatchdogSettings } from './service-watchdog.ts'
 
 let directory: string
 
@@ -27,13 +27,15 @@ function notifier(): { readonly env: NodeJS.ProcessEnv; readonly heard: () => st
 describe('the watchdog of the service manager', () => {
   it('notifications are enabled only if systemd expects them from this process', () => {
     const env = { NOTIFY_SOCKET: '/run/systemd/notify', WATCHDOG_USEC: '180000000' }
-    expect(serviceWatchdog(env)).toEqual({ everyMs: 60_000, socket: '/run/systemd/notify' })
-    expect(serviceWatchdog({ ...env, WATCHDOG_PID: String(process.pid) })).toBeDefined()
-    expect(serviceWatchdog({ ...env, WATCHDOG_PID: '1' })).toBeUndefined()
-    expect(serviceWatchdog({ WATCHDOG_USEC: '1000' })).toBeUndefined()
+    expect(readSystemdWatchdogSettings(env)).toEqual({ everyMs: 60_000, socket: '/run/systemd/notify' })
+    expect(readSystemdWatchdogSettings({ ...env, WATCHDOG_PID: String(process.pid) })).toBeDefined()
+    expect(readSystemdWatchdogSettings({ ...env, WATCHDOG_PID: '1' })).toBeUndefined()
+    expect(readSystemdWatchdogSettings({ WATCHDOG_USEC: '1000' })).toBeUndefined()
     // Without a watchdog interval, systemd still waits for readiness.
-    expect(serviceWatchdog({ NOTIFY_SOCKET: '/run/systemd/notify' })).toMatchObject({ socket: '/run/systemd/notify' })
-    expect(serviceWatchdog({ ...env, WATCHDOG_USEC: 'soon' })).toBeUndefined()
+    expect(readSystemdWatchdogSettings({ NOTIFY_SOCKET: '/run/systemd/notify' })).toMatchObject({
+      socket: '/run/systemd/notify',
+    })
+    expect(readSystemdWatchdogSettings({ ...env, WATCHDOG_USEC: 'soon' })).toBeUndefined()
   })
 
   it('systemd is notified repeatedly while the daemon is healthy, and no longer once it is not', async () => {

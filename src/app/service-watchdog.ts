@@ -5,12 +5,12 @@ export type ServiceWatchdog = { readonly everyMs: number; readonly socket: strin
 
 const NOTIFY_TIMEOUT_MS = 10_000
 /** If systemd only waits for readiness, the notification is repeated at this interval in case the first one is lost. */
-const READY_EVERY_MS = 30_000
+const READY_NOTIFY_INTERVAL_MS = 30_000
 
 /** Reads the notification settings from the environment. Returns undefined if systemd expects no notifications. */
-export function serviceWatchdog(env: NodeJS.ProcessEnv): ServiceWatchdog | undefined {
+export function readSystemdWatchdogSettings(env: NodeJS.ProcessEnv): ServiceWatchdog | undefined {
   const { NOTIFY_SOCKET: socket, WATCHDOG_USEC: microseconds, WATCHDOG_PID: pid } = env
-  const everyMs = microseconds === undefined ? READY_EVERY_MS : Number(microseconds) / 3000
+  const everyMs = microseconds === undefined ? READY_NOTIFY_INTERVAL_MS : Number(microseconds) / 3000
   if (socket === undefined || socket === '' || !(everyMs > 0)) return undefined
   if (pid !== undefined && pid !== '' && Number(pid) !== process.pid) return undefined
   return { everyMs, socket }

@@ -6,9 +6,9 @@ import type { LoadResult } from '../config/load.ts'
 import { DEFAULT_STATE_DIRECTORY } from '../config/locate.ts'
 import type { Problem } from '../config/problem.ts'
 import { durationText } from '../core/phrase.ts'
-import type { Http } from '../http/serve.ts'
+import type { HttpServers } from '../http/serve.ts'
 import type { Clock } from '../ports/clock.ts'
-import { type BreadcrumbFolder, breadcrumbsIn } from '../store/breadcrumbs.ts'
+import { type BreadcrumbFolder, openBreadcrumbFolder } from '../store/breadcrumbs.ts'
 import type { StoreFailure } from '../store/failure.ts'
 import { acquireLock, type StateLock } from '../store/lock.ts'
 import { openStore } from '../store/open.ts'
@@ -17,9 +17,9 @@ import type { Store } from '../store/store.ts'
 import { unavailableStore } from '../store/unavailable.ts'
 import { VERSION } from '../version.ts'
 import { createAccess } from './access/access.ts'
-import { assemble } from './assemble.ts'
+import { createComponents } from './assemble.ts'
 import { type ReloadedConfiguration, summarizeProblems } from './configuration/read-in-child.ts'
-import { type Reassembled, RunningDaemon } from './daemon.ts'
+import { type ReloadedComponents, RunningDaemon } from './daemon.ts'
 import { type Log, logEvent } from './log.ts'
 import type { ClientsParts } from './proxmox/clients.ts'
 import { SystemClock } from './system-clock.ts'
@@ -36,17 +36,17 @@ export type StartOptions = {
 }
 
 /** The reason why the daemon cannot start. Both codes require an operator to fix something. */
-export type StartRefusal = {
+export type StartupFailure = {
   readonly ok: false
   readonly code: 'configuration' | 'state'
   readonly sentences: readonly string[]
   readonly problems?: readonly Problem[]
 }
 
-export type Started = {
+export type StartedDaemon = {
   readonly ok: true
   readonly daemon: RunningDaemon
-  readonly http: Http
+  readonly http: HttpServers
   stop(signal: AbortSignal): Promise<void>
 }
 
@@ -54,18 +54,18 @@ export type Started = {
 const HTTP_RETRY_MS = 15_000
 
 /** Starts the watchdog. If it cannot start, it releases everything that it opened and returns the reason. */
-export async function startDaemon(options: StartOptions): Promise<Started | StartRefusal> {
+export async function startDaemon(options: StartOptions): Promise<StartedDaemon | StartupFailure> {
   const loaded = options.load()
   if (!loaded.ok) return { ok: false, code: 'configuration', sentences: [], problems: loaded.problems }
   const { configuration } = loaded
   // An empty configuration is an error, unless an earlier process left outlets off that must be turned on.
-  if (hasNothingToDo(configuration) && !breadcrumbsIn(configuration.stateDirectory).owes()) {
+  if (hasNothingToDo(configuration) && !openBreadcrumbFolder(configuration.stateDirectory).owes()) {
     const sentence = 'No hosts are configured, so there is nothing to watch. Add `hosts:` to the file or set HOSTS.'
     return { ok: false, code: 'configuration', sentences: [sentence] }
   }
   for (const warning of loaded.warnings) options.log.warn({ code: warning.code }, warning.sentence)
   const locked = acquireLock(configuration.stateDirectory)
-  if (!locked.ok) return directoryRefusal(locked, configuration)
+  if (!locked.ok) return stateDirectoryFailure(locked, configuration)
   const opened = openStore({
     directory: configuration.stateDirectory,
     retentionMs: configuration.history.keepMs,
@@ -73,7 +73,7 @@ export async function startDaemon(options: StartOptions): Promise<Started | Star
     onUnreadableAlert: ({ table, id, reason }) =>
       options.log.error(`A stored alert record could not be used and was set aside: ${table}/${id} (${reason}).`),
   })
-  const breadcrumbs = breadcrumbsIn(configuration.stateDirectory)
+  const breadcrumbs = openBreadcrumbFolder(configuration.stateDirectory)
   if (!opened.ok && !mustRunWithoutStore(opened, breadcrumbs)) {
     locked.lock.release()
     return { ok: false, code: 'state', sentences: [opened.sentence] }
@@ -105,17 +105,17 @@ const UNUSABLE_DIRECTORY_CODES: readonly StoreFailure['code'][] = ['permission',
  * Explains why the state directory is unusable. If it contains no state, the setting is wrong and a retry cannot help.
  * Otherwise the disk is at fault and the supervisor should retry.
  */
-function directoryRefusal({ code, sentence }: StoreFailure, configuration: Configuration): StartRefusal {
+function stateDirectoryFailure({ code, sentence }: StoreFailure, configuration: Configuration): StartupFailure {
   const { stateDirectory } = configuration
   if (!UNUSABLE_DIRECTORY_CODES.includes(code)) return { ok: false, code: 'state', sentences: [sentence] }
   const isVolume = code === 'read-only' && stateDirectory === DEFAULT_STATE_DIRECTORY
-  const remedy = isVolume ? 'Mount it read-write.' : directoryAdvice(configuration)
-  const owes = breadcrumbsIn(stateDirectory).owes()
+  const remedy = isVolume ? 'Mount it read-write.' : stateDirectoryHint(configuration)
+  const owes = openBreadcrumbFolder(stateDirectory).owes()
   const wasRight = owes || existsSync(stateFile(stateDirectory))
   return { ok: false, code: wasRight ? 'state' : 'configuration', sentences: [`${sentence} ${remedy}`] }
 }
 
-function directoryAdvice({ file, stateDirectory }: Configuration): string {
+function stateDirectoryHint({ file, stateDirectory }: Configuration): string {
   if (stateDirectory !== DEFAULT_STATE_DIRECTORY && file !== undefined) {
     return `Remove \`stateDirectory\` from ${file} so that the service keeps its state in ${DEFAULT_STATE_DIRECTORY}, or choose a directory that this user can write to.`
   }
@@ -134,7 +134,7 @@ function ownerOf(path: string): number | undefined {
   }
 }
 
-type FoundState = {
+type StoreOpenReport = {
   readonly created?: boolean
   readonly recovered?: 'corrupt'
   readonly sentence?: string
@@ -146,7 +146,7 @@ type FoundState = {
  * counts or pinned device identities. Breadcrumb files without a database mean that running power operations were lost.
  */
 function describeStateLoss(
-  found: FoundState,
+  found: StoreOpenReport,
   breadcrumbs: BreadcrumbFolder,
   { stateDirectory }: Configuration,
 ): string | undefined {
@@ -189,9 +189,9 @@ async function createDaemon(
     store,
     breadcrumbs,
     nodeAccess: options.nodeAccess,
-    assembly: await assemble(configuration, clock),
+    assembly: await createComponents(configuration, clock),
     PairService: configuration.pair && (await import('./pair/pair-service.ts')).PairService,
-    reassemble: async (signal) => reassemble(await loadAgain(signal), configuration, clock),
+    reassemble: async (signal) => rebuildComponents(await loadAgain(signal), configuration, clock),
     onFatal,
     log: (level, sentence) => options.log[level](sentence),
   })
@@ -201,7 +201,11 @@ function toReloadResult(loaded: LoadResult): ReloadedConfiguration {
   return loaded.ok ? loaded : { ok: false, sentence: summarizeProblems(loaded.problems) }
 }
 
-async function reassemble(loaded: ReloadedConfiguration, running: Configuration, clock: Clock): Promise<Reassembled> {
+async function rebuildComponents(
+  loaded: ReloadedConfiguration,
+  running: Configuration,
+  clock: Clock,
+): Promise<ReloadedComponents> {
   if (!loaded.ok) return loaded
   // The HTTP listener keeps its original settings until a restart, so the audit must check those. Access rules change
   // immediately.
@@ -222,7 +226,7 @@ async function reassemble(loaded: ReloadedConfiguration, running: Configuration,
   const note = late.length === 0 ? '' : ` Changes to ${late.join(', ')} take effect at the next restart.`
   return {
     ok: true,
-    assembly: await assemble(configuration, clock),
+    assembly: await createComponents(configuration, clock),
     note: `The new configuration has been applied.${note}`,
   }
 }
@@ -237,7 +241,7 @@ async function serve(
   daemon: RunningDaemon,
   store: Store,
   lock: StateLock,
-): Promise<Started> {
+): Promise<StartedDaemon> {
   const { listen, port, tls } = configuration.http
   await daemon.loaded
   const { serveHttp } = await import('../http/serve.ts')

@@ -2,7 +2,7 @@
  * Under `npm start`, Ctrl-C arrives twice: once from the terminal and once from npm. A signal within this time of the
  * first counts as the same request, so that it does not abort a graceful stop.
  */
-const SAME_REQUEST_MS = 1_000
+const SIGNAL_DEBOUNCE_MS = 1_000
 
 /**
  * Calls `first` on the first signal, and `again` on each signal that arrives more than a second later. Returns a
@@ -18,7 +18,7 @@ export function onStopSignals(
     if (firstMs === undefined) {
       firstMs = performance.now()
       first(signal)
-    } else if (performance.now() - firstMs > SAME_REQUEST_MS) again()
+    } else if (performance.now() - firstMs > SIGNAL_DEBOUNCE_MS) again()
   }
   for (const signal of signals) process.on(signal, heard)
   return () => {

@@ -14,7 +14,7 @@ import { table } from './text/table.ts'
 
 export function addUser(cli: Cli, name: string, role: Role): Promise<Exit> {
   return withStateDirectory(cli, async (directory) => {
-    const given = await newPassword(directory, name)
+    const given = await readNewPassword(directory, name)
     if (!given.ok) return given
     const added = await manage.addUser(directory, { name, role, password: given.password })
     if (added.ok) cli.terminal.out(`The ${role} ${name} can now log in to the watchdog whose state is in ${directory}.`)
@@ -24,7 +24,7 @@ export function addUser(cli: Cli, name: string, role: Role): Promise<Exit> {
 
 export function setPassword(cli: Cli, name: string): Promise<Exit> {
   return withStateDirectory(cli, async (directory) => {
-    const given = await newPassword(directory, name)
+    const given = await readNewPassword(directory, name)
     if (!given.ok) return given
     const changed = await manage.setPassword(directory, name, given.password)
     if (changed.ok) cli.terminal.out(`${name} has a new password and is logged out everywhere.`)
@@ -46,7 +46,7 @@ export async function addToken(cli: Cli, name: string, role: Role, expires?: str
   })
 }
 
-export function remove(cli: Cli, kind: AccountKind, name: string): Promise<Exit> {
+export function removeAccountByName(cli: Cli, kind: AccountKind, name: string): Promise<Exit> {
   return withStateDirectory(cli, (directory) => {
     const removed = manage.removeAccount(directory, kind, name)
     if (removed.ok) cli.terminal.out(`The ${kind} ${name} was removed.`)
@@ -56,7 +56,7 @@ export function remove(cli: Cli, kind: AccountKind, name: string): Promise<Exit>
 
 const COLUMNS = [{ title: 'NAME' }, { title: 'ROLE' }, { title: 'CREATED' }]
 
-export function list(cli: Cli, kind: AccountKind, json: boolean): Promise<Exit> {
+export function printAccounts(cli: Cli, kind: AccountKind, json: boolean): Promise<Exit> {
   return withStateDirectory(cli, (directory) => {
     const found = manage.listAccounts(directory, kind)
     if (!found.ok) return found
@@ -83,7 +83,7 @@ function expiryText(expires: string | undefined): string {
   return `${expires.slice(0, 10)}${Date.parse(expires) <= Date.now() ? ' (expired)' : ''}`
 }
 
-const EXITS: Partial<Record<StoreFailureCode, Exit>> = { invalid: 'usage', exists: 'no', missing: 'no' }
+const EXIT_BY_FAILURE_CODE: Partial<Record<StoreFailureCode, Exit>> = { invalid: 'usage', exists: 'no', missing: 'no' }
 
 async function withStateDirectory(
   cli: Cli,
@@ -93,7 +93,7 @@ async function withStateDirectory(
   if (!found.ok) return fail(cli, found)
   const done = await act(found.directory)
   if (done.ok) return 'ok'
-  if (done.code !== 'permission') return fail(cli, { ...done, exit: EXITS[done.code] ?? 'state' })
+  if (done.code !== 'permission') return fail(cli, { ...done, exit: EXIT_BY_FAILURE_CODE[done.code] ?? 'state' })
   return fail(cli, {
     exit: 'noPermission',
     sentence: `${done.sentence} Use sudo, or run the command as the watchdog’s user.`,
@@ -104,18 +104,18 @@ async function withStateDirectory(
  * Prompts for a password or reads it from standard input. A password passed as an argument would appear in the shell
  * history and in `ps`.
  */
-async function newPassword(directory: string, name: string): Promise<StoreResult<{ password: string }>> {
+async function readNewPassword(directory: string, name: string): Promise<StoreResult<{ password: string }>> {
   // Check permissions first, so that the user does not type a password twice and then learn that sudo is needed.
   const readable = manage.listAccounts(directory, 'user')
   if (!readable.ok) return readable
-  if (process.stdin.isTTY !== true) return pipedPassword()
+  if (process.stdin.isTTY !== true) return readPipedPassword()
   const password = await askSecret(`New password for ${name}`)
   const again = password === undefined ? undefined : await askSecret('Repeat the password')
   if (password === undefined || again === undefined) return failure('invalid', 'Nothing was changed.')
   return password === again ? { ok: true, password } : failure('invalid', 'The passwords differ. Nothing was changed.')
 }
 
-async function pipedPassword(): Promise<StoreResult<{ password: string }>> {
+async function readPipedPassword(): Promise<StoreResult<{ password: string }>> {
   let bytes = Buffer.alloc(0)
   for await (const chunk of process.stdin) {
     bytes = Buffer.concat([bytes, chunk])

@@ -1,4 +1,4 @@
-import type { DrillLeg } from '../api/alerts.ts'
+import type { DrillChannelResult } from '../api/alerts.ts'
 import { durationOf } from './arguments.ts'
 import { type Cli, fail } from './cli.ts'
 import { clientOf, type Reply } from './client.ts'
@@ -19,7 +19,7 @@ export async function listAlerts(
   if (!found.ok) return fail(cli, found)
   const { all, limit } = options
   const query = { limit, status: all === true ? undefined : 'firing' }
-  return show(cli, await found.client.call('alerts', { query }), options, ({ alerts }, canvas) => {
+  return printReply(cli, await found.client.call('alerts', { query }), options, ({ alerts }, canvas) => {
     if (alerts.length === 0) return all === true ? 'No alerts have been recorded.' : 'No alert is firing.'
     return alertsTable(alerts, canvas).join('\n')
   })
@@ -29,13 +29,13 @@ export async function showAlert(cli: Cli, id: number, options: OutputOptions): P
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('alert', { id })
-  return show(cli, reply, options, renderAlert)
+  return printReply(cli, reply, options, renderAlert)
 }
 
 export async function listSilences(cli: Cli, options: OutputOptions): Promise<Exit> {
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  return show(cli, await found.client.call('silences'), options, ({ silences }, canvas) =>
+  return printReply(cli, await found.client.call('silences'), options, ({ silences }, canvas) =>
     silences.length === 0 ? 'Nothing is silenced.' : silencesTable(silences, canvas).join('\n'),
   )
 }
@@ -49,12 +49,12 @@ export async function listDeadLetters(
   const { limit } = options
   const channel = await canonicalName(found.client, 'channel', options.channel)
   const query = { state: 'dead', channel, limit }
-  return show(cli, await found.client.call('deliveries', { query }), options, ({ deliveries }, canvas) =>
+  return printReply(cli, await found.client.call('deliveries', { query }), options, ({ deliveries }, canvas) =>
     deliveries.length === 0 ? 'There are no dead letters.' : deadLettersTable(deliveries, canvas).join('\n'),
   )
 }
 
-function show<Value>(
+function printReply<Value>(
   cli: Cli,
   reply: Reply<Value>,
   { json }: OutputOptions,
@@ -68,16 +68,16 @@ function show<Value>(
 
 type ActionResult = { readonly ok: boolean; readonly sentence: string }
 
-export async function acknowledge(cli: Cli, id: number, options: { readonly comment?: string }): Promise<Exit> {
+export async function acknowledgeAlert(cli: Cli, id: number, options: { readonly comment?: string }): Promise<Exit> {
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  return printAnswer(
+  return printActionResult(
     cli,
     await found.client.call('acknowledge', { id, body: { by: requesterName(cli.env), comment: options.comment } }),
   )
 }
 
-export async function silence(
+export async function createSilence(
   cli: Cli,
   matchers: readonly string[],
   options: { readonly for: string; readonly comment?: string },
@@ -89,16 +89,16 @@ export async function silence(
   const body = { by: requesterName(cli.env), matchers, forMs: lasting.ms, comment: options.comment }
   const reply = await found.client.call('silence', { body })
   const id = reply.ok && reply.value.ok ? reply.value.id : undefined
-  return printAnswer(cli, reply, id === undefined ? '' : ` \`alerts unsilence ${id}\` ends it.`)
+  return printActionResult(cli, reply, id === undefined ? '' : ` \`alerts unsilence ${id}\` ends it.`)
 }
 
-export async function unsilence(cli: Cli, id: number): Promise<Exit> {
+export async function removeSilence(cli: Cli, id: number): Promise<Exit> {
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  return printAnswer(cli, await found.client.call('endSilence', { id, body: { by: requesterName(cli.env) } }))
+  return printActionResult(cli, await found.client.call('endSilence', { id, body: { by: requesterName(cli.env) } }))
 }
 
-export async function replay(
+export async function replayDeadLetters(
   cli: Cli,
   ids: readonly number[],
   { channel, all }: { readonly channel?: string; readonly all?: boolean },
@@ -112,27 +112,27 @@ export async function replay(
   if (!found.ok) return fail(cli, found)
   const named = await canonicalName(found.client, 'channel', channel)
   const body = { by: requesterName(cli.env), channel: named, ids: ids.length > 0 ? ids : undefined }
-  return printAnswer(cli, await found.client.call('replay', { body }))
+  return printActionResult(cli, await found.client.call('replay', { body }))
 }
 
 /**
  * Prints the watchdog's response. The text is sanitized because it may contain untrusted input, such as an alert name.
  */
-function printAnswer(cli: Cli, reply: Reply<ActionResult>, more = ''): Exit {
+function printActionResult(cli: Cli, reply: Reply<ActionResult>, more = ''): Exit {
   if (!reply.ok) return fail(cli, reply)
   if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: `Refused: ${sanitizeLine(reply.value.sentence)}` })
   cli.terminal.out(`${sanitizeLine(reply.value.sentence)}${more}`)
   return 'ok'
 }
 
-type Options = { readonly channel?: string; readonly json?: boolean }
+type ChannelTestOptions = { readonly channel?: string; readonly json?: boolean }
 
 /**
  * The timeout is long because Alertmanager waits for its group interval and rate-limited channels queue their messages.
  */
 const DRILL_TIMEOUT_MS = 15 * 60_000
 
-export async function testChannels(cli: Cli, options: Options): Promise<Exit> {
+export async function testChannels(cli: Cli, options: ChannelTestOptions): Promise<Exit> {
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
   const { json } = options
@@ -141,7 +141,7 @@ export async function testChannels(cli: Cli, options: Options): Promise<Exit> {
   return printChannelResults(cli, reply, json, 'accepted the message')
 }
 
-export async function drill(cli: Cli, options: Options): Promise<Exit> {
+export async function runAlertDrill(cli: Cli, options: ChannelTestOptions): Promise<Exit> {
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
   const { json } = options
@@ -155,7 +155,7 @@ export async function drill(cli: Cli, options: Options): Promise<Exit> {
 
 function printChannelResults(
   cli: Cli,
-  reply: Reply<{ readonly ok: boolean; readonly legs: readonly DrillLeg[] }>,
+  reply: Reply<{ readonly ok: boolean; readonly legs: readonly DrillChannelResult[] }>,
   json: boolean | undefined,
   success: string,
 ): Exit {

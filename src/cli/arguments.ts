@@ -4,7 +4,7 @@ import type { Calendar } from '../core/history/calendar.ts'
 import type { Failure, Result } from '../core/result.ts'
 import type { Exit } from './exit-codes.ts'
 
-const MAX_MS = 366 * 86_400_000
+const MAX_DURATION_MS = 366 * 86_400_000
 
 type ParsedDuration = Result<{ ms: number }, Failure<{ exit: Exit }>>
 
@@ -14,7 +14,7 @@ type ParsedDuration = Result<{ ms: number }, Failure<{ exit: Exit }>>
 export async function durationOf(option: string, text: string): Promise<ParsedDuration> {
   const { parseDuration } = await import('../config/values.ts')
   const ms = parseDuration(text)
-  if (ms !== undefined && ms >= 1000 && ms <= MAX_MS) return { ok: true, ms: Math.round(ms) }
+  if (ms !== undefined && ms >= 1000 && ms <= MAX_DURATION_MS) return { ok: true, ms: Math.round(ms) }
   const sentence = `${option} ${text}: a duration such as 90s, 30m or 2h is expected, from 1s to 366d.`
   return { ok: false, exit: 'usage', sentence }
 }
@@ -29,7 +29,7 @@ export function numberArgument(min: number, max: number): (text: string) => numb
 }
 
 /** Collects the values of a repeatable commander option. */
-export function collect(text: string, before: readonly string[] = []): string[] {
+export function collectRepeatedOption(text: string, before: readonly string[] = []): string[] {
   return [...before, text]
 }
 

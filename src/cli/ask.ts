@@ -2,7 +2,7 @@ import { createInterface } from 'node:readline'
 import { escapeInvisible } from '../core/visible.ts'
 
 /** Asks a yes/no question, and returns true only for an explicit yes. */
-export async function askYes(question: string): Promise<boolean> {
+export async function askYesNo(question: string): Promise<boolean> {
   return /^(y|yes)$/i.test(await askLine(`${question} [y/N]`))
 }
 

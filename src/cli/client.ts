@@ -14,7 +14,7 @@ import type { Exit } from './exit-codes.ts'
 export type CliFailure = Failure<{ exit: Exit }>
 export type Reply<T> = Result<{ value: T }, CliFailure>
 
-type AnswerOf<Name extends RouteName> = z.output<(typeof ROUTES)[Name]['answer']>
+type RouteResponse<Name extends RouteName> = z.output<(typeof ROUTES)[Name]['answer']>
 
 export type CallOptions = {
   /** Replaces `:host` in the route's path. */
@@ -31,7 +31,7 @@ export type CallOptions = {
 }
 
 const TIMEOUT_MS = 15_000
-const MAX_ANSWER_BYTES = 256 * 1024 * 1024
+const MAX_RESPONSE_BYTES = 256 * 1024 * 1024
 
 /** A client for the watchdog's control socket. Expected failures are returned as values with a message. */
 export class Client {
@@ -41,29 +41,29 @@ export class Client {
     this.path = path
   }
 
-  async call<Name extends RouteName>(name: Name, options: CallOptions = {}): Promise<Reply<AnswerOf<Name>>> {
+  async call<Name extends RouteName>(name: Name, options: CallOptions = {}): Promise<Reply<RouteResponse<Name>>> {
     const route = ROUTES[name]
-    const answer = await this.#send(route.method, addressOf(route.path, options), options)
+    const answer = await this.#send(route.method, buildRequestPath(route.path, options), options)
     if (!answer.ok) return answer
     const { status, text } = answer.value
     const body = parseJson(text)
-    if (body === undefined) return this.#incompatibleServer('its response is not JSON')
-    if (status >= 400 && !('noWith' in route && route.noWith === status)) return this.#errorResponse(status, body)
+    if (body === undefined) return this.#incompatibleServerError('its response is not JSON')
+    if (status >= 400 && !('noWith' in route && route.noWith === status)) return this.#failureFromResponse(status, body)
     const parsed = route.answer.safeParse(withBothNames(name, body))
     // Parsing drops the deprecated field names, so they are added back because `--json` must still print them.
-    if (parsed.success) return { ok: true, value: withBothNames(name, parsed.data) as AnswerOf<Name> }
+    if (parsed.success) return { ok: true, value: withBothNames(name, parsed.data) as RouteResponse<Name> }
     const issue = parsed.error.issues[0]
-    return this.#incompatibleServer(`${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'unexpected response'}`)
+    return this.#incompatibleServerError(`${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'unexpected response'}`)
   }
 
-  #errorResponse(status: number, body: unknown): CliFailure {
+  #failureFromResponse(status: number, body: unknown): CliFailure {
     const error = apiError.safeParse(body)
-    if (!error.success) return this.#incompatibleServer(`it returned status ${status}`)
+    if (!error.success) return this.#incompatibleServerError(`it returned status ${status}`)
     const exit = status === 503 ? 'unavailable' : status >= 500 ? 'software' : 'no'
     return { ok: false, exit, sentence: error.data.error.sentence }
   }
 
-  #incompatibleServer(what: string): CliFailure {
+  #incompatibleServerError(what: string): CliFailure {
     const sentence = `The program on ${this.path} is not compatible with this version (${what}): restart the watchdog after an update.`
     return { ok: false, exit: 'protocol', sentence }
   }
@@ -72,14 +72,14 @@ export class Client {
     const body = options.body === undefined ? undefined : JSON.stringify(options.body)
     const headers = body === undefined ? {} : { 'content-type': 'application/json' }
     const open = () => request({ socketPath: this.path, method, path, headers, agent: false })
-    const end = await exchange(open, { body, timeoutMs: options.timeoutMs ?? TIMEOUT_MS, maxBytes: MAX_ANSWER_BYTES })
+    const end = await exchange(open, { body, timeoutMs: options.timeoutMs ?? TIMEOUT_MS, maxBytes: MAX_RESPONSE_BYTES })
     if (end.ok) return { ok: true, value: { status: end.incoming.statusCode ?? 0, text: end.text } }
     const code = end.cause === 'timeout' ? 'ETIMEDOUT' : end.cause === 'too-large' ? 'EMSGSIZE' : end.detail
     return connectionFailure(this.path, { code, message: end.cause })
   }
 }
 
-export function addressOf(path: string, { host, cluster, node, id, query = {} }: CallOptions): string {
+export function buildRequestPath(path: string, { host, cluster, node, id, query = {} }: CallOptions): string {
   const address = path
     .replace(':host', encodeURIComponent(host ?? ''))
     .replace(':cluster', encodeURIComponent(cluster ?? ''))
@@ -138,7 +138,7 @@ export function connectionFailure(path: string, error: { code?: string; message:
   }
 }
 
-type StateDirectory = Result<{ directory: string }, CliFailure>
+type StateDirectoryResult = Result<{ directory: string }, CliFailure>
 
 /**
  * Finds the watchdog's state directory. It tries `--state-directory`, the configuration file, STATE_DIRECTORY and the
@@ -146,7 +146,7 @@ type StateDirectory = Result<{ directory: string }, CliFailure>
  *
  * An unreadable configuration file is an error only if it was named explicitly.
  */
-export async function stateDirectory(cli: Cli, withLab = true): Promise<StateDirectory> {
+export async function stateDirectory(cli: Cli, withLab = true): Promise<StateDirectoryResult> {
   const { stateDirectory: given, config, lab } = cli.globals()
   if (given !== undefined) return { ok: true, directory: resolve(given) }
   if (lab !== undefined && withLab) return labStateDirectory(cli)
@@ -171,7 +171,7 @@ export async function stateDirectory(cli: Cli, withLab = true): Promise<StateDir
   return found.ok ? found : { ok: true, directory: DEFAULT_STATE_DIRECTORY }
 }
 
-async function labStateDirectory(cli: Cli): Promise<StateDirectory> {
+async function labStateDirectory(cli: Cli): Promise<StateDirectoryResult> {
   const { selectLab } = await import('./chosen-lab.ts')
   const found = await selectLab(cli, ({ state }) => join(state, SOCKET_NAME))
   return found.ok ? { ok: true, directory: found.paths.state } : found
@@ -194,7 +194,7 @@ async function readStateDirectory(file: string): Promise<{ directory: string | u
   const { parseDocument } = await import('yaml')
   const written = parseDocument(text)
   // If the file is not valid YAML, parse it again without invisible characters, as the daemon does.
-  const { normalizePastedText: asSeen } = await import('../config/slips/as-seen.ts')
-  const value = (written.errors.length === 0 ? written : parseDocument(asSeen(text))).get('stateDirectory')
+  const { normalizePastedText } = await import('../config/slips/as-seen.ts')
+  const value = (written.errors.length === 0 ? written : parseDocument(normalizePastedText(text))).get('stateDirectory')
   return { directory: typeof value === 'string' && value !== '' ? resolve(dirname(file), value) : undefined }
 }

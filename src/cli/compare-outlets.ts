@@ -8,8 +8,8 @@ import { type OutletFacts, outletConflicts, remedyFor } from '../core/power/outl
 import { outletFaults } from '../core/power/outlet-faults.ts'
 import { outletKey } from '../core/state/features/power.ts'
 import { policyIndex } from '../core/state/policy-index.ts'
-import type { Pin } from '../core/state/types.ts'
-import { feedingOutlets, withUnlisted } from '../engine/unlisted-outlets.ts'
+import type { PinnedDeviceIdentity } from '../core/state/types.ts'
+import { outletsPoweringHosts, withUnlistedOutlets } from '../engine/unlisted-outlets.ts'
 import type { DeviceIdentity, PowerDevice } from '../ports/power-device.ts'
 import { openOffline } from '../store/offline.ts'
 import { Client } from './client.ts'
@@ -28,12 +28,12 @@ export type OutletComparison = {
  */
 export async function compareOutlets(configuration: Configuration, asksDevices: boolean): Promise<OutletComparison> {
   const policy = toPolicy(configuration)
-  const heard = await loadStoredFacts(configuration.stateDirectory)
-  const pins: Record<string, Pin> = { ...heard.pins }
+  const heard = await loadStoredOutletState(configuration.stateDirectory)
+  const pins: Record<string, PinnedDeviceIdentity> = { ...heard.pins }
   const unheard: string[] = []
   const faults: OutletComparison['doubts'][number][] = []
   for (const device of configuration.powerDevices) {
-    const feeding = feedingOutlets(policy, device.name)
+    const feeding = outletsPoweringHosts(policy, device.name)
     if (feeding.length === 0) continue
     const asked = asksDevices ? await queryDevice(device, feeding) : undefined
     if (typeof asked === 'object') {
@@ -66,7 +66,7 @@ function notComparedMessage({ name }: PowerDeviceConfiguration): string {
  * Returns the recorded device identities and host states from the running watchdog, or else from its state file. Both
  * are empty if neither source can be read.
  */
-async function loadStoredFacts(directory: string): Promise<Pick<OutletFacts, 'pins' | 'hosts'>> {
+async function loadStoredOutletState(directory: string): Promise<Pick<OutletFacts, 'pins' | 'hosts'>> {
   const reply = await new Client(join(directory, SOCKET_NAME)).call('export')
   const exported = reply.ok ? parseSituation(reply.value) : undefined
   if (exported?.ok === true) return exported.situation.state
@@ -81,12 +81,18 @@ async function queryDevice(configuration: PowerDeviceConfiguration, feeding: rea
   const device = await createDevice(configuration)
   const found = await device.identify(AbortSignal.timeout(QUERY_TIMEOUT_MS))
   const signal = AbortSignal.timeout(QUERY_TIMEOUT_MS + configuration.slowestCommandMs)
-  const outlets = found.ok ? await withUnlisted(device, found.value.outlets, feeding, signal) : []
+  const outlets = found.ok ? await withUnlistedOutlets(device, found.value.outlets, feeding, signal) : []
   await device.close()
-  return found.ok ? { pin: pinOf(device.name, found.value, device.listsAll === true), outlets } : found.error.sentence
+  return found.ok
+    ? { pin: toPinnedIdentity(device.name, found.value, device.listsAll === true), outlets }
+    : found.error.sentence
 }
 
-function pinOf(device: string, { deviceId, model, outlets }: DeviceIdentity, areAll: boolean): Pin {
+function toPinnedIdentity(
+  device: string,
+  { deviceId, model, outlets }: DeviceIdentity,
+  areAll: boolean,
+): PinnedDeviceIdentity {
   const aliases = Object.fromEntries(
     outlets.flatMap(({ outlet, alias }) => (alias === undefined ? [] : [[outlet, alias]])),
   )

@@ -13,6 +13,6 @@ export async function confirm(cli: Cli, what: string, yes: boolean): Promise<Res
       sentence: 'Cannot ask for confirmation without a terminal: pass --yes to proceed. Nothing was done.',
     }
   }
-  const { askYes } = await import('./ask.ts')
-  return (await askYes('Continue?')) ? { ok: true } : { ok: false, exit: 'no', sentence: 'Nothing was done.' }
+  const { askYesNo } = await import('./ask.ts')
+  return (await askYesNo('Continue?')) ? { ok: true } : { ok: false, exit: 'no', sentence: 'Nothing was done.' }
 }

@@ -4,13 +4,13 @@ import { SecretMissing, secretsOf } from '../config/secret.ts'
 import { isRecord } from '../core/json.ts'
 import type { Result } from '../core/result.ts'
 import type {
+  ConfigSectionKey,
   DeviceError,
   DeviceIdentity,
   DeviceOutcome,
   DeviceSetup,
   InspectedDevice,
   PowerDriver,
-  SectionKey,
   SetupTarget,
 } from '../ports/power-device.ts'
 import type { Cli } from './cli.ts'
@@ -26,8 +26,8 @@ export type DeviceOptions = {
 
 type DriverWithSetup = { readonly driver: PowerDriver; readonly setup: DeviceSetup }
 
-export type DeviceFound = Result<
-  DriverWithSetup & { identity: InspectedDevice; section: readonly SectionKey[] },
+export type DeviceDiscoveryResult = Result<
+  DriverWithSetup & { identity: InspectedDevice; section: readonly ConfigSectionKey[] },
   CliFailure
 >
 
@@ -46,11 +46,15 @@ export async function loadDriver(name: string): Promise<Result<DriverWithSetup, 
 }
 
 /** Identifies one device. The secret comes from the driver's environment variable or from a prompt. */
-export async function discoverDevice(cli: Cli, address: string, options: DeviceOptions): Promise<DeviceFound> {
+export async function discoverDevice(
+  cli: Cli,
+  address: string,
+  options: DeviceOptions,
+): Promise<DeviceDiscoveryResult> {
   if (/^(?:\w+:\/\/[^/]*|[^/@]*:[^/]*)@/.test(address)) return usageError('The address must not contain a login.')
   const kind = await loadDriver(options.driver ?? DEFAULT_DRIVER)
   if (!kind.ok) return kind
-  const given = overridesOf(options)
+  const given = parseSettingOverrides(options)
   if (!given.ok) return given
   const { login } = kind.setup
   const username = options.username ?? (cli.env[login.usernameVariable ?? ''] || undefined)
@@ -74,11 +78,14 @@ function withHint(failure: CliFailure, hint: string): CliFailure {
   return { ...failure, sentence: `${failure.sentence}\n${hint}` }
 }
 
-function overridesOf({ set = [], legacyPort }: DeviceOptions): Result<Pick<SetupTarget, 'overrides'>, CliFailure> {
+function parseSettingOverrides({
+  set = [],
+  legacyPort,
+}: DeviceOptions): Result<Pick<SetupTarget, 'overrides'>, CliFailure> {
   const overrides: Record<string, unknown> = legacyPort === undefined ? {} : { legacyPort }
   for (const pair of set) {
     const [, key, text = ''] = /^([a-z][A-Za-z]*)=(.+)$/s.exec(pair) ?? []
-    const value = yamlValue(text)
+    const value = parseYamlValue(text)
     // The error does not quote the argument, because it may be a misplaced secret.
     if (key === undefined || value === undefined)
       return usageError('--set: KEY=VALUE is expected, with the value in YAML.')
@@ -87,7 +94,7 @@ function overridesOf({ set = [], legacyPort }: DeviceOptions): Result<Pick<Setup
   return { ok: true, overrides }
 }
 
-function yamlValue(text: string): unknown {
+function parseYamlValue(text: string): unknown {
   const document = parseDocument(text, { logLevel: 'error' })
   try {
     return document.errors.length > 0 ? undefined : document.toJS({ maxAliasCount: 0 })
@@ -96,9 +103,9 @@ function yamlValue(text: string): unknown {
   }
 }
 
-async function inspectDevice({ driver, setup }: DriverWithSetup, target: SetupTarget): Promise<DeviceFound> {
+async function inspectDevice({ driver, setup }: DriverWithSetup, target: SetupTarget): Promise<DeviceDiscoveryResult> {
   const own = await setup.section(target)
-  if (!own.ok) return own.error.code === 'not-supported' ? usageError(own.error.sentence) : failureOf(own.error)
+  if (!own.ok) return own.error.code === 'not-supported' ? usageError(own.error.sentence) : toCliFailure(own.error)
   const section = [
     ...own.value.filter(({ key }) => !Object.hasOwn(target.overrides, key)),
     ...Object.entries(target.overrides).map(([key, value]) => ({
@@ -113,10 +120,10 @@ async function inspectDevice({ driver, setup }: DriverWithSetup, target: SetupTa
     return usageError(`These settings are not valid for the ${driver.driver} driver: ${problems.join('; ')}.`)
   }
   const settings = parsed.data
-  const missing = missingSecret(settings)
+  const missing = findMissingSecret(settings)
   if (missing !== undefined) return usageError(`The ${setup.login.secret} is missing: ${missing}.`)
   const seen = await (setup.inspect?.(settings) ?? readIdentity({ driver, setup }, settings))
-  return seen.ok ? { ok: true, driver, setup, identity: seen.value, section } : failureOf(seen.error)
+  return seen.ok ? { ok: true, driver, setup, identity: seen.value, section } : toCliFailure(seen.error)
 }
 
 /**
@@ -127,7 +134,7 @@ function applyOverride(own: unknown, given: unknown): unknown {
   return isRecord(own) && !('env' in own) && isRecord(given) ? { ...own, ...given } : given
 }
 
-function missingSecret(settings: unknown): string | undefined {
+function findMissingSecret(settings: unknown): string | undefined {
   try {
     for (const { secret } of secretsOf(settings)) secret.reveal()
     return undefined
@@ -145,7 +152,7 @@ async function readIdentity(
   return device.identify(new AbortController().signal).finally(() => device.close())
 }
 
-function failureOf({ code, sentence }: DeviceError): CliFailure {
+function toCliFailure({ code, sentence }: DeviceError): CliFailure {
   return { ok: false, exit: code === 'credentials-refused' ? 'noPermission' : 'unavailable', sentence }
 }
 

@@ -1,7 +1,7 @@
 import { networkInterfaces } from 'node:os'
 import { REGISTRIES } from '../app/registry.ts'
 import type { Result } from '../core/result.ts'
-import type { FoundDevice, SearchedNetwork } from '../ports/power-device.ts'
+import type { DiscoveryNetwork, FoundDevice } from '../ports/power-device.ts'
 import type { CliFailure } from './client.ts'
 import { loadDriver } from './discover-device.ts'
 
@@ -16,7 +16,7 @@ const SSDP = { address: '239.255.255.250', port: 1900 }
  * Searches all networks in parallel with every driver, or just with the driver named by `only`. A failed search does
  * not stop the others.
  */
-export async function discoverNetwork(networks: readonly SearchedNetwork[], only?: string): Promise<NetworkDiscovery> {
+export async function discoverNetwork(networks: readonly DiscoveryNetwork[], only?: string): Promise<NetworkDiscovery> {
   const kind = only === undefined ? undefined : await loadDriver(only)
   if (kind?.ok === false) return kind
   if (kind !== undefined && kind.setup.search === undefined) {
@@ -38,17 +38,23 @@ export async function discoverNetwork(networks: readonly SearchedNetwork[], only
 }
 
 /** Returns every IPv4 network that this machine is connected to. */
-export function localNetworks(waitMs: number): SearchedNetwork[] {
+export function localNetworks(waitMs: number): DiscoveryNetwork[] {
   return Object.values(networkInterfaces()).flatMap((addresses) =>
     (addresses ?? [])
       .filter(({ family, internal }) => family === 'IPv4' && !internal)
       .map(({ address, netmask }) => {
-        return { bindAddress: address, broadcastAddress: broadcastOf(address, netmask), mdns: MDNS, ssdp: SSDP, waitMs }
+        return {
+          bindAddress: address,
+          broadcastAddress: broadcastAddressOf(address, netmask),
+          mdns: MDNS,
+          ssdp: SSDP,
+          waitMs,
+        }
       }),
   )
 }
 
-export function broadcastOf(address: string, netmask: string): string {
+export function broadcastAddressOf(address: string, netmask: string): string {
   const mask = netmask.split('.').map(Number)
   return address
     .split('.')

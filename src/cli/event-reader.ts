@@ -4,12 +4,12 @@ import { withBothNames } from '../api/former-names.ts'
 import { ROUTES } from '../api/routes.ts'
 import { parseJson } from '../core/json.ts'
 import type { Result } from '../core/result.ts'
-import { addressOf, type CallOptions, type CliFailure, connectionFailure } from './client.ts'
+import { buildRequestPath, type CallOptions, type CliFailure, connectionFailure } from './client.ts'
 
 /** The connection is considered dead if nothing arrives for this long, not even a keep-alive. */
 const MAX_IDLE_MS = 45_000
 
-export type StreamEnd = Result<unknown, CliFailure>
+export type StreamResult = Result<unknown, CliFailure>
 
 /**
  * Reads the event stream until it ends or `signal` aborts. `opened` is called once the server has accepted the
@@ -20,26 +20,26 @@ export function readEvents(
   query: CallOptions['query'],
   handlers: { readonly opened?: () => void; readonly event: (event: Event) => void },
   signal: AbortSignal,
-): Promise<StreamEnd> {
+): Promise<StreamResult> {
   return new Promise((resolve) => {
     const outgoing = request({
       socketPath,
-      path: addressOf(ROUTES.stream.path, { query }),
+      path: buildRequestPath(ROUTES.stream.path, { query }),
       timeout: MAX_IDLE_MS,
       signal,
     })
     outgoing.on('timeout', () => outgoing.destroy(Object.assign(new Error('timeout'), { code: 'ETIMEDOUT' })))
     outgoing.on('error', (error) => resolve(signal.aborted ? { ok: true } : connectionFailure(socketPath, error)))
     outgoing.on('close', () => resolve({ ok: true }))
-    receive(outgoing, handlers, resolve)
+    handleStreamResponse(outgoing, handlers, resolve)
     outgoing.end()
   })
 }
 
-function receive(
+function handleStreamResponse(
   outgoing: ClientRequest,
   handlers: { readonly opened?: () => void; readonly event: (event: Event) => void },
-  resolve: (end: StreamEnd) => void,
+  resolve: (end: StreamResult) => void,
 ): void {
   outgoing.on('response', (incoming) => {
     if (incoming.statusCode !== 200) {
@@ -62,14 +62,14 @@ function receive(
       const frames = text.split('\n\n')
       text = frames.pop() ?? ''
       for (const frame of frames) {
-        const next = eventIn(frame)
+        const next = parseEventFrame(frame)
         if (next !== undefined) handlers.event(next)
       }
     })
   })
 }
 
-function eventIn(frame: string): Event | undefined {
+function parseEventFrame(frame: string): Event | undefined {
   const data = frame.split('\n').find((line) => line.startsWith('data: '))
   if (data === undefined) return undefined
   const sent = withBothNames('stream', parseJson(data.slice('data: '.length)))

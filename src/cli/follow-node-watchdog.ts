@@ -5,14 +5,18 @@ import type { Exit } from './exit-codes.ts'
 import { interruptSignal, pause } from './interruption.ts'
 import { sanitizeLine } from './text/paint.ts'
 
-export type FollowedNode = { readonly node: string; readonly cluster?: string; readonly goal: 'armed' | 'disarmed' }
+export type NodeWatchdogTarget = {
+  readonly node: string
+  readonly cluster?: string
+  readonly goal: 'armed' | 'disarmed'
+}
 
 const POLL_INTERVAL_MS = 500
 
 /**
  * Prints each step of arming or disarming until it ends. The watchdog continues even if this command is interrupted.
  */
-export async function followNodeWatchdog(cli: Cli, client: Client, followed: FollowedNode): Promise<Exit> {
+export async function followNodeWatchdog(cli: Cli, client: Client, followed: NodeWatchdogTarget): Promise<Exit> {
   const { node, cluster, goal } = followed
   const stop = interruptSignal()
   let lastId = 0
@@ -28,7 +32,7 @@ export async function followNodeWatchdog(cli: Cli, client: Client, followed: Fol
         lastId = id
         cli.terminal.out(`${clockTime(at.at)}  ${sanitizeLine(sentence)}`)
       }
-      if (!working) return finalExit(cli, goal, request?.goal)
+      if (!working) return finalExitStatus(cli, goal, request?.goal)
     } else if (!away) {
       away = true
       cli.terminal.err('The watchdog is not responding. Waiting for it to come back and continue the operation.')
@@ -43,7 +47,7 @@ export async function followNodeWatchdog(cli: Cli, client: Client, followed: Fol
  * Returns the exit status of the command. The node's watchdog counts as armed if no request to arm or disarm it is
  * recorded.
  */
-function finalExit(cli: Cli, goal: FollowedNode['goal'], reached: 'armed' | 'disarmed' | undefined): Exit {
+function finalExitStatus(cli: Cli, goal: NodeWatchdogTarget['goal'], reached: 'armed' | 'disarmed' | undefined): Exit {
   const now = reached ?? 'armed'
   if (now === goal) return 'ok'
   return fail(cli, { exit: 'failed', sentence: `The operation was abandoned: the node’s watchdog is ${now} again.` })

@@ -10,7 +10,7 @@ import { onBattery, outageOf } from '../../test/faces/ups-situation.ts'
 import type { Event } from '../api/events.ts'
 import { FORMER_FIELDS } from '../api/former-names.ts'
 import { ROUTES, type RouteName } from '../api/routes.ts'
-import { addressOf, Client } from './client.ts'
+import { buildRequestPath, Client } from './client.ts'
 import { readEvents } from './event-reader.ts'
 
 type Json = Record<string, unknown>
@@ -42,7 +42,7 @@ function optionsOf(name: RouteName) {
 async function rawAnswer(name: RouteName): Promise<unknown> {
   const { method, path } = ROUTES[name]
   const options = optionsOf(name)
-  return (await call(served.socketPath, method, addressOf(path, options), JSON.stringify(options.body))).body
+  return (await call(served.socketPath, method, buildRequestPath(path, options), JSON.stringify(options.body))).body
 }
 
 /** Returns the objects in a response that have a renamed field. Every renamed field must occur at least once. */

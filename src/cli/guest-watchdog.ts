@@ -6,10 +6,10 @@ import { type Cli, fail } from './cli.ts'
 import { type Client, clientOf } from './client.ts'
 import type { Exit } from './exit-codes.ts'
 import { requesterName } from './orders.ts'
-import { renderGuestWatchdog, renderSetup } from './render/guest-watchdog.ts'
+import { renderGuestWatchdog, renderSetupInstructions } from './render/guest-watchdog.ts'
 import { canvasOf } from './text/canvas.ts'
 
-export type GuestWatchdogVerb = 'status' | 'enable' | 'disable' | 'test'
+export type GuestWatchdogSubcommand = 'status' | 'enable' | 'disable' | 'test'
 
 type Options = {
   readonly cluster?: string
@@ -26,7 +26,7 @@ const POLL_INTERVAL_MS = 500
 
 export async function runGuestWatchdog(
   cli: Cli,
-  verb: GuestWatchdogVerb,
+  verb: GuestWatchdogSubcommand,
   guest: string,
   options: Options,
 ): Promise<Exit> {
@@ -39,7 +39,7 @@ export async function runGuestWatchdog(
     ? client.call(`${verb}GuestWatchdog`, { body, timeoutMs: TIMEOUT_MS })
     : client.call('guestWatchdog', { query: { guest, cluster }, timeoutMs: TIMEOUT_MS }))
   if (!reply.ok) return fail(cli, reply)
-  if (verb === 'test') return test(cli, client, reply.value, options)
+  if (verb === 'test') return runWatchdogTest(cli, client, reply.value, options)
   if (options.json === true) {
     cli.terminal.out(JSON.stringify(reply.value, null, 2))
     return 'ok'
@@ -47,11 +47,16 @@ export async function runGuestWatchdog(
   cli.terminal.out(renderGuestWatchdog(reply.value, canvasOf(cli.terminal)))
   if (inside === true) cli.terminal.out('\nThe guest is set up to feed its watchdog.')
   // The setup commands are not wrapped, so that they can be pasted.
-  else if (verb !== 'disable') cli.terminal.raw(renderSetup(reply.value, options.os))
+  else if (verb !== 'disable') cli.terminal.raw(renderSetupInstructions(reply.value, options.os))
   return 'ok'
 }
 
-async function test(cli: Cli, client: Client, status: GuestWatchdogResponse, options: Options): Promise<Exit> {
+async function runWatchdogTest(
+  cli: Cli,
+  client: Client,
+  status: GuestWatchdogResponse,
+  options: Options,
+): Promise<Exit> {
   const { terminal } = cli
   const { guest, cluster, name, node, untestable } = status
   if (untestable !== undefined) return fail(cli, { exit: 'no', sentence: `${name} cannot be tested. ${untestable}` })

@@ -6,7 +6,7 @@ import { NOON } from '../../test/faces/clock.ts'
 import { run } from '../../test/faces/command-line.ts'
 import { powerCyclingState } from '../../test/faces/situation.ts'
 import type { Change } from '../core/state/types.ts'
-import { breadcrumbsIn } from '../store/breadcrumbs.ts'
+import { openBreadcrumbFolder } from '../store/breadcrumbs.ts'
 import { openStore } from '../store/open.ts'
 
 let directory: string
@@ -50,7 +50,12 @@ describe('uninstall-check without a watchdog', () => {
 
   it('uninstall-check finds a breadcrumb even if the state is lost', async () => {
     const mark = { intent: 'plan-9', target: 'pve2', device: 'strip', outlet: '1', reason: 'dead', holdMs: 600_000 }
-    const put = breadcrumbsIn(directory).put({ ...mark, offAtWallMs: NOON.wallMs, bootId: NOON.bootId, offAtMonoMs: 1 })
+    const put = openBreadcrumbFolder(directory).put({
+      ...mark,
+      offAtWallMs: NOON.wallMs,
+      bootId: NOON.bootId,
+      offAtMonoMs: 1,
+    })
     expect(put).toEqual({ ok: true })
     expect(await check()).toMatchObject({
       code: 1,

@@ -6,7 +6,7 @@ import { append } from '../core/long-lists.ts'
 import type { Result } from '../core/result.ts'
 import { outletKey } from '../core/state/features/power.ts'
 import type { Snapshot } from '../core/state/types.ts'
-import { breadcrumbsIn } from '../store/breadcrumbs.ts'
+import { openBreadcrumbFolder } from '../store/breadcrumbs.ts'
 import { openOffline } from '../store/offline.ts'
 import { stateFile } from '../store/state-directory.ts'
 import type { CliFailure } from './client.ts'
@@ -41,7 +41,7 @@ export function leftoversFromDirectory(directory: string): Leftovers {
     const sentence = `No watchdog is running, and there is no saved state in ${directory}: specify the right --state-directory or --config.`
     return { ok: false, exit: 'unavailable', sentence }
   }
-  const { marks, unreadable } = breadcrumbsIn(directory).list()
+  const { marks, unreadable } = openBreadcrumbFolder(directory).list()
   const things = marks.map(
     ({ device, outlet, target }) =>
       `Outlet ${outletName({ device, outlet })} of ${target} was turned off and is not back on yet: start the watchdog to turn it on.`,

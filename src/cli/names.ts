@@ -5,7 +5,7 @@ import type { Client, CliFailure } from './client.ts'
 type NameKind = 'host' | 'device' | 'cluster' | 'node' | 'ups' | 'channel'
 
 /** The functions that fetch the known names of hosts, devices, clusters and so on from the watchdog. */
-const NAMES: Readonly<Record<NameKind, (client: Client) => Promise<readonly string[]>>> = {
+const NAME_FETCHERS: Readonly<Record<NameKind, (client: Client) => Promise<readonly string[]>>> = {
   host: async (client) => {
     const reply = await client.call('status')
     return reply.ok ? reply.value.hosts.map(({ name }) => name) : []
@@ -24,7 +24,7 @@ const NAMES: Readonly<Record<NameKind, (client: Client) => Promise<readonly stri
     const nodes = reply.ok
       ? reply.value.clusters.flatMap((each) => each.nodes.flatMap(({ name }) => [name, `${each.name}/${name}`]))
       : []
-    return [...nodes, ...(await NAMES.host(client))]
+    return [...nodes, ...(await NAME_FETCHERS.host(client))]
   },
   ups: async (client) => {
     const reply = await client.call('ups')
@@ -46,7 +46,7 @@ export async function canonicalName<Name extends string | undefined>(
   given: Name,
 ): Promise<Name> {
   if (given === undefined) return given
-  return (findName(await NAMES[kind](client), given) ?? given) as Name
+  return (findName(await NAME_FETCHERS[kind](client), given) ?? given) as Name
 }
 
 /**

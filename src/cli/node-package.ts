@@ -30,7 +30,7 @@ type NodeSelection = Result<{ configuration: Configuration; nodes: readonly Mana
 const MAX_CONCURRENT_CONNECTIONS = 8
 const DIFF_STYLE: Readonly<Record<string, Style>> = { '+': 'green', '-': 'red', '~': 'yellow' }
 const LEVEL_STYLE = { ok: 'green', off: 'dim', warning: 'yellow' } as const
-const DONE = { install: 'installed', configure: 'configured', remove: 'removed' } as const
+const COMPLETION_LABELS = { install: 'installed', configure: 'configured', remove: 'removed' } as const
 
 /** Plans the change on all nodes first, then applies it to one node at a time and stops at the first failure. */
 export async function changeNodes(
@@ -52,7 +52,7 @@ export async function changeNodes(
   const failures = plans.filter((plan) => !plan.ok)
   if (failures[0] !== undefined) {
     const sentence = [...failures.map((each) => each.sentence), 'Nothing was changed.'].join('\n')
-    return fail(cli, { exit: exitOf(failures[0]), sentence })
+    return fail(cli, { exit: exitForNodeFailure(failures[0]), sentence })
   }
   const changes = plans.filter((plan) => plan.ok)
   cli.terminal.out(renderDiffs(changes, canvas))
@@ -67,17 +67,17 @@ export async function changeNodes(
     if (!applied.ok) {
       const rest = dueNames.slice(index + 1)
       const sentence = `${applied.sentence}${rest.length > 0 ? ` Not changed: ${list(rest)}.` : ''} It is safe to repeat the command.`
-      return fail(cli, { exit: exitOf(applied), sentence })
+      return fail(cli, { exit: exitForNodeFailure(applied), sentence })
     }
     cli.terminal.out(
       [
-        `${canvas.paint('bold', node.name)}: ${DONE[verb]}`,
+        `${canvas.paint('bold', node.name)}: ${COMPLETION_LABELS[verb]}`,
         ...applied.lines.map((line) => `  ${sanitizeLine(line)}`),
       ].join('\n'),
     )
-    if (verb !== 'remove') cli.terminal.out(renderParts(await node.status(), canvas))
+    if (verb !== 'remove') cli.terminal.out(renderComponentStatus(await node.status(), canvas))
   }
-  const reminder = reminderOf(configuration, verb, dueNames)
+  const reminder = followUpReminder(configuration, verb, dueNames)
   if (reminder !== undefined) cli.terminal.err(reminder)
   return 'ok'
 }
@@ -95,7 +95,7 @@ export async function showNodes(cli: Cli, names: readonly string[], options: Nod
   const canvas = canvasOf(cli.terminal)
   const blocks = found.map(({ node, status }) => {
     const version = status.ok && status.version !== undefined ? `: version ${sanitizeLine(status.version)}` : ''
-    return `${canvas.paint('bold', node)}${version}\n${renderParts(status, canvas)}`
+    return `${canvas.paint('bold', node)}${version}\n${renderComponentStatus(status, canvas)}`
   })
   cli.terminal.out(options.json === true ? JSON.stringify({ ok, nodes }, null, 2) : blocks.join('\n\n'))
   return ok ? 'ok' : 'no'
@@ -132,13 +132,13 @@ async function mapInBatches<T>(nodes: readonly ManagedNode[], ask: (node: Manage
   return answers
 }
 
-function exitOf({ code }: NodeFailure): Exit {
+function exitForNodeFailure({ code }: NodeFailure): Exit {
   if (code === 'not-configured') return 'configuration'
   if (code === 'unauthorized') return 'noPermission'
   return code === 'unreachable' || code === 'timeout' ? 'unavailable' : 'no'
 }
 
-function reminderOf(
+function followUpReminder(
   { nodes, mode }: Configuration,
   verb: PackageCommand,
   changed: readonly string[],
@@ -165,7 +165,7 @@ function renderDiffs(changes: readonly { node: ManagedNode; diff: readonly strin
     .join('\n\n')
 }
 
-function renderParts(status: Result<NodeStatus>, { paint, columns }: Canvas): string {
+function renderComponentStatus(status: Result<NodeStatus>, { paint, columns }: Canvas): string {
   if (!status.ok) return `  ${paint('red', status.sentence)}`
   return status.parts
     .map(({ level, part, text }) =>

@@ -7,10 +7,10 @@ import { run } from '../../test/faces/command-line.ts'
 import { call, startTestServer, type TestServer } from '../../test/faces/serving.ts'
 import { PacedClock } from '../app/system-clock.ts'
 import { finding } from '../core/audit/finding.ts'
-import { DisarmService, journalDisarms } from '../engine/node-watchdog/disarm-service.ts'
+import { createDisarmStore, DisarmService } from '../engine/node-watchdog/disarm-service.ts'
 import { HaCluster } from '../engine/node-watchdog/testing/ha-cluster.ts'
-import { MuxShell } from '../engine/node-watchdog/testing/mux-shell.ts'
-import { runnerOn } from '../engine/testing/runner.ts'
+import { FakeWatchdogMuxShell } from '../engine/node-watchdog/testing/mux-shell.ts'
+import { createTestRunner } from '../engine/testing/runner.ts'
 import { MemoryServiceJournal } from '../engine/testing/service-journal.ts'
 
 const golden = (name: string) => new URL(`../../test/golden/cli/${name}.txt`, import.meta.url).pathname
@@ -18,18 +18,18 @@ const golden = (name: string) => new URL(`../../test/golden/cli/${name}.txt`, im
 let site: TestServer
 let service: DisarmService
 let ha: HaCluster
-let shell: MuxShell
+let shell: FakeWatchdogMuxShell
 beforeEach(async () => {
   site = await startTestServer()
   const clock = new PacedClock(200)
   ha = new HaCluster(clock)
   ha.lines = ["Nov 20 18:58:28 pve1 watchdog-mux[134]: Watchdog driver 'Software Watchdog', version 0"]
-  shell = new MuxShell()
+  shell = new FakeWatchdogMuxShell()
   const journal = new MemoryServiceJournal()
   service = new DisarmService({
     clock,
-    store: journalDisarms(journal),
-    actions: runnerOn({ clock, watches: () => [ha], shells: () => [shell] }),
+    store: createDisarmStore(journal),
+    actions: createTestRunner({ clock, watches: () => [ha], shells: () => [shell] }),
     watches: () => [ha],
     shells: () => [shell],
     report: () => {},
@@ -99,7 +99,7 @@ describe('node-watchdog', () => {
     expect(err).toContain('Refused: HA before pve-ha-manager 5.1.3 (Proxmox VE 9.2)')
     expect(err).toContain('ha-manager set vm:100 --state ignored')
     ha.armed = 'armed'
-    ha.fails = [{ ok: false, code: 'forbidden', sentence: 'It needs Sys.Console on /.' }]
+    ha.queuedFailures = [{ ok: false, code: 'forbidden', sentence: 'It needs Sys.Console on /.' }]
     const refused = await command('node-watchdog', 'disarm', 'pve1', '--for', '2h', '--yes')
     expect(refused.code).toBe(5)
     expect(refused.out).toContain('It needs Sys.Console on /.')

@@ -28,21 +28,21 @@ async function withCanonicalNames(
   client: Client,
   order: WithoutRequester<OrderRequest>,
 ): Promise<WithoutRequester<OrderRequest>> {
-  const { canonicalName: spelled } = await import('./names.ts')
-  if ('device' in order) return { ...order, device: await spelled(client, 'device', order.device) }
-  if ('host' in order) return { ...order, host: await spelled(client, 'host', order.host) }
+  const { canonicalName } = await import('./names.ts')
+  if ('device' in order) return { ...order, device: await canonicalName(client, 'device', order.device) }
+  if ('host' in order) return { ...order, host: await canonicalName(client, 'host', order.host) }
   return !('target' in order) || order.target === '*'
     ? order
-    : { ...order, target: await spelled(client, 'host', order.target) }
+    : { ...order, target: await canonicalName(client, 'host', order.target) }
 }
 
 /** Returns the requester for the event history, such as `cli:anna`. Under sudo it is the invoking user, not root. */
 export function requesterName(env: NodeJS.ProcessEnv): string {
-  const name = env.SUDO_USER || nameOfUser()
+  const name = env.SUDO_USER || currentUserName()
   return `cli:${name.replaceAll(/[^\w.@-]/g, '-').slice(0, 48)}`
 }
 
-function nameOfUser(): string {
+function currentUserName(): string {
   try {
     return userInfo().username
   } catch {

@@ -39,7 +39,7 @@ import { upsCommand } from './commands/ups.ts'
 import { whyCommand } from './commands/why.ts'
 
 /** The commands grouped by task, in the order of `--help`. Each command loads its dependencies only when it runs. */
-const GROUPS: Readonly<Record<string, readonly ((cli: Cli) => Command)[]>> = {
+const COMMAND_GROUPS: Readonly<Record<string, readonly ((cli: Cli) => Command)[]>> = {
   'Run the watchdog': [runCommand, startCommand, labCommand],
   'Set up': [discoverCommand, initCommand, configCommand, proxmoxCommand, nodesCommand, usersCommand, tokensCommand],
   'See what is happening': [
@@ -80,7 +80,7 @@ export function buildProgram(cli: Cli): Command {
     .version(VERSION, '-V, --version')
     .addHelpText('after', EPILOGUE)
     .showHelpAfterError('(use --help for usage)')
-  for (const [title, commands] of Object.entries(GROUPS)) {
+  for (const [title, commands] of Object.entries(COMMAND_GROUPS)) {
     program.commandsGroup(`${title}:`)
     for (const make of commands) program.addCommand(make(cli))
   }

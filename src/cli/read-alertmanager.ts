@@ -4,7 +4,7 @@ import { formatProblems, type Problem } from '../config/problem.ts'
 import { normalizePastedText } from '../config/slips/as-seen.ts'
 import { explainMistakes, findInvisibleCharacters } from '../config/slips/explain.ts'
 import { readDocument, type SourceDocument } from '../config/yaml/document.ts'
-import type { ReadScalar } from '../config/yaml/plain.ts'
+import type { ScalarConverter } from '../config/yaml/plain.ts'
 import { isRecord } from '../core/json.ts'
 import type { Result } from '../core/result.ts'
 
@@ -14,7 +14,7 @@ type ReadResult = Result<{ source: SourceDocument }>
  * Decodes a file as gopkg.in/yaml.v2 does (readerc.go): UTF-8, or UTF-16 with a byte order mark. Returns undefined
  * otherwise.
  */
-export function textOfBytes(bytes: Uint8Array): string | undefined {
+export function decodeYamlBytes(bytes: Uint8Array): string | undefined {
   const isMarked = (first: number, second: number) => bytes[0] === first && bytes[1] === second
   const encoding = isMarked(0xff, 0xfe) ? 'utf-16le' : isMarked(0xfe, 0xff) ? 'utf-16be' : 'utf-8'
   try {
@@ -43,7 +43,7 @@ export function readAlertmanager(whole: string, file: string): ReadResult {
   // An empty file is handled here, because the shared YAML reader's error message is specific to the watchdog's own
   // configuration.
   if (text.replaceAll(/^\s*#.*$/gm, '').trim() === '') return { ok: false, sentence: `${file} is empty.` }
-  const { document, problems } = readDocument(text, file, scalarOf)
+  const { document, problems } = readDocument(text, file, readAlertmanagerScalar)
   if (document === undefined || problems.length > 0 || UNICODE_INDENT.test(text)) {
     return { ok: false, sentence: explainProblems(text, file, problems) }
   }
@@ -86,7 +86,7 @@ function explainProblems(text: string, file: string, problems: readonly Problem[
   if (text.length > MAX_DIAGNOSED_LENGTH) return formatProblems(problems)
   const judge = {
     parse(changed: string) {
-      const read = readDocument(changed, file, scalarOf)
+      const read = readDocument(changed, file, readAlertmanagerScalar)
       return { readable: read.document !== undefined, problems: read.problems }
     },
     /**
@@ -94,7 +94,7 @@ function explainProblems(text: string, file: string, problems: readonly Problem[
      * correct at only one.
      */
     load(changed: string) {
-      const { document: source, problems: found } = readDocument(changed, file, scalarOf)
+      const { document: source, problems: found } = readDocument(changed, file, readAlertmanagerScalar)
       if (source === undefined || found.length > 0) return { readable: source !== undefined, problems: found }
       const { findings } = checkAlertmanager(source, { deadMan: 'Watchdog', relays: [] })
       const refused = findings.filter(({ code }) => STRUCTURE_ERROR_CODES.has(code))
@@ -119,7 +119,7 @@ function explainProblems(text: string, file: string, problems: readonly Problem[
 /**
  * Keeps unquoted scalars as written, because Alertmanager's gopkg.in/yaml.v2 treats `0123` as text and `yes` as true.
  */
-function scalarOf({ value, source, type }: Parameters<ReadScalar>[0]): unknown {
+function readAlertmanagerScalar({ value, source, type }: Parameters<ScalarConverter>[0]): unknown {
   if (type !== 'PLAIN') return value
   const text = source ?? ''
   return /^(?:|~|null|Null|NULL)$/.test(text) ? null : new UnquotedScalar(text)

@@ -26,7 +26,7 @@ export function renderCliReference(): string {
   lines.push('| task | commands |', '|---|---|')
   lines.push(...groups.map(([title, commands]) => `| ${title} | ${commands.map(link).join(', ')} |`), '')
   for (const [title, commands] of groups) {
-    lines.push(`## ${title}`, '', ...commands.flatMap((command) => section(command, 'proxmox-watchdog', 3)))
+    lines.push(`## ${title}`, '', ...commands.flatMap((command) => commandSection(command, 'proxmox-watchdog', 3)))
   }
   return `${lines.join('\n').trimEnd()}\n`
 }
@@ -49,7 +49,7 @@ export const NULL_CLI: Cli = {
   end: () => {},
 }
 
-function section(command: Command, parent: string, depth: number): string[] {
+function commandSection(command: Command, parent: string, depth: number): string[] {
   const name = `${parent} ${command.name()}`
   const parameters = command.registeredArguments.map(argumentPlaceholder)
   const lines = [
@@ -64,14 +64,14 @@ function section(command: Command, parent: string, depth: number): string[] {
   if (described.length + command.options.length > 0) {
     lines.push(...described.map(argumentRow), ...optionRows(command.options), '')
   }
-  const extra = epilogue(command)
+  const extra = helpEpilogue(command)
   if (extra !== '') lines.push('```text', extra, '```', '')
-  for (const sub of command.commands) lines.push(...section(sub, name, depth + 1))
+  for (const sub of command.commands) lines.push(...commandSection(sub, name, depth + 1))
   return lines
 }
 
 /** Returns the text added by `addHelpText`. commander exposes it only by printing it. */
-function epilogue(command: Command): string {
+function helpEpilogue(command: Command): string {
   let printed = ''
   command.configureOutput({
     writeOut: (text) => {

@@ -3,7 +3,7 @@ import type { Cli } from './cli.ts'
 import { type Exit, exitCode } from './exit-codes.ts'
 import { buildProgram } from './program.ts'
 import { processTerminal, type Terminal } from './terminal.ts'
-import { helpText } from './text/help-text.ts'
+import { reflowHelpText } from './text/help-text.ts'
 
 /** The width of the help text if the output is not a terminal. A fixed width also keeps the generated docs stable. */
 const HELP_WIDTH = 80
@@ -25,7 +25,7 @@ export async function runCli(argv: readonly string[], env: NodeJS.ProcessEnv = p
     },
   }
   const program = buildProgram(cli)
-  for (const command of everyCommand(program)) {
+  for (const command of flattenCommands(program)) {
     // Make commander throw instead of exiting, so that buffered output is not lost.
     command.exitOverride()
     command.configureHelp({ minWidthToWrap: 20 })
@@ -33,7 +33,7 @@ export async function runCli(argv: readonly string[], env: NodeJS.ProcessEnv = p
     command.configureOutput({
       getOutHelpWidth: () => terminal.columns() || HELP_WIDTH,
       getErrHelpWidth: () => terminal.columns() || HELP_WIDTH,
-      writeOut: (text) => terminal.raw(helpText(text, terminal.columns())),
+      writeOut: (text) => terminal.raw(reflowHelpText(text, terminal.columns())),
       writeErr: (text) => terminal.err(text.replace(/\n$/, '')),
     })
   }
@@ -41,15 +41,15 @@ export async function runCli(argv: readonly string[], env: NodeJS.ProcessEnv = p
     await program.parseAsync([...argv], { from: 'user' })
     return exitCode(exit)
   } catch (error) {
-    return codeOf(error, terminal)
+    return exitCodeForError(error, terminal)
   }
 }
 
-function everyCommand(command: Command): readonly Command[] {
-  return [command, ...command.commands.flatMap(everyCommand)]
+function flattenCommands(command: Command): readonly Command[] {
+  return [command, ...command.commands.flatMap(flattenCommands)]
 }
 
-function codeOf(error: unknown, terminal: Terminal): number {
+function exitCodeForError(error: unknown, terminal: Terminal): number {
   // commander also throws for --help and --version, and has already printed its message.
   if (error instanceof CommanderError) return exitCode(error.exitCode === 0 ? 'ok' : 'usage')
   const trace = error instanceof Error ? (error.stack ?? error.message) : String(error)

@@ -1,5 +1,5 @@
 import { clip, truncateLines, wrapLines } from '../core/layout.ts'
-import { forTerminal } from './text/paint.ts'
+import { sanitizeForTerminal } from './text/paint.ts'
 
 /**
  * The output of a command. All text goes through here, so that escape sequences from a device, peer or file never reach
@@ -33,23 +33,25 @@ export function processTerminal(env: NodeJS.ProcessEnv = process.env): Terminal 
   const { stdout, stderr, stdin } = process
   const interactive = stdout.isTTY === true
   // Without a TTY, the size comes from COLUMNS and LINES, which watch(1) sets.
-  const columns = () => (interactive ? (stdout.columns ?? 0) : sizeOf(env.COLUMNS))
-  const rows = () => (interactive ? (stdout.rows ?? 0) : sizeOf(env.LINES))
+  const columns = () => (interactive ? (stdout.columns ?? 0) : parseTerminalSize(env.COLUMNS))
+  const rows = () => (interactive ? (stdout.rows ?? 0) : parseTerminalSize(env.LINES))
   return {
-    out: (text) => void stdout.write(`${forTerminal(isJson(text) ? text : wrapLines(text, columns()))}\n`),
-    raw: (text) => void stdout.write(forTerminal(text)),
+    out: (text) => void stdout.write(`${sanitizeForTerminal(isJson(text) ? text : wrapLines(text, columns()))}\n`),
+    raw: (text) => void stdout.write(sanitizeForTerminal(text)),
     err: (text) =>
       void stderr.write(
-        `${forTerminal(wrapLines(text, stderr.isTTY === true ? (stderr.columns ?? 0) : sizeOf(env.COLUMNS)))}\n`,
+        `${sanitizeForTerminal(wrapLines(text, stderr.isTTY === true ? (stderr.columns ?? 0) : parseTerminalSize(env.COLUMNS)))}\n`,
       ),
     screen: (text) => {
       if (text === undefined) return void stdout.write('\u001b[2J')
       // Overwriting each line and then clearing the rest avoids the flicker of clearing the screen first.
       const shown = isJson(text) ? text : truncateLines(wrapLines(text, columns()), rows() - 1)
-      stdout.write(`\u001b[H${forTerminal(shown).replaceAll('\n', '\u001b[K\n')}\u001b[K\n\u001b[J`)
+      stdout.write(`\u001b[H${sanitizeForTerminal(shown).replaceAll('\n', '\u001b[K\n')}\u001b[K\n\u001b[J`)
     },
     passing: (text) =>
-      void stdout.write(`\r\u001b[K${forTerminal(clip(text.replaceAll('\n', ' '), Math.max(0, columns() - 1)))}`),
+      void stdout.write(
+        `\r\u001b[K${sanitizeForTerminal(clip(text.replaceAll('\n', ' '), Math.max(0, columns() - 1)))}`,
+      ),
     interactive,
     canAsk: stdin.isTTY === true && stderr.isTTY === true,
     colour: interactive && (env.NO_COLOR ?? '') === '' && env.TERM !== 'dumb',
@@ -58,7 +60,7 @@ export function processTerminal(env: NodeJS.ProcessEnv = process.env): Terminal 
   }
 }
 
-function sizeOf(text = ''): number {
+function parseTerminalSize(text = ''): number {
   return /^[1-9]\d{0,3}$/.test(text) ? Number(text) : 0
 }
 

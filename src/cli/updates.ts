@@ -1,6 +1,6 @@
 import { MAX_EVENTS } from '../api/events.ts'
 import { clockTime } from '../api/words/format.ts'
-import { abortSentence, NOT_CONFIGURED, objectionCount, startSentence } from '../api/words/updates.ts'
+import { describeUpdateAbort, describeUpdateStart, NOT_CONFIGURED, objectionCount } from '../api/words/updates.ts'
 import { list } from '../core/phrase.ts'
 import { type Cli, fail } from './cli.ts'
 import type { Client, Reply } from './client.ts'
@@ -23,17 +23,26 @@ const MAX_UNREACHABLE_MS = 1_800_000
 
 export async function status(cli: Cli, client: Client, flags: UpdateFlags): Promise<Exit> {
   const ask = () => client.call('updates')
-  return flags.watch === true ? watch(cli, ask, flags, renderUpdates) : show(cli, await ask(), flags, renderUpdates)
+  return flags.watch === true
+    ? watch(cli, ask, flags, renderUpdates)
+    : printReply(cli, await ask(), flags, renderUpdates)
 }
 
 export async function history(cli: Cli, client: Client, flags: UpdateFlags): Promise<Exit> {
-  return show(cli, await client.call('updateHistory'), flags, ({ runs }, canvas) => renderUpdateHistory(runs, canvas))
+  return printReply(cli, await client.call('updateHistory'), flags, ({ runs }, canvas) =>
+    renderUpdateHistory(runs, canvas),
+  )
 }
 
 export async function plan(cli: Cli, client: Client, flags: UpdateFlags): Promise<Exit> {
   if (cli.terminal.interactive) cli.terminal.err('Running apt-get update on the hosts...')
-  const reply = await client.call('planUpdate', { body: await optionsOf(client, flags), timeoutMs: PLAN_TIMEOUT_MS })
-  const exit = show(cli, reply, flags, (value, canvas) => renderUpdatePlan(value, flags.packages === true, canvas))
+  const reply = await client.call('planUpdate', {
+    body: await buildUpdateOptions(client, flags),
+    timeoutMs: PLAN_TIMEOUT_MS,
+  })
+  const exit = printReply(cli, reply, flags, (value, canvas) =>
+    renderUpdatePlan(value, flags.packages === true, canvas),
+  )
   return reply.ok && objectionCount(reply.value) > 0 ? 'no' : exit
 }
 
@@ -41,8 +50,12 @@ export async function run(cli: Cli, client: Client, flags: UpdateFlags): Promise
   const known = await client.call('updates')
   if (!known.ok) return fail(cli, known)
   if (known.value.schedule === undefined) return fail(cli, { exit: 'no', sentence: NOT_CONFIGURED })
-  const options = await optionsOf(client, flags)
-  const agreed = await confirm(cli, startSentence(list(options.only ?? known.value.schedule.hosts)), flags.yes === true)
+  const options = await buildUpdateOptions(client, flags)
+  const agreed = await confirm(
+    cli,
+    describeUpdateStart(list(options.only ?? known.value.schedule.hosts)),
+    flags.yes === true,
+  )
   return agreed.ok ? sendUpdateRequest(cli, client, 'run', options, flags.wait) : fail(cli, agreed)
 }
 
@@ -55,17 +68,22 @@ export function resume(cli: Cli, client: Client, { now, wait }: UpdateFlags): Pr
 }
 
 export async function abort(cli: Cli, client: Client, { force, yes }: UpdateFlags): Promise<Exit> {
-  const agreed = force === true ? await confirm(cli, abortSentence(true), yes === true) : undefined
+  const agreed = force === true ? await confirm(cli, describeUpdateAbort(true), yes === true) : undefined
   return agreed?.ok === false ? fail(cli, agreed) : sendUpdateRequest(cli, client, 'abort', { force })
 }
 
-function show<T>(cli: Cli, reply: Reply<T>, { json }: UpdateFlags, render: (value: T, canvas: Canvas) => string): Exit {
+function printReply<T>(
+  cli: Cli,
+  reply: Reply<T>,
+  { json }: UpdateFlags,
+  render: (value: T, canvas: Canvas) => string,
+): Exit {
   if (!reply.ok) return fail(cli, reply)
   cli.terminal.out(json === true ? JSON.stringify(reply.value, null, 2) : render(reply.value, canvasOf(cli.terminal)))
   return 'ok'
 }
 
-async function optionsOf(client: Client, { only, securityOnly, now }: UpdateFlags) {
+async function buildUpdateOptions(client: Client, { only, securityOnly, now }: UpdateFlags) {
   return {
     only: only && (await Promise.all(only.map((name) => canonicalName(client, 'host', name)))),
     securityOnly,
@@ -87,11 +105,11 @@ async function sendUpdateRequest(
   if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: `Refused: ${reply.value.sentence}` })
   if (reply.value.code === 'not-stored') return fail(cli, { exit: 'state', sentence: reply.value.sentence })
   cli.terminal.out(reply.value.sentence)
-  return before === undefined ? 'ok' : follow(cli, client, before.value.events.at(-1)?.id ?? 0)
+  return before === undefined ? 'ok' : followUpdate(cli, client, before.value.events.at(-1)?.id ?? 0)
 }
 
 /** Prints each step of the update until it ends or needs manual action. */
-async function follow(cli: Cli, client: Client, afterId: number): Promise<Exit> {
+async function followUpdate(cli: Cli, client: Client, afterId: number): Promise<Exit> {
   const stop = interruptSignal()
   const print = (at: string, sentence: string) => cli.terminal.out(`${clockTime(at)}  ${sanitizeLine(sentence)}`)
   let after = afterId

@@ -13,7 +13,7 @@ import { classifyReboot } from '../core/reboots/classify.ts'
 import type { RebootVerdict } from '../core/reboots/types.ts'
 import { rebootsOf } from '../http/views/reboots.ts'
 import type { KnownReboot, RebootsAnswer } from '../ports/reboots.ts'
-import { renderWhy } from './render/why.ts'
+import { renderRebootExplanation } from './render/why.ts'
 import type { Canvas } from './text/canvas.ts'
 import { painter } from './text/paint.ts'
 
@@ -187,7 +187,7 @@ describe('rendering of a reboot', () => {
     else process.env.TZ = zone
   })
   const text = (boot: number, canvas: Canvas, answer = ALL) =>
-    answer.ok ? renderWhy(rebootsOf(answer, ago(0)), boot, canvas) : ''
+    answer.ok ? renderRebootExplanation(rebootsOf(answer, ago(0)), boot, canvas) : ''
 
   it.each([
     ['why-fence', -1],

@@ -1,6 +1,6 @@
 import type { AlertPolicy, ChannelPolicy, InhibitionPolicy } from '../core/alerts/policy.ts'
 import { exactly } from './exactly.ts'
-import { receiver, route } from './schema/alerts.ts'
+import { receiverSchema, routeSchema } from './schema/alerts.ts'
 import type { ParsedChannel } from './schema/channels.ts'
 import type { ParsedFile } from './schema/configuration.ts'
 
@@ -12,7 +12,7 @@ export type AlertingConfiguration = Pick<ParsedFile, 'alerts' | 'hooks' | 'relay
 }
 
 export type ChannelConfiguration = ParsedChannel & { readonly settings: unknown }
-export type HeartbeatConfiguration = Readonly<ReturnType<typeof heartbeatOf>>
+export type HeartbeatConfiguration = Readonly<ReturnType<typeof toHeartbeatConfiguration>>
 export type HooksConfiguration = NonNullable<ParsedFile['hooks']>
 
 export function resolveAlerting({
@@ -24,21 +24,21 @@ export function resolveAlerting({
   deadman,
 }: ParsedFile): AlertingConfiguration {
   return {
-    channels: channels.map(channelOf),
+    channels: channels.map(toChannelConfiguration),
     alerts,
     hooks,
     relay,
-    heartbeats: heartbeats.map(heartbeatOf),
+    heartbeats: heartbeats.map(toHeartbeatConfiguration),
     expectations: deadman.expect,
   }
 }
 
-function channelOf(parsed: unknown): ChannelConfiguration {
+function toChannelConfiguration(parsed: unknown): ChannelConfiguration {
   const { name, type, local, rate, ...settings } = parsed as ParsedChannel
   return { name, type, local, rate, settings }
 }
 
-function heartbeatOf(parsed: unknown) {
+function toHeartbeatConfiguration(parsed: unknown) {
   const { name, type, every, ...settings } = parsed as { name: string; type: string; every: number }
   return { name, type, everyMs: every, settings: settings as unknown }
 }
@@ -61,7 +61,7 @@ export function toAlertPolicy(configuration: AlertingConfiguration, channels: re
     ...alerts,
     channels,
     receivers: [first, ...others],
-    routes: [...alerts.routes, route.parse({ receivers: [first.name] })],
+    routes: [...alerts.routes, routeSchema.parse({ receivers: [first.name] })],
     inhibitions: [DEAD_HOST_INHIBITION, ...inhibit],
     relayWaitMs: configuration.relay?.waitMs,
     disabled: disable,
@@ -73,6 +73,6 @@ export function toAlertPolicy(configuration: AlertingConfiguration, channels: re
  * since it may be empty or longer than the schema allows.
  */
 function defaultReceiver(channels: readonly ChannelPolicy[]) {
-  const defaults = receiver.parse({ name: 'everybody', chain: ['any'] })
+  const defaults = receiverSchema.parse({ name: 'everybody', chain: ['any'] })
   return { ...defaults, chain: channels.length === 0 ? [] : [channels.map(({ name }) => name)] }
 }

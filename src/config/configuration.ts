@@ -39,19 +39,19 @@ export function resolveConfiguration(
   const watched: ProbedTarget[] = []
   // A probe given only by name is identical for every host, so it is resolved once.
   const known = new Map<ProbeEntry, ProbeConfiguration>()
-  const probesOf: ProbesOf = (entries, path) => {
+  const probesOf: ProbeResolver = (entries, path) => {
     const probes = entries.map((entry) => {
-      const probe = known.get(entry) ?? probeOf(entry, registries)
+      const probe = known.get(entry) ?? toProbeConfiguration(entry, registries)
       if (typeof entry === 'string') known.set(entry, probe)
       return probe
     })
     watched.push({ probes, path: [...path, 'probes'] })
     return probes
   }
-  const configuration = configurationOf(parsed, registries, probesOf, file)
+  const configuration = buildConfiguration(parsed, registries, probesOf, file)
   const intervalGiven = valueAt(data, ['rounds', 'interval']) !== undefined
   const findings = [
-    ...watched.flatMap(repeatedProbes),
+    ...watched.flatMap(findDuplicateProbes),
     ...nodesFindings(parsed),
     ...sharedNodeFindings(parsed.hosts),
     ...upsFindings(parsed),
@@ -61,10 +61,10 @@ export function resolveConfiguration(
   return { configuration, findings }
 }
 
-type ProbesOf = (entries: readonly ProbeEntry[], path: Path) => readonly ProbeConfiguration[]
+type ProbeResolver = (entries: readonly ProbeEntry[], path: Path) => readonly ProbeConfiguration[]
 
 /** Builds the configuration. Sections that are not mentioned here pass through unchanged. */
-export function configurationOf(parsed: ParsedFile, registries: Registries, probesOf: ProbesOf, file?: string) {
+export function buildConfiguration(parsed: ParsedFile, registries: Registries, probesOf: ProbeResolver, file?: string) {
   const { channels, alerts, hooks, relay, heartbeats, deadman, guests, ...sections } = parsed
   const { rounds, recovery, http } = sections
   const absolute = (path: string) => resolvePath(file === undefined ? '.' : dirname(file), path)
@@ -86,16 +86,18 @@ export function configurationOf(parsed: ParsedFile, registries: Registries, prob
     references: parsed.references.map(({ probes, ...reference }, index) => {
       return { ...reference, channels: probesOf(probes, ['references', index]) } as const
     }),
-    powerDevices: parsed.powerDevices.map((device) => deviceOf(device, registries)),
+    powerDevices: parsed.powerDevices.map((device) => toDeviceConfiguration(device, registries)),
     alerting: resolveAlerting(parsed),
     proxmox: parsed.proxmox.map((cluster) => resolveCluster(cluster, guests)),
     ups: resolveUps(parsed),
     updates: resolveUpdates(parsed),
     ...resolveNodes(parsed),
     hosts: [
-      ...parsed.hosts.map((host, index) => hostOf(host, recovery, probesOf(host.probes, ['hosts', index]))),
+      ...parsed.hosts.map((host, index) =>
+        toHostConfiguration(host, recovery, probesOf(host.probes, ['hosts', index])),
+      ),
       ...deadmanHosts(deadman, registries).map((host, index) => {
-        return hostOf(host, recovery, probesOf(host.probes, ['deadman', 'probe', index]))
+        return toHostConfiguration(host, recovery, probesOf(host.probes, ['deadman', 'probe', index]))
       }),
     ],
   } as const
@@ -106,13 +108,13 @@ function withAbsoluteFiles(pair: NonNullable<ParsedFile['pair']>, absolute: (pat
   return { ...pair, tls: Object.fromEntries(Object.entries(pair.tls).map(([key, path]) => [key, absolute(path)])) }
 }
 
-function hostOf(
+function toHostConfiguration(
   host: ParsedFile['hosts'][number],
   recovery: ParsedFile['recovery'],
   resolved: readonly ProbeConfiguration[],
 ) {
   const { probes, power, fallback, offHoldMs = recovery.offHoldMs, bootGraceMs, onWedged, ...rest } = host
-  const levels = [power, fallback].filter((level) => level.length > 0).map((level) => level.map(refOf))
+  const levels = [power, fallback].filter((level) => level.length > 0).map((level) => level.map(toDeviceRef))
   return {
     /** The host's probes. The field is called `channels` to match the core's `HostPolicy` type. */
     channels: resolved,
@@ -139,11 +141,11 @@ function deadmanHosts({ probe }: ParsedFile['deadman'], { probes }: Registries) 
 
 type ProbedTarget = { readonly probes: readonly ProbeConfiguration[]; readonly path: Path }
 
-const refOf = (ref: { device: string; outlet?: string | undefined }): DeviceRef => {
+const toDeviceRef = (ref: { device: string; outlet?: string | undefined }): DeviceRef => {
   return { device: ref.device, outlet: ref.outlet ?? '' }
 }
 
-function probeOf(entry: ProbeEntry, { probes }: Registries): ProbeConfiguration {
+function toProbeConfiguration(entry: ProbeEntry, { probes }: Registries): ProbeConfiguration {
   const kind = typeof entry === 'string' ? entry : (Object.keys(entry)[0] as string)
   const declaration = probes[kind] as Registries['probes'][string]
   const settings = typeof entry === 'string' ? declaration.schema.parse({}) : entry[kind]
@@ -151,7 +153,7 @@ function probeOf(entry: ProbeEntry, { probes }: Registries): ProbeConfiguration 
   return { name: `${kind}${port}`, kind, settings, proves: declaration.provesWith(settings) }
 }
 
-function repeatedProbes({ probes, path }: ProbedTarget): ConfigFinding[] {
+function findDuplicateProbes({ probes, path }: ProbedTarget): ConfigFinding[] {
   return probes.flatMap((probe, index) => {
     const first = probes.findIndex(({ name }) => name === probe.name)
     if (first === index) return []
@@ -188,7 +190,7 @@ function checkRoundInterval(
   return [{ path: ['rounds', 'interval'], first: slowest.path, message, value: formatDuration(intervalMs) }]
 }
 
-function deviceOf(parsed: unknown, { drivers }: Registries) {
+function toDeviceConfiguration(parsed: unknown, { drivers }: Registries) {
   const { name, driver, outlets, ...settings } = parsed as ParsedDevice
   const declaration = drivers[driver] as Registries['drivers'][string]
   return {
@@ -209,7 +211,7 @@ function deviceOf(parsed: unknown, { drivers }: Registries) {
  * A validated configuration in internal units, such as milliseconds. Its fields are declared in `schema/`, and
  * this file adds the derived ones. Secrets are held as references (`Secret`), never as values.
  */
-export type Configuration = ReturnType<typeof configurationOf>
+export type Configuration = ReturnType<typeof buildConfiguration>
 
 export type HostConfiguration = Configuration['hosts'][number]
 

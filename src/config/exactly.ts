@@ -5,7 +5,7 @@ type Exact<Value, Type> = Value extends readonly (infer Item)[]
     ? {
         [Field in keyof Value]: Field extends keyof Type
           ? Exact<Value[Field], NonNullable<Type[Field]>>
-          : NotInThePolicyType
+          : FieldMissingFromPolicyType
       }
     : Value
 
@@ -13,7 +13,7 @@ type Exact<Value, Type> = Value extends readonly (infer Item)[]
  * If a compiler error mentions this type, a configuration field is missing from the policy type in `core`. Add the
  * field there, or omit it from the spread.
  */
-type NotInThePolicyType = { readonly notInThePolicyType: never }
+type FieldMissingFromPolicyType = { readonly notInThePolicyType: never }
 
 /**
  * Rejects extra fields at compile time, even in a spread, where TypeScript allows them. This keeps configuration fields

@@ -1,6 +1,6 @@
 import { isRecord } from '../core/json.ts'
 import { escapeInvisible } from '../core/visible.ts'
-import type { SectionKey } from '../ports/power-device.ts'
+import type { ConfigSectionKey } from '../ports/power-device.ts'
 import { entryName, isNetworkAddress } from './values.ts'
 
 export type InitialOutlet = {
@@ -15,7 +15,7 @@ export type InitialOutlet = {
 export type InitialDevice = {
   readonly name: string
   readonly driver: string
-  readonly section: readonly SectionKey[]
+  readonly section: readonly ConfigSectionKey[]
   readonly model?: string
   /** A sentence that explains how the device numbers its outlets. */
   readonly numbering?: string
@@ -104,15 +104,15 @@ function powerDeviceLines({ name, driver, section, model, numbering, outlets }: 
     `    #   - { outlet: ${outletValue(last)}, label: NAS, protected: true, maxWatts: 150 }`,
   ]
   return [
-    `  - name: ${name}${model === undefined ? '' : `   # ${commentText(model)}`}`,
+    `  - name: ${name}${model === undefined ? '' : `   # ${sanitizeForComment(model)}`}`,
     `    driver: ${driver}`,
-    ...section.flatMap(keyLine),
+    ...section.flatMap(settingLines),
     ...(last === '' ? [] : outletLines),
     '',
   ]
 }
 
-function keyLine({ key, value, example, comment }: SectionKey): string[] {
+function settingLines({ key, value, example, comment }: ConfigSectionKey): string[] {
   const isSecret = isRecord(value) && 'env' in value
   const remark = comment ?? (isSecret ? `or { file: PATH }; never the ${key} itself` : undefined)
   const tail = remark === undefined ? '' : `   # ${remark}`
@@ -165,14 +165,14 @@ function guessHost(device: string, outlet: InitialOutlet, { addresses = {}, macs
     .replaceAll(/[^a-z0-9._-]+/g, '-')
     .replaceAll(/^[^a-z0-9]+|[^a-z0-9]+$/g, '')
     .slice(0, 63)
-  const usable = entryName().safeParse(name).success ? name : nameByOutlet(outlet.outlet)
+  const usable = entryName().safeParse(name).success ? name : defaultHostName(outlet.outlet)
   const address = outlet.host === undefined ? undefined : addresses[outlet.host]
   return address !== undefined && isNetworkAddress(address)
     ? { device, outlet, name: usable, address, mac: macs?.get(outlet.host ?? '') }
     : { device, outlet, name: usable }
 }
 
-function nameByOutlet(outlet: string): string {
+function defaultHostName(outlet: string): string {
   return outlet === '' ? 'NAME' : `outlet-${outlet.replaceAll(/[^A-Za-z0-9]/g, '-')}`
 }
 
@@ -202,8 +202,8 @@ function hostLines({ device, outlet, name, address, mac }: HostGuess, indent: st
 
 function describeOutlet({ outlet, alias, state, watts }: InitialOutlet): string {
   const parts = [
-    outlet === '' ? undefined : `outlet ${commentText(outlet)}`,
-    alias === undefined || alias.trim() === '' ? 'no alias' : `"${commentText(alias)}"`,
+    outlet === '' ? undefined : `outlet ${sanitizeForComment(outlet)}`,
+    alias === undefined || alias.trim() === '' ? 'no alias' : `"${sanitizeForComment(alias)}"`,
     state ?? 'unknown',
     watts === undefined ? undefined : `${watts.toFixed(1)} W`,
   ]
@@ -211,6 +211,6 @@ function describeOutlet({ outlet, alias, state, watts }: InitialOutlet): string 
 }
 
 /** Reduces text from a device to one short line that is safe inside a YAML comment. */
-function commentText(text: string): string {
+function sanitizeForComment(text: string): string {
   return text.replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, ' ').slice(0, 64)
 }

@@ -52,11 +52,11 @@ function formatDefault(declared: z.core.$ZodTypes, schema: JsonSchema): void {
 /**
  * Returns the schemas that could describe `value`. A union is expanded and narrowed by its constant keys if possible.
  */
-export function alternatives(schema: JsonSchema, value: unknown): JsonSchema[] {
+export function matchingAlternatives(schema: JsonSchema, value: unknown): JsonSchema[] {
   const options = schema.oneOf ?? schema.anyOf
   if (options === undefined) return [schema]
   const fitting = options.filter((option) => matchesAlternative(option, value))
-  return (fitting.length > 0 ? fitting : options).flatMap((option) => alternatives(option, value))
+  return (fitting.length > 0 ? fitting : options).flatMap((option) => matchingAlternatives(option, value))
 }
 
 function matchesAlternative(option: JsonSchema, value: unknown): boolean {
@@ -76,11 +76,13 @@ function matchesAlternative(option: JsonSchema, value: unknown): boolean {
 
 /** Returns every schema that could describe the value at `path` in `data`. */
 export function schemasAt(root: JsonSchema, data: unknown, path: Path): JsonSchema[] {
-  let found = alternatives(root, data)
+  let found = matchingAlternatives(root, data)
   for (let length = 1; length <= path.length; length++) {
     const step = path[length - 1] as string | number
     const value = valueAt(data, path.slice(0, length))
-    found = found.flatMap((schema) => childSchemas(schema, step)).flatMap((schema) => alternatives(schema, value))
+    found = found
+      .flatMap((schema) => childSchemas(schema, step))
+      .flatMap((schema) => matchingAlternatives(schema, value))
   }
   return found
 }
@@ -98,7 +100,7 @@ export function keysAt(root: JsonSchema, data: unknown, path: Path): string[] {
 }
 
 /** Returns the names of the top-level sections that accept `key` directly. Lists are not searched. */
-export function sectionsWith(root: JsonSchema, key: string): string[] {
+export function sectionsWithKey(root: JsonSchema, key: string): string[] {
   return Object.entries(root.properties ?? {})
     .filter(([, section]) => Object.hasOwn(section.properties ?? {}, key))
     .map(([name]) => name)

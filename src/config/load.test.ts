@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { loadConfiguration } from './load.ts'
 import { formatProblem, formatProblems } from './problem.ts'
 import { Secret } from './secret.ts'
-import { STRIP, TEST_REGISTRIES } from './testing/registries.ts'
+import { POWER_STRIP_YAML, TEST_REGISTRIES } from './testing/registries.ts'
 
 const load = (text: string, env = {}) => loadConfiguration({ file: '/etc/w/c.yaml', text, env }, TEST_REGISTRIES)
 
@@ -116,7 +116,7 @@ hosts:
 
   it('conflicts are reported together with the other errors in a file', () => {
     const text = `mode: acting
-${STRIP}hosts:
+${POWER_STRIP_YAML}hosts:
   - { name: a, address: 10.0.0.1, power: [{ device: strip, outlet: 0 }] }
   - { name: b, address: 10.0.0.2, power: [{ device: strip, outlet: 0 }] }
 `

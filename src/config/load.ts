@@ -13,8 +13,8 @@ import { allKeys, configurationJsonSchema, type JsonSchema } from './json-schema
 import { type Problem, sortProblems, type Warning } from './problem.ts'
 import { applyCorrections } from './problems/corrections.ts'
 import { issueProblems } from './problems/issues.ts'
-import { describeLocation, type Origins, problemAt, type ValueSources } from './problems/origins.ts'
-import { sentenceOf } from './problems/sentences.ts'
+import { describeLocation, problemAt, type ValueSources, type VariableOrigins } from './problems/origins.ts'
+import { defaultIssueMessage } from './problems/sentences.ts'
 import type { Registries } from './registry.ts'
 import { configurationSchema } from './schema/configuration.ts'
 import { normalizePastedText } from './slips/as-seen.ts'
@@ -26,7 +26,7 @@ import { readDocument, type SourceDocument } from './yaml/document.ts'
  * The merged settings from the file and the environment, before defaults are applied. Secrets are references, not
  * values.
  */
-export type RawConfiguration = { readonly data: Record<string, unknown>; readonly origins: Origins }
+export type RawConfiguration = { readonly data: Record<string, unknown>; readonly origins: VariableOrigins }
 
 export type LoadResult =
   | {
@@ -102,7 +102,7 @@ function loadText({ file, text, env }: ConfigurationSource, registries: Registri
   }
   append(
     problems,
-    findings.map((finding) => findingProblem(finding, places)),
+    findings.map((finding) => findingToProblem(finding, places)),
   )
   return { ok: false, problems: sortProblems(problems) }
 }
@@ -112,12 +112,12 @@ const MAX_CORRECTIONS = 3
 /** Validates the data and corrects unambiguous values. It takes several passes, because one error can hide another. */
 function validateWithCorrections(given: unknown, schema: Schemas['schema']) {
   let data = given
-  let parsed = schema.safeParse(data, { error: sentenceOf })
+  let parsed = schema.safeParse(data, { error: defaultIssueMessage })
   for (let round = 0; !parsed.success && round < MAX_CORRECTIONS; round += 1) {
     const meant = applyCorrections(data, parsed.error.issues)
     if (meant === undefined) break
     data = meant
-    parsed = schema.safeParse(data, { error: sentenceOf })
+    parsed = schema.safeParse(data, { error: defaultIssueMessage })
   }
   return { parsed, data }
 }
@@ -139,7 +139,7 @@ function findContradictions(data: unknown, registries: Registries): ConfigFindin
   ]
 }
 
-function findingProblem(finding: ConfigFinding, places: ValueSources): Problem {
+function findingToProblem(finding: ConfigFinding, places: ValueSources): Problem {
   const { path, first, message, ...rest } = finding
   const words = first === undefined ? undefined : describeLocation(places, first)
   return problemAt(places, path, { ...rest, message: words === undefined ? message : `${message} (${words})` })

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { configurationPresence, locateFile } from './locate.ts'
+import { detectConfigurationSource, locateFile } from './locate.ts'
 
 const there =
   (...files: string[]) =>
@@ -21,10 +21,10 @@ describe('locateFile', () => {
 
 describe('configurationPresence', () => {
   it('configurationPresence detects any configuration, valid or not', () => {
-    expect(configurationPresence({}, there())).toBe('none')
-    expect(configurationPresence({ PATH: '/bin', STATE_DIRECTORY: '/x', HOSTS: '' }, there())).toBe('none')
-    expect(configurationPresence({ METRICS_PORT: '9' }, there())).toBe('environment')
-    expect(configurationPresence({ PROXMOX_WATCHDOG_CONFIG: '/gone.yaml' }, there())).toBe('file')
-    expect(configurationPresence({ HOSTS: 'a=1.2.3.4' }, there(ETC))).toBe('file')
+    expect(detectConfigurationSource({}, there())).toBe('none')
+    expect(detectConfigurationSource({ PATH: '/bin', STATE_DIRECTORY: '/x', HOSTS: '' }, there())).toBe('none')
+    expect(detectConfigurationSource({ METRICS_PORT: '9' }, there())).toBe('environment')
+    expect(detectConfigurationSource({ PROXMOX_WATCHDOG_CONFIG: '/gone.yaml' }, there())).toBe('file')
+    expect(detectConfigurationSource({ HOSTS: 'a=1.2.3.4' }, there(ETC))).toBe('file')
   })
 })

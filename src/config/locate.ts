@@ -1,19 +1,19 @@
-import { type Environment, FILE_VARIABLE, givenVariables, readVariable } from './environment/variables.ts'
+import { CONFIG_FILE_VARIABLE, definedVariableNames, type Environment, readVariable } from './environment/variables.ts'
 
 /** The default state directory. */
 export const DEFAULT_STATE_DIRECTORY = '/var/lib/proxmox-watchdog'
 
 /** The configuration file of the systemd service. */
-export const SERVICE_FILE = '/etc/proxmox-watchdog/config.yaml'
+export const SERVICE_CONFIG_FILE = '/etc/proxmox-watchdog/config.yaml'
 
-export const DEFAULT_CONFIG_FILES = ['./proxmox-watchdog.yaml', SERVICE_FILE] as const
+export const DEFAULT_CONFIG_FILES = ['./proxmox-watchdog.yaml', SERVICE_CONFIG_FILE] as const
 
 /**
  * The result of looking for the configuration file. `named` means that the user specified the file, and `usual` means
  * that it was found at a default path.
  */
 export type LocatedFile =
-  | { readonly how: 'named'; readonly file: string; readonly by: '--config' | typeof FILE_VARIABLE }
+  | { readonly how: 'named'; readonly file: string; readonly by: '--config' | typeof CONFIG_FILE_VARIABLE }
   | { readonly how: 'usual'; readonly file: string }
   | { readonly how: 'none' }
 
@@ -24,8 +24,8 @@ export function locateFile(
   fileExists: (file: string) => boolean,
 ): LocatedFile {
   if (wanted !== undefined) return { how: 'named', file: wanted, by: '--config' }
-  const named = readVariable(env, FILE_VARIABLE)
-  if (named !== undefined) return { how: 'named', file: named, by: FILE_VARIABLE }
+  const named = readVariable(env, CONFIG_FILE_VARIABLE)
+  if (named !== undefined) return { how: 'named', file: named, by: CONFIG_FILE_VARIABLE }
   const file = DEFAULT_CONFIG_FILES.find(fileExists)
   return file === undefined ? { how: 'none' } : { how: 'usual', file }
 }
@@ -34,10 +34,10 @@ export function locateFile(
  * Reports whether there is any configuration, valid or not. A single environment variable is enough. `start` runs the
  * simulated cluster only if there is none.
  */
-export function configurationPresence(
+export function detectConfigurationSource(
   env: Environment,
   fileExists: (file: string) => boolean,
 ): 'file' | 'environment' | 'none' {
   if (locateFile(undefined, env, fileExists).how !== 'none') return 'file'
-  return givenVariables(env).length > 0 ? 'environment' : 'none'
+  return definedVariableNames(env).length > 0 ? 'environment' : 'none'
 }

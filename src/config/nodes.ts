@@ -14,13 +14,13 @@ export function resolveNodes(parsed: ParsedFile) {
   }
 }
 
-type Clusters = {
+type ClusterMembership = {
   readonly hosts: readonly { readonly name: string; readonly cluster: string }[]
   readonly proxmox: readonly { readonly cluster: string }[]
 }
 
 /** Returns the names of the hosts that belong to a cluster under `proxmox`. */
-export function clusterHosts({ hosts, proxmox }: Clusters): readonly string[] {
+export function clusterHosts({ hosts, proxmox }: ClusterMembership): readonly string[] {
   return hosts.filter((host) => proxmox.some(({ cluster }) => cluster === host.cluster)).map(({ name }) => name)
 }
 

@@ -31,7 +31,7 @@ export function toPolicy(configuration: Configuration, ownAddresses: readonly st
     hosts: configuration.hosts.map((host) => ({
       mappingHash: mappingHash(host.levels, devices),
       ...host,
-      channels: withoutSettings(host.channels, probeLists),
+      channels: probesWithoutSettings(host.channels, probeLists),
       runsHere: host.runsHere || isOwnAddress(host.address, ownAddresses),
       ...(rescued.has(host.name) && { rescueWaitMs: rescue?.waitMs }),
     })),
@@ -48,7 +48,7 @@ export function toPolicy(configuration: Configuration, ownAddresses: readonly st
  * Returns the probes without their settings. Hosts with the same probes share one list to save memory, since there may
  * be thousands of hosts.
  */
-function withoutSettings(probes: readonly ProbeConfiguration[], known: Map<string, HostPolicy['channels']>) {
+function probesWithoutSettings(probes: readonly ProbeConfiguration[], known: Map<string, HostPolicy['channels']>) {
   const key = probes.map(({ name, proves }) => `${name} ${proves}`).join()
   const list = known.get(key) ?? probes.map(({ name, proves }) => ({ name, proves }))
   known.set(key, list)

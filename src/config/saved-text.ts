@@ -24,7 +24,7 @@ function detectEncoding(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
  * Decodes a configuration file. Characters from a legacy code page are tolerated only in comments, because the bytes do
  * not reveal which code page was used.
  */
-export function configurationText(bytes: Uint8Array): DecodedText {
+export function decodeConfigurationFile(bytes: Uint8Array): DecodedText {
   const isUnicode = detectEncoding(bytes) !== 'utf-8' || isUtf8(bytes)
   const sentence = isUnicode ? undefined : describeEncodingError(bytes, withoutComment)
   return sentence === undefined ? { ok: true, text: decodeText(bytes) } : { ok: false, sentence }

@@ -31,13 +31,13 @@ export class Secret implements Revealable {
   reveal(): string {
     if ('env' in this.source) {
       const { env } = this.source
-      return this.#validated(process.env[env] ?? '', `the environment variable ${env}`, 'is not set')
+      return this.#trimAndValidate(process.env[env] ?? '', `the environment variable ${env}`, 'is not set')
     }
     const { file } = this.source
-    return this.#validated(this.#readFile(file), `the file ${file}`, 'is empty')
+    return this.#trimAndValidate(this.#readFile(file), `the file ${file}`, 'is empty')
   }
 
-  #validated(text: string, place: string, ifNothing: string): string {
+  #trimAndValidate(text: string, place: string, ifNothing: string): string {
     const value = trimSecret(text, this.form)
     if (value === '') throw new SecretMissing(`${place} ${ifNothing}`)
     if (value === PLACEHOLDER) throw new SecretMissing(`${place} still contains ${PLACEHOLDER} instead of the secret`)
@@ -117,10 +117,10 @@ function trimSecret(text: string, form: SecretForm): string {
  */
 export type SecretProblem = { readonly usable: boolean; readonly words: string; readonly remedy: string }
 
-const SAVE_AGAIN = 'Save it again as one line of UTF-8.'
+const SAVE_AS_UTF8_REMEDY = 'Save it again as one line of UTF-8.'
 
 export function findSecretProblem(secret: string, form: SecretForm): SecretProblem | undefined {
-  const never = (words: string, remedy = SAVE_AGAIN): SecretProblem => ({ usable: false, words, remedy })
+  const never = (words: string, remedy = SAVE_AS_UTF8_REMEDY): SecretProblem => ({ usable: false, words, remedy })
   if (secret.includes('\uFFFD')) return never('contains bytes that are not valid UTF-8')
   if (/[\r\n]/.test(secret)) return never('has more than one line', 'Leave only the secret in it, on one line.')
   if (form !== 'text') return findHeaderProblem(secret, form)
@@ -143,7 +143,7 @@ export function findSecretProblem(secret: string, form: SecretForm): SecretProbl
   if (hidden === undefined) return undefined
   return {
     usable: true,
-    words: `contains ${codePoint(hidden)}, which is invisible but is treated as part of the secret`,
+    words: `contains ${describeCodePoint(hidden)}, which is invisible but is treated as part of the secret`,
     remedy,
   }
 }
@@ -155,7 +155,7 @@ function findHeaderProblem(secret: string, form: 'header' | 'token'): SecretProb
     secret,
   )?.[0]
   if (wrong === undefined) return undefined
-  const what = wrong === ' ' ? 'a space' : codePoint(wrong)
+  const what = wrong === ' ' ? 'a space' : describeCodePoint(wrong)
   const where = isAddress ? 'a URL' : form === 'token' ? 'a token' : 'a header'
   return {
     usable: false,
@@ -165,7 +165,7 @@ function findHeaderProblem(secret: string, form: 'header' | 'token'): SecretProb
 }
 
 /** Names a character by its code point, such as `U+00A0`. This reveals nothing useful about the secret. */
-function codePoint(character: string): string {
+function describeCodePoint(character: string): string {
   return `the character U+${(character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')}`
 }
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { loadConfiguration } from './load.ts'
 import { showConfiguration } from './show.ts'
-import { STRIP, TEST_REGISTRIES } from './testing/registries.ts'
+import { POWER_STRIP_YAML, TEST_REGISTRIES } from './testing/registries.ts'
 
 const load = (text: string, env = {}) => {
   const loaded = loadConfiguration({ file: '/etc/c.yaml', text, env }, TEST_REGISTRIES)
@@ -11,7 +11,7 @@ const load = (text: string, env = {}) => {
 
 it('the output of config show loads to the same configuration', () => {
   const text = `stateDirectory: state
-${STRIP}hosts:
+${POWER_STRIP_YAML}hosts:
   - &a { name: a, address: 10.0.0.1, probes: &p [icmp, { tcp: { port: 22 } }], power: [{ device: strip, outlet: 0 }] }
   - { name: b, address: 10.0.0.2, probes: *p }
 `

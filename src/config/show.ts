@@ -1,7 +1,7 @@
 import { Document, isCollection, isMap, isScalar, isSeq, type Node, visit } from 'yaml'
 import { isRecord } from '../core/json.ts'
 import type { Configuration } from './configuration.ts'
-import { alternatives, configurationJsonSchema, type JsonSchema } from './json-schema.ts'
+import { configurationJsonSchema, type JsonSchema, matchingAlternatives } from './json-schema.ts'
 import type { RawConfiguration } from './load.ts'
 import type { Path } from './path.ts'
 import type { Registries } from './registry.ts'
@@ -60,19 +60,19 @@ export type DataWithDefaults = {
 function fillDefaults(configuration: Configuration, written: RawConfiguration, schema: JsonSchema): DataWithDefaults {
   const remarks: { path: Path; remark: string }[] = []
   const walk = (value: unknown, described: JsonSchema, path: Path): unknown => {
-    const variable = written.origins.exactly(path)
+    const variable = written.origins.variableAtExactPath(path)
     if (variable !== undefined) remarks.push({ path, remark: `from ${variable}` })
     const items = described.items
     if (Array.isArray(value)) return value.map((item, index) => (items ? walk(item, items, [...path, index]) : item))
     if (!isRecord(value)) return value
-    const fitting = alternatives(described, value)
+    const fitting = matchingAlternatives(described, value)
     const properties = fitting.length === 1 ? (fitting[0]?.properties ?? {}) : {}
     const full: Record<string, unknown> = {}
     for (const key of keysInOrder(value, properties, path)) {
       const known = Object.hasOwn(properties, key) ? properties[key] : undefined
       const at = [...path, key]
       if (Object.hasOwn(value, key)) full[key] = known === undefined ? value[key] : walk(value[key], known, at)
-      else if (known !== undefined && !isEmpty(known)) {
+      else if (known !== undefined && !hasEmptyDefault(known)) {
         const value = byDefault(known, at)
         // A section that contains only empty lists is omitted.
         if (!isRecord(value) || Object.keys(value).length > 0) full[key] = value
@@ -86,7 +86,7 @@ function fillDefaults(configuration: Configuration, written: RawConfiguration, s
     return described.default
   }
   const data = walk(written.data, schema, []) as Record<string, unknown>
-  addComputed(data, configuration, remarks)
+  addComputedDefaults(data, configuration, remarks)
   return { data, remarks }
 }
 
@@ -100,14 +100,14 @@ function keysInOrder(value: Record<string, unknown>, properties: Record<string, 
 }
 
 /** Reports whether a key's default is missing or empty. A section that has its own keys is never considered empty. */
-function isEmpty(schema: JsonSchema): boolean {
+function hasEmptyDefault(schema: JsonSchema): boolean {
   if (schema.default === undefined) return true
   if (Array.isArray(schema.default)) return schema.default.length === 0
   return isRecord(schema.default) && Object.keys(schema.default).length === 0 && schema.properties === undefined
 }
 
 /** Adds the defaults that depend on other values, which the schema cannot express. */
-function addComputed(
+function addComputedDefaults(
   data: Record<string, unknown>,
   { recovery, stateDirectory, pair, http }: Configuration,
   remarks: { path: Path; remark: string }[],

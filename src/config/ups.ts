@@ -1,7 +1,7 @@
 import type { UpsPolicy } from '../core/state/ups-policy.ts'
 import { exactly } from './exactly.ts'
 import type { ParsedFile } from './schema/configuration.ts'
-import { stage } from './schema/ups.ts'
+import { stageSchema } from './schema/ups.ts'
 
 export type UpsConfiguration = Readonly<NonNullable<ReturnType<typeof resolveUps>>>
 
@@ -31,7 +31,7 @@ function defaultStages(fed: ParsedFile['ups']['hosts'], primary: readonly string
     { name: 'last', after: '15m', hosts: last },
   ]
     .filter(({ hosts }) => hosts.length > 0)
-    .map((written) => stage.parse(written))
+    .map((written) => stageSchema.parse(written))
 }
 
 /** Derives the default shutdown and start methods from what the host has: an API, SSH or an outlet. */

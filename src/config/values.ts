@@ -3,11 +3,11 @@ import { z } from 'zod'
 import { Secret, type SecretForm } from './secret.ts'
 
 const UNIT_MS: Record<string, number> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }
-const DURATION = /^(?:\d+(?:\.\d+)?(?:ms|s|m|h|d))+$/
+const DURATION_PATTERN = /^(?:\d+(?:\.\d+)?(?:ms|s|m|h|d))+$/
 
 /** Parses a duration such as `90s`, `10m` or `1h30m` into milliseconds. Returns undefined if it is invalid. */
 export function parseDuration(text: string): number | undefined {
-  if (!DURATION.test(text)) return undefined
+  if (!DURATION_PATTERN.test(text)) return undefined
   let total = 0
   for (const [, amount, unit] of text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h|d)/g)) {
     total += Number(amount) * (UNIT_MS[unit as string] as number)
@@ -38,7 +38,7 @@ const TEN_YEARS_MS = 3650 * 86_400_000
 export const duration = (minMs = 0, maxMs = TEN_YEARS_MS) =>
   z
     .string({ error: DURATION_EXPECTED })
-    .regex(DURATION, DURATION_EXPECTED)
+    .regex(DURATION_PATTERN, DURATION_EXPECTED)
     .transform((text) => parseDuration(text) as number)
     .refine((ms) => ms >= minMs, `at least ${formatDuration(minMs)} is expected`)
     .refine((ms) => ms <= maxMs, `at most ${formatDuration(maxMs)} is expected`)
@@ -50,7 +50,7 @@ export const SECRET_EXPECTED = 'a secret is given as { env: NAME } or { file: PA
  * Matches the environment variable names that containers accept. Any other text is probably the secret itself, entered
  * by mistake.
  */
-const VARIABLE = /^[A-Za-z_.-][\w.-]*$/
+const VARIABLE_NAME_PATTERN = /^[A-Za-z_.-][\w.-]*$/
 export const VARIABLE_EXPECTED = 'the name of an environment variable is expected, never the value itself'
 
 /**
@@ -61,7 +61,7 @@ export const secret = (form: SecretForm = 'text') =>
   z
     .union(
       [
-        z.strictObject({ env: z.string().regex(VARIABLE, VARIABLE_EXPECTED) }),
+        z.strictObject({ env: z.string().regex(VARIABLE_NAME_PATTERN, VARIABLE_EXPECTED) }),
         z.strictObject({ file: z.string().min(1) }),
       ],
       {
@@ -103,11 +103,11 @@ export const port = () => z.int().min(1).max(65_535)
 /** The start of the error message for an invalid address. */
 export const ADDRESS_EXPECTED_PREFIX = 'a host name or an IP address is expected'
 const ADDRESS_EXPECTED = `${ADDRESS_EXPECTED_PREFIX}, without scheme and port`
-const HOST_NAME = /^(?=.{1,253}$)[A-Za-z0-9](?:[A-Za-z0-9_-]{0,62})(?:\.[A-Za-z0-9_-]{1,63})*\.?$/
+const HOST_NAME_PATTERN = /^(?=.{1,253}$)[A-Za-z0-9](?:[A-Za-z0-9_-]{0,62})(?:\.[A-Za-z0-9_-]{1,63})*\.?$/
 
 /** Reports whether `text` is an IP address or a host name. A mistyped address such as `192.168.1.300` is neither. */
 export function isNetworkAddress(text: string): boolean {
-  return isIP(text) !== 0 || (HOST_NAME.test(text) && !/^[\d.]+$/.test(text))
+  return isIP(text) !== 0 || (HOST_NAME_PATTERN.test(text) && !/^[\d.]+$/.test(text))
 }
 
 /** `init` writes this placeholder for addresses that it does not know. */

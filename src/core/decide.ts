@@ -1,11 +1,11 @@
-import { announce } from './alerts/own/announce.ts'
-import { discardEvidenceAfterStall, freshEvidence, observeProbed, observeRound } from './evidence/observe.ts'
+import { updateBuiltInAlerts } from './alerts/own/announce.ts'
+import { discardEvidenceAfterStall, freshEvidence, observeRound, recordExtraProbeResults } from './evidence/observe.ts'
 import { advanceOperations } from './operations/advance.ts'
-import { observeForOperations } from './operations/mapping.ts'
+import { applyProbesToOperations } from './operations/mapping.ts'
 import { handleCommandResult } from './operations/results.ts'
-import { handleOrder } from './orders/take-order.ts'
+import { handleOperatorRequest } from './orders/take-order.ts'
 import { count } from './phrase.ts'
-import { arbitrate } from './power/arbiter.ts'
+import { arbitratePowerRequests } from './power/arbiter.ts'
 import { reportOutletConflicts } from './power/outlet-conflicts.ts'
 import { observeDevice, observeDeviceFailure } from './power/outlets.ts'
 import { expireRequests } from './power/requests.ts'
@@ -13,11 +13,11 @@ import { recover } from './recovery/recover.ts'
 import { handleLateBreadcrumbs, prepareToStop, resumeAfterRestart } from './restart.ts'
 import { Draft } from './state/draft.ts'
 import { feedsOf, metaOf, roundOf } from './state/initial.ts'
-import type { Decision, Feeds, Input, State } from './state/types.ts'
+import type { ClusterFeeds, Decision, Input, State } from './state/types.ts'
 import type { At } from './time.ts'
 import { recordUpsReadings } from './ups/battery/units.ts'
 import { withLastRunning } from './ups/guests/progress.ts'
-import { stepPower } from './ups/step.ts'
+import { stepPowerFailurePlan } from './ups/step.ts'
 
 /** A step of the decision that the caller injects, so that its code is loaded only if the feature is configured. */
 export type DecisionStep = (draft: Draft, input: Input) => void
@@ -30,15 +30,15 @@ export function decide(state: State, input: Input, now: At, stepUpdates?: Decisi
   const draft = new Draft(state, now)
   if (input.kind !== 'started') discardEvidenceAfterStall(draft)
   observe(draft, input)
-  if (!roundOf(draft.state).stopping) stepPower(draft, input)
+  if (!roundOf(draft.state).stopping) stepPowerFailurePlan(draft, input)
   stepUpdates?.(draft, input)
   expireRequests(draft)
   if (!roundOf(draft.state).stopping) {
     recover(draft)
-    arbitrate(draft)
+    arbitratePowerRequests(draft)
   }
   advanceOperations(draft, state.intents)
-  announce(draft, state, input)
+  updateBuiltInAlerts(draft, state, input)
   return draft.decision()
 }
 
@@ -54,12 +54,12 @@ export function observe(draft: Draft, input: Input): void {
     case 'round': {
       const answers = Map.groupBy(freshEvidence(draft, input.evidence), ({ host }) => host)
       observeRound(draft, input.round, answers)
-      return observeForOperations(draft, answers)
+      return applyProbesToOperations(draft, answers)
     }
     case 'probed': {
       const byHost = Map.groupBy(freshEvidence(draft, input.evidence), ({ host }) => host)
-      observeProbed(draft, byHost)
-      return observeForOperations(draft, byHost)
+      recordExtraProbeResults(draft, byHost)
+      return applyProbesToOperations(draft, byHost)
     }
     case 'device-read':
       return observeDevice(draft, input)
@@ -71,7 +71,7 @@ export function observe(draft: Draft, input: Input): void {
     case 'command-result':
       return handleCommandResult(draft, input.command, input.result)
     case 'operator':
-      return handleOrder(draft, input.order)
+      return handleOperatorRequest(draft, input.order)
     case 'fed':
       return recordFeeds(draft, input.feeds)
     case 'ups-read':
@@ -97,7 +97,7 @@ export function observe(draft: Draft, input: Input): void {
     case 'update-order':
     case 'update-observation':
     case 'action-result':
-    // This input is handled by `decidePaired`.
+    // This input is handled by `decideWithMultipleInstances`.
     case 'pair':
     case 'wake':
       return
@@ -108,7 +108,7 @@ export function observe(draft: Draft, input: Input): void {
  * Stores the latest cluster views. The cluster size is persisted, because after a restart a dead single node cannot
  * report that it has no peers.
  */
-function recordFeeds(draft: Draft, feeds: Feeds): void {
+function recordFeeds(draft: Draft, feeds: ClusterFeeds): void {
   const before = feedsOf(draft.state).peers
   const dated = Object.entries(feeds.peers).map(([cluster, view]) => {
     if (view.storageTrouble === undefined) return [cluster, view]

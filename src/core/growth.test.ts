@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { POLICY } from '../../test/faces/situation.ts'
 import { DEFAULT_HOST } from '../config/testing/defaults.ts'
 import { decide } from './decide.ts'
-import { planSituation } from './plan/plan.ts'
+import { previewNextDecision } from './plan/plan.ts'
 import { SITUATION_FORMAT, SITUATION_VERSION } from './plan/situation.ts'
 import { apply } from './state/apply.ts'
 import type { Evidence } from './state/features/evidence.ts'
@@ -115,7 +115,7 @@ test.each<[string, (site: Site) => number]>([
     'is planned for offline',
     ({ counter, state, nowMs }) =>
       counter.during(() => {
-        planSituation({ format: SITUATION_FORMAT, version: SITUATION_VERSION, at: at(nowMs), state })
+        previewNextDecision({ format: SITUATION_FORMAT, version: SITUATION_VERSION, at: at(nowMs), state })
       }),
   ],
 ])('a site whose hosts are all dead %s with linear rather than quadratic work', (_, work) => {

@@ -2,26 +2,26 @@ import { slowestCommandMsOf } from './operations/command.ts'
 import { startTurningOn } from './operations/turning-off.ts'
 import { durationText } from './phrase.ts'
 import { reportOutletConflicts } from './power/outlet-conflicts.ts'
-import { deviceOf, hostsOn } from './power/outlets.ts'
+import { deviceOf, hostsOnOutlet } from './power/outlets.ts'
 import { endRequest } from './power/requests.ts'
-import { currentHost, liveRun } from './queries/live-update.ts'
-import { liveOutage } from './queries/supply.ts'
+import { activeUpdateRun, currentHost } from './queries/live-update.ts'
+import { activePowerOutage } from './queries/supply.ts'
 import { migrateProvenOutlets } from './recovery/verification.ts'
 import type { Draft } from './state/draft.ts'
-import { type Leg, OPERATION_NAMES, outletKey, type PowerOperation } from './state/features/power.ts'
+import { OPERATION_NAMES, type OutletProgress, outletKey, type PowerOperation } from './state/features/power.ts'
 import { metaOf, roundOf } from './state/initial.ts'
 import type { FoundBreadcrumb, Input, State } from './state/types.ts'
 import { elapsedMs, later } from './time.ts'
 
-type Started = Extract<Input, { kind: 'started' }>
+type StartedInput = Extract<Input, { kind: 'started' }>
 
 /**
  * Resumes the work of an earlier process. Its commands are discarded, and outlets that it turned off will be turned on.
  */
-export function resumeAfterRestart(draft: Draft, { breadcrumbs, storeLost, unreadBreadcrumbs }: Started): void {
+export function resumeAfterRestart(draft: Draft, { breadcrumbs, storeLost, unreadBreadcrumbs }: StartedInput): void {
   const { epoch } = metaOf(draft.state)
   draft.putMeta({ epoch: epoch + 1, ...(storeLost === undefined ? {} : { forcedDryRun: storeLost }) })
-  noteBoot(draft)
+  recordMachineBoot(draft)
   const open = Object.values(draft.state.intents)
   draft.report(
     'watchdog-started',
@@ -39,7 +39,7 @@ export function resumeAfterRestart(draft: Draft, { breadcrumbs, storeLost, unrea
 }
 
 /** Records a reboot of the watchdog's machine. The monotonic clock counts from boot, which gives the boot time. */
-function noteBoot(draft: Draft): void {
+function recordMachineBoot(draft: Draft): void {
   const { now } = draft
   const { lastBootId } = metaOf(draft.state)
   if (lastBootId === now.bootId) return
@@ -67,12 +67,12 @@ export function handleLateBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundB
 }
 
 function describeUnfinishedWork(state: State, open: readonly PowerOperation[]): string {
-  const run = liveRun(state)
+  const run = activeUpdateRun(state)
   const updated = run && currentHost(run)
   const work = [
     ...open.map(({ kind, target }) => `the ${OPERATION_NAMES[kind]} of ${target}`),
     ...(updated === undefined ? [] : [`the update of ${updated.host} (${run?.paused ? 'paused' : updated.step})`]),
-    ...(liveOutage(state) === undefined ? [] : ['a power failure']),
+    ...(activePowerOutage(state) === undefined ? [] : ['a power failure']),
   ]
   return work.length === 0 ? 'with no unfinished work' : `taking over ${work.join(', ')}`
 }
@@ -88,7 +88,7 @@ function resumeOperation(draft: Draft, operation: PowerOperation): void {
     if (operation.kind === 'cycle') endRequest(draft, operation.claim.id)
     return
   }
-  const legs = operation.legs.map((leg): Leg => {
+  const legs = operation.legs.map((leg): OutletProgress => {
     // A command that was in flight may still take effect, so the outlet is read first.
     const out = leg.step === 'turning-off' || leg.command !== undefined
     const mayLand = out && leg.offCommittedAt !== undefined
@@ -176,7 +176,7 @@ function restoreFromBreadcrumb(draft: Draft, crumb: FoundBreadcrumb): void {
     }
     draft.put('pins', crumb.device, pin)
   }
-  const leg: Leg = {
+  const leg: OutletProgress = {
     ref,
     step: 'turning-on',
     attempts: 0,
@@ -187,7 +187,7 @@ function restoreFromBreadcrumb(draft: Draft, crumb: FoundBreadcrumb): void {
   }
   draft.put('intents', crumb.intent, {
     id: crumb.intent,
-    target: known?.target ?? hostsOn(draft.state, ref)[0]?.name ?? `outlet:${key}`,
+    target: known?.target ?? hostsOnOutlet(draft.state, ref)[0]?.name ?? `outlet:${key}`,
     kind: 'cycle',
     purpose: 'recovery',
     reason: crumb.reason,

@@ -4,7 +4,7 @@
  * languages and emoji need: joiners (Persian, Indic scripts), the soft hyphen, and the number signs of Arabic and
  * Syriac.
  */
-const HIDDEN =
+const INVISIBLE_CHARACTERS =
   /(?![\n\t\u00ad\u0600-\u0605\u06dd\u070f\u0890\u0891\u08e2\u{110bd}\u{110cd}]|\u200c|\u200d)[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu
 
 /**
@@ -12,11 +12,11 @@ const HIDDEN =
  * still parses to the same value.
  */
 export function escapeInvisible(text: string): string {
-  return text.replace(HIDDEN, escaped)
+  return text.replace(INVISIBLE_CHARACTERS, escapeCharacter)
 }
 
 /** Escapes one character. Code points above U+FFFF become a surrogate pair, as in JSON. */
-function escaped(character: string): string {
+function escapeCharacter(character: string): string {
   const units = Array.from({ length: character.length }, (_, index) => character.charCodeAt(index))
   return units.map((unit) => `\\u${unit.toString(16).padStart(4, '0')}`).join('')
 }

@@ -2,7 +2,7 @@ import type { DevicePoll } from '../core/state/types.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { DeviceQueues } from './device-queues.ts'
 import type { Engine } from './engine.ts'
-import { feedingOutlets } from './unlisted-outlets.ts'
+import { outletsPoweringHosts } from './unlisted-outlets.ts'
 
 /** After processing check results, the loop pauses for this multiple of the time that the processing took. */
 const PAUSE_FACTOR = 20
@@ -12,10 +12,10 @@ export class DeviceChecks {
   readonly #engine: Engine
   readonly #clock: Clock
   readonly #queues: DeviceQueues
-  readonly #hasPendingOn: (device: string) => boolean
+  readonly #hasPendingPowerOn: (device: string) => boolean
   readonly #closing = new AbortController()
-  #found: DevicePoll[] = []
-  #isFeeding = false
+  #pendingResults: DevicePoll[] = []
+  #isSubmitting = false
 
   /**
    * `isOwed` reports whether the watchdog may have left an outlet of the device off without a power operation recording
@@ -23,7 +23,7 @@ export class DeviceChecks {
    */
   constructor(engine: Engine, clock: Clock, queues: DeviceQueues, isOwed: (device: string) => boolean = () => false) {
     this.#engine = engine
-    this.#hasPendingOn = isOwed
+    this.#hasPendingPowerOn = isOwed
     this.#clock = clock
     this.#queues = queues
   }
@@ -42,36 +42,36 @@ export class DeviceChecks {
 
   /** Checks one device, unless a power operation is using it. The operation's own commands reveal its state. */
   async #check(device: string): Promise<void> {
-    if (this.#hasPendingOn(device) || this.#inUse(device)) return
-    const look = await this.#queues.look(device, feedingOutlets(this.#engine.state.policy, device))
+    if (this.#hasPendingPowerOn(device) || this.#inUse(device)) return
+    const look = await this.#queues.look(device, outletsPoweringHosts(this.#engine.state.policy, device))
     if (this.#closing.signal.aborted || (!look.ok && look.code === 'aborted')) return
     if (look.ok) {
       const { identity, readings, areAll } = look
-      this.#found.push({ kind: 'device-read', device, identity, readings, areAll })
+      this.#pendingResults.push({ kind: 'device-read', device, identity, readings, areAll })
     } else {
-      this.#found.push({ kind: 'device-failed', device, code: look.code, sentence: look.sentence })
+      this.#pendingResults.push({ kind: 'device-failed', device, code: look.code, sentence: look.sentence })
     }
-    await this.#feedResults()
+    await this.#submitResults()
   }
 
   /**
    * Passes the results to the engine. With thousands of hosts a decision is slow and devices respond one by one, so the
    * results that arrive during the pause after one decision are batched into the next.
    */
-  async #feedResults(): Promise<void> {
-    if (this.#isFeeding) return
-    this.#isFeeding = true
+  async #submitResults(): Promise<void> {
+    if (this.#isSubmitting) return
+    this.#isSubmitting = true
     try {
-      while (this.#found.length > 0 && !this.#closing.signal.aborted) {
-        const looks = this.#found
-        this.#found = []
+      while (this.#pendingResults.length > 0 && !this.#closing.signal.aborted) {
+        const looks = this.#pendingResults
+        this.#pendingResults = []
         const begunMs = this.#clock.now().monoMs
         this.#engine.feed({ kind: 'devices-looked-at', looks })
         const tookMs = this.#clock.now().monoMs - begunMs
         if (tookMs > 0) await this.#clock.sleep(tookMs * PAUSE_FACTOR, this.#closing.signal)
       }
     } finally {
-      this.#isFeeding = false
+      this.#isSubmitting = false
     }
   }
 

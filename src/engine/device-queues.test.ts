@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { Command, CommandOp } from '../core/state/features/power.ts'
 import { later } from '../core/time.ts'
-import { CALL_LIMIT_MS, DeviceQueues } from './device-queues.ts'
+import { CALL_TIMEOUT_MS, DeviceQueues } from './device-queues.ts'
 import { type CallLog, FakeDevice, untilAborted } from './testing/fakes.ts'
 import { ManualClock } from './testing/manual-clock.ts'
 
@@ -110,7 +110,7 @@ describe('commands', () => {
     hold.resolve(undefined)
     await read
     expect(await off).toMatchObject({ outcome: 'ok' })
-    expect(device.offWithinMs).toBe(2_000)
+    expect(device.lastPowerOffDeadlineMs).toBe(2_000)
   })
 
   test('an OFF in flight is aborted once it is unwanted, but an ON never is', async () => {
@@ -119,11 +119,11 @@ describe('commands', () => {
     let wanted = true
     const off = queues.run(command('off'), () => wanted)
     await clock.settle()
-    queues.abortUnwantedOffs()
+    queues.abortUnwantedPowerOffs()
     await clock.settle()
     expect(diary).toEqual(['off'])
     wanted = false
-    queues.abortUnwantedOffs()
+    queues.abortUnwantedPowerOffs()
     expect(await off).toMatchObject({ code: 'aborted' })
     expect(await run('on', false)).toMatchObject({ outcome: 'ok' })
   })
@@ -204,7 +204,7 @@ test('a call that never ends times out as ambiguous and does not block an ON for
   await clock.settle()
   device.before = async () => undefined
   const on = run('on')
-  await clock.pass(CALL_LIMIT_MS)
+  await clock.pass(CALL_TIMEOUT_MS)
   expect(await off).toMatchObject({ outcome: 'ambiguous', code: 'driver-failed' })
   expect(await on).toMatchObject({ outcome: 'ok', reading: { state: 'on' } })
 })
@@ -212,6 +212,6 @@ test('a call that never ends times out as ambiguous and does not block an ON for
 test('a device check that never ends times out as failed', async () => {
   const { clock, queues } = withHungDriver()
   const look = queues.look('strip')
-  await clock.pass(CALL_LIMIT_MS)
+  await clock.pass(CALL_TIMEOUT_MS)
   expect(await look).toMatchObject({ ok: false, code: 'driver-failed' })
 })

@@ -3,7 +3,7 @@ import { type CodedFailure, failure, type Result } from '../core/result.ts'
 import type { Command, CommandResult, Reading } from '../core/state/features/power.ts'
 import type { At } from '../core/time.ts'
 import type { Clock } from '../ports/clock.ts'
-import type { Permit } from '../ports/pair.ts'
+import type { LeaderPermit } from '../ports/pair.ts'
 import {
   type DeviceError,
   type DeviceOutcome,
@@ -11,7 +11,7 @@ import {
   type OutletReading,
   type PowerDevice,
 } from '../ports/power-device.ts'
-import { withUnlisted } from './unlisted-outlets.ts'
+import { withUnlistedOutlets } from './unlisted-outlets.ts'
 
 /** The result of checking a whole device. */
 export type DeviceCheckResult = Result<
@@ -25,7 +25,7 @@ export type DeviceCheckResult = Result<
 >
 
 /** A last-resort timeout. Drivers time out much earlier, but a stuck one must not block a power-on command forever. */
-export const CALL_LIMIT_MS = 900_000
+export const CALL_TIMEOUT_MS = 900_000
 const DRIVER_FAILED = 'driver-failed'
 
 /**
@@ -38,7 +38,7 @@ export class DeviceQueues {
   readonly #queueTails = new Map<string, Promise<unknown>>()
   readonly #runningChecks = new Map<string, AbortController>()
   /** The power-off commands that are in flight. */
-  readonly #offsInFlight = new Set<{ readonly isWanted: () => boolean; readonly end: AbortController }>()
+  readonly #powerOffsInFlight = new Set<{ readonly isWanted: () => boolean; readonly end: AbortController }>()
   readonly #commands = new Set<Promise<unknown>>()
   readonly #closing = new AbortController()
 
@@ -55,7 +55,7 @@ export class DeviceQueues {
    * Runs one command and returns its result. `permit` is called when the command reaches the front of the queue. Never
    * rejects.
    */
-  run(command: Command, isWanted: () => boolean, permit?: () => Promise<Permit>): Promise<CommandResult> {
+  run(command: Command, isWanted: () => boolean, permit?: () => Promise<LeaderPermit>): Promise<CommandResult> {
     const device = this.#devices.get(command.ref.device)
     if (device === undefined) {
       const sentence = `The power device ${command.ref.device} is not configured.`
@@ -70,11 +70,11 @@ export class DeviceQueues {
         const sentence = 'The command was dropped because it could not be sent in time.'
         return { outcome: 'not-sent', code: 'expired', sentence }
       }
-      return this.#carryOut(device, command, isWanted)
+      return this.#executeCommand(device, command, isWanted)
     })
     // A driver that throws has an internal error, but the command may still have been sent.
     const result = mine.catch((error: unknown): CommandResult => {
-      return { outcome: 'ambiguous', code: DRIVER_FAILED, sentence: driverFailed(device.name, error) }
+      return { outcome: 'ambiguous', code: DRIVER_FAILED, sentence: describeDriverError(device.name, error) }
     })
     this.#commands.add(result)
     return result.finally(() => this.#commands.delete(result))
@@ -93,8 +93,8 @@ export class DeviceQueues {
    * Aborts every power-off command in flight that is no longer wanted. With a fence agent, one can take a minute to
    * take effect.
    */
-  abortUnwantedOffs(): void {
-    for (const off of this.#offsInFlight) if (!off.isWanted()) off.end.abort()
+  abortUnwantedPowerOffs(): void {
+    for (const off of this.#powerOffsInFlight) if (!off.isWanted()) off.end.abort()
   }
 
   /**
@@ -109,14 +109,16 @@ export class DeviceQueues {
 
   async #turnOff(device: PowerDevice, command: Command, isWanted: () => boolean): Promise<CommandResult> {
     const off = { isWanted, end: new AbortController() }
-    this.#offsInFlight.add(off)
+    this.#powerOffsInFlight.add(off)
     if (this.#closing.signal.aborted) off.end.abort()
     // Convert to real time, because devices do not follow the simulator's accelerated clock.
     const withinMs = Math.min(OFF_SEND_DEADLINE_MS, this.#timeLeftMs(command) / this.#clock.pace)
     try {
-      return this.#reading(await device.turnOff(command.ref.outlet, off.end.signal, withinMs, command.armSeconds))
+      return this.#toCommandResult(
+        await device.turnOff(command.ref.outlet, off.end.signal, withinMs, command.armSeconds),
+      )
     } finally {
-      this.#offsInFlight.delete(off)
+      this.#powerOffsInFlight.delete(off)
     }
   }
 
@@ -130,7 +132,7 @@ export class DeviceQueues {
     if (this.#closing.signal.aborted) cancel.abort()
     this.#runningChecks.set(name, cancel)
     return this.#queue(name, () => this.#readDevice(device, wanted, cancel.signal))
-      .catch((error: unknown): DeviceCheckResult => failure(DRIVER_FAILED, driverFailed(name, error)))
+      .catch((error: unknown): DeviceCheckResult => failure(DRIVER_FAILED, describeDriverError(name, error)))
       .finally(() => {
         if (this.#runningChecks.get(name) === cancel) this.#runningChecks.delete(name)
       })
@@ -141,7 +143,7 @@ export class DeviceQueues {
     if (!identity.ok) return failedCheck(identity.error)
     const all = await device.readAll(signal)
     if (!all.ok) return failedCheck(all.error)
-    const outlets = await withUnlisted(device, all.value, wanted, signal)
+    const outlets = await withUnlistedOutlets(device, all.value, wanted, signal)
     if (signal.aborted && outlets !== all.value) return failure('aborted', 'The check was cancelled.')
     const at = this.#clock.now()
     const readings: Record<string, Reading> = {}
@@ -164,7 +166,7 @@ export class DeviceQueues {
   async close(): Promise<void> {
     this.#closing.abort()
     for (const look of this.#runningChecks.values()) look.abort()
-    for (const off of this.#offsInFlight) off.end.abort()
+    for (const off of this.#powerOffsInFlight) off.end.abort()
     await Promise.all(this.#queueTails.values())
     await Promise.all([...this.#devices.values()].map((device) => device.close()))
   }
@@ -182,24 +184,24 @@ export class DeviceQueues {
 
   async #withTimeout<T>(job: () => Promise<T>): Promise<T> {
     const ended = new AbortController()
-    const overdue = this.#clock.sleep(CALL_LIMIT_MS * this.#clock.pace, ended.signal).then((): never => {
+    const overdue = this.#clock.sleep(CALL_TIMEOUT_MS * this.#clock.pace, ended.signal).then((): never => {
       throw new TypeError('the call timed out')
     })
     return Promise.race([job(), overdue]).finally(() => ended.abort())
   }
 
-  async #carryOut(device: PowerDevice, command: Command, isWanted: () => boolean): Promise<CommandResult> {
+  async #executeCommand(device: PowerDevice, command: Command, isWanted: () => boolean): Promise<CommandResult> {
     const { outlet } = command.ref
     const signal = this.#closing.signal
     switch (command.op) {
       case 'identify':
         return this.#identify(device, outlet, signal)
       case 'read':
-        return this.#reading(await device.read(outlet, signal))
+        return this.#toCommandResult(await device.read(outlet, signal))
       case 'off':
         return this.#turnOff(device, command, isWanted)
       case 'on':
-        return this.#reading(await device.turnOn(outlet, signal))
+        return this.#toCommandResult(await device.turnOn(outlet, signal))
       case 'arm':
         return timerResult(await device.arm?.(outlet, command.armSeconds ?? 0, signal))
       case 'disarm':
@@ -219,13 +221,13 @@ export class DeviceQueues {
     return { outcome: 'ok', identity: { deviceId, model }, reading: readingOf(read.value, this.#clock.now()) }
   }
 
-  #reading(outcome: DeviceOutcome<OutletReading>): CommandResult {
+  #toCommandResult(outcome: DeviceOutcome<OutletReading>): CommandResult {
     if (!outcome.ok) return resultOf(outcome.error)
     return { outcome: 'ok', reading: readingOf(outcome.value, this.#clock.now()) }
   }
 }
 
-function driverFailed(device: string, error: unknown): string {
+function describeDriverError(device: string, error: unknown): string {
   return `The driver of ${device} failed: ${error instanceof Error ? error.message : String(error)}`
 }
 

@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, test } from 'vitest'
 import type { AlertUpdate, InboxItem } from '../core/alert-catalog/types.ts'
-import { row } from '../core/node-watchdog/testing/observations.ts'
+import { disarmRowFixture } from '../core/node-watchdog/testing/observations.ts'
 import type { Evidence } from '../core/state/features/evidence.ts'
 import type { Command } from '../core/state/features/power.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../core/state/initial.ts'
-import type { Change, Event, FoundBreadcrumb, Order, ServiceChange } from '../core/state/types.ts'
+import type { Change, Event, FoundBreadcrumb, OperatorRequest, ServiceChange } from '../core/state/types.ts'
 import { later } from '../core/time.ts'
 import { DeviceQueues } from './device-queues.ts'
 import { Engine } from './engine.ts'
@@ -13,7 +13,7 @@ import {
   FakeBreadcrumbs,
   FakeDevice,
   FakeJournal,
-  FakeProbing,
+  FakeProber,
   POLICY,
   untilAborted,
 } from './testing/fakes.ts'
@@ -31,7 +31,7 @@ function setUp(policy = POLICY) {
   const clock = new ManualClock()
   const journal = new FakeJournal(diary)
   const breadcrumbs = new FakeBreadcrumbs(diary)
-  const probing = new FakeProbing(clock)
+  const probing = new FakeProber(clock)
   const device = new FakeDevice(diary)
   const queues = new DeviceQueues([device], clock)
   const events: Event[] = []
@@ -143,7 +143,7 @@ describe('switching off', () => {
 
   test('no OFF is sent if the breadcrumb cannot be written', async () => {
     const bench = await watching()
-    bench.breadcrumbs.puts = () => FULL
+    bench.breadcrumbs.putResult = () => FULL
     await dies(bench)
     await pass(bench, 120_000)
     expect(bench.diary).toContain('breadcrumb failed')
@@ -187,11 +187,11 @@ describe('switching on', () => {
   test('removing a breadcrumb is retried if it fails', async () => {
     const bench = await watching()
     await dies(bench)
-    bench.breadcrumbs.removes = () => FULL
+    bench.breadcrumbs.removeResult = () => FULL
     await pass(bench, HOLD + 120_000)
     expect(bench.device.state).toBe('on')
     expect(bench.breadcrumbs.files.size).toBe(1)
-    bench.breadcrumbs.removes = () => ({ ok: true })
+    bench.breadcrumbs.removeResult = () => ({ ok: true })
     await pass(bench, 30_000)
     expect(bench.breadcrumbs.files.size).toBe(0)
   })
@@ -274,7 +274,7 @@ function setUpWithoutAlertPath() {
   const clock = new ManualClock()
   const journal = new FakeJournal([])
   const state = initialState(EMPTY_SNAPSHOT, POLICY, clock.now())
-  const parts = { clock, journal, state, breadcrumbs: new FakeBreadcrumbs([]), probing: new FakeProbing(clock) }
+  const parts = { clock, journal, state, breadcrumbs: new FakeBreadcrumbs([]), probing: new FakeProber(clock) }
   const engine = new Engine({ ...parts, queues: new DeviceQueues([], clock), onEvents: () => undefined })
   engines.push(engine)
   return { engine, journal }
@@ -283,19 +283,29 @@ function setUpWithoutAlertPath() {
 describe('orders', () => {
   const by = 'test'
   const reason = 'a test'
-  const orders: Order[] = [
-    ...(['pve1', 'outlet:strip/0', 'nobody', 'outlet:gone/7', '*', ''] as const).flatMap((target): Order[] => [
-      ...(['on', 'off', 'cycle'] as const).map(
-        (goal): Order => ({ by, order: 'switch', target, goal, reason, protected: false, untilMs: 'release' }),
-      ),
-      { by, order: 'switch', target, goal: 'cycle', reason, protected: true, verify: true },
-      { by, order: 'pause', target, reason },
-      { by, order: 'resume', target },
-      { by, order: 'maintenance', host: target, forMs: 60_000, reason },
-      { by, order: 'maintenance-end', host: target },
-      { by, order: 'clear-lockout', host: target },
-      { by, order: 'accept-device', device: target },
-    ]),
+  const orders: OperatorRequest[] = [
+    ...(['pve1', 'outlet:strip/0', 'nobody', 'outlet:gone/7', '*', ''] as const).flatMap(
+      (target): OperatorRequest[] => [
+        ...(['on', 'off', 'cycle'] as const).map(
+          (goal): OperatorRequest => ({
+            by,
+            order: 'switch',
+            target,
+            goal,
+            reason,
+            protected: false,
+            untilMs: 'release',
+          }),
+        ),
+        { by, order: 'switch', target, goal: 'cycle', reason, protected: true, verify: true },
+        { by, order: 'pause', target, reason },
+        { by, order: 'resume', target },
+        { by, order: 'maintenance', host: target, forMs: 60_000, reason },
+        { by, order: 'maintenance-end', host: target },
+        { by, order: 'clear-lockout', host: target },
+        { by, order: 'accept-device', device: target },
+      ],
+    ),
     { by, order: 'accept-device', device: 'strip' },
   ]
 
@@ -425,7 +435,7 @@ test('a slow OFF is aborted and the outlet switched on if the host recovers', as
 })
 
 describe('the rows of a service', () => {
-  const disarm = (value: ReturnType<typeof row> | undefined): ServiceChange => ({
+  const disarm = (value: ReturnType<typeof disarmRowFixture> | undefined): ServiceChange => ({
     collection: 'disarms',
     key: 'main/pve1',
     value,
@@ -435,16 +445,16 @@ describe('the rows of a service', () => {
 
   test('a row that was written is on disk and in the state until it is removed', async () => {
     const { engine, journal } = await watching()
-    expect(engine.write([disarm(row())])).toBe(true)
-    expect([stored(journal), engine.state.disarms]).toEqual([row(), { 'main/pve1': row() }])
+    expect(engine.write([disarm(disarmRowFixture())])).toBe(true)
+    expect([stored(journal), engine.state.disarms]).toEqual([disarmRowFixture(), { 'main/pve1': disarmRowFixture() }])
     expect(engine.write([disarm(undefined)])).toBe(true)
     expect([stored(journal), engine.state.disarms]).toEqual([undefined, {}])
   })
 
   test.each([
-    ['a new row', undefined, row()],
-    ['a changed row', row(), row({ forGood: true })],
-    ['a removal', row(), undefined],
+    ['a new row', undefined, disarmRowFixture()],
+    ['a changed row', disarmRowFixture(), disarmRowFixture({ forGood: true })],
+    ['a removal', disarmRowFixture(), undefined],
   ])('%s that the disk refused is not stored when the disk recovers', async (_, before, wanted) => {
     const { engine, journal } = await watching()
     engine.write([disarm(before)])
@@ -460,12 +470,12 @@ describe('the rows of a service', () => {
     const { engine, journal } = await watching()
     const written: boolean[] = []
     journal.refuses = () => {
-      written.push(engine.write([disarm(row())]))
+      written.push(engine.write([disarm(disarmRowFixture())]))
       return false
     }
     engine.feed({ kind: 'noted', code: 'node-watchdog-trouble', sentence: 'HA is busy.' })
     engine.close()
-    written.push(engine.write([disarm(row())]))
+    written.push(engine.write([disarm(disarmRowFixture())]))
     expect([written, engine.state.disarms]).toEqual([[false, false], {}])
   })
 })

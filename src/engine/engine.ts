@@ -8,14 +8,22 @@ import { type Command, type CommandResult, outletKey } from '../core/state/featu
 import type { UpdateAction, UpdateOrder } from '../core/state/features/updates.ts'
 import { roundOf } from '../core/state/initial.ts'
 import type { WakeOnLan } from '../core/state/policy.ts'
-import type { Effect, Event, FoundBreadcrumb, Input, Order, ServiceChange, State } from '../core/state/types.ts'
+import type {
+  Effect,
+  Event,
+  FoundBreadcrumb,
+  Input,
+  OperatorRequest,
+  ServiceChange,
+  State,
+} from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 import type { Actions } from '../ports/actions.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Breadcrumbs, Journal } from '../ports/journal.ts'
 import { type Leadership, NO_LONGER_LEADER, notReplicatedFailure } from '../ports/pair.ts'
 import type { HostProber } from '../ports/probe.ts'
-import type { OrderAnswer, UpdatesPart } from '../ports/updates.ts'
+import type { OrderAnswer, UpdatesModule } from '../ports/updates.ts'
 import type { DeviceQueues } from './device-queues.ts'
 import { StateKeeper } from './memory.ts'
 import { WakeTimer } from './wake-timer.ts'
@@ -28,7 +36,7 @@ export type EngineParts = {
   readonly queues: DeviceQueues
   readonly actions?: Pick<Actions, 'run'>
   /** Returns undefined until rolling updates are configured and loaded. */
-  readonly updates?: () => UpdatesPart | undefined
+  readonly updates?: () => UpdatesModule | undefined
   /** Sends one Wake-on-LAN packet. Never rejects. */
   readonly wakeOnLan?: (to: WakeOnLan) => Promise<Result> | undefined
   /** The leader election. Undefined on a standalone instance. */
@@ -51,28 +59,28 @@ const STORE_RETRY_MS = 5_000
  */
 export class Engine {
   readonly #parts: EngineParts
-  readonly #memory: StateKeeper
-  readonly #wake: WakeTimer
-  readonly #storeRetry: WakeTimer
-  readonly #inbox: Input[] = []
-  readonly #answers: ((answer: OrderAnswer) => void)[] = []
+  readonly #stateKeeper: StateKeeper
+  readonly #wakeTimer: WakeTimer
+  readonly #storeRetryTimer: WakeTimer
+  readonly #inputQueue: Input[] = []
+  readonly #answerCallbacks: ((answer: OrderAnswer) => void)[] = []
   readonly #closing = new AbortController()
   readonly #idleListeners = new Set<() => void>()
-  #probing: HostProber
+  #prober: HostProber
   #breadcrumbsToRemove: string[] = []
   #deciding = false
   #storeOk = true
 
   constructor(parts: EngineParts) {
     this.#parts = parts
-    this.#probing = parts.probing
-    this.#memory = new StateKeeper(parts.journal, parts.state)
-    this.#wake = new WakeTimer(parts.clock, () => this.feed({ kind: 'wake' }))
-    this.#storeRetry = new WakeTimer(parts.clock, () => this.#retryStore())
+    this.#prober = parts.probing
+    this.#stateKeeper = new StateKeeper(parts.journal, parts.state)
+    this.#wakeTimer = new WakeTimer(parts.clock, () => this.feed({ kind: 'wake' }))
+    this.#storeRetryTimer = new WakeTimer(parts.clock, () => this.#retryStore())
   }
 
   get state(): State {
-    return this.#memory.state
+    return this.#stateKeeper.state
   }
 
   get storeOk(): boolean {
@@ -93,11 +101,12 @@ export class Engine {
 
   /** Processes an input. If another input is being processed, this one is queued behind it. */
   feed(input: Input): void {
-    this.#inbox.push(input)
+    this.#inputQueue.push(input)
     if (this.#deciding) return
     this.#deciding = true
     try {
-      for (let next = this.#inbox.shift(); next !== undefined; next = this.#inbox.shift()) this.#processInput(next)
+      for (let next = this.#inputQueue.shift(); next !== undefined; next = this.#inputQueue.shift())
+        this.#processInput(next)
     } finally {
       this.#deciding = false
     }
@@ -109,7 +118,7 @@ export class Engine {
     if (this.#deciding) return false
     const before = this.state
     this.feed({ kind: 'service-changes', changes })
-    if (this.#memory.hasCommitted(changes)) return true
+    if (this.#stateKeeper.hasCommitted(changes)) return true
     // Undo the change. Otherwise the rows would be committed once the disk recovers, which would execute a request that
     // the service has refused.
     const undo = changes.map(({ collection, key }) => ({ collection, key, value: before[collection][key] }))
@@ -117,7 +126,7 @@ export class Engine {
     return false
   }
 
-  order(order: Order): Promise<OrderAnswer> {
+  order(order: OperatorRequest): Promise<OrderAnswer> {
     return this.#submitOrder({ kind: 'operator', order })
   }
 
@@ -137,15 +146,15 @@ export class Engine {
       })
     }
     return new Promise((resolve) => {
-      this.#answers.push(resolve)
+      this.#answerCallbacks.push(resolve)
       this.feed(order)
     })
   }
 
   reconfigure(policy: State['policy'], probing: HostProber): void {
-    this.#probing = probing
+    this.#prober = probing
     const moved = readdressedHosts(this.state.policy, policy)
-    this.#memory.setPolicy(policy)
+    this.#stateKeeper.setPolicy(policy)
     this.feed({ kind: 'configured', policy, moved })
   }
 
@@ -171,8 +180,8 @@ export class Engine {
 
   close(): void {
     this.#closing.abort()
-    this.#wake.cancel()
-    this.#storeRetry.cancel()
+    this.#wakeTimer.cancel()
+    this.#storeRetryTimer.cancel()
   }
 
   #processInput(input: Input): void {
@@ -180,15 +189,16 @@ export class Engine {
     const { leadership, clock, updates } = this.#parts
     const [now, slice] = [clock.now(), updates?.()?.step]
     const decision = leadership?.decide(this.state, input, now, slice) ?? decide(this.state, input, now, slice)
-    const before = this.#memory.settled
-    const { outcome, incoming } = this.#memory.take(decision)
+    const before = this.#stateKeeper.settled
+    const { outcome, incoming } = this.#stateKeeper.take(decision)
     // A postponed shutdown is stored in the power failure record, which is too large for the reserved disk space.
     const isPostponement = input.kind === 'operator' && input.order.order === 'postpone'
-    const isLost = !outcome.ok && isStandingOrder(input) && (isPostponement || !this.#memory.reserve(decision))
-    this.#parts.queues.abortUnwantedOffs()
+    const isLost =
+      !outcome.ok && isPersistentOrder(input) && (isPostponement || !this.#stateKeeper.saveToReserve(decision))
+    this.#parts.queues.abortUnwantedPowerOffs()
     for (const event of decision.events) this.#parts.onEvents(event)
     for (const effect of decision.effects) this.#runEffect(isLost ? withNotStoredWarning(effect) : effect, outcome.ok)
-    this.#wake.set(decision.wakeAt)
+    this.#wakeTimer.set(decision.wakeAt)
     if (incoming.length > 0) this.#parts.onIncoming?.(incoming, outcome.ok)
     if (outcome.ok && before) return
     if (outcome.ok) this.#recordStoreHealth(true, 'The state can be written again.')
@@ -198,14 +208,14 @@ export class Engine {
   #runEffect(effect: Effect, committed: boolean): void {
     switch (effect.kind) {
       case 'command':
-        this.#command(effect.command, committed)
+        this.#sendCommand(effect.command, committed)
         return
       case 'probe':
         void this.#probe(effect.hosts)
         return
       case 'action':
       case 'update-action':
-        void this.#action(effect.action, committed)
+        void this.#runCommittedAction(effect.action, committed)
         return
       case 'wake-on-lan':
         void this.#wakeOnLan(effect.host, effect)
@@ -216,7 +226,7 @@ export class Engine {
         return
       case 'answer': {
         const { ok, code, sentence, intent: operation } = effect
-        void this.#answer({ ok, code, sentence, intent: operation })
+        void this.#respondToOrder({ ok, code, sentence, intent: operation })
       }
     }
   }
@@ -225,8 +235,8 @@ export class Engine {
    * Responds to an operator's command. With several instances, success is only reported once the command has been
    * replicated to etcd.
    */
-  async #answer(answer: OrderAnswer): Promise<void> {
-    const resolve = this.#answers.shift()
+  async #respondToOrder(answer: OrderAnswer): Promise<void> {
+    const resolve = this.#answerCallbacks.shift()
     const { leadership } = this.#parts
     const copied = answer.ok && leadership !== undefined ? await leadership.permit() : undefined
     resolve?.(copied?.ok === false ? notReplicatedFailure(copied) : answer)
@@ -246,9 +256,9 @@ export class Engine {
    * Sends a command to a power device. A command that can cut power is only sent if it was committed. A power-on is
    * sent even if the commit failed, because the outlet must not stay off.
    */
-  #command(command: Command, committed: boolean): void {
+  #sendCommand(command: Command, committed: boolean): void {
     const cuts = command.op === 'off' || command.op === 'arm'
-    const refused = cuts ? this.#prepareCutOrRefuse(command, committed) : undefined
+    const refused = cuts ? this.#preparePowerOff(command, committed) : undefined
     const { queues, leadership } = this.#parts
     const isInTerm = this.#sameTermCheck()
     const permit = leadership && (async () => (isInTerm() ? leadership.permitCommand(command) : NO_LONGER_LEADER))
@@ -271,8 +281,8 @@ export class Engine {
     )
   }
 
-  #prepareCutOrRefuse(command: Command, committed: boolean): CommandResult | undefined {
-    if (!committed) return notSent('store-unavailable', 'The state could not be written, so nothing was sent.')
+  #preparePowerOff(command: Command, committed: boolean): CommandResult | undefined {
+    if (!committed) return notSentResult('store-unavailable', 'The state could not be written, so nothing was sent.')
     const operation = this.state.intents[command.intent]
     if (command.op !== 'off' || operation?.kind !== 'cycle') return undefined
     const put = this.#parts.breadcrumbs.put({
@@ -288,14 +298,14 @@ export class Engine {
       holdMs: operation.holdMs,
     })
     if (put.ok) return undefined
-    return notSent(
+    return notSentResult(
       'breadcrumb-failed',
       `The breadcrumb for ${outletKey(command.ref)} could not be written: ${put.sentence}`,
     )
   }
 
   /** Runs an action only if it was committed, because a restarted process would not know about it otherwise. */
-  async #action(action: PlanAction | UpdateAction, committed: boolean): Promise<void> {
+  async #runCommittedAction(action: PlanAction | UpdateAction, committed: boolean): Promise<void> {
     const isInTerm = this.#sameTermCheck()
     const result: ActionResult = !committed
       ? failedAction('store-unavailable', 'The state could not be written, so the action was not started.')
@@ -320,7 +330,7 @@ export class Engine {
 
   async #probe(hosts: readonly string[]): Promise<void> {
     const deadlineMs = this.state.policy.intervalMs * 0.9
-    const evidence = await this.#probing.ask(0, deadlineMs, this.#closing.signal, hosts)
+    const evidence = await this.#prober.ask(0, deadlineMs, this.#closing.signal, hosts)
     this.feed({ kind: 'probed', evidence })
   }
 
@@ -330,25 +340,25 @@ export class Engine {
     for (const operation of operations) {
       if (!this.#parts.breadcrumbs.remove(operation).ok) this.#breadcrumbsToRemove.push(operation)
     }
-    if (this.#breadcrumbsToRemove.length > 0) this.#storeRetry.in(STORE_RETRY_MS)
+    if (this.#breadcrumbsToRemove.length > 0) this.#storeRetryTimer.setAfter(STORE_RETRY_MS)
   }
 
   #recordStoreHealth(ok: boolean, sentence: string): void {
     if (ok) this.#removeBreadcrumbs()
-    else this.#storeRetry.in(STORE_RETRY_MS)
+    else this.#storeRetryTimer.setAfter(STORE_RETRY_MS)
     this.#storeOk = ok
-    if (roundOf(this.state).storeOk !== ok) this.#inbox.push({ kind: 'store', ok, sentence })
+    if (roundOf(this.state).storeOk !== ok) this.#inputQueue.push({ kind: 'store', ok, sentence })
   }
 
   #retryStore(): void {
-    const { outcome, incoming } = this.#memory.retry()
-    if (!outcome.ok) return this.#storeRetry.in(STORE_RETRY_MS)
+    const { outcome, incoming } = this.#stateKeeper.retry()
+    if (!outcome.ok) return this.#storeRetryTimer.setAfter(STORE_RETRY_MS)
     if (incoming.length > 0) this.#parts.onIncoming?.(incoming, true)
     this.#removeBreadcrumbs()
-    this.#feedStore(true, 'The state can be written again.')
+    this.#reportStoreHealth(true, 'The state can be written again.')
   }
 
-  #feedStore(ok: boolean, sentence: string): void {
+  #reportStoreHealth(ok: boolean, sentence: string): void {
     this.#storeOk = ok
     if (roundOf(this.state).storeOk !== ok) this.feed({ kind: 'store', ok, sentence })
   }
@@ -358,7 +368,7 @@ export class Engine {
  * Reports whether the input is an operator's command with a lasting effect. A command to switch power is not one,
  * because it is executed or refused at once.
  */
-function isStandingOrder(input: Input): boolean {
+function isPersistentOrder(input: Input): boolean {
   return input.kind === 'update-order' || (input.kind === 'operator' && input.order.order !== 'switch')
 }
 
@@ -369,7 +379,7 @@ function withNotStoredWarning(effect: Effect): Effect {
   return { ...effect, code: 'not-stored', sentence }
 }
 
-function notSent(code: string, sentence: string): CommandResult {
+function notSentResult(code: string, sentence: string): CommandResult {
   return { outcome: 'not-sent', code, sentence }
 }
 

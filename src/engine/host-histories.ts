@@ -2,7 +2,7 @@ import { hostWatts } from '../core/queries/host-watts.ts'
 import type { HostPolicy } from '../core/state/policy.ts'
 import type { State } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
-import type { Histories, HostSample, ProbeStat, Replies } from '../ports/daemon.ts'
+import type { HostHistorySource, HostSample, ProbeStat, ReplyStatus } from '../ports/daemon.ts'
 
 export const MAX_HISTORY_ROUNDS = 720
 /**
@@ -15,16 +15,16 @@ export const MAX_HISTORY_SAMPLES = 72_000
  * A reply status is stored as its index in this list. Zero, the default in a new array, means that the host was not
  * monitored in that round.
  */
-const REPLIES: readonly (Replies | undefined)[] = [undefined, 'all', 'some', 'none', 'unknown']
+const REPLY_STATUSES: readonly (ReplyStatus | undefined)[] = [undefined, 'all', 'some', 'none', 'unknown']
 /** Each sample has three fields: replies, response time and watts. NaN means that a value was not measured. */
-const FIELDS = 3
+const FIELDS_PER_SAMPLE = 3
 
 type Round = { readonly at: At; readonly values: Float32Array }
 
 /**
  * Keeps the recent rounds of every host for display. The data is only held in memory and does not affect any decision.
  */
-export class HostHistories implements Histories {
+export class HostHistories implements HostHistorySource {
   #hosts: readonly HostPolicy[] = []
   #offsets = new Map<string, number>()
   #rounds: Round[] = []
@@ -34,25 +34,25 @@ export class HostHistories implements Histories {
     const round = state.roundNow.now
     if (round === undefined) return
     const { hosts } = state.policy
-    if (hosts !== this.#hosts) this.#rearrange(hosts)
+    if (hosts !== this.#hosts) this.#reindexHosts(hosts)
     const fastest = fastestReplies(stats)
-    const values = new Float32Array(hosts.length * FIELDS)
+    const values = new Float32Array(hosts.length * FIELDS_PER_SAMPLE)
     hosts.forEach((host, index) => {
       const replies = repliesOf(state, host)
       const answerMs = replies === 'all' || replies === 'some' ? fastest.get(host.name) : undefined
       values.set(
-        [REPLIES.indexOf(replies), answerMs ?? Number.NaN, hostWatts(state, host) ?? Number.NaN],
-        index * FIELDS,
+        [REPLY_STATUSES.indexOf(replies), answerMs ?? Number.NaN, hostWatts(state, host) ?? Number.NaN],
+        index * FIELDS_PER_SAMPLE,
       )
     })
     this.#rounds.push({ at: round.at, values })
     this.#trim()
   }
 
-  replies(host: string, rounds: number): Replies[] {
+  replies(host: string, rounds: number): ReplyStatus[] {
     const offset = this.#offsets.get(host)
     if (offset === undefined) return []
-    const all = this.#rounds.slice(-rounds).map(({ values }) => REPLIES[values[offset] ?? 0])
+    const all = this.#rounds.slice(-rounds).map(({ values }) => REPLY_STATUSES[values[offset] ?? 0])
     return all.filter((replies) => replies !== undefined)
   }
 
@@ -69,15 +69,16 @@ export class HostHistories implements Histories {
   }
 
   /** Moves each host's history to its new position after a configuration reload. */
-  #rearrange(hosts: readonly HostPolicy[]): void {
+  #reindexHosts(hosts: readonly HostPolicy[]): void {
     const before = hosts.map(({ name }) => this.#offsets.get(name))
     this.#hosts = hosts
-    this.#offsets = new Map(hosts.map(({ name }, index) => [name, index * FIELDS]))
+    this.#offsets = new Map(hosts.map(({ name }, index) => [name, index * FIELDS_PER_SAMPLE]))
     this.#trim()
     this.#rounds = this.#rounds.map(({ at, values: old }) => {
-      const values = new Float32Array(hosts.length * FIELDS)
+      const values = new Float32Array(hosts.length * FIELDS_PER_SAMPLE)
       before.forEach((offset, index) => {
-        if (offset !== undefined) values.set(old.subarray(offset, offset + FIELDS), index * FIELDS)
+        if (offset !== undefined)
+          values.set(old.subarray(offset, offset + FIELDS_PER_SAMPLE), index * FIELDS_PER_SAMPLE)
       })
       return { at, values }
     })
@@ -93,7 +94,7 @@ export class HostHistories implements Histories {
  * Summarizes the replies of a host's probes. Probes that do not show whether the host is alive are ignored, such as
  * that of a BMC.
  */
-function repliesOf(state: State, host: HostPolicy): Replies {
+function repliesOf(state: State, host: HostPolicy): ReplyStatus {
   const latest = state.hostsNow[host.name]?.latest ?? {}
   const said = host.channels.filter(({ proves }) => proves !== 'none').map(({ name }) => latest[name]?.says)
   if (said.includes('life')) {

@@ -25,7 +25,7 @@ export type CommitResult = {
 export class StateKeeper {
   readonly #journal: Journal
   #state: State
-  readonly #unwritten = new Map<string, Change>()
+  readonly #unwrittenChanges = new Map<string, Change>()
   /** The keys of the buffered rows that operator orders have changed. */
   readonly #orderRowKeys = new Set<string>()
   #unwrittenEvents: Event[] = []
@@ -42,13 +42,14 @@ export class StateKeeper {
 
   /** True if every decision has been written to disk. */
   get settled(): boolean {
-    return this.#unwritten.size === 0 && this.#unwrittenEvents.length === 0 && this.#unwrittenAlerts.length === 0
+    return this.#unwrittenChanges.size === 0 && this.#unwrittenEvents.length === 0 && this.#unwrittenAlerts.length === 0
   }
 
   /** Reports whether the state holds exactly these rows and all of them have been written to disk. */
   hasCommitted(changes: readonly Change[]): boolean {
     return changes.every(
-      (change) => this.#state[change.collection][change.key] === change.value && !this.#unwritten.has(rowKey(change)),
+      (change) =>
+        this.#state[change.collection][change.key] === change.value && !this.#unwrittenChanges.has(rowKey(change)),
     )
   }
 
@@ -63,9 +64,9 @@ export class StateKeeper {
    * Saves the rows of an operator's command to reserved disk space after a failed commit, along with those of earlier
    * commands. Returns whether all of them will survive a restart.
    */
-  reserve({ changes }: Decision): boolean {
+  saveToReserve({ changes }: Decision): boolean {
     for (const change of changes.filter(isOrderRow)) this.#orderRowKeys.add(rowKey(change))
-    const rows = [...this.#orderRowKeys].flatMap((key) => this.#unwritten.get(key) ?? [])
+    const rows = [...this.#orderRowKeys].flatMap((key) => this.#unwrittenChanges.get(key) ?? [])
     return rows.length === 0 || this.#journal.reserve?.(rows).ok === true
   }
 
@@ -82,17 +83,21 @@ export class StateKeeper {
   #commit(changes: readonly Change[], events: readonly Event[], incoming: readonly InboxItem[]): CommitResult {
     const nothing = changes.length === 0 && events.length === 0 && incoming.length === 0
     if (nothing && this.settled) return { outcome: { ok: true }, incoming }
-    for (const change of changes) this.#unwritten.set(rowKey(change), change)
+    for (const change of changes) this.#unwrittenChanges.set(rowKey(change), change)
     this.#unwrittenEvents = [...this.#unwrittenEvents, ...events]
     this.#unwrittenAlerts = [...this.#unwrittenAlerts, ...incoming]
-    const outcome = this.#journal.commit([...this.#unwritten.values()], this.#unwrittenEvents, this.#unwrittenAlerts)
+    const outcome = this.#journal.commit(
+      [...this.#unwrittenChanges.values()],
+      this.#unwrittenEvents,
+      this.#unwrittenAlerts,
+    )
     if (!outcome.ok) {
       this.#unwrittenEvents = this.#unwrittenEvents.slice(-MAX_BUFFERED_EVENTS)
       this.#unwrittenAlerts = trimAlertBuffer(this.#unwrittenAlerts)
       return { outcome, incoming }
     }
     const committed = this.#unwrittenAlerts
-    this.#unwritten.clear()
+    this.#unwrittenChanges.clear()
     this.#orderRowKeys.clear()
     this.#unwrittenEvents = []
     this.#unwrittenAlerts = []

@@ -16,10 +16,10 @@ export type RoundTarget = {
 }
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] }
-type Stat = Mutable<Omit<ProbeStat, 'last'>> & { last?: Mutable<NonNullable<ProbeStat['last']>> }
+type MutableProbeStat = Mutable<Omit<ProbeStat, 'last'>> & { last?: Mutable<NonNullable<ProbeStat['last']>> }
 
 /** The request and the counters of one target. They are created once and reused in every round. */
-type PreparedTarget = { readonly of: string; readonly asked: ProbeTarget; readonly stat: Stat }
+type PreparedTarget = { readonly of: string; readonly asked: ProbeTarget; readonly stat: MutableProbeStat }
 type TargetsOfKind = {
   readonly kind: string
   readonly targets: readonly PreparedTarget[]
@@ -27,15 +27,15 @@ type TargetsOfKind = {
 }
 
 /** The time by which a probe may exceed its deadline before it counts as broken. */
-const OVERTIME_MS = 500
+const DEADLINE_GRACE_MS = 500
 
 /** Probes all targets of a round concurrently, with one call per probe kind, and converts the results into evidence. */
 export class ProbeRounds implements HostProber {
   readonly #targets: readonly PreparedTarget[]
-  readonly #kinds: readonly TargetsOfKind[]
+  readonly #targetsByKind: readonly TargetsOfKind[]
   readonly #probes: Readonly<Record<string, Probe>>
   readonly #clock: Clock
-  readonly #vantage: string
+  readonly #instanceName: string
 
   constructor(parts: {
     readonly targets: readonly RoundTarget[]
@@ -43,11 +43,11 @@ export class ProbeRounds implements HostProber {
     readonly clock: Clock
     readonly vantage: string
   }) {
-    this.#targets = parts.targets.map(prepare)
-    this.#kinds = kindsOf(this.#targets)
+    this.#targets = parts.targets.map(prepareTarget)
+    this.#targetsByKind = groupByKind(this.#targets)
     this.#probes = parts.probes
     this.#clock = parts.clock
-    this.#vantage = parts.vantage
+    this.#instanceName = parts.vantage
   }
 
   async ask(
@@ -57,7 +57,8 @@ export class ProbeRounds implements HostProber {
     hosts?: readonly string[],
   ): Promise<readonly Evidence[]> {
     const wanted = hosts === undefined ? undefined : new Set(hosts)
-    const kinds = wanted === undefined ? this.#kinds : kindsOf(this.#targets.filter(({ of }) => wanted.has(of)))
+    const kinds =
+      wanted === undefined ? this.#targetsByKind : groupByKind(this.#targets.filter(({ of }) => wanted.has(of)))
     const evidence = await Promise.all(kinds.map((kind) => this.#probeKind(kind, round, deadlineMs, signal)))
     // `concat` is used because `flat` is many times slower.
     return ([] as Evidence[]).concat(...evidence)
@@ -79,14 +80,14 @@ export class ProbeRounds implements HostProber {
   ): Promise<Evidence[]> {
     const sentAt = this.#clock.now()
     // Convert to real time, because probes do not follow the simulator's accelerated clock.
-    const answers = await this.#answersOf(kind, asked, deadlineMs / this.#clock.pace, signal)
+    const answers = await this.#runProbe(kind, asked, deadlineMs / this.#clock.pace, signal)
     const receivedAt = this.#clock.now()
     return targets.map(({ of: host, stat }, at): Evidence => {
       const answer = answers[at] as ProbeAnswer
-      count(stat, answer, receivedAt)
+      updateCounters(stat, answer, receivedAt)
       const { says, proves, detail, noSuchName } = answer
       const { channel } = stat
-      const evidence = { host, vantage: this.#vantage, channel, round, says, proves, sentAt, receivedAt, detail }
+      const evidence = { host, vantage: this.#instanceName, channel, round, says, proves, sentAt, receivedAt, detail }
       return noSuchName === true ? { ...evidence, noSuchName } : evidence
     })
   }
@@ -95,7 +96,7 @@ export class ProbeRounds implements HostProber {
    * Runs one probe kind. A probe that throws or misses its deadline counts as broken and does not delay the other
    * kinds.
    */
-  async #answersOf(
+  async #runProbe(
     kind: string,
     targets: readonly ProbeTarget[],
     deadlineMs: number,
@@ -106,7 +107,7 @@ export class ProbeRounds implements HostProber {
     let grace: NodeJS.Timeout | undefined
     const late = new Promise<ProbeAnswer[]>((resolve) => {
       const begin = () => {
-        grace = setTimeout(resolve, OVERTIME_MS, [])
+        grace = setTimeout(resolve, DEADLINE_GRACE_MS, [])
       }
       giveUp.signal.addEventListener('abort', begin, { once: true })
     })
@@ -114,11 +115,11 @@ export class ProbeRounds implements HostProber {
     // process.
     signal.addEventListener('abort', abort, { once: true })
     if (signal.aborted) abort()
-    const timer = setTimeout(abort, deadlineMs + OVERTIME_MS)
+    const timer = setTimeout(abort, deadlineMs + DEADLINE_GRACE_MS)
     try {
       const probe = this.#probes[kind] as Probe
       const answers = await Promise.race([probe.round(targets, deadlineMs, giveUp.signal), late])
-      return inOrderOf(targets, answers)
+      return sortByTargetOrder(targets, answers)
     } catch (error) {
       const detail = `the probe failed: ${error instanceof Error ? error.message : String(error)}`
       return targets.map(({ id }) => ({ ...brokenProbe(id), detail }))
@@ -130,18 +131,18 @@ export class ProbeRounds implements HostProber {
   }
 }
 
-function prepare(target: RoundTarget): PreparedTarget {
+function prepareTarget(target: RoundTarget): PreparedTarget {
   const { of, name, address, settings } = target
-  return { of, asked: { id: `${of}/${name}`, address, settings }, stat: blankStat(target) }
+  return { of, asked: { id: `${of}/${name}`, address, settings }, stat: emptyProbeStat(target) }
 }
 
-function kindsOf(all: readonly PreparedTarget[]): TargetsOfKind[] {
+function groupByKind(all: readonly PreparedTarget[]): TargetsOfKind[] {
   const byKind = Map.groupBy(all, ({ stat }) => stat.kind)
   return [...byKind].map(([kind, targets]) => ({ kind, targets, asked: targets.map(({ asked }) => asked) }))
 }
 
 /** Returns one result per target, in target order. A probe may return its results in any order or omit some. */
-function inOrderOf(targets: readonly ProbeTarget[], answers: readonly ProbeAnswer[]): readonly ProbeAnswer[] {
+function sortByTargetOrder(targets: readonly ProbeTarget[], answers: readonly ProbeAnswer[]): readonly ProbeAnswer[] {
   if (answers.length === targets.length && targets.every(({ id }, at) => answers[at]?.id === id)) return answers
   const byId = new Map(answers.map((answer) => [answer.id, answer]))
   return targets.map(({ id }) => byId.get(id) ?? brokenProbe(id))
@@ -151,7 +152,11 @@ function inOrderOf(targets: readonly ProbeTarget[], answers: readonly ProbeAnswe
  * Updates the counters in place, because allocating a new object for every probe in every round would burden the
  * garbage collector.
  */
-function count(stat: Stat, { says, durationMs, detail }: ProbeAnswer, at: Evidence['receivedAt']): void {
+function updateCounters(
+  stat: MutableProbeStat,
+  { says, durationMs, detail }: ProbeAnswer,
+  at: Evidence['receivedAt'],
+): void {
   stat.last ??= { at, says, durationMs, detail }
   stat.last.at = at
   stat.last.says = says
@@ -166,7 +171,7 @@ function brokenProbe(id: string): ProbeAnswer {
   return { id, says: 'probe-broken', proves: 'none', durationMs: 0, detail: 'the probe did not finish in time' }
 }
 
-function blankStat({ of, name, kind }: RoundTarget): Stat {
+function emptyProbeStat({ of, name, kind }: RoundTarget): MutableProbeStat {
   const reference = of.startsWith(REFERENCE_PREFIX)
   return {
     of: reference ? 'reference' : 'host',

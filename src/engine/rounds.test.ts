@@ -3,7 +3,7 @@ import type { Evidence } from '../core/state/features/evidence.ts'
 import type { Input } from '../core/state/types.ts'
 import type { HostProber } from '../ports/probe.ts'
 import type { Engine } from './engine.ts'
-import { Rounds } from './rounds.ts'
+import { RoundScheduler } from './rounds.ts'
 import { POLICY } from './testing/fakes.ts'
 import { ManualClock } from './testing/manual-clock.ts'
 
@@ -38,7 +38,7 @@ function setUp(tookMs = 100) {
   const fed: Input[] = []
   const engine = { state: { policy: POLICY }, feed: (input: Input) => fed.push(input) } as unknown as Engine
   const late: { readonly sentence: string; readonly fatal: boolean }[] = []
-  const rounds = new Rounds(engine, clock, probing, (sentence, fatal) => late.push({ sentence, fatal }))
+  const rounds = new RoundScheduler(engine, clock, probing, (sentence, fatal) => late.push({ sentence, fatal }))
   const running = rounds.run()
   const end = async () => {
     rounds.close()
@@ -94,7 +94,7 @@ describe('rounds', () => {
   test('a stall of the process counts as one late round and restarts the schedule', async () => {
     const { clock, probing, late, rounds, end } = setUp()
     await clock.pass(INTERVAL)
-    await clock.standStill(20 * INTERVAL)
+    await clock.simulateStall(20 * INTERVAL)
     expect(late).toEqual([{ sentence: expect.stringMatching(/started \d+ ms late/), fatal: false }])
     expect(rounds.health().loopLagMs).toBeGreaterThan(10 * INTERVAL)
     const before = probing.asked.length
@@ -108,7 +108,7 @@ describe('rounds', () => {
     const { clock, probing, fed, rounds, end } = setUp()
     const other = new SlowProbing(clock)
     other.tookMs = 10 * INTERVAL
-    rounds.useProbing(other)
+    rounds.setProber(other)
     await clock.pass(INTERVAL)
     expect([probing.asked.length, other.asked.length]).toEqual([1, 1])
     expect(fed).toHaveLength(1)

@@ -11,23 +11,23 @@ export type RoundHealth = {
 }
 
 /** After this many consecutive skipped rounds, the process exits so that its supervisor restarts it. */
-export const LOST_ROUNDS_LIMIT = 3
+export const MAX_SKIPPED_ROUNDS = 3
 /** The fraction of the interval within which every target must be probed. */
 const DEADLINE_FRACTION = 0.9
 /** A round counts as late if its start is delayed by more than this fraction of the interval. */
 const LATE_FRACTION = 0.5
 
 /** Starts a probe round at a fixed interval. Rounds never overlap. */
-export class Rounds {
+export class RoundScheduler {
   readonly #engine: Engine
   readonly #clock: Clock
   readonly #onLate: (sentence: string, fatal: boolean) => void
   readonly #onRound: (() => void) | undefined
   readonly #closing = new AbortController()
-  #probing: HostProber
+  #prober: HostProber
   #round = 0
-  #late = 0
-  #lost = 0
+  #lateRounds = 0
+  #skippedInARow = 0
   #lagMs = 0
   #running: Promise<void> | undefined
 
@@ -40,17 +40,17 @@ export class Rounds {
   ) {
     this.#engine = engine
     this.#clock = clock
-    this.#probing = probing
+    this.#prober = probing
     this.#onLate = onLate
     this.#onRound = onRound
   }
 
   health(): RoundHealth {
-    return { rounds: this.#round, lateRounds: this.#late, loopLagMs: this.#lagMs, lost: this.#lost }
+    return { rounds: this.#round, lateRounds: this.#lateRounds, loopLagMs: this.#lagMs, lost: this.#skippedInARow }
   }
 
-  useProbing(probing: HostProber): void {
-    this.#probing = probing
+  setProber(probing: HostProber): void {
+    this.#prober = probing
   }
 
   async run(): Promise<void> {
@@ -62,10 +62,10 @@ export class Rounds {
       // outdated probe results.
       if (this.#lagMs > intervalMs) dueMs = this.#clock.now().monoMs
       if (this.#lagMs > intervalMs * LATE_FRACTION) {
-        this.#late += 1
+        this.#lateRounds += 1
         this.#onLate(`A round started ${Math.round(this.#lagMs)} ms late.`, false)
       }
-      this.#begin(intervalMs)
+      this.#startRound(intervalMs)
       dueMs += intervalMs
       await this.#clock.sleep(Math.max(0, dueMs - this.#clock.now().monoMs), this.#closing.signal)
     }
@@ -76,21 +76,21 @@ export class Rounds {
     this.#closing.abort()
   }
 
-  #begin(intervalMs: number): void {
+  #startRound(intervalMs: number): void {
     if (this.#running !== undefined) {
-      this.#lost += 1
-      this.#late += 1
-      const fatal = this.#lost >= LOST_ROUNDS_LIMIT
+      this.#skippedInARow += 1
+      this.#lateRounds += 1
+      const fatal = this.#skippedInARow >= MAX_SKIPPED_ROUNDS
       this.#onLate(
-        `A round of checks was skipped because the previous one had not finished (${this.#lost} in a row).`,
+        `A round of checks was skipped because the previous one had not finished (${this.#skippedInARow} in a row).`,
         fatal,
       )
       return
     }
-    this.#lost = 0
+    this.#skippedInARow = 0
     this.#round += 1
     const round = this.#round
-    this.#running = this.#probing
+    this.#running = this.#prober
       .ask(round, intervalMs * DEADLINE_FRACTION, this.#closing.signal)
       .then((evidence) => {
         if (this.#closing.signal.aborted) return

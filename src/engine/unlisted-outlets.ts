@@ -3,7 +3,7 @@ import { allOutlets, policyIndex } from '../core/state/policy-index.ts'
 import type { OutletReading, PowerDevice } from '../ports/power-device.ts'
 
 /** Returns the outlets of a device that supply power to monitored hosts. */
-export function feedingOutlets(policy: Policy, device: string): string[] {
+export function outletsPoweringHosts(policy: Policy, device: string): string[] {
   const hosts = policyIndex(policy).hostsOfDevice(device)
   return hosts.flatMap((host) => allOutlets(host).flatMap((ref) => (ref.device === device ? [ref.outlet] : [])))
 }
@@ -12,7 +12,7 @@ export function feedingOutlets(policy: Policy, device: string): string[] {
  * Completes a device's list of outlets. Fence agents and commands may omit an outlet or list it without its state. Each
  * such outlet in `wanted` is read separately, and is unknown if that fails.
  */
-export async function withUnlisted(
+export async function withUnlistedOutlets(
   device: PowerDevice,
   listed: readonly OutletReading[],
   wanted: readonly string[],

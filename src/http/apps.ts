@@ -1,24 +1,24 @@
 import type { Hono } from 'hono'
 import { eventsQuery } from '../api/events.ts'
-import { order } from '../api/power.ts'
+import { orderRequestSchema } from '../api/power.ts'
 import { backupRequest, ROUTES } from '../api/routes.ts'
 import type { Daemon } from '../ports/daemon.ts'
 import { notReplicatedFailure, type PairControl } from '../ports/pair.ts'
-import type { GuardedAppOptions } from './access/guarded-app.ts'
+import type { AuthenticatedAppOptions } from './access/guarded-app.ts'
 import { bodyOf, errorResponse, parse, routeResponse } from './answers.ts'
-import { baseApp, limitBody, onDemand, readablePaths } from './base-app.ts'
+import { baseApp, lazyApp, limitBody, readablePaths } from './base-app.ts'
 import type { Metrics } from './metrics/metrics.ts'
 import { addAlertReadRoutes, addAlertWriteRoutes } from './routes/alerts.ts'
-import { addClusterRoutes, addPve, addRebootRoutes } from './routes/clusters.ts'
-import { addGuestWatchdogs } from './routes/guest-watchdogs.ts'
-import { addNodeWatchdogs } from './routes/node-watchdogs.ts'
-import { addPatching, addPatchingReadRoutes } from './routes/patching.ts'
-import { addUpdateOrders, addUpdateReadRoutes } from './routes/updates.ts'
-import { addUps, addUpsControlRoutes } from './routes/ups.ts'
+import { addClusterRoutes, addPveExporterRoute, addRebootRoutes } from './routes/clusters.ts'
+import { addGuestWatchdogRoutes } from './routes/guest-watchdogs.ts'
+import { addNodeWatchdogRoutes } from './routes/node-watchdogs.ts'
+import { addPatchingControlRoutes, addPatchingReadRoutes } from './routes/patching.ts'
+import { addUpdateControlRoutes, addUpdateReadRoutes } from './routes/updates.ts'
+import { addUpsControlRoutes, addUpsReadRoutes } from './routes/ups.ts'
 import { eventsOf, queryOf } from './views/events.ts'
 import { hostReportOf } from './views/hosts.ts'
 import { devicesOf, outletsOf } from './views/power.ts'
-import { healthOf, STATUS_EVENTS, statusOf } from './views/status.ts'
+import { healthOf, STATUS_EVENT_COUNT, statusOf } from './views/status.ts'
 
 type AppOptions = {
   readonly daemon: Daemon
@@ -28,7 +28,7 @@ type AppOptions = {
 }
 
 /** Builds the read-only API, which exposes no secrets and changes nothing. */
-function readApp({ daemon, metrics, onFault }: AppOptions): Hono {
+function createReadOnlyApp({ daemon, metrics, onFault }: AppOptions): Hono {
   const app = baseApp(onFault)
   addMonitoringRoutes(app, daemon, metrics)
   addReadRoutes(app, daemon)
@@ -36,8 +36,8 @@ function readApp({ daemon, metrics, onFault }: AppOptions): Hono {
   addClusterRoutes(app, daemon)
   addUpdateReadRoutes(app, daemon)
   addPatchingReadRoutes(app, daemon)
-  addUps(app, daemon)
-  addPve(app, daemon)
+  addUpsReadRoutes(app, daemon)
+  addPveExporterRoute(app, daemon)
   return app
 }
 
@@ -91,7 +91,7 @@ function addReadRoutes(app: Hono, daemon: Daemon): void {
  */
 async function recentEvents(daemon: Daemon) {
   try {
-    return await daemon.events({ limit: STATUS_EVENTS })
+    return await daemon.events({ limit: STATUS_EVENT_COUNT })
   } catch {
     return []
   }
@@ -101,9 +101,9 @@ async function recentEvents(daemon: Daemon) {
  * Builds the app for the TCP port. It serves scrapers and health checks without loading the code of the page or the
  * logins.
  */
-export function tcpApp(parts: AppOptions & GuardedAppOptions): Hono {
-  const reading = readApp(parts)
-  const guarded = onDemand(async () => (await import('./access/guarded-app.ts')).guardedApp(parts, reading))
+export function tcpApp(parts: AppOptions & AuthenticatedAppOptions): Hono {
+  const reading = createReadOnlyApp(parts)
+  const guarded = lazyApp(async () => (await import('./access/guarded-app.ts')).createAuthenticatedApp(parts, reading))
   const app = baseApp(parts.onFault)
   app.on('GET', readablePaths(reading), ({ req, env }) =>
     parts.access.settings().read === 'login' ? guarded(req.raw, env) : reading.fetch(req.raw, env),
@@ -115,19 +115,19 @@ export function tcpApp(parts: AppOptions & GuardedAppOptions): Hono {
 /** Builds the app for the Unix socket, which serves every route to any process that can open the socket. */
 export function socketApp(parts: AppOptions & { readonly closing: AbortSignal }): Hono {
   const { daemon, closing, onFault } = parts
-  const app = readApp(parts)
+  const app = createReadOnlyApp(parts)
   app.use(limitBody)
-  const stream = onDemand(async () => (await import('./event-stream.ts')).eventStreamApp(daemon, closing, onFault))
+  const stream = lazyApp(async () => (await import('./event-stream.ts')).eventStreamApp(daemon, closing, onFault))
   app.get(ROUTES.stream.path, ({ req, env }) => stream(req.raw, env))
   app.get(ROUTES.export.path, (context) => context.json(daemon.exportState()))
-  if (daemon.pair !== undefined) addLeaderOnly(app, daemon.pair)
+  if (daemon.pair !== undefined) restrictRoutesToLeader(app, daemon.pair)
   addWriteRoutes(app, daemon)
   addAlertWriteRoutes(app, daemon)
   addRebootRoutes(app, daemon)
-  addGuestWatchdogs(app, daemon)
-  addNodeWatchdogs(app, daemon)
-  addUpdateOrders(app, daemon)
-  addPatching(app, daemon)
+  addGuestWatchdogRoutes(app, daemon)
+  addNodeWatchdogRoutes(app, daemon)
+  addUpdateControlRoutes(app, daemon)
+  addPatchingControlRoutes(app, daemon)
   addUpsControlRoutes(app, daemon)
   return app
 }
@@ -136,7 +136,7 @@ export function socketApp(parts: AppOptions & { readonly closing: AbortSignal })
  * Restricts the routes that write replicated state directly to the leader instance. The leader responds only after etcd
  * has stored the change.
  */
-function addLeaderOnly(app: Hono, pair: PairControl): void {
+function restrictRoutesToLeader(app: Hono, pair: PairControl): void {
   for (const name of ['silence', 'endSilence', 'disarmNodeWatchdog', 'armNodeWatchdog'] as const) {
     const { path, noWith } = ROUTES[name]
     app.post(path, async (context, next) => {
@@ -154,7 +154,7 @@ function addLeaderOnly(app: Hono, pair: PairControl): void {
 
 function addWriteRoutes(app: Hono, daemon: Daemon): void {
   app.post(ROUTES.orders.path, async (context) => {
-    const body = await bodyOf(context, order)
+    const body = await bodyOf(context, orderRequestSchema)
     if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
     const answer = await daemon.order(body.value)
     return routeResponse(context, 'orders', answer, answer.ok ? 200 : ROUTES.orders.noWith)

@@ -40,7 +40,7 @@ export function readablePaths(app: Hono): string[] {
 }
 
 /** Loads an app at its first request, so that it costs neither memory nor startup time until then. */
-export function onDemand(load: () => Promise<Hono>): (request: Request, env: unknown) => Promise<Response> {
+export function lazyApp(load: () => Promise<Hono>): (request: Request, env: unknown) => Promise<Response> {
   let app: Promise<Hono> | undefined
   return async (request, env) => {
     app ??= load()

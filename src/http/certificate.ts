@@ -10,7 +10,7 @@ export type CreateServer = (options: ServerOptions, listener: RequestListener) =
 
 type KeyPair = { readonly cert: string; readonly key: string }
 type CertificateFailure = CodedFailure<'certificate-unusable'>
-type Notify = ((sentence: string) => void) | undefined
+type NoticeCallback = ((sentence: string) => void) | undefined
 
 /** The files are polled, because certbot and Kubernetes swap symlinks, which a file watch does not detect. */
 export const CERTIFICATE_CHECK_MS = 10_000
@@ -21,9 +21,9 @@ const HANDSHAKE_TIMEOUT_MS = 10_000
  */
 export async function httpsServerFactory(
   files: TlsFiles,
-  onNotice: Notify,
+  onNotice: NoticeCallback,
 ): Promise<Result<{ create: CreateServer }, CertificateFailure>> {
-  const read = await readPair(files)
+  const read = await readKeyPair(files)
   if (!read.ok) return read
   const create: CreateServer = (options, listener) => {
     const server = createServer({ ...options, ...read.pair, handshakeTimeout: HANDSHAKE_TIMEOUT_MS }, listener)
@@ -32,7 +32,7 @@ export async function httpsServerFactory(
   return { ok: true, create }
 }
 
-function watchCertificate(server: HttpsServer, files: TlsFiles, first: KeyPair, onNotice: Notify): void {
+function watchCertificate(server: HttpsServer, files: TlsFiles, first: KeyPair, onNotice: NoticeCallback): void {
   let inUse = first
   let reported: string | undefined
   let isReading = false
@@ -40,7 +40,7 @@ function watchCertificate(server: HttpsServer, files: TlsFiles, first: KeyPair, 
     // Reads from a hung mount would pile up and occupy the worker threads that probes need.
     if (isReading) return
     isReading = true
-    const read = await readPair(files, inUse)
+    const read = await readKeyPair(files, inUse)
     isReading = false
     if (read.ok && read.pair !== inUse) {
       inUse = read.pair
@@ -53,7 +53,7 @@ function watchCertificate(server: HttpsServer, files: TlsFiles, first: KeyPair, 
 }
 
 /** Reads and validates the certificate and its key. Returns `known` itself if the files have not changed. */
-async function readPair(
+async function readKeyPair(
   { certificateFile, keyFile }: TlsFiles,
   known?: KeyPair,
 ): Promise<Result<{ pair: KeyPair }, CertificateFailure>> {

@@ -15,7 +15,7 @@ const FIRST_REQUEST_GRACE_MS = 1_000
  * being read.
  */
 const STALLED_REQUEST_MS = 10_000
-const REPORT_MS = 60_000
+const WARNING_INTERVAL_MS = 60_000
 
 export type ConnectionRules = {
   /** Called with a sentence for the log, at most once a minute. */
@@ -36,13 +36,13 @@ export class Connections {
   readonly #rules: ConnectionRules
   readonly #nowMs: () => number
   /** The time at which each idle connection started waiting for a request, oldest first. */
-  readonly #idle = new Map<Socket, number>()
+  readonly #idleSince = new Map<Socket, number>()
   /** The time at which the request on each busy connection arrived, oldest first. */
-  readonly #busy = { reads: new Map<Socket, number>(), brings: new Map<Socket, number>() }
+  readonly #busySince = { reads: new Map<Socket, number>(), brings: new Map<Socket, number>() }
   /** All open connections, with the responses in flight on each. */
-  readonly #open = new Map<Socket, Set<ServerResponse>>()
+  readonly #openConnections = new Map<Socket, Set<ServerResponse>>()
   #evictedCount = 0
-  #reportedMs = Number.NEGATIVE_INFINITY
+  #lastWarningMs = Number.NEGATIVE_INFINITY
 
   constructor(server: Server, rules: ConnectionRules) {
     this.#rules = rules
@@ -55,57 +55,60 @@ export class Connections {
 
   /** Reports whether an error response can be written to the socket without corrupting one that has already started. */
   canSendError(socket: Socket): boolean {
-    const answers = this.#open.get(socket)
+    const answers = this.#openConnections.get(socket)
     return answers !== undefined && [...answers].every(({ headersSent }) => !headersSent)
   }
 
   /** Closes every connection. Node's `closeAllConnections` misses those that have not finished a TLS handshake. */
   closeAll(): void {
-    for (const socket of this.#open.keys()) socket.destroy()
+    for (const socket of this.#openConnections.keys()) socket.destroy()
   }
 
   /** After a TLS handshake, requests arrive on a new socket, which replaces the underlying TCP socket. */
   #onSecureConnection(socket: Socket): void {
     const ends = ['remotePort', 'remoteAddress', 'localAddress'] as const
-    const below = [...this.#idle.keys()].find((each) => ends.every((end) => each[end] === socket[end]))
-    if (below !== undefined) this.#forget(below)
+    const below = [...this.#idleSince.keys()].find((each) => ends.every((end) => each[end] === socket[end]))
+    if (below !== undefined) this.#untrack(below)
     this.#onConnection(socket)
   }
 
   #onConnection(socket: Socket): void {
     const nowMs = this.#nowMs()
-    while (this.#open.size >= SOFT_CONNECTION_LIMIT && this.#evictOldest(this.#idle, nowMs - FIRST_REQUEST_GRACE_MS)) {}
-    if (this.#open.size >= MAX_CONNECTIONS && !this.#makeRoom(nowMs)) {
+    while (
+      this.#openConnections.size >= SOFT_CONNECTION_LIMIT &&
+      this.#evictOldest(this.#idleSince, nowMs - FIRST_REQUEST_GRACE_MS)
+    ) {}
+    if (this.#openConnections.size >= MAX_CONNECTIONS && !this.#makeRoom(nowMs)) {
       this.#evict(socket)
     } else {
-      this.#open.set(socket, new Set())
-      this.#idle.set(socket, nowMs)
-      socket.once('close', () => this.#forget(socket))
+      this.#openConnections.set(socket, new Set())
+      this.#idleSince.set(socket, nowMs)
+      socket.once('close', () => this.#untrack(socket))
     }
-    this.#report(nowMs)
+    this.#warnAboutEvictions(nowMs)
   }
 
   #onRequest(incoming: IncomingMessage, outgoing: ServerResponse): void {
     const { socket } = incoming
-    const answers = this.#open.get(socket)
+    const answers = this.#openConnections.get(socket)
     if (answers === undefined) return
     answers.add(outgoing)
-    this.#idle.delete(socket)
+    this.#idleSince.delete(socket)
     const kind = this.#rules.kindOf(incoming)
-    if (kind !== 'takes-its-time') this.#busy[kind].set(socket, this.#nowMs())
+    if (kind !== 'takes-its-time') this.#busySince[kind].set(socket, this.#nowMs())
     outgoing.once('close', () => {
       answers.delete(outgoing)
-      if (answers.size > 0 || !this.#open.has(socket)) return
-      this.#busy.reads.delete(socket)
-      this.#busy.brings.delete(socket)
-      this.#idle.set(socket, this.#nowMs())
+      if (answers.size > 0 || !this.#openConnections.has(socket)) return
+      this.#busySince.reads.delete(socket)
+      this.#busySince.brings.delete(socket)
+      this.#idleSince.set(socket, this.#nowMs())
     })
   }
 
   #makeRoom(nowMs: number): boolean {
-    const { reads, brings } = this.#busy
+    const { reads, brings } = this.#busySince
     return (
-      this.#evictOldest(this.#idle, nowMs) ||
+      this.#evictOldest(this.#idleSince, nowMs) ||
       this.#evictOldest(reads, nowMs - STALLED_REQUEST_MS) ||
       this.#evictOldest(brings, nowMs - STALLED_REQUEST_MS)
     )
@@ -115,16 +118,16 @@ export class Connections {
   #evictOldest(from: ReadonlyMap<Socket, number>, sinceMs: number): boolean {
     const [longest] = from
     if (longest === undefined || longest[1] > sinceMs) return false
-    this.#forget(longest[0])
+    this.#untrack(longest[0])
     this.#evict(longest[0])
     return true
   }
 
-  #forget(socket: Socket): void {
-    this.#open.delete(socket)
-    this.#idle.delete(socket)
-    this.#busy.reads.delete(socket)
-    this.#busy.brings.delete(socket)
+  #untrack(socket: Socket): void {
+    this.#openConnections.delete(socket)
+    this.#idleSince.delete(socket)
+    this.#busySince.reads.delete(socket)
+    this.#busySince.brings.delete(socket)
   }
 
   #evict(socket: Socket): void {
@@ -132,29 +135,31 @@ export class Connections {
     socket.destroy()
   }
 
-  #report(nowMs: number): void {
-    if (this.#evictedCount === 0 || nowMs - this.#reportedMs < REPORT_MS) return
+  #warnAboutEvictions(nowMs: number): void {
+    if (this.#evictedCount === 0 || nowMs - this.#lastWarningMs < WARNING_INTERVAL_MS) return
     const [from, held] = this.#busiestClient()
     this.#rules.onNotice?.(
-      `${this.#open.size} connections are open at once, ${held} of them from ${from}; the limit is ${MAX_CONNECTIONS}. ` +
+      `${this.#openConnections.size} connections are open at once, ${held} of them from ${from}; the limit is ${MAX_CONNECTIONS}. ` +
         `The longest idle ones are closed to make room (${this.#evictedCount} since the last warning). ` +
         'A client at that address is probably not closing its connections.',
     )
-    this.#reportedMs = nowMs
+    this.#lastWarningMs = nowMs
     this.#evictedCount = 0
   }
 
   /** Logs errors from accepting connections. Errors from listening are returned to the code that started the server. */
   #onError({ syscall, code, message }: NodeJS.ErrnoException): void {
     const nowMs = this.#nowMs()
-    if (syscall !== 'accept' || nowMs - this.#reportedMs < REPORT_MS) return
-    this.#reportedMs = nowMs
-    this.#rules.onNotice?.(`New connections cannot be accepted (${code ?? message}), with ${this.#open.size} open.`)
+    if (syscall !== 'accept' || nowMs - this.#lastWarningMs < WARNING_INTERVAL_MS) return
+    this.#lastWarningMs = nowMs
+    this.#rules.onNotice?.(
+      `New connections cannot be accepted (${code ?? message}), with ${this.#openConnections.size} open.`,
+    )
   }
 
   #busiestClient(): readonly [string, number] {
     const held = new Map<string, number>()
-    for (const { remoteAddress = 'local programs' } of this.#open.keys()) {
+    for (const { remoteAddress = 'local programs' } of this.#openConnections.keys()) {
       held.set(remoteAddress, (held.get(remoteAddress) ?? 0) + 1)
     }
     return [...held].sort(([, one], [, other]) => other - one)[0] ?? ['nobody', 0]

@@ -40,24 +40,24 @@ export function eventStreamApp(daemon: Daemon, closing: AbortSignal, onFault?: (
         tail.close()
         open.delete(tail)
       })
-      void pump(tail, query.value, out)
+      void writeEvents(tail, query.value, out)
         .catch(onFault ?? (() => {}))
         .then(() => out.end())
     })
   })
 }
 
-async function pump(tail: EventTail, query: Query, out: Writable): Promise<void> {
+async function writeEvents(tail: EventTail, query: Query, out: Writable): Promise<void> {
   // This comment line is sent immediately, so that the client knows that its subscription is active.
   out.write(': following\n\n')
   for await (const next of tail) {
-    if (!matches(next, query)) continue
+    if (!matchesQuery(next, query)) continue
     const event = withBothNames('stream', eventOf(next))
     await new Promise((written) => out.write(eventFrame(event, event.id), written))
   }
 }
 
-function matches(next: Event, query: Query): boolean {
+function matchesQuery(next: Event, query: Query): boolean {
   const operation = query.operation ?? query.intent
   return (
     (query.host === undefined || next.host === query.host) &&
@@ -70,7 +70,7 @@ type StreamedEvent = Event & { readonly id?: number }
 
 const PAGE_SIZE = 500
 /** The maximum number of events buffered for a slow client. Further events are read from the history. */
-const MAX_WAITING = 1000
+const MAX_BUFFERED_EVENTS = 1000
 const MAX_SEEN_KEYS = 2000
 
 /**
@@ -82,50 +82,50 @@ class EventTail implements AsyncIterable<StreamedEvent> {
   readonly #unsubscribe: () => void
   readonly #seenKeys = new Set<string>()
   #afterId: number | undefined
-  #waiting: Event[] = []
-  #wake: (() => void) | undefined
+  #bufferedEvents: Event[] = []
+  #wakeIterator: (() => void) | undefined
   #closed = false
 
   constructor(daemon: Daemon, afterId: number | undefined) {
     this.#daemon = daemon
     this.#afterId = afterId
     this.#unsubscribe = daemon.subscribe((event) => {
-      if (this.#waiting.length < MAX_WAITING) this.#waiting.push(event)
-      this.#wake?.()
+      if (this.#bufferedEvents.length < MAX_BUFFERED_EVENTS) this.#bufferedEvents.push(event)
+      this.#wakeIterator?.()
     })
   }
 
   close(): void {
     this.#closed = true
     this.#unsubscribe()
-    this.#wake?.()
+    this.#wakeIterator?.()
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<StreamedEvent> {
     if (this.#afterId === undefined) this.#afterId = await this.#newestId()
-    else yield* this.#stored()
+    else yield* this.#readStoredEvents()
     while (!this.#closed) {
-      if (this.#waiting.length === 0) {
+      if (this.#bufferedEvents.length === 0) {
         await new Promise<void>((resolve) => {
-          this.#wake = resolve
+          this.#wakeIterator = resolve
         })
         continue
       }
-      const events = this.#waiting
-      this.#waiting = []
-      yield* this.#stored()
+      const events = this.#bufferedEvents
+      this.#bufferedEvents = []
+      yield* this.#readStoredEvents()
       for (const one of events) {
-        if (!this.#closed && this.#isNew(one)) yield one
+        if (!this.#closed && this.#markIfUnseen(one)) yield one
       }
     }
   }
 
-  async *#stored(): AsyncGenerator<StoredEvent> {
+  async *#readStoredEvents(): AsyncGenerator<StoredEvent> {
     while (!this.#closed) {
       const page = await this.#read({ afterId: this.#afterId, limit: PAGE_SIZE })
       for (const event of page) {
         this.#afterId = Math.max(this.#afterId ?? 0, event.id)
-        if (this.#isNew(event)) yield event
+        if (this.#markIfUnseen(event)) yield event
       }
       if (page.length < PAGE_SIZE) return
     }
@@ -145,7 +145,7 @@ class EventTail implements AsyncIterable<StreamedEvent> {
     }
   }
 
-  #isNew(event: Event): boolean {
+  #markIfUnseen(event: Event): boolean {
     const key = keyOf(event)
     if (this.#seenKeys.has(key)) return false
     this.#seenKeys.add(key)

@@ -20,7 +20,7 @@ export type ListenFailureCode =
   | 'certificate-unusable'
   | 'listen-failed'
 
-type Listening = Result<{ server: Server }, CodedFailure<ListenFailureCode>>
+type ServerListenResult = Result<{ server: Server }, CodedFailure<ListenFailureCode>>
 
 const HEADERS_TIMEOUT_MS = 10_000
 const REQUEST_TIMEOUT_MS = 30_000
@@ -28,14 +28,14 @@ const KEEP_ALIVE_MS = 10_000
 /** How often Node checks connections for timeouts. Its default of 30 s would let slow clients stay that much longer. */
 const TIMEOUT_CHECK_INTERVAL_MS = 1_000
 const CLOSE_GRACE_MS = 1_000
-const SWEEP_MS = 20
+const IDLE_SWEEP_INTERVAL_MS = 20
 
 /** Handles a request and returns true, or returns false to pass it on to the app. */
 export type RawHandler = (incoming: IncomingMessage, outgoing: ServerResponse) => boolean
 
-const CONNECTIONS = new WeakMap<Server, Connections>()
+const CONNECTIONS_BY_SERVER = new WeakMap<Server, Connections>()
 
-function serverOf(
+function createAppServer(
   app: Hono,
   rules: ConnectionRules,
   first: RawHandler = () => false,
@@ -50,7 +50,7 @@ function serverOf(
   server.requestTimeout = REQUEST_TIMEOUT_MS
   server.keepAliveTimeout = KEEP_ALIVE_MS
   const connections = new Connections(server, rules)
-  CONNECTIONS.set(server, connections)
+  CONNECTIONS_BY_SERVER.set(server, connections)
   answerClientErrors(server, connections)
   return server
 }
@@ -59,7 +59,7 @@ function serverOf(
  * Resolves when the server is listening, or with the error that prevented it. Later server errors do not crash the
  * process.
  */
-export function listening(
+export function waitUntilListening(
   server: Server,
   listen: (server: Server) => void,
 ): Promise<NodeJS.ErrnoException | undefined> {
@@ -77,10 +77,10 @@ export function closeServer(server: Server): Promise<void> {
   return new Promise((resolve) => {
     const cut = setTimeout(() => {
       server.closeAllConnections()
-      CONNECTIONS.get(server)?.closeAll()
+      CONNECTIONS_BY_SERVER.get(server)?.closeAll()
     }, CLOSE_GRACE_MS)
     // A keep-alive connection becomes idle when its response ends, which may be after the first sweep.
-    const sweep = setInterval(() => server.closeIdleConnections(), SWEEP_MS)
+    const sweep = setInterval(() => server.closeIdleConnections(), IDLE_SWEEP_INTERVAL_MS)
     server.close(() => {
       clearTimeout(cut)
       clearInterval(sweep)
@@ -101,11 +101,11 @@ export type TcpOptions = {
 }
 
 /** Serves the app on a TCP port. */
-export async function listenTcp(app: Hono, { port, host, tls, rules, first }: TcpOptions): Promise<Listening> {
+export async function listenTcp(app: Hono, { port, host, tls, rules, first }: TcpOptions): Promise<ServerListenResult> {
   const https = tls && (await (await import('./certificate.ts')).httpsServerFactory(tls, rules.onNotice))
   if (https?.ok === false) return https
-  const server = serverOf(app, rules, first, https?.create)
-  const error = await listening(server, () => server.listen({ port, host, exclusive: true }))
+  const server = createAppServer(app, rules, first, https?.create)
+  const error = await waitUntilListening(server, () => server.listen({ port, host, exclusive: true }))
   if (error === undefined) return { ok: true, server }
   switch (error.code) {
     case 'EADDRINUSE':
@@ -142,7 +142,11 @@ const SOCKET_PROBE_TIMEOUT_MS = 1_000
  * Serves the app on a Unix socket with mode 0660. A stale socket file left by a dead process is replaced. Anything else
  * at the path is left alone and reported as an error.
  */
-export async function listenSocket(app: Hono, path: string, onNotice?: (sentence: string) => void): Promise<Listening> {
+export async function listenSocket(
+  app: Hono,
+  path: string,
+  onNotice?: (sentence: string) => void,
+): Promise<ServerListenResult> {
   const bytes = Buffer.byteLength(path)
   if (bytes > MAX_SOCKET_PATH_BYTES) {
     return failure(
@@ -155,8 +159,8 @@ export async function listenSocket(app: Hono, path: string, onNotice?: (sentence
   if (inTheWay !== undefined) return inTheWay
   // Connections on the control socket are never closed as stalled, because commands and event streams may run for a
   // long time.
-  const server = serverOf(app, { onNotice, kindOf: () => 'takes-its-time' })
-  const error = await listening(server, () => bind(server, path))
+  const server = createAppServer(app, { onNotice, kindOf: () => 'takes-its-time' })
+  const error = await waitUntilListening(server, () => bind(server, path))
   if (error !== undefined) return socketFailure(path, error)
   try {
     chmodSync(path, SOCKET_MODE)
@@ -182,7 +186,7 @@ function bind(server: Server, path: string): void {
   }
 }
 
-async function removeStaleSocket(path: string): Promise<Listening | undefined> {
+async function removeStaleSocket(path: string): Promise<ServerListenResult | undefined> {
   const stat = lstatSync(path, { throwIfNoEntry: false })
   if (stat === undefined) return undefined
   if (!stat.isSocket()) {
@@ -224,7 +228,7 @@ function probeSocket(path: string): Promise<string | undefined> {
   })
 }
 
-function socketFailure(path: string, error: NodeJS.ErrnoException): Listening {
+function socketFailure(path: string, error: NodeJS.ErrnoException): ServerListenResult {
   if (error.code === 'EADDRINUSE') {
     return failure('socket-in-use', `The control socket ${path} is taken: another process has just created it.`)
   }

@@ -2,7 +2,7 @@
  * Text is moved into buffers in chunks of this length. One growing string would be copied by each garbage collection,
  * so the scrape time would grow faster than the site.
  */
-const PIECE_LENGTH = 16_384
+const CHUNK_LENGTH = 16_384
 
 /**
  * Writes Prometheus' text format directly. A cluster of 500 guests has about 17,000 samples, and a registry would
@@ -10,8 +10,8 @@ const PIECE_LENGTH = 16_384
  * https://prometheus.io/docs/instrumenting/exposition_formats/
  */
 export class MetricText {
-  readonly #pieces: Buffer[] = []
-  #pending = ''
+  readonly #chunks: Buffer[] = []
+  #pendingText = ''
 
   /** Writes the header of a metric family. Call it once, before the samples. A family without samples is valid. */
   family(name: string, type: 'gauge' | 'counter', help: string): void {
@@ -25,23 +25,23 @@ export class MetricText {
 
   /** Appends text that consists of complete lines. */
   lines(ready: string): void {
-    this.#pending += ready
-    if (this.#pending.length >= PIECE_LENGTH) this.#flush()
+    this.#pendingText += ready
+    if (this.#pendingText.length >= CHUNK_LENGTH) this.#flush()
   }
 
   append(other: MetricText): void {
     this.#flush()
-    this.#pieces.push(...other.#pieces)
-    this.#pending = other.#pending
+    this.#chunks.push(...other.#chunks)
+    this.#pendingText = other.#pendingText
   }
 
   #flush(): void {
-    this.#pieces.push(Buffer.from(this.#pending))
-    this.#pending = ''
+    this.#chunks.push(Buffer.from(this.#pendingText))
+    this.#pendingText = ''
   }
 
   toString(): string {
-    return Buffer.concat([...this.#pieces, Buffer.from(this.#pending)]).toString()
+    return Buffer.concat([...this.#chunks, Buffer.from(this.#pendingText)]).toString()
   }
 }
 
@@ -62,11 +62,11 @@ export function numberText(value: number): string {
   return value > 0 ? '+Inf' : '-Inf'
 }
 
-const SPECIAL = /[\\"\n]/
+const LABEL_ESCAPE_PATTERN = /[\\"\n]/
 const ESCAPES: Readonly<Record<string, string>> = { '\\': '\\\\', '"': '\\"', '\n': '\\n' }
 
 function escapeLabel(value: string): string {
-  return SPECIAL.test(value) ? value.replaceAll(/[\\"\n]/g, (each) => ESCAPES[each] ?? each) : value
+  return LABEL_ESCAPE_PATTERN.test(value) ? value.replaceAll(/[\\"\n]/g, (each) => ESCAPES[each] ?? each) : value
 }
 
 function escapeHelp(help: string): string {

@@ -10,7 +10,7 @@ import { FORMER_FIELDS } from '../api/former-names.ts'
 import { HOOKS } from '../api/hooks.ts'
 import { openApiDocument } from '../api/openapi.ts'
 import { ROUTES } from '../api/routes.ts'
-import { guardedApp } from './access/guarded-app.ts'
+import { createAuthenticatedApp } from './access/guarded-app.ts'
 import { socketApp } from './apps.ts'
 import { baseApp } from './base-app.ts'
 import { createMetrics } from './metrics/metrics.ts'
@@ -50,7 +50,7 @@ test('the document lists exactly the routes that the socket, the port and the ho
   const metrics = createMetrics(daemon)
   const closing = new AbortController().signal
   const control = socketApp({ daemon, metrics, closing })
-  const port = await guardedApp({ daemon, access, control, closing }, baseApp())
+  const port = await createAuthenticatedApp({ daemon, access, control, closing }, baseApp())
   metrics.close()
   // The wildcard routes are middleware, the page's files and its private routes.
   const routes = [...control.routes, ...port.routes, ...Object.values(HOOKS)]

@@ -7,7 +7,7 @@ import type { Daemon } from '../ports/daemon.ts'
 import { socketApp, tcpApp } from './apps.ts'
 import type { TlsFiles } from './certificate.ts'
 import type { ConnectionRules } from './connections.ts'
-import { isForHooks, serveHooks } from './hooks/serve-hooks.ts'
+import { isHookRequest, serveHooks } from './hooks/serve-hooks.ts'
 import { closeServer, type ListenFailureCode, listenSocket, listenTcp } from './listen.ts'
 import { createMetrics } from './metrics/metrics.ts'
 
@@ -36,7 +36,7 @@ export type HttpOptions = {
 
 export type ListenResult<Value> = Result<Value, CodedFailure<ListenFailureCode>>
 
-export type Http = {
+export type HttpServers = {
   /**
    * The result of listening on the Unix socket. It is separate from the TCP result, because a port conflict must not
    * stop the watchdog from monitoring or accepting commands.
@@ -49,18 +49,18 @@ export type Http = {
   close(): Promise<void>
 }
 
-const CLOSED: WebhookAuth = { maxBodyBytes: 0 }
+const HOOKS_DISABLED: WebhookAuth = { maxBodyBytes: 0 }
 
-export async function serveHttp(options: HttpOptions): Promise<Http> {
+export async function serveHttp(options: HttpOptions): Promise<HttpServers> {
   const { daemon, socketPath, port, host, tls, access, onFault, onNotice } = options
   const metrics = createMetrics(daemon)
   const closing = new AbortController()
   const onSocket = socketApp({ daemon, metrics, closing: closing.signal, onFault })
   const onPort = tcpApp({ daemon, metrics, access, control: onSocket, closing: closing.signal, onFault })
-  const hooks = serveHooks({ daemon, gate: options.hooks ?? (() => CLOSED), onFault, onNotice })
+  const hooks = serveHooks({ daemon, gate: options.hooks ?? (() => HOOKS_DISABLED), onFault, onNotice })
   const servers: Server[] = []
 
-  const kindOf: ConnectionRules['kindOf'] = (incoming) => (isForHooks(incoming) ? 'brings' : 'reads')
+  const kindOf: ConnectionRules['kindOf'] = (incoming) => (isHookRequest(incoming) ? 'brings' : 'reads')
   const tryTcp = async (): Promise<ListenResult<{ readonly port: number }>> => {
     const tcp = await listenTcp(onPort, { port, host, tls, rules: { onNotice, kindOf }, first: hooks })
     if (!tcp.ok) return tcp

@@ -13,7 +13,7 @@ export interface Access {
   /** Returns the access settings of the current configuration. */
   settings(): { readonly read: 'local' | 'everybody' | 'login'; readonly port: number; readonly url?: string }
   /** Returns the login service, which is loaded on the first call. */
-  logins(): Promise<Logins>
+  logins(): Promise<LoginManager>
   /** Records an audit event that names the caller, for requests whose own events do not. */
   record(sentence: string): void
 }
@@ -37,7 +37,7 @@ export type LoginFailure = CodedFailure<'unauthorized' | 'too-many-logins' | 'un
 }
 export type OpenIdFailure = CodedFailure<'not-configured' | 'unreachable' | 'refused' | 'no-role'>
 
-export interface Logins {
+export interface LoginManager {
   ways(): { readonly password: boolean; readonly openId?: { readonly label: string } }
   identify(shown: Credentials): AuthenticationResult
   /** Reports whether the request carries the secret of the configured proxy. */

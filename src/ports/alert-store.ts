@@ -161,7 +161,7 @@ export type DeliveryQuery = {
  * The creation times of the oldest pending items. `criticalMs` covers critical messages that no channel has accepted
  * yet.
  */
-export type OldestWaiting = { readonly criticalMs?: number; readonly inboxMs?: number }
+export type OldestPendingTimes = { readonly criticalMs?: number; readonly inboxMs?: number }
 
 export type ChannelQueue = {
   readonly channel: string
@@ -191,5 +191,5 @@ export interface AlertStore {
   /** Returns the number of inbox rows that have not been dispatched yet. */
   inboxSize(): number
   /** Returns the creation times of the oldest pending items, for the health check. */
-  oldestWaiting(): OldestWaiting
+  oldestWaiting(): OldestPendingTimes
 }

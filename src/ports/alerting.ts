@@ -1,7 +1,7 @@
 import type { AlertUpdate, Delivery, InboxItem, Incident, Silence, TimelineEntry } from '../core/alert-catalog/types.ts'
 import type { ChannelQueue, DeliveryQuery, IncidentQuery } from './alert-store.ts'
 import type { CommitOutcome } from './journal.ts'
-import type { KeyState } from './relay-peer.ts'
+import type { EventDeliveryState } from './relay-peer.ts'
 
 export type AlertAnswer = { readonly ok: boolean; readonly code: string; readonly sentence: string }
 
@@ -64,7 +64,7 @@ export function configuredChannels({ channels }: Pick<AlertingStatus, 'channels'
   return channels.filter(({ type }) => type !== REMOVED_CHANNEL_TYPE)
 }
 
-export type HeartbeatInStatus = {
+export type IncomingHeartbeatStatus = {
   readonly name: string
   readonly lastMs?: number
   readonly periodMs?: number
@@ -73,7 +73,7 @@ export type HeartbeatInStatus = {
   readonly sentence: string
 }
 
-export type HeartbeatOutStatus = {
+export type OutgoingHeartbeatStatus = {
   readonly name: string
   readonly type: string
   readonly lastSentMs?: number
@@ -89,12 +89,16 @@ export type AlertingStatus = {
   /** The start time of the last drill that succeeded on every channel. */
   readonly drillOkMs?: number
   readonly drillDueMs?: number
-  readonly heartbeatsOut: readonly HeartbeatOutStatus[]
-  readonly heartbeatsIn: readonly HeartbeatInStatus[]
+  readonly heartbeatsOut: readonly OutgoingHeartbeatStatus[]
+  readonly heartbeatsIn: readonly IncomingHeartbeatStatus[]
   readonly hooks: Readonly<Record<string, Readonly<Record<string, number>>>>
 }
 
-export type HeartbeatIn = { readonly well: boolean; readonly reasons: readonly string[]; readonly sender?: string }
+export type IncomingHeartbeat = {
+  readonly well: boolean
+  readonly reasons: readonly string[]
+  readonly sender?: string
+}
 
 /**
  * The operations that the API, the command line and the web page use on the alert path. Expected failures are returned,
@@ -117,9 +121,9 @@ export interface Alerting {
   /** Stores alerts that arrived through a webhook. Resolves after the commit. */
   accept(incoming: readonly InboxItem[]): Promise<CommitOutcome>
   /** Records an incoming heartbeat. The code is `unknown` if no heartbeat with this name is expected. */
-  heartbeat(name: string, beat: HeartbeatIn): Promise<AlertAnswer>
+  heartbeat(name: string, beat: IncomingHeartbeat): Promise<AlertAnswer>
   /** Returns the delivery state of each key, in response to a query from the other relay. */
-  relayStates(keys: readonly string[]): Readonly<Record<string, KeyState>>
+  relayStates(keys: readonly string[]): Readonly<Record<string, EventDeliveryState>>
   /**
    * Counts a webhook response for the metrics. The result is `accepted`, `unauthorized`, `invalid`, `too-large` or
    * `unavailable`.
@@ -143,15 +147,15 @@ export type WebhookAuth = {
  * Monitors incoming heartbeats. The alerts that it raises (missing, unhealthy, recovered) go through `accept` like all
  * others.
  */
-export interface HeartbeatsIn {
+export interface HeartbeatReceiver {
   /** Records a heartbeat. Returns undefined if no heartbeat with this name is expected. */
-  take(name: string, beat: HeartbeatIn, atWallMs: number): AlertAnswer | undefined
+  take(name: string, beat: IncomingHeartbeat, atWallMs: number): AlertAnswer | undefined
   /**
    * Reports whether an alert serves as a heartbeat, as Alertmanager's `Watchdog` does. Such an alert is recorded as a
    * heartbeat and is not forwarded.
    */
   takesAlert(update: AlertUpdate, atWallMs: number): boolean
-  status(): readonly HeartbeatInStatus[]
+  status(): readonly IncomingHeartbeatStatus[]
 }
 
 /**

@@ -11,7 +11,7 @@ export type ApiOutcome<T> = Result<{ value: T }, CodedFailure<ApiFailure>>
 /**
  * Journal lines as the API returns them (`Nov 20 18:47:14 pve1 pvestatd[128]: ...`), with their start and end cursors.
  */
-export type JournalPart = {
+export type JournalExcerpt = {
   readonly lines: readonly string[]
   readonly startCursor?: string
   readonly endCursor?: string
@@ -47,7 +47,7 @@ export interface RestorePoints {
   backups(): Promise<ApiOutcome<readonly StoredBackup[]>>
 }
 
-export type CallStat = {
+export type ApiCallStats = {
   readonly endpoint: string
   readonly section: string
   readonly calls: number
@@ -72,12 +72,12 @@ export interface ClusterWatch {
   views(): ClusterViews
   /** Calls `listener` whenever the cached cluster state changes. Returns a function that unsubscribes. */
   subscribe(listener: () => void): () => void
-  stats(): readonly CallStat[]
+  stats(): readonly ApiCallStats[]
   endpoints(): readonly EndpointState[]
   /** Polls these sections immediately, for example after an action or to answer a request. */
   refresh(sections: readonly Section[]): Promise<void>
 
-  journal(node: string, query: JournalQuery, signal?: AbortSignal): Promise<ApiOutcome<JournalPart>>
+  journal(node: string, query: JournalQuery, signal?: AbortSignal): Promise<ApiOutcome<JournalExcerpt>>
   history(query: HistoryQuery, signal?: AbortSignal): Promise<ApiOutcome<readonly HistoryPoint[]>>
   /** Returns the token's privileges, keyed by path. */
   permissions(signal?: AbortSignal): Promise<ApiOutcome<Readonly<Record<string, readonly string[]>>>>

@@ -2,7 +2,7 @@ import type { AuditFinding } from '../core/audit/types.ts'
 import type { ImageCheck } from '../core/images/types.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
 import type { ProbeOutcome, Verdict } from '../core/state/features/evidence.ts'
-import type { Event, Order, State } from '../core/state/types.ts'
+import type { Event, OperatorRequest, State } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 import type { Alerting, ReportedHealth } from './alerting.ts'
 import type { ClusterWatch } from './cluster.ts'
@@ -20,17 +20,17 @@ export interface Daemon {
   /** The alerting service. Undefined if it is not running. */
   readonly alerting?: Alerting
   /** The recent probe results of each host. Undefined if no history is kept. */
-  readonly histories?: Histories
+  readonly histories?: HostHistorySource
   /** The leader election. Undefined on a standalone instance. */
   readonly pair?: PairControl
   /** Returns an immutable snapshot of the whole state as of the last commit. */
   state(): State
   now(): At
   /** Explains the verdict on one host and what happens next. Returns undefined if the host is not monitored. */
-  explain(host: string): Explanation | undefined
+  explain(host: string): HostExplanation | undefined
   events(query: EventQuery): readonly StoredEvent[] | Promise<readonly StoredEvent[]>
   /** Passes an operator's order to the core and resolves with the response after the commit. Never rejects. */
-  order(order: Order): Promise<OrderAnswer>
+  order(order: OperatorRequest): Promise<OrderAnswer>
   health(): DaemonHealth
   /** Returns the health status that outgoing heartbeats report. Undefined if nothing needs it. */
   proof?(): ReportedHealth
@@ -82,7 +82,7 @@ export type DaemonInfo = {
   readonly stateDirectory: string
 }
 
-export type Explanation = {
+export type HostExplanation = {
   readonly host: string
   readonly verdict: Verdict
   /** The host's status in one sentence. */
@@ -151,14 +151,14 @@ export type ProbeStat = {
 /**
  * How many of a host's probes got a reply in one round. `unknown` means that none did and at least one could not run.
  */
-export type Replies = 'all' | 'some' | 'none' | 'unknown'
+export type ReplyStatus = 'all' | 'some' | 'none' | 'unknown'
 
 /** The measurements of one host in one round. `answerMs` is the response time of the fastest probe. */
 export type HostSample = { readonly at: At; readonly answerMs?: number; readonly watts?: number }
 
 /** Returns the recent history of a host, oldest first. The lists are empty for a host that is not monitored. */
-export interface Histories {
-  replies(host: string, rounds: number): readonly Replies[]
+export interface HostHistorySource {
+  replies(host: string, rounds: number): readonly ReplyStatus[]
   samples(host: string): readonly HostSample[]
 }
 

@@ -10,7 +10,7 @@ import type {
 
 /** `guest` is a name, a number or an ID such as `qemu/100`. `cluster` is needed only if that is ambiguous. */
 export type GuestName = { readonly guest: string; readonly cluster?: string }
-export type GuestOrder = GuestName & { readonly by: string }
+export type GuestCommandRequest = GuestName & { readonly by: string }
 
 export type GuestWatchdogResult<T> = Result<{ value: T }, CodedFailure<'no-such-target' | 'refused' | 'unavailable'>>
 
@@ -39,10 +39,10 @@ export interface GuestWatchdogs {
   /** Fetches the current status, which takes several seconds. */
   status(name: GuestName): Promise<GuestWatchdogResult<GuestWatchdogStatus>>
   enable(
-    order: GuestOrder & { readonly action?: WatchdogAction; readonly inside: boolean },
+    order: GuestCommandRequest & { readonly action?: WatchdogAction; readonly inside: boolean },
   ): Promise<GuestWatchdogResult<GuestWatchdogStatus>>
-  disable(order: GuestOrder): Promise<GuestWatchdogResult<GuestWatchdogStatus>>
+  disable(order: GuestCommandRequest): Promise<GuestWatchdogResult<GuestWatchdogStatus>>
   /** Starts a hang test and resolves once the guest is hung. `confirm` must be the guest's name. */
-  test(order: GuestOrder & { readonly confirm: string }): Promise<GuestWatchdogResult<GuestWatchdogTest>>
+  test(order: GuestCommandRequest & { readonly confirm: string }): Promise<GuestWatchdogResult<GuestWatchdogTest>>
   lastTest(name: GuestName): GuestWatchdogResult<GuestWatchdogTest>
 }

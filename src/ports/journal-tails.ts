@@ -49,7 +49,7 @@ export interface JournalTails {
   /** Replaces the last observation of a node. */
   see(node: NodeObservation): void
   seen(node: NodeKey): NodeObservation | undefined
-  judge(reboot: RebootRecord): void
+  addReboot(reboot: RebootRecord): void
   /** Returns the recorded reboots of a node, newest first. */
   judged(node: NodeKey, limit: number): readonly RebootRecord[]
   /** Writes a bounded batch of pending data in one transaction. `more` is true if some data is still pending. */

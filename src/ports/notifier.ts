@@ -1,5 +1,5 @@
 import type { Message, MessageAlert } from '../core/alerts/message.ts'
-import type { Rate } from '../core/alerts/policy.ts'
+import type { RateLimit } from '../core/alerts/policy.ts'
 import type { Failure, Result } from '../core/result.ts'
 import type { SettingsSchema } from './settings.ts'
 
@@ -58,7 +58,7 @@ export type SendOutcome = Result<
   }>
 >
 
-export type ReadBack = Result<{ found: boolean }>
+export type ReadBackResult = Result<{ found: boolean }>
 
 /**
  * One server of a stateful channel, which expires alerts unless they are resent. Concurrent calls are executed in
@@ -97,7 +97,7 @@ export interface Notifier {
   readonly servers?: readonly StatefulServer[] | undefined
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome>
   /** Checks whether a message exists in the channel, if the channel's API allows that. */
-  readBack?(ref: string, signal: AbortSignal): Promise<ReadBack>
+  readBack?(ref: string, signal: AbortSignal): Promise<ReadBackResult>
   close(): Promise<void>
 }
 
@@ -110,7 +110,7 @@ export interface ChannelDriver<Settings = unknown> {
   /** The driver's settings, excluding `name`, `type`, `local` and `rate`, which are common to all channels. */
   readonly schema: SettingsSchema<Settings>
   /** The service's default rate limit, which the configuration can override. */
-  readonly rate: Rate
+  readonly rate: RateLimit
   /** Whether the channel works without the internet uplink. The configuration can override this. */
   readonly local?: boolean
   /** True if the channel passes alerts to a system that sends them back, so it does not reach a person by itself. */

@@ -1,14 +1,14 @@
 import type { DecisionStep } from '../core/decide.ts'
-import type { Entries } from '../core/pair/records.ts'
+import type { EtcdEntries } from '../core/pair/records.ts'
 import { type CodedFailure, type Failure, failure, type Result } from '../core/result.ts'
 import type { Role, SharedVerdicts } from '../core/state/features/pair.ts'
 import type { Command } from '../core/state/features/power.ts'
 import type { Decision, Input, State } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 
-export type SharedResult<Value = unknown> = Result<Value, CodedFailure>
+export type SharedStoreResult<Value = unknown> = Result<Value, CodedFailure>
 
-export type SharedWrite = {
+export type SharedStoreWrite = {
   /** The write only happens if each of these keys has the given value. Undefined means that the key must not exist. */
   readonly expect: Readonly<Record<string, string | undefined>>
   /** The keys to write. An undefined value deletes its key. */
@@ -22,17 +22,17 @@ export type SharedWrite = {
  * linearizable, has its own deadline and never rejects. A failed write may have been applied, or may be applied later.
  */
 export interface SharedStore {
-  grant(): Promise<SharedResult<{ lease: string }>>
-  renew(lease: string): Promise<SharedResult<{ isAlive: boolean }>>
-  revoke(lease: string): Promise<SharedResult>
+  grant(): Promise<SharedStoreResult<{ lease: string }>>
+  renew(lease: string): Promise<SharedStoreResult<{ isAlive: boolean }>>
+  revoke(lease: string): Promise<SharedStoreResult>
   /** Reads a consistent snapshot of all keys in these folders. */
-  read(folders: readonly string[]): Promise<SharedResult<{ entries: Entries }>>
+  read(folders: readonly string[]): Promise<SharedStoreResult<{ entries: EtcdEntries }>>
   /** Writes conditionally. If a condition fails, `found` holds the actual values of the expected keys. */
-  write(write: SharedWrite): Promise<SharedResult<{ isWritten: boolean; found: Entries }>>
+  write(write: SharedStoreWrite): Promise<SharedStoreResult<{ isWritten: boolean; found: EtcdEntries }>>
   close(): void
 }
 
-export type Permit = Result<unknown, CodedFailure<'not-leader'>>
+export type LeaderPermit = Result<unknown, CodedFailure<'not-leader'>>
 
 export const NO_LONGER_LEADER = failure('not-leader', 'This instance is no longer the leader.')
 
@@ -54,7 +54,7 @@ export interface LeaderGate {
   /**
    * Replicates all decisions made so far, and resolves once etcd has confirmed that this instance is still the leader.
    */
-  permit(): Promise<Permit>
+  permit(): Promise<LeaderPermit>
 }
 
 /** The leader election as the engine sees it when several instances run. */
@@ -66,7 +66,7 @@ export interface Leadership extends LeaderGate {
   readonly term: object | undefined
   decide(state: State, input: Input, now: At, slice?: DecisionStep): Decision
   /** Confirms that a command may be sent. It is called when the command reaches the front of its device's queue. */
-  permitCommand(command: Command): Promise<Permit>
+  permitCommand(command: Command): Promise<LeaderPermit>
   /**
    * Switches on any outlets that no other instance is known to take care of, unless `signal` aborts. It then gives up
    * the leadership without waiting for the lease to expire.

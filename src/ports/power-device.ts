@@ -113,7 +113,7 @@ export interface PowerDevice {
  * Describes how a device's outlets are addressed. An outlet is `required` for a strip, and `none` is for a single
  * switch such as a BMC. If `names` is set, it lists all valid outlets.
  */
-export type Addressing = {
+export type OutletAddressing = {
   readonly outlet: 'required' | 'none' | 'optional'
   readonly names?: readonly string[]
   /** The address of the machine through which the device is reached, if any. */
@@ -132,7 +132,7 @@ export interface PowerDriver<Settings = unknown> {
   /** The driver's settings, excluding `name`, `driver` and `outlets`, which are common to all devices. */
   readonly schema: SettingsSchema<Settings>
   /** Returns whether a host must name an outlet of the device. `written` has not been validated yet. */
-  addressing(written: Readonly<Record<string, unknown>>): Addressing
+  addressing(written: Readonly<Record<string, unknown>>): OutletAddressing
   /**
    * Returns the address or program that the driver talks to. Changing it affects every host that is connected to the
    * device.
@@ -167,7 +167,7 @@ export type SetupTarget = {
  * One key in a device's configuration section. A key without a value is omitted, or written as a comment if it has a
  * YAML `example`.
  */
-export type SectionKey = {
+export type ConfigSectionKey = {
   readonly key: string
   readonly value: unknown
   readonly example?: string
@@ -175,12 +175,12 @@ export type SectionKey = {
 }
 
 /** One switch that is reached through a smart home hub. `section` holds the configuration keys that select it. */
-export type HubSwitch = OutletReading & { readonly section?: readonly SectionKey[] }
+export type HubSwitch = OutletReading & { readonly section?: readonly ConfigSectionKey[] }
 
 export type InspectedDevice = Omit<DeviceIdentity, 'outlets'> & { readonly outlets: readonly HubSwitch[] }
 
 /** One IPv4 network of this machine. */
-export type SearchedNetwork = {
+export type DiscoveryNetwork = {
   readonly bindAddress: string
   readonly broadcastAddress: string
   /** The destination of mDNS queries. */
@@ -223,11 +223,11 @@ export interface DeviceSetup<Settings = unknown> {
    * Returns the keys of the device's configuration section. The driver's schema validates them, and the device is read
    * with exactly these settings.
    */
-  section(target: SetupTarget): Promise<DeviceOutcome<readonly SectionKey[]>>
+  section(target: SetupTarget): Promise<DeviceOutcome<readonly ConfigSectionKey[]>>
   /** Lists the device's outlets, for devices that offer more than `identify` reports. */
   inspect?(settings: Settings): Promise<DeviceOutcome<InspectedDevice>>
   /** The settings that `inspect` needs to list the switches of a hub, each of which is a separate power device. */
   readonly hubSchema?: z.ZodType
   /** Searches a network for devices. Undefined if these devices do not announce themselves. */
-  search?(network: SearchedNetwork): Promise<DeviceOutcome<readonly FoundDevice[]>>
+  search?(network: DiscoveryNetwork): Promise<DeviceOutcome<readonly FoundDevice[]>>
 }

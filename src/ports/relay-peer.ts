@@ -1,8 +1,8 @@
 import type { CodedFailure, Result } from '../core/result.ts'
 
-export type KeyState = 'delivered' | 'held' | 'unknown'
+export type EventDeliveryState = 'delivered' | 'held' | 'unknown'
 
-export type RelayAnswer = Result<{ states: Readonly<Record<string, KeyState>> }, CodedFailure>
+export type RelayAnswer = Result<{ states: Readonly<Record<string, EventDeliveryState>> }, CodedFailure>
 
 /** An authenticated client that asks the other relay which events it has delivered. It never throws. */
 export interface RelayPeer {

@@ -7,8 +7,8 @@ import type { z } from 'zod'
 export type SettingsSchema<Settings> = z.ZodObject & z.ZodType<Settings>
 
 /** The output type of a schema. A secret is any value with a `reveal` method, because it may come from a short URL. */
-export type SettingsOf<Schema extends z.ZodType> = WithAnySecret<z.output<Schema>>
+export type SettingsOf<Schema extends z.ZodType> = WithRevealableSecrets<z.output<Schema>>
 
-type WithAnySecret<Value> = Value extends { reveal(): string }
+type WithRevealableSecrets<Value> = Value extends { reveal(): string }
   ? { reveal(): string }
-  : { readonly [Key in keyof Value]: WithAnySecret<Value[Key]> }
+  : { readonly [Key in keyof Value]: WithRevealableSecrets<Value[Key]> }

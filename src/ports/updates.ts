@@ -16,7 +16,7 @@ export interface UpdatesControl {
 }
 
 /** The rolling update logic that the engine uses once it has been loaded. */
-export interface UpdatesPart {
+export interface UpdatesModule {
   readonly step: DecisionStep
 }
 

@@ -49,14 +49,14 @@ type AccountRow = Omit<Account, 'createdMs' | 'expiresMs'> & { created_ms: numbe
 export class AccountFile implements AccountStore {
   readonly #directory: string
   readonly #file: string
-  readonly #waitMs: number
-  #open: { readonly database: DatabaseSync; readonly inode: number } | undefined
+  readonly #busyTimeoutMs: number
+  #connection: { readonly database: DatabaseSync; readonly inode: number } | undefined
 
   /** `waitMs` is how long the thread may block while another process writes. */
   constructor(directory: string, waitMs: number) {
     this.#directory = directory
     this.#file = join(directory, 'accounts.sqlite')
-    this.#waitMs = waitMs
+    this.#busyTimeoutMs = waitMs
   }
 
   list(kind: AccountKind) {
@@ -64,11 +64,11 @@ export class AccountFile implements AccountStore {
   }
 
   user(name: string) {
-    return first(this.#accounts("kind = 'user' and name = ?", name))
+    return firstRowOf(this.#accounts("kind = 'user' and name = ?", name))
   }
 
   token(hash: string) {
-    return first(this.#accounts("kind = 'token' and hash = ?", hash))
+    return firstRowOf(this.#accounts("kind = 'token' and hash = ?", hash))
   }
 
   add({ kind, name, role, hash, createdMs, expiresMs }: Account) {
@@ -89,7 +89,7 @@ export class AccountFile implements AccountStore {
 
   session(hash: string) {
     const sql = 'select hash, name, via, basis, expires_ms as expiresMs from session where hash = ?'
-    return first(this.#rows<StoredSession>(sql, hash))
+    return firstRowOf(this.#rows<StoredSession>(sql, hash))
   }
 
   addSession({ hash, name, via, basis, expiresMs }: StoredSession, nowMs: number) {
@@ -105,8 +105,8 @@ export class AccountFile implements AccountStore {
   }
 
   close(): void {
-    this.#open?.database.close()
-    this.#open = undefined
+    this.#connection?.database.close()
+    this.#connection = undefined
   }
 
   #accounts(where: string, key: string): StoreResult<{ value: Account[] }> {
@@ -126,7 +126,7 @@ export class AccountFile implements AccountStore {
       const opened = this.#connect()
       return opened.ok ? { ok: true, value: opened.database.prepare(sql).all(key) as Row[] } : opened
     } catch (error) {
-      return this.#failed(error, 'read')
+      return this.#closeAndReportError(error, 'read')
     }
   }
 
@@ -141,19 +141,19 @@ export class AccountFile implements AccountStore {
       const ready = migrate(opened.database, needs)
       return ready.ok ? { ok: true, value: opened.database.prepare(sql).run(...values).changes > 0 } : ready
     } catch (error) {
-      return this.#failed(error, 'written')
+      return this.#closeAndReportError(error, 'written')
     }
   }
 
   /** Returns the connection, and reopens the file if it was replaced, for example by a restore. */
   #connect(): StoreResult<{ database: DatabaseSync }> {
     const inode = statSync(this.#file).ino
-    if (this.#open?.inode === inode) return { ok: true, database: this.#open.database }
+    if (this.#connection?.inode === inode) return { ok: true, database: this.#connection.database }
     this.close()
     // The file is opened directly first, because the system error explains a failure and SQLite's does not.
     closeSync(openSync(this.#file, 'r'))
-    const database = new DatabaseSync(this.#file, { timeout: this.#waitMs })
-    this.#open = { database, inode }
+    const database = new DatabaseSync(this.#file, { timeout: this.#busyTimeoutMs })
+    this.#connection = { database, inode }
     const found = schemaVersion(database)
     const accepted = found.version === 0 ? undefined : acceptSchema(this.#file, found, MIGRATIONS.length)
     const ready = accepted?.ok === false ? accepted : migrate(database, INITIAL_MIGRATIONS)
@@ -162,7 +162,7 @@ export class AccountFile implements AccountStore {
     return ready
   }
 
-  #failed(error: unknown, how: 'read' | 'written') {
+  #closeAndReportError(error: unknown, how: 'read' | 'written') {
     this.close()
     const why = failureOf(error, `The accounts in ${this.#file} cannot be ${how}`)
     if (why.code !== 'corrupt') return why
@@ -170,6 +170,6 @@ export class AccountFile implements AccountStore {
   }
 }
 
-function first<Row>(found: StoreResult<{ value: Row[] }>): StoreResult<{ value: Row | undefined }> {
+function firstRowOf<Row>(found: StoreResult<{ value: Row[] }>): StoreResult<{ value: Row | undefined }> {
   return found.ok ? { ok: true, value: found.value[0] } : found
 }

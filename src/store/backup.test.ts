@@ -5,7 +5,15 @@ import { setImmediate as turn } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { backupTo } from './backup.ts'
 import { openOffline } from './offline.ts'
-import { atOf, hostRecord, openOrFail, putHost, removeDirectory, sampleEvent, temporaryDirectory } from './samples.ts'
+import {
+  hostRecord,
+  openOrFail,
+  putHost,
+  removeDirectory,
+  sampleEvent,
+  temporaryDirectory,
+  timestampAt,
+} from './samples.ts'
 
 let directory: string
 let state: string
@@ -151,7 +159,7 @@ describe('a state that is not in use', () => {
   })
 
   test('a read-only state file can be opened offline', () => {
-    const store = openOrFail(state, { now: () => atOf(0) })
+    const store = openOrFail(state, { now: () => timestampAt(0) })
     store.commit([putHost('pve1')], [])
     store.close()
     chmodSync(store.file, 0o440)

@@ -33,7 +33,7 @@ export async function backupTo(database: DatabaseSync, file: string): Promise<Ba
   } catch (error) {
     return failureOf(error, `The backup ${target} cannot be written`)
   } finally {
-    removeDraft(draft)
+    removeTemporaryFiles(draft)
   }
 }
 
@@ -53,7 +53,7 @@ async function copyTo(database: DatabaseSync, draft: string): Promise<void> {
   }
 }
 
-function removeDraft(draft: string): void {
+function removeTemporaryFiles(draft: string): void {
   try {
     for (const suffix of ['', '-wal', '-shm', '-journal']) rmSync(draft + suffix, { force: true })
   } catch {

@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } f
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { Breadcrumbs } from '../ports/journal.ts'
-import { breadcrumbsIn } from './breadcrumbs.ts'
+import { openBreadcrumbFolder } from './breadcrumbs.ts'
 import { breadcrumb, removeDirectory, temporaryDirectory } from './samples.ts'
 
 let directory: string
@@ -12,7 +12,7 @@ let marks: Breadcrumbs
 beforeEach(() => {
   directory = temporaryDirectory()
   folder = join(directory, 'breadcrumbs')
-  marks = breadcrumbsIn(directory)
+  marks = openBreadcrumbFolder(directory)
 })
 afterEach(() => removeDirectory(directory))
 
@@ -34,7 +34,7 @@ describe('breadcrumbs', () => {
       breadcrumb({ intent: 'x'.repeat(500), device: 'y'.repeat(500) }),
     ]
     for (const mark of all) expect(marks.put(mark)).toEqual({ ok: true })
-    const listed = breadcrumbsIn(directory).list()
+    const listed = openBreadcrumbFolder(directory).list()
     expect(listed.unreadable).toEqual([])
     expect(listed.marks).toHaveLength(all.length)
     expect(listed.marks).toEqual(expect.arrayContaining(all))

@@ -35,7 +35,7 @@ const breadcrumbSchema = z.looseObject({
 /** The size limit for a breadcrumb file, which is larger than any valid one. */
 const MAX_BREADCRUMB_BYTES = 64 * 1024
 /** In a directory with more files than this, breadcrumbs are removed by file name only, without reading each file. */
-const MAX_SEARCHED = 1_000
+const MAX_FILES_TO_READ = 1_000
 
 /** Gives access to individual breadcrumb files, for callers that find too many to read at once. */
 export interface BreadcrumbFolder extends Breadcrumbs {
@@ -58,22 +58,22 @@ export interface BreadcrumbFolder extends Breadcrumbs {
  * Files are written atomically. A temporary file left by a crash is ignored, because its power-off command was never
  * sent.
  */
-export function breadcrumbsIn(stateDirectory: string): BreadcrumbFolder {
+export function openBreadcrumbFolder(stateDirectory: string): BreadcrumbFolder {
   const folder = join(stateDirectory, 'breadcrumbs')
   /** The file names of the breadcrumbs that were read individually, keyed by operation. */
   const places = new Map<string, Set<string>>()
   return {
     folder,
-    put: (breadcrumb) => put(stateDirectory, folder, breadcrumb),
+    put: (breadcrumb) => writeBreadcrumb(stateDirectory, folder, breadcrumb),
     remove(operation) {
       const known = places.get(operation)
       places.delete(operation)
-      return known === undefined ? remove(folder, operation) : removeFiles(folder, operation, [...known])
+      return known === undefined ? removeBreadcrumbs(folder, operation) : removeFiles(folder, operation, [...known])
     },
-    list: () => list(folder),
-    names: () => namesIn(folder) ?? [],
+    list: () => listBreadcrumbs(folder),
+    names: () => breadcrumbFileNames(folder) ?? [],
     read(name) {
-      const breadcrumb = read(folder, name)
+      const breadcrumb = readBreadcrumb(folder, name)
       if (breadcrumb !== undefined)
         places.set(breadcrumb.intent, (places.get(breadcrumb.intent) ?? new Set()).add(name))
       return breadcrumb
@@ -81,8 +81,8 @@ export function breadcrumbsIn(stateDirectory: string): BreadcrumbFolder {
     lastId: (names) =>
       names.reduce((last, name) => Math.max(last, Number(/^i-.*-(\d{1,15})\./.exec(name)?.[1] ?? 0)), 0),
     owes() {
-      const names = namesIn(folder) ?? []
-      return names.length > MAX_SEARCHED || names.some((name) => read(folder, name) !== undefined)
+      const names = breadcrumbFileNames(folder) ?? []
+      return names.length > MAX_FILES_TO_READ || names.some((name) => readBreadcrumb(folder, name) !== undefined)
     },
   }
 }
@@ -91,12 +91,12 @@ export function breadcrumbsIn(stateDirectory: string): BreadcrumbFolder {
  * Returns the operation's part of a file name, which only uses safe characters whatever the configuration contains. It
  * ends with `.`, so that one operation's prefix never matches another's.
  */
-function operationPart(operation: string): string {
+function operationFilePrefix(operation: string): string {
   return /^[A-Za-z0-9_-]{1,80}$/.test(operation) ? `i-${operation}.` : `h-${digest(operation)}.`
 }
 
 function fileName(breadcrumb: Breadcrumb): string {
-  return `${operationPart(breadcrumb.intent)}${digest(JSON.stringify([breadcrumb.device, breadcrumb.outlet]))}.json`
+  return `${operationFilePrefix(breadcrumb.intent)}${digest(JSON.stringify([breadcrumb.device, breadcrumb.outlet]))}.json`
 }
 
 function digest(text: string): string {
@@ -104,7 +104,7 @@ function digest(text: string): string {
 }
 
 /** Writes a breadcrumb. If that fails, an existing one stays intact, because its outlet may already be off. */
-function put(stateDirectory: string, folder: string, breadcrumb: Breadcrumb): CommitOutcome {
+function writeBreadcrumb(stateDirectory: string, folder: string, breadcrumb: Breadcrumb): CommitOutcome {
   const what = `The breadcrumb file for outlet ${breadcrumb.outlet} of ${breadcrumb.device} cannot be written`
   if (!breadcrumbSchema.safeParse(breadcrumb).success) return failure('invalid', `${what}: its content is invalid.`)
   const name = fileName(breadcrumb)
@@ -139,13 +139,15 @@ function tryRemove(file: string): void {
 }
 
 /** Removes an operation's breadcrumbs. They are matched by name, and by content in case a file was renamed. */
-function remove(folder: string, operation: string): CommitOutcome {
-  const part = operationPart(operation)
+function removeBreadcrumbs(folder: string, operation: string): CommitOutcome {
+  const part = operationFilePrefix(operation)
   try {
-    const found = entries(folder)
+    const found = directoryEntries(folder)
     const ours = found.filter(({ name }) => {
       if (name.startsWith(part) || name.startsWith(`.${part}`)) return true
-      return found.length <= MAX_SEARCHED && !name.startsWith('.') && read(folder, name)?.intent === operation
+      return (
+        found.length <= MAX_FILES_TO_READ && !name.startsWith('.') && readBreadcrumb(folder, name)?.intent === operation
+      )
     })
     return removeFiles(
       folder,
@@ -167,13 +169,13 @@ function removeFiles(folder: string, operation: string, names: readonly string[]
   }
 }
 
-function list(folder: string): ReturnType<Breadcrumbs['list']> {
+function listBreadcrumbs(folder: string): ReturnType<Breadcrumbs['list']> {
   const marks: Breadcrumb[] = []
   const unreadable: string[] = []
-  const names = namesIn(folder)
+  const names = breadcrumbFileNames(folder)
   if (names === undefined) return { marks, unreadable: [folder] }
   for (const name of names) {
-    const breadcrumb = read(folder, name)
+    const breadcrumb = readBreadcrumb(folder, name)
     if (breadcrumb === undefined) unreadable.push(name)
     else marks.push(breadcrumb)
   }
@@ -181,16 +183,16 @@ function list(folder: string): ReturnType<Breadcrumbs['list']> {
 }
 
 /** Returns the file names, or undefined if the directory cannot be read. */
-function namesIn(folder: string): string[] | undefined {
+function breadcrumbFileNames(folder: string): string[] | undefined {
   try {
-    const names = entries(folder).map(({ name }) => name)
+    const names = directoryEntries(folder).map(({ name }) => name)
     return names.filter((name) => !name.startsWith('.')).sort()
   } catch {
     return undefined
   }
 }
 
-function entries(folder: string): Dirent[] {
+function directoryEntries(folder: string): Dirent[] {
   try {
     return readdirSync(folder, { withFileTypes: true })
   } catch (error) {
@@ -216,7 +218,7 @@ function tryToReplace(file: string, draft: string, text: string): void {
  * Reads a breadcrumb. Returns undefined if the file is corrupt, too large, or not a regular file (a pipe would block
  * forever).
  */
-function read(folder: string, name: string): Breadcrumb | undefined {
+function readBreadcrumb(folder: string, name: string): Breadcrumb | undefined {
   const file = join(folder, name)
   try {
     const stat = statSync(file)

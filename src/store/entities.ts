@@ -1,5 +1,11 @@
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
-import { type Change, DURABLE, type DurableName, mapDurable, type Snapshot } from '../core/state/types.ts'
+import {
+  type Change,
+  DURABLE_COLLECTION_NAMES,
+  type DurableName,
+  mapDurable,
+  type Snapshot,
+} from '../core/state/types.ts'
 import { replaceLegacyIds } from './former-ids.ts'
 import { rowValidationError } from './rows.ts'
 
@@ -37,7 +43,7 @@ function readRow(collection: DurableName, text: unknown): { readonly value: unkn
 }
 
 function isDurable(collection: string): collection is DurableName {
-  return (DURABLE as readonly string[]).includes(collection)
+  return (DURABLE_COLLECTION_NAMES as readonly string[]).includes(collection)
 }
 
 export type RowWrite = { readonly collection: DurableName; readonly key: string; readonly json: string | undefined }

@@ -1,7 +1,7 @@
 import type { At } from '../core/time.ts'
 
 /** The wall clock must have been stable for this long before any row is removed because of its age. */
-const CLOCK_SETTLED_MS = 600_000
+const MIN_STABLE_CLOCK_MS = 600_000
 /** NTP adjusts the clock gradually, so a larger difference counts as a jump. */
 const CLOCK_TOLERANCE_MS = 60_000
 
@@ -10,16 +10,16 @@ const CLOCK_TOLERANCE_MS = 60_000
  * ten minutes.
  */
 export class ClockStability {
-  #evenSince: At | undefined
+  #stableSince: At | undefined
 
   /** Reports whether the clock is stable. Call it regularly, because it only sees the times that are passed to it. */
   isStable(now: At): boolean {
-    const since = this.#evenSince
+    const since = this.#stableSince
     const jumped =
       since === undefined ||
       since.bootId !== now.bootId ||
       Math.abs(now.wallMs - since.wallMs - (now.monoMs - since.monoMs)) > CLOCK_TOLERANCE_MS
-    if (jumped) this.#evenSince = now
-    return !jumped && now.monoMs - since.monoMs >= CLOCK_SETTLED_MS
+    if (jumped) this.#stableSince = now
+    return !jumped && now.monoMs - since.monoMs >= MIN_STABLE_CLOCK_MS
   }
 }

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { Event } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 import type { EventQuery } from './event-history.ts'
-import { atOf, openOrFail, removeDirectory, sampleEvent, temporaryDirectory } from './samples.ts'
+import { openOrFail, removeDirectory, sampleEvent, temporaryDirectory, timestampAt } from './samples.ts'
 import type { Store } from './store.ts'
 
 const DAY = 86_400_000
@@ -11,7 +11,7 @@ let store: Store
 let now: At
 beforeEach(() => {
   directory = temporaryDirectory()
-  now = atOf(0)
+  now = timestampAt(0)
   store = openOrFail(directory, { now: () => now, retentionMs: 90 * DAY, maxEvents: 2_000 })
 })
 afterEach(() => {
@@ -38,7 +38,7 @@ describe('querying events', () => {
       guards: ['storm', 'host-alive'],
       sentence: 'Held: “storm” — ünïcode 🦫 \u0000 \n and "quotes".',
     }
-    const bare: Event = { code: 'host-up', severity: 'info', at: atOf(1), sentence: 'up' }
+    const bare: Event = { code: 'host-up', severity: 'info', at: timestampAt(1), sentence: 'up' }
     store.commit([], [full, bare])
     expect(store.events({ limit: 10 })).toEqual({
       ok: true,
@@ -53,18 +53,18 @@ describe('querying events', () => {
     store.commit(
       [],
       [
-        sampleEvent('a', { host: 'pve1', at: atOf(10), intent: 'i1' }),
-        sampleEvent('b', { host: 'pve2', at: atOf(20), severity: 'info', code: 'host-up' }),
-        sampleEvent('c', { host: 'pve1', at: atOf(30), severity: 'info', code: 'host-up' }),
-        sampleEvent('d', { host: undefined, at: atOf(40), code: 'storm' }),
+        sampleEvent('a', { host: 'pve1', at: timestampAt(10), intent: 'i1' }),
+        sampleEvent('b', { host: 'pve2', at: timestampAt(20), severity: 'info', code: 'host-up' }),
+        sampleEvent('c', { host: 'pve1', at: timestampAt(30), severity: 'info', code: 'host-up' }),
+        sampleEvent('d', { host: undefined, at: timestampAt(40), code: 'storm' }),
       ],
     )
     expect(sentences()).toEqual(['d', 'c', 'b', 'a'])
     expect(sentences({ host: 'pve1' })).toEqual(['c', 'a'])
     expect(sentences({ code: 'host-up' })).toEqual(['c', 'b'])
     expect(sentences({ severity: 'critical' })).toEqual(['d', 'a'])
-    expect(sentences({ sinceWallMs: atOf(20).wallMs })).toEqual(['d', 'c', 'b'])
-    expect(sentences({ untilWallMs: atOf(20).wallMs })).toEqual(['a'])
+    expect(sentences({ sinceWallMs: timestampAt(20).wallMs })).toEqual(['d', 'c', 'b'])
+    expect(sentences({ untilWallMs: timestampAt(20).wallMs })).toEqual(['a'])
     expect(sentences({ beforeId: 3 })).toEqual(['b', 'a'])
     expect(sentences({ afterId: 1 })).toEqual(['d', 'c', 'b'])
     expect(sentences({ afterId: 1, limit: 2 })).toEqual(['c', 'b'])
@@ -74,7 +74,9 @@ describe('querying events', () => {
     expect(sentences({ limit: 1 })).toEqual(['d'])
     expect(sentences({ limit: 0 })).toEqual([])
     expect(sentences({ limit: -5 })).toEqual([])
-    expect(sentences({ host: 'pve1', code: 'host-up', sinceWallMs: atOf(30).wallMs, beforeId: 4 })).toEqual(['c'])
+    expect(sentences({ host: 'pve1', code: 'host-up', sinceWallMs: timestampAt(30).wallMs, beforeId: 4 })).toEqual([
+      'c',
+    ])
     expect(sentences({ host: "'; drop table event; --" })).toEqual([])
   })
 })
@@ -100,8 +102,8 @@ describe('retention', () => {
   }
 
   test('retention removes old events in batches and keeps the rest', () => {
-    many(1_900, atOf(-91 * DAY))
-    many(50, atOf(-89 * DAY))
+    many(1_900, timestampAt(-91 * DAY))
+    many(50, timestampAt(-89 * DAY))
     settle()
     expect(prune()).toEqual({ ok: true, removed: 1_900, more: false })
     expect(sentences()).toHaveLength(50)
@@ -109,7 +111,7 @@ describe('retention', () => {
   })
 
   test('retention removes the oldest events above the count limit, regardless of the clock', () => {
-    many(9_000, atOf(0))
+    many(9_000, timestampAt(0))
     expect(prune()).toEqual({ ok: true, removed: 5_000, more: true })
     expect(prune()).toEqual({ ok: true, removed: 2_000, more: false })
     expect(sentences()).toHaveLength(2_000)
@@ -117,7 +119,7 @@ describe('retention', () => {
   })
 
   test('a wall clock that has just jumped ahead removes nothing', () => {
-    many(10, atOf(0))
+    many(10, timestampAt(0))
     settle()
     now = { ...now, wallMs: now.wallMs + 20 * 365 * DAY }
     expect(prune()).toMatchObject({ removed: 0 })
@@ -131,21 +133,21 @@ describe('retention', () => {
   })
 
   test('events from a time when the clock showed 1970 are removed with their neighbors', () => {
-    many(3, atOf(-100 * DAY))
-    many(2, atOf(-1 * DAY))
+    many(3, timestampAt(-100 * DAY))
+    many(2, timestampAt(-1 * DAY))
     many(4, { wallMs: 5_000, bootId: 'b', monoMs: 5 })
-    many(1, atOf(0))
+    many(1, timestampAt(0))
     settle()
     expect(prune()).toMatchObject({ removed: 3 })
     expect(sentences()).toHaveLength(7)
   })
 
   test('event IDs keep increasing after all events were removed', () => {
-    many(3, atOf(-200 * DAY))
+    many(3, timestampAt(-200 * DAY))
     store.close()
     store = openOrFail(directory, { now: () => now, maxEvents: 1 })
     prune()
-    many(1, atOf(0))
+    many(1, timestampAt(0))
     expect(store.events({ limit: 1 })).toMatchObject({ events: [{ id: 4 }] })
   })
 })

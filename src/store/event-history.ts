@@ -25,7 +25,7 @@ export type EventQuery = {
   readonly limit: number
 }
 
-export const MAX_PAGE = 10_000
+export const MAX_PAGE_SIZE = 10_000
 
 const CONDITIONS = {
   host: 'host = ?',
@@ -49,7 +49,7 @@ export function readEvents(database: DatabaseSync, query: EventQuery): StoredEve
     values.push(value)
   }
   const where = conditions.length === 0 ? '' : `where ${conditions.join(' and ')}`
-  const limit = Math.max(0, Math.min(Math.trunc(query.limit), MAX_PAGE))
+  const limit = Math.max(0, Math.min(Math.trunc(query.limit), MAX_PAGE_SIZE))
   const following = query.afterId !== undefined
   const events = database
     .prepare(`select * from event ${where} order by id ${following ? 'asc' : 'desc'} limit ?`)

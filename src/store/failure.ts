@@ -55,13 +55,13 @@ export function failureOf(error: unknown, what: string): StoreFailure {
 }
 
 /** The result codes for a short read, a checksum mismatch, and corruption reported by the file system. */
-const CORRUPT_READS = [522, 8202, 8458]
+const CORRUPT_READ_CODES = [522, 8202, 8458]
 /** The result code for a shared-memory file that could not be enlarged. */
 const NO_ROOM_FOR_SHARED_MEMORY = 4874
 
 function sqliteReason(errcode: number, message: string): [StoreFailureCode, string] {
   if (errcode === NO_ROOM_FOR_SHARED_MEMORY) return ['full', 'the disk is full']
-  if (CORRUPT_READS.includes(errcode)) return ['corrupt', `the file is damaged (${message}, SQLite ${errcode})`]
+  if (CORRUPT_READ_CODES.includes(errcode)) return ['corrupt', `the file is damaged (${message}, SQLite ${errcode})`]
   switch (errcode & 0xff) {
     case 3:
     case 23:

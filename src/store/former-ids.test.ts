@@ -3,9 +3,9 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { commandIdentity } from '../io/process/configured-words.ts'
 import { alertUpdate } from './alerts/samples.ts'
-import { breadcrumbsIn } from './breadcrumbs.ts'
+import { openBreadcrumbFolder } from './breadcrumbs.ts'
 import { replaceLegacyIds } from './former-ids.ts'
-import { atOf, breadcrumb, openOrFail, removeDirectory, sampleEvent, temporaryDirectory } from './samples.ts'
+import { breadcrumb, openOrFail, removeDirectory, sampleEvent, temporaryDirectory, timestampAt } from './samples.ts'
 
 const WORDS = ['/usr/local/bin/outlet', '--password', 'hunter2 "x"', 'it\\s']
 const FORMER = `command ${JSON.stringify(WORDS)}`
@@ -28,7 +28,7 @@ function bytes(folder = directory): string {
 }
 
 test('a command device with a legacy ID stays pinned, and its arguments are scrubbed from all files', () => {
-  const pin = { device: 'shed', deviceId: FORMER, model: 'command', at: atOf(0), aliases: {} }
+  const pin = { device: 'shed', deviceId: FORMER, model: 'command', at: timestampAt(0), aliases: {} }
   const before = openOrFail(directory)
   before.commit(
     [{ collection: 'pins', key: 'shed', value: pin }],
@@ -40,12 +40,12 @@ test('a command device with a legacy ID stays pinned, and its arguments are scru
   before.commit([{ collection: 'pins', key: 'old', value: { ...pin, device: 'old' } }], [])
   before.commit([{ collection: 'pins', key: 'old', value: undefined }], [])
   before.close()
-  breadcrumbsIn(directory).put(breadcrumb({ device: 'shed', deviceId: FORMER }))
+  openBreadcrumbFolder(directory).put(breadcrumb({ device: 'shed', deviceId: FORMER }))
   expect(bytes()).toContain('hunter2')
 
   const store = openOrFail(directory)
   expect(store.load().pins.shed?.deviceId).toBe(NEW)
-  expect(breadcrumbsIn(directory).list().marks[0]?.deviceId).toBe(NEW)
+  expect(openBreadcrumbFolder(directory).list().marks[0]?.deviceId).toBe(NEW)
   expect(bytes()).not.toContain('hunter2')
   expect(bytes()).toContain(`shed is command with id ${NEW}: pinned.`)
   store.close()

@@ -16,13 +16,13 @@ export type LockOutcome = Result<{ lock: StateLock }, StoreFailure & { readonly 
 /**
  * How long to wait for the lock. If two instances start at the same moment, both back off once and then one succeeds.
  */
-const CONTENTION_MS = 500
+const LOCK_TIMEOUT_MS = 500
 
 /**
  * The locks that this process holds. Without this reference, the handle would be garbage collected and its lock
  * released.
  */
-const held = new Set<DatabaseSync>()
+const heldLocks = new Set<DatabaseSync>()
 
 /**
  * Locks the state in `directory` for this process, or fails with `in-use` and names the owner.
@@ -40,29 +40,29 @@ export function acquireLock(directory: string): LockOutcome {
   const lockFile = join(directory, 'lock.sqlite')
   let database: DatabaseSync | undefined
   try {
-    database = new DatabaseSync(lockFile, { timeout: CONTENTION_MS })
+    database = new DatabaseSync(lockFile, { timeout: LOCK_TIMEOUT_MS })
     // The journal is kept in memory, because the transaction would otherwise create a file on disk.
     database.exec('pragma journal_mode = memory; begin exclusive')
   } catch (error) {
     if (database?.isOpen) database.close()
-    return refusal(failureOf(error, `The lock ${lockFile} cannot be taken`), directory, lockFile, pidFile)
+    return lockFailure(failureOf(error, `The lock ${lockFile} cannot be taken`), directory, lockFile, pidFile)
   }
-  held.add(database)
-  notePid(pidFile)
+  heldLocks.add(database)
+  writePidFile(pidFile)
   return { ok: true, lock: lockOf(database, pidFile) }
 }
 
 function lockOf(database: DatabaseSync, pidFile: string): StateLock {
   return {
     release() {
-      if (!held.delete(database)) return
-      forgetPid(pidFile)
+      if (!heldLocks.delete(database)) return
+      removePidFile(pidFile)
       database.close()
     },
   }
 }
 
-function refusal(why: StoreFailure, directory: string, lockFile: string, pidFile: string): LockOutcome {
+function lockFailure(why: StoreFailure, directory: string, lockFile: string, pidFile: string): LockOutcome {
   if (why.code === 'corrupt') {
     return failure(
       'corrupt',
@@ -76,7 +76,7 @@ function refusal(why: StoreFailure, directory: string, lockFile: string, pidFile
   return { ...failure('in-use', sentence), pid }
 }
 
-function forgetPid(pidFile: string): void {
+function removePidFile(pidFile: string): void {
   try {
     rmSync(pidFile, { force: true })
   } catch {
@@ -88,8 +88,8 @@ function forgetPid(pidFile: string): void {
  * Writes the pid file. The old one is removed first, because the write can fail on a full disk, and no pid is better
  * than a wrong one.
  */
-function notePid(pidFile: string): void {
-  forgetPid(pidFile)
+function writePidFile(pidFile: string): void {
+  removePidFile(pidFile)
   try {
     writeFileSync(pidFile, `${process.pid}\n`, { mode: 0o640 })
   } catch {

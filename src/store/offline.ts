@@ -39,7 +39,7 @@ export function openOffline(directory: string, migrations = shippedMigrations())
     const stat = statSync(file)
     if (stat.size === 0) return failure('corrupt', `${what}: it is empty.`)
     database = connect(file)
-    const usable = check(database, file, migrations)
+    const usable = checkDatabase(database, file, migrations)
     if (usable.ok) return { ok: true, state: stateOf(database, what) }
     database.close()
     return usable
@@ -58,7 +58,7 @@ export function openOffline(directory: string, migrations = shippedMigrations())
  */
 function connect(file: string): DatabaseSync {
   const options = { readOnly: true, timeout: 1_000 }
-  if (writable(file) || (statSync(`${file}-wal`, { throwIfNoEntry: false })?.size ?? 0) > 0) {
+  if (isWritable(file) || (statSync(`${file}-wal`, { throwIfNoEntry: false })?.size ?? 0) > 0) {
     return new DatabaseSync(file, options)
   }
   const url = pathToFileURL(file)
@@ -66,7 +66,7 @@ function connect(file: string): DatabaseSync {
   return new DatabaseSync(url, options)
 }
 
-function writable(file: string): boolean {
+function isWritable(file: string): boolean {
   try {
     accessSync(file, constants.W_OK)
     return true
@@ -75,7 +75,7 @@ function writable(file: string): boolean {
   }
 }
 
-function check(database: DatabaseSync, file: string, migrations: readonly Migration[]): StoreResult {
+function checkDatabase(database: DatabaseSync, file: string, migrations: readonly Migration[]): StoreResult {
   const newest = migrations.at(-1)?.version ?? 0
   const found = schemaVersion(database)
   const accepted = acceptSchema(file, found, newest)

@@ -51,22 +51,22 @@ export function openDatabase(file: string, migrations: readonly Migration[]): Op
   let database: DatabaseSync | undefined
   try {
     database = connect(file)
-    const usable = check(database, file, migrations)
+    const usable = checkAndMigrate(database, file, migrations)
     if (usable.ok) return { ok: true, database }
-    return close(database, usable)
+    return closeAfterFailure(database, usable)
   } catch (error) {
-    return close(database, failureOf(error, what))
+    return closeAfterFailure(database, failureOf(error, what))
   }
 }
 
-function close(database: DatabaseSync | undefined, why: StoreFailure): OpenDatabaseResult {
+function closeAfterFailure(database: DatabaseSync | undefined, why: StoreFailure): OpenDatabaseResult {
   if (database?.isOpen !== true) return why
   if (why.code === 'corrupt') return { ...why, damaged: database }
   database.close()
   return why
 }
 
-function check(database: DatabaseSync, file: string, migrations: readonly Migration[]): StoreResult {
+function checkAndMigrate(database: DatabaseSync, file: string, migrations: readonly Migration[]): StoreResult {
   const found = schemaVersion(database)
   const trouble = database
     .prepare('pragma quick_check(3)')
@@ -102,7 +102,7 @@ export function createDatabase(file: string, migrations: readonly Migration[]): 
   const what = `A new state file ${file} cannot be created`
   let database: DatabaseSync | undefined
   try {
-    removeDraft(draft)
+    removeTemporaryFiles(draft)
     // SQLite creates its auxiliary files with the same mode as the database.
     closeSync(openSync(draft, 'wx', 0o640))
     database = connect(draft)
@@ -110,14 +110,14 @@ export function createDatabase(file: string, migrations: readonly Migration[]): 
     const migrated = migrate(database, migrations)
     database.close()
     if (!migrated.ok) {
-      removeDraft(draft)
+      removeTemporaryFiles(draft)
       return failure(migrated.code, `${what}. ${migrated.sentence}`)
     }
     moveIntoPlace(draft, file)
     return { ok: true }
   } catch (error) {
     if (database?.isOpen) database.close()
-    tryRemoveDraft(draft)
+    tryRemoveTemporaryFiles(draft)
     return failureOf(error, what)
   }
 }
@@ -133,13 +133,13 @@ function moveIntoPlace(draft: string, file: string): void {
   syncDirectory(dirname(file))
 }
 
-function removeDraft(draft: string): void {
+function removeTemporaryFiles(draft: string): void {
   for (const suffix of ['', '-wal', '-shm', '-journal']) rmSync(draft + suffix, { force: true })
 }
 
-function tryRemoveDraft(draft: string): void {
+function tryRemoveTemporaryFiles(draft: string): void {
   try {
-    removeDraft(draft)
+    removeTemporaryFiles(draft)
   } catch {
     // The next start removes the temporary file.
   }

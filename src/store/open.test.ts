@@ -18,7 +18,15 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { alertUpdate } from './alerts/samples.ts'
 import { APPLICATION_ID, shippedMigrations } from './migrate.ts'
 import { openStore } from './open.ts'
-import { atOf, hostRecord, openOrFail, putHost, removeDirectory, sampleEvent, temporaryDirectory } from './samples.ts'
+import {
+  hostRecord,
+  openOrFail,
+  putHost,
+  removeDirectory,
+  sampleEvent,
+  temporaryDirectory,
+  timestampAt,
+} from './samples.ts'
 
 let directory: string
 let file: string
@@ -28,7 +36,7 @@ beforeEach(() => {
 })
 afterEach(() => removeDirectory(directory))
 
-const open = (more = {}) => openStore({ directory, now: () => atOf(0), ...more })
+const open = (more = {}) => openStore({ directory, now: () => timestampAt(0), ...more })
 const ASIDE = 'state.sqlite.corrupt-20260115T030000Z'
 
 /** Creates a state whose newest content is only in the WAL, as after a SIGKILL. */

@@ -62,12 +62,12 @@ export function openStore(options: StoreOptions): OpenStoreResult {
   const migrations = options.migrations ?? shippedMigrations()
   const standing = inspectStateFile(file)
   if (!standing.ok) return standing
-  if (standing.lost !== undefined) return recover(options, file, migrations, standing.lost)
+  if (standing.lost !== undefined) return replaceDamagedState(options, file, migrations, standing.lost)
   if (standing.missing) return createAndOpen(options, file, migrations, { created: true })
   const opening = openDatabase(file, migrations)
-  if (opening.ok) return finish(opening.database, options, file, { created: false })
+  if (opening.ok) return buildStore(opening.database, options, file, { created: false })
   if (opening.code !== 'corrupt') return opening
-  return recover(options, file, migrations, opening.sentence, opening.damaged)
+  return replaceDamagedState(options, file, migrations, opening.sentence, opening.damaged)
 }
 
 /** The result of inspecting the state file. `lost` is the reason why its data cannot be recovered. */
@@ -97,7 +97,7 @@ function inspectStateFile(file: string): FileCondition {
   }
 }
 
-function recover(
+function replaceDamagedState(
   options: StoreOptions,
   file: string,
   migrations: readonly Migration[],
@@ -126,7 +126,7 @@ function createAndOpen(
 ): OpenStoreResult {
   const created = createDatabase(file, migrations)
   const opening: OpenDatabaseResult = created.ok ? openDatabase(file, migrations) : created
-  if (opening.ok) return finish(opening.database, options, file, found)
+  if (opening.ok) return buildStore(opening.database, options, file, found)
   opening.damaged?.close()
   const before = found.movedAsideTo === undefined ? '' : `The previous state was moved to ${found.movedAsideTo}. `
   return failure(opening.code, before + opening.sentence)
@@ -144,7 +144,7 @@ function tryToScrubLegacyIds(database: DatabaseSync): void {
   }
 }
 
-function finish(
+function buildStore(
   database: DatabaseSync,
   options: StoreOptions,
   file: string,
@@ -176,7 +176,7 @@ const AUXILIARY_SUFFIXES = ['-wal', '-shm', '-journal']
  * later, whereas a database without its journal would look like a valid older state.
  */
 function moveAside(file: string, wallMs: number): StoreResult<{ movedTo: string }> {
-  const movedTo = freeName(file, wallMs)
+  const movedTo = unusedCorruptFileName(file, wallMs)
   try {
     for (const suffix of ['', ...AUXILIARY_SUFFIXES]) {
       if (existsSync(file + suffix)) renameSync(file + suffix, movedTo + suffix)
@@ -188,7 +188,7 @@ function moveAside(file: string, wallMs: number): StoreResult<{ movedTo: string 
   }
 }
 
-function freeName(file: string, wallMs: number): string {
+function unusedCorruptFileName(file: string, wallMs: number): string {
   const stamp = new Date(wallMs).toISOString().replace(/[-:]|\.\d+/g, '')
   for (let count = 1; ; count += 1) {
     const name = `${file}.corrupt-${stamp}${count === 1 ? '' : `-${count}`}`

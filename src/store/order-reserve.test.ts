@@ -4,10 +4,10 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { failure } from '../core/result.ts'
 import { initialState } from '../core/state/initial.ts'
-import type { Order } from '../core/state/types.ts'
+import type { OperatorRequest } from '../core/state/types.ts'
 import { DeviceQueues } from '../engine/device-queues.ts'
 import { Engine } from '../engine/engine.ts'
-import { FakeBreadcrumbs, FakeProbing, POLICY } from '../engine/testing/fakes.ts'
+import { FakeBreadcrumbs, FakeProber, POLICY } from '../engine/testing/fakes.ts'
 import { ManualClock } from '../engine/testing/manual-clock.ts'
 import type { Journal } from '../ports/journal.ts'
 import { openStore } from './open.ts'
@@ -16,9 +16,9 @@ import { unavailableStore } from './unavailable.ts'
 
 const HOST = POLICY.hosts[0]?.name ?? ''
 const FULL = failure('full', 'The disk is full.')
-const PAUSE: Order = { order: 'pause', target: '*', by: 'anna', reason: 'rack' }
-const RESUME: Order = { order: 'resume', target: '*', by: 'anna' }
-const MAINTENANCE: Order = { order: 'maintenance', host: HOST, forMs: 3_600_000, by: 'anna', reason: 'fan' }
+const PAUSE: OperatorRequest = { order: 'pause', target: '*', by: 'anna', reason: 'rack' }
+const RESUME: OperatorRequest = { order: 'resume', target: '*', by: 'anna' }
+const MAINTENANCE: OperatorRequest = { order: 'maintenance', host: HOST, forMs: 3_600_000, by: 'anna', reason: 'fan' }
 
 /** Creates an engine on a real database, whose commits fail while `disk.isFull` is true. */
 function site() {
@@ -42,7 +42,7 @@ function site() {
       clock,
       journal,
       breadcrumbs: new FakeBreadcrumbs([]),
-      probing: new FakeProbing(clock),
+      probing: new FakeProber(clock),
       queues: new DeviceQueues([], clock),
       state: initialState(journal.load(), POLICY, clock.now()),
       onEvents: () => {},

@@ -4,7 +4,7 @@ import { gunzipSync, gzipSync } from 'node:zlib'
 import { z } from 'zod'
 import type { InboxItem } from '../core/alert-catalog/types.ts'
 import { failure } from '../core/result.ts'
-import { type Change, DURABLE, type Event, type Snapshot } from '../core/state/types.ts'
+import { type Change, DURABLE_COLLECTION_NAMES, type Event, type Snapshot } from '../core/state/types.ts'
 import type { CommitOutcome, Journal } from '../ports/journal.ts'
 import { failureOf } from './failure.ts'
 import { rowValidationError } from './rows.ts'
@@ -17,7 +17,7 @@ const slotSchema = z.object({
   sequence: z.number(),
   rows: z.array(
     z
-      .object({ collection: z.enum(DURABLE), key: z.string(), value: z.unknown().optional() })
+      .object({ collection: z.enum(DURABLE_COLLECTION_NAMES), key: z.string(), value: z.unknown().optional() })
       .refine(({ collection, value }) => value === undefined || rowValidationError(collection, value) === undefined),
   ),
 })

@@ -4,7 +4,7 @@ import { gunzipSync } from 'node:zlib'
 import { expect, onTestFinished, test } from 'vitest'
 import { openOffline } from './offline.ts'
 import { openStore } from './open.ts'
-import { atOf, removeDirectory, temporaryDirectory } from './samples.ts'
+import { removeDirectory, temporaryDirectory, timestampAt } from './samples.ts'
 import { stateFile } from './state-directory.ts'
 
 const ALL = { limit: 1_000 }
@@ -30,7 +30,7 @@ function copyOf(name: string, folder: string) {
 }
 
 function open(directory: string) {
-  const opening = openStore({ directory, now: () => atOf(0) })
+  const opening = openStore({ directory, now: () => timestampAt(0) })
   if (!opening.ok) throw new Error(opening.sentence)
   onTestFinished(() => opening.store.close())
   return opening

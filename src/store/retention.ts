@@ -12,7 +12,7 @@ export type RetentionLimits = {
 export const DEFAULT_RETENTION: RetentionLimits = { retentionMs: 90 * 86_400_000, maxEvents: 200_000 }
 
 /** One transaction removes at most this many rows, which takes about a millisecond. */
-const BATCH = 500
+const BATCH_SIZE = 500
 const MAX_BATCHES = 10
 
 /**
@@ -23,15 +23,17 @@ const MAX_BATCHES = 10
  */
 export class Retention {
   readonly #limits: RetentionLimits
-  readonly #firstToKeep: StatementSync
-  readonly #bounds: StatementSync
+  readonly #selectFirstUnexpired: StatementSync
+  readonly #selectIdRange: StatementSync
   readonly #remove: StatementSync
   readonly #clock = new ClockStability()
 
   constructor(database: DatabaseSync, limits: RetentionLimits) {
     this.#limits = limits
-    this.#firstToKeep = database.prepare('select id from event where wall_ms between ? and ? order by id limit 1')
-    this.#bounds = database.prepare('select min(id) as first, max(id) as last from event')
+    this.#selectFirstUnexpired = database.prepare(
+      'select id from event where wall_ms between ? and ? order by id limit 1',
+    )
+    this.#selectIdRange = database.prepare('select min(id) as first, max(id) as last from event')
     this.#remove = database.prepare(
       'delete from event where id in (select id from event where id < ? order by id limit ?)',
     )
@@ -42,24 +44,26 @@ export class Retention {
    * batches stay removed.
    */
   prune(now: At): { readonly removed: number; readonly more: boolean } {
-    const keepFrom = this.#keepFrom(now)
+    const keepFrom = this.#lowestIdToKeep(now)
     let removed = 0
     for (let batch = 0; batch < MAX_BATCHES; batch += 1) {
-      const { first } = this.#bounds.get() as { first: number | null }
+      const { first } = this.#selectIdRange.get() as { first: number | null }
       if (first === null || first >= keepFrom) return { removed, more: false }
-      removed += Number(this.#remove.run(keepFrom, BATCH).changes)
+      removed += Number(this.#remove.run(keepFrom, BATCH_SIZE).changes)
     }
-    const { first } = this.#bounds.get() as { first: number | null }
+    const { first } = this.#selectIdRange.get() as { first: number | null }
     return { removed, more: first !== null && first < keepFrom }
   }
 
   /** Returns the lowest ID to keep. */
-  #keepFrom(now: At): number {
-    const { last } = this.#bounds.get() as { last: number | null }
+  #lowestIdToKeep(now: At): number {
+    const { last } = this.#selectIdRange.get() as { last: number | null }
     if (last === null) return 0
     const byCount = last - this.#limits.maxEvents + 1
     if (!this.#clock.isStable(now)) return byCount
-    const young = this.#firstToKeep.get(now.wallMs - this.#limits.retentionMs, now.wallMs) as { id: number } | undefined
+    const young = this.#selectFirstUnexpired.get(now.wallMs - this.#limits.retentionMs, now.wallMs) as
+      | { id: number }
+      | undefined
     return Math.max(byCount, young?.id ?? byCount)
   }
 }

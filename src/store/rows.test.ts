@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest'
-import { row } from '../core/node-watchdog/testing/observations.ts'
+import { disarmRowFixture } from '../core/node-watchdog/testing/observations.ts'
 import { rowValidationError } from './rows.ts'
 
 test('a disarm row is usable if it is permanent or has a deadline, and not otherwise', () => {
-  const { rearmAt: _, ...endless } = row()
-  for (const good of [row(), { ...endless, forGood: true }]) expect(rowValidationError('disarms', good)).toBeUndefined()
-  for (const bad of [endless, {}, null, 'row', { ...row(), goal: 'off' }]) {
+  const { rearmAt: _, ...endless } = disarmRowFixture()
+  for (const good of [disarmRowFixture(), { ...endless, forGood: true }])
+    expect(rowValidationError('disarms', good)).toBeUndefined()
+  for (const bad of [endless, {}, null, 'row', { ...disarmRowFixture(), goal: 'off' }]) {
     expect(rowValidationError('disarms', bad)).toBeDefined()
   }
 })

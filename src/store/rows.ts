@@ -1,55 +1,61 @@
 import { z } from 'zod'
 import { PURPOSES } from '../core/state/features/power.ts'
 import { HOST_STEPS } from '../core/state/features/updates.ts'
-import type { Durable, DurableName } from '../core/state/types.ts'
+import type { DurableCollections, DurableName } from '../core/state/types.ts'
 
 /**
  * These schemas check the fields of persistent rows that the core relies on. They are loose on purpose, so unknown
  * fields are preserved.
  */
-const at = z.looseObject({ wallMs: z.number(), bootId: z.string(), monoMs: z.number() })
-const noted = z.looseObject({ at, sentence: z.string() })
-const failed = z.looseObject({ code: z.string(), sentence: z.string() })
+const timestampSchema = z.looseObject({ wallMs: z.number(), bootId: z.string(), monoMs: z.number() })
+const timedNoteSchema = z.looseObject({ at: timestampSchema, sentence: z.string() })
+const failureSchema = z.looseObject({ code: z.string(), sentence: z.string() })
 const deviceRef = z.looseObject({ device: z.string(), outlet: z.string() })
-const reading = z.looseObject({ state: z.enum(['on', 'off', 'unknown']), at })
+const readingSchema = z.looseObject({ state: z.enum(['on', 'off', 'unknown']), at: timestampSchema })
 
 const hosts = z.looseObject({
   host: z.string(),
   outage: z
     .looseObject({
       id: z.string(),
-      startedAt: at,
+      startedAt: timestampSchema,
       verdict: z.enum(['up', 'wedged', 'down', 'unknown']),
       cycles: z.number(),
       wouldCycles: z.number(),
-      wouldCycleAt: at.optional(),
-      recoveredAt: at.optional(),
-      relapsedAt: at.optional(),
+      wouldCycleAt: timestampSchema.optional(),
+      recoveredAt: timestampSchema.optional(),
+      relapsedAt: timestampSchema.optional(),
       cycledBy: z.array(z.string()).readonly().optional(),
     })
     .optional(),
-  lockout: noted.optional(),
-  cycleTimes: z.array(at).readonly(),
-  bootGraceUntil: at.optional(),
-  backAt: at.optional(),
-  waking: z.looseObject({ since: at, purpose: z.enum(['recovery', 'operator']), sentAt: at.optional() }).optional(),
-  mappingSuspect: noted.optional(),
-  mappingVerifiedAt: at.optional(),
+  lockout: timedNoteSchema.optional(),
+  cycleTimes: z.array(timestampSchema).readonly(),
+  bootGraceUntil: timestampSchema.optional(),
+  backAt: timestampSchema.optional(),
+  waking: z
+    .looseObject({
+      since: timestampSchema,
+      purpose: z.enum(['recovery', 'operator']),
+      sentAt: timestampSchema.optional(),
+    })
+    .optional(),
+  mappingSuspect: timedNoteSchema.optional(),
+  mappingVerifiedAt: timestampSchema.optional(),
   provenOutlets: z.array(z.string()).readonly().optional(),
   verifying: z
     .looseObject({
       intent: z.string(),
       outlets: z.array(z.string()).readonly().optional(),
       sawSilence: z.boolean(),
-      offAt: at.optional(),
-      until: at,
+      offAt: timestampSchema.optional(),
+      until: timestampSchema,
     })
     .optional(),
 })
 
-const until = z.union([
-  z.looseObject({ at }),
-  z.looseObject({ renewedAt: at, ttlMs: z.number() }),
+const requestExpirySchema = z.union([
+  z.looseObject({ at: timestampSchema }),
+  z.looseObject({ renewedAt: timestampSchema, ttlMs: z.number() }),
   z.literal('release'),
 ])
 
@@ -62,25 +68,25 @@ const requests = z.looseObject({
   reason: z.string(),
   goal: z.enum(['on', 'off', 'cycle', 'hands-off']),
   blocks: z.array(z.enum(PURPOSES)).readonly(),
-  until,
-  madeAt: at,
+  until: requestExpirySchema,
+  madeAt: timestampSchema,
   holdMs: z.number().optional(),
 })
 
-const leg = z.looseObject({
+const outletStepSchema = z.looseObject({
   ref: deviceRef,
-  before: reading.optional(),
-  last: reading.optional(),
+  before: readingSchema.optional(),
+  last: readingSchema.optional(),
   step: z.enum(['planned', 'arming', 'turning-off', 'off', 'turning-on', 'settling', 'on']),
   attempts: z.number(),
-  nextAt: at.optional(),
-  deviceTimerAt: at.optional(),
-  offMayLandUntil: at.optional(),
-  offCommittedAt: at.optional(),
-  offConfirmedAt: at.optional(),
-  onSentAt: at.optional(),
+  nextAt: timestampSchema.optional(),
+  deviceTimerAt: timestampSchema.optional(),
+  offMayLandUntil: timestampSchema.optional(),
+  offCommittedAt: timestampSchema.optional(),
+  offConfirmedAt: timestampSchema.optional(),
+  onSentAt: timestampSchema.optional(),
   command: z.string().optional(),
-  lastError: failed.optional(),
+  lastError: failureSchema.optional(),
 })
 
 const operations = z.looseObject({
@@ -93,19 +99,19 @@ const operations = z.looseObject({
   epoch: z.number(),
   claim: z.looseObject({ id: z.string(), revision: z.number() }),
   mappingHash: z.string(),
-  legs: z.array(leg).readonly(),
+  legs: z.array(outletStepSchema).readonly(),
   basis: z.array(z.string()).readonly(),
   barrier: z.enum(['checking', 'all-off', 'holding', 'all-on', 'stuck']),
-  createdAt: at,
+  createdAt: timestampSchema,
   holdMs: z.number(),
-  allOffAt: at.optional(),
-  holdSeenAt: at.optional(),
-  mustBeOnBy: at.optional(),
-  finalProbe: z.looseObject({ askedAt: at, answeredAt: at.optional() }).optional(),
-  aborted: failed.optional(),
+  allOffAt: timestampSchema.optional(),
+  holdSeenAt: timestampSchema.optional(),
+  mustBeOnBy: timestampSchema.optional(),
+  finalProbe: z.looseObject({ askedAt: timestampSchema, answeredAt: timestampSchema.optional() }).optional(),
+  aborted: failureSchema.optional(),
   othersAlive: z.array(z.string()).readonly().optional(),
   othersSilent: z.array(z.string()).readonly().optional(),
-  turningOnSince: at.optional(),
+  turningOnSince: timestampSchema.optional(),
 })
 
 const commands = z.looseObject({
@@ -116,7 +122,7 @@ const commands = z.looseObject({
   op: z.enum(['identify', 'read', 'arm', 'disarm', 'off', 'on']),
   attempt: z.number(),
   epoch: z.number(),
-  sendBefore: at,
+  sendBefore: timestampSchema,
   armSeconds: z.number().optional(),
 })
 
@@ -124,16 +130,16 @@ const pins = z.looseObject({
   device: z.string(),
   deviceId: z.string(),
   model: z.string(),
-  at,
+  at: timestampSchema,
   aliases: z.record(z.string(), z.string()).readonly(),
   outlets: z.array(z.string()).readonly().optional(),
 })
 
 const outlets = z.looseObject({
   key: z.string(),
-  personOffSince: at.optional(),
+  personOffSince: timestampSchema.optional(),
   tripped: z.string().optional(),
-  offOnPurpose: z.looseObject({ by: z.string(), at }).optional(),
+  offOnPurpose: z.looseObject({ by: z.string(), at: timestampSchema }).optional(),
   lastState: z.enum(['on', 'off', 'unknown']).optional(),
 })
 
@@ -142,8 +148,8 @@ const alerts = z.looseObject({
   name: z.string(),
   subject: z.string(),
   state: z.enum(['pending', 'firing', 'quiet']),
-  since: at,
-  overSince: at.optional(),
+  since: timestampSchema,
+  overSince: timestampSchema.optional(),
   fired: z
     .looseObject({
       labels: z.record(z.string(), z.string()).readonly(),
@@ -153,25 +159,25 @@ const alerts = z.looseObject({
     })
     .optional(),
   flapping: z.boolean().optional(),
-  resolvedAt: z.array(at).readonly().optional(),
+  resolvedAt: z.array(timestampSchema).readonly().optional(),
   raised: z
     .looseObject({ holds: z.boolean(), sentence: z.string(), labels: z.record(z.string(), z.string()).optional() })
     .optional(),
 })
 
-const ask = z.looseObject({
+const retryStateSchema = z.looseObject({
   attempts: z.number(),
-  askedAt: at.optional(),
-  lostAt: at.optional(),
-  nextAt: at.optional(),
+  askedAt: timestampSchema.optional(),
+  lostAt: timestampSchema.optional(),
+  nextAt: timestampSchema.optional(),
 })
 
 const upsUnits = z.looseObject({
   unit: z.string(),
   supply: z.enum(['mains', 'battery', 'unknown']),
-  since: at,
-  heardAt: at,
-  restoredAt: at.optional(),
+  since: timestampSchema,
+  heardAt: timestampSchema,
+  restoredAt: timestampSchema.optional(),
   low: z.boolean(),
   fsd: z.enum(['none', 'latched', 'ordered']),
   chargePercent: z.number().optional(),
@@ -180,13 +186,13 @@ const upsUnits = z.looseObject({
 
 const powerOutages = z.looseObject({
   id: z.string(),
-  startedAt: at,
+  startedAt: timestampSchema,
   phase: z.enum(['on-battery', 'returning', 'over']),
   dryRun: z.boolean(),
-  urgent: z.looseObject({ at, sentence: z.string() }).optional(),
-  mainsBackAt: at.optional(),
-  returningAt: at.optional(),
-  endedAt: at.optional(),
+  urgent: z.looseObject({ at: timestampSchema, sentence: z.string() }).optional(),
+  mainsBackAt: timestampSchema.optional(),
+  returningAt: timestampSchema.optional(),
+  endedAt: timestampSchema.optional(),
   relapses: z.number(),
   units: z.record(z.string(), z.looseObject({ unit: z.string(), onBatteryMs: z.number(), wattMs: z.number() })),
   stages: z
@@ -199,8 +205,8 @@ const powerOutages = z.looseObject({
           hosts: z.array(z.string()).readonly(),
         }),
         postponedToMs: z.number().optional(),
-        begunAt: at.optional(),
-        committedAt: at.optional(),
+        begunAt: timestampSchema.optional(),
+        committedAt: timestampSchema.optional(),
       }),
     )
     .readonly(),
@@ -219,8 +225,8 @@ const powerOutages = z.looseObject({
       }),
       stage: z.number(),
       step: z.enum(['running', 'preparing', 'stopping-guests', 'shutting-down', 'off', 'not-off', 'starting', 'on']),
-      since: at,
-      ask,
+      since: timestampSchema,
+      ask: retryStateSchema,
     }),
   ),
   clusters: z.record(
@@ -229,11 +235,11 @@ const powerOutages = z.looseObject({
       cluster: z.string(),
       ha: z.enum(['armed', 'quieting', 'quiet', 'free', 'refused', 'arming', 'rearmed']),
       haServices: z.array(z.looseObject({ sid: z.string(), request: z.string() })).readonly(),
-      haAsk: ask,
+      haAsk: retryStateSchema,
       ceph: z.enum(['clear', 'setting', 'set', 'clearing']),
-      cephAsk: ask,
+      cephAsk: retryStateSchema,
       replicated: z.array(z.string()).readonly(),
-      replicateAsk: ask,
+      replicateAsk: retryStateSchema,
     }),
   ),
   guests: z.record(
@@ -246,36 +252,36 @@ const powerOutages = z.looseObject({
       upMs: z.number(),
       onboot: z.boolean(),
       step: z.enum(['to-stop', 'stopping', 'stopped', 'left', 'to-start', 'starting', 'running', 'given-up']),
-      ask,
+      ask: retryStateSchema,
     }),
   ),
-  story: z.array(noted).readonly(),
+  story: z.array(timedNoteSchema).readonly(),
 })
 
 const learnedTimes = z.looseObject({ key: z.string(), tookMs: z.array(z.number()).readonly() })
 
-const texts = z.array(z.string()).readonly()
+const stringListSchema = z.array(z.string()).readonly()
 
-const updatedHost = z.looseObject({
+const updatedHostSchema = z.looseObject({
   host: z.string(),
   cluster: z.string(),
   step: z.enum(HOST_STEPS),
-  since: at,
-  work: z.looseObject({ at, packages: z.number(), rebootReasons: texts }).optional(),
-  upgrade: z.looseObject({ attempt: z.number(), since: at }).optional(),
-  storages: texts,
+  since: timestampSchema,
+  work: z.looseObject({ at: timestampSchema, packages: z.number(), rebootReasons: stringListSchema }).optional(),
+  upgrade: z.looseObject({ attempt: z.number(), since: timestampSchema }).optional(),
+  storages: stringListSchema,
   guests: z.array(z.looseObject({ guest: z.string(), name: z.string(), returns: z.number() })).readonly(),
-  notes: texts,
+  notes: stringListSchema,
 })
 
 const updateRuns = z.looseObject({
   id: z.string(),
-  startedAt: at,
+  startedAt: timestampSchema,
   turn: z.number(),
-  hosts: z.array(updatedHost).readonly(),
-  lastAction: z.looseObject({ id: z.string(), attempts: z.number(), at }).optional(),
-  paused: noted.optional(),
-  ended: noted.optional(),
+  hosts: z.array(updatedHostSchema).readonly(),
+  lastAction: z.looseObject({ id: z.string(), attempts: z.number(), at: timestampSchema }).optional(),
+  paused: timedNoteSchema.optional(),
+  ended: timedNoteSchema.optional(),
 })
 
 const disarms = z
@@ -285,14 +291,14 @@ const disarms = z
     goal: z.enum(['disarmed', 'armed']),
     forGood: z.boolean(),
     mode: z.enum(['freeze', 'ignore']),
-    madeAt: at,
+    madeAt: timestampSchema,
     forMs: z.number().optional(),
-    rearmAt: at.optional(),
+    rearmAt: timestampSchema.optional(),
     haAsked: z.boolean(),
     muxTouched: z.boolean(),
-    since: at,
-    askedAt: at.optional(),
-    settledAt: at.optional(),
+    since: timestampSchema,
+    askedAt: timestampSchema.optional(),
+    settledAt: timestampSchema.optional(),
     note: z.string(),
   })
   .refine((row) => row.forGood || row.goal === 'armed' || (row.rearmAt !== undefined && row.forMs !== undefined), {
@@ -301,11 +307,11 @@ const disarms = z
 
 const guestRecords = z.looseObject({
   counts: z.looseObject({ watchdog: z.number(), probable: z.number(), recovery: z.number() }),
-  last: z.looseObject({ at, seenBy: texts, unlogged: z.number() }).optional(),
-  lines: texts,
-  resets: z.array(at).readonly(),
+  last: z.looseObject({ at: timestampSchema, seenBy: stringListSchema, unlogged: z.number() }).optional(),
+  lines: stringListSchema,
+  resets: z.array(timestampSchema).readonly(),
   outageResets: z.number(),
-  run: z.looseObject({ answeredAt: texts.optional() }),
+  run: z.looseObject({ answeredAt: stringListSchema.optional() }),
 })
 
 const meta = z.looseObject({
@@ -313,16 +319,16 @@ const meta = z.looseObject({
   epoch: z.number(),
   nextId: z.number(),
   lastBootId: z.string().optional(),
-  rebootedAt: at.optional(),
-  lastCycleEndedAt: at.optional(),
+  rebootedAt: timestampSchema.optional(),
+  lastCycleEndedAt: timestampSchema.optional(),
   forcedDryRun: z.string().optional(),
   clusterSizes: z.record(z.string(), z.number()).optional(),
   notesProofs: z.boolean().optional(),
-  inheritedDebts: z.record(z.string(), z.looseObject({ operation: z.string(), until: at })).optional(),
-  takeovers: z.array(at).readonly().optional(),
+  inheritedDebts: z.record(z.string(), z.looseObject({ operation: z.string(), until: timestampSchema })).optional(),
+  takeovers: z.array(timestampSchema).readonly().optional(),
 })
 
-export const ROWS = {
+export const ROW_SCHEMAS = {
   hosts,
   claims: requests,
   intents: operations,
@@ -341,14 +347,14 @@ export const ROWS = {
 
 /** A compile-time check that the schemas accept every record that the core can produce. */
 type RejectedCollections = {
-  [C in DurableName]: Durable[C][string] extends z.input<(typeof ROWS)[C]> ? never : C
+  [C in DurableName]: DurableCollections[C][string] extends z.input<(typeof ROW_SCHEMAS)[C]> ? never : C
 }[DurableName]
 const schemasAcceptAll: [RejectedCollections] extends [never] ? true : RejectedCollections = true
 void schemasAcceptAll
 
 /** Returns the reason why a row is invalid, or undefined if it is valid. */
 export function rowValidationError(collection: DurableName, value: unknown): string | undefined {
-  const parsed = ROWS[collection].safeParse(value)
+  const parsed = ROW_SCHEMAS[collection].safeParse(value)
   if (parsed.success) return undefined
   const issue = parsed.error.issues[0]
   const where = issue?.path.join('.') ?? ''

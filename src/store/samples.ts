@@ -11,7 +11,7 @@ import type { Store } from './store.ts'
 /** The wall clock time from which the sample records for the store's tests are dated. */
 export const BASE_WALL_MS = Date.UTC(2026, 0, 15, 3, 0, 0)
 
-export function atOf(ms: number): At {
+export function timestampAt(ms: number): At {
   return { wallMs: BASE_WALL_MS + ms, bootId: 'boot-1', monoMs: 1000.25 + ms }
 }
 
@@ -24,13 +24,13 @@ export function removeDirectory(directory: string): void {
 }
 
 export function openOrFail(directory: string, more: Partial<StoreOptions> = {}): Store {
-  const opening = openStore({ directory, now: () => atOf(0), ...more })
+  const opening = openStore({ directory, now: () => timestampAt(0), ...more })
   if (!opening.ok) throw new Error(opening.sentence)
   return opening.store
 }
 
 export function hostRecord(host: string, cycles = 0): HostRecord {
-  return { host, cycleTimes: Array.from({ length: cycles }, (_, index) => atOf(index)) }
+  return { host, cycleTimes: Array.from({ length: cycles }, (_, index) => timestampAt(index)) }
 }
 
 export function putHost(host: string, cycles = 0): Change {
@@ -47,7 +47,7 @@ export const request: PowerRequest = {
   goal: 'cycle',
   blocks: [],
   until: 'release',
-  madeAt: atOf(0),
+  madeAt: timestampAt(0),
 }
 
 export const operation: PowerOperation = {
@@ -63,12 +63,12 @@ export const operation: PowerOperation = {
   legs: [{ ref: { device: 'strip', outlet: '0' }, step: 'planned', attempts: 0 }],
   basis: ['icmp: no answer'],
   barrier: 'checking',
-  createdAt: atOf(0),
+  createdAt: timestampAt(0),
   holdMs: 600_000,
 }
 
 export function sampleEvent(sentence: string, more: Partial<Event> = {}): Event {
-  return { code: 'host-down', severity: 'critical', at: atOf(0), host: 'pve1', sentence, ...more }
+  return { code: 'host-down', severity: 'critical', at: timestampAt(0), host: 'pve1', sentence, ...more }
 }
 
 export function breadcrumb(more: Partial<Breadcrumb> = {}): Breadcrumb {

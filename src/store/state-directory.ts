@@ -22,14 +22,14 @@ export function ensureDirectory(directory: string): void {
     if (created !== undefined) syncDirectory(dirname(created))
   } catch (error) {
     // On a read-only file system, Node's recursive mkdir reports ENOENT. Creating a single level yields the real error.
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') mkdirSync(firstMissing(directory), { mode: 0o750 })
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') mkdirSync(firstMissingAncestor(directory), { mode: 0o750 })
     throw error
   }
 }
 
-function firstMissing(directory: string): string {
+function firstMissingAncestor(directory: string): string {
   const parent = dirname(directory)
-  return parent === directory || existsSync(parent) ? directory : firstMissing(parent)
+  return parent === directory || existsSync(parent) ? directory : firstMissingAncestor(parent)
 }
 
 /** Creates the state directory if necessary, and checks that it is writable. */

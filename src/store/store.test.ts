@@ -8,7 +8,6 @@ import { shippedMigrations } from './migrate.ts'
 import { openStore } from './open.ts'
 import { openDatabase } from './open-database.ts'
 import {
-  atOf,
   hostRecord,
   openOrFail,
   operation,
@@ -17,6 +16,7 @@ import {
   request,
   sampleEvent,
   temporaryDirectory,
+  timestampAt,
 } from './samples.ts'
 import { SqliteStore, StateUnreadable } from './store.ts'
 
@@ -42,7 +42,7 @@ function eventsOf(store: ReturnType<typeof openOrFail>): string[] {
 
 describe('commit and load', () => {
   test('a new state is empty, private, and says that it was created', () => {
-    const opening = openStore({ directory: join(directory, 'a', 'b'), now: () => atOf(0) })
+    const opening = openStore({ directory: join(directory, 'a', 'b'), now: () => timestampAt(0) })
     if (!opening.ok) throw new Error(opening.sentence)
     expect(opening.found).toEqual({ created: true, unreadable: [] })
     expect(opening.store.load()).toEqual(EMPTY)
@@ -125,7 +125,7 @@ describe('a failing commit', () => {
 
   test('one invalid event fails the whole commit', () => {
     const store = openOrFail(directory)
-    const bad = sampleEvent('bad', { at: { ...atOf(0), wallMs: Number.NaN } })
+    const bad = sampleEvent('bad', { at: { ...timestampAt(0), wallMs: Number.NaN } })
     expect(store.commit([putHost('pve1')], [sampleEvent('good'), bad])).toMatchObject({ ok: false, code: 'invalid' })
     expect(store.load()).toEqual(EMPTY)
     expect(eventsOf(store)).toEqual([])
@@ -169,7 +169,7 @@ test('a commit fails entirely on a full disk, and the next one succeeds once the
   const opening = openDatabase(file(), shippedMigrations())
   if (!opening.ok) throw new Error(opening.sentence)
   const { database } = opening
-  const settings = { file: file(), retentionMs: 1, maxEvents: 10, now: () => atOf(0), unreadable: [] }
+  const settings = { file: file(), retentionMs: 1, maxEvents: 10, now: () => timestampAt(0), unreadable: [] }
   const store = new SqliteStore(database, settings)
   store.commit([putHost('pve1', 1)], [sampleEvent('before')])
   const { page_count: pages } = database.prepare('pragma page_count').get() as { page_count: number }
@@ -204,7 +204,7 @@ describe('unreadable rows', () => {
     ['broken text', `update entity set value = cast(x'7bff00fe' as text) where key = 'pve1'`, 'it is not JSON'],
   ])('an unreadable row is reported and quarantined, and the rest are used: %s', (_, sql, reason) => {
     damage(sql)
-    const opening = openStore({ directory, now: () => atOf(7) })
+    const opening = openStore({ directory, now: () => timestampAt(7) })
     if (!opening.ok) throw new Error(opening.sentence)
     expect(opening.found.unreadable).toMatchObject([{ collection: 'hosts', key: 'pve1' }])
     expect(opening.found.unreadable[0]?.reason).toContain(reason)
@@ -214,10 +214,10 @@ describe('unreadable rows', () => {
     opening.store.close()
     const database = new DatabaseSync(file())
     expect(database.prepare('select collection, key, found_wall_ms from quarantine').all()).toMatchObject([
-      { collection: 'hosts', key: 'pve1', found_wall_ms: atOf(7).wallMs },
+      { collection: 'hosts', key: 'pve1', found_wall_ms: timestampAt(7).wallMs },
     ])
     database.close()
-    const again = openStore({ directory, now: () => atOf(8) })
+    const again = openStore({ directory, now: () => timestampAt(8) })
     expect(again.ok && again.found.unreadable).toEqual([])
     if (again.ok) again.store.close()
   })

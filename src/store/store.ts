@@ -144,7 +144,7 @@ export class SqliteStore implements Store {
 
   prune(): PruneOutcome {
     const what = 'Old events cannot be removed'
-    const usable = this.#writer.usable(what)
+    const usable = this.#writer.checkWritable(what)
     if (!usable.ok) return usable
     const now = this.#now()
     try {

@@ -2,7 +2,7 @@ import { EMPTY_SNAPSHOT } from '../core/state/initial.ts'
 import type { AlertStore } from '../ports/alert-store.ts'
 import type { StoreFailure } from './failure.ts'
 import type { Store } from './store.ts'
-import { MemoryTails } from './tails/memory-tails.ts'
+import { MemoryJournalTails } from './tails/memory-tails.ts'
 
 /**
  * Replaces a state that cannot be opened, for example on a full or failing disk. It is empty and every commit fails, so
@@ -12,7 +12,7 @@ export function unavailableStore(file: string, why: StoreFailure): Store {
   return {
     file,
     alerts: unavailableAlerts(why),
-    tails: new MemoryTails(why),
+    tails: new MemoryJournalTails(why),
     load: () => EMPTY_SNAPSHOT,
     commit: () => why,
     events: () => why,

@@ -14,7 +14,7 @@ export class Writer {
   readonly #file: string
   /** The identity of the open file as `device:inode`. The WAL file only exists after the first write. */
   readonly #fileId: string | undefined
-  #journalId: string | undefined
+  #walFileId: string | undefined
   #closed = false
   #writing = false
 
@@ -35,7 +35,7 @@ export class Writer {
    */
   write<T>(what: string, work: () => T): WriteResult<T> {
     if (this.#writing) throw new Error('State transactions cannot be nested.')
-    const usable = this.usable(what)
+    const usable = this.checkWritable(what)
     if (!usable.ok) return usable
     this.#writing = true
     try {
@@ -43,7 +43,7 @@ export class Writer {
       const value = work()
       if (value instanceof Promise) throw new Error('A state transaction must be synchronous.')
       this.database.exec('commit')
-      this.#journalId ??= fileId(`${this.#file}-wal`)
+      this.#walFileId ??= fileId(`${this.#file}-wal`)
       return { ok: true, value }
     } catch (error) {
       this.#rollback()
@@ -58,17 +58,17 @@ export class Writer {
    * Checks that the database is open and that its file has not been deleted or replaced, because a deleted file still
    * accepts writes.
    */
-  usable(what: string): StoreResult {
+  checkWritable(what: string): StoreResult {
     if (this.#closed) return failure('closed', `${what}: the database is closed.`)
     if (!this.#writing && this.database.isTransaction) this.#rollback()
-    const moved = this.#fileId !== fileId(this.#file) ? this.#file : this.#movedJournal()
+    const moved = this.#fileId !== fileId(this.#file) ? this.#file : this.#replacedWalFile()
     if (moved === undefined) return { ok: true }
     return failure('io', `${what}: ${moved} was removed or replaced while in use. Restart the watchdog.`)
   }
 
-  #movedJournal(): string | undefined {
+  #replacedWalFile(): string | undefined {
     const journal = `${this.#file}-wal`
-    return this.#journalId === undefined || this.#journalId === fileId(journal) ? undefined : journal
+    return this.#walFileId === undefined || this.#walFileId === fileId(journal) ? undefined : journal
   }
 
   /** Rolls back the transaction, unless SQLite has already done so after an error. */

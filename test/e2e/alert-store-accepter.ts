@@ -1,7 +1,7 @@
 import { writeSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { InboxRow } from '../../src/ports/alert-store.ts'
-import { alertUpdate, delivery, eventOn, incident, notification } from '../../src/store/alerts/samples.ts'
+import { alertUpdate, delivery, eventForIncident, incident, notification } from '../../src/store/alerts/samples.ts'
 import { openStore } from '../../src/store/open.ts'
 import { sampleEvent } from '../../src/store/samples.ts'
 
@@ -49,7 +49,7 @@ async function dispatcher(): Promise<void> {
       for (const row of found)
         for (const name of namesOf(row)) {
           const { id } = rows.insertIncident(incident(name, { status: 'notice' }))
-          const events = [eventOn(id)]
+          const events = [eventForIncident(id)]
           const made = rows.insertNotification(notification(), events)
           rows.insertDelivery(delivery({ notification: made.id }), events)
         }

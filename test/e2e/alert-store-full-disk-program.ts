@@ -1,7 +1,7 @@
 import { closeSync, openSync, truncateSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import type { CommitOutcome } from '../../src/ports/journal.ts'
-import { alertUpdate, delivery, eventOn, incident, note } from '../../src/store/alerts/samples.ts'
+import { alertUpdate, delivery, eventForIncident, incident, note } from '../../src/store/alerts/samples.ts'
 import { openOrFail, putHost, sampleEvent } from '../../src/store/samples.ts'
 
 /** Runs in its own mount namespace and fills a small disk while alerts come in. Prints the outcome of each alert. */
@@ -52,7 +52,7 @@ const whileFull = {
   transact: alerts.transact((rows) => {
     for (let index = 0; index < 50; index += 1) {
       const { id } = rows.insertIncident(incident(`f${index}`, { annotations: { summary: 'x'.repeat(2_000) } }))
-      rows.insertDelivery(delivery(), [eventOn(id)])
+      rows.insertDelivery(delivery(), [eventForIncident(id)])
     }
   }),
   incidents: alerts.listIncidents({ limit: 100 }).length,

@@ -28,7 +28,7 @@ describe.concurrent('resources that are already in use', () => {
     const squatter = createServer().listen(8000, site.address)
     context.onTestFinished(() => void squatter.close())
     const daemon = await site.startWatching()
-    expect((await daemon.reports('http-unavailable')).sentence).toMatch(/8000.*in use.*tried again/)
+    expect((await daemon.reports('http-unavailable')).sentence).toMatch(/8000.*in use.*retries every/)
     await site.lab.act({ kind: 'hang', host: 'pve1' })
     await daemon.reports('cycle-begun')
     squatter.close()

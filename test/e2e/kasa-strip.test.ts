@@ -4,10 +4,10 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, type TestContext, test } from 'vitest'
 import { kasaDriver } from '../../src/drivers/power/kasa/driver.ts'
 import {
-  GARBAGE,
   LAB_CREDENTIALS,
   type Lab,
   type LabOptions,
+  MALFORMED_RESPONSE_KINDS,
   type RequestFault,
   SETUP_CREDENTIALS,
   startLab,
@@ -166,7 +166,7 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
     ['a duplicated response', { kind: 'double-answer', count: 1 }],
     ['every response duplicated', { kind: 'double-answer', count: 9, of: 'any' }],
     ['a lost read', { kind: 'lose-answer', count: 1, of: 'any' }],
-    ...GARBAGE.map((garbage): [string, RequestFault] => [
+    ...MALFORMED_RESPONSE_KINDS.map((garbage): [string, RequestFault] => [
       `garbage once: ${garbage}`,
       { kind: 'garbage-answer', count: 1, garbage },
     ]),

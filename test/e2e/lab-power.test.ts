@@ -1,10 +1,10 @@
 import { afterEach, expect, test } from 'vitest'
 import { SystemClock } from '../../src/app/system-clock.ts'
 import { watchCluster } from '../../src/clients/proxmox/watch.ts'
-import type { AddressedAction } from '../../src/core/state/features/cluster-actions.ts'
+import type { ActionWithCluster } from '../../src/core/state/features/cluster-actions.ts'
 import { OLD_CEPH_FLAGS } from '../../src/core/ups/ha/ceph-flags.ts'
-import { DisarmService, journalDisarms } from '../../src/engine/node-watchdog/disarm-service.ts'
-import { runnerOn } from '../../src/engine/testing/runner.ts'
+import { createDisarmStore, DisarmService } from '../../src/engine/node-watchdog/disarm-service.ts'
+import { createTestRunner } from '../../src/engine/testing/runner.ts'
 import { MemoryServiceJournal } from '../../src/engine/testing/service-journal.ts'
 import { LAB_API_TOKEN, startLab } from '../../src/lab/servers/index.ts'
 import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
@@ -34,13 +34,13 @@ async function site(over: Partial<ClusterSpec> = {}) {
   const watch = watchCluster(settings, { clock, random: () => 0 })
   cleanup.push(() => watch.close())
   await expect.poll(() => Object.keys(watch.views().views).length).toBe(nodes.length)
-  const actions = runnerOn({
+  const actions = createTestRunner({
     clock,
     watches: () => [watch],
     shells: () => [],
     wake: async () => ({ ok: false }),
   })
-  const run = (work: AddressedAction) => actions.run({ id: 'action-1', limitMs: 60_000, ...work })
+  const run = (work: ActionWithCluster) => actions.run({ id: 'action-1', limitMs: 60_000, ...work })
   return { lab, clock, watch, run }
 }
 
@@ -55,8 +55,8 @@ test.each([
     const journal = new MemoryServiceJournal()
     const disarms = new DisarmService({
       clock,
-      store: journalDisarms(journal),
-      actions: runnerOn({ clock, watches: () => [watch] }),
+      store: createDisarmStore(journal),
+      actions: createTestRunner({ clock, watches: () => [watch] }),
       watches: () => [watch],
       shells: () => [],
       report: (_row, sentence, kind) => events.push(`${kind}: ${sentence}`),

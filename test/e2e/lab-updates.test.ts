@@ -5,9 +5,9 @@ import { watchCluster } from '../../src/clients/proxmox/watch.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
 import { DeviceQueues } from '../../src/engine/device-queues.ts'
 import { Engine } from '../../src/engine/engine.ts'
-import { FakeBreadcrumbs, FakeJournal, FakeProbing } from '../../src/engine/testing/fakes.ts'
+import { FakeBreadcrumbs, FakeJournal, FakeProber } from '../../src/engine/testing/fakes.ts'
 import { ManualClock } from '../../src/engine/testing/manual-clock.ts'
-import { runnerOn } from '../../src/engine/testing/runner.ts'
+import { createTestRunner } from '../../src/engine/testing/runner.ts'
 import { UpdateLoop } from '../../src/engine/updates/update-loop.ts'
 import { LAB_API_TOKEN, startLab } from '../../src/lab/servers/index.ts'
 import { ALL_PRIVILEGES } from '../../src/lab/servers/pve/options.ts'
@@ -62,7 +62,7 @@ async function open(options: SiteOptions, privileges: readonly string[] = ALL_PR
     clock,
     journal: new FakeJournal([]),
     breadcrumbs: new FakeBreadcrumbs([]),
-    probing: new FakeProbing(new ManualClock()),
+    probing: new FakeProber(new ManualClock()),
     queues: new DeviceQueues([], clock),
     state: initialState(EMPTY_SNAPSHOT, policy, clock.now()),
     updates: () => loop,
@@ -77,7 +77,7 @@ async function open(options: SiteOptions, privileges: readonly string[] = ALL_PR
     watches: () => [watch],
     updaters: () => [updater],
   }
-  const runner = runnerOn(shared)
+  const runner = createTestRunner(shared)
   const loop = new UpdateLoop({
     ...shared,
     feed: (input) => engine.feed(input),

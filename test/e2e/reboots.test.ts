@@ -10,7 +10,7 @@ import { LAB_CERTIFICATE } from '../../src/lab/servers/certificate.ts'
 import { LAB_API_TOKEN, type Lab, startLab } from '../../src/lab/servers/index.ts'
 import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
 import { homeLabWithCluster } from '../../src/lab/world/index.ts'
-import { MemoryTails } from '../../src/store/tails/memory-tails.ts'
+import { MemoryJournalTails } from '../../src/store/tails/memory-tails.ts'
 import { paceFor } from './site/slowness.ts'
 
 /** A journal counts as stale after one lab minute without a read. This pace leaves a busy machine 3 s for that. */
@@ -54,7 +54,7 @@ async function start() {
   const reboots = new RebootWatch({
     clock,
     clusters: [{ watch, journals: true, hostOf: (node) => node }],
-    tails: new MemoryTails(),
+    tails: new MemoryJournalTails(),
     reporting: {
       rebooted: (one) => rebooted.push(one),
       fence: ({ node }, _, holds, sentence) => said.push(`${node} ${holds} ${sentence}`),

@@ -1,9 +1,9 @@
 import { closeSync, openSync, readdirSync, rmSync, truncateSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
-import { breadcrumbsIn } from '../../src/store/breadcrumbs.ts'
+import { openBreadcrumbFolder } from '../../src/store/breadcrumbs.ts'
 import { acquireLock } from '../../src/store/lock.ts'
 import { openStore } from '../../src/store/open.ts'
-import { atOf, breadcrumb, openOrFail, putHost, sampleEvent } from '../../src/store/samples.ts'
+import { breadcrumb, openOrFail, putHost, sampleEvent, timestampAt } from '../../src/store/samples.ts'
 
 /** Runs in its own mount namespace and fills a small disk. Prints the results of the store's operations. */
 const disk = process.argv[2] as string
@@ -22,11 +22,11 @@ function fill(): void {
   closeSync(fd)
 }
 const free = () => truncateSync(ballast, 0)
-const open = () => openStore({ directory, now: () => atOf(0) })
+const open = () => openStore({ directory, now: () => timestampAt(0) })
 const big = (name: string) => sampleEvent(name.padEnd(60_000, '.'))
 
 const store = openOrFail(directory)
-const marks = breadcrumbsIn(directory)
+const marks = openBreadcrumbFolder(directory)
 const before = [store.commit([putHost('pve1', 1)], [sampleEvent('before')]), marks.put(breadcrumb())]
 store.close()
 fill()
@@ -50,7 +50,7 @@ const whileFull = {
   backup: await full.backup(join(disk, 'backup')),
 }
 fill()
-const newState = openStore({ directory: join(disk, 'state', 'breadcrumbs'), now: () => atOf(0) })
+const newState = openStore({ directory: join(disk, 'state', 'breadcrumbs'), now: () => timestampAt(0) })
 
 free()
 const afterwards = {

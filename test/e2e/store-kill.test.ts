@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { breadcrumbsIn } from '../../src/store/breadcrumbs.ts'
+import { openBreadcrumbFolder } from '../../src/store/breadcrumbs.ts'
 import { openOrFail } from '../../src/store/samples.ts'
 
 const ROUNDS = 25
@@ -54,7 +54,7 @@ test('after a SIGKILL at any moment, every acknowledged commit is intact and no 
     const reported = events.ok ? events.events.map(({ sentence }) => Number(sentence)) : []
     expect(reported).toEqual(reported.map((_, index) => last - Math.floor(index / 2)))
     store.close()
-    const { marks, unreadable } = breadcrumbsIn(directory).list()
+    const { marks, unreadable } = openBreadcrumbFolder(directory).list()
     expect(unreadable).toEqual([])
     expect(Math.max(0, ...marks.map(({ reason }) => Number(reason)))).toBeGreaterThanOrEqual(last)
     first = last + 1

@@ -1,6 +1,6 @@
 import { writeSync } from 'node:fs'
 import type { Change } from '../../src/core/state/types.ts'
-import { breadcrumbsIn } from '../../src/store/breadcrumbs.ts'
+import { openBreadcrumbFolder } from '../../src/store/breadcrumbs.ts'
 import { acquireLock } from '../../src/store/lock.ts'
 import { openStore } from '../../src/store/open.ts'
 import { breadcrumb, sampleEvent } from '../../src/store/samples.ts'
@@ -16,7 +16,7 @@ const locked = acquireLock(directory)
 if (!locked.ok) fail(locked.sentence)
 const opening = openStore({ directory, now, maxEvents: 500 })
 if (!opening.ok) fail(opening.sentence)
-const marks = breadcrumbsIn(directory)
+const marks = openBreadcrumbFolder(directory)
 
 for (let number = Number(first); ; number += 1) {
   const put = marks.put(breadcrumb({ intent: `i${number % 3}`, reason: `${number}` }))

@@ -6,13 +6,13 @@ import type {
   AlertingStatus,
   ChannelTestResult,
   DrillReport,
-  HeartbeatIn,
   IncidentDetail,
+  IncomingHeartbeat,
   SilenceRequest,
   WebhookAuth,
 } from '../../src/ports/alerting.ts'
 import type { CommitOutcome } from '../../src/ports/journal.ts'
-import type { KeyState } from '../../src/ports/relay-peer.ts'
+import type { EventDeliveryState } from '../../src/ports/relay-peer.ts'
 
 const DONE: AlertAnswer = { ok: true, code: 'done', sentence: 'Done.' }
 
@@ -29,10 +29,10 @@ export class FakeAlerting implements Alerting {
   known: Partial<AlertingStatus> = {}
   answer: AlertAnswer = DONE
   commit: CommitOutcome = { ok: true }
-  keys: Readonly<Record<string, KeyState>> = {}
+  keys: Readonly<Record<string, EventDeliveryState>> = {}
   expected: readonly string[] = ['home']
   readonly taken: InboxItem[] = []
-  readonly beats: (readonly [string, HeartbeatIn])[] = []
+  readonly beats: (readonly [string, IncomingHeartbeat])[] = []
   readonly asked: RecordedCall[] = []
   readonly counted: Record<string, Record<string, number>> = {}
 
@@ -120,7 +120,7 @@ export class FakeAlerting implements Alerting {
     })
   }
 
-  async heartbeat(name: string, beat: HeartbeatIn): Promise<AlertAnswer> {
+  async heartbeat(name: string, beat: IncomingHeartbeat): Promise<AlertAnswer> {
     if (!this.commit.ok) return this.commit
     if (!this.expected.includes(name)) {
       return { ok: false, code: 'unknown', sentence: 'No heartbeat of this name is expected.' }
@@ -129,7 +129,7 @@ export class FakeAlerting implements Alerting {
     return { ok: true, code: 'taken', sentence: 'Taken.' }
   }
 
-  relayStates(keys: readonly string[]): Readonly<Record<string, KeyState>> {
+  relayStates(keys: readonly string[]): Readonly<Record<string, EventDeliveryState>> {
     return Object.fromEntries(keys.map((key) => [key, this.keys[key] ?? 'unknown']))
   }
 

@@ -1,7 +1,7 @@
 import type { ClusterViews } from '../../src/core/cluster/types.ts'
 import type {
+  ApiCallStats,
   ApiOutcome,
-  CallStat,
   ClusterWatch,
   EndpointState,
   HistoryPoint,
@@ -15,7 +15,7 @@ const REFUSED = { ok: false, code: 'not-supported', sentence: 'This test asks fo
 export class FakeCluster implements ClusterWatch {
   known: ClusterViews
   pollMs = 15_000
-  counted: CallStat[] = []
+  counted: ApiCallStats[] = []
   asked: HistoryQuery[] = []
   past: (query: HistoryQuery) => ApiOutcome<readonly HistoryPoint[]> | Promise<ApiOutcome<readonly HistoryPoint[]>> =
     () => ({ ok: true, value: [] })
@@ -36,7 +36,7 @@ export class FakeCluster implements ClusterWatch {
     return () => {}
   }
 
-  stats(): readonly CallStat[] {
+  stats(): readonly ApiCallStats[] {
     return this.counted
   }
 

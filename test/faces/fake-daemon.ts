@@ -1,10 +1,17 @@
 import type { AuditFinding } from '../../src/core/audit/types.ts'
 import { EVENT_CODES, type EventCode } from '../../src/core/codes.ts'
-import type { Event, Order, State } from '../../src/core/state/types.ts'
+import type { Event, OperatorRequest, State } from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
 import type { ReportedHealth } from '../../src/ports/alerting.ts'
 import type { ClusterWatch } from '../../src/ports/cluster.ts'
-import type { Daemon, DaemonHealth, EventQuery, Explanation, ProbeStat, StoredEvent } from '../../src/ports/daemon.ts'
+import type {
+  Daemon,
+  DaemonHealth,
+  EventQuery,
+  HostExplanation,
+  ProbeStat,
+  StoredEvent,
+} from '../../src/ports/daemon.ts'
 import type { NodeWatchdogs } from '../../src/ports/node-watchdog.ts'
 import type { OrderAnswer } from '../../src/ports/updates.ts'
 import { ago, HOUR, NOON, SECOND } from './clock.ts'
@@ -25,11 +32,11 @@ export class FakeDaemon implements Daemon {
   watchdogs: NodeWatchdogs | undefined
   found: readonly AuditFinding[] = []
   proved: ReportedHealth = { well: true, reasons: [] }
-  readonly orders: Order[] = []
+  readonly orders: OperatorRequest[] = []
   readonly history: StoredEvent[] = []
   readonly #listeners = new Set<(event: Event) => void>()
   current: State
-  answer: (order: Order) => OrderAnswer = () => ({ ok: true, code: 'claim-made', sentence: 'Recorded.' })
+  answer: (order: OperatorRequest) => OrderAnswer = () => ({ ok: true, code: 'claim-made', sentence: 'Recorded.' })
   nextSteps: Record<string, { sentence: string; at?: At }> = {}
   wrong: Partial<DaemonHealth> = {}
   storeWorks = true
@@ -47,7 +54,7 @@ export class FakeDaemon implements Daemon {
     return this.clock
   }
 
-  explain(host: string): Explanation | undefined {
+  explain(host: string): HostExplanation | undefined {
     const known = this.current.hostsNow[host]
     if (!this.current.policy.hosts.some(({ name }) => name === host)) return undefined
     return {
@@ -73,7 +80,7 @@ export class FakeDaemon implements Daemon {
     return query.afterId === undefined ? matching.slice(-query.limit) : matching.slice(0, query.limit)
   }
 
-  async order(order: Order): Promise<OrderAnswer> {
+  async order(order: OperatorRequest): Promise<OrderAnswer> {
     this.orders.push(order)
     return this.answer(order)
   }

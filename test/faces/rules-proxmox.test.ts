@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
 import { CLUSTER_ALERTS } from '../../src/core/alert-catalog/cluster-table.ts'
-import { SILENCED } from '../../src/core/cluster/guest-duty.ts'
+import { SILENCING_TAGS_PATTERN } from '../../src/core/cluster/guest-duty.ts'
 import { METRICS } from '../../src/http/metrics/table.ts'
 import { testRulesWithPromtool } from './promtool-rules.ts'
 
@@ -48,7 +48,7 @@ describe('alert rules about clusters', () => {
   it('the cluster rules are silenced by the same tags as the watchdog’s own alerts', () => {
     const down = rules.find(({ alert }) => alert === 'PveGuestDown')?.expr ?? ''
     expect(down).toContain('tags!~"(.*;)?(no-alert|maintenance)(;.*)?"')
-    expect(SILENCED.source).toBe('^(?:.*;)?(?:no-alert|maintenance)(?:;.*)?$')
+    expect(SILENCING_TAGS_PATTERN.source).toBe('^(?:.*;)?(?:no-alert|maintenance)(?:;.*)?$')
   })
 })
 

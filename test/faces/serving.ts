@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { createAccess } from '../../src/app/access/access.ts'
 import { SystemClock } from '../../src/app/system-clock.ts'
 import type { Configuration } from '../../src/config/configuration.ts'
-import { type Http, SOCKET_NAME, serveHttp } from '../../src/http/serve.ts'
+import { type HttpServers, SOCKET_NAME, serveHttp } from '../../src/http/serve.ts'
 import type { Access } from '../../src/ports/access.ts'
 import type { WebhookAuth } from '../../src/ports/alerting.ts'
 import { FakeDaemon } from './fake-daemon.ts'
@@ -14,7 +14,7 @@ type Settings = Partial<Configuration['http']>
 
 export type TestServer = {
   readonly daemon: FakeDaemon
-  readonly http: Http
+  readonly http: HttpServers
   readonly access: Access
   readonly directory: string
   readonly socketPath: string

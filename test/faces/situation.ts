@@ -2,7 +2,7 @@ import { DEFAULT_HOST, DEFAULT_POLICY } from '../../src/config/testing/defaults.
 import type { Verdict } from '../../src/core/state/features/evidence.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
 import type { HostPolicy, OutletPolicy, Policy } from '../../src/core/state/policy.ts'
-import type { DeviceNow, HostNow, State } from '../../src/core/state/types.ts'
+import type { LiveDeviceState, LiveHostState, State } from '../../src/core/state/types.ts'
 import { ago, BOOT, HOUR, MINUTE, NOON, SECOND } from './clock.ts'
 
 /** The policy of the example site: four Proxmox hosts and a NAS on a power strip with six outlets. */
@@ -58,7 +58,7 @@ function outletPolicy(outlet: string, label: string | undefined): OutletPolicy {
   return { outlet, label, protected: false, maxWatts: 150 }
 }
 
-export function hostNow(host: string, verdict: Verdict, failures = 0): HostNow {
+export function hostNow(host: string, verdict: Verdict, failures = 0): LiveHostState {
   const says = verdict === 'down' ? 'silence' : 'life'
   const evidence = (channel: string, proves: 'kernel' | 'userland', detail: string) => ({
     host,
@@ -76,7 +76,7 @@ export function hostNow(host: string, verdict: Verdict, failures = 0): HostNow {
     latest: {
       icmp: evidence('icmp', 'kernel', says === 'life' ? '0.4 ms' : 'no answer'),
       'https:8006': evidence('https:8006', 'userland', says === 'life' ? 'HTTP 200' : 'no route to host'),
-    } as HostNow['latest'],
+    } as LiveHostState['latest'],
     verdict,
     verdictSince: verdict === 'up' ? ago(50 * HOUR) : ago(2 * MINUTE),
     failures,
@@ -88,7 +88,7 @@ export function hostNow(host: string, verdict: Verdict, failures = 0): HostNow {
 }
 
 /** Returns the state of the power strip. Outlet 3 is unused and off, and the others draw as much as a small host. */
-export function stripNow(over: Partial<DeviceNow> = {}): DeviceNow {
+export function stripNow(over: Partial<LiveDeviceState> = {}): LiveDeviceState {
   const watts = ['84.2', '61', '70.5', '0', '38', '92.7'].map(Number)
   const readings = watts.map((value, outlet) => {
     const state = outlet === 3 ? 'off' : 'on'
@@ -145,7 +145,7 @@ export function powerCyclingState(): State {
       },
     },
     hostsNow: { ...state.hostsNow, pve2: hostNow('pve2', 'down', 8) },
-    devicesNow: { strip: stripNow({ readings: readings as DeviceNow['readings'] }) },
+    devicesNow: { strip: stripNow({ readings: readings as LiveDeviceState['readings'] }) },
     claims: {
       'claim-3': {
         id: 'claim-3',

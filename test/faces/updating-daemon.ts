@@ -1,4 +1,4 @@
-import { type PatchRun, withReport } from '../../src/core/patching/run.ts'
+import { applyPatchReport, type PatchRun } from '../../src/core/patching/run.ts'
 import type { UpdatesControl } from '../../src/ports/updates.ts'
 import { realCore } from '../sim/core.ts'
 import type { SiteOptions } from '../sim/updates/site.ts'
@@ -48,6 +48,6 @@ export class UpdatingDaemon extends FakeDaemon {
       { name: 'dns', state: 'updated' },
       { name: 'web', state: 'running', step: 'Reboot', packages: 3 },
     ] as const
-    return [withReport(undefined, { run: 'r1', guests }, this.now())]
+    return [applyPatchReport(undefined, { run: 'r1', guests }, this.now())]
   }
 }

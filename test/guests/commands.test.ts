@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { needsOf } from '../../src/core/audit/access/features.ts'
+import { requiredPrivilegesOf } from '../../src/core/audit/access/features.ts'
 import { failure } from '../../src/core/result.ts'
 import { addTask } from '../../src/lab/world/cluster/tasks.ts'
 import type { GuestSoftware } from '../../src/lab/world/cluster/types.ts'
@@ -17,7 +17,7 @@ async function restartVm(site: GuestSite) {
 
 async function tested({ commands }: GuestSite) {
   expect(await commands.test({ ...ORDER, confirm: 'web' })).toMatchObject({ ok: true })
-  await commands.testsEnded()
+  await commands.waitForTests()
   return commands.lastTest(ORDER)
 }
 
@@ -25,7 +25,9 @@ test.for(['7.4', '8.4', '9.2'] as const)(
   'the privileges of `proxmox role` suffice for everything on %s',
   async (version) => {
     const features = ['views', 'guest-resets', 'guest-watchdog', 'guest-recover'] as const
-    const privileges = features.flatMap((each) => needsOf(each, Number(version[0]))).map(({ anyOf }) => anyOf[0]!)
+    const privileges = features
+      .flatMap((each) => requiredPrivilegesOf(each, Number(version[0])))
+      .map(({ anyOf }) => anyOf[0]!)
     const site = await openGuestSite({ version, privileges, recovery: RECOVERY })
     const { commands } = site
     site.system().module = 'blacklisted'

@@ -1,14 +1,14 @@
 import { once } from 'node:events'
 import { expect, onTestFinished } from 'vitest'
 import { watchCluster } from '../../src/clients/proxmox/watch.ts'
-import { judgeCluster } from '../../src/core/cluster/model.ts'
+import { buildClusterModel } from '../../src/core/cluster/model.ts'
 import { siteHold } from '../../src/core/guests/recover.ts'
 import type { GuestRecoveryPolicy } from '../../src/core/state/features/guests.ts'
 import type { Input } from '../../src/core/state/types.ts'
 import { GuestCommands } from '../../src/engine/guests/commands.ts'
 import { GuestMonitor } from '../../src/engine/guests/monitor.ts'
 import type { GuestParts } from '../../src/engine/guests/parts.ts'
-import { runnerOn } from '../../src/engine/testing/runner.ts'
+import { createTestRunner } from '../../src/engine/testing/runner.ts'
 import { MemoryServiceJournal } from '../../src/engine/testing/service-journal.ts'
 import { LAB_API_TOKEN, startLab } from '../../src/lab/servers/index.ts'
 import { ALL_PRIVILEGES } from '../../src/lab/servers/pve/options.ts'
@@ -67,13 +67,13 @@ export async function openGuestSite(spec: SiteSpec = {}) {
   const vms = watch.vms!(signal)
   // The runner gets the same object as the monitor, so that tests can observe its calls.
   const watches = () => [Object.assign(watch, { vms: () => vms })]
-  const runner = runnerOn({ clock, watches, state: () => core.state, gate: spec.parts?.gate })
+  const runner = createTestRunner({ clock, watches, state: () => core.state, gate: spec.parts?.gate })
   const parts: GuestParts = {
     clock,
     watch,
     vms,
     act: (purpose, { node, vmid }, work) => runner.perform({ purpose, cluster: 'main', work: { ...work, node, vmid } }),
-    model: () => judgeCluster(watch.views(), core.now),
+    model: () => buildClusterModel(watch.views(), core.now),
     intervalMs: INTERVAL_MS,
     journal: store,
     feed: (input) => {
@@ -95,7 +95,7 @@ export async function openGuestSite(spec: SiteSpec = {}) {
   let monitor = new GuestMonitor(parts)
   const readJournal = async () => {
     const read = await watch.journal('pve1', {})
-    if (read.ok) monitor.takeJournal('pve1', read.value.lines)
+    if (read.ok) monitor.processJournalLines('pve1', read.value.lines)
   }
   return {
     lab,

@@ -12,7 +12,7 @@ import { ntfyDriver } from '../../src/drivers/channels/ntfy/driver.ts'
 import { pushoverDriver } from '../../src/drivers/channels/pushover/driver.ts'
 import * as slack from '../../src/drivers/channels/slack/layout.ts'
 import * as telegram from '../../src/drivers/channels/telegram/layout.ts'
-import { never } from '../../src/drivers/channels/testing/faults.ts'
+import { neverAborted } from '../../src/drivers/channels/testing/faults.ts'
 import { sampleAlert, sampleMessage } from '../../src/drivers/channels/testing/sample-message.ts'
 import { AlertPath } from '../../src/engine/alerting/alert-path.ts'
 import { FakeChannel } from '../../src/engine/testing/alert-channel.ts'
@@ -26,7 +26,7 @@ import { parseHtml } from '../../src/lab/servers/channels/telegram-html.ts'
 import {
   alertsInMemory,
   delivery,
-  eventOn,
+  eventForIncident,
   incident,
   notification,
   transactOrThrow,
@@ -70,9 +70,9 @@ test('a full message is split for Telegram', () => {
 
 test('a full message is split for Discord', () => {
   for (const message of [LONG, SHORT]) {
-    const posts = [...discord.partsFrom(0, { message, plain: false, mention: [] })].map(({ body }) => body.embeds)
+    const posts = [...discord.splitIntoPosts(0, { message, plain: false, mention: [] })].map(({ body }) => body.embeds)
     expectSplit(posts, 10, ({ length }) => length)
-    expectSplit(posts, 6_000, (embeds) => sum(embeds.map(discord.sizeOf)))
+    expectSplit(posts, 6_000, (embeds) => sum(embeds.map(discord.embedLength)))
   }
 })
 
@@ -89,7 +89,7 @@ test('a full message is split for Slack', () => {
 test('a full message is split for ntfy', async () => {
   const manners = new NtfyEmulator({ burst: Number.POSITIVE_INFINITY })
   const notifier = await ntfyDriver.create('ntfy', { server: await urlOf(manners), topic: token, timeout })
-  expect(await notifier.send(RICH, never)).toMatchObject({ ok: true })
+  expect(await notifier.send(RICH, neverAborted)).toMatchObject({ ok: true })
   const texts = manners.messages.map(({ message }) => message)
   expectSplit(texts, 4_096, (text) => Buffer.byteLength(text))
 })
@@ -99,7 +99,7 @@ test('a full message is split for Pushover', async () => {
   const repeating = { untilAcknowledged: 'emergency', repeatEvery: 60_000, repeatFor: 3_600_000 } as const
   const settings = { ...repeating, apiUrl: await urlOf(manners), token, user: token, timeout }
   const notifier = await pushoverDriver.create('pushover', settings)
-  expect(await notifier.send(RICH, never)).toMatchObject({ ok: true })
+  expect(await notifier.send(RICH, neverAborted)).toMatchObject({ ok: true })
   const texts = manners.messages.map(({ message = '' }) => message)
   expectSplit(texts, 1_024, (text) => [...text].length)
 })
@@ -107,7 +107,7 @@ test('a full message is split for Pushover', async () => {
 test('a full message is split for Gotify', async () => {
   const manners = new GotifyEmulator({ appToken: SECRET })
   const notifier = await gotifyDriver.create('gotify', { server: await urlOf(manners), token, timeout })
-  expect(await notifier.send(RICH, never)).toMatchObject({ ok: true })
+  expect(await notifier.send(RICH, neverAborted)).toMatchObject({ ok: true })
   const texts = manners.messages.map(({ message }) => message)
   expectSplit(texts, 12_000, (text) => [...text].length)
 })
@@ -117,8 +117,8 @@ test('a mail that is too large for the server arrives as 64 KiB of plain text', 
   onTestFinished(() => server.stop())
   const where = { host: '127.0.0.1', port: server.port, security: 'none', timeout } as const
   const notifier = await emailDriver.create('mail', { ...where, from: 'watchdog@example.org', to: ['ops@example.org'] })
-  expect(await notifier.send(RICH, never)).toMatchObject({ code: 'too-large', advice: 'plain' })
-  expect(await notifier.send(PLAIN, never)).toMatchObject({ ok: true })
+  expect(await notifier.send(RICH, neverAborted)).toMatchObject({ code: 'too-large', advice: 'plain' })
+  expect(await notifier.send(PLAIN, neverAborted)).toMatchObject({ ok: true })
   const { parts } = parseMail(server.mails.at(-1)?.raw ?? '')
   expect(parts.map(({ text }) => Math.round(Buffer.byteLength(text) / 1024))).toEqual([64])
 })
@@ -134,8 +134,8 @@ test('alerts that are too large for an Alertmanager all arrive with short texts'
     rateLimited: () => ({ status: 429, body: '' }),
   })
   const notifier = await alertmanagerDriver.create('am', { servers: [url], timeout, firingFor: 3_600_000 })
-  expect(await notifier.send(RICH, never)).toMatchObject({ code: 'too-large', advice: 'plain' })
-  expect(await notifier.send(PLAIN, never)).toMatchObject({ ok: true })
+  expect(await notifier.send(RICH, neverAborted)).toMatchObject({ code: 'too-large', advice: 'plain' })
+  expect(await notifier.send(PLAIN, neverAborted)).toMatchObject({ ok: true })
   expect(tokensIn(last)).toEqual(TOKENS)
 })
 
@@ -148,7 +148,7 @@ test('a command gets 32 KiB of text in its environment, and everything on standa
     env: {},
     timeout,
   })
-  expect(await notifier.send(RICH, never)).toEqual({ ok: true })
+  expect(await notifier.send(RICH, neverAborted)).toEqual({ ok: true })
   const text = readFileSync(join(directory, 'text'), 'utf8')
   expect(Buffer.byteLength(text)).toBeLessThanOrEqual(32 * 1024)
   expect(text.at(-1)).toBe('…')
@@ -163,7 +163,7 @@ test('a replay takes 10,000 dead letters and says so, and the next takes the res
     for (let count = 0; count < 10_001; count += 1) {
       const { id } = rows.insertNotification(notification(), [])
       rows.insertDelivery(delivery({ notification: id, channel: 'chat', state: 'dead' }), [
-        eventOn(about, { key: `${id}` }),
+        eventForIncident(about, { key: `${id}` }),
       ])
     }
   })

@@ -48,18 +48,18 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'wait for a configuration from a pipe': {
-    constants: ['src/app/configuration/read-file.ts PIPE_WAIT_MS'],
+    constants: ['src/app/configuration/read-file.ts PIPE_READ_TIMEOUT_MS'],
     tests: ['test/limits/files.test.ts > a pipe that stays empty is refused after 30 s'],
   },
   'outlets left off by an earlier run that a start turns on at once': {
-    constants: ['src/app/breadcrumb-recovery.ts MAX_AT_START'],
+    constants: ['src/app/breadcrumb-recovery.ts MAX_STARTUP_BREADCRUMBS'],
     tests: [
       'src/app/breadcrumb-recovery.test.ts > thousands of breadcrumbs are processed in batches after startup, configured outlets first and then by age',
       'src/app/daemon.test.ts > hundreds of breadcrumbs are all processed while monitoring continues',
     ],
   },
   'wait during a stop for outlets that the watchdog turned off': {
-    constants: ['src/app/run.ts STOP_WITHIN_MS'],
+    constants: ['src/app/run.ts GRACEFUL_STOP_TIMEOUT_MS'],
     tests: [
       'test/e2e/too-much.test.ts > a stop ends after 150 s although an outlet is still off, and the next start turns it on',
     ],
@@ -73,7 +73,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'a line of `why --journal`': {
-    constants: ['src/cli/journal/raw-lines.ts MAX_LINE'],
+    constants: ['src/cli/journal/raw-lines.ts MAX_LINE_LENGTH'],
     tests: [
       'test/limits/files.test.ts > a journal line of 8 MiB is cut to 1 MiB, and the next line is read',
       'test/limits/files.test.ts > `why` finds the cause at the end of a journal twice as large as its heap',
@@ -112,7 +112,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: ['test/limits/http.test.ts > a request for 1,001 %s gets 400 with the limit'],
   },
   'concurrent history queries to Proxmox': {
-    constants: ['src/http/views/history.ts MAX_ASKED_AT_ONCE'],
+    constants: ['src/http/views/history.ts MAX_CONCURRENT_QUERIES'],
     tests: [
       'test/limits/http.test.ts > the 17th concurrent history query gets 503, and succeeds once the others have finished',
     ],
@@ -136,13 +136,13 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: ['test/limits/http.test.ts > a body nested 33 deep gets 400, and its text becomes an alert'],
   },
   'labels of an alert': {
-    constants: ['src/http/hooks/converted.ts OF_LABELS.max', 'src/http/hooks/converted.ts OF_LABELS.valueLength'],
+    constants: ['src/http/hooks/converted.ts LABEL_LIMITS.max', 'src/http/hooks/converted.ts OF_LABELS.valueLength'],
     tests: ['src/http/hooks/alertmanager.test.ts > long labels are truncated with a note, without merging two alerts'],
   },
   'annotations of an alert': {
     constants: [
-      'src/http/hooks/converted.ts OF_ANNOTATIONS.max',
-      'src/http/hooks/converted.ts OF_ANNOTATIONS.valueLength',
+      'src/http/hooks/converted.ts ANNOTATION_LIMITS.max',
+      'src/http/hooks/converted.ts ANNOTATION_LIMITS.valueLength',
     ],
     tests: [
       'src/http/hooks/alertmanager.test.ts > long labels are truncated with a note, without merging two alerts',
@@ -186,7 +186,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'dead letters in one replay': {
-    constants: ['src/engine/alerting/orders.ts MAX_REPLAYED'],
+    constants: ['src/engine/alerting/orders.ts MAX_DEAD_LETTERS_PER_REPLAY'],
     tests: [
       'test/limits/messages.test.ts > a replay takes 10,000 dead letters and says so, and the next takes the rest',
     ],
@@ -210,7 +210,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'age of a session': {
-    constants: ['src/accounts/sessions.ts SESSION_MS.password'],
+    constants: ['src/accounts/sessions.ts SESSION_LIFETIME_MS.password'],
     tests: ['src/accounts/sessions.test.ts > a session opened by %s expires after its lifetime'],
   },
   'sessions of a user': {
@@ -278,7 +278,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: ['src/app/images/image-service.test.ts > an image check that takes too long is aborted and reported'],
   },
   'alerts in one message': {
-    constants: ['src/core/alerts/delivery/events.ts MAX_ALERTS'],
+    constants: ['src/core/alerts/delivery/events.ts MAX_ALERTS_PER_MESSAGE'],
     tests: ['src/engine/alerting/alert-path.test.ts > all alerts of a large payload are sent, at most 50 per message'],
   },
   'time a message waits for a channel': {
@@ -287,7 +287,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   Telegram: {
-    constants: ['src/drivers/channels/telegram/layout.ts MAX_TEXT'],
+    constants: ['src/drivers/channels/telegram/layout.ts MAX_TEXT_LENGTH'],
     tests: ['test/limits/messages.test.ts > a full message is split for Telegram'],
   },
   Discord: {
@@ -376,7 +376,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'netconsole lines per host and second': {
-    constants: ['src/clients/netconsole/host-lines.ts MAX_PER_SECOND'],
+    constants: ['src/clients/netconsole/host-lines.ts MAX_LINES_PER_SECOND'],
     tests: ['src/clients/netconsole/sink.test.ts > the line buffer drops lines above the rate limit'],
   },
   'entries of a list in the configuration, such as hosts': {
@@ -392,11 +392,11 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: ['test/limits/files.test.ts > one entry too many in %s is refused with the list and its limit'],
   },
   'power supplies and probes of a host': {
-    constants: ['src/config/schema/hosts.ts MAX_SUPPLIES', 'src/config/schema/probes.ts MAX_PROBES'],
+    constants: ['src/config/schema/hosts.ts MAX_POWER_SUPPLIES', 'src/config/schema/probes.ts MAX_PROBES'],
     tests: ['test/limits/files.test.ts > one entry too many in %s is refused with the list and its limit'],
   },
   'refused logins in a row at a BMC or a TPAP device': {
-    constants: ['MAX_QUICK_LOGINS', 'FIRST_PAUSE_MS', 'MAX_PAUSE_MS'].map(
+    constants: ['LOGINS_BEFORE_BACKOFF', 'FIRST_PAUSE_MS', 'MAX_PAUSE_MS'].map(
       (name) => `src/drivers/power/login-pause.ts ${name}`,
     ),
     tests: [
@@ -408,7 +408,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: ['test/limits/files.test.ts > one entry too many in %s is refused with the list and its limit'],
   },
   'targets of a boot gate': {
-    constants: ['src/config/schema/nodes.ts MAX_GATE_TARGETS'],
+    constants: ['src/config/schema/nodes.ts MAX_BOOT_GATE_TARGETS'],
     tests: ['src/app/node-package/settings-file.test.ts > a boot gate takes 32 targets of a kind, and no more'],
   },
   'entities of Home Assistant, for `discover` and `init`': {
@@ -441,7 +441,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'time without a report from Ansible': {
-    constants: ['src/engine/patching/run-log.ts MAX_QUIET_MS'],
+    constants: ['src/engine/patching/run-log.ts REPORT_TIMEOUT_MS'],
     tests: [
       'src/engine/patching/run-log.test.ts > a run that stops reporting times out with one summary, even after a restart',
     ],
@@ -479,13 +479,13 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'VMs that one `audit` looks into': {
-    constants: ['src/engine/guests/facts.ts MAX_AUDITED'],
+    constants: ['src/engine/guests/facts.ts MAX_AUDITED_VMS_PER_NODE'],
     tests: [
       'test/guests/cost.test.ts > an audit inspects 20 VMs of a node, and skips those whose watchdog is known to be fed',
     ],
   },
   'a response from a guest agent': {
-    constants: ['src/clients/proxmox/guests/agent.ts MAX_ANSWER_BYTES'],
+    constants: ['src/clients/proxmox/guests/agent.ts MAX_RESPONSE_BYTES'],
     tests: ['test/guests/cost.test.ts > a guest agent response larger than 64 KiB is dropped'],
   },
   'output of a power command': {

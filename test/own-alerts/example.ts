@@ -1,11 +1,11 @@
 import { expect } from 'vitest'
-import { type ConditionName, OWN_ALERTS } from '../../src/core/alert-catalog/table.ts'
+import { BUILT_IN_ALERTS, type ConditionAlertName } from '../../src/core/alert-catalog/table.ts'
 import { MINUTE } from '../faces/clock.ts'
 import { type Announced, Rig } from './rig.ts'
 
 /** An example of how an alert begins and ends. */
 export type Example = {
-  readonly name: ConditionName
+  readonly name: ConditionAlertName
   readonly labels: Readonly<Record<string, string>>
   readonly begin: (rig: Rig) => Announced
   readonly why: string
@@ -16,7 +16,7 @@ export type Example = {
 /** Checks that the alert fires once and on time with the expected labels and text, and that it resolves likewise. */
 export function playExample({ name, labels, begin, why, end, over }: Example): void {
   const rig = new Rig()
-  const { severity, forMs, keepFiringMs } = OWN_ALERTS[name]
+  const { severity, forMs, keepFiringMs } = BUILT_IN_ALERTS[name]
   const mine = (announced: Announced) => announced.alerts.filter((alert) => alert.labels.alertname === name)
   const begun = mine(begin(rig))
   if (forMs > 0) {

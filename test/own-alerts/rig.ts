@@ -1,12 +1,20 @@
 import type { AlertNote, AlertUpdate } from '../../src/core/alert-catalog/types.ts'
-import { announce } from '../../src/core/alerts/own/announce.ts'
+import { updateBuiltInAlerts } from '../../src/core/alerts/own/announce.ts'
 import type { EventCode } from '../../src/core/codes.ts'
 import { apply, snapshotOf } from '../../src/core/state/apply.ts'
 import { Draft } from '../../src/core/state/draft.ts'
-import type { Leg, PowerOperation, PowerRequest } from '../../src/core/state/features/power.ts'
+import type { OutletProgress, PowerOperation, PowerRequest } from '../../src/core/state/features/power.ts'
 import { initialState } from '../../src/core/state/initial.ts'
 import type { Policy } from '../../src/core/state/policy.ts'
-import type { DeviceNow, Event, HostNow, HostRecord, Input, RoundNow, State } from '../../src/core/state/types.ts'
+import type {
+  Event,
+  HostRecord,
+  Input,
+  LiveDeviceState,
+  LiveHostState,
+  ProbeRoundState,
+  State,
+} from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
 import { BOOT, NOON } from '../faces/clock.ts'
 import { healthySiteState } from '../faces/situation.ts'
@@ -33,16 +41,16 @@ export class Rig {
   change(work: (draft: Draft) => void = () => undefined, input: Input = WAKE): Announced {
     const draft = new Draft(this.state, this.now)
     work(draft)
-    announce(draft, this.state, input)
+    updateBuiltInAlerts(draft, this.state, input)
     const { changes, incoming, events, wakeAt } = draft.decision()
     this.state = apply(this.state, changes)
     this.wakeInMs = wakeAt === undefined ? undefined : wakeAt.monoMs - this.now.monoMs
     return new Announced(incoming.filter(isUpdate), incoming.filter(isNote), incoming, events)
   }
 
-  host(name: string, part: Partial<HostNow>): Announced {
+  host(name: string, part: Partial<LiveHostState>): Announced {
     return this.change((draft) => {
-      draft.put('hostsNow', name, { ...(draft.state.hostsNow[name] as HostNow), ...part })
+      draft.put('hostsNow', name, { ...(draft.state.hostsNow[name] as LiveHostState), ...part })
     })
   }
 
@@ -50,13 +58,13 @@ export class Rig {
     return this.change((draft) => draft.putRecord(name, part))
   }
 
-  device(part: Partial<DeviceNow>): Announced {
+  device(part: Partial<LiveDeviceState>): Announced {
     return this.change((draft) => {
-      draft.put('devicesNow', 'strip', { ...(draft.state.devicesNow.strip as DeviceNow), ...part })
+      draft.put('devicesNow', 'strip', { ...(draft.state.devicesNow.strip as LiveDeviceState), ...part })
     })
   }
 
-  round(part: Partial<RoundNow>): Announced {
+  round(part: Partial<ProbeRoundState>): Announced {
     return this.change((draft) => draft.putRound(part))
   }
 
@@ -64,7 +72,7 @@ export class Rig {
     return this.change((draft) => draft.report(code, sentence, about))
   }
 
-  plan(part: Partial<PowerOperation>, legs: readonly Partial<Leg>[] = [{}]): Announced {
+  plan(part: Partial<PowerOperation>, legs: readonly Partial<OutletProgress>[] = [{}]): Announced {
     return this.change((draft) => draft.put('intents', 'plan-1', operationOf(this.now, part, legs)))
   }
 
@@ -118,7 +126,7 @@ export class Announced {
 export function operationOf(
   now: At,
   part: Partial<PowerOperation>,
-  legs: readonly Partial<Leg>[] = [{}],
+  legs: readonly Partial<OutletProgress>[] = [{}],
 ): PowerOperation {
   return {
     id: 'plan-1',

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, describe, expect, test } from 'vitest'
 import { parse, parseAllDocuments, stringify } from 'yaml'
-import { executable } from '../../scripts/peers/unpack.ts'
+import { isExecutable } from '../../scripts/peers/unpack.ts'
 import { prometheusRule } from '../../scripts/prometheus-rule.ts'
 import { loadConfiguration } from '../../src/app/configuration/load.ts'
 import { peer } from '../peers/find-peer.ts'
@@ -50,7 +50,7 @@ const own = peer('kubectl')
 const installed = (process.env.PATH ?? '')
   .split(':')
   .map((folder) => join(folder, 'kubectl'))
-  .find(executable)
+  .find(isExecutable)
 const kubectls = [...new Set(['path' in own ? own.path : [], installed ?? []].flat())]
 const why = kubectls.length > 0 ? '' : `: ${own.missing}`
 

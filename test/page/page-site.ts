@@ -8,7 +8,7 @@ import { LabChannel } from '../../src/app/lab/lab-channel.ts'
 import { labConfiguration } from '../../src/app/lab/lab-configuration.ts'
 import { type LabPaths, labPaths } from '../../src/app/lab/lab-directory.ts'
 import { createLog } from '../../src/app/log.ts'
-import { type Started, startDaemon } from '../../src/app/start.ts'
+import { type StartedDaemon, startDaemon } from '../../src/app/start.ts'
 import { PacedClock } from '../../src/app/system-clock.ts'
 import type { EventCode } from '../../src/core/codes.ts'
 import type { Event } from '../../src/core/state/types.ts'
@@ -42,7 +42,7 @@ export class PageSite {
   readonly configuration: Configuration
   readonly #clock: PacedClock
   readonly #paths: LabPaths
-  #started: Started | undefined
+  #started: StartedDaemon | undefined
 
   private constructor(lab: Lab, channel: LabChannel, clock: PacedClock, address: string) {
     const paths = labPaths(mkdtempSync(join(tmpdir(), 'watchdog-page-')))
@@ -80,7 +80,7 @@ export class PageSite {
     }
   }
 
-  get daemon(): Started['daemon'] {
+  get daemon(): StartedDaemon['daemon'] {
     if (this.#started === undefined) throw new Error('the watchdog is not running')
     return this.#started.daemon
   }

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 import { loadConfiguration } from '../../src/app/configuration/load.ts'
-import { digestsOf } from '../../src/app/pair/digest.ts'
+import { configurationDigests } from '../../src/app/pair/digest.ts'
 import { risks } from '../../src/config/risks/risks.ts'
 import { decide } from '../../src/core/decide.ts'
-import { mismatchOf } from '../../src/core/pair/members.ts'
+import { describeInstanceMismatch } from '../../src/core/pair/members.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
 import { later } from '../../src/core/time.ts'
 import { POLICY } from '../../src/engine/testing/fakes.ts'
@@ -44,10 +44,10 @@ test('an etcd that anybody can write to is a risk, and so is one that the power 
 
 test('differences between configurations are reported, except for machine-specific settings', () => {
   const member = (name: string, site: string) => {
-    const settings = digestsOf(load(`${SECURE}, name: ${name}`, site))
+    const settings = configurationDigests(load(`${SECURE}, name: ${name}`, site))
     return { name, version: '1', observer: false, intervalMs: 1, problems: [], settings }
   }
-  const against = (site: string, name = 'wd2') => mismatchOf(member('wd1', SITE), [member(name, site)])
+  const against = (site: string, name = 'wd2') => describeInstanceMismatch(member('wd1', SITE), [member(name, site)])
   expect(against(`${SITE.replace('ONE', 'TWO').replace('false', 'true')}\nhttp: { port: 9 }`)).toBeUndefined()
   expect(against(`${SITE.replace('outlet: 0', 'outlet: 1')}\nrecovery: { cycleSpacing: 1s }`)).toBe(
     'The configurations of wd1 and wd2 differ in hosts.pve1 and recovery.cycleSpacing.',

@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ImageService } from '../../src/app/images/image-service.ts'
 import { refusalsFor } from '../../src/core/guards/evaluate.ts'
-import { decidePaired } from '../../src/core/pair/decide.ts'
+import { decideWithMultipleInstances } from '../../src/core/pair/decide.ts'
 import { decodeRow, encodeRow } from '../../src/core/pair/pair-time.ts'
-import { liveRun } from '../../src/core/queries/live-update.ts'
+import { activeUpdateRun } from '../../src/core/queries/live-update.ts'
 import type { SharedVerdicts } from '../../src/core/state/features/pair.ts'
 import type { UpdateRun } from '../../src/core/state/features/updates.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
@@ -15,11 +15,11 @@ import { Engine } from '../../src/engine/engine.ts'
 import { AlertBench } from '../../src/engine/testing/alert-bench.ts'
 import { alertUpdate } from '../../src/engine/testing/alert-samples.ts'
 import { MemoryAlertStore } from '../../src/engine/testing/alert-store.ts'
-import { FakeBreadcrumbs, FakeJournal, FakeProbing, POLICY } from '../../src/engine/testing/fakes.ts'
+import { FakeBreadcrumbs, FakeJournal, FakeProber, POLICY } from '../../src/engine/testing/fakes.ts'
 import { ManualClock } from '../../src/engine/testing/manual-clock.ts'
-import { runnerOn } from '../../src/engine/testing/runner.ts'
+import { createTestRunner } from '../../src/engine/testing/runner.ts'
 import { UpdateLoop } from '../../src/engine/updates/update-loop.ts'
-import { NO_LONGER_LEADER, type Permit } from '../../src/ports/pair.ts'
+import { type LeaderPermit, NO_LONGER_LEADER } from '../../src/ports/pair.ts'
 import { UpdatingDaemon } from '../faces/updating-daemon.ts'
 
 // This file covers every way to act except through a power device, which test/sim/pair covers.
@@ -34,12 +34,12 @@ test.each([
 ])('the effect $kind waits for etcd’s confirmation, and is dropped if etcd refuses', async (effect) => {
   const clock = new ManualClock()
   const run = vi.fn()
-  const asking: ((permit: Permit) => void)[] = []
+  const asking: ((permit: LeaderPermit) => void)[] = []
   const engine = new Engine({
     clock,
     journal: new FakeJournal([]),
     breadcrumbs: new FakeBreadcrumbs([]),
-    probing: new FakeProbing(clock),
+    probing: new FakeProber(clock),
     queues: new DeviceQueues([], clock),
     state: initialState(EMPTY_SNAPSHOT, POLICY, clock.now()),
     onEvents: () => {},
@@ -74,7 +74,7 @@ test.each([
 test('a follower asks neither Proxmox nor a node to act', async () => {
   const client = { cluster: 'main', reaches: () => true, act: vi.fn() }
   const clients = () => [client as never]
-  const runner = runnerOn({ clock: new ManualClock(), gate: FOLLOWER, watches: clients, shells: clients })
+  const runner = createTestRunner({ clock: new ManualClock(), gate: FOLLOWER, watches: clients, shells: clients })
   const refused = { outcome: 'failed', code: 'not-leader', sentence: NO_LONGER_LEADER.sentence }
   const start = { do: 'start-guest', guest: 'qemu/100', node: 'pve1' } as const
   expect(await runner.perform({ purpose: 'missed-start', cluster: 'main', work: start })).toEqual(refused)
@@ -109,13 +109,18 @@ test.each([
 test('a follower refuses an order about updates, and changes nothing', () => {
   const state = updating()
   const order = { order: 'abort', by: 'anna' } as const
-  const decision = decidePaired(state, { kind: 'update-order', order }, new ManualClock().now(), stepUpdates)
+  const decision = decideWithMultipleInstances(
+    state,
+    { kind: 'update-order', order },
+    new ManualClock().now(),
+    stepUpdates,
+  )
   expect(decision.effects).toMatchObject([{ kind: 'answer', ok: false, code: 'not-leader' }])
   expect(decision.state.updateRuns).toBe(state.updateRuns)
 })
 
 test('a successor with another clock follows the upgrade that runs, under the same name', () => {
-  const run = liveRun(updating()) as UpdateRun
+  const run = activeUpdateRun(updating()) as UpdateRun
   const there = new ManualClock().now()
   const text = encodeRow(run, { pairMs: 0, at: run.startedAt, isGuess: false }, run.startedAt)
   const inherited = decodeRow(text, { pairMs: 0, at: there, isGuess: false }, there) as UpdateRun
@@ -162,7 +167,11 @@ test.each([
       policy: { witnesses: 1, aloneForMs: 1, whenAlone: 'act' },
       vantages: { wd2 },
     } as const
-    const { state } = decidePaired(initialState(EMPTY_SNAPSHOT, POLICY, now), { kind: 'pair', pair }, now)
+    const { state } = decideWithMultipleInstances(
+      initialState(EMPTY_SNAPSHOT, POLICY, now),
+      { kind: 'pair', pair },
+      now,
+    )
     const codes = POLICY.hosts.flatMap((host) => refusalsFor(state, host, purpose, now)).map(({ code }) => code)
     expect(codes.filter((code) => code === 'alone' || code === 'seen-elsewhere')).toEqual(guards)
   },

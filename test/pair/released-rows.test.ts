@@ -1,16 +1,16 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { decidePaired } from '../../src/core/pair/decide.ts'
+import { decideWithMultipleInstances } from '../../src/core/pair/decide.ts'
 import { decodeRow, encodeRow } from '../../src/core/pair/pair-time.ts'
-import { HEAD } from '../../src/core/pair/records.ts'
-import { adoptRows, sharedRows } from '../../src/core/pair/rows.ts'
+import { HEAD_KEY } from '../../src/core/pair/records.ts'
+import { diffAgainstEtcdRows, sharedRows } from '../../src/core/pair/rows.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
 import { elapsedMs } from '../../src/core/time.ts'
 import { POLICY } from '../../src/engine/testing/fakes.ts'
 import { rowValidationError } from '../../src/store/rows.ts'
 
 const FIXTURE = new URL('../fixtures/state/schema-3-3772619/etcd-disarmed.json', import.meta.url)
-const { [HEAD]: head, ...released } = JSON.parse(readFileSync(FIXTURE, 'utf8'))
+const { [HEAD_KEY]: head, ...released } = JSON.parse(readFileSync(FIXTURE, 'utf8'))
 const NOW = { wallMs: 1_000_000, bootId: 'follower', monoMs: 500_000 }
 const ANCHOR = { pairMs: head.pairMs, at: NOW, isGuess: false }
 
@@ -19,10 +19,10 @@ function follower() {
   const empty = initialState(EMPTY_SNAPSHOT, POLICY, NOW)
   const entries = new Map(Object.entries(released).map(([path, row]) => [path, JSON.stringify(row)]))
   const decode = (text: string) => decodeRow(text, ANCHOR, NOW)
-  const { changes, unreadable } = adoptRows(empty, entries, new Map(), decode, rowValidationError)
+  const { changes, unreadable } = diffAgainstEtcdRows(empty, entries, new Map(), decode, rowValidationError)
   expect(unreadable).toEqual([])
   const pair = { role: 'follower', policy: { witnesses: 1, aloneForMs: 0, whenAlone: 'hold' }, vantages: {} } as const
-  return decidePaired(empty, { kind: 'pair', pair, rows: changes }, NOW).state
+  return decideWithMultipleInstances(empty, { kind: 'pair', pair, rows: changes }, NOW).state
 }
 
 test('a follower converts the disarm deadline and the reset budget written by 3772619 to its own clock', () => {
@@ -40,7 +40,7 @@ test('the rows go back to etcd under the paths and in the form that 3772619 read
 
 test('a follower accepts no changes from its own services', () => {
   const changes = [{ collection: 'disarms', key: 'main/pve1', value: undefined }] as const
-  expect(decidePaired(follower(), { kind: 'service-changes', changes }, NOW).state.disarms).toHaveProperty([
-    'main/pve1',
-  ])
+  expect(
+    decideWithMultipleInstances(follower(), { kind: 'service-changes', changes }, NOW).state.disarms,
+  ).toHaveProperty(['main/pve1'])
 })

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { decideOwnBreadcrumb } from '../../src/core/pair/debts.ts'
-import { decidePaired } from '../../src/core/pair/decide.ts'
+import { decideWithMultipleInstances } from '../../src/core/pair/decide.ts'
 import { findHealthierMember, sharedVerdictsOf } from '../../src/core/pair/members.ts'
-import { localInstant, updateAnchor } from '../../src/core/pair/pair-time.ts'
+import { localInstant, updateTimeAnchor } from '../../src/core/pair/pair-time.ts'
 import type { HeadRecord, Member } from '../../src/core/pair/records.ts'
 import { Draft } from '../../src/core/state/draft.ts'
 import { outletKey, type PowerOperation } from '../../src/core/state/features/power.ts'
@@ -51,7 +51,7 @@ const TAKEOVER = {
 } as const
 
 const decided = (state: State, input: Partial<PairInput>, now = NOON) =>
-  decidePaired(state, { kind: 'pair', pair: FOLLOWER, ...input }, now).state
+  decideWithMultipleInstances(state, { kind: 'pair', pair: FOLLOWER, ...input }, now).state
 
 test('an instance that was suspended drops its verdicts, whether etcd or its own clock reveals the gap', () => {
   const isDown = (state: State) => state.hostsNow.pve2?.verdict === 'down'
@@ -72,7 +72,7 @@ test('a successor does not trust its own reading of an outlet that the former le
 test('a follower writes none of the rows that a single instance writes at its start', () => {
   const state = decided(healthySiteState(), {})
   const breadcrumbs = [{ ...OUTLET, intent: 'lost', target: 'pve2', reason: '', offAt: NOON, holdMs: 1000 }]
-  expect(decidePaired(state, { kind: 'marks-found', breadcrumbs }, NOON).state.intents).toEqual({})
+  expect(decideWithMultipleInstances(state, { kind: 'marks-found', breadcrumbs }, NOON).state.intents).toEqual({})
 })
 
 test('a witness reports nothing from an old round, and reports a host alive after one reply from its kernel', () => {
@@ -103,16 +103,16 @@ test('an instant counts as from an earlier boot if it precedes this boot or is a
 
 test('pair time that has run ahead of the leader is set back, so that no hold is cut short', () => {
   const ahead = { pairMs: HOUR_MS + 30_000, at: NOW, isGuess: false }
-  expect([updateAnchor(ahead, HEAD, NOW, 30_000).pairMs, updateAnchor(ahead, HEAD, NOW, 29_000).pairMs]).toEqual([
-    ahead.pairMs,
-    HOUR_MS,
-  ])
+  expect([
+    updateTimeAnchor(ahead, HEAD, NOW, 30_000).pairMs,
+    updateTimeAnchor(ahead, HEAD, NOW, 29_000).pairMs,
+  ]).toEqual([ahead.pairMs, HOUR_MS])
 })
 
 test('pair time from an earlier boot is an estimate until a leader has been seen', () => {
   const known = { pairMs: HOUR_MS, at: { ...NOW, bootId: 'earlier' }, isGuess: false }
-  expect([updateAnchor(known, HEAD, NOW, undefined).isGuess, updateAnchor(known, HEAD, NOW, 0).isGuess]).toEqual([
-    true,
-    false,
-  ])
+  expect([
+    updateTimeAnchor(known, HEAD, NOW, undefined).isGuess,
+    updateTimeAnchor(known, HEAD, NOW, 0).isGuess,
+  ]).toEqual([true, false])
 })

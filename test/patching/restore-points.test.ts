@@ -113,7 +113,7 @@ test('failed runs leave two snapshots at most, and those of the owner are never 
 test('no guest is changed while the watchdog is paused or in dry-run mode', async () => {
   const before = lab.tasks()
   await lab.daemon().order({ order: 'pause', target: '*', by: 'cli:anna', reason: 'moving the rack' })
-  expect(await protect(102)).toMatchObject(refusal('paused by cli:anna: moving the rack'))
+  expect(await protect(102)).toMatchObject(refusal('paused (started by cli:anna, reason: moving the rack)'))
   await lab.daemon().order({ order: 'resume', target: '*', by: 'cli:anna' })
   await lab.restart('dry-run')
   expect(await protect(102)).toMatchObject(refusal('dry-run'))

@@ -5,15 +5,15 @@ import { join } from 'node:path'
 import { expect, onTestFailed, onTestFinished, test } from 'vitest'
 import type { ClusterClient } from '../../src/clients/proxmox/asking/cluster-client.ts'
 import { GuestAgent } from '../../src/clients/proxmox/guests/agent.ts'
-import { hangScript, INSPECT_SCRIPT } from '../../src/clients/proxmox/guests/linux.ts'
+import { INSPECT_SCRIPT, kernelPanicScript } from '../../src/clients/proxmox/guests/linux.ts'
 import { createVmApi } from '../../src/clients/proxmox/guests/vm-api.ts'
-import { judgeCluster } from '../../src/core/cluster/model.ts'
-import { config, guest, lab, NOW, storage } from '../../src/core/cluster/testing/lab.ts'
-import { FEED_SCRIPT, setupLines } from '../../src/core/guests/setup.ts'
+import { buildClusterModel } from '../../src/core/cluster/model.ts'
+import { buildClusterViews, config, guest, NOW, storage } from '../../src/core/cluster/testing/lab.ts'
+import { guestSetupScript, WATCHDOG_FEED_SCRIPT } from '../../src/core/guests/setup.ts'
 import { failure } from '../../src/core/result.ts'
 import { GuestCommands } from '../../src/engine/guests/commands.ts'
 import { GuestMonitor } from '../../src/engine/guests/monitor.ts'
-import { runnerOn } from '../../src/engine/testing/runner.ts'
+import { createTestRunner } from '../../src/engine/testing/runner.ts'
 import { MemoryServiceJournal } from '../../src/engine/testing/service-journal.ts'
 import { missingPeers, peer } from './find-peer.ts'
 import { bootLinux, type Initramfs, makeInitramfs, missingQemu, startQemu } from './qemu.ts'
@@ -44,7 +44,7 @@ function watching(cluster: ClusterClient, qmp: QemuSocket, watchdog: string) {
   const stopping = new AbortController()
   onTestFinished(() => stopping.abort())
   const { signal } = stopping
-  const views = lab({
+  const views = buildClusterViews({
     guests: [guest(100, 'pve1', { name: 'web' })],
     configs: { 'qemu/100': config({ watchdog }) },
     storages: [storage('pve1', 'local')],
@@ -52,13 +52,16 @@ function watching(cluster: ClusterClient, qmp: QemuSocket, watchdog: string) {
   const unavailable = async () => failure('not-supported', '')
   const expiries: string[] = []
   const vms = createVmApi(cluster, signal)
-  const runner = runnerOn({ clock: cluster.clock, watches: () => [{ cluster: 'home', vms: () => vms } as never] })
+  const runner = createTestRunner({
+    clock: cluster.clock,
+    watches: () => [{ cluster: 'home', vms: () => vms } as never],
+  })
   const monitor = new GuestMonitor({
     clock: cluster.clock,
     watch: { cluster: 'home', refresh: async () => {}, lookAtGuest: unavailable, permissions: unavailable },
     vms,
     act: (purpose, { node, vmid }, work) => runner.perform({ purpose, cluster: 'home', work: { ...work, node, vmid } }),
-    model: () => judgeCluster(views, NOW),
+    model: () => buildClusterModel(views, NOW),
     intervalMs: 30_000,
     journal: new MemoryServiceJournal(),
     feed: (input) => input.kind === 'noted' && input.code === 'guest-watchdog-expired' && expiries.push(input.sentence),
@@ -77,7 +80,7 @@ function watching(cluster: ClusterClient, qmp: QemuSocket, watchdog: string) {
     monitor,
     expiries,
     commands: new GuestCommands(() => [monitor]),
-    logEvents: () => monitor.takeJournal('pve1', qmp.events.map(logged)),
+    logEvents: () => monitor.processJournalLines('pve1', qmp.events.map(logged)),
     run: async (script: string) => expect(await inside.run(script)).toMatchObject({ ok: true }),
   }
 }
@@ -138,7 +141,7 @@ async function bootGuest({ init, modules = [], files }: Initramfs, args: readonl
   const vm = watching(bridge({ qmp, agent, agentRuns }), qmp, 'i6300esb')
   const passesTest = async () => {
     expect(await vm.commands.test({ ...ORDER, confirm: 'web' })).toMatchObject({ ok: true })
-    await vm.commands.testsEnded()
+    await vm.commands.waitForTests()
     expect(vm.commands.lastTest(ORDER)).toMatchObject({ value: { state: 'passed' } })
     expect(machine.output()).toContain('Kernel panic - not syncing: sysrq triggered crash')
     expect(qmp.events).toContain('WATCHDOG')
@@ -209,10 +212,10 @@ exec /lib/systemd/systemd --unit=multi-user.target`
 test('shellcheck accepts every script that runs in a guest', (context) => {
   const shellcheck = peer('shellcheck')
   if ('missing' in shellcheck) return context.skip(shellcheck.missing)
-  const installed = FEED_SCRIPT.split(/'?EOF'?\n/)[1]
-  const pasted = (['debian', 'ubuntu', 'alma'] as const).map(setupLines)
+  const installed = WATCHDOG_FEED_SCRIPT.split(/'?EOF'?\n/)[1]
+  const pasted = (['debian', 'ubuntu', 'alma'] as const).map(guestSetupScript)
   expect(installed).toContain('modprobe')
-  for (const input of [INSPECT_SCRIPT, hangScript(150), installed, ...pasted]) {
+  for (const input of [INSPECT_SCRIPT, kernelPanicScript(150), installed, ...pasted]) {
     expect(execFileSync(shellcheck.path, ['-s', 'sh', '-'], { input, encoding: 'utf8' })).toBe('')
   }
 })

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
 import { setup } from '../../src/drivers/power/shelly/setup.ts'
-import { withUnlisted } from '../../src/engine/unlisted-outlets.ts'
+import { withUnlistedOutlets } from '../../src/engine/unlisted-outlets.ts'
 import { devicesOf } from '../../src/http/views/power.ts'
 import { HomeAssistantServer } from '../../src/lab/servers/switches/home-assistant.ts'
 import { ShellyGen1Server, ShellyGen2Server } from '../../src/lab/servers/switches/shelly.ts'
-import type { SwitchAnswer, SwitchRequest, SwitchServer } from '../../src/lab/servers/switches/switch-server.ts'
+import type { SwitchRequest, SwitchResponse, SwitchServer } from '../../src/lab/servers/switches/switch-server.ts'
 import { TasmotaServer } from '../../src/lab/servers/switches/tasmota.ts'
 import { createSite, type Rig, rigWith } from './rig.ts'
 import { LOGIN } from './subjects.ts'
@@ -44,7 +44,7 @@ test('an unknown state is a fault from the second check on', async (context) => 
 test('an outlet that a device omits from its list is read individually', async (context) => {
   const { rig } = await rigWith(context, TasmotaServer)
   const device = Object.assign(rig.device, { listsAll: false })
-  const readings = await withUnlisted(device, [], ['1', '7'], context.signal)
+  const readings = await withUnlistedOutlets(device, [], ['1', '7'], context.signal)
   expect(readings.map(({ state }) => state)).toEqual(['on', 'unknown'])
 })
 
@@ -82,7 +82,7 @@ test('a plug that Home Assistant lists as a light is cycled', async (context) =>
 test('a Shelly that starts to redirect to HTTPS is still cycled, and init pins its certificate', async (context) => {
   class Redirecting extends ShellyGen2Server {
     origin: string | undefined
-    protected override answer(request: SwitchRequest): SwitchAnswer {
+    protected override answer(request: SwitchRequest): SwitchResponse {
       if (this.origin === undefined) return super.answer(request)
       return { status: 307, headers: { location: this.origin + request.url.pathname }, body: '' }
     }

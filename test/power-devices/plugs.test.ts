@@ -3,8 +3,8 @@ import { digestAuthorization } from '../../src/drivers/power/shelly/client.ts'
 import { ShellyGen1Server, ShellyGen2Server } from '../../src/lab/servers/switches/shelly.ts'
 import {
   HttpSwitchServer,
-  type SwitchAnswer,
   type SwitchRequest,
+  type SwitchResponse,
   type SwitchServer,
 } from '../../src/lab/servers/switches/switch-server.ts'
 import { TasmotaServer } from '../../src/lab/servers/switches/tasmota.ts'
@@ -71,7 +71,7 @@ describe('Shelly', () => {
   test('a device that has asked for a digest never gets the password itself', async (context) => {
     class Downgrading extends ShellyGen2Server {
       heard: unknown[] | undefined
-      protected override answer(request: SwitchRequest): SwitchAnswer {
+      protected override answer(request: SwitchRequest): SwitchResponse {
         if (this.heard === undefined || request.url.pathname === '/shelly') return super.answer(request)
         this.heard.push(request.headers.authorization?.split(' ')[0])
         return { status: 401, headers: { 'www-authenticate': 'Basic realm="x"' }, body: '' }

@@ -8,7 +8,7 @@ import type { EventCode } from '../../src/core/codes.ts'
 import { decide } from '../../src/core/decide.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
 import type { WakeOnLan } from '../../src/core/state/policy.ts'
-import type { Effect, Event, Input, Order, State } from '../../src/core/state/types.ts'
+import type { Effect, Event, Input, OperatorRequest, State } from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
 import { DeviceQueues } from '../../src/engine/device-queues.ts'
 import type { Login, SwitchEnvironment, SwitchServer } from '../../src/lab/servers/switches/switch-server.ts'
@@ -134,7 +134,7 @@ export class Rig {
     this.#wakeMs = wakeAt?.monoMs ?? Number.POSITIVE_INFINITY
   }
 
-  order(goal: 'on' | 'off' | 'cycle', more: Partial<Extract<Order, { order: 'switch' }>> = {}): void {
+  order(goal: 'on' | 'off' | 'cycle', more: Partial<Extract<OperatorRequest, { order: 'switch' }>> = {}): void {
     const order = { order: 'switch', target: 'pve1', goal, by: 'test', reason: 'test', protected: false } as const
     this.feed({ kind: 'operator', order: { ...order, ...more } })
   }

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { expect, type TestContext, test } from 'vitest'
-import { wakeByPacket } from '../../src/clients/wake-on-lan/magic-packet.ts'
+import { sendWakeOnLan } from '../../src/clients/wake-on-lan/magic-packet.ts'
 import { snapshotOf } from '../../src/core/state/apply.ts'
 import { initialState } from '../../src/core/state/initial.ts'
 import { openNetworkCard } from '../../src/lab/servers/switches/network-card.ts'
@@ -20,7 +20,7 @@ async function open(context: TestContext, { mac = MAC, host = {} } = {}) {
   const packets: number[] = []
   rig.onWakeOnLan = async (to) => {
     packets.push(site.world.nowMs)
-    await Promise.all([once(card, 'message'), wakeByPacket(to.mac, to.broadcast, to.port)])
+    await Promise.all([once(card, 'message'), sendWakeOnLan(to.mac, to.broadcast, to.port)])
   }
   return { rig, packets, state: () => site.world.hosts[0]?.state }
 }

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import type { OwnAlertName } from '../../src/core/alert-catalog/table.ts'
+import type { BuiltInAlertName } from '../../src/core/alert-catalog/table.ts'
 import { AlertContext } from '../../src/core/alerts/own/condition.ts'
 import { labelsOf } from '../../src/core/alerts/own/update.ts'
 import { findingsIn } from '../../src/core/cluster/testing/scene.ts'
@@ -22,7 +22,7 @@ function recorded(release: string, kind: 'subject' | 'situation') {
     .map((line) => {
       const [of = '', pairs = ''] = line.slice(kind.length + 1).split(' | ')
       const labels: Record<string, string> = Object.fromEntries(pairs.split(' ').map((pair) => pair.split('=')))
-      return { name: labels.alertname as OwnAlertName, of, labels }
+      return { name: labels.alertname as BuiltInAlertName, of, labels }
     })
 }
 

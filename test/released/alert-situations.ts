@@ -3,21 +3,21 @@ import {
   config,
   guest,
   job,
-  type LabSpec,
   NOW,
   NOW_S,
   read,
   storage,
+  type TestClusterSpec,
   task,
 } from '../../src/core/cluster/testing/lab.ts'
 import {
-  allAlone,
-  allOld,
-  cutOff3,
-  failedDump,
-  five,
-  onboot,
-  stopped,
+  allNodesIsolated,
+  allViewsStale,
+  failedBackupTask,
+  fiveNodes,
+  onbootConfigs,
+  pve3Isolated,
+  stoppedGuest,
   verdict,
 } from '../../src/core/cluster/testing/situations.ts'
 
@@ -47,21 +47,23 @@ const log = { whole: true, guests: { 100: { ok: false, why: 'no space left' } } 
 const service = (state: string) => ({ sid: 'vm:100', node: 'pve1', state, requestState: 'started' })
 
 /** A cluster rule chooses its own subject, and with it the labels, so these alerts are also compared by situation. */
-export const SITUATIONS: Readonly<Record<string, readonly [LabSpec, ExternalFacts?]>> = {
-  'a node is cut off': [{ specs: cutOff3 }],
-  'no node has quorum': [{ specs: allAlone }],
-  'no node reports': [{ specs: allOld }],
+export const SITUATIONS: Readonly<Record<string, readonly [TestClusterSpec, ExternalFacts?]>> = {
+  'a node is cut off': [{ specs: pve3Isolated }],
+  'no node has quorum': [{ specs: allNodesIsolated }],
+  'no node reports': [{ specs: allViewsStale }],
   'one node does not report': [{ specs: { pve2: { ageS: 200 } } }],
-  'the QDevice is lost': [{ nodes: five, view: { qdevice: read({ state: 'failed', words: 'failed' }) } }],
-  'a guest is down': [{ guests: [stopped], configs: onboot }],
+  'the QDevice is lost': [{ nodes: fiveNodes, view: { qdevice: read({ state: 'failed', words: 'failed' }) } }],
+  'a guest is down': [{ guests: [stoppedGuest], configs: onbootConfigs }],
   'a guest is locked': [{ guests: [guest(100, 'pve1', { lock: 'backup' })], configs: { 'qemu/100': config() } }],
-  'a guest is tagged maintenance': [{ guests: [guest(100, 'pve1', { tags: ['maintenance'] })], configs: onboot }],
+  'a guest is tagged maintenance': [
+    { guests: [guest(100, 'pve1', { tags: ['maintenance'] })], configs: onbootConfigs },
+  ],
   'a local storage is full': [{ storages: [storage('pve1', 'local', { usedBytes: 91 })] }],
   'a shared storage is full': [{ storages: everywhere({ usedBytes: 99 }) }],
   'a local storage is inactive': [{ storages: [storage('pve1', 'zfs', { status: 'inactive' })] }],
   'a shared storage is inactive': [{ storages: everywhere({ status: 'inactive' }) }],
-  'the backup of one guest fails': [{ guests, tasks: [failedDump] }],
-  'a backup job reaches no guest': [{ tasks: [{ ...failedDump, id: '' }] }],
+  'the backup of one guest fails': [{ guests, tasks: [failedBackupTask] }],
+  'a backup job reaches no guest': [{ tasks: [{ ...failedBackupTask, id: '' }] }],
   'a guest fails in a backup job': [
     { guests, tasks: [task('vzdump', 'pve1', '', { endS: NOW_S - 10, status: 'job errors', log })] },
   ],

@@ -3,12 +3,12 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { CONTRACTS, DEEP, needsPeers, testFiles } from '../../scripts/test/suites.ts'
+import { CONTRACT_TEST_FILE, DEEP_TEST_FILES, needsPeers, testFiles } from '../../scripts/test/suites.ts'
 
 const root = join(import.meta.dirname, '../..')
 
 test('every test file is in the quick or the system suite, and only the driver contracts are in both', () => {
-  expect([...testFiles('quick'), ...testFiles('system')].sort()).toEqual([...testFiles(), CONTRACTS].sort())
+  expect([...testFiles('quick'), ...testFiles('system')].sort()).toEqual([...testFiles(), CONTRACT_TEST_FILE].sort())
 })
 
 test('a file needs test peers if it, or test code that it imports, looks for one', () => {
@@ -17,7 +17,7 @@ test('a file needs test peers if it, or test code that it imports, looks for one
   expect(needsPeers('test/e2e/hung-host.test.ts')).toBe(false)
 })
 
-test.for(Object.entries(DEEP))('%s reads the variables that the deep suite sets', ([file, variables]) => {
+test.for(Object.entries(DEEP_TEST_FILES))('%s reads the variables that the deep suite sets', ([file, variables]) => {
   for (const name of Object.keys(variables)) expect(readFileSync(join(root, file), 'utf8')).toContain(name)
 })
 

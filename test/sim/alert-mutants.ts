@@ -13,7 +13,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     name: 'a cycle is not announced',
     edits: edit(
       `${OWN}discover.ts`,
-      'if (isNew && isCycle(operation) && hasCommittedOff(operation))',
+      'if (isNew && isRealPowerCycle(operation) && hasCommittedPowerOff(operation))',
       'if (isNew && operation === undefined)',
     ),
     first: 'alerts: an outage',
@@ -56,7 +56,11 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a host that is booting raises an alert',
-    edits: edit(`${OWN}condition.ts`, 'return this.#isBooting(host) || this.#isSwitched(host)', 'return false'),
+    edits: edit(
+      `${OWN}condition.ts`,
+      'return this.#isBooting(host) || this.#hasActivePowerOperation(host)',
+      'return false',
+    ),
     first: 'alerts: a host that is off',
   },
   {
@@ -107,7 +111,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'flap damping never ends',
-    edits: edit(`${OWN}lifecycle.ts`, 'context.sinceMs(at) < FLAPS_WITHIN_MS', 'at !== undefined'),
+    edits: edit(`${OWN}lifecycle.ts`, 'context.sinceMs(at) < FLAP_WINDOW_MS', 'at !== undefined'),
     first: 'alerts: a flapping alert keeps',
   },
   {
@@ -131,7 +135,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a problem reported to an earlier process is resolved by the restart',
-    edits: edit(`${OWN}lifecycle.ts`, 'QUIET_AFTER_FLAPS_MS : known.alert.keepFiringMs', 'QUIET_AFTER_FLAPS_MS : 0'),
+    edits: edit(`${OWN}lifecycle.ts`, 'FLAP_COOLDOWN_MS : known.alert.keepFiringMs', 'FLAP_COOLDOWN_MS : 0'),
     first: 'alerts: a breadcrumb that cannot',
   },
   {

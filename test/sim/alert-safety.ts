@@ -1,4 +1,4 @@
-import { OWN_ALERTS, type OwnAlertName } from '../../src/core/alert-catalog/table.ts'
+import { BUILT_IN_ALERTS, type BuiltInAlertName } from '../../src/core/alert-catalog/table.ts'
 import type { AlertUpdate } from '../../src/core/alert-catalog/types.ts'
 import { fingerprintOf } from '../../src/core/alerts/fingerprint.ts'
 import { type Command, outletKey, type PowerOperation } from '../../src/core/state/features/power.ts'
@@ -13,7 +13,7 @@ import type { Simulation } from './simulation.ts'
 import type { Fate } from './watch.ts'
 
 /** The alerts that must not fire while a host is off on purpose, in maintenance or being updated. */
-const ABOUT_DEAD_HOSTS: readonly OwnAlertName[] = [
+const ABOUT_DEAD_HOSTS: readonly BuiltInAlertName[] = [
   'ProxmoxHostDown',
   'ProxmoxHostWedged',
   'ProxmoxHostUnknown',
@@ -90,7 +90,7 @@ export class AlertSafety {
     return this.fires('ProxmoxRecoveryHeld', host) || now.monoMs - excusedMs < 2 * this.#sim.policy.intervalMs
   }
 
-  fires(name: OwnAlertName, subject: string): boolean {
+  fires(name: BuiltInAlertName, subject: string): boolean {
     for (const update of this.firing.values()) if (isAbout(update, name, subject)) return true
     return false
   }
@@ -103,9 +103,9 @@ export class AlertSafety {
 
   #take(update: AlertUpdate): void {
     const { fingerprint, labels, status, startsMs, annotations } = update
-    const name = labels.alertname as OwnAlertName
+    const name = labels.alertname as BuiltInAlertName
     const what = `${name} (${annotations.summary})`
-    if (fingerprint !== fingerprintOf(labels) || OWN_ALERTS[name].severity !== labels.severity)
+    if (fingerprint !== fingerprintOf(labels) || BUILT_IN_ALERTS[name].severity !== labels.severity)
       this.#fail(`${what} is not what its labels say`)
     if (isDisabled(this.#sim, name) && status !== 'resolved') this.#fail(`${what} is disabled`)
     const known = this.firing.get(fingerprint)
@@ -192,7 +192,7 @@ function offsOf({ effects }: Decision): { readonly command: Command }[] {
   return effects.flatMap((effect) => (effect.kind === 'command' && effect.command.op === 'off' ? [effect] : []))
 }
 
-function isDisabled({ policy }: Simulation, name: OwnAlertName): boolean {
+function isDisabled({ policy }: Simulation, name: BuiltInAlertName): boolean {
   return policy.disabledAlerts?.includes(name) === true
 }
 
@@ -205,7 +205,7 @@ function targetOf({ host, device, outlet }: AlertUpdate['labels']): string {
   return host ?? `${device}/${outlet}`
 }
 
-function isAbout({ labels }: AlertUpdate, name: OwnAlertName, subject: string): boolean {
+function isAbout({ labels }: AlertUpdate, name: BuiltInAlertName, subject: string): boolean {
   return labels.alertname === name && targetOf(labels) === nameOf(subject)
 }
 

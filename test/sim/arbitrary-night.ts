@@ -1,5 +1,5 @@
 import fc from 'fast-check'
-import type { Order } from '../../src/core/state/types.ts'
+import type { OperatorRequest } from '../../src/core/state/types.ts'
 import type { Action } from '../../src/lab/world/index.ts'
 import type { Fault, Night, Reload } from './faults.ts'
 import type { Mishap, MishapKind } from './mishaps.ts'
@@ -92,7 +92,7 @@ const world: fc.Arbitrary<Fault> = fc.record({
 
 const by = fc.constant('sim')
 const reason = fc.constant('the night shift')
-const orders: fc.Arbitrary<Order> = fc.oneof(
+const orders: fc.Arbitrary<OperatorRequest> = fc.oneof(
   fc.record({
     by,
     order: fc.constant('pause' as const),

@@ -4,9 +4,9 @@ import {
   clearTimers,
   findHost,
   findStrip,
+  isStripReachable,
   type RelayDelivery,
   sendRelayCommand,
-  stripReachable,
   type World,
 } from '../../src/lab/world/index.ts'
 
@@ -30,7 +30,7 @@ export function stripBackend(world: World, name: string): Backend {
   const outletOf = (outlet: string) => strip.outlets[Number(outlet)]
   const names = strip.outlets.map(({ index }) => `${index}`)
   return {
-    reachable: () => stripReachable(world, strip),
+    reachable: () => isStripReachable(world, strip),
     deviceId: () => strip.deviceId,
     outlets: () => names,
     see(name) {

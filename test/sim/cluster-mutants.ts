@@ -19,7 +19,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
         'return read !== undefined && elapsedMs',
         'return read !== undefined || elapsedMs',
       ),
-      ...edit('guards/cluster.ts', 'VIEW_FRESH_MS = 60_000', 'VIEW_FRESH_MS = 60_000_000'),
+      ...edit('guards/cluster.ts', 'MAX_CLUSTER_VIEW_AGE_MS = 60_000', 'MAX_CLUSTER_VIEW_AGE_MS = 60_000_000'),
     ],
     first: 'cluster: nothing is cut while',
   },
@@ -42,7 +42,11 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'unavailable storage is ignored',
-    edits: edit('cluster/feeds.ts', 'storageTrouble: storageTrouble(model),', 'storageTrouble: undefined,'),
+    edits: edit(
+      'cluster/feeds.ts',
+      'blockingStorageProblem: blockingStorageProblem(model),',
+      'blockingStorageProblem: undefined,',
+    ),
     first: 'cluster: a shared storage',
   },
   {

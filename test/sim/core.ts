@@ -1,6 +1,6 @@
-import { goneCleanly, watchStops } from '../../src/core/cluster/clean-stops.ts'
-import { peersOf } from '../../src/core/cluster/feeds.ts'
-import { judgeCluster } from '../../src/core/cluster/model.ts'
+import { completedCleanStops, updateCleanStopIndicators } from '../../src/core/cluster/clean-stops.ts'
+import { peersViewFromModel } from '../../src/core/cluster/feeds.ts'
+import { buildClusterModel } from '../../src/core/cluster/model.ts'
 import { decide } from '../../src/core/decide.ts'
 import { hasOutletsToRestore } from '../../src/core/restart.ts'
 import { apply, snapshotOf } from '../../src/core/state/apply.ts'
@@ -20,13 +20,18 @@ export type Core = {
 }
 
 export type ClusterCore = {
-  readonly judgeCluster: typeof judgeCluster
-  readonly peersOf: typeof peersOf
-  readonly watchStops: typeof watchStops
-  readonly goneCleanly: typeof goneCleanly
+  readonly judgeCluster: typeof buildClusterModel
+  readonly peersOf: typeof peersViewFromModel
+  readonly watchStops: typeof updateCleanStopIndicators
+  readonly goneCleanly: typeof completedCleanStops
 }
 
-const realCluster: ClusterCore = { judgeCluster, peersOf, watchStops, goneCleanly }
+const realCluster: ClusterCore = {
+  judgeCluster: buildClusterModel,
+  peersOf: peersViewFromModel,
+  watchStops: updateCleanStopIndicators,
+  goneCleanly: completedCleanStops,
+}
 
 export const realCore: Core = {
   decide,

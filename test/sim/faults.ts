@@ -1,4 +1,4 @@
-import type { Order } from '../../src/core/state/types.ts'
+import type { OperatorRequest } from '../../src/core/state/types.ts'
 import type { Action } from '../../src/lab/world/index.ts'
 import type { PeerLie } from './cluster/peer-lie.ts'
 import type { Mishap } from './mishaps.ts'
@@ -8,7 +8,7 @@ import type { CrashPlan, Fate } from './watch.ts'
 /** Everything that may go wrong in a night, as data. Times are seconds of virtual time. */
 export type Fault =
   | { readonly kind: 'world'; readonly atS: number; readonly action: Action }
-  | { readonly kind: 'order'; readonly atS: number; readonly order: Order }
+  | { readonly kind: 'order'; readonly atS: number; readonly order: OperatorRequest }
   | { readonly kind: 'mishap'; readonly mishap: Mishap }
   | { readonly kind: 'crash'; readonly atS: number; readonly fate: Fate }
   | { readonly kind: 'crash-at'; readonly plan: CrashPlan }

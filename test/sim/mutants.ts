@@ -54,7 +54,7 @@ const KEPT: readonly Mutant[] = [
   {
     name: 'guards block ON',
     edits: [
-      { file: ON, from: 'import { fallBack }', to: 'import { fallBack, blockingGuards }' },
+      { file: ON, from: 'import { tryFallbackDevice }', to: 'import { tryFallbackDevice, blockingGuards }' },
       {
         file: ON,
         from: '  const since = operation.turningOnSince ?? draft.now\n',
@@ -155,7 +155,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'the second supply is left off',
-    edits: edit(ON, 'if (current.legs.every(isDone))', 'if (current.legs.some(isDone))'),
+    edits: edit(ON, 'if (current.legs.every(isOutletRestored))', 'if (current.legs.some(isOutletRestored))'),
     first: 'if one of two supplies',
   },
   {
@@ -247,7 +247,7 @@ const KEPT: readonly Mutant[] = [
     name: 'a confirmed OFF cannot land again',
     edits: edit(
       OFF,
-      'offMayLandUntil: later(draft.now, slowestCommandMsOf(draft, operation.legs[index] as Leg)),',
+      'offMayLandUntil: later(draft.now, slowestCommandMsOf(draft, operation.legs[index] as OutletProgress)),',
       'offMayLandUntil: undefined,',
     ),
     first: 'a duplicated OFF that lands',
@@ -277,7 +277,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'a reply from before the ON ends the boot grace',
-    edits: edit('recovery/recover.ts', '    hasRepliedSinceOn(host, record.bootGraceUntil, now) &&\n', ''),
+    edits: edit('recovery/recover.ts', '    hasRepliedSincePowerOn(host, record.bootGraceUntil, now) &&\n', ''),
     first: 'an operator’s cycle with a short hold',
   },
   {

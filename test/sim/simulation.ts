@@ -1,7 +1,15 @@
 import type { Command } from '../../src/core/state/features/power.ts'
 import { EMPTY_SNAPSHOT } from '../../src/core/state/initial.ts'
 import type { Policy } from '../../src/core/state/policy.ts'
-import type { Change, Effect, FoundBreadcrumb, Input, Order, Snapshot, State } from '../../src/core/state/types.ts'
+import type {
+  Change,
+  Effect,
+  FoundBreadcrumb,
+  Input,
+  OperatorRequest,
+  Snapshot,
+  State,
+} from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
 import { type Action, act, advanceTo, createWorld } from '../../src/lab/world/index.ts'
 import { bmcBackend, stripBackend } from './backends.ts'
@@ -171,7 +179,7 @@ export class Simulation extends Onlooker {
     act(this.world, action)
   }
 
-  order(order: Order): Answer | undefined {
+  order(order: OperatorRequest): Answer | undefined {
     const before = this.answers.length
     this.deliver({ kind: 'operator', order })
     return this.answers[before]

@@ -1,7 +1,7 @@
 import type { Outlet } from '../power.ts'
 import type { Host } from '../status.ts'
 import { durationText } from './format.ts'
-import { outletName, watts } from './power.ts'
+import { formatWatts, outletName } from './power.ts'
 
 /** The power action that a user is asked to confirm. */
 
@@ -13,7 +13,7 @@ export function describeSwitchedOutlets(all: readonly Outlet[], host: Host | und
   const outlets = all.filter(({ level }) => (level ?? 0) === 0 || all.length === 1)
   const lines = outlets.map(
     (outlet) =>
-      `Outlet ${outletName(outlet)}${nameOf(outlet)} is ${[outlet.state, watts(outlet.watts)].filter((part) => part !== '').join(', ')}.`,
+      `Outlet ${outletName(outlet)}${outletLabelSuffix(outlet)} is ${[outlet.state, formatWatts(outlet.watts)].filter((part) => part !== '').join(', ')}.`,
   )
   if (host === undefined) return lines
   if (outlets.length === 0) return [`${host.name} (${host.address}) is ${host.verdict}, and has no outlet.`]
@@ -27,7 +27,7 @@ export function describePoweredHost({ name, address, verdict }: Host, wanted: Sw
   return [feeds, `${name} is responding: everything that runs on it will lose power.`]
 }
 
-function nameOf({ label, alias }: Outlet): string {
+function outletLabelSuffix({ label, alias }: Outlet): string {
   const name = label ?? alias
   return name === undefined ? '' : ` (${name})`
 }

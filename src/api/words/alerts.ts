@@ -24,7 +24,7 @@ export function truncateLine(text: string, max: number): string {
 }
 
 /** Describes the state of an alert: its severity, duration, source and next reminder. */
-export function stateSentence(alert: Alert): string {
+export function describeAlertStatus(alert: Alert): string {
   const { severity, status, source, started, ended } = alert
   const begun = localTime(started.at)
   const state =
@@ -34,11 +34,11 @@ export function stateSentence(alert: Alert): string {
         ? `from ${begun}, resolved ${ended === undefined ? '' : `after ${durationText(started.agoMs - ended.agoMs)}`}`.trim()
         : `at ${begun}`
   const by = source === 'own' ? 'the watchdog itself' : source
-  return [severity, state, `raised by ${by}`, ...notificationOf(alert)].join(', ')
+  return [severity, state, `raised by ${by}`, ...describePendingNotification(alert)].join(', ')
 }
 
 /** Describes the pending notification. A muted or acknowledged alert has none, and a separate sentence explains why. */
-function notificationOf({ notified, reminder, muted, acknowledged }: Alert): string[] {
+function describePendingNotification({ notified, reminder, muted, acknowledged }: Alert): string[] {
   if (muted !== undefined || acknowledged !== undefined) return []
   if (!notified) return ['nobody notified yet']
   return reminder === undefined ? [] : [`next reminder ${formatTimeUntil(reminder.inMs)}`]
@@ -53,7 +53,7 @@ function acknowledgedSentence({ by, since, comment }: NonNullable<Alert['acknowl
   return `Acknowledged by ${by} ${durationText(since.agoMs)} ago${comment === '' ? '.' : `: ${comment}`}`
 }
 
-const MAX_REASON = 100
+const MAX_REASON_LENGTH = 100
 
 export function deliveryRemarks(delivery: Delivery): string {
   const { state, delivered, created, due, digest, plain } = delivery
@@ -62,19 +62,19 @@ export function deliveryRemarks(delivery: Delivery): string {
     digest ? 'in the digest' : '',
     plain ? 'as plain text' : '',
     state === 'queued' && due !== undefined ? `next try ${formatTimeUntil(due.inMs)}` : '',
-    state === 'delivered' ? '' : reasonOf(delivery),
+    state === 'delivered' ? '' : describeDeliveryError(delivery),
   ]
   return parts.filter((part) => part !== '').join('; ')
 }
 
-export function reasonOf({ lastError }: Delivery): string {
-  return lastError === undefined ? '' : `${lastError.code}: ${truncateLine(lastError.sentence, MAX_REASON)}`
+export function describeDeliveryError({ lastError }: Delivery): string {
+  return lastError === undefined ? '' : `${lastError.code}: ${truncateLine(lastError.sentence, MAX_REASON_LENGTH)}`
 }
 
 /** The annotations that are displayed separately from the others. */
 const FEATURED_ANNOTATIONS = new Set(['summary', 'description'])
 
-export function otherAnnotations({ annotations }: Alert): [string, string][] {
+export function nonFeaturedAnnotations({ annotations }: Alert): [string, string][] {
   return Object.entries(annotations).filter(([name]) => !FEATURED_ANNOTATIONS.has(name))
 }
 

@@ -8,17 +8,17 @@ export function findingCounts(findings: readonly AuditFinding[]): string {
   return words.length === 0 ? 'no findings' : words.join(', ')
 }
 
-const RANK: Readonly<Record<AuditFinding['severity'], number>> = { critical: 0, warning: 1, info: 2 }
+const SEVERITY_RANK: Readonly<Record<AuditFinding['severity'], number>> = { critical: 0, warning: 1, info: 2 }
 
 /**
  * Groups findings that are the same on several nodes, so that each is explained once. The most severe group comes
  * first.
  */
 export function findingGroups(findings: readonly AuditFinding[]): AuditFinding[][] {
-  const ordered = findings.toSorted((a, b) => RANK[a.severity] - RANK[b.severity])
+  const ordered = findings.toSorted((a, b) => SEVERITY_RANK[a.severity] - SEVERITY_RANK[b.severity])
   return [...Map.groupBy(ordered, ({ severity, code, why }) => [severity, code, why].join('\n')).values()]
 }
 
-export function placeOf({ cluster, node }: AuditFinding): string {
+export function findingLocation({ cluster, node }: AuditFinding): string {
   return node === undefined ? (cluster ?? '') : `${cluster}/${node}`
 }

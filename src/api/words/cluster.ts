@@ -1,15 +1,15 @@
 import { sanitizeLine } from '../../core/visible.ts'
-import type { Cluster, GuestsBrief, Ha, Quorum } from '../cluster.ts'
+import type { Cluster, GuestCountSummary, Ha, Quorum } from '../cluster.ts'
 import { count } from './format.ts'
 
 /**
  * Highlights part of a sentence. The command line prints it in the given colour, and the web page derives a status
  * level from the colour.
  */
-export type Paint = (colour: 'green' | 'yellow' | 'red', text: string) => string
+export type Colorizer = (colour: 'green' | 'yellow' | 'red', text: string) => string
 
 /** Describes the state of a cluster, such as `has quorum: 3 of 3 votes, 2 needed; survives 1 more failure`. */
-export function describeClusterState({ trusted, viewsAgree, nodes, quorum }: Cluster, paint: Paint): string {
+export function describeClusterState({ trusted, viewsAgree, nodes, quorum }: Cluster, paint: Colorizer): string {
   const lost = nodes.some(({ standing }) => standing === 'no-quorum') ? 'has NO QUORUM' : 'is NOT RESPONDING'
   const standing = trusted ? paint('green', 'has quorum') : paint('red', lost)
   const alone = trusted && viewsAgree === null && nodes.length > 1 ? ' according to the only node that responds' : ''
@@ -18,7 +18,7 @@ export function describeClusterState({ trusted, viewsAgree, nodes, quorum }: Clu
 }
 
 /** Describes the votes and the margin, such as `3 of 3 votes, 2 needed; survives 1 more failure`. */
-export function describeQuorum(quorum: Quorum, paint: Paint): string {
+export function describeQuorum(quorum: Quorum, paint: Colorizer): string {
   const { votesPresent, votesExpected, votesNeeded, survivesFailures, qdevice, qdeviceVotes } = quorum
   const ofQdevice = qdevice === 'connected' ? ` (${qdeviceVotes} from the QDevice)` : ''
   const votes = `${votesPresent} of ${count(votesExpected, 'vote')}${ofQdevice}, ${votesNeeded} needed`
@@ -29,7 +29,10 @@ export function describeQuorum(quorum: Quorum, paint: Paint): string {
   return `${votes}; ${margin}`
 }
 
-export function qdeviceWords({ qdevice, qdeviceVotes, qdeviceWords: words }: Quorum, paint: Paint): string {
+export function describeQdeviceFailure(
+  { qdevice, qdeviceVotes, qdeviceWords: words }: Quorum,
+  paint: Colorizer,
+): string {
   const detail = words === undefined ? '' : ` (${sanitizeLine(words)})`
   return `${paint('red', qdevice.toUpperCase())}, ${count(qdeviceVotes, 'vote')} missing${detail}`
 }
@@ -42,7 +45,7 @@ export function isHaUnused({ armed, services }: Ha): boolean {
  * Describes the HA state of a cluster. Failed services are omitted if the list of problems already shows them. Older
  * watchdog versions do not send that list.
  */
-export function describeHa({ armed, master, services }: Ha, troublesListed: boolean, paint: Paint): string {
+export function describeHa({ armed, master, services }: Ha, troublesListed: boolean, paint: Colorizer): string {
   const isOnTop = (state: string) => troublesListed && (state === 'error' || state === 'fence')
   const odd = services.filter(({ state, requested }) => state !== (requested ?? 'started') && !isOnTop(state))
   const state =
@@ -58,7 +61,7 @@ export function describeHa({ armed, master, services }: Ha, troublesListed: bool
   return [[...state, ...chief, all].join(', '), ...wrong].join('; ')
 }
 
-export function describeCeph({ health }: NonNullable<Cluster['ceph']>, paint: Paint): string {
+export function describeCeph({ health }: NonNullable<Cluster['ceph']>, paint: Colorizer): string {
   return paint(health === 'HEALTH_OK' ? 'green' : health === 'HEALTH_WARN' ? 'yellow' : 'red', sanitizeLine(health))
 }
 
@@ -66,7 +69,7 @@ export function describeCeph({ health }: NonNullable<Cluster['ceph']>, paint: Pa
  * Summarizes the guests, such as `4 running, 1 stopped, 1 template`. Guests that are down are reported in the list of
  * problems.
  */
-export function guestsLine(guests: GuestsBrief, paint: Paint): string {
+export function guestsLine(guests: GuestCountSummary, paint: Colorizer): string {
   const { running, stopped, unknown, templates, locked, notBackedUp } = guests
   const numbers = [
     `${running} running`,
@@ -83,9 +86,9 @@ export function guestsLine(guests: GuestsBrief, paint: Paint): string {
   ].join('; ')
 }
 
-const MAX_NAMED = 8
+const MAX_LISTED_IDS = 8
 
 function abbreviateIds(ids: readonly string[]): string {
-  const shown = ids.slice(0, MAX_NAMED).map(sanitizeLine).join(', ')
-  return ids.length > MAX_NAMED ? `${shown} and ${ids.length - MAX_NAMED} more` : shown
+  const shown = ids.slice(0, MAX_LISTED_IDS).map(sanitizeLine).join(', ')
+  return ids.length > MAX_LISTED_IDS ? `${shown} and ${ids.length - MAX_LISTED_IDS} more` : shown
 }

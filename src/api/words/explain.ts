@@ -1,6 +1,6 @@
 import type { HostReport } from '../status.ts'
 import { count, durationText, formatTimeUntil } from './format.ts'
-import { outletName, outletRemarks, watts } from './power.ts'
+import { formatWatts, outletName, outletRemarks } from './power.ts'
 
 export const PROBE_RESULTS = { life: 'ok', silence: 'no reply', 'probe-broken': 'probe broken' } as const
 
@@ -10,7 +10,7 @@ export const PROBE_RESULTS = { life: 'ok', silence: 'no reply', 'probe-broken': 
  */
 const HEALTHY_HOST_GUARDS = new Set(['host-alive', 'peers-see-it', 'evidence-missing'])
 
-export function failedRounds({ failures, failureThreshold, lastLife }: HostReport['host']): string[] {
+export function describeFailedRounds({ failures, failureThreshold, lastLife }: HostReport['host']): string[] {
   if (failures === 0 && lastLife !== undefined) return []
   const life =
     lastLife === undefined ? 'no sign of life seen yet' : `last sign of life ${durationText(lastLife.agoMs)} ago`
@@ -23,7 +23,7 @@ export function powerSentences({ host }: HostReport, between = '  '): string[] {
   if (host.watchedOnly) return ['This host has no power device, so it is only monitored.']
   const lines = host.outlets.map((outlet) => {
     const level = (outlet.level ?? 0) === 0 ? '' : `(fallback ${outlet.level})`
-    const parts = [outletName(outlet), outlet.state, watts(outlet.watts), level, outletRemarks(outlet)]
+    const parts = [outletName(outlet), outlet.state, formatWatts(outlet.watts), level, outletRemarks(outlet)]
     return parts.filter((part) => part !== '').join(between)
   })
   lines.push(...describeCycles(host))
@@ -55,6 +55,6 @@ export function isHealthy({ verdict, failures }: HostReport['host']): boolean {
 /**
  * Returns the guards that block a power cycle. Unless `all` is set, it omits those that apply to every healthy host.
  */
-export function holdingGuards({ host, guards }: HostReport, all = false): HostReport['guards'] {
+export function blockingGuardsOf({ host, guards }: HostReport, all = false): HostReport['guards'] {
   return guards.filter(({ code, holds }) => holds && (all || !isHealthy(host) || !HEALTHY_HOST_GUARDS.has(code)))
 }

@@ -27,30 +27,30 @@ export function clockTime(iso: string): string {
   return `${padTwoDigits(date.getHours())}:${padTwoDigits(date.getMinutes())}:${padTwoDigits(date.getSeconds())}`
 }
 
-const BYTES = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'] as const
+const BYTE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'] as const
 
 /** Formats a size, such as `3.4 GiB`, `512 MiB` or `0 B`. */
-export function bytes(amount: number): string {
+export function formatByteSize(amount: number): string {
   let index = 0
   let value = Math.max(0, amount)
-  while (value >= 1023.5 && index < BYTES.length - 1) {
+  while (value >= 1023.5 && index < BYTE_UNITS.length - 1) {
     value /= 1024
     index += 1
   }
-  return `${value < 9.95 && index > 0 ? value.toFixed(1) : Math.round(value)} ${BYTES[index]}`
+  return `${value < 9.95 && index > 0 ? value.toFixed(1) : Math.round(value)} ${BYTE_UNITS[index]}`
 }
 
 /** Formats a ratio as a percentage, such as `12 %` or `0.4 %`. */
-export function percent(ratio: number): string {
+export function formatPercentage(ratio: number): string {
   const value = ratio * 100
   return `${value !== 0 && Math.abs(value) < 9.95 ? value.toFixed(1) : Math.round(value)} %`
 }
 
 /** Formats a part of a size in the unit of the total, such as `2.1 of 7.5 GiB`. */
 export function formatUsage(part: number, whole: number): string {
-  const shown = bytes(whole)
+  const shown = formatByteSize(whole)
   const unit = shown.split(' ')[1] ?? 'B'
-  const size = 1024 ** Math.max(0, BYTES.indexOf(unit as (typeof BYTES)[number]))
+  const size = 1024 ** Math.max(0, BYTE_UNITS.indexOf(unit as (typeof BYTE_UNITS)[number]))
   const value = part / size
   return `${value < 9.95 && size > 1 ? value.toFixed(1) : Math.round(value)} of ${shown}`
 }

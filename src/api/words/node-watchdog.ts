@@ -12,7 +12,7 @@ export function nodeWatchdogFacts(status: NodeWatchdogStatusResponse): [name: st
     ['device', describeDevice(status)],
     ['clients', describeClients(status)],
   ]
-  for (const words of describeUnits(status)) facts.push(['service', words])
+  for (const words of describeSystemdUnits(status)) facts.push(['service', words])
   if (inside?.configuredModule !== undefined) facts.push(['configured', `WATCHDOG_MODULE=${inside.configuredModule}`])
   if (request !== undefined) facts.push(['requested', describeDisarmRequest(request)])
   for (const sentence of trouble) facts.push(['not checked', sentence])
@@ -57,7 +57,7 @@ function describeClients({ inside, journal }: NodeWatchdogStatusResponse): strin
   return active ? 'HA opened the watchdog (from its journal)' : 'none in its journal'
 }
 
-function describeUnits({ inside }: NodeWatchdogStatusResponse): string[] {
+function describeSystemdUnits({ inside }: NodeWatchdogStatusResponse): string[] {
   return Object.entries(inside?.units ?? {}).map(([name, { enabled, active }]) => `${name}: ${active}, ${enabled}`)
 }
 

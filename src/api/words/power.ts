@@ -6,7 +6,7 @@ export function outletName(outlet: { readonly device: string; readonly outlet: s
   return outlet.outlet === '' ? outlet.device : `${outlet.device}/${outlet.outlet}`
 }
 
-export function watts(value: number | undefined): string {
+export function formatWatts(value: number | undefined): string {
   return value === undefined ? '' : `${value.toFixed(1)} W`
 }
 
@@ -36,7 +36,7 @@ export function deviceState({ reachable, lastError }: Device): string {
 
 const OPERATION_TITLES = { cycle: 'Power cycle of', off: 'Turning off', on: 'Turning on' } as const
 
-const ORIGINS: Readonly<Record<string, string>> = {
+const OPERATION_ORIGIN_TEXTS: Readonly<Record<string, string>> = {
   operator: ' requested by an operator',
   ups: ' for a power failure',
   update: ' for an update',
@@ -44,11 +44,11 @@ const ORIGINS: Readonly<Record<string, string>> = {
 }
 
 export function operationTitle(operation: Operation): string {
-  return `${OPERATION_TITLES[operation.kind]} ${operation.target.replace(/^outlet:/, '')}${ORIGINS[operation.purpose] ?? ''}: ${operation.reason}`
+  return `${OPERATION_TITLES[operation.kind]} ${operation.target.replace(/^outlet:/, '')}${OPERATION_ORIGIN_TEXTS[operation.purpose] ?? ''}: ${operation.reason}`
 }
 
 /** Describes the current step of a power operation in a few words, for a progress line that is redrawn often. */
-export function operationBrief(operation: Operation): string {
+export function describeOperationStep(operation: Operation): string {
   if (operation.barrier === 'checking') return 'checking once more before anything is switched'
   if (operation.barrier === 'all-off') return 'turning off'
   if (operation.barrier === 'holding')
@@ -66,7 +66,7 @@ export function requestLines(requests: readonly PowerRequest[]): string[] {
   })
 }
 
-const HANDS_OFF: Readonly<Record<string, string>> = {
+const PAUSE_LABELS_BY_PURPOSE: Readonly<Record<string, string>> = {
   operator: 'paused',
   maintenance: 'in maintenance',
   update: 'being updated',
@@ -79,7 +79,7 @@ function describePowerRequest({ goal, purpose, by, ends, reason }: PowerRequest)
   const reasonSuffix = reason === '' || reason === DEFAULT_REASON ? '' : `: ${reason}`
   // The end time is omitted, because the power failure plan keeps renewing its requests.
   if (purpose === 'ups') return `${goal === 'hands-off' ? 'controlled' : goal} by the power failure plan${reasonSuffix}`
-  const what = goal === 'hands-off' ? (HANDS_OFF[purpose] ?? purpose) : goal
+  const what = goal === 'hands-off' ? (PAUSE_LABELS_BY_PURPOSE[purpose] ?? purpose) : goal
   const duration = ends === undefined ? 'until further notice' : `for another ${durationText(ends.inMs)}`
   return `${what} ${duration} (requested by ${by}${reasonSuffix})`
 }

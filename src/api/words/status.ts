@@ -1,4 +1,4 @@
-import type { AlertingBrief } from '../alerts.ts'
+import type { AlertingSummary } from '../alerts.ts'
 import type { Host, Status } from '../status.ts'
 import { count, durationText, formatTimeUntil } from './format.ts'
 import { outletName, outletRemarks } from './power.ts'
@@ -62,15 +62,15 @@ export function hostRemarks(host: Host): string[] {
   ]
 }
 
-const ORDER = { down: 0, wedged: 1, unknown: 2, up: 4 } as const
+const VERDICT_SORT_ORDER = { down: 0, wedged: 1, unknown: 2, up: 4 } as const
 
 /** Returns the sort rank of a host. Hosts that need attention come first. */
-export function rankOf(host: Host, remarks: readonly string[] = []): number {
+export function hostSortRank(host: Host, remarks: readonly string[] = []): number {
   const isOdd = host.failures > 0 || remarks.length > 0
-  return host.verdict === 'up' && isOdd ? 3 : ORDER[host.verdict]
+  return host.verdict === 'up' && isOdd ? 3 : VERDICT_SORT_ORDER[host.verdict]
 }
 
-export function deliveryProblems({ channels, failing, away = [], queued, dead, drill }: AlertingBrief): string[] {
+export function deliveryProblems({ channels, failing, away = [], queued, dead, drill }: AlertingSummary): string[] {
   return [
     ...(channels === 0 ? ['nobody is notified, since no channel is configured'] : []),
     ...failing.map(({ channel, since }) => `channel ${channel} has been failing for ${durationText(since.agoMs)}`),

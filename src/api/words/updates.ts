@@ -57,25 +57,28 @@ export function hostState(
 
 export function hostDetails({ packages = 0, rebootReasons, guests }: HostUpdateResponse): string {
   const away = guests.filter(({ step }) => step === 'away' || step === 'left').length
-  return [...workOf(packages, rebootReasons), ...(away > 0 ? [`${count(away, 'guest')} away`] : [])].join(', ')
+  return [
+    ...describeHostUpdateWork(packages, rebootReasons),
+    ...(away > 0 ? [`${count(away, 'guest')} away`] : []),
+  ].join(', ')
 }
 
-function workOf(packages: number, rebootReasons: readonly string[]): string[] {
+function describeHostUpdateWork(packages: number, rebootReasons: readonly string[]): string[] {
   return [
     ...(packages > 0 ? [count(packages, 'package')] : []),
     ...(rebootReasons.length > 0 ? [`reboot (${list(rebootReasons)})`] : []),
   ]
 }
 
-export function leftoverLines({ leftovers }: UpdateRunResponse): string[] {
+export function describeChangesToUndo({ leftovers }: UpdateRunResponse): string[] {
   return leftovers.length === 0 ? [] : [`Changes still to be reverted: ${leftovers.join('; ')}.`]
 }
 
-export function startSentence(hosts: string): string {
+export function describeUpdateStart(hosts: string): string {
   return `${hosts} will be updated, one host at a time. Guests may be migrated or shut down, and hosts rebooted.`
 }
 
-export function abortSentence(force: boolean): string {
+export function describeUpdateAbort(force: boolean): string {
   return force
     ? 'The update will end immediately without cleaning up. You must deal with HA maintenance, moved guests and any running upgrade yourself.'
     : 'The current host will be put back into service, and no more hosts will be updated. Installed packages are not rolled back.'
@@ -103,10 +106,17 @@ export function planVerdict(plan: UpdatePlan): StatusMessage {
 type PlannedHost = UpdatePlan['hosts'][number]
 
 /** Summarizes the plan for one host: its packages, the reasons for a reboot, and the estimated time. */
-export function plannedTitle({ host, canary, runsWatchdog, packages, rebootReasons, takesMs }: PlannedHost): string {
+export function describePlannedHost({
+  host,
+  canary,
+  runsWatchdog,
+  packages,
+  rebootReasons,
+  takesMs,
+}: PlannedHost): string {
   const name = `${host}${runsWatchdog ? ' (runs the watchdog)' : canary ? ' (canary)' : ''}`
   if (packages === undefined) return `${name}: could not be checked`
-  const work = workOf(packages.length, rebootReasons)
+  const work = describeHostUpdateWork(packages.length, rebootReasons)
   if (work.length === 0) return `${name}: up to date`
   return `${name}: ${work.join(', ')}${rebootReasons.length === 0 ? ', no reboot' : ''}${takesMs > 0 ? `, about ${formatEstimate(takesMs)}` : ''}`
 }
@@ -115,7 +125,7 @@ export function plannedTitle({ host, canary, runsWatchdog, packages, rebootReaso
  * Describes what the update does with each guest of a host. Guests that a blocking problem already mentions are
  * skipped.
  */
-export function plannedGuests({ guests, objections }: PlannedHost): string[] {
+export function describePlannedGuests({ guests, objections }: PlannedHost): string[] {
   return guests
     .map(({ sentence }) => sentence)
     .filter((each) => !objections.some(({ sentence }) => sentence.includes(each)))

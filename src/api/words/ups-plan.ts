@@ -1,5 +1,5 @@
 import { durationText, list } from '../../core/phrase.ts'
-import type { Forecast, ForecastCluster, ForecastMoment } from '../../core/plan/ups/types.ts'
+import type { Forecast, ForecastCluster, ForecastTimelineEntry } from '../../core/plan/ups/types.ts'
 import type { StagePolicy } from '../../core/state/ups-policy.ts'
 import { sanitizeLine } from '../../core/visible.ts'
 
@@ -24,11 +24,11 @@ export function stageSentence(stage: StagePolicy): string {
 
 export function describeStageShutdowns({ shedTags, hosts }: StagePolicy): string {
   const guests = shedTags.length === 0 ? [] : [`guests tagged ${list(shedTags)}`]
-  const all = [...guests, ...(hosts.length > MAX_NAMED ? [`${hosts.length} hosts`] : hosts)]
+  const all = [...guests, ...(hosts.length > MAX_LISTED_HOSTS ? [`${hosts.length} hosts`] : hosts)]
   return `${list(all) || 'nothing'} ${guests.length === 0 && hosts.length <= 1 ? 'shuts' : 'shut'} down`
 }
 
-const MAX_NAMED = 8
+const MAX_LISTED_HOSTS = 8
 
 const HA_DESCRIPTIONS: Record<Exclude<ForecastCluster['ha'], 'nothing-managed'>, string> = {
   disarm: 'HA is disarmed before the first node shuts down, and armed again afterwards',
@@ -57,7 +57,7 @@ export function clusterSentences({ ha, why, stages }: ForecastCluster): string[]
  * The events that the forecast's timeline omits, because a table or a neighbouring line already covers them. `--json`
  * includes them.
  */
-export const ROUTINE_EVENT_CODES: ReadonlySet<ForecastMoment['code']> = new Set([
+export const ROUTINE_EVENT_CODES: ReadonlySet<ForecastTimelineEntry['code']> = new Set([
   'power-outage-begun',
   'power-guest-stopped',
   'power-stage-finished',

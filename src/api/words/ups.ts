@@ -1,18 +1,18 @@
 import type { UpsOutage, UpsUnit } from '../ups.ts'
 import { clockTime, formatTimeUntil, localTime } from './format.ts'
 
-type Reading = Omit<UpsUnit, 'since'>
+type UpsUnitReading = Omit<UpsUnit, 'since'>
 
 export const NO_UPS = 'No UPS is configured. See docs/power-management-setup.md.'
 
 /** Returns the NUT status flags. A lone `OL` is omitted, because the supply is already shown as `mains`. */
-export function statusOf({ heard, status }: Reading): string {
+export function formatUpsFlags({ heard, status }: UpsUnitReading): string {
   if (!heard) return 'no data'
   const flags = status.join(' ')
   return flags === 'OL' ? '' : flags
 }
 
-export function loadOf({ loadPercent, watts }: Reading): string {
+export function formatUpsLoad({ loadPercent, watts }: UpsUnitReading): string {
   const parts = [
     ...(loadPercent === undefined ? [] : [`${Math.round(loadPercent)} %`]),
     ...(watts === undefined ? [] : [`${Math.round(watts)} W`]),
@@ -20,7 +20,7 @@ export function loadOf({ loadPercent, watts }: Reading): string {
   return parts.join(', ')
 }
 
-export function chargeOf({ chargePercent }: Reading): string {
+export function formatUpsCharge({ chargePercent }: UpsUnitReading): string {
   return chargePercent === undefined ? '' : `${Math.round(chargePercent)} %`
 }
 

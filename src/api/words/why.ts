@@ -3,7 +3,7 @@ import { REBOOT_CAUSES, type RebootCause } from '../../core/reboots/types.ts'
 import type { Reboot, RebootVerdictReport } from '../reboots.ts'
 import { durationText } from './format.ts'
 
-export const SOURCES: Readonly<Record<RebootVerdictReport['lines'][number]['source'], string>> = {
+export const LOG_SOURCE_LABELS: Readonly<Record<RebootVerdictReport['lines'][number]['source'], string>> = {
   previous: 'the previous boot',
   current: 'the next boot',
   copy: 'the watchdog’s copy',

@@ -1,9 +1,9 @@
-import type { LoginParts } from '../../accounts/logins.ts'
+import type { LoginServiceOptions } from '../../accounts/logins.ts'
 import type { Configuration } from '../../config/configuration.ts'
-import type { Access, Logins } from '../../ports/access.ts'
+import type { Access, LoginManager } from '../../ports/access.ts'
 import type { AccountStore } from '../../ports/account-store.ts'
 
-type AccessParts = Pick<LoginParts, 'clock' | 'log'> & {
+type AccessParts = Pick<LoginServiceOptions, 'clock' | 'log'> & {
   readonly stateDirectory: string
   readonly settings: () => Configuration['http']
   readonly record: Access['record']
@@ -17,7 +17,7 @@ const STORE_WAIT_MS = 50
 
 /** Creates the access control of the HTTP server. The login code and its store are loaded on first use. */
 export function createAccess(parts: AccessParts): Access & { close(): void } {
-  let logins: Promise<Logins> | undefined
+  let logins: Promise<LoginManager> | undefined
   let store: AccountStore | undefined
   const load = async () => {
     const { LoginService } = await import('../../accounts/logins.ts')

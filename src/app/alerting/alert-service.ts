@@ -5,8 +5,8 @@ import type { InboxItem } from '../../core/alert-catalog/types.ts'
 import { evaluateHealth, type HealthResult } from '../../core/alerts/heartbeats/proof.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import { AlertPath } from '../../engine/alerting/alert-path.ts'
-import { HeartbeatsIn } from '../../engine/alerting/heartbeats/heartbeats-in.ts'
-import { type HeartbeatOut, HeartbeatsOut } from '../../engine/alerting/heartbeats/heartbeats-out.ts'
+import { HeartbeatMonitor } from '../../engine/alerting/heartbeats/heartbeats-in.ts'
+import { HeartbeatScheduler, type OutgoingHeartbeat } from '../../engine/alerting/heartbeats/heartbeats-out.ts'
 import type { AlertObservation, AlertPathParts, DrillSettings, LogLevel } from '../../engine/alerting/parts.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
 import type { WebhookAuth } from '../../ports/alerting.ts'
@@ -15,15 +15,15 @@ import type { RelayPeer } from '../../ports/relay-peer.ts'
 import { lookUpDriver, REGISTRIES } from '../registry.ts'
 import { type Channels, createChannels } from './create-channels.ts'
 import { healthFacts } from './health-facts.ts'
-import { hookGate } from './hook-gate.ts'
+import { createWebhookAuth } from './hook-gate.ts'
 import { localTimeZone, minuteOfDay } from './local-time.ts'
-import { deadLettersClearedInput, observedInput } from './observed.ts'
+import { deadLettersClearedInput, observationToInput } from './observed.ts'
 
 export type AlertServiceParts = {
   readonly clock: Clock
   readonly store: AlertStore
   readonly configuration: AlertingConfiguration
-  readonly senders: Senders
+  readonly senders: AlertSenders
   /** The base URL of the status page, which notifications link to. */
   readonly pageUrl?: string
   readonly reminds?: AlertPathParts['reminds']
@@ -35,14 +35,14 @@ export type AlertServiceParts = {
 }
 
 /** The clients that send alerts and heartbeats. */
-export type Senders = {
+export type AlertSenders = {
   readonly channels: Channels
-  readonly heartbeats: readonly HeartbeatOut[]
+  readonly heartbeats: readonly OutgoingHeartbeat[]
   readonly peer: RelayPeer | undefined
 }
 
 /** Imports and creates the configured channels, heartbeat senders and relay client, without sending anything. */
-export async function loadSenders(configuration: AlertingConfiguration, pace: number): Promise<Senders> {
+export async function loadSenders(configuration: AlertingConfiguration, pace: number): Promise<AlertSenders> {
   const { relay } = configuration
   const [channels, heartbeats, peer] = await Promise.all([
     createChannels(configuration.channels, pace),
@@ -62,31 +62,31 @@ const DEAD_LETTER_CHECK_MS = 60_000
 export class AlertService {
   readonly path: AlertPath
   readonly #parts: AlertServiceParts
-  readonly #heartbeatsIn: HeartbeatsIn
-  readonly #heartbeatsOut: HeartbeatsOut
+  readonly #incomingHeartbeats: HeartbeatMonitor
+  readonly #outgoingHeartbeats: HeartbeatScheduler
   readonly #channelsWithDeadLetters = new Set<string>()
   #configuration: AlertingConfiguration
-  #gate: WebhookAuth
-  #drillsSinceMs: number
+  #webhookAuth: WebhookAuth
+  #drillsEnabledAtMs: number
   #deadLetterTimer: NodeJS.Timeout | undefined
 
   constructor(parts: AlertServiceParts) {
     const { clock, store, configuration, senders, log } = parts
     this.#parts = parts
     this.#configuration = configuration
-    this.#gate = hookGate(configuration)
-    this.#drillsSinceMs = clock.now().wallMs
-    this.#heartbeatsIn = new HeartbeatsIn({
+    this.#webhookAuth = createWebhookAuth(configuration)
+    this.#drillsEnabledAtMs = clock.now().wallMs
+    this.#incomingHeartbeats = new HeartbeatMonitor({
       clock,
       store,
-      expectations: expectationsOf(configuration),
+      expectations: expectedHeartbeatsOf(configuration),
       emit: (updates) => this.path.accept(updates),
     })
-    this.#heartbeatsOut = new HeartbeatsOut({
+    this.#outgoingHeartbeats = new HeartbeatScheduler({
       clock,
       senders: senders.heartbeats,
       prove: () => this.proof(),
-      name: senderOf(configuration),
+      name: senderNameOf(configuration),
       onFailing: (name, failure) => {
         if (failure === undefined) log('info', `The heartbeat ${name} is being delivered again.`)
         else log('warn', `The heartbeat ${name} cannot be sent: ${failure.sentence}`)
@@ -98,38 +98,38 @@ export class AlertService {
       random: Math.random,
       reminds: parts.reminds,
       minuteOfDay,
-      heartbeatsIn: this.#heartbeatsIn,
-      heartbeatsOut: () => this.#heartbeatsOut.status(),
+      heartbeatsIn: this.#incomingHeartbeats,
+      heartbeatsOut: () => this.#outgoingHeartbeats.status(),
       onObserved: (observation) => this.#handleObservation(observation),
       log,
-      ...pathSettings(configuration, senders, parts.pageUrl),
+      ...alertDeliverySettings(configuration, senders, parts.pageUrl),
     })
   }
 
   start(): void {
     this.path.start()
-    this.#heartbeatsIn.start()
-    this.#heartbeatsOut.start()
+    this.#incomingHeartbeats.start()
+    this.#outgoingHeartbeats.start()
     this.#deadLetterTimer = setInterval(() => this.#checkDeadLetters(), DEAD_LETTER_CHECK_MS)
   }
 
   async stop(signal: AbortSignal): Promise<void> {
     clearInterval(this.#deadLetterTimer)
-    await Promise.all([this.#heartbeatsIn.close(), this.#heartbeatsOut.close()])
+    await Promise.all([this.#incomingHeartbeats.close(), this.#outgoingHeartbeats.close()])
     await this.path.stop(signal)
   }
 
-  reconfigure(configuration: AlertingConfiguration, senders: Senders, pageUrl?: string): void {
-    if (drillOf(this.#configuration) === undefined) this.#drillsSinceMs = this.#parts.clock.now().wallMs
+  reconfigure(configuration: AlertingConfiguration, senders: AlertSenders, pageUrl?: string): void {
+    if (drillSettingsOf(this.#configuration) === undefined) this.#drillsEnabledAtMs = this.#parts.clock.now().wallMs
     this.#configuration = configuration
-    this.#gate = hookGate(configuration)
-    this.path.reconfigure(pathSettings(configuration, senders, pageUrl))
-    this.#heartbeatsIn.reconfigure(expectationsOf(configuration))
-    this.#heartbeatsOut.reconfigure(senders.heartbeats)
+    this.#webhookAuth = createWebhookAuth(configuration)
+    this.path.reconfigure(alertDeliverySettings(configuration, senders, pageUrl))
+    this.#incomingHeartbeats.reconfigure(expectedHeartbeatsOf(configuration))
+    this.#outgoingHeartbeats.reconfigure(senders.heartbeats)
   }
 
   gate(): WebhookAuth {
-    return this.#gate
+    return this.#webhookAuth
   }
 
   /** Handles the alerts that the core raised. If they could not be committed to the inbox, they are sent directly. */
@@ -139,7 +139,7 @@ export class AlertService {
   }
 
   healthMayHaveChanged(): void {
-    this.#heartbeatsOut.healthMayHaveChanged()
+    this.#outgoingHeartbeats.healthMayHaveChanged()
   }
 
   proof(): HealthResult {
@@ -151,15 +151,15 @@ export class AlertService {
       ...health(),
       status: this.path.status(),
       waiting: store.oldestWaiting(),
-      drillEveryMs: drillOf(this.#configuration)?.everyMs ?? 0,
-      drillsSinceMs: this.#drillsSinceMs,
+      drillEveryMs: drillSettingsOf(this.#configuration)?.everyMs ?? 0,
+      drillsSinceMs: this.#drillsEnabledAtMs,
     })
     return evaluateHealth(facts, now.monoMs)
   }
 
   #handleObservation(observation: AlertObservation): void {
     const { feed, log } = this.#parts
-    const input = observedInput(observation)
+    const input = observationToInput(observation)
     if (input === undefined) log('error', observation.sentence)
     else feed(input)
     if (observation.code === 'dead-letter') this.#channelsWithDeadLetters.add(observation.channel ?? '')
@@ -179,35 +179,39 @@ export class AlertService {
 }
 
 /** Returns the alert delivery settings that can change on a reload. */
-function pathSettings(configuration: AlertingConfiguration, { channels, peer }: Senders, pageUrl: string | undefined) {
+function alertDeliverySettings(
+  configuration: AlertingConfiguration,
+  { channels, peer }: AlertSenders,
+  pageUrl: string | undefined,
+) {
   const { notifiers, policies } = channels
   return {
     policy: { ...toAlertPolicy(configuration, policies), pageUrl },
     channels: notifiers,
-    sender: senderOf(configuration),
+    sender: senderNameOf(configuration),
     timeZone: localTimeZone(),
-    drill: drillOf(configuration),
+    drill: drillSettingsOf(configuration),
     peer,
   }
 }
 
-function senderOf({ alerts }: AlertingConfiguration): string {
+function senderNameOf({ alerts }: AlertingConfiguration): string {
   return alerts.sender ?? hostname()
 }
 
 /** Returns the drill settings, or undefined if drills are disabled or no channel is configured. */
-function drillOf({ alerts, channels }: AlertingConfiguration): DrillSettings | undefined {
+function drillSettingsOf({ alerts, channels }: AlertingConfiguration): DrillSettings | undefined {
   return alerts.drill.everyMs === 0 || channels.length === 0 ? undefined : alerts.drill
 }
 
-async function createHeartbeat(heartbeat: AlertingConfiguration['heartbeats'][number]): Promise<HeartbeatOut> {
+async function createHeartbeat(heartbeat: AlertingConfiguration['heartbeats'][number]): Promise<OutgoingHeartbeat> {
   const { name, type, everyMs, settings } = heartbeat
   const driver = lookUpDriver(REGISTRIES.heartbeats, type)
   const { callsAPeriod = 1, maxPerMinute } = driver
   return { sender: await driver.create(name, settings), everyMs: everyMs / callsAPeriod, maxPerMinute }
 }
 
-function expectationsOf({ expectations }: AlertingConfiguration) {
+function expectedHeartbeatsOf({ expectations }: AlertingConfiguration) {
   return expectations.map(({ name, everyMs, graceMs, alert }) => ({
     name,
     everyMs,

@@ -4,7 +4,7 @@ import { Secret } from '../../config/secret.ts'
 import type { Message } from '../../core/alerts/message.ts'
 import type { Notifier, SendOutcome } from '../../ports/notifier.ts'
 import { createChannels, pacedNotifier } from './create-channels.ts'
-import { troubleWithUrl, UrlNotifier } from './url-notifier.ts'
+import { channelUrlProblem, UrlNotifier } from './url-notifier.ts'
 
 const VARIABLE = 'WATCHDOG_TEST_CHANNEL_URL'
 afterEach(() => {
@@ -32,7 +32,7 @@ describe('a channel written as one URL', () => {
     const { notifiers, policies } = await channel(url)
     expect(policies).toMatchObject([{ name: 'c', type, local: false, loops: false }])
     expect(notifiers[0]).toMatchObject({ name: 'c', type })
-    expect(troubleWithUrl(secret)).toBeUndefined()
+    expect(channelUrlProblem(secret)).toBeUndefined()
     expect(inspect(notifiers, { depth: 9, showHidden: true }) + JSON.stringify(notifiers)).not.toContain('hunter2')
   })
 
@@ -47,7 +47,7 @@ describe('a channel written as one URL', () => {
     expect(outcome).toMatchObject({ ok: false, advice: 'later' })
     expect(JSON.stringify(outcome)).toContain(words)
     expect(JSON.stringify(outcome)).not.toContain('hunter2')
-    expect(troubleWithUrl(secret)).not.toContain('hunter2')
+    expect(channelUrlProblem(secret)).not.toContain('hunter2')
   })
 
   it('a channel whose URL is missing defers messages, and works once the URL is set', async () => {

@@ -1,7 +1,7 @@
 import type { ChannelConfiguration } from '../../config/alerting.ts'
-import { URL_CHANNEL } from '../../config/schema/channels.ts'
+import { URL_CHANNEL_TYPE } from '../../config/schema/channels.ts'
 import type { Secret } from '../../config/secret.ts'
-import type { ChannelPolicy, Rate } from '../../core/alerts/policy.ts'
+import type { ChannelPolicy, RateLimit } from '../../core/alerts/policy.ts'
 import type { ChannelDriver, Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
 import { lookUpDriver, REGISTRIES } from '../registry.ts'
 import { driverOfUrl, UrlNotifier } from './url-notifier.ts'
@@ -9,11 +9,11 @@ import { driverOfUrl, UrlNotifier } from './url-notifier.ts'
 export type Channels = { readonly notifiers: readonly Notifier[]; readonly policies: readonly ChannelPolicy[] }
 
 /** This rate limit is low enough for any service. It applies to a channel whose URL cannot be read yet. */
-const CONSERVATIVE_RATE: Rate = { burst: 1, refillMs: 5_000 }
+const CONSERVATIVE_RATE: RateLimit = { burst: 1, refillMs: 5_000 }
 
 /** Creates the configured channels without sending anything. `pace` is the speed of the clock relative to real time. */
 export async function createChannels(configured: readonly ChannelConfiguration[], pace: number): Promise<Channels> {
-  const created = await Promise.all(configured.map(create))
+  const created = await Promise.all(configured.map(createConfiguredChannel))
   return {
     notifiers: created.map(({ notifier }) => pacedNotifier(notifier, pace)),
     policies: created.map(({ policy }) => ({
@@ -25,22 +25,22 @@ export async function createChannels(configured: readonly ChannelConfiguration[]
 
 type CreatedChannel = { readonly notifier: Notifier; readonly policy: ChannelPolicy }
 
-async function create(channel: ChannelConfiguration): Promise<CreatedChannel> {
+async function createConfiguredChannel(channel: ChannelConfiguration): Promise<CreatedChannel> {
   const { name, type, settings } = channel
-  if (type === URL_CHANNEL) return createUrlChannel(channel, (settings as { url: Secret }).url)
+  if (type === URL_CHANNEL_TYPE) return createUrlChannel(channel, (settings as { url: Secret }).url)
   const driver = lookUpDriver(REGISTRIES.channels, type)
-  return { notifier: await driver.create(name, settings), policy: policyOf(channel, driver) }
+  return { notifier: await driver.create(name, settings), policy: channelPolicyOf(channel, driver) }
 }
 
 async function createUrlChannel(channel: ChannelConfiguration, url: Secret): Promise<CreatedChannel> {
   const driver = driverOfUrl(url)
-  const known = driver.ok ? driver.driver : { type: URL_CHANNEL, rate: CONSERVATIVE_RATE }
-  return { notifier: await UrlNotifier.create(channel.name, url), policy: policyOf(channel, known) }
+  const known = driver.ok ? driver.driver : { type: URL_CHANNEL_TYPE, rate: CONSERVATIVE_RATE }
+  return { notifier: await UrlNotifier.create(channel.name, url), policy: channelPolicyOf(channel, known) }
 }
 
 type DriverDefaults = Pick<ChannelDriver, 'type' | 'rate' | 'local' | 'loops'>
 
-function policyOf(channel: ChannelConfiguration, known: DriverDefaults): ChannelPolicy {
+function channelPolicyOf(channel: ChannelConfiguration, known: DriverDefaults): ChannelPolicy {
   return {
     name: channel.name,
     type: known.type,

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import type { AlertingConfiguration } from '../../config/alerting.ts'
 import { Secret } from '../../config/secret.ts'
-import { hookGate } from './hook-gate.ts'
+import { createWebhookAuth } from './hook-gate.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'hook-gate-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -16,7 +16,7 @@ function secret(name: string, value: string): Secret {
 }
 
 function gate(part: Partial<AlertingConfiguration>) {
-  return hookGate({ channels: [], heartbeats: [], expectations: [], alerts: {} as never, ...part })
+  return createWebhookAuth({ channels: [], heartbeats: [], expectations: [], alerts: {} as never, ...part })
 }
 
 const basic = (text: string) => `Basic ${Buffer.from(text).toString('base64')}`

@@ -9,36 +9,36 @@ const DEFAULT_MAX_BODY_BYTES = 4 * 1024 * 1024
  * Returns the authentication checks for incoming alerts. Secrets are read on each request, so that a rotated file takes
  * effect, and an unreadable secret rejects every request. All comparisons run in constant time.
  */
-export function hookGate({ hooks, relay, expectations }: AlertingConfiguration): WebhookAuth {
+export function createWebhookAuth({ hooks, relay, expectations }: AlertingConfiguration): WebhookAuth {
   const own = new Map(expectations.flatMap(({ name, token }) => (token === undefined ? [] : [[name, token] as const])))
   const general = hooks === undefined ? undefined : credentialCheck(hooks)
   const some = general !== undefined || own.size > 0
   const checkHeartbeat: WebhookAuth['checkHeartbeat'] = (name, header, query) => {
     const token = own.get(name)
-    if (token !== undefined) return isBearer(header, token) || matchesSecret(query, token)
+    if (token !== undefined) return matchesBearerToken(header, token) || matchesSecret(query, token)
     return general?.(header, query) ?? false
   }
   return {
     maxBodyBytes: hooks?.maxBodyBytes ?? DEFAULT_MAX_BODY_BYTES,
     check: general,
-    relayCheck: relay && ((header) => isBearer(header, relay.token)),
+    relayCheck: relay && ((header) => matchesBearerToken(header, relay.token)),
     checkHeartbeat: some ? checkHeartbeat : undefined,
   }
 }
 
 function credentialCheck({ token, username, password }: HooksConfiguration): NonNullable<WebhookAuth['check']> {
   return (header, query) => {
-    if (token !== undefined && (isBearer(header, token) || matchesSecret(query, token))) return true
-    return username !== undefined && password !== undefined && isBasic(header, username, password)
+    if (token !== undefined && (matchesBearerToken(header, token) || matchesSecret(query, token))) return true
+    return username !== undefined && password !== undefined && matchesBasicAuth(header, username, password)
   }
 }
 
-function isBearer(header: string | undefined, token: Revealable): boolean {
+function matchesBearerToken(header: string | undefined, token: Revealable): boolean {
   const shown = /^Bearer +(\S+)$/i.exec(header ?? '')?.[1]
   return matchesSecret(shown, token)
 }
 
-function isBasic(header: string | undefined, username: string, password: Revealable): boolean {
+function matchesBasicAuth(header: string | undefined, username: string, password: Revealable): boolean {
   const encoded = /^Basic +(\S+)$/i.exec(header ?? '')?.[1]
   if (encoded === undefined) return false
   const shown = Buffer.from(encoded, 'base64').toString('utf8')

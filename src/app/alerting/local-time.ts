@@ -8,15 +8,15 @@ export function localTimeZone(): string | undefined {
   return new Intl.DateTimeFormat().resolvedOptions().timeZone
 }
 
-const formats = new Map<string, Intl.DateTimeFormat>()
+const timeFormatsByZone = new Map<string, Intl.DateTimeFormat>()
 
 /** Returns the minutes since midnight (0 to 1439) in the given time zone, which defaults to UTC. */
 export function minuteOfDay(wallMs: number, timeZone: string | undefined): number {
   if (timeZone === undefined) return Math.floor(wallMs / 60_000) % (24 * 60)
-  let format = formats.get(timeZone)
+  let format = timeFormatsByZone.get(timeZone)
   if (format === undefined) {
     format = new Intl.DateTimeFormat('en-GB', { timeZone, hour: '2-digit', minute: '2-digit', hourCycle: 'h23' })
-    formats.set(timeZone, format)
+    timeFormatsByZone.set(timeZone, format)
   }
   const [hours = 0, minutes = 0] = format.format(wallMs).split(':').map(Number)
   return hours * 60 + minutes

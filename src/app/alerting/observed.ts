@@ -1,8 +1,8 @@
-import type { ObservedName } from '../../core/alert-catalog/table.ts'
+import type { ObservedAlertName } from '../../core/alert-catalog/table.ts'
 import type { Input } from '../../core/state/types.ts'
 import type { AlertObservation } from '../../engine/alerting/parts.ts'
 
-type AlertChange = { readonly name: ObservedName; readonly holds: boolean }
+type AlertChange = { readonly name: ObservedAlertName; readonly holds: boolean }
 
 /** Maps each alert delivery event, such as a failing channel, to the watchdog alert that it fires or resolves. */
 const ALERT_CHANGES: Readonly<Partial<Record<AlertObservation['code'], AlertChange>>> = {
@@ -20,7 +20,7 @@ const ALERT_CHANGES: Readonly<Partial<Record<AlertObservation['code'], AlertChan
  * Converts an alert delivery event to an input for the core state machine. Returns undefined if the event is only
  * logged.
  */
-export function observedInput({ code, sentence, channel }: AlertObservation): Input | undefined {
+export function observationToInput({ code, sentence, channel }: AlertObservation): Input | undefined {
   const meaning = ALERT_CHANGES[code]
   if (meaning === undefined) return undefined
   return { kind: 'observed', ...meaning, subject: channel ?? '', sentence }

@@ -1,6 +1,6 @@
 import { type Revealable, SecretMissing } from '../../config/secret.ts'
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
-import { refused } from '../../drivers/channels/outcome.ts'
+import { sendFailure } from '../../drivers/channels/outcome.ts'
 import type { ChannelDriver, Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
 import { REGISTRIES } from '../registry.ts'
 
@@ -27,14 +27,14 @@ export function driverOfUrl(secret: Revealable): Result<{ driver: ChannelDriver;
 }
 
 /** Returns the problem with a channel URL for `config check`, or undefined if the URL is usable. */
-export function troubleWithUrl(secret: Revealable): string | undefined {
-  const read = readUrl(secret)
+export function channelUrlProblem(secret: Revealable): string | undefined {
+  const read = parseChannelUrl(secret)
   return read.ok ? undefined : read.sentence
 }
 
 /** Returns the channel settings that a URL encodes, or undefined if it is unusable. */
 export function settingsOfUrl(secret: Revealable): unknown {
-  const read = readUrl(secret)
+  const read = parseChannelUrl(secret)
   return read.ok ? read.settings : undefined
 }
 
@@ -68,7 +68,7 @@ export class UrlNotifier implements Notifier {
 
   async send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     const trouble = await this.#ensureDelegate().catch((error) =>
-      refused('agent-failed', 'later', `the integration could not be loaded (${error?.code ?? error?.name})`),
+      sendFailure('agent-failed', 'later', `the integration could not be loaded (${error?.code ?? error?.name})`),
     )
     if (trouble !== undefined) return trouble
     return (this.#delegate as Notifier).send(request, signal)
@@ -88,14 +88,14 @@ export class UrlNotifier implements Notifier {
 
   async #ensureDelegate(): Promise<SendOutcome | undefined> {
     if (this.#delegate !== undefined) return undefined
-    const read = readUrl(this.#url)
-    if (!read.ok) return refused(read.code, 'later', read.sentence)
+    const read = parseChannelUrl(this.#url)
+    if (!read.ok) return sendFailure(read.code, 'later', read.sentence)
     this.#delegate = await read.driver.create(this.name, read.settings)
     return undefined
   }
 }
 
-function readUrl(secret: Revealable): Result<{ driver: ChannelDriver; settings: unknown }, UrlFailure> {
+function parseChannelUrl(secret: Revealable): Result<{ driver: ChannelDriver; settings: unknown }, UrlFailure> {
   const found = driverOfUrl(secret)
   if (!found.ok) return found
   const read = found.driver.fromUrl?.(found.url)

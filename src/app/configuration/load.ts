@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { type Environment, givenVariables } from '../../config/environment/variables.ts'
+import { definedVariableNames, type Environment } from '../../config/environment/variables.ts'
 import { type LoadResult, loadConfiguration as load } from '../../config/load.ts'
 import { DEFAULT_CONFIG_FILES, locateFile } from '../../config/locate.ts'
 import { REGISTRIES } from '../registry.ts'
@@ -19,7 +19,7 @@ export function loadConfiguration({ file, text, env }: LoadOptions): LoadResult 
   if (text !== undefined) return load({ file, text, env }, REGISTRIES)
   const located = locateFile(file, env, existsSync)
   if (located.how === 'none') {
-    if (givenVariables(env).length > 0) return load({ env }, REGISTRIES)
+    if (definedVariableNames(env).length > 0) return load({ env }, REGISTRIES)
     const message = `there is no configuration: neither ${DEFAULT_CONFIG_FILES.join(' nor ')} exists; \`proxmox-watchdog init\` creates one, or pass its path with --config`
     return { ok: false, problems: [{ path: '', message }] }
   }

@@ -1,27 +1,27 @@
-import { configurationText, type DecodedText } from '../../config/saved-text.ts'
+import { type DecodedText, decodeConfigurationFile } from '../../config/saved-text.ts'
 import { MAX_FILE_BYTES, tooLargeMessage } from '../../config/yaml/document.ts'
 import { durationText } from '../../core/phrase.ts'
 import { readFileBounded } from '../../io/process/read-within.ts'
 
 /** The timeout for reading from a pipe, as in `--config <(sops -d ...)`. */
-const PIPE_WAIT_MS = 30_000
+const PIPE_READ_TIMEOUT_MS = 30_000
 
-const REASONS: Readonly<Record<string, string>> = {
+const READ_ERROR_MESSAGES: Readonly<Record<string, string>> = {
   ENOENT: 'there is no such file',
   EACCES: 'this user is not allowed to read it (it contains no secrets, so you can run `sudo chmod a+r` on it)',
   EISDIR: 'it is a folder',
   ENOTDIR: 'a part of its path is not a folder',
   ELOOP: 'it is a symbolic link to itself',
-  ETIMEDOUT: `it is a pipe, and reading from it timed out after ${durationText(PIPE_WAIT_MS)}`,
+  ETIMEDOUT: `it is a pipe, and reading from it timed out after ${durationText(PIPE_READ_TIMEOUT_MS)}`,
 }
 
 /** Reads a configuration file, up to the maximum size. It never throws. */
 export function readConfigurationFile(file: string): DecodedText {
   try {
-    return configurationText(readFileBounded(file, MAX_FILE_BYTES, PIPE_WAIT_MS))
+    return decodeConfigurationFile(readFileBounded(file, MAX_FILE_BYTES, PIPE_READ_TIMEOUT_MS))
   } catch (error) {
     const { code = '', bytes } = error as NodeJS.ErrnoException & { readonly bytes?: number }
-    const sentence = code === 'EFBIG' ? tooLargeMessage(bytes) : REASONS[code]
+    const sentence = code === 'EFBIG' ? tooLargeMessage(bytes) : READ_ERROR_MESSAGES[code]
     return { ok: false, sentence: sentence ?? `reading it failed (${code || String(error)})` }
   }
 }

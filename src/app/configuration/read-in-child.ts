@@ -23,7 +23,7 @@ const MAX_HEAP_MIB = 1_024
 const MAX_PROBLEMS = 8
 const MAX_PROBLEM_CHARACTERS = 400
 
-const PROGRAM = fileURLToPath(new URL('./reading.ts', import.meta.url))
+const CHILD_SCRIPT = fileURLToPath(new URL('./reading.ts', import.meta.url))
 /** The child process is short-lived, so it gets a large young generation to avoid frequent garbage collections. */
 const NODE_FLAGS = [
   '--disable-warning=ExperimentalWarning',
@@ -42,7 +42,7 @@ export function readInChildProcess(
 ): Promise<ReloadedConfiguration> {
   const { promise, resolve } = Promise.withResolvers<ReloadedConfiguration>()
   const refuse = (sentence: string) => resolve({ ok: false, sentence })
-  const child = fork(PROGRAM, file === undefined ? [] : [file], {
+  const child = fork(CHILD_SCRIPT, file === undefined ? [] : [file], {
     env,
     execArgv: NODE_FLAGS,
     serialization: 'advanced',

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { accessSync, constants, readFileSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { SERVICE_FILE } from '../../config/locate.ts'
+import { SERVICE_CONFIG_FILE } from '../../config/locate.ts'
 import { decodeText } from '../../config/saved-text.ts'
 
 /** These values must match deploy/systemd/proxmox-watchdog.service. */
@@ -13,7 +13,7 @@ const SERVICE_ENVIRONMENT = '/etc/proxmox-watchdog/environment'
  * commands see the same settings as the service. Existing variables take precedence, and an unreadable file is ignored.
  */
 export function addServiceEnvironment(file: string, env: NodeJS.ProcessEnv): void {
-  if (resolve(file) !== SERVICE_FILE) return
+  if (resolve(file) !== SERVICE_CONFIG_FILE) return
   let text: string
   try {
     text = decodeText(readFileSync(SERVICE_ENVIRONMENT))
@@ -24,7 +24,7 @@ export function addServiceEnvironment(file: string, env: NodeJS.ProcessEnv): voi
 }
 
 /** Describes any part of the service's environment file that systemd would silently ignore. */
-export function environmentTrouble(): { readonly file: string; readonly words: string } | undefined {
+export function environmentFileProblem(): { readonly file: string; readonly words: string } | undefined {
   try {
     const words = ignoredBySystemd(readFileSync(SERVICE_ENVIRONMENT))
     return words === undefined ? undefined : { file: SERVICE_ENVIRONMENT, words }
@@ -68,7 +68,7 @@ export function readEnvironmentFile(text: string): [name: string, value: string]
 /**
  * Reports whether the service user can read a file. Returns undefined if that user does not exist or the check fails.
  */
-export function serviceMayRead(file: string): boolean | undefined {
+export function serviceUserCanRead(file: string): boolean | undefined {
   const user = serviceUser()
   if (user === undefined) return undefined
   const may = (path: string, bit: number) => {

@@ -1,9 +1,9 @@
 import { readFileSync, statSync } from 'node:fs'
 import { hostname, networkInterfaces } from 'node:os'
 import type { MachineFacts } from '../../config/risks/risk.ts'
-import { settingsOfUrl, troubleWithUrl } from '../alerting/url-notifier.ts'
+import { channelUrlProblem, settingsOfUrl } from '../alerting/url-notifier.ts'
 import { defaultGateway } from '../default-gateway.ts'
-import { environmentTrouble, serviceMayRead } from './service.ts'
+import { environmentFileProblem, serviceUserCanRead } from './service.ts'
 
 /** The addresses of this machine's interfaces, without loopback. */
 export function ownAddresses(): string[] {
@@ -20,10 +20,10 @@ export function inspectMachine(): MachineFacts {
     guest: detectGuestType(),
     gateway: defaultGateway() ?? 'none',
     fileMode,
-    serviceMayRead,
-    environmentTrouble,
+    serviceMayRead: serviceUserCanRead,
+    environmentTrouble: environmentFileProblem,
     revealSecrets: true,
-    troubleWithUrl,
+    troubleWithUrl: channelUrlProblem,
     settingsOfUrl,
   }
 }

@@ -5,12 +5,12 @@ import type { CheckRequest } from '../../clients/images/check.ts'
 import { clone } from '../../clients/images/clone.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import { type Revealable, SecretMissing } from '../../config/secret.ts'
-import type { ImageReport, Remark } from '../../core/images/types.ts'
+import type { ImageReport, LocatedProblem } from '../../core/images/types.ts'
 import { runInSubprocess } from '../../io/process/run-in-child.ts'
 
 export type ImageSettings = Omit<NonNullable<Configuration['images']>, 'everyMs'>
 
-const PROGRAM = new URL('./checking.ts', import.meta.url)
+const CHILD_SCRIPT = new URL('./checking.ts', import.meta.url)
 export const MAX_CHECK_MS = 30 * 60_000
 const MAX_HEAP_MIB = 512
 
@@ -20,7 +20,7 @@ export async function runCheck(
   options: Pick<CheckRequest, 'updates' | 'pausedUntilMs'> & Partial<Pick<CheckRequest, 'registries'>>,
   signal: AbortSignal,
 ): Promise<ImageReport> {
-  const unread: Remark[] = []
+  const unread: LocatedProblem[] = []
   const sources = settings.paths.map((path) => ({ path, name: path }))
   const clones: string[] = []
   for (const { url, branch, ...account } of settings.repositories) {
@@ -46,7 +46,7 @@ export async function runCheck(
     registries: [...(options.registries ?? []), ...registries],
     ignore: settings.ignore,
   }
-  const asked = await runInSubprocess<ImageReport>(PROGRAM, request, {
+  const asked = await runInSubprocess<ImageReport>(CHILD_SCRIPT, request, {
     timeoutMs: MAX_CHECK_MS,
     heapMib: MAX_HEAP_MIB,
     signal,
@@ -59,7 +59,7 @@ export async function runCheck(
 
 type Account = { readonly username?: string; readonly password?: Revealable }
 
-function loginOf({ username, password }: Account, place: string, unread: Remark[]): { login?: string } {
+function loginOf({ username, password }: Account, place: string, unread: LocatedProblem[]): { login?: string } {
   try {
     return password === undefined ? {} : { login: `${username}:${password.reveal()}` }
   } catch (error) {

@@ -29,7 +29,7 @@ const COMMAND_SCHEMA = z.discriminatedUnion('kind', [
 ])
 const RESULT_SCHEMA = z.strictObject({ ok: z.boolean(), sentence: z.string() })
 
-const MAX_BYTES = 4096
+const MAX_COMMAND_BYTES = 4096
 
 /** A lab command changes the simulated world or the notification channel, or releases new updates. */
 export type LabControlCommand = Action | { readonly kind: ChannelCommand } | { readonly kind: 'new-updates' }
@@ -37,7 +37,7 @@ export type LabControlCommand = Action | { readonly kind: ChannelCommand } | { r
 /** Accepts lab commands on a Unix socket that belongs to the current user. */
 export function serveLabControl(lab: Lab, channel: LabChannel, nodes: SimulatedNodes, socket: string): Promise<Server> {
   const carryOut = (order: LabControlCommand) => {
-    if (order.kind === 'new-updates') return nodes.releaseUpdates()
+    if (order.kind === 'new-updates') return nodes.publishUpdates()
     return isChannelCommand(order) ? channel.order(order.kind) : lab.act(order)
   }
   const server = createServer((incoming, outgoing) => void handleControlRequest(carryOut, incoming, outgoing))
@@ -67,7 +67,7 @@ async function handleControlRequest(
     let bytes = 0
     for await (const chunk of incoming as AsyncIterable<Buffer>) {
       bytes += chunk.length
-      if (bytes > MAX_BYTES) return answer(413, false, 'The lab command is too large.')
+      if (bytes > MAX_COMMAND_BYTES) return answer(413, false, 'The lab command is too large.')
       chunks.push(chunk)
     }
     const order = COMMAND_SCHEMA.safeParse(JSON.parse(Buffer.concat(chunks).toString('utf8')))

@@ -7,7 +7,7 @@ export type LabelledRow = readonly [name: string, words: string]
 
 type Style = 'bold' | 'dim' | 'red' | 'green' | 'yellow' | 'magenta' | 'cyan'
 /** A function that colours text. The CLI provides it, because the CLI escapes all control sequences except its own. */
-export type Paint = (style: Style | undefined, text: string) => string
+export type ColourFunction = (style: Style | undefined, text: string) => string
 
 /** If fewer columns than this are left for a description, it is printed below its name. */
 const MIN_DESCRIPTION_COLUMNS = 30
@@ -23,7 +23,7 @@ const HIDDEN_EVENTS = new Set([
   'watchdog-stopping',
 ])
 const SEVERITY_MARKS: Record<Event['severity'], string> = { debug: '·', info: '·', warning: '!', critical: '✖' }
-const COLOUR = { debug: 'dim', info: undefined, warning: 'yellow', critical: 'red' } as const
+const SEVERITY_COLOURS = { debug: 'dim', info: undefined, warning: 'yellow', critical: 'red' } as const
 const SUCCESS_EVENTS = new Set([
   'host-up',
   'host-recovered',
@@ -43,7 +43,7 @@ function isExpectedRefusal({ code, guards }: Event): boolean {
 /**
  * Removes the list of probes and their errors from a message. The `events` and `explain` commands still show the list.
  */
-function withoutProbes(sentence: string): string {
+function stripProbeDetails(sentence: string): string {
   return sentence.replace(/(?:: | \()(?:tcp|https?):\d+: .*/, '.')
 }
 
@@ -52,7 +52,7 @@ export class Narrator {
   /** Whether edits of Discord messages are printed. The guided tour hides them to keep its output short. */
   showsEdits = true
   readonly #write: (text: string) => void
-  readonly #paint: Paint
+  readonly #paint: ColourFunction
   readonly #columns: number
   readonly #startMs: number
   #awaitedHosts = new Set<string>()
@@ -60,7 +60,7 @@ export class Narrator {
 
   constructor(options: {
     readonly write: (text: string) => void
-    readonly paint: Paint
+    readonly paint: ColourFunction
     readonly columns: number
     readonly startMs: number
   }) {
@@ -78,27 +78,32 @@ export class Narrator {
 
   /** Prints a line that describes a change made to the lab, such as an injected fault. */
   stage(atMs: number, sentence: string): void {
-    this.#line(atMs, this.#paint('cyan', '>'), 'cyan', sentence)
+    this.#printLine(atMs, this.#paint('cyan', '>'), 'cyan', sentence)
   }
 
   narrate(event: Event): void {
     if (HIDDEN_EVENTS.has(event.code) || isExpectedRefusal(event)) return
     if (event.code === 'host-up' && event.host !== undefined && this.#awaitedHosts.delete(event.host)) {
       if (this.#awaitedHosts.size > 0) return
-      return this.#line(event.at.monoMs, this.#paint('green', '✔'), undefined, `${list(this.#groupedHosts)} are up.`)
+      return this.#printLine(
+        event.at.monoMs,
+        this.#paint('green', '✔'),
+        undefined,
+        `${list(this.#groupedHosts)} are up.`,
+      )
     }
-    const style = SUCCESS_EVENTS.has(event.code) ? 'green' : COLOUR[event.severity]
+    const style = SUCCESS_EVENTS.has(event.code) ? 'green' : SEVERITY_COLOURS[event.severity]
     const mark = SUCCESS_EVENTS.has(event.code) ? '✔' : SEVERITY_MARKS[event.severity]
-    this.#line(event.at.monoMs, this.#paint(style, mark), undefined, withoutProbes(event.sentence))
+    this.#printLine(event.at.monoMs, this.#paint(style, mark), undefined, stripProbeDetails(event.sentence))
   }
 
   /** Shows a message that arrived in the lab's channel. */
-  arrived(atMs: number, { how, text }: ChannelUpdate): void {
+  printChannelMessage(atMs: number, { how, text }: ChannelUpdate): void {
     if (how === 'changed' && !this.showsEdits) return
-    this.#line(atMs, this.#paint('magenta', how === 'posted' ? '✉' : '✎'), 'magenta', `discord: ${text}`)
+    this.#printLine(atMs, this.#paint('magenta', how === 'posted' ? '✉' : '✎'), 'magenta', `discord: ${text}`)
   }
 
-  heading(text: string): void {
+  printHeading(text: string): void {
     this.#write(`\n${this.#paint('bold', text)}\n`)
   }
 
@@ -108,7 +113,7 @@ export class Narrator {
   }
 
   /** Prints names and their descriptions, in two columns if the terminal is wide enough. */
-  pairs(pairs: readonly LabelledRow[]): void {
+  printColumns(pairs: readonly LabelledRow[]): void {
     const width = Math.max(...pairs.map(([name]) => name.length))
     const beside = width + MIN_DESCRIPTION_COLUMNS <= this.#columns
     for (const [name, words] of pairs) {
@@ -118,7 +123,7 @@ export class Narrator {
     }
   }
 
-  #line(atMs: number, mark: string, style: Style | undefined, sentence: string): void {
+  #printLine(atMs: number, mark: string, style: Style | undefined, sentence: string): void {
     const clock = formatElapsed(atMs - this.#startMs)
     const indent = ' '.repeat(12)
     const words = wrap(sentence, this.#columns - indent.length, '')

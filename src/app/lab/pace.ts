@@ -2,22 +2,22 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 
 /** The number of simulated seconds per real second at full speed. At this speed the guided tour takes half a minute. */
-const FULL_PACE = 30
+const FULL_SPEED_FACTOR = 30
 /**
  * The lab runs at full speed if an empty Node process finishes within this time. On an idle machine it takes 30 to 90
  * ms.
  */
-const FULL_PACE_START_MS = 100
+const BASELINE_NODE_STARTUP_MS = 100
 const MAX_SLOWDOWN = 12
 
 /** Returns the lab speed that this machine can sustain under its current load. */
-export async function paceOfMachine(): Promise<number> {
-  return Math.round(FULL_PACE / (await measureSlowdown(FULL_PACE_START_MS)))
+export async function sustainableLabSpeed(): Promise<number> {
+  return Math.round(FULL_SPEED_FACTOR / (await measureSlowdown(BASELINE_NODE_STARTUP_MS)))
 }
 
 /** Scales up a real-time timeout when the lab runs below full speed, so that it stays the same in simulated time. */
 export function scaleTimeout(pace: number, atFullPaceMs: number): number {
-  return Math.round(atFullPaceMs * clampSlowdown(FULL_PACE / pace))
+  return Math.round(atFullPaceMs * clampSlowdown(FULL_SPEED_FACTOR / pace))
 }
 
 /**

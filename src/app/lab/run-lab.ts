@@ -12,7 +12,7 @@ import { homeLabWithUps } from '../../lab/world/index.ts'
 import { addUser } from '../access/manage.ts'
 import { loadConfiguration } from '../configuration/load.ts'
 import { createLog } from '../log.ts'
-import { type Started, startDaemon } from '../start.ts'
+import { type StartedDaemon, startDaemon } from '../start.ts'
 import { onStopSignals } from '../stop-signals.ts'
 import { PacedClock } from '../system-clock.ts'
 import { LabChannel } from './lab-channel.ts'
@@ -27,8 +27,8 @@ import {
   prepareLabDirectory,
   removeLabDirectory,
 } from './lab-directory.ts'
-import { type LabelledRow, Narrator, type Paint } from './narrator.ts'
-import { paceOfMachine } from './pace.ts'
+import { type ColourFunction, type LabelledRow, Narrator } from './narrator.ts'
+import { sustainableLabSpeed } from './pace.ts'
 import { type TourOutcome, tour } from './tour.ts'
 
 export type LabRunOptions = {
@@ -41,7 +41,7 @@ export type LabRunOptions = {
   /** Whether to keep running after the tour, until interrupted. */
   readonly stay: boolean
   readonly write: (text: string) => void
-  readonly paint: Paint
+  readonly paint: ColourFunction
   readonly columns: number
 }
 
@@ -74,13 +74,13 @@ export async function runLab(options: LabRunOptions): Promise<LabRunResult> {
       import('../../http/access/guarded-app.ts'),
       import('../../accounts/logins.ts'),
     ])
-    const clock = new PacedClock(options.pace ?? (await paceOfMachine()))
+    const clock = new PacedClock(options.pace ?? (await sustainableLabSpeed()))
     const place = await openLab(options, clock)
     const { lab, paths, number } = place
     remove = () => removeLabDirectory(paths)
     process.once('exit', remove)
     try {
-      const channel = await LabChannel.open(`${networkOf(number)}.${CHANNEL_OCTET}`)
+      const channel = await LabChannel.open(`${labSubnetOf(number)}.${CHANNEL_OCTET}`)
       try {
         return await runWatchdogInLab(
           { lab, channel, clock, number, password: randomSecret(9) },
@@ -124,7 +124,7 @@ async function openLab({ env, write, strip }: LabRunOptions, clock: PacedClock):
         ...strip.options,
         spec: homeLabWithUps(),
         timeScale: clock.pace,
-        network: networkOf(number),
+        network: labSubnetOf(number),
         // The nodes and the watchdog share the same accelerated clock.
         proxmox: { wallStartMs: () => clock.now().wallMs, wallScale: 1 },
       })
@@ -138,7 +138,7 @@ async function openLab({ env, write, strip }: LabRunOptions, clock: PacedClock):
   throw new LabError('address-in-use', sentence)
 }
 
-const networkOf = (number: number) => `127.77.${number - 1}`
+const labSubnetOf = (number: number) => `127.77.${number - 1}`
 
 /** The last octet of the channel's address. The lab does not assign it to any host or power strip. */
 const CHANNEL_OCTET = 250
@@ -190,7 +190,7 @@ async function runWatchdogInLab(
     }
   }
   const control = await serveLabControl(lab, channel, nodes, paths.socket)
-  channel.onArrival((arrival) => narrator.arrived(clock.now().monoMs, arrival))
+  channel.onArrival((arrival) => narrator.printChannelMessage(clock.now().monoMs, arrival))
   started.daemon.subscribe((event: Event) => narrator.narrate(event))
   try {
     const end = await runTourAndWait(site, started, narrator, options, interrupted.signal)
@@ -204,7 +204,7 @@ async function runWatchdogInLab(
 
 async function runTourAndWait(
   site: LabSession,
-  started: Started,
+  started: StartedDaemon,
   narrator: Narrator,
   options: LabRunOptions,
   signal: AbortSignal,
@@ -213,15 +213,17 @@ async function runTourAndWait(
   printIntroduction(site, started, narrator, options.strip)
   const end = options.tour ? await tour({ lab, daemon: started.daemon, narrator, clock, signal }) : 'done'
   if (!options.stay || signal.aborted) return end
-  if (options.tour) showPage(site, started, narrator)
-  narrator.heading('The lab keeps running until you press Ctrl-C. From another terminal, try:')
+  if (options.tour) printStatusPageLogin(site, started, narrator)
+  narrator.printHeading('The lab keeps running until you press Ctrl-C. From another terminal, try:')
   const which = number === 1 ? '' : ` --lab ${number}`
-  narrator.pairs(HINTS.map(([command, words]) => [`bin/proxmox-watchdog${which} ${command}`, words]))
+  narrator.printColumns(
+    SUGGESTED_COMMANDS.map(([command, words]) => [`bin/proxmox-watchdog${which} ${command}`, words]),
+  )
   await new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }))
   return end
 }
 
-const HINTS = [
+const SUGGESTED_COMMANDS = [
   ['status --watch', 'show the live status'],
   ['explain pve2', 'show why the watchdog does or does not act'],
   ['lab hang pve2', 'hang a host; also try wedge, cut-net and heal'],
@@ -234,26 +236,26 @@ const HINTS = [
   ['alerts list', 'show alerts and who was notified'],
 ] as const
 
-function showPage({ password }: LabSession, started: Started, narrator: Narrator): void {
+function printStatusPageLogin({ password }: LabSession, started: StartedDaemon, narrator: Narrator): void {
   const tcp = started.http.tcp()
   if (!tcp.ok) return
-  narrator.heading('Watch it in a browser')
-  narrator.pairs([
+  narrator.printHeading('Watch it in a browser')
+  narrator.printColumns([
     ['page', `http://127.0.0.1:${tcp.port}/`],
     ['login', `${PAGE_USER}, password ${password} (needed to make changes; valid for this run only)`],
   ])
 }
 
-function printIntroduction(site: LabSession, started: Started, narrator: Narrator, strip: StripKind): void {
+function printIntroduction(site: LabSession, started: StartedDaemon, narrator: Narrator, strip: StripKind): void {
   const { lab, channel, clock } = site
   const { hosts, gateway, upses, upsd } = lab.state()
   const tcp = started.http.tcp()
   narrator.groupFirstHostUp(hosts.map(({ name }) => name))
-  narrator.heading('The real watchdog is running against a simulated lab')
+  narrator.printHeading('The real watchdog is running against a simulated lab')
   narrator.plain(
     `  Nothing outside this machine is touched. One real second is ${durationText(clock.pace * 1000)} in the lab.`,
   )
-  narrator.pairs([
+  narrator.printColumns([
     ...hosts.map(({ name, address, httpsPort }): LabelledRow => {
       const remark = name === 'nas' ? ' (protected, only watched)' : ''
       return [name, `https://${address}:${httpsPort} outlet ${outletKey(outletRefOf(lab, name))}${remark}`]
@@ -275,6 +277,6 @@ function printIntroduction(site: LabSession, started: Started, narrator: Narrato
     ['discord', `${channel.address}, where alerts arrive`],
     ['metrics', tcp.ok ? `http://127.0.0.1:${tcp.port}/metrics` : `none: ${tcp.sentence}`],
   ])
-  showPage(site, started, narrator)
-  narrator.heading('What happens (in minutes and seconds of lab time)')
+  printStatusPageLogin(site, started, narrator)
+  narrator.printHeading('What happens (in minutes and seconds of lab time)')
 }

@@ -8,7 +8,7 @@ import type { Narrator } from './narrator.ts'
 
 export type TourOutcome = 'done' | 'failed' | 'interrupted'
 
-type Tour = {
+type TourContext = {
   readonly lab: Lab
   readonly daemon: RunningDaemon
   readonly narrator: Narrator
@@ -21,7 +21,7 @@ const HUNG_HOST = 'pve3'
 const STEP_TIMEOUT_MS = 40 * 60_000
 
 /** Hangs one host and waits until the watchdog has detected it, power-cycled it and seen it recover. */
-export async function tour(tour: Tour): Promise<TourOutcome> {
+export async function tour(tour: TourContext): Promise<TourOutcome> {
   const seen: Event[] = []
   const unsubscribe = tour.daemon.subscribe((event) => seen.push(event))
   tour.narrator.showsEdits = false
@@ -37,9 +37,9 @@ export async function tour(tour: Tour): Promise<TourOutcome> {
     )
     const hungAt = tour.clock.now().monoMs
     for (const code of ['host-down', 'cycle-begun', 'outlets-off', 'cycle-done', 'host-recovered'] as const) {
-      if (!(await waitFor(tour, seen, code))) return stopTour(tour)
+      if (!(await waitForEvent(tour, seen, code))) return stopTour(tour)
     }
-    summarise(tour, seen, hungAt)
+    printTourSummary(tour, seen, hungAt)
     return 'done'
   } finally {
     tour.narrator.showsEdits = true
@@ -47,7 +47,7 @@ export async function tour(tour: Tour): Promise<TourOutcome> {
   }
 }
 
-function stopTour({ signal, narrator }: Tour): TourOutcome {
+function stopTour({ signal, narrator }: TourContext): TourOutcome {
   if (signal.aborted) return 'interrupted'
   narrator.plain(
     '  The tour timed out waiting for its next step. This is an internal error; please report it with the lines above.',
@@ -55,7 +55,7 @@ function stopTour({ signal, narrator }: Tour): TourOutcome {
   return 'failed'
 }
 
-async function waitUntilAllUp({ daemon, clock, signal }: Tour): Promise<boolean> {
+async function waitUntilAllUp({ daemon, clock, signal }: TourContext): Promise<boolean> {
   const until = clock.now().monoMs + STEP_TIMEOUT_MS
   while (!signal.aborted && clock.now().monoMs < until) {
     const state = daemon.state()
@@ -65,7 +65,11 @@ async function waitUntilAllUp({ daemon, clock, signal }: Tour): Promise<boolean>
   return false
 }
 
-async function waitFor({ daemon, clock, signal }: Tour, seen: readonly Event[], code: EventCode): Promise<boolean> {
+async function waitForEvent(
+  { daemon, clock, signal }: TourContext,
+  seen: readonly Event[],
+  code: EventCode,
+): Promise<boolean> {
   const come = () => seen.some((event) => event.code === code && event.host === HUNG_HOST)
   const until = clock.now().monoMs + STEP_TIMEOUT_MS
   const patience = new AbortController()
@@ -78,13 +82,13 @@ async function waitFor({ daemon, clock, signal }: Tour, seen: readonly Event[], 
   return come()
 }
 
-function summarise({ narrator, daemon, lab, clock }: Tour, seen: readonly Event[], hungAt: number): void {
+function printTourSummary({ narrator, daemon, lab, clock }: TourContext, seen: readonly Event[], hungAt: number): void {
   const at = (code: EventCode) =>
     seen.find((event) => event.code === code && event.host === HUNG_HOST)?.at.monoMs ?? hungAt
   const state = daemon.state()
   const cuts = lab.state().cuts.map(({ host }) => host)
   const violations = lab.state().violations.length
-  narrator.heading('Summary')
+  narrator.printHeading('Summary')
   narrator.plain(
     `  ${HUNG_HOST} was declared down ${durationText(at('host-down') - hungAt)} after it hung: ${state.policy.failureThreshold} rounds without a reply.`,
   )

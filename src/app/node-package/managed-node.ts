@@ -1,7 +1,7 @@
-import { buildNodeDeb, PACKAGE, packageSums } from '../../clients/ssh/node-package/deb.ts'
+import { buildNodeDeb, PACKAGE, packageChecksums } from '../../clients/ssh/node-package/deb.ts'
 import {
+  type ComponentStatus,
   type InstalledPackage,
-  type PartStatus,
   RemotePackage,
   SETTINGS_FILE,
 } from '../../clients/ssh/node-package/remote.ts'
@@ -9,14 +9,14 @@ import type { Configuration } from '../../config/configuration.ts'
 import type { Failure, Result } from '../../core/result.ts'
 import { VERSION } from '../../version.ts'
 import { configuredClusters } from '../proxmox/configured.ts'
-import { settingsFile } from './settings-file.ts'
+import { renderSettingsFile } from './settings-file.ts'
 
 export type PackageCommand = 'install' | 'configure' | 'remove'
 
 /** The failure of an operation on a node. `code` is set if SSH failed. */
 export type NodeFailure = Failure<{ code?: string }>
 
-export type Change = {
+export type PackageChange = {
   /**
    * The lines start with `+`, `-`, `~` (a replaced file) or a space (a heading). The list is empty if nothing changes.
    */
@@ -25,7 +25,7 @@ export type Change = {
   readonly apply: () => Promise<Result<{ lines: readonly string[] }, NodeFailure>>
 }
 
-export type NodeStatus = { readonly version?: string; readonly parts: readonly PartStatus[] }
+export type NodeStatus = { readonly version?: string; readonly parts: readonly ComponentStatus[] }
 
 const SUPPORTED_PVE = [7, 8, 9]
 
@@ -40,15 +40,15 @@ export class ManagedNode {
   }
 
   /** Computes the changes that the given command would make, without applying them. */
-  async plan(verb: PackageCommand): Promise<Result<Change, NodeFailure>> {
+  async plan(verb: PackageCommand): Promise<Result<PackageChange, NodeFailure>> {
     const looked = await this.#inspect()
     if (!looked.ok) return looked
     const { remote, seen } = looked
     if (verb === 'remove') return { ok: true, diff: removalDiff(seen), apply: () => remote.remove() }
-    const settings = this.#settings(seen)
+    const settings = this.#desiredSettings(seen)
     if (settings === undefined) return { ok: false, sentence: `${this.name} is not listed in \`nodes.hosts\`.` }
     if (verb === 'configure' && seen.state !== 'installed') {
-      return { ok: false, sentence: `The package is not installed on ${this.name}: ${this.#advice('install')}.` }
+      return { ok: false, sentence: `The package is not installed on ${this.name}: ${this.#commandHint('install')}.` }
     }
     if (!SUPPORTED_PVE.includes(seen.pve ?? 0)) {
       const runs = seen.pve === undefined ? 'is not a Proxmox VE node' : `runs Proxmox VE ${seen.pve}`
@@ -71,29 +71,32 @@ export class ManagedNode {
     const { remote, seen } = looked
     if (seen.state !== 'installed') {
       const state = ['not-installed', 'config-files'].includes(seen.state) ? 'not installed' : seen.state
-      return { ok: true, parts: [{ level: 'warning', part: 'package', text: `${state}: ${this.#advice('install')}` }] }
+      return {
+        ok: true,
+        parts: [{ level: 'warning', part: 'package', text: `${state}: ${this.#commandHint('install')}` }],
+      }
     }
     const own = await remote.status()
-    return own.ok ? { ok: true, version: seen.version, parts: [...this.#drift(seen), ...own.parts] } : own
+    return own.ok ? { ok: true, version: seen.version, parts: [...this.#driftWarnings(seen), ...own.parts] } : own
   }
 
-  #drift(seen: InstalledPackage): PartStatus[] {
-    const settings = this.#settings(seen)
-    const parts: PartStatus[] = []
+  #driftWarnings(seen: InstalledPackage): ComponentStatus[] {
+    const settings = this.#desiredSettings(seen)
+    const parts: ComponentStatus[] = []
     const warn = (part: string, text: string) => parts.push({ level: 'warning', part, text })
     if (packageDiff(seen).length > 0)
-      warn('package', `differs from the version bundled with this watchdog: ${this.#advice('install')}`)
+      warn('package', `differs from the version bundled with this watchdog: ${this.#commandHint('install')}`)
     if (settings === undefined)
       warn('settings', 'the node is not listed under `nodes`, so a power cycle does not wait for its network rescue')
     else if (settingsDiff(seen, settings).length > 0)
-      warn('settings', `differ from the configuration: ${this.#advice('configure')}`)
-    if (!this.#cluster()?.features.includes('journals'))
+      warn('settings', `differ from the configuration: ${this.#commandHint('configure')}`)
+    if (!this.#configuredCluster()?.features.includes('journals'))
       warn('alerts', 'the watchdog cannot see this node’s alarms: set `journals: true` for its cluster')
     return parts
   }
 
   async #inspect(): Promise<Result<{ remote: RemotePackage; seen: InstalledPackage }, NodeFailure>> {
-    const ssh = this.#cluster()?.ssh
+    const ssh = this.#configuredCluster()?.ssh
     if (ssh === undefined) {
       const sentence = `SSH is not configured for ${this.name}: add \`ssh: { keyFile: PATH }\` to its cluster under \`proxmox\`.`
       return { ok: false, code: 'not-configured', sentence }
@@ -103,23 +106,25 @@ export class ManagedNode {
     return seen.ok ? { ok: true, remote, seen } : seen
   }
 
-  #cluster() {
+  #configuredCluster() {
     const host = this.#configuration.hosts.find(({ name }) => name === this.name)
     return configuredClusters(this.#configuration).find(({ settings }) => settings.cluster === host?.cluster)
   }
 
-  #settings({ client }: InstalledPackage): string | undefined {
+  #desiredSettings({ client }: InstalledPackage): string | undefined {
     const { nodes } = this.#configuration
-    return nodes?.hosts.includes(this.name) ? settingsFile(this.#configuration, nodes, this.name, client) : undefined
+    return nodes?.hosts.includes(this.name)
+      ? renderSettingsFile(this.#configuration, nodes, this.name, client)
+      : undefined
   }
 
-  #advice(verb: PackageCommand): string {
+  #commandHint(verb: PackageCommand): string {
     return `run \`proxmox-watchdog nodes ${verb} ${this.name}\``
   }
 }
 
 function packageDiff({ state, version, sums }: InstalledPackage): string[] {
-  const wanted = packageSums()
+  const wanted = packageChecksums()
   const files = [
     ...[...sums.keys()].filter((path) => !wanted.has(path)).map((path) => `- ${path}`),
     ...[...wanted]

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { toPolicy } from '../../config/policy.ts'
 import { formatProblems } from '../../config/problem.ts'
 import { loadConfiguration } from '../configuration/load.ts'
-import { settingsFile } from './settings-file.ts'
+import { renderSettingsFile } from './settings-file.ts'
 
 const SITE = `hosts:
   - { name: pve1, address: 10.0.0.1 }
@@ -19,7 +19,7 @@ function load(text: string, site = SITE) {
 
 function settings(text: string, node = 'pve1') {
   const configuration = load(text)
-  return configuration.nodes && settingsFile(configuration, configuration.nodes, node, '10.0.0.50')
+  return configuration.nodes && renderSettingsFile(configuration, configuration.nodes, node, '10.0.0.50')
 }
 
 test('NFS and iSCSI servers become ports, on every node but the excepted one', () => {

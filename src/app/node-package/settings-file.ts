@@ -2,18 +2,23 @@ import { isIP, isIPv6 } from 'node:net'
 import type { Configuration } from '../../config/configuration.ts'
 import { shellWord } from '../../core/visible.ts'
 
-type Nodes = NonNullable<Configuration['nodes']>
+type NodesConfiguration = NonNullable<Configuration['nodes']>
 
 const HEADER = '# Written from `nodes:` of the watchdog. `proxmox-watchdog nodes configure` overwrites changes.'
 
 /** Renders /etc/default/proxmox-watchdog-node for one node. `client` is the watchdog's address as that node sees it. */
-export function settingsFile({ mode, netconsole }: Configuration, nodes: Nodes, node: string, client: string): string {
+export function renderSettingsFile(
+  { mode, netconsole }: Configuration,
+  nodes: NodesConfiguration,
+  node: string,
+  client: string,
+): string {
   const { bootGate, networkRescue, witnesses } = nodes
   const values = {
-    ...(bootGate.except.includes(node) ? {} : gateValues(bootGate)),
+    ...(bootGate.except.includes(node) ? {} : bootGateVariables(bootGate)),
     NETWORK_RESCUE: networkRescue.enabled && mode === 'dry-run' ? mode : yesOrNo(networkRescue.enabled),
     RESCUE_IGNORE: networkRescue.ignore.join(' '),
-    RESCUE_INTERVAL: seconds(networkRescue.intervalMs),
+    RESCUE_INTERVAL: formatSeconds(networkRescue.intervalMs),
     PIN_INTERFACES: yesOrNo(nodes.pinInterfaces),
     WITNESSES: yesOrNo(witnesses),
     ...(witnesses &&
@@ -27,18 +32,27 @@ export function settingsFile({ mode, netconsole }: Configuration, nodes: Nodes, 
   return `${[HEADER, ...lines].join('\n')}\n`
 }
 
-function gateValues({ storages, urls, truenas, nfs, iscsi, ports, intervalMs, timeoutMs }: Nodes['bootGate']) {
+function bootGateVariables({
+  storages,
+  urls,
+  truenas,
+  nfs,
+  iscsi,
+  ports,
+  intervalMs,
+  timeoutMs,
+}: NodesConfiguration['bootGate']) {
   const on = (port: number) => (address: string) => `${isIPv6(address) ? `[${address}]` : address}:${port}`
   return {
     GATE_STORAGES: storages.join(' '),
     GATE_URLS: urls.join(' '),
     GATE_TRUENAS: truenas.join(' '),
     GATE_PORTS: [...nfs.map(on(2049)), ...iscsi.map(on(3260)), ...ports].join(' '),
-    GATE_INTERVAL: seconds(intervalMs),
-    GATE_TIMEOUT: seconds(timeoutMs),
+    GATE_INTERVAL: formatSeconds(intervalMs),
+    GATE_TIMEOUT: formatSeconds(timeoutMs),
   }
 }
 
 const isSpecificAddress = (text: string) => isIP(text) !== 0 && !/^[0.:]+$|%/.test(text)
-const seconds = (ms: number) => String(Math.ceil(ms / 1000))
+const formatSeconds = (ms: number) => String(Math.ceil(ms / 1000))
 const yesOrNo = (is: boolean) => (is ? 'yes' : 'no')

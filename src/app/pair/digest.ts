@@ -4,7 +4,7 @@ import { Secret } from '../../config/secret.ts'
 import { isRecord } from '../../core/json.ts'
 
 /** A list with more entries than this is compared as a whole instead of entry by entry. */
-const MAX_NAMED_ENTRIES = 100
+const MAX_ENTRIES_COMPARED_SEPARATELY = 100
 /** Matches the keys, at any depth, that are allowed to differ between instances. */
 const MACHINE_SPECIFIC_KEYS = /^(?:runsHere|sender)$|File$/
 
@@ -12,7 +12,7 @@ const MACHINE_SPECIFIC_KEYS = /^(?:runsHere|sender)$|File$/
  * Returns a digest of each part of the configuration that should be identical on all instances, keyed by its name in
  * the file. Secrets and their locations are excluded.
  */
-export function digestsOf(configuration: Configuration): Record<string, string> {
+export function configurationDigests(configuration: Configuration): Record<string, string> {
   const { file, stateDirectory, http, log, history, netconsole, references, alerting, pair, ...shared } = configuration
   const { witnesses, aloneForMs, whenAlone, leaseMs } = pair ?? {}
   const sections = {
@@ -23,22 +23,22 @@ export function digestsOf(configuration: Configuration): Record<string, string> 
   }
   return Object.fromEntries(
     Object.entries(sections)
-      .flatMap(([section, value]) => partsOf(keyOf(section), value))
+      .flatMap(([section, value]) => splitSection(configKeyOf(section), value))
       .filter(([, value]) => value !== undefined)
       .map(([path, value]) => [path, digest(value)]),
   )
 }
 
-const keyOf = (field: string) => field.replace(/Ms$/, '')
+const configKeyOf = (field: string) => field.replace(/Ms$/, '')
 
-function partsOf(section: string, value: unknown): [string, unknown][] {
-  if (Array.isArray(value) && value.length <= MAX_NAMED_ENTRIES) {
+function splitSection(section: string, value: unknown): [string, unknown][] {
+  if (Array.isArray(value) && value.length <= MAX_ENTRIES_COMPARED_SEPARATELY) {
     return value.map((entry, index) => [`${section}.${entry.name ?? entry.cluster ?? index}`, entry])
   }
   // The `ups` section is compared as a whole, because its parsed fields differ from the keys in the configuration file.
   if (!isRecord(value) || section === 'ups') return [[section, value]]
   const fields = Object.entries(value).filter(([field]) => !MACHINE_SPECIFIC_KEYS.test(field))
-  return fields.map(([field, part]) => [`${section}.${keyOf(field)}`, part])
+  return fields.map(([field, part]) => [`${section}.${configKeyOf(field)}`, part])
 }
 
 function digest(value: unknown): string {

@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest'
 import { decodeRow, encodeRow } from '../../core/pair/pair-time.ts'
 import { BenchClock } from '../../engine/testing/alert-bench.ts'
 import { MemoryAlertStore } from '../../engine/testing/alert-store.ts'
-import { sideRowsOf } from './side-rows.ts'
+import { sharedSilenceRows } from './side-rows.ts'
 
 function instance(wallErrorMs: number) {
   const clock = Object.assign(new BenchClock(), { wallErrorMs })
@@ -22,7 +22,7 @@ function instance(wallErrorMs: number) {
     changed,
     now,
     silence,
-    side: sideRowsOf(store, clock, changed),
+    side: sharedSilenceRows(store, clock, changed),
     anchor: { pairMs: 0, at: now, isGuess: false },
   }
 }

@@ -2,13 +2,13 @@ import { createHash } from 'node:crypto'
 import type { Silence } from '../../core/alert-catalog/types.ts'
 import { isRecord } from '../../core/json.ts'
 import { isInstant } from '../../core/pair/pair-time.ts'
-import { type Rows, rowKey } from '../../core/pair/rows.ts'
+import { type RowsByEtcdKey, rowKey } from '../../core/pair/rows.ts'
 import type { At } from '../../core/time.ts'
-import type { SideRows } from '../../engine/pair/parts.ts'
+import type { ExtraReplicatedRows } from '../../engine/pair/parts.ts'
 import type { AlertRows, AlertStore } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'
 
-const SILENCES = rowKey('silences', '')
+const SILENCE_KEY_PREFIX = rowKey('silences', '')
 /**
  * The end times of two silences count as equal if they differ by less than this, because clock conversion is not exact.
  */
@@ -17,14 +17,18 @@ const END_TIME_TOLERANCE_MS = 1_000
 type SharedSilence = Pick<Silence, 'matchers' | 'by' | 'comment'> & { readonly endsAt: At }
 
 /** Shares the silences in the alert store between instances. `onSilences` is called after they change. */
-export function sideRowsOf(store: Pick<AlertStore, 'transact'>, clock: Clock, onSilences: () => void): SideRows {
+export function sharedSilenceRows(
+  store: Pick<AlertStore, 'transact'>,
+  clock: Clock,
+  onSilences: () => void,
+): ExtraReplicatedRows {
   return {
-    owns: (path) => path.startsWith(SILENCES),
+    owns: (path) => path.startsWith(SILENCE_KEY_PREFIX),
     read() {
       const read = store.transact((rows) => {
         // If two silences are otherwise identical, the one that ends later wins.
         const silences = rows.silences(clock.now().wallMs).toSorted((a, b) => a.endsMs - b.endsMs)
-        return new Map(silences.map((silence) => [pathOf(silence), toSharedSilence(silence)]))
+        return new Map(silences.map((silence) => [silenceKeyOf(silence), toSharedSilence(silence)]))
       })
       return read.ok ? read.value : undefined
     },
@@ -36,9 +40,9 @@ export function sideRowsOf(store: Pick<AlertStore, 'transact'>, clock: Clock, on
 }
 
 /** Returns a key derived from the content of a silence, because each instance assigns its own IDs. */
-function pathOf({ matchers, by, comment }: Omit<SharedSilence, 'endsAt'>): string {
+function silenceKeyOf({ matchers, by, comment }: Omit<SharedSilence, 'endsAt'>): string {
   return (
-    SILENCES +
+    SILENCE_KEY_PREFIX +
     createHash('sha256')
       .update(JSON.stringify([matchers, by, comment]))
       .digest('hex')
@@ -56,13 +60,13 @@ function isSilence(row: unknown): row is SharedSilence {
 }
 
 /** Makes the stored silences match `wanted`, and reports whether anything changed. */
-function replaceSilences(rows: AlertRows, wanted: Rows, nowMs: number): boolean {
+function replaceSilences(rows: AlertRows, wanted: RowsByEtcdKey, nowMs: number): boolean {
   const lasting = [...wanted.values()].filter(isSilence).filter(({ endsAt }) => endsAt.wallMs > nowMs)
-  const missing = new Map(lasting.map((silence) => [pathOf(silence), silence]))
+  const missing = new Map(lasting.map((silence) => [silenceKeyOf(silence), silence]))
   let hasChanged = false
   for (const silence of rows.silences(nowMs).filter(({ endsMs }) => endsMs > nowMs)) {
-    const endsMs = missing.get(pathOf(silence))?.endsAt.wallMs
-    missing.delete(pathOf(silence))
+    const endsMs = missing.get(silenceKeyOf(silence))?.endsAt.wallMs
+    missing.delete(silenceKeyOf(silence))
     if (endsMs !== undefined && Math.abs(endsMs - silence.endsMs) < END_TIME_TOLERANCE_MS) continue
     rows.updateSilence({ ...silence, endsMs: Math.round(endsMs ?? nowMs) })
     hasChanged = true

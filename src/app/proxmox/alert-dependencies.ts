@@ -4,7 +4,7 @@ import { statfsSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Configuration } from '../../config/configuration.ts'
-import { openToNetworkAt } from '../../config/risks/plain.ts'
+import { unauthenticatedApiLocation } from '../../config/risks/plain.ts'
 import { SecretMissing } from '../../config/secret.ts'
 import type { AlertingDependency, AlertingPath } from '../../core/audit/types.ts'
 import { inPath } from '../../io/process/in-path.ts'
@@ -14,7 +14,7 @@ import { defaultGateway } from '../default-gateway.ts'
 
 /** The values of TMPFS_MAGIC and RAMFS_MAGIC from statfs(2). */
 const MEMORY_FILESYSTEMS = new Set([0x01021994, 0x858458f6])
-const LOOKUP_MS = 3_000
+const DNS_TIMEOUT_MS = 3_000
 const IMAGE_VARIABLE = 'PROXMOX_WATCHDOG_IMAGE'
 
 type UnresolvedDependency = Pick<AlertingDependency, 'what' | 'name'> & { readonly hosts: readonly string[] }
@@ -41,8 +41,8 @@ export async function gatherAlertDependencies(
     drill,
     fping: inPath('fping', process.env.PATH ?? ''),
     stateDirectory: configuration.stateDirectory,
-    stateOnTmpfs: inMemory(configuration.stateDirectory),
-    openApi: openApiOf(configuration.http),
+    stateOnTmpfs: isOnMemoryFilesystem(configuration.stateDirectory),
+    openApi: apiExposureOf(configuration.http),
     ...(image === undefined || image === ''
       ? {}
       : { image: { reference: image, pinned: /@sha256:[0-9a-f]{64}$/.test(image) } }),
@@ -54,17 +54,25 @@ function listDependencies({ powerDevices, alerting }: Configuration): Unresolved
   const gateway = defaultGateway()
   const servers = getServers().map((server) => server.replace(/^\[(.*)\](?::\d+)?$/, '$1'))
   return [
-    ...powerDevices.map(({ name, endpoint }) => ({ what: 'power-device' as const, name, hosts: hostsIn(endpoint) })),
+    ...powerDevices.map(({ name, endpoint }) => ({
+      what: 'power-device' as const,
+      name,
+      hosts: extractHostNames(endpoint),
+    })),
     ...servers.map((name) => ({ what: 'name-server' as const, name, hosts: [name] })),
     ...(gateway === undefined ? [] : [{ what: 'gateway' as const, name: gateway, hosts: [gateway] }]),
-    ...channels.map(({ name, settings }) => ({ what: 'channel' as const, name, hosts: hostsIn(settings) })),
-    ...heartbeats.map(({ name, settings }) => ({ what: 'heartbeat' as const, name, hosts: hostsIn(settings) })),
-    ...(relay === undefined ? [] : [{ what: 'relay' as const, name: relay.peer, hosts: hostsIn(relay.peer) }]),
+    ...channels.map(({ name, settings }) => ({ what: 'channel' as const, name, hosts: extractHostNames(settings) })),
+    ...heartbeats.map(({ name, settings }) => ({
+      what: 'heartbeat' as const,
+      name,
+      hosts: extractHostNames(settings),
+    })),
+    ...(relay === undefined ? [] : [{ what: 'relay' as const, name: relay.peer, hosts: extractHostNames(relay.peer) }]),
   ]
 }
 
 async function resolveDependency({ what, name, hosts }: UnresolvedDependency): Promise<AlertingDependency> {
-  const found = await Promise.all(hosts.map(addressesOf))
+  const found = await Promise.all(hosts.map(resolveAddresses))
   return { what, name, addresses: [...new Set(found.flat())] }
 }
 
@@ -72,10 +80,10 @@ async function resolveDependency({ what, name, hosts }: UnresolvedDependency): P
  * Resolves a host name. If the lookup fails or times out, the audit still lists the name but cannot compare its
  * addresses.
  */
-async function addressesOf(host: string): Promise<readonly string[]> {
+async function resolveAddresses(host: string): Promise<readonly string[]> {
   if (isIP(host) !== 0) return [host]
   const late = new AbortController()
-  const limit = sleep(LOOKUP_MS, [], { signal: late.signal, ref: false }).catch(() => [])
+  const limit = sleep(DNS_TIMEOUT_MS, [], { signal: late.signal, ref: false }).catch(() => [])
   const looked = lookup(host, { all: true })
     .then((all) => all.map(({ address }) => address))
     .catch(() => [])
@@ -84,7 +92,7 @@ async function addressesOf(host: string): Promise<readonly string[]> {
   return addresses
 }
 
-function inMemory(directory: string): boolean {
+function isOnMemoryFilesystem(directory: string): boolean {
   try {
     return MEMORY_FILESYSTEMS.has(statfsSync(directory).type)
   } catch {
@@ -99,7 +107,7 @@ const MAX_DEPTH = 4
  * Extracts the host names from the address fields in the settings of a driver or a channel. If an address is a secret,
  * only its host is used.
  */
-export function hostsIn(settings: unknown): readonly string[] {
+export function extractHostNames(settings: unknown): readonly string[] {
   return [...new Set(typeof settings === 'string' ? hostOf(settings) : collectHosts(settings, 0))]
 }
 
@@ -126,16 +134,16 @@ function revealText(value: unknown): string {
 
 /** Extracts the host from text such as `https://10.0.0.1:8006/x`, `10.0.0.1:9999` or `strip.lan`. */
 function hostOf(text: string): string[] {
-  const url = /^[a-z][a-z0-9+.-]*:\/\//i.test(text) ? URL.parse(text) : URL.parse(`any://${bracketed(text)}`)
+  const url = /^[a-z][a-z0-9+.-]*:\/\//i.test(text) ? URL.parse(text) : URL.parse(`any://${bracketIpv6(text)}`)
   const host = url?.hostname.replace(/^\[|\]$/g, '') ?? ''
   return /^[A-Za-z0-9][A-Za-z0-9.:_-]*$/.test(host) ? [host] : []
 }
 
-function bracketed(text: string): string {
+function bracketIpv6(text: string): string {
   return isIP(text) === 6 ? `[${text}]` : text
 }
 
-function openApiOf(http: Configuration['http']): AlertingPath['openApi'] {
-  const where = openToNetworkAt(http)
+function apiExposureOf(http: Configuration['http']): AlertingPath['openApi'] {
+  const where = unauthenticatedApiLocation(http)
   return where === undefined ? undefined : { where, withPage: http.read === 'everybody' }
 }

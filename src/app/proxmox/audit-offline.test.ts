@@ -7,7 +7,7 @@ import { pveNode } from '../../clients/proxmox/testing/pve-node.ts'
 import { PveServer } from '../../clients/proxmox/testing/pve-server.ts'
 import { InMemorySecret, Secret } from '../../config/secret.ts'
 import { loadConfiguration } from '../configuration/load.ts'
-import { hostsIn } from './alert-dependencies.ts'
+import { extractHostNames } from './alert-dependencies.ts'
 import { auditOffline } from './audit-offline.ts'
 
 const key = selfSigned('pve')
@@ -87,6 +87,6 @@ describe('host names in settings', () => {
     [{ urls: ['http://a.lan:1', 'http://b.lan:2'], tls: { ca: '/x' } }, ['a.lan', 'b.lan']],
     [undefined, []],
   ])('hostsIn finds the host names in %j', (settings, hosts) => {
-    expect(hostsIn(settings)).toEqual(hosts)
+    expect(extractHostNames(settings)).toEqual(hosts)
   })
 })

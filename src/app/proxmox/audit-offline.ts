@@ -1,35 +1,39 @@
 import { watchCluster } from '../../clients/proxmox/watch.ts'
-import { byNodeName, createNodeShell } from '../../clients/ssh/node-shell.ts'
+import { createNodeShell, withNodeNameLookup } from '../../clients/ssh/node-shell.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import { audit } from '../../core/audit/audit.ts'
 import type { AuditFinding } from '../../core/audit/types.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import { SystemClock } from '../system-clock.ts'
 import { configuredClusters } from './configured.ts'
-import { gatherAudit } from './gather-audit.ts'
-import { HostMatching } from './host-matching.ts'
+import { collectAuditInput } from './gather-audit.ts'
+import { HostNodeMatcher } from './host-matching.ts'
 
-const LIMIT_MS = 20_000
-const STEP_MS = 200
+const INITIAL_POLL_TIMEOUT_MS = 20_000
+const RECHECK_INTERVAL_MS = 200
 
 /** Runs the audit from a single poll of each cluster, without a running watchdog. */
 export async function auditOffline(configuration: Configuration): Promise<readonly AuditFinding[]> {
   const clock = new SystemClock()
   const configured = configuredClusters(configuration)
   const watches = configured.map(({ settings }) => watchCluster(settings, { clock, random: Math.random }))
-  const matching = new HostMatching(clock, () => configuration)
+  const matching = new HostNodeMatcher(clock, () => configuration)
   const shells = configured.flatMap(({ settings: { cluster }, ssh }, index) => {
     const hostOf = (node: string) => matching.hostOf(cluster, node, watches[index]?.views())
-    return ssh === undefined ? [] : [byNodeName(createNodeShell(cluster, ssh), hostOf)]
+    return ssh === undefined ? [] : [withNodeNameLookup(createNodeShell(cluster, ssh), hostOf)]
   })
   try {
     if (configured.length > 0) await matching.resolve()
-    for (let waited = 0; waited < LIMIT_MS && !watches.every(hasInitialData); waited += STEP_MS)
-      await clock.sleep(STEP_MS)
+    for (
+      let waited = 0;
+      waited < INITIAL_POLL_TIMEOUT_MS && !watches.every(hasInitialData);
+      waited += RECHECK_INTERVAL_MS
+    )
+      await clock.sleep(RECHECK_INTERVAL_MS)
     // The guest configurations can be read only after the guests have been listed. The audit needs them to check the
     // guest that runs the watchdog.
     await Promise.all(watches.map((watch) => watch.refresh(['guests'])))
-    return audit(await gatherAudit({ configuration, clock, watches, shells, matching, disarmed: [] }))
+    return audit(await collectAuditInput({ configuration, clock, watches, shells, matching, disarmed: [] }))
   } finally {
     await Promise.all(watches.map((watch) => watch.close()))
   }

@@ -6,7 +6,7 @@ import { readVersion } from '../../clients/proxmox/reading/version.ts'
 import type { ProxmoxEndpoint } from '../../clients/proxmox/settings.ts'
 import type { Permissions } from '../../core/audit/access/missing.ts'
 import type { ClusterStatus } from '../../core/cluster/types.ts'
-import type { Pinning } from '../../io/tls/pinning.ts'
+import type { TlsSettings } from '../../io/tls/pinning.ts'
 
 export type EndpointCheck = {
   /** The URL of the endpoint, such as `https://10.0.0.1:8006`. */
@@ -41,8 +41,8 @@ export type EndpointCheckResult = {
  * The maximum clock offset before a warning is shown. HA tolerates far more, but the journals of different nodes can be
  * correlated only if their clocks agree.
  */
-const CLOCK_LIMIT_S = 10
-const CALL = { section: 'check' } as const
+const MAX_CLOCK_OFFSET_S = 10
+const CHECK_CALL_OPTIONS = { section: 'check' } as const
 
 /**
  * Checks an endpoint with three sequential requests, and reports only the first failure, since the others would repeat
@@ -51,14 +51,14 @@ const CALL = { section: 'check' } as const
 export async function checkEndpoint(
   api: Endpoint,
   configured: ProxmoxEndpoint,
-  clusterTls: Pinning | undefined,
+  clusterTls: TlsSettings | undefined,
 ): Promise<EndpointCheckResult> {
   const tls = configured.tls ?? clusterTls
   const fingerprint = await fetchFingerprint(configured.url)
   const base = {
     endpoint: api.name,
     asked: true,
-    trust: trustOf(tls),
+    trust: tlsVerificationMethod(tls),
     fingerprint,
   }
   const failed = (
@@ -74,7 +74,7 @@ export async function checkEndpoint(
       ...(failure.code === 'unauthorized' ? { tokenAccepted: false } : {}),
     },
   })
-  const first = await api.call({ method: 'GET', path: '/version' }, CALL)
+  const first = await api.call({ method: 'GET', path: '/version' }, CHECK_CALL_OPTIONS)
   if (!first.ok) return failed(first)
   const version = readVersion(first.value.data)
   if (version === undefined) return failed(malformedResponse('/version'))
@@ -85,9 +85,9 @@ export async function checkEndpoint(
     tokenAccepted: true,
     clockOffsetS,
   }
-  const second = await api.call({ method: 'GET', path: '/cluster/status' }, CALL)
+  const second = await api.call({ method: 'GET', path: '/cluster/status' }, CHECK_CALL_OPTIONS)
   const status = second.ok ? readClusterStatus(second.value.data) : undefined
-  const third = await api.call({ method: 'GET', path: '/access/permissions' }, CALL)
+  const third = await api.call({ method: 'GET', path: '/access/permissions' }, CHECK_CALL_OPTIONS)
   const permissions = third.ok ? readPermissions(third.value.data) : undefined
   const reported = { status, permissions }
   if (status === undefined)
@@ -127,7 +127,7 @@ function endpointWarnings(
           `Its certificate is not verified, so an impostor could steal the token. Pin it: tls: { fingerprint: '${fingerprint ?? 'SHA-256'}' }`,
         ]
       : []),
-    ...(clockOffsetS !== undefined && Math.abs(clockOffsetS) > CLOCK_LIMIT_S
+    ...(clockOffsetS !== undefined && Math.abs(clockOffsetS) > MAX_CLOCK_OFFSET_S
       ? [`Its clock is ${Math.abs(clockOffsetS)} s ${clockOffsetS > 0 ? 'ahead of' : 'behind'} the watchdog's.`]
       : []),
     ...(quorate ? [] : ['It has no quorum.']),
@@ -139,13 +139,13 @@ function malformedResponse(path: string) {
 }
 
 /** Returns the method that is used to verify the certificate of an endpoint. */
-export function trustOf(tls: Pinning | undefined): NonNullable<EndpointCheck['trust']> {
+export function tlsVerificationMethod(tls: TlsSettings | undefined): NonNullable<EndpointCheck['trust']> {
   if (tls === undefined) return 'system'
   if ('fingerprint' in tls) return 'fingerprint'
   return 'ca' in tls ? 'ca' : 'nothing'
 }
 
-const LIMIT_MS = 5_000
+const FINGERPRINT_TIMEOUT_MS = 5_000
 
 /**
  * Returns the SHA-256 fingerprint of a server's certificate, so that the user can compare and pin it. No request is
@@ -161,7 +161,7 @@ export function fetchFingerprint(url: string): Promise<string | undefined> {
       socket.destroy()
       resolve(fingerprint)
     }
-    socket.setTimeout(LIMIT_MS, () => end())
+    socket.setTimeout(FINGERPRINT_TIMEOUT_MS, () => end())
     socket.on('error', () => end())
     socket.on('secureConnect', () => end(socket.getPeerX509Certificate()?.fingerprint256))
   })

@@ -7,7 +7,7 @@ import { pveNode, statusOf } from '../../clients/proxmox/testing/pve-node.ts'
 import { PveServer, type ReceivedRequest, type ScriptedResponse } from '../../clients/proxmox/testing/pve-server.ts'
 import { InMemorySecret } from '../../config/secret.ts'
 import type { ProxmoxFeature } from '../../core/audit/access/features.ts'
-import type { Pinning } from '../../io/tls/pinning.ts'
+import type { TlsSettings } from '../../io/tls/pinning.ts'
 import { SystemClock } from '../system-clock.ts'
 import { checkCluster } from './check.ts'
 import { fetchFingerprint } from './check-endpoint.ts'
@@ -43,7 +43,7 @@ async function server(
 function configured(
   endpoints: readonly ProxmoxEndpoint[],
   features: readonly ProxmoxFeature[] = ['views'],
-  tls: Pinning = { verify: false },
+  tls: TlsSettings = { verify: false },
 ) {
   const auth = { kind: 'token', id: 'watchdog@pve!eyes', secret: new InMemorySecret(SECRET) } as const
   return { settings: { cluster: 'home', endpoints, auth, tls, pollMs: 15_000, timeoutMs: 10_000 }, features }

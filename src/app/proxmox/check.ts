@@ -1,8 +1,8 @@
 import { Endpoint } from '../../clients/proxmox/api/endpoint.ts'
 import { Semaphore } from '../../clients/proxmox/api/semaphore.ts'
 import { findForeignEndpoints } from '../../clients/proxmox/same-cluster.ts'
-import { majorOf, PROXMOX_FEATURES, type ProxmoxFeature } from '../../core/audit/access/features.ts'
-import { type MissingPrivilege, missingFor, type Permissions } from '../../core/audit/access/missing.ts'
+import { oldestMajorVersion, PROXMOX_FEATURES, type ProxmoxFeature } from '../../core/audit/access/features.ts'
+import { type MissingPrivilege, missingPrivilegesFor, type Permissions } from '../../core/audit/access/missing.ts'
 import type { ClusterStatus } from '../../core/cluster/types.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { checkEndpoint, type EndpointCheck } from './check-endpoint.ts'
@@ -46,23 +46,27 @@ export async function checkCluster(configured: ConfiguredCluster, clock: Clock):
     return strange === undefined ? check : { ...check, ok: false, trouble: [...check.trouble, strange] }
   })
   const permissions = asked.find(({ permissions: each }) => each !== undefined)?.permissions
-  const major = majorOf(endpoints.map(({ version }) => version))
-  const checked = permissions === undefined ? [] : featuresOf(features, permissions, major)
+  const major = oldestMajorVersion(endpoints.map(({ version }) => version))
+  const checked = permissions === undefined ? [] : checkFeaturePrivileges(features, permissions, major)
   const lacking = checked.some(({ wanted, missing }) => wanted && missing.length > 0)
   return {
     cluster: settings.cluster,
     ok: endpoints.every(({ ok }) => ok) && endpoints.length > 0 && checked.length > 0 && !lacking,
     endpoints: [...endpoints, ...membersWithoutEndpoint(reported.map(({ status }) => status))],
     features: checked,
-    mend: lacking ? fixCommands(configured, checked, endpoints) : [],
+    mend: lacking ? privilegeGrantCommands(configured, checked, endpoints) : [],
   }
 }
 
-function featuresOf(wanted: readonly ProxmoxFeature[], permissions: Permissions, major: number): FeatureCheck[] {
+function checkFeaturePrivileges(
+  wanted: readonly ProxmoxFeature[],
+  permissions: Permissions,
+  major: number,
+): FeatureCheck[] {
   return PROXMOX_FEATURES.map((feature) => ({
     feature,
     wanted: feature === 'views' || wanted.includes(feature),
-    missing: missingFor(feature, permissions, major),
+    missing: missingPrivilegesFor(feature, permissions, major),
   }))
 }
 
@@ -81,7 +85,7 @@ function membersWithoutEndpoint(statuses: readonly ClusterStatus[]): EndpointChe
     }))
 }
 
-function fixCommands(
+function privilegeGrantCommands(
   { settings, features }: ConfiguredCluster,
   checked: readonly FeatureCheck[],
   endpoints: readonly EndpointCheck[],
@@ -90,7 +94,7 @@ function fixCommands(
   const { auth } = settings
   const [user, token] = auth.kind === 'token' ? auth.id.split('!') : [auth.username]
   const who = `--user ${user} ${token === undefined ? '--no-token' : `--token ${token}`}`
-  const major = majorOf(endpoints.map(({ version }) => version))
+  const major = oldestMajorVersion(endpoints.map(({ version }) => version))
   const further = checked
     .filter((each) => each.wanted)
     .flatMap(({ missing }) => missing.map(({ path }) => path))
@@ -107,7 +111,7 @@ function fixCommands(
 /** Returns a hint for a partly upgraded cluster, in which the nodes support different sets of privileges. */
 function mixedVersionHint(endpoints: readonly EndpointCheck[], major: number): string[] {
   const reported = endpoints.filter(({ version }) => version !== undefined)
-  const old = reported.filter(({ version }) => majorOf([version]) === major)
+  const old = reported.filter(({ version }) => oldestMajorVersion([version]) === major)
   if (old.length === reported.length) return []
   return [`# Run it on ${old[0]?.node ?? 'the node with the oldest version'}, and check again once all are upgraded.`]
 }

@@ -1,7 +1,7 @@
 import { watchCluster } from '../../clients/proxmox/watch.ts'
-import { byNodeName, createNodeShell } from '../../clients/ssh/node-shell.ts'
+import { createNodeShell, withNodeNameLookup } from '../../clients/ssh/node-shell.ts'
 import type { createHostUpdater } from '../../clients/ssh/updates/host-updater.ts'
-import { wakeByPacket } from '../../clients/wake-on-lan/magic-packet.ts'
+import { sendWakeOnLan } from '../../clients/wake-on-lan/magic-packet.ts'
 import { ActionRunner, type ActionRunnerParts } from '../../engine/actions/runner.ts'
 import type { Actions } from '../../ports/actions.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
@@ -15,7 +15,7 @@ export type ClientsParts = Pick<ActionRunnerParts, 'clock' | 'state' | 'gate' | 
 }
 
 /** Owns the daemon's Proxmox and SSH clients. Only the action runner gets write access to them. */
-export class Clients {
+export class ClusterClients {
   readonly actions: Actions
   readonly #parts: ClientsParts
   readonly #closing = new AbortController()
@@ -31,7 +31,7 @@ export class Clients {
       watches: () => [...this.#watches.values()],
       shells: () => this.#shells(),
       updaters: () => this.#updaters(),
-      wake: (mac) => wakeByPacket(mac),
+      wake: (mac) => sendWakeOnLan(mac),
     })
   }
 
@@ -78,7 +78,9 @@ export class Clients {
     const { nodeAccess, hostOf } = this.#parts
     return this.#clusters.flatMap(({ settings: { cluster }, ssh }) => {
       if (ssh === undefined) return []
-      return nodeAccess?.shell(cluster) ?? byNodeName(createNodeShell(cluster, ssh), (node) => hostOf(cluster, node))
+      return (
+        nodeAccess?.shell(cluster) ?? withNodeNameLookup(createNodeShell(cluster, ssh), (node) => hostOf(cluster, node))
+      )
     })
   }
 

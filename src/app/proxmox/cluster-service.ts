@@ -21,11 +21,11 @@ import type { NodeKey } from '../../ports/journal-tails.ts'
 import type { NodeWatchdogs } from '../../ports/node-watchdog.ts'
 import type { RebootsAnswer } from '../../ports/reboots.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
-import type { Clients } from './clients.ts'
+import type { ClusterClients } from './clients.ts'
 import { type ConfiguredCluster, configuredClusters } from './configured.ts'
-import { gatherAudit } from './gather-audit.ts'
+import { collectAuditInput } from './gather-audit.ts'
 import { GuestService } from './guest-service.ts'
-import { HostMatching } from './host-matching.ts'
+import { HostNodeMatcher } from './host-matching.ts'
 import { NetconsoleService } from './netconsole-service.ts'
 import { NodeWatchdogService } from './node-watchdog-service.ts'
 import type { ClusterServiceParts } from './parts.ts'
@@ -33,14 +33,14 @@ import type { ClusterServiceParts } from './parts.ts'
 /** Polls and evaluates the configured Proxmox clusters, explains node reboots, and follows configuration changes. */
 export class ClusterService {
   readonly #parts: ClusterServiceParts
-  readonly #clients: Clients
+  readonly #clients: ClusterClients
   /**
    * The monitor is created only after the cluster clients exist. Otherwise it would see no clusters and resolve the
    * alerts from before the restart.
    */
   #monitor: ClusterMonitor | undefined
-  readonly #clues: NodeClues
-  readonly #matching: HostMatching
+  readonly #journalFindings: NodeJournalFindings
+  readonly #hostMatcher: HostNodeMatcher
   readonly #guests: GuestService
   readonly #netconsole: NetconsoleService
   readonly #nodeWatchdogs: NodeWatchdogService
@@ -54,8 +54,8 @@ export class ClusterService {
     this.#configuration = configuration
     this.#clusters = configuredClusters(configuration)
     this.#clients = parts.clients
-    this.#clues = new NodeClues(clock)
-    this.#matching = new HostMatching(clock, () => this.#configuration)
+    this.#journalFindings = new NodeJournalFindings(clock)
+    this.#hostMatcher = new HostNodeMatcher(clock, () => this.#configuration)
     this.#guests = new GuestService({
       ...parts,
       configuration: () => this.#configuration,
@@ -71,9 +71,9 @@ export class ClusterService {
     this.#monitor = this.#newMonitor()
     this.#monitor.start()
     await this.#guests.use(this.#clients.watches())
-    this.#reboots = this.#rebootWatch()
+    this.#reboots = this.#createRebootWatch()
     this.#reboots.start()
-    this.#nodeWatchdogs.followRole()
+    this.#nodeWatchdogs.syncWithLeadership()
     await this.#netconsole.use(this.#configuration)
   }
 
@@ -85,7 +85,7 @@ export class ClusterService {
     await this.#monitor?.reconfigure(this.#monitoredClusters())
     await this.#guests.use(this.#clients.watches())
     await Promise.all(gone.map((watch) => watch.close()))
-    this.#reboots = this.#rebootWatch()
+    this.#reboots = this.#createRebootWatch()
     this.#reboots.start()
     await this.#netconsole.use(configuration)
   }
@@ -102,7 +102,7 @@ export class ClusterService {
    */
   roleChanged(): void {
     this.#guests.roleChanged()
-    this.#nodeWatchdogs.followRole()
+    this.#nodeWatchdogs.syncWithLeadership()
     void this.#monitor?.reconfigure(this.#monitoredClusters())
   }
 
@@ -123,12 +123,12 @@ export class ClusterService {
   async audit(): Promise<readonly AuditFinding[]> {
     const { disarms } = this.#nodeWatchdogs
     return audit(
-      await gatherAudit({
+      await collectAuditInput({
         configuration: this.#configuration,
         clock: this.#parts.clock,
         watches: this.#clients.watches(),
         shells: this.#clients.shells(),
-        matching: this.#matching,
+        matching: this.#hostMatcher,
         disarmed: disarms.rows(),
         guestTracks: (cluster) => this.#guests.monitorOf(cluster)?.tracks.all,
         alerting: this.#parts.alerting(),
@@ -144,16 +144,16 @@ export class ClusterService {
         feed,
         feeds: () => feedsOf(state()),
         alerts: () => state().alerts,
-        hostsOf: (cluster) => this.#matching.hostsOf(cluster),
-        outsiders: () => this.#matching.outsiders(),
+        hostsOf: (cluster) => this.#hostMatcher.hostsOf(cluster),
+        outsiders: () => this.#hostMatcher.outsiders(),
         ownAddresses,
         hostsInHands: () => hostsOutOfService(state()),
         powerFailure: (cluster) => powerPlanActiveMessage(state(), cluster),
         actions: this.#clients.actions,
         holdsGuests: (cluster, node) =>
           holdsOn(state(), 'missed-start', { node, host: this.hostOf(cluster, node) }, clock.now()).length > 0,
-        clues: (cluster) => this.#clues.of(cluster),
-        cleanStops: (cluster) => this.#clues.cleanStops(cluster),
+        clues: (cluster) => this.#journalFindings.of(cluster),
+        cleanStops: (cluster) => this.#journalFindings.cleanStops(cluster),
       },
       this.#monitoredClusters(),
     )
@@ -168,7 +168,7 @@ export class ClusterService {
     })
   }
 
-  #rebootWatch(): RebootWatch {
+  #createRebootWatch(): RebootWatch {
     const { clock, tails, log } = this.#parts
     return new RebootWatch({
       clock,
@@ -180,25 +180,25 @@ export class ClusterService {
         const hostOf = (node: string) => this.hostOf(settings.cluster, node)
         return [{ watch, journals: features.includes('journals'), hostOf }]
       }),
-      reporting: this.#reporting(),
+      reporting: this.#rebootCallbacks(),
       newLines: (key, lines) => {
-        this.#reportFromPackage(key, lines)
-        this.#guests.monitorOf(key.cluster)?.takeJournal(key.node, lines)
+        this.#reportNodePackageEvents(key, lines)
+        this.#guests.monitorOf(key.cluster)?.processJournalLines(key.node, lines)
       },
-      history: (window) => this.#history(window),
+      history: (window) => this.#eventsInWindow(window),
     })
   }
 
-  #reportFromPackage({ cluster, node }: NodeKey, lines: readonly string[]): void {
+  #reportNodePackageEvents({ cluster, node }: NodeKey, lines: readonly string[]): void {
     for (const report of nodeReports(node, lines)) {
       this.#parts.feed({ kind: 'noted', ...report, host: this.hostOf(cluster, node) ?? node })
     }
   }
 
-  #reporting(): RebootReporting {
+  #rebootCallbacks(): RebootReporting {
     return {
       rebooted: ({ cluster, node, host, verdict, severity, atMs }) => {
-        this.#clues.rebooted({ cluster, node }, verdict, atMs)
+        this.#journalFindings.rebooted({ cluster, node }, verdict, atMs)
         const sentence = `${verdict.sentence} (${verdict.confidence})`
         this.#parts.feed({
           kind: 'noted',
@@ -208,20 +208,22 @@ export class ClusterService {
           host,
         })
       },
-      remembered: ({ cluster, node, verdict, atMs }) => this.#clues.rebooted({ cluster, node }, verdict, atMs),
-      fence: ({ cluster, node }, _host, holds, sentence) => this.#clues.fence({ cluster, node }, holds, sentence),
+      remembered: ({ cluster, node, verdict, atMs }) =>
+        this.#journalFindings.rebooted({ cluster, node }, verdict, atMs),
+      fence: ({ cluster, node }, _host, holds, sentence) =>
+        this.#journalFindings.fence({ cluster, node }, holds, sentence),
       cleanStop: ({ cluster, node }, _host, kind, at, isGuess) =>
-        this.#clues.stopped({ cluster, node }, isGuess === true ? { kind, at, isGuess } : { kind, at }),
-      stopOver: ({ cluster, node }) => this.#clues.stopOver({ cluster, node }),
+        this.#journalFindings.stopped({ cluster, node }, isGuess === true ? { kind, at, isGuess } : { kind, at }),
+      stopOver: ({ cluster, node }) => this.#journalFindings.stopOver({ cluster, node }),
     }
   }
 
   /** Returns the name of the configured host that corresponds to a node. */
   hostOf(cluster: string, node: string): string | undefined {
-    return this.#matching.hostOf(cluster, node, this.#clients.watchOf(cluster)?.views())
+    return this.#hostMatcher.hostOf(cluster, node, this.#clients.watchOf(cluster)?.views())
   }
 
-  #history(window: RebootWindow): readonly Event[] {
+  #eventsInWindow(window: RebootWindow): readonly Event[] {
     return this.#parts.eventsSince(window.fromMs).filter(({ at }) => at.wallMs <= window.untilMs)
   }
 }
@@ -237,11 +239,11 @@ type Reboot = NonNullable<ExternalFacts['reboots']>[string]
  * Collects the fencing events, reboots and clean shutdowns found in node journals, and provides them to the cluster
  * monitor.
  */
-class NodeClues {
+class NodeJournalFindings {
   readonly #clock: Clock
   readonly #fences = new Map<string, Record<string, Fence>>()
   readonly #reboots = new Map<string, Record<string, Reboot>>()
-  readonly #stops = new Map<string, Record<string, CleanStop>>()
+  readonly #cleanStopsByCluster = new Map<string, Record<string, CleanStop>>()
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -262,12 +264,12 @@ class NodeClues {
   }
 
   stopOver({ cluster, node }: NodeKey): void {
-    const { [node]: _over, ...others } = this.#stops.get(cluster) ?? {}
-    this.#stops.set(cluster, others)
+    const { [node]: _over, ...others } = this.#cleanStopsByCluster.get(cluster) ?? {}
+    this.#cleanStopsByCluster.set(cluster, others)
   }
 
   stopped({ cluster, node }: NodeKey, stop: CleanStop): void {
-    this.#stops.set(cluster, { ...this.#stops.get(cluster), [node]: stop })
+    this.#cleanStopsByCluster.set(cluster, { ...this.#cleanStopsByCluster.get(cluster), [node]: stop })
   }
 
   of(cluster: string): Omit<ExternalFacts, 'inHands' | 'powerFailure'> {
@@ -275,6 +277,6 @@ class NodeClues {
   }
 
   cleanStops(cluster: string): Readonly<Record<string, CleanStop>> {
-    return this.#stops.get(cluster) ?? {}
+    return this.#cleanStopsByCluster.get(cluster) ?? {}
   }
 }

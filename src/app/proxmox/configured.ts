@@ -20,13 +20,23 @@ const KNOWN_HOSTS = 'known_hosts'
 /** Returns the clusters in the order of the configuration. */
 export function configuredClusters(configuration: Configuration): readonly ConfiguredCluster[] {
   return configuration.proxmox.map((entry) => ({
-    settings: settingsOf(entry),
-    features: [...featuresOf(entry, isShutDownByApi(entry, configuration)), ...updateFeatures(entry, configuration)],
-    ...(entry.ssh === undefined ? {} : { ssh: sshOf(entry, entry.ssh, configuration) }),
+    settings: clusterSettingsOf(entry),
+    features: [
+      ...enabledFeatures(entry, isShutDownByApi(entry, configuration)),
+      ...updateFeatures(entry, configuration),
+    ],
+    ...(entry.ssh === undefined ? {} : { ssh: sshSettingsOf(entry, entry.ssh, configuration) }),
   }))
 }
 
-function settingsOf({ cluster, endpoints, auth, tls, pollMs, timeoutMs }: ProxmoxConfiguration): ProxmoxSettings {
+function clusterSettingsOf({
+  cluster,
+  endpoints,
+  auth,
+  tls,
+  pollMs,
+  timeoutMs,
+}: ProxmoxConfiguration): ProxmoxSettings {
   return { cluster, endpoints, auth, tls, pollMs, timeoutMs }
 }
 
@@ -36,7 +46,7 @@ function isShutDownByApi({ cluster }: ProxmoxConfiguration, { hosts, ups }: Conf
   return ups?.policy.hosts.some(({ host, shutdownBy }) => names.includes(host) && shutdownBy.includes('api')) === true
 }
 
-function featuresOf(
+function enabledFeatures(
   { journals, startMissed, watchdogPrivileges, recover, ssh }: ProxmoxConfiguration,
   isPowered: boolean,
 ): ProxmoxFeature[] {
@@ -59,7 +69,7 @@ function updateFeatures({ cluster }: ProxmoxConfiguration, { hosts, updates }: C
 }
 
 /** Returns the SSH settings of a cluster, with the addresses of its configured hosts. */
-function sshOf(
+function sshSettingsOf(
   { cluster }: ProxmoxConfiguration,
   ssh: NonNullable<ProxmoxConfiguration['ssh']>,
   { hosts, stateDirectory }: Configuration,

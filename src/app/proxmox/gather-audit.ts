@@ -1,11 +1,11 @@
 import type { Configuration } from '../../config/configuration.ts'
 import type { AuditedCluster, AuditInput, UpsStage } from '../../core/audit/types.ts'
 import { hostsByNode } from '../../core/cluster/matching.ts'
-import { judgeCluster } from '../../core/cluster/model.ts'
+import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { DisarmRow } from '../../core/state/features/disarm.ts'
-import type { GuestTrack } from '../../core/state/features/guests.ts'
-import type { PowerSite } from '../../core/state/features/ups-site.ts'
-import { siteOf } from '../../core/ups/site.ts'
+import type { GuestMonitorState } from '../../core/state/features/guests.ts'
+import type { PowerPlanCluster } from '../../core/state/features/ups-site.ts'
+import { powerPlanClusterOf } from '../../core/ups/site.ts'
 import { auditGuests } from '../../engine/guests/facts.ts'
 import { nodeFacts } from '../../engine/node-watchdog/facts.ts'
 import type { AlertingStatus } from '../../ports/alerting.ts'
@@ -13,39 +13,39 @@ import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
 import { gatherAlertDependencies } from './alert-dependencies.ts'
-import { trustOf } from './check-endpoint.ts'
+import { tlsVerificationMethod } from './check-endpoint.ts'
 import { type ConfiguredCluster, configuredClusters } from './configured.ts'
-import type { HostMatching } from './host-matching.ts'
+import type { HostNodeMatcher } from './host-matching.ts'
 
-export type GatherParts = {
+export type AuditSources = {
   readonly configuration: Configuration
   readonly clock: Clock
   readonly watches: readonly ClusterWatch[]
   readonly shells: readonly NodeShell[]
-  readonly matching: HostMatching
+  readonly matching: HostNodeMatcher
   readonly disarmed: readonly DisarmRow[]
   /** The alerting status, which is available only in a running watchdog. */
   readonly alerting?: AlertingStatus
-  readonly guestTracks?: (cluster: string) => ReadonlyMap<string, GuestTrack> | undefined
+  readonly guestTracks?: (cluster: string) => ReadonlyMap<string, GuestMonitorState> | undefined
 }
 
 /**
  * The time limit for querying all guest agents, each of which takes 3 s if it does not respond. VMs that were not
  * reached in time are reported as unknown.
  */
-const GUESTS_LIMIT_MS = 30_000
+const GUEST_AUDIT_TIMEOUT_MS = 30_000
 
 /** Collects the input of the audit without changing anything. Data that cannot be read is left out. */
-export async function gatherAudit(parts: GatherParts): Promise<AuditInput> {
+export async function collectAuditInput(parts: AuditSources): Promise<AuditInput> {
   const { configuration, clock, alerting } = parts
   const [path, ...clusters] = await Promise.all([
     gatherAlertDependencies(configuration, clock.now().wallMs, alerting),
-    ...configuredClusters(configuration).map((configured) => clusterOf(configured, parts)),
+    ...configuredClusters(configuration).map((configured) => collectClusterFacts(configured, parts)),
   ])
   return { path, clusters }
 }
 
-async function clusterOf(configured: ConfiguredCluster, parts: GatherParts): Promise<AuditedCluster> {
+async function collectClusterFacts(configured: ConfiguredCluster, parts: AuditSources): Promise<AuditedCluster> {
   const { settings, features } = configured
   const { cluster } = settings
   const watch = parts.watches.find((each) => each.cluster === cluster)
@@ -54,7 +54,7 @@ async function clusterOf(configured: ConfiguredCluster, parts: GatherParts): Pro
     cluster,
     endpoints: settings.endpoints.map((endpoint) => ({
       url: endpoint.url,
-      trust: trustOf(endpoint.tls ?? settings.tls),
+      trust: tlsVerificationMethod(endpoint.tls ?? settings.tls),
     })),
     features,
     disarmed: parts.disarmed.filter((row) => row.cluster === cluster),
@@ -62,9 +62,9 @@ async function clusterOf(configured: ConfiguredCluster, parts: GatherParts): Pro
   if (watch === undefined) return { ...base, nodes: [] }
   await watch.refresh(['status', 'votes', 'qdevice', 'ha', 'node'])
   const now = parts.clock.now()
-  const model = judgeCluster(watch.views(), now, settings.pollMs)
+  const model = buildClusterModel(watch.views(), now, settings.pollMs)
   const looks = { watch, model, nowS: now.wallMs / 1000, shell }
-  const vms = watch.vms?.(AbortSignal.timeout(GUESTS_LIMIT_MS))
+  const vms = watch.vms?.(AbortSignal.timeout(GUEST_AUDIT_TIMEOUT_MS))
   const [permissions, nodes, guestWatchdogs] = await Promise.all([
     watch.permissions(),
     Promise.all(model.nodes.map(({ name }) => nodeFacts(name, looks))),
@@ -72,15 +72,15 @@ async function clusterOf(configured: ConfiguredCluster, parts: GatherParts): Pro
   ])
   const had = permissions.ok ? permissions.value : undefined
   const hosts = hostsByNode(model.nodes, parts.matching.hostsOf(cluster))
-  const upsStages = stagesOf(
+  const upsStages = shutdownStagesOf(
     parts.configuration,
-    siteOf(model, (node) => hosts.get(node), had),
+    powerPlanClusterOf(model, (node) => hosts.get(node), had),
   )
   return { ...base, model, nodes, permissions: had, upsStages, guestWatchdogs }
 }
 
 /** Lists the nodes of this cluster that are shut down by the end of each stage of the power failure plan. */
-function stagesOf({ ups }: Configuration, { nodes, ha }: PowerSite): readonly UpsStage[] | undefined {
+function shutdownStagesOf({ ups }: Configuration, { nodes, ha }: PowerPlanCluster): readonly UpsStage[] | undefined {
   const stops: string[] = []
   return ups?.policy.stages.map(({ name, hosts }) => {
     stops.push(...nodes.flatMap(({ node, host }) => (host !== undefined && hosts.includes(host) ? [node] : [])))

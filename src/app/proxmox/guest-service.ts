@@ -1,10 +1,10 @@
 import type { Configuration } from '../../config/configuration.ts'
 import type { HoldTarget } from '../../core/actions/holds-rules.ts'
 import { DEFAULT_POLL_MS } from '../../core/cluster/freshness.ts'
-import { judgeCluster } from '../../core/cluster/model.ts'
+import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { siteHold } from '../../core/guests/recover.ts'
-import { mayBePatched } from '../../core/patching/inventory.ts'
+import { isPossiblyBeingPatched } from '../../core/patching/inventory.ts'
 import { icmp } from '../../drivers/probes/icmp.ts'
 import { GuestCommands } from '../../engine/guests/commands.ts'
 import { GuestMonitor } from '../../engine/guests/monitor.ts'
@@ -13,7 +13,7 @@ import type { ClusterWatch } from '../../ports/cluster.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
 import type { ClusterServiceParts } from './parts.ts'
 
-type Parts = Pick<
+type GuestServiceParts = Pick<
   ClusterServiceParts,
   'clock' | 'write' | 'feed' | 'state' | 'log' | 'gate' | 'patchRuns' | 'clients'
 > & {
@@ -21,29 +21,29 @@ type Parts = Pick<
   readonly hostOf: (cluster: string, node: string) => string | undefined
 }
 
-type Running = { readonly monitor: GuestMonitor; readonly stop: () => Promise<void> }
+type RunningMonitor = { readonly monitor: GuestMonitor; readonly stop: () => Promise<void> }
 
 /**
  * Monitors the VMs of each cluster for hangs and resets. On a reload, the observations of unchanged clusters are kept.
  */
 export class GuestService {
   readonly commands = new GuestCommands(() => this.#monitors())
-  readonly #parts: Parts
-  readonly #running = new Map<ClusterWatch, Running>()
+  readonly #parts: GuestServiceParts
+  readonly #runningMonitors = new Map<ClusterWatch, RunningMonitor>()
   readonly #probes: GuestProbes
 
-  constructor(parts: Parts) {
+  constructor(parts: GuestServiceParts) {
     this.#parts = parts
     this.#probes = new GuestProbes({ icmp, ownAddresses, state: parts.state, hosts: () => parts.configuration().hosts })
   }
 
   async use(watches: readonly ClusterWatch[]): Promise<void> {
-    for (const [watch, { stop }] of this.#running) {
+    for (const [watch, { stop }] of this.#runningMonitors) {
       if (watches.includes(watch)) continue
       await stop()
-      this.#running.delete(watch)
+      this.#runningMonitors.delete(watch)
     }
-    for (const watch of watches) if (!this.#running.has(watch)) this.#start(watch)
+    for (const watch of watches) if (!this.#runningMonitors.has(watch)) this.#start(watch)
     for (const { name, subject, raised } of Object.values(this.#parts.state().alerts)) {
       if (name !== 'ProxmoxGuestHung' || !raised?.holds || this.monitorOf(subject.split('/')[0] ?? '')) continue
       this.#parts.feed({
@@ -65,12 +65,12 @@ export class GuestService {
   }
 
   async stop(): Promise<void> {
-    await Promise.all([...this.#running.values()].map(({ stop }) => stop()))
-    await Promise.all([this.commands.testsEnded(), this.#probes.close()])
+    await Promise.all([...this.#runningMonitors.values()].map(({ stop }) => stop()))
+    await Promise.all([this.commands.waitForTests(), this.#probes.close()])
   }
 
   #monitors(): readonly GuestMonitor[] {
-    return [...this.#running.values()].map(({ monitor }) => monitor)
+    return [...this.#runningMonitors.values()].map(({ monitor }) => monitor)
   }
 
   #start(watch: ClusterWatch): void {
@@ -80,13 +80,13 @@ export class GuestService {
     const { signal } = stopping
     const vms = watch.vms?.(signal)
     if (vms === undefined) return
-    const model = () => judgeCluster(watch.views(), clock.now(), pollMs)
+    const model = () => buildClusterModel(watch.views(), clock.now(), pollMs)
     const targetOf = (guest: GuestModel): HoldTarget => ({
       node: guest.node,
       host: hostOf(cluster, guest.node),
       guestHost: hostOfGuest(configuration().hosts, guest, monitor.tracks.of(guest.id).record.run.answeredAt ?? [])
         ?.name,
-      patching: mayBePatched(patchRuns(), guest, model()),
+      patching: isPossiblyBeingPatched(patchRuns(), guest, model()),
     })
     const monitor: GuestMonitor = new GuestMonitor({
       ...this.#parts,
@@ -111,6 +111,6 @@ export class GuestService {
       stopping.abort()
       return ended
     }
-    this.#running.set(watch, { monitor, stop })
+    this.#runningMonitors.set(watch, { monitor, stop })
   }
 }

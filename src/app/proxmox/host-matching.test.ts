@@ -1,11 +1,11 @@
 import { expect, it, vi } from 'vitest'
-import { byNodeName } from '../../clients/ssh/node-shell.ts'
+import { withNodeNameLookup } from '../../clients/ssh/node-shell.ts'
 import { sharedNodeFindings } from '../../config/schema/hosts.ts'
-import { lab } from '../../core/cluster/testing/lab.ts'
+import { buildClusterViews } from '../../core/cluster/testing/lab.ts'
 import { ManualClock } from '../../engine/testing/manual-clock.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
 import type { WritableShell } from '../../ports/write-access.ts'
-import { HostMatching } from './host-matching.ts'
+import { HostNodeMatcher } from './host-matching.ts'
 
 const attic = { name: 'attic', address: 'attic.example', cluster: 'home', levels: [] }
 const site = {
@@ -16,27 +16,27 @@ const site = {
 it('hosts are matched by resolved address, which is kept while DNS is down and updated when it changes', async () => {
   const clock = new ManualClock()
   const answers = [['10.0.0.2'], [], ['10.0.0.9']]
-  const matching = new HostMatching(
+  const matching = new HostNodeMatcher(
     clock,
     () => site,
     async () => answers.shift() ?? [],
   )
   for (const expected of ['attic', 'attic', undefined]) {
     await matching.resolve()
-    expect(matching.hostOf('home', 'pve2', lab())).toBe(expected)
+    expect(matching.hostOf('home', 'pve2', buildClusterViews())).toBe(expected)
     await clock.pass(60_000)
   }
 })
 
 it('an SSH action for a node goes to its matched host, not to another host with the same name', () => {
-  const matching = new HostMatching(
+  const matching = new HostNodeMatcher(
     new ManualClock(),
     () => site,
     async () => [],
   )
   const look = vi.fn<NodeShell['look']>()
   const inner: WritableShell = { cluster: 'home', reaches: (name) => name === 'pve1', look, act: vi.fn() }
-  const shell = byNodeName(inner, (node) => matching.hostOf('home', node, lab()))
+  const shell = withNodeNameLookup(inner, (node) => matching.hostOf('home', node, buildClusterViews()))
   expect(['pve1', 'pve3'].map((node) => shell.reaches(node))).toEqual([false, true])
   void shell.look('pve3')
   expect(look).toHaveBeenCalledWith('pve1', undefined)

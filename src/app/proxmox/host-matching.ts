@@ -10,20 +10,20 @@ import type { Clock } from '../../ports/clock.ts'
 const RESOLVE_EVERY_MS = 60_000
 
 type Host = Pick<Configuration['hosts'][number], 'name' | 'address' | 'cluster' | 'node' | 'levels'>
-type Site = { readonly hosts: readonly Host[]; readonly proxmox: readonly { readonly cluster: string }[] }
+type HostsAndClusters = { readonly hosts: readonly Host[]; readonly proxmox: readonly { readonly cluster: string }[] }
 
 /** Matches configured hosts to Proxmox nodes, using the addresses that their DNS names resolve to. */
-export class HostMatching {
+export class HostNodeMatcher {
   readonly #clock: Pick<Clock, 'now'>
-  readonly #site: () => Site
+  readonly #getConfiguration: () => HostsAndClusters
   readonly #lookup: Lookup
-  readonly #resolved = new Map<string, readonly string[]>()
-  #last: { readonly site: Site; readonly at: At } | undefined
+  readonly #addressesByName = new Map<string, readonly string[]>()
+  #lastResolution: { readonly site: HostsAndClusters; readonly at: At } | undefined
   #resolving: Promise<void> | undefined
 
-  constructor(clock: Pick<Clock, 'now'>, site: () => Site, lookup = systemLookup) {
+  constructor(clock: Pick<Clock, 'now'>, site: () => HostsAndClusters, lookup = systemLookup) {
     this.#clock = clock
-    this.#site = site
+    this.#getConfiguration = site
     this.#lookup = lookup
   }
 
@@ -32,12 +32,12 @@ export class HostMatching {
    * background.
    */
   hostsOf(cluster: string): readonly ClusterHost[] {
-    return this.#withAddresses((host) => host.cluster === cluster)
+    return this.#hostsWithAddresses((host) => host.cluster === cluster)
   }
 
   /** Returns the hosts that can be power-cycled and belong to no cluster under `proxmox`. */
   outsiders(): readonly ClusterHost[] {
-    return this.#withAddresses((host) => host.levels.length > 0 && !this.#isWatched(host))
+    return this.#hostsWithAddresses((host) => host.levels.length > 0 && !this.#isInMonitoredCluster(host))
   }
 
   /**
@@ -58,11 +58,11 @@ export class HostMatching {
 
   /** Resolves the host names unless that was done recently. It never rejects. */
   resolve(): Promise<void> {
-    const [site, at] = [this.#site(), this.#clock.now()]
-    const isDue = this.#last?.site !== site || elapsedMs(this.#last.at, at) >= RESOLVE_EVERY_MS
+    const [site, at] = [this.#getConfiguration(), this.#clock.now()]
+    const isDue = this.#lastResolution?.site !== site || elapsedMs(this.#lastResolution.at, at) >= RESOLVE_EVERY_MS
     if (isDue && this.#resolving === undefined) {
-      this.#last = { site, at }
-      this.#resolving = this.#lookUp(site).finally(() => {
+      this.#lastResolution = { site, at }
+      this.#resolving = this.#resolveHostNames(site).finally(() => {
         this.#resolving = undefined
       })
     }
@@ -70,23 +70,28 @@ export class HostMatching {
   }
 
   /** Resolves one name at a time, because a lookup blocks one of Node's four threads while the DNS server is down. */
-  async #lookUp({ hosts }: Site): Promise<void> {
+  async #resolveHostNames({ hosts }: HostsAndClusters): Promise<void> {
     for (const host of hosts) {
       if (host.node !== undefined || isIP(host.address) !== 0) continue
-      if (host.levels.length === 0 && !this.#isWatched(host)) continue
+      if (host.levels.length === 0 && !this.#isInMonitoredCluster(host)) continue
       const addresses = await this.#lookup(host.address)
       // The DNS server may be a guest of the host that has just died, so a failed lookup keeps the previous result.
-      if (addresses.length > 0) this.#resolved.set(host.address, addresses)
+      if (addresses.length > 0) this.#addressesByName.set(host.address, addresses)
     }
   }
 
-  #isWatched(host: Host): boolean {
-    return this.#site().proxmox.some(({ cluster }) => cluster === host.cluster)
+  #isInMonitoredCluster(host: Host): boolean {
+    return this.#getConfiguration().proxmox.some(({ cluster }) => cluster === host.cluster)
   }
 
-  #withAddresses(isWanted: (host: Host) => boolean): readonly ClusterHost[] {
+  #hostsWithAddresses(isWanted: (host: Host) => boolean): readonly ClusterHost[] {
     void this.resolve()
-    const hosts = this.#site().hosts.filter(isWanted)
-    return hosts.map(({ name, address, node }) => ({ name, address, node, resolved: this.#resolved.get(address) }))
+    const hosts = this.#getConfiguration().hosts.filter(isWanted)
+    return hosts.map(({ name, address, node }) => ({
+      name,
+      address,
+      node,
+      resolved: this.#addressesByName.get(address),
+    }))
   }
 }

@@ -1,8 +1,8 @@
 import type { EventCode } from '../../core/codes.ts'
 import type { DisarmRow } from '../../core/state/features/disarm.ts'
-import { keyOf } from '../../core/state/features/disarm.ts'
+import { disarmKeyOf } from '../../core/state/features/disarm.ts'
 import type { Input, State } from '../../core/state/types.ts'
-import { DisarmService, journalDisarms } from '../../engine/node-watchdog/disarm-service.ts'
+import { createDisarmStore, DisarmService } from '../../engine/node-watchdog/disarm-service.ts'
 import type { Actions } from '../../ports/actions.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
@@ -21,7 +21,7 @@ export type NodeWatchdogServiceParts = {
   readonly actions: Actions
 }
 
-const CODES = {
+const DISARM_EVENT_CODES = {
   begun: 'node-watchdog-disarming',
   disarmed: 'node-watchdog-disarmed',
   armed: 'node-watchdog-armed',
@@ -37,12 +37,12 @@ export class NodeWatchdogService {
     this.#parts = parts
     this.disarms = new DisarmService({
       clock: parts.clock,
-      store: journalDisarms(parts),
+      store: createDisarmStore(parts),
       watches: parts.watches,
       shells: parts.shells,
       actions: parts.actions,
       state: parts.state,
-      report: (_row, sentence, kind) => parts.feed({ kind: 'noted', code: CODES[kind], sentence }),
+      report: (_row, sentence, kind) => parts.feed({ kind: 'noted', code: DISARM_EVENT_CODES[kind], sentence }),
       late: (row, sentence) => this.#reportLeftDisarmed(row, sentence),
     })
   }
@@ -51,7 +51,7 @@ export class NodeWatchdogService {
    * Starts the service on the leader and stops it on a follower, because only the leader may resume disarming a node's
    * watchdog.
    */
-  followRole(): void {
+  syncWithLeadership(): void {
     if (this.#parts.gate?.refusal() === undefined) this.disarms.start()
     else void this.disarms.stop()
   }
@@ -60,7 +60,7 @@ export class NodeWatchdogService {
     this.#parts.feed({
       kind: 'observed',
       name: 'WatchdogNodeLeftDisarmed',
-      subject: keyOf(row),
+      subject: disarmKeyOf(row),
       holds: sentence !== undefined,
       sentence: sentence ?? '',
     })

@@ -8,13 +8,13 @@ import type { ServiceJournal } from '../../ports/journal.ts'
 import type { JournalTails } from '../../ports/journal-tails.ts'
 import type { LeaderGate } from '../../ports/pair.ts'
 import type { PatchRuns } from '../../ports/patching.ts'
-import type { Clients } from './clients.ts'
+import type { ClusterClients } from './clients.ts'
 
 export type ClusterServiceParts = {
   readonly clock: Clock
   readonly configuration: Configuration
   readonly tails: JournalTails
-  readonly clients: Clients
+  readonly clients: ClusterClients
   /** The leadership check, which is undefined if this is the only instance. */
   readonly gate?: LeaderGate
   /** The store for small persistent records. */

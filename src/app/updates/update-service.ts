@@ -1,6 +1,6 @@
 import type { Configuration } from '../../config/configuration.ts'
 import type { Incident } from '../../core/alert-catalog/types.ts'
-import { matchedLabels, matches, parseMatcher } from '../../core/alerts/routing/matchers.ts'
+import { labelsForMatching, matches, parseMatcher } from '../../core/alerts/routing/matchers.ts'
 import { UpdateLoop, type UpdateLoopParts } from '../../engine/updates/update-loop.ts'
 import { localTimeZone, minuteOfWeek } from '../alerting/local-time.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
@@ -38,7 +38,9 @@ export function blockingAlerts(
 ): readonly string[] {
   const matchers = patterns.map(parseMatcher).flatMap((parsed) => (parsed.ok ? [parsed.matcher] : []))
   const names = firing
-    .filter((alert) => alert.muted?.by !== 'silence' && matchers.some((each) => matches(each, matchedLabels(alert))))
+    .filter(
+      (alert) => alert.muted?.by !== 'silence' && matchers.some((each) => matches(each, labelsForMatching(alert))),
+    )
     .map(({ labels }) => labels.alertname ?? 'an alert without a name')
   return [...new Set(names)]
 }

@@ -1,12 +1,12 @@
 import type { UpsConfiguration } from '../../config/ups.ts'
 import type { Permissions } from '../../core/audit/access/missing.ts'
-import { judgeCluster } from '../../core/cluster/model.ts'
+import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { Section } from '../../core/cluster/types.ts'
-import { liveOutage } from '../../core/queries/supply.ts'
-import type { PowerSite } from '../../core/state/features/ups-site.ts'
+import { activePowerOutage } from '../../core/queries/supply.ts'
+import type { PowerPlanCluster } from '../../core/state/features/ups-site.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
-import { siteOf } from '../../core/ups/site.ts'
+import { powerPlanClusterOf } from '../../core/ups/site.ts'
 import { rehearse } from '../../engine/ups/rehearsal.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
@@ -27,16 +27,16 @@ export type UpsServiceParts = {
  * The interval at which the cluster state is sent to the core. During a power failure, it is also polled at this
  * interval.
  */
-const SITE_EVERY_MS = 5_000
+const CLUSTER_REPORT_INTERVAL_MS = 5_000
 const NUT_TIMEOUT_MS = 5_000
 /**
  * The token's privileges are rechecked at this interval, so that missing ones are noticed long before a power failure.
  */
-const PERMISSIONS_EVERY_MS = 10 * 60_000
+const PERMISSIONS_REFRESH_MS = 10 * 60_000
 
 /** Whether each node has a Wake-on-LAN address, keyed by node name. */
-type Wakeable = Readonly<Record<string, boolean>>
-const EXPIRED_AT: At = { wallMs: 0, bootId: '', monoMs: 0 }
+type WakeOnLanByNode = Readonly<Record<string, boolean>>
+const EXPIRED_TIMESTAMP: At = { wallMs: 0, bootId: '', monoMs: 0 }
 
 /** Polls the configured UPSes, and supplies the state of the clusters to the power failure plan. */
 export class UpsService {
@@ -46,7 +46,7 @@ export class UpsService {
   #closing = new AbortController()
   #reportLoop: Promise<void> = Promise.resolve()
   readonly #permissions = new Map<string, { readonly at: At; readonly value: Permissions }>()
-  readonly #wakeable = new Map<string, { readonly at: At; readonly value: Wakeable }>()
+  readonly #wakeOnLanCache = new Map<string, { readonly at: At; readonly value: WakeOnLanByNode }>()
 
   constructor(parts: UpsServiceParts) {
     this.#parts = parts
@@ -107,7 +107,7 @@ export class UpsService {
    */
   #syncLogins(): void {
     const { state } = this.#parts
-    const outage = liveOutage(state())
+    const outage = activePowerOutage(state())
     for (const { host, units } of state().policy.ups?.hosts ?? []) {
       const isOff = outage?.hosts[host]?.step === 'off'
       for (const unit of units) {
@@ -120,11 +120,11 @@ export class UpsService {
   async #reportClustersLoop(signal: AbortSignal): Promise<void> {
     const { clock, state, watches } = this.#parts
     while (!signal.aborted) {
-      if (liveOutage(state()) !== undefined) {
-        await Promise.all(watches().map((watch) => watch.refresh(sectionsInOutage(state(), watch.cluster))))
+      if (activePowerOutage(state()) !== undefined) {
+        await Promise.all(watches().map((watch) => watch.refresh(sectionsToPollInOutage(state(), watch.cluster))))
       }
-      for (const watch of watches()) await this.#report(watch, signal)
-      await clock.sleep(SITE_EVERY_MS, signal)
+      for (const watch of watches()) await this.#reportCluster(watch, signal)
+      await clock.sleep(CLUSTER_REPORT_INTERVAL_MS, signal)
     }
   }
 
@@ -132,22 +132,22 @@ export class UpsService {
   async #refresh(watch: ClusterWatch): Promise<void> {
     const { signal } = this.#closing
     this.#permissions.delete(watch.cluster)
-    const wakeable = this.#wakeable.get(watch.cluster)
-    if (wakeable !== undefined) this.#wakeable.set(watch.cluster, { ...wakeable, at: EXPIRED_AT })
+    const wakeable = this.#wakeOnLanCache.get(watch.cluster)
+    if (wakeable !== undefined) this.#wakeOnLanCache.set(watch.cluster, { ...wakeable, at: EXPIRED_TIMESTAMP })
     await watch.refresh(['status', 'votes', 'ha', 'resources', 'guests'])
-    await this.#report(watch, signal)
+    await this.#reportCluster(watch, signal)
   }
 
   /** Sends the current state of the cluster to the core. */
-  async #report(watch: ClusterWatch, signal: AbortSignal): Promise<void> {
+  async #reportCluster(watch: ClusterWatch, signal: AbortSignal): Promise<void> {
     const { clock, feed, hostOf } = this.#parts
     // Until the first response arrives, the core keeps the state that it already has.
     if (Object.keys(watch.views().views).length === 0) return
     const permissions = await this.#permissionsOf(watch, signal)
     if (signal.aborted) return
-    const model = judgeCluster(watch.views(), clock.now(), watch.pollMs)
-    const site = siteOf(model, (node) => hostOf(watch.cluster, node), permissions)
-    const wakeable = await this.#wakeableOf(watch, site, signal)
+    const model = buildClusterModel(watch.views(), clock.now(), watch.pollMs)
+    const site = powerPlanClusterOf(model, (node) => hostOf(watch.cluster, node), permissions)
+    const wakeable = await this.#wakeOnLanSupportOf(watch, site, signal)
     if (signal.aborted) return
     const nodes = site.nodes.map((node) => {
       const isWakeable = wakeable[node.node]
@@ -160,11 +160,15 @@ export class UpsService {
    * Returns which nodes have a Wake-on-LAN address in Proxmox. The result is cached and is not refreshed during a power
    * failure.
    */
-  async #wakeableOf(watch: ClusterWatch, { nodes }: PowerSite, signal: AbortSignal): Promise<Wakeable> {
+  async #wakeOnLanSupportOf(
+    watch: ClusterWatch,
+    { nodes }: PowerPlanCluster,
+    signal: AbortSignal,
+  ): Promise<WakeOnLanByNode> {
     const { clock, state } = this.#parts
-    const known = this.#wakeable.get(watch.cluster)
-    const isFresh = known !== undefined && elapsedMs(known.at, clock.now()) < PERMISSIONS_EVERY_MS
-    if (isFresh || liveOutage(state()) !== undefined) return known?.value ?? {}
+    const known = this.#wakeOnLanCache.get(watch.cluster)
+    const isFresh = known !== undefined && elapsedMs(known.at, clock.now()) < PERMISSIONS_REFRESH_MS
+    if (isFresh || activePowerOutage(state()) !== undefined) return known?.value ?? {}
     const value: Record<string, boolean> = { ...known?.value }
     await Promise.all(
       nodes.map(async ({ node, online }) => {
@@ -172,7 +176,7 @@ export class UpsService {
         if (asked?.ok === true) value[node] = asked.value !== undefined
       }),
     )
-    if (!signal.aborted) this.#wakeable.set(watch.cluster, { at: clock.now(), value })
+    if (!signal.aborted) this.#wakeOnLanCache.set(watch.cluster, { at: clock.now(), value })
     return value
   }
 
@@ -180,8 +184,8 @@ export class UpsService {
   async #permissionsOf(watch: ClusterWatch, signal: AbortSignal): Promise<Permissions | undefined> {
     const { clock, state } = this.#parts
     const known = this.#permissions.get(watch.cluster)
-    const isFresh = known !== undefined && elapsedMs(known.at, clock.now()) < PERMISSIONS_EVERY_MS
-    if (isFresh || liveOutage(state()) !== undefined) return known?.value
+    const isFresh = known !== undefined && elapsedMs(known.at, clock.now()) < PERMISSIONS_REFRESH_MS
+    if (isFresh || activePowerOutage(state()) !== undefined) return known?.value
     const asked = await watch.permissions(signal)
     if (!asked.ok) return known?.value
     this.#permissions.set(watch.cluster, { at: clock.now(), value: asked.value })
@@ -194,9 +198,9 @@ export class UpsService {
  * or it would treat the flag as its own and clear it later. Ceph is skipped once the plan has shut a node down,
  * because it may then respond slowly.
  */
-function sectionsInOutage(state: State, cluster: string): readonly Section[] {
+function sectionsToPollInOutage(state: State, cluster: string): readonly Section[] {
   const site = state.powerSites[cluster]
-  const hosts = Object.values(liveOutage(state)?.hosts ?? {})
+  const hosts = Object.values(activePowerOutage(state)?.hosts ?? {})
   const readsCeph = site?.ceph === true && site.trusted && hosts.every(({ shutdownAt }) => shutdownAt === undefined)
   return readsCeph ? ['resources', 'ha', 'ceph'] : ['resources', 'ha']
 }

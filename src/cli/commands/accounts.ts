@@ -3,7 +3,7 @@ import type { Role } from '../../ports/access.ts'
 import type { AccountKind } from '../../ports/account-store.ts'
 import type { Cli } from '../cli.ts'
 
-const actions = () => import('../accounts.ts')
+const loadAccountActions = () => import('../accounts.ts')
 
 const roleOption = (byDefault: Role) =>
   new Option('--role <role>', 'a viewer may read; an operator may also act')
@@ -17,13 +17,15 @@ export function usersCommand(cli: Cli): Command {
     .description('add a user; the password is asked for, or read from standard input')
     .argument('<name>')
     .addOption(roleOption('operator'))
-    .action(async (name: string, { role }: { role: Role }) => cli.end(await (await actions()).addUser(cli, name, role)))
+    .action(async (name: string, { role }: { role: Role }) =>
+      cli.end(await (await loadAccountActions()).addUser(cli, name, role)),
+    )
   users
     .command('password')
     .description('set a new password, and log the user out everywhere')
     .argument('<name>')
-    .action(async (name: string) => cli.end(await (await actions()).setPassword(cli, name)))
-  return withRemoveAndList(users, cli, 'user')
+    .action(async (name: string) => cli.end(await (await loadAccountActions()).setPassword(cli, name)))
+  return addRemoveAndListCommands(users, cli, 'user')
 }
 
 export function tokensCommand(cli: Cli): Command {
@@ -35,21 +37,23 @@ export function tokensCommand(cli: Cli): Command {
     .addOption(roleOption('viewer'))
     .option('--expires <duration>', 'how long it is valid, such as 90d; by default until it is removed')
     .action(async (name: string, { role, expires }: { role: Role; expires?: string }) =>
-      cli.end(await (await actions()).addToken(cli, name, role, expires)),
+      cli.end(await (await loadAccountActions()).addToken(cli, name, role, expires)),
     )
-  return withRemoveAndList(tokens, cli, 'token')
+  return addRemoveAndListCommands(tokens, cli, 'token')
 }
 
-function withRemoveAndList(group: Command, cli: Cli, kind: AccountKind): Command {
+function addRemoveAndListCommands(group: Command, cli: Cli, kind: AccountKind): Command {
   group
     .command('remove')
     .description(`remove a ${kind}, with immediate effect`)
     .argument('<name>')
-    .action(async (name: string) => cli.end(await (await actions()).remove(cli, kind, name)))
+    .action(async (name: string) => cli.end(await (await loadAccountActions()).removeAccountByName(cli, kind, name)))
   group
     .command('list')
     .description(`list the ${kind}s and their roles`)
     .option('--json', 'print JSON')
-    .action(async ({ json = false }: { json?: boolean }) => cli.end(await (await actions()).list(cli, kind, json)))
+    .action(async ({ json = false }: { json?: boolean }) =>
+      cli.end(await (await loadAccountActions()).printAccounts(cli, kind, json)),
+    )
   return group
 }

@@ -27,27 +27,27 @@ export function alertmanagerCommand(cli: Cli): Command {
       'after',
       '\nExamples:\n  proxmox-watchdog alertmanager check /etc/prometheus/alertmanager.yml --probe\n  proxmox-watchdog alertmanager check alertmanager.yml --relay-a http://10.0.0.7:8000 --relay-b http://192.0.2.9:8000',
     )
-    .action(async (file: string, options: Options) => cli.end(await check(cli, file, options)))
+    .action(async (file: string, options: Options) => cli.end(await runAlertmanagerCheck(cli, file, options)))
   return alertmanager
 }
 
-async function check(cli: Cli, file: string, options: Options): Promise<Exit> {
+async function runAlertmanagerCheck(cli: Cli, file: string, options: Options): Promise<Exit> {
   const relays = [options.relayA, options.relayB].filter((relay) => relay !== undefined)
   const wrong = relays.find((relay) => !/^https?:\/\//i.test(relay) || !URL.canParse(relay))
   if (wrong !== undefined) {
     return fail(cli, { exit: 'usage', sentence: 'The address of a relay must begin with http:// or https://.' })
   }
-  const read = await readSource(file)
+  const read = await readAlertmanagerFile(file)
   if (!read.ok) return fail(cli, { exit: 'configuration', sentence: read.sentence })
   const { source } = read
-  const { checkAlertmanager, locateFindings: placed } = await import('../../clients/alertmanager/check.ts')
-  const { receiverText } = await import('../../clients/alertmanager/receiver-text.ts')
+  const { checkAlertmanager, locateFindings } = await import('../../clients/alertmanager/check.ts')
+  const { relayReceiverSnippet } = await import('../../clients/alertmanager/receiver-text.ts')
   const report = checkAlertmanager(source, { deadMan: options.deadMan, relays })
-  const probed = options.probe === true ? await probe(report.model.webhooks) : []
-  const findings = placed([...report.findings, ...probed], source)
+  const probed = options.probe === true ? await runWebhookProbes(report.model.webhooks) : []
+  const findings = locateFindings([...report.findings, ...probed], source)
   // Print the sample receiver only if it is needed. A file without findings already sends its alerts to both relays.
   const wanted = relays.length > 0 || findings.length > 0 || options.json === true
-  const receiver = wanted ? receiverText({ a: options.relayA, b: options.relayB }, options.deadMan) : undefined
+  const receiver = wanted ? relayReceiverSnippet({ a: options.relayA, b: options.relayB }, options.deadMan) : undefined
   const { renderCheck, checkAsJson } = await import('../render/alertmanager.ts')
   const shown = { file: source.file, findings, deadMan: report.deadMan, critical: report.critical, receiver }
   if (options.json === true) cli.terminal.out(JSON.stringify(checkAsJson(shown), null, 2))
@@ -58,20 +58,22 @@ async function check(cli: Cli, file: string, options: Options): Promise<Exit> {
   return findings.some(({ severity }) => severity === 'error') ? 'no' : 'ok'
 }
 
-async function probe(webhooks: Parameters<typeof import('../../clients/alertmanager/probe.ts').probeWebhooks>[0]) {
+async function runWebhookProbes(
+  webhooks: Parameters<typeof import('../../clients/alertmanager/probe.ts').probeWebhooks>[0],
+) {
   const { probeWebhooks } = await import('../../clients/alertmanager/probe.ts')
-  const { interruptSignal: interruption } = await import('../interruption.ts')
-  return probeWebhooks(webhooks, interruption())
+  const { interruptSignal } = await import('../interruption.ts')
+  return probeWebhooks(webhooks, interruptSignal())
 }
 
-async function readSource(file: string) {
+async function readAlertmanagerFile(file: string) {
   const { readFileSync } = await import('node:fs')
-  const { readAlertmanager, textOfBytes } = await import('../read-alertmanager.ts')
+  const { readAlertmanager, decodeYamlBytes } = await import('../read-alertmanager.ts')
   const { describeEncodingError } = await import('../../config/saved-text.ts')
   const name = file === '-' ? 'standard input' : file
   try {
     const bytes = readFileSync(file === '-' ? 0 : file)
-    const text = textOfBytes(bytes)
+    const text = decodeYamlBytes(bytes)
     if (text !== undefined) return readAlertmanager(text, name)
     const why = describeEncodingError(bytes) ?? 'it is not valid UTF-8'
     return { ok: false, sentence: `${name} cannot be read, and Alertmanager will reject it too: ${why}.` } as const

@@ -7,7 +7,7 @@ const parseId = (text: string): number => {
   throw new InvalidArgumentError('A number from the ID column is expected.')
 }
 const collectIds = (text: string, before: readonly number[] = []): readonly number[] => [...before, parseId(text)]
-const CHANNEL = 'only for this channel'
+const CHANNEL_OPTION_HELP = 'only for this channel'
 
 const EXAMPLES = `
 Examples:
@@ -56,8 +56,8 @@ function addAckAndSilenceCommands(cli: Cli, alerts: Command): void {
     .argument('<id>', 'the ID of the alert', parseId)
     .option('--comment <text>', 'a note shown with the alert')
     .action(async (id: number, options) => {
-      const { acknowledge } = await import('../alerts.ts')
-      cli.end(await acknowledge(cli, id, options))
+      const { acknowledgeAlert } = await import('../alerts.ts')
+      cli.end(await acknowledgeAlert(cli, id, options))
     })
   alerts
     .command('silence')
@@ -66,8 +66,8 @@ function addAckAndSilenceCommands(cli: Cli, alerts: Command): void {
     .requiredOption('--for <duration>', 'how long the silence lasts, such as 2h')
     .option('--comment <text>', 'the reason for the silence')
     .action(async (matchers: string[], options) => {
-      const { silence } = await import('../alerts.ts')
-      cli.end(await silence(cli, matchers, options))
+      const { createSilence } = await import('../alerts.ts')
+      cli.end(await createSilence(cli, matchers, options))
     })
   alerts
     .command('silences')
@@ -82,8 +82,8 @@ function addAckAndSilenceCommands(cli: Cli, alerts: Command): void {
     .description('end a silence now; alerts that are still firing are sent')
     .argument('<id>', 'the ID of the silence', parseId)
     .action(async (id: number) => {
-      const { unsilence } = await import('../alerts.ts')
-      cli.end(await unsilence(cli, id))
+      const { removeSilence } = await import('../alerts.ts')
+      cli.end(await removeSilence(cli, id))
     })
 }
 
@@ -91,7 +91,7 @@ function addDeadLetterCommands(cli: Cli, alerts: Command): void {
   alerts
     .command('dead')
     .description('list dead letters: messages that were rejected permanently or expired undelivered')
-    .option('--channel <name>', CHANNEL)
+    .option('--channel <name>', CHANNEL_OPTION_HELP)
     .option('--limit <count>', 'at most this many, newest first', numberArgument(1, 1000), 100)
     .option('--json', 'print JSON')
     .action(async (options) => {
@@ -105,8 +105,8 @@ function addDeadLetterCommands(cli: Cli, alerts: Command): void {
     .option('--channel <name>', 'all dead letters of this channel')
     .option('--all', 'all dead letters')
     .action(async (ids: readonly number[], options) => {
-      const { replay } = await import('../alerts.ts')
-      cli.end(await replay(cli, ids, options))
+      const { replayDeadLetters } = await import('../alerts.ts')
+      cli.end(await replayDeadLetters(cli, ids, options))
     })
 }
 
@@ -126,7 +126,7 @@ function addTestCommands(cli: Cli, alerts: Command): void {
     .option('--channel <name>', 'test only this channel')
     .option('--json', 'print JSON')
     .action(async (options) => {
-      const { drill } = await import('../alerts.ts')
-      cli.end(await drill(cli, options))
+      const { runAlertDrill } = await import('../alerts.ts')
+      cli.end(await runAlertDrill(cli, options))
     })
 }

@@ -22,15 +22,15 @@ export function auditCommand(cli: Cli): Command {
     .option('--json', 'print JSON')
     .option('--offline', 'do not contact a running watchdog; audit directly from the configuration')
     .addHelpText('after', EPILOGUE)
-    .action(async (options: Options) => cli.end(await audit(cli, options)))
+    .action(async (options: Options) => cli.end(await runAudit(cli, options)))
 }
 
-async function audit(cli: Cli, options: Options): Promise<Exit> {
-  const audited = await findingsOf(cli, options.offline === true)
+async function runAudit(cli: Cli, options: Options): Promise<Exit> {
+  const audited = await fetchAuditFindings(cli, options.offline === true)
   if (!audited.ok) return fail(cli, audited)
   const { findings } = audited
-  const { worst } = await import('../../core/audit/audit.ts')
-  const severity = worst(findings)
+  const { worstSeverity } = await import('../../core/audit/audit.ts')
+  const severity = worstSeverity(findings)
   if (options.json === true) {
     cli.terminal.out(JSON.stringify({ worst: severity ?? null, findings }, null, 2))
   } else {
@@ -43,7 +43,7 @@ async function audit(cli: Cli, options: Options): Promise<Exit> {
   return severity === 'warning' ? 'no' : 'ok'
 }
 
-async function findingsOf(cli: Cli, offline: boolean): Promise<AuditResult> {
+async function fetchAuditFindings(cli: Cli, offline: boolean): Promise<AuditResult> {
   if (offline) return auditFromConfiguration(cli)
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)

@@ -14,10 +14,10 @@ export function clusterCommand(cli: Cli): Command {
     .option('-w, --watch', 'refresh every second, until Ctrl-C')
     .option('--json', 'print JSON; with --watch one line per refresh')
     .addHelpText('after', '\nExamples:\n  proxmox-watchdog cluster\n  proxmox-watchdog cluster home --watch')
-    .action(async (name: string | undefined, options: Options) => cli.end(await cluster(cli, name, options)))
+    .action(async (name: string | undefined, options: Options) => cli.end(await showClusters(cli, name, options)))
 }
 
-async function cluster(cli: Cli, name: string | undefined, options: Options): Promise<Exit> {
+async function showClusters(cli: Cli, name: string | undefined, options: Options): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
@@ -33,9 +33,9 @@ async function cluster(cli: Cli, name: string | undefined, options: Options): Pr
   return 'ok'
 }
 
-type Draw = (clusters: Clusters, canvas: Canvas) => string
+type ClusterRenderer = (clusters: Clusters, canvas: Canvas) => string
 
-async function loadRenderer({ json }: Options): Promise<Draw> {
+async function loadRenderer({ json }: Options): Promise<ClusterRenderer> {
   if (json === true) return (value) => JSON.stringify(value, null, 2)
   const { renderCluster } = await import('../render/cluster.ts')
   const { sanitizeLine } = await import('../text/paint.ts')

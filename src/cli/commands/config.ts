@@ -12,14 +12,14 @@ export function configCommand(cli: Cli): Command {
     .argument('[file]', 'default: --config, or the file that the watchdog would use')
     .option('--strict', 'treat risks and warnings as errors')
     .option('--devices', 'ask the power devices for the names, states and faults of their outlets; nothing is switched')
-    .action(async (file: string | undefined, options: CheckOptions) => cli.end(await check(cli, file, options)))
+    .action(async (file: string | undefined, options: CheckOptions) => cli.end(await checkConfig(cli, file, options)))
   config
     .command('show')
     .description(
       'print the effective configuration, including the environment and defaults; secret values are not shown',
     )
     .argument('[file]')
-    .action(async (file: string | undefined) => cli.end(await show(cli, file)))
+    .action(async (file: string | undefined) => cli.end(await showConfig(cli, file)))
   config
     .command('schema')
     .description('print the JSON Schema of the configuration file, for editors')
@@ -31,19 +31,19 @@ export function configCommand(cli: Cli): Command {
   config
     .command('reload')
     .description('make the running watchdog reload its configuration, as SIGHUP does')
-    .action(async () => cli.end(await reload(cli)))
+    .action(async () => cli.end(await reloadConfig(cli)))
   return config
 }
 
-async function load(cli: Cli, file: string | undefined) {
+async function loadConfigFile(cli: Cli, file: string | undefined) {
   const { loadConfiguration } = await import('../../app/configuration/load.ts')
   const named = file ?? cli.globals().config
   return loadConfiguration({ env: cli.env, file: named })
 }
 
-async function check(cli: Cli, file: string | undefined, options: CheckOptions): Promise<Exit> {
+async function checkConfig(cli: Cli, file: string | undefined, options: CheckOptions): Promise<Exit> {
   const { terminal } = cli
-  const loaded = await load(cli, file)
+  const loaded = await loadConfigFile(cli, file)
   if (!loaded.ok) {
     const { formatProblems } = await import('../../config/problem.ts')
     return fail(cli, { exit: 'configuration', sentence: formatProblems(loaded.problems) })
@@ -72,8 +72,8 @@ function pluralize(count: number, what: string): string {
   return `${count} ${what}${count === 1 ? '' : 's'}`
 }
 
-async function show(cli: Cli, file: string | undefined): Promise<Exit> {
-  const loaded = await load(cli, file)
+async function showConfig(cli: Cli, file: string | undefined): Promise<Exit> {
+  const loaded = await loadConfigFile(cli, file)
   if (!loaded.ok) {
     const { formatProblems } = await import('../../config/problem.ts')
     return fail(cli, { exit: 'configuration', sentence: formatProblems(loaded.problems) })
@@ -83,7 +83,7 @@ async function show(cli: Cli, file: string | undefined): Promise<Exit> {
   return 'ok'
 }
 
-async function reload(cli: Cli): Promise<Exit> {
+async function reloadConfig(cli: Cli): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)

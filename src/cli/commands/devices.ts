@@ -10,11 +10,11 @@ export function devicesCommand(cli: Cli): Command {
     .description('trust a replacement device in place of the one seen before')
     .argument('<device>')
     .option('-y, --yes', 'do not ask for confirmation')
-    .action(async (device: string, options: { yes?: boolean }) => cli.end(await accept(cli, device, options)))
+    .action(async (device: string, options: { yes?: boolean }) => cli.end(await acceptDevice(cli, device, options)))
   return devices
 }
 
-async function accept(cli: Cli, device: string, options: { readonly yes?: boolean }): Promise<Exit> {
+async function acceptDevice(cli: Cli, device: string, options: { readonly yes?: boolean }): Promise<Exit> {
   const { confirm } = await import('../confirm.ts')
   const agreed = await confirm(
     cli,

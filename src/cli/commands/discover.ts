@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import { collect, durationOf, numberArgument } from '../arguments.ts'
+import { collectRepeatedOption, durationOf, numberArgument } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { DeviceOptions } from '../discover-device.ts'
 import type { Exit } from '../exit-codes.ts'
@@ -7,14 +7,18 @@ import type { Exit } from '../exit-codes.ts'
 type Options = DeviceOptions & { readonly wait: string; readonly json?: boolean }
 
 /** Adds the options that `discover` and `init` need to connect to a device that is not configured yet. */
-export function deviceOptions(command: Command): Command {
+export function addDeviceOptions(command: Command): Command {
   const port = numberArgument(1, 65_535)
   return command
     .option('--driver <name>', 'the kind of device, such as shelly or tasmota; for an address, kasa by default')
     .option('--username <name>', 'the login; for Kasa the TP-Link account (or KASA_USERNAME)')
     .option('--port <port>', 'TCP port, if it is not the default', port)
     .option('--legacy-port <port>', 'TCP port of the legacy Kasa protocol', port)
-    .option('--set <key=value>', 'any other setting of the driver, such as timeout=10s; may be repeated', collect)
+    .option(
+      '--set <key=value>',
+      'any other setting of the driver, such as timeout=10s; may be repeated',
+      collectRepeatedOption,
+    )
     .addHelpText(
       'after',
       '\nA password or token is never an argument. It is prompted for, or taken from a variable such as KASA_PASSWORD.',
@@ -31,7 +35,7 @@ export function discoverCommand(cli: Cli): Command {
       'after',
       '\nExamples:\n  proxmox-watchdog discover\n  proxmox-watchdog discover 192.168.1.205\n  proxmox-watchdog discover 192.168.1.206 --driver shelly',
     )
-  return deviceOptions(discover).action(async (address: string | undefined, options: Options) =>
+  return addDeviceOptions(discover).action(async (address: string | undefined, options: Options) =>
     cli.end(await (address === undefined ? searchNetwork(cli, options) : showDevice(cli, address, options))),
   )
 }
@@ -49,7 +53,7 @@ async function showDevice(cli: Cli, address: string, options: Options): Promise<
   const { sanitizeLine } = await import('../text/paint.ts')
   const { canvasOf } = await import('../text/canvas.ts')
   const { stateStyle } = await import('../render/power.ts')
-  const { watts } = await import('../../api/words/power.ts')
+  const { formatWatts } = await import('../../api/words/power.ts')
   const { identity, setup } = found
   terminal.out(
     sanitizeLine(
@@ -68,7 +72,7 @@ async function showDevice(cli: Cli, address: string, options: Options): Promise<
     ...(setup.label === undefined ? [] : [setup.label(outlet)]),
     alias ?? '',
     { text: state, style: stateStyle(state) },
-    watts(drawn),
+    formatWatts(drawn),
   ])
   terminal.out(table(columns, rows, canvasOf(terminal)).join('\n'))
   const driver = options.driver === undefined ? '' : ` --driver ${options.driver}`

@@ -33,24 +33,24 @@ export function eventsCommand(cli: Cli): Command {
       'after',
       '\nExamples:\n  proxmox-watchdog events --host pve2 --since 2h\n  proxmox-watchdog events --follow',
     )
-    .action(async (options: Options) => cli.end(await events(cli, options)))
+    .action(async (options: Options) => cli.end(await showEvents(cli, options)))
 }
 
-async function events(cli: Cli, options: Options): Promise<Exit> {
-  const since = await sinceOf(options.since)
+async function showEvents(cli: Cli, options: Options): Promise<Exit> {
+  const since = await parseSinceOption(options.since)
   if (!since.ok) return fail(cli, since)
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
   const show = await loadEventPrinter(cli, options)
   const { code, limit } = options
-  const { canonicalName: spelled } = await import('../names.ts')
-  const host = await spelled(found.client, 'host', options.host)
+  const { canonicalName } = await import('../names.ts')
+  const host = await canonicalName(found.client, 'host', options.host)
   const reply = await found.client.call('events', { query: { host, code, limit, since: since.at } })
   if (!reply.ok) return fail(cli, reply)
   for (const event of reply.value.events) show(event)
   return options.follow === true
-    ? follow(cli, found.client, { ...options, host }, reply.value.events.at(-1)?.id, show)
+    ? followEvents(cli, found.client, { ...options, host }, reply.value.events.at(-1)?.id, show)
     : 'ok'
 }
 
@@ -65,7 +65,7 @@ async function loadEventPrinter(cli: Cli, options: Options): Promise<(event: Eve
 /**
  * Prints new events until interrupted. It keeps reconnecting, and catches up on the events it missed during a restart.
  */
-async function follow(
+async function followEvents(
   cli: Cli,
   client: Client,
   { host, code }: Options,
@@ -73,9 +73,9 @@ async function follow(
   show: (event: Event) => void,
 ): Promise<Exit> {
   const { readEvents } = await import('../event-reader.ts')
-  const { interruptSignal: interruption, pause } = await import('../interruption.ts')
-  const stop = interruption()
-  let after = last ?? (await newestId(client))
+  const { interruptSignal, pause } = await import('../interruption.ts')
+  const stop = interruptSignal()
+  let after = last ?? (await newestEventId(client))
   let warned = false
   const handlers = {
     opened: () => {
@@ -97,16 +97,16 @@ async function follow(
 }
 
 /** Returns the ID of the newest event. `--follow` starts from this ID if the filter has not matched any event yet. */
-async function newestId(client: Client): Promise<number | undefined> {
+async function newestEventId(client: Client): Promise<number | undefined> {
   const reply = await client.call('events', { query: { limit: 1 } })
   return reply.ok ? (reply.value.events[0]?.id ?? 0) : undefined
 }
 
-async function sinceOf(text: string | undefined) {
+async function parseSinceOption(text: string | undefined) {
   if (text === undefined) return { ok: true as const, at: undefined }
-  const { MOMENT_EXPECTED, parseMoment } = await import('../../core/history/moment.ts')
+  const { INVALID_TIME_HINT, parseMoment } = await import('../../core/history/moment.ts')
   const { localCalendar } = await import('../arguments.ts')
   const moment = parseMoment(text, Date.now(), localCalendar)
   if (moment !== undefined) return { ok: true as const, at: new Date(moment.wallMs).toISOString() }
-  return { ok: false as const, exit: 'usage' as const, sentence: `--since ${text}: ${MOMENT_EXPECTED}.` }
+  return { ok: false as const, exit: 'usage' as const, sentence: `--since ${text}: ${INVALID_TIME_HINT}.` }
 }

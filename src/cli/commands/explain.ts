@@ -10,15 +10,15 @@ export function explainCommand(cli: Cli): Command {
     .argument('<host>')
     .option('--all', 'list every guard, including those that are not blocking')
     .option('--json', 'print JSON')
-    .action(async (host: string, options: Options) => cli.end(await explain(cli, host, options)))
+    .action(async (host: string, options: Options) => cli.end(await explainHost(cli, host, options)))
 }
 
-async function explain(cli: Cli, host: string, options: Options): Promise<Exit> {
+async function explainHost(cli: Cli, host: string, options: Options): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  const { canonicalName: spelled } = await import('../names.ts')
-  const reply = await found.client.call('host', { host: await spelled(found.client, 'host', host) })
+  const { canonicalName } = await import('../names.ts')
+  const reply = await found.client.call('host', { host: await canonicalName(found.client, 'host', host) })
   if (!reply.ok) return fail(cli, reply)
   const { terminal } = cli
   if (options.json === true) {

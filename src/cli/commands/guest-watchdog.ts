@@ -1,11 +1,11 @@
 import { Command, Option } from 'commander'
 import { GUEST_SYSTEMS, WATCHDOG_ACTIONS } from '../../core/state/features/guests.ts'
 import type { Cli } from '../cli.ts'
-import type { GuestWatchdogVerb } from '../guest-watchdog.ts'
+import type { GuestWatchdogSubcommand } from '../guest-watchdog.ts'
 
 export function guestWatchdogCommand(cli: Cli): Command {
   const command = new Command('watchdog').description('manage the watchdog device that resets a VM when it hangs')
-  const add = (verb: GuestWatchdogVerb, description: string) =>
+  const add = (verb: GuestWatchdogSubcommand, description: string) =>
     command
       .command(verb)
       .description(description)

@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import type { Guest, Guests, GuestsBrief } from '../../api/cluster.ts'
+import type { Guest, GuestCountSummary, Guests } from '../../api/cluster.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client, CliFailure, Reply } from '../client.ts'
 import type { Exit } from '../exit-codes.ts'
@@ -28,27 +28,27 @@ export function guestsCommand(cli: Cli): Command {
       '\nExamples:\n  proxmox-watchdog guests --down\n  proxmox-watchdog guests --node pve2 --tag prod',
     )
     .addCommand(guestWatchdogCommand(cli))
-    .action(async (options: Options) => cli.end(await guests(cli, options)))
+    .action(async (options: Options) => cli.end(await listGuests(cli, options)))
 }
 
-async function guests(cli: Cli, options: Options): Promise<Exit> {
+async function listGuests(cli: Cli, options: Options): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
   const reply = await fetchGuests(found.client, options.cluster)
   if (!reply.ok) return fail(cli, reply)
-  const { canonicalName: spelled } = await import('../names.ts')
-  const node = await spelled(found.client, 'node', options.node)
+  const { canonicalName } = await import('../names.ts')
+  const node = await canonicalName(found.client, 'node', options.node)
   const wanted = { ...options, node }
   const shown = reply.value.map((each) => ({
     ...each,
     guests: each.guests.filter((guest) => matchesFilters(guest, wanted)),
   }))
-  await show(cli, shown, options)
+  await printGuests(cli, shown, options)
   return 'ok'
 }
 
-type GuestsWithSummary = Guests & { readonly brief: GuestsBrief }
+type GuestsWithSummary = Guests & { readonly brief: GuestCountSummary }
 
 async function fetchGuests(client: Client, only: string | undefined): Promise<Reply<readonly GuestsWithSummary[]>> {
   const known = await client.call('clusters')
@@ -80,7 +80,7 @@ function matchesFilters(guest: Guest, { all, node, tag, down, json }: Options): 
   )
 }
 
-async function show({ terminal }: Cli, found: readonly GuestsWithSummary[], options: Options): Promise<void> {
+async function printGuests({ terminal }: Cli, found: readonly GuestsWithSummary[], options: Options): Promise<void> {
   const { json, node, tag, down } = options
   const bare = found.map(({ brief: _, ...each }) => each)
   if (json === true) {

@@ -7,12 +7,12 @@ export function healthCommand(cli: Cli): Command {
     .description('check whether the watchdog itself is healthy; exits with 0 only if it is')
     .option('--json', 'print JSON')
     .option('--answers', 'exit with 0 as long as the watchdog responds, since a restart would not fix other problems')
-    .action(async (options: Options) => cli.end(await health(cli, options)))
+    .action(async (options: Options) => cli.end(await showHealth(cli, options)))
 }
 
 type Options = { readonly json?: boolean; readonly answers?: boolean }
 
-async function health(cli: Cli, options: Options): Promise<Exit> {
+async function showHealth(cli: Cli, options: Options): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)

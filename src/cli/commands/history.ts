@@ -1,6 +1,6 @@
 import { Argument, Command, Option } from 'commander'
 import { HISTORY_METRICS } from '../../core/history/metrics.ts'
-import { windowOf } from '../../core/history/window.ts'
+import { parseTimeWindow } from '../../core/history/window.ts'
 import { wrap } from '../../core/layout.ts'
 import { localCalendar } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
@@ -42,11 +42,11 @@ export function historyCommand(cli: Cli): Command {
     .addOption(new Option('--ascii', 'draw with plain characters'))
     .addHelpText('after', EXAMPLES)
     .action(async (metric: string | undefined, target: string | undefined, options: Options) =>
-      cli.end(metric === undefined ? listMetrics(cli, options) : await history(cli, metric, target, options)),
+      cli.end(metric === undefined ? listMetrics(cli, options) : await showMetricHistory(cli, metric, target, options)),
     )
 }
 
-const METRICS: Readonly<Record<(typeof HISTORY_METRICS)[number], string>> = {
+const METRIC_DESCRIPTIONS: Readonly<Record<(typeof HISTORY_METRICS)[number], string>> = {
   cpu: 'CPU usage',
   mem: 'memory in use',
   disk: 'disk usage of nodes and storages; disk reads and writes of guests',
@@ -55,7 +55,7 @@ const METRICS: Readonly<Record<(typeof HISTORY_METRICS)[number], string>> = {
 }
 
 function listMetrics({ terminal }: Cli, { json }: Options): Exit {
-  const rows = Object.entries(METRICS)
+  const rows = Object.entries(METRIC_DESCRIPTIONS)
   if (json === true) terminal.out(JSON.stringify(Object.fromEntries(rows), null, 2))
   else {
     const width = Math.max(...rows.map(([name]) => name.length)) + 2
@@ -66,15 +66,20 @@ function listMetrics({ terminal }: Cli, { json }: Options): Exit {
   return 'ok'
 }
 
-async function history(cli: Cli, metric: string, target: string | undefined, options: Options): Promise<Exit> {
-  const asked = windowOf(options, Date.now(), localCalendar)
+async function showMetricHistory(
+  cli: Cli,
+  metric: string,
+  target: string | undefined,
+  options: Options,
+): Promise<Exit> {
+  const asked = parseTimeWindow(options, Date.now(), localCalendar)
   if (!asked.ok) return fail(cli, { exit: 'usage', sentence: asked.sentence })
   const { fromMs, toMs, atMs } = asked.window
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  const { canonicalName: spelled } = await import('../names.ts')
-  const cluster = await spelled(found.client, 'cluster', options.cluster)
+  const { canonicalName } = await import('../names.ts')
+  const cluster = await canonicalName(found.client, 'cluster', options.cluster)
   const query = {
     ...{ metric, target, cluster, cf: options.max === true ? 'MAX' : 'AVERAGE' },
     from: new Date(fromMs).toISOString(),

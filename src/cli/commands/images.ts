@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { Command, InvalidArgumentError } from 'commander'
-import { collect } from '../arguments.ts'
+import { collectRepeatedOption } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
 
@@ -14,7 +14,7 @@ type Options = {
 
 function collectHost(host: string, before?: readonly string[]): string[] {
   if (/[/@]/.test(host) || !URL.canParse(`http://${host}`)) throw new InvalidArgumentError('Write HOST or HOST:PORT.')
-  return collect(host, before)
+  return collectRepeatedOption(host, before)
 }
 
 export function imagesCommand(cli: Cli): Command {
@@ -29,7 +29,11 @@ export function imagesCommand(cli: Cli): Command {
       'files and folders to search; by default the current folder, or the paths under `images:` if --config is given',
     )
     .option('--updates', 'also look for newer versions and digests')
-    .option('--ignore <pattern>', 'leave out these images or files; * matches any text (repeatable)', collect)
+    .option(
+      '--ignore <pattern>',
+      'leave out these images or files; * matches any text (repeatable)',
+      collectRepeatedOption,
+    )
     .option('--plain-http <registry>', 'connect to this registry without TLS (repeatable)', collectHost)
     .option('--all', 'also list the images that exist, and the references that were skipped')
     .option('--json', 'print JSON')
@@ -37,22 +41,22 @@ export function imagesCommand(cli: Cli): Command {
       'after',
       "\nExamples:\n  proxmox-watchdog images check kubernetes/ compose.yaml\n  proxmox-watchdog images check --updates --ignore 'registry.lan/*'",
     )
-    .action(async (paths: string[], options: Options) => cli.end(await check(cli, paths, options)))
+    .action(async (paths: string[], options: Options) => cli.end(await runImageCheck(cli, paths, options)))
   return images
 }
 
-async function check(cli: Cli, paths: readonly string[], options: Options): Promise<Exit> {
+async function runImageCheck(cli: Cli, paths: readonly string[], options: Options): Promise<Exit> {
   const absent = paths.find((path) => !existsSync(path))
   if (absent !== undefined) return fail(cli, { exit: 'usage', sentence: `${absent} does not exist.` })
-  const configured = await configuredSettings(cli)
+  const configured = await loadImageSettings(cli)
   if (!configured.ok) return fail(cli, configured)
   const { runCheck } = await import('../../app/images/run-check.ts')
   const { dockerLogins } = await import('../../clients/images/docker-logins.ts')
-  const { interruptSignal: interruption } = await import('../interruption.ts')
+  const { interruptSignal } = await import('../interruption.ts')
   const { settings = { paths: ['.'], repositories: [], registries: [], ignore: [] } } = configured
   const sources = paths.length === 0 ? settings : { ...settings, paths, repositories: [] }
   const plain = (options.plainHttp ?? []).map((registry) => ({ registry, url: `http://${registry}` }))
-  const signal = interruption()
+  const signal = interruptSignal()
   const report = await runCheck(
     { ...sources, ignore: [...settings.ignore, ...(options.ignore ?? [])] },
     { updates: options.updates === true, registries: [...dockerLogins(cli.env), ...plain] },
@@ -74,7 +78,7 @@ async function check(cli: Cli, paths: readonly string[], options: Options): Prom
  * Loads the `images` section only if `--config` is given, so that a CI job never picks up an unrelated configuration
  * file.
  */
-async function configuredSettings(cli: Cli) {
+async function loadImageSettings(cli: Cli) {
   if (cli.globals().config === undefined) return { ok: true, settings: undefined } as const
   const { configurationOf } = await import('../configuration.ts')
   const loaded = configurationOf(cli)

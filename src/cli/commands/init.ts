@@ -1,10 +1,10 @@
 import { Command } from 'commander'
 import type { InitialDevice, InitialOutlet } from '../../config/initial.ts'
-import { collect } from '../arguments.ts'
+import { collectRepeatedOption } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
-import type { DeviceFound, DeviceOptions } from '../discover-device.ts'
+import type { DeviceDiscoveryResult, DeviceOptions } from '../discover-device.ts'
 import type { Exit } from '../exit-codes.ts'
-import { deviceOptions } from './discover.ts'
+import { addDeviceOptions } from './discover.ts'
 
 type Options = DeviceOptions & {
   readonly output: string
@@ -21,21 +21,25 @@ export function initCommand(cli: Cli): Command {
     .option(
       '--host <alias=address>',
       'the address of the host plugged into the outlet with this alias, or NAME=ADDRESS@OUTLET; may be repeated',
-      collect,
+      collectRepeatedOption,
       [],
     )
-    .option('--wake-on-lan <name=mac>', 'wake a host that stays off when its power returns; may be repeated', collect)
+    .option(
+      '--wake-on-lan <name=mac>',
+      'wake a host that stays off when its power returns; may be repeated',
+      collectRepeatedOption,
+    )
     .option('--gateway <address>', 'the address to probe as a network check; by default this machine’s gateway')
     .addHelpText(
       'after',
       '\nExamples:\n  proxmox-watchdog init 192.168.1.205 --host pve1=192.168.1.105 --host pve2=192.168.1.106\n  proxmox-watchdog init 192.168.1.206 --driver shelly --host pve1=192.168.1.105@0',
     )
-  return deviceOptions(init).action(async (address: string, options: Options) =>
-    cli.end(await initialise(cli, address, options)),
+  return addDeviceOptions(init).action(async (address: string, options: Options) =>
+    cli.end(await writeInitialConfiguration(cli, address, options)),
   )
 }
 
-async function initialise(cli: Cli, address: string, options: Options): Promise<Exit> {
+async function writeInitialConfiguration(cli: Cli, address: string, options: Options): Promise<Exit> {
   const { existsSync } = await import('node:fs')
   const { writeNewFile } = await import('../write-new.ts')
   // Check the output file before prompting for a password.
@@ -45,7 +49,7 @@ async function initialise(cli: Cli, address: string, options: Options): Promise<
       sentence: `${options.output} already exists and will not be overwritten. Choose another file with --output.`,
     })
   }
-  const wrong = options.host.find((text) => !HOST.test(text))
+  const wrong = options.host.find((text) => !HOST_OPTION_PATTERN.test(text))
   if (wrong !== undefined) {
     return fail(cli, { exit: 'usage', sentence: `--host ${wrong}: ALIAS=ADDRESS or NAME=ADDRESS@OUTLET is expected.` })
   }
@@ -65,7 +69,7 @@ async function initialise(cli: Cli, address: string, options: Options): Promise<
   const { renderInitialConfiguration } = await import('../../config/initial.ts')
   const { defaultGateway } = await import('../../app/default-gateway.ts')
   const { setup } = found
-  const devices = devicesOf(cli, found, hosts)
+  const devices = buildInitialDevices(cli, found, hosts)
   if (devices.length === 0) {
     const sentence =
       'Specify which switch powers which host with --host NAME=ADDRESS@OUTLET. `discover` lists the outlets.'
@@ -95,12 +99,12 @@ async function initialise(cli: Cli, address: string, options: Options): Promise<
   return 'ok'
 }
 
-const HOST = /^([^=]+)=([^=@]+)(?:@(.+))?$/
+const HOST_OPTION_PATTERN = /^([^=]+)=([^=@]+)(?:@(.+))?$/
 
-type Host = { readonly text: string; readonly name: string; readonly address: string; readonly outlet?: string }
+type HostOption = { readonly text: string; readonly name: string; readonly address: string; readonly outlet?: string }
 
-function parseHost(text: string): Host {
-  const [, name = '', address = '', outlet] = HOST.exec(text) ?? []
+function parseHost(text: string): HostOption {
+  const [, name = '', address = '', outlet] = HOST_OPTION_PATTERN.exec(text) ?? []
   return { text, name: name.trim(), address, outlet }
 }
 
@@ -108,7 +112,11 @@ function parseHost(text: string): Host {
  * Returns the power devices to write to the configuration. A smart home hub yields one device for each of its switches
  * that powers a host.
  */
-function devicesOf(cli: Cli, found: DeviceFound & { ok: true }, hosts: readonly Host[]): InitialDevice[] {
+function buildInitialDevices(
+  cli: Cli,
+  found: DeviceDiscoveryResult & { ok: true },
+  hosts: readonly HostOption[],
+): InitialDevice[] {
   const { identity, setup, section } = found
   const isHub = setup.hubSchema !== undefined
   // A single host is assumed to be on the device's only outlet. This does not apply to a smart home hub, whose only
@@ -116,9 +124,9 @@ function devicesOf(cli: Cli, found: DeviceFound & { ok: true }, hosts: readonly 
   const isObvious = !isHub && identity.outlets.length === 1 && hosts.length === 1 && hosts[0]?.outlet === undefined
   const outlets = identity.outlets.map((outlet) => ({
     ...outlet,
-    host: (isObvious ? hosts[0] : hostOn(outlet, hosts))?.name,
+    host: (isObvious ? hosts[0] : findHostForOutlet(outlet, hosts))?.name,
   }))
-  for (const host of hosts) warnUnmatched(cli, host, outlets)
+  for (const host of hosts) warnIfHostUnmatched(cli, host, outlets)
   const device = { driver: found.driver.driver, model: identity.model, numbering: setup.numbering }
   if (!isHub) return [{ ...device, name: setup.name, section, outlets }]
   return outlets
@@ -131,8 +139,9 @@ function devicesOf(cli: Cli, found: DeviceFound & { ok: true }, hosts: readonly 
     }))
 }
 
-function hostOn({ outlet, alias }: InitialOutlet, hosts: readonly Host[]): Host | undefined {
-  const isCalled = (host: Host) => host.outlet === undefined && host.name.toLowerCase() === alias?.trim().toLowerCase()
+function findHostForOutlet({ outlet, alias }: InitialOutlet, hosts: readonly HostOption[]): HostOption | undefined {
+  const isCalled = (host: HostOption) =>
+    host.outlet === undefined && host.name.toLowerCase() === alias?.trim().toLowerCase()
   return hosts.find((host) => host.outlet === outlet) ?? hosts.find(isCalled)
 }
 
@@ -140,7 +149,7 @@ function hostOn({ outlet, alias }: InitialOutlet, hosts: readonly Host[]): Host 
  * Warns about a `--host` that matches no outlet. The host is left out of the file, because only the user knows which
  * outlet powers it.
  */
-function warnUnmatched(cli: Cli, { text, name, outlet }: Host, outlets: readonly InitialOutlet[]): void {
+function warnIfHostUnmatched(cli: Cli, { text, name, outlet }: HostOption, outlets: readonly InitialOutlet[]): void {
   if (outlets.some(({ host }) => host === name)) return
   const aliases = outlets.flatMap(({ alias }) => alias?.trim() || [])
   const known = aliases.length === 0 ? 'none has a name' : `there are ${aliases.join(', ')}`

@@ -10,11 +10,11 @@ export function inventoryCommand(cli: Cli): Command {
     .description('print the guests as a dynamic inventory for Ansible, grouped by node, tag and kind')
     .option('--list', 'all groups and hosts (the default)')
     .addOption(new Option('--host <name>', 'the variables of one host').conflicts('list'))
-    .action(async ({ host }: { host?: string }) => cli.end(await inventory(cli, host)))
+    .action(async ({ host }: { host?: string }) => cli.end(await printInventory(cli, host)))
 }
 
 /** Prints the inventory for ansible-core's `script` plugin. `_meta` saves Ansible from making one call per host. */
-async function inventory(cli: Cli, only: string | undefined): Promise<Exit> {
+async function printInventory(cli: Cli, only: string | undefined): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
   // Use a simulated cluster only if `--lab` is given, because Ansible would connect to real machines that have the same
   // names as the simulated guests.

@@ -22,7 +22,7 @@ const HOST_FAULTS = {
 } as const
 
 /** Arguments are converted to lowercase because all names in the simulated cluster are lowercase. */
-const inLowerCase = (name: string) => name.toLowerCase()
+const lowerCaseName = (name: string) => name.toLowerCase()
 
 /**
  * Defines the `lab` command, which runs a simulated cluster. Its subcommands inject faults into a simulation that is
@@ -50,7 +50,7 @@ export function labCommand(cli: Cli): Command {
     lab.addCommand(
       new Command(kind)
         .description(description)
-        .argument('<host>', '', inLowerCase)
+        .argument('<host>', '', lowerCaseName)
         .action(async (host: string) =>
           cli.end(await sendToLab(cli, { kind: kind as keyof typeof HOST_FAULTS, host })),
         ),
@@ -132,7 +132,7 @@ function qdeviceCommand(cli: Cli): Command {
 function storageCommand(cli: Cli): Command {
   return new Command('storage')
     .description('fill up a storage of the cluster, or free it again')
-    .argument('<storage>', 'local or nas', inLowerCase)
+    .argument('<storage>', 'local or nas', lowerCaseName)
     .addArgument(new Argument('<how>').choices(['full', 'freed']))
     .action(async (storage: string, how: 'full' | 'freed') =>
       cli.end(await sendToLab(cli, { kind: `storage-${how}`, storage })),
@@ -142,7 +142,7 @@ function storageCommand(cli: Cli): Command {
 function guestCommand(cli: Cli): Command {
   return new Command('guest')
     .description('stop or start a guest as if from Proxmox, or hang its kernel')
-    .argument('<guest>', 'the name or ID of the guest', inLowerCase)
+    .argument('<guest>', 'the name or ID of the guest', lowerCaseName)
     .addArgument(new Argument('<how>').choices(['stop', 'start', 'hang']))
     .action(async (guest: string, how: 'stop' | 'start' | 'hang') =>
       cli.end(await sendToLab(cli, { kind: `guest-${how}`, guest })),
@@ -165,7 +165,7 @@ function updatesCommand(cli: Cli): Command {
 function hangRebootCommand(cli: Cli): Command {
   return new Command('hang-reboot')
     .description('make the next reboot of a host hang until the watchdog power-cycles it')
-    .argument('<host>', '', inLowerCase)
+    .argument('<host>', '', lowerCaseName)
     .action(async (host: string) => cli.end(await sendToLab(cli, { kind: 'break-boot', host, boots: 1 })))
 }
 

@@ -17,10 +17,10 @@ export function maintenanceCommand(cli: Cli): Command {
       'after',
       '\nExamples:\n  proxmox-watchdog maintenance pve3 --for 2h --reason "new disk"\n  proxmox-watchdog maintenance pve3 --end',
     )
-    .action(async (host: string, options: Options) => cli.end(await maintenance(cli, host, options)))
+    .action(async (host: string, options: Options) => cli.end(await setMaintenance(cli, host, options)))
 }
 
-async function maintenance(cli: Cli, host: string, options: Options): Promise<Exit> {
+async function setMaintenance(cli: Cli, host: string, options: Options): Promise<Exit> {
   if ((options.for === undefined) === (options.end !== true)) {
     return fail(cli, { exit: 'usage', sentence: 'Specify either a duration (--for 2h) or --end.' })
   }

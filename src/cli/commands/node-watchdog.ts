@@ -28,7 +28,7 @@ export function nodeWatchdogCommand(cli: Cli): Command {
     .argument('<node>')
     .option('--cluster <name>', 'the cluster to use, if several have a node with this name')
     .option('--json', 'print JSON')
-    .action(async (node: string, options: StatusOptions) => cli.end(await status(cli, node, options)))
+    .action(async (node: string, options: StatusOptions) => cli.end(await showWatchdogStatus(cli, node, options)))
   command
     .command('disarm')
     .description('temporarily disarm HA in the node’s cluster, or permanently stop the node’s watchdog')
@@ -41,23 +41,25 @@ export function nodeWatchdogCommand(cli: Cli): Command {
     .option('--cluster <name>', 'the cluster to use, if several have a node with this name')
     .option('-y, --yes', 'do not ask for confirmation')
     .addHelpText('after', '\nExample:\n  proxmox-watchdog node-watchdog disarm pve1 --for 2h --reason "new switch"')
-    .action(async (node: string, options: DisarmOptions) => cli.end(await disarm(cli, node, options)))
+    .action(async (node: string, options: DisarmOptions) => cli.end(await disarmWatchdog(cli, node, options)))
   command
     .command('arm')
     .description('arm the watchdog of the node again, and verify the result')
     .argument('<node>')
     .option('--cluster <name>', 'the cluster to use, if several have a node with this name')
-    .action(async (node: string, options: { cluster?: string }) => cli.end(await arm(cli, node, options.cluster)))
+    .action(async (node: string, options: { cluster?: string }) =>
+      cli.end(await armWatchdog(cli, node, options.cluster)),
+    )
   return command
 }
 
-async function status(cli: Cli, given: string, options: StatusOptions): Promise<Exit> {
+async function showWatchdogStatus(cli: Cli, given: string, options: StatusOptions): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  const { canonicalName: spelled } = await import('../names.ts')
-  const node = await spelled(found.client, 'node', given)
-  const cluster = await spelled(found.client, 'cluster', options.cluster)
+  const { canonicalName } = await import('../names.ts')
+  const node = await canonicalName(found.client, 'node', given)
+  const cluster = await canonicalName(found.client, 'cluster', options.cluster)
   const reply = await found.client.call('nodeWatchdog', { node, query: { cluster }, timeoutMs: TIMEOUT_MS })
   if (!reply.ok) return fail(cli, reply)
   if (options.json === true) {
@@ -70,7 +72,7 @@ async function status(cli: Cli, given: string, options: StatusOptions): Promise<
   return 'ok'
 }
 
-async function disarm(cli: Cli, node: string, options: DisarmOptions): Promise<Exit> {
+async function disarmWatchdog(cli: Cli, node: string, options: DisarmOptions): Promise<Exit> {
   const { forGood = false, mode, cluster, reason } = options
   if (forGood === (options.for !== undefined)) {
     return fail(cli, { exit: 'usage', sentence: 'Specify either a duration (--for 2h) or --for-good.' })
@@ -84,7 +86,7 @@ async function disarm(cli: Cli, node: string, options: DisarmOptions): Promise<E
   const { disarmWarning } = await import('../../api/words/actions.ts')
   const agreed = await confirm(cli, disarmWarning(node, forGood), options.yes === true)
   if (!agreed.ok) return fail(cli, agreed)
-  return sendAndFollow(cli, { node, cluster }, 'disarmed', async (client, by, named) => {
+  return sendRequestAndShowProgress(cli, { node, cluster }, 'disarmed', async (client, by, named) => {
     const body = {
       by,
       mode,
@@ -97,8 +99,8 @@ async function disarm(cli: Cli, node: string, options: DisarmOptions): Promise<E
   })
 }
 
-async function arm(cli: Cli, node: string, cluster: string | undefined): Promise<Exit> {
-  return sendAndFollow(cli, { node, cluster }, 'armed', async (client, by, named) => {
+async function armWatchdog(cli: Cli, node: string, cluster: string | undefined): Promise<Exit> {
+  return sendRequestAndShowProgress(cli, { node, cluster }, 'armed', async (client, by, named) => {
     const body = { by, cluster: named.cluster }
     return client.call('armNodeWatchdog', { node: named.node, body, timeoutMs: TIMEOUT_MS })
   })
@@ -113,22 +115,22 @@ type SendRequest = (
   named: NodeTarget,
 ) => Promise<Result<{ value: RequestResult }, Failure<{ exit: Exit }>>>
 
-async function sendAndFollow(
+async function sendRequestAndShowProgress(
   cli: Cli,
   given: NodeTarget,
   goal: 'armed' | 'disarmed',
   give: SendRequest,
 ): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
-  const { requesterName: who } = await import('../orders.ts')
+  const { requesterName } = await import('../orders.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  const { canonicalName: spelled } = await import('../names.ts')
+  const { canonicalName } = await import('../names.ts')
   const named = {
-    node: await spelled(found.client, 'node', given.node),
-    cluster: await spelled(found.client, 'cluster', given.cluster),
+    node: await canonicalName(found.client, 'node', given.node),
+    cluster: await canonicalName(found.client, 'cluster', given.cluster),
   }
-  const reply = await give(found.client, who(cli.env), named)
+  const reply = await give(found.client, requesterName(cli.env), named)
   if (!reply.ok) return fail(cli, reply)
   const { ok, code, sentence } = reply.value
   if (!ok) return fail(cli, { exit: 'no', sentence: `Refused: ${sentence}` })

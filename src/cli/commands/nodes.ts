@@ -2,7 +2,7 @@ import { Command } from 'commander'
 import type { Cli } from '../cli.ts'
 import type { NodesOptions } from '../node-package.ts'
 
-const CHANGES = [
+const PACKAGE_SUBCOMMANDS = [
   ['install', 'install or upgrade the package with its settings; shows a diff first'],
   ['configure', 'write the settings of `nodes:` to the node; shows a diff first'],
   ['remove', 'remove the package and everything that it has set up; shows a diff first'],
@@ -17,7 +17,7 @@ export function nodesCommand(cli: Cli): Command {
     )
   const command = (name: string, description: string) =>
     nodes.command(name).description(description).argument('[node...]', 'names of hosts').option('--all', 'every node')
-  for (const [verb, description] of CHANGES) {
+  for (const [verb, description] of PACKAGE_SUBCOMMANDS) {
     command(verb, description)
       .option('--dry-run', 'only show the diff')
       .option('-y, --yes', 'do not ask for confirmation')

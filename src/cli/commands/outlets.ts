@@ -4,7 +4,7 @@ import type { Cli } from '../cli.ts'
 import type { SwitchOptions } from '../outlets/outlets.ts'
 import type { SwitchAction } from '../outlets/progress.ts'
 
-const TARGET = 'a host, or DEVICE/OUTLET'
+const TARGET_ARGUMENT_HELP = 'a host, or DEVICE/OUTLET'
 const EXAMPLES = `
 Examples:
   proxmox-watchdog outlets list
@@ -42,7 +42,7 @@ function addSwitchCommand(cli: Cli, outlets: Command, wanted: SwitchAction, desc
   return outlets
     .command(wanted)
     .description(description)
-    .argument('<target>', wanted === 'verify' ? 'a host' : TARGET)
+    .argument('<target>', wanted === 'verify' ? 'a host' : TARGET_ARGUMENT_HELP)
     .option('-y, --yes', 'do not ask for confirmation')
     .option('--protected', 'allow switching a protected outlet')
     .option('--reason <text>', 'the reason to record in the event history', 'by hand')

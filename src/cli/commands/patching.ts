@@ -10,12 +10,12 @@ export function patchingCommand(cli: Cli): Command {
     .command('status', { isDefault: true })
     .description('show the current or last run, guest by guest')
     .option('--json', 'print JSON')
-    .action(async (options: Options) => cli.end(await show(cli, 'status', options)))
+    .action(async (options: Options) => cli.end(await showPatchRuns(cli, 'status', options)))
   command
     .command('history')
     .description('list recent runs')
     .option('--json', 'print JSON')
-    .action(async (options: Options) => cli.end(await show(cli, 'history', options)))
+    .action(async (options: Options) => cli.end(await showPatchRuns(cli, 'history', options)))
   command
     .command('failed')
     .description('record a run as failed unless it has ended; patch-guests does this when Ansible dies')
@@ -25,7 +25,7 @@ export function patchingCommand(cli: Cli): Command {
   return command
 }
 
-async function show(cli: Cli, what: 'status' | 'history', { json }: Options): Promise<Exit> {
+async function showPatchRuns(cli: Cli, what: 'status' | 'history', { json }: Options): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   const reply = found.ok ? await found.client.call('patching') : found

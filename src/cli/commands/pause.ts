@@ -16,10 +16,10 @@ export function pauseCommand(cli: Cli): Command {
       'after',
       '\nA pause does not stop the shutdown of hosts in a power failure; `ups postpone` delays that.\n\nExamples:\n  proxmox-watchdog pause --for 2h --reason "moving the rack"\n  proxmox-watchdog pause pve2',
     )
-    .action(async (host: string | undefined, options: Options) => cli.end(await pause(cli, host, options)))
+    .action(async (host: string | undefined, options: Options) => cli.end(await pausePowerCycles(cli, host, options)))
 }
 
-async function pause(cli: Cli, host: string | undefined, options: Options): Promise<Exit> {
+async function pausePowerCycles(cli: Cli, host: string | undefined, options: Options): Promise<Exit> {
   const lasting = options.for === undefined ? undefined : await durationOf('--for', options.for)
   if (lasting?.ok === false) return fail(cli, lasting)
   return sendOrder(cli, { order: 'pause', target: host ?? '*', reason: options.reason, forMs: lasting?.ms })

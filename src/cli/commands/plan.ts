@@ -11,12 +11,12 @@ export function planCommand(cli: Cli): Command {
       'after',
       '\nExamples:\n  proxmox-watchdog state export night.json && proxmox-watchdog plan night.json\n  proxmox-watchdog state export | proxmox-watchdog plan -',
     )
-    .action(async (file: string, options: { readonly json?: boolean }) => cli.end(await plan(cli, file, options)))
+    .action(async (file: string, options: { readonly json?: boolean }) => cli.end(await showPlan(cli, file, options)))
 }
 
-async function plan(cli: Cli, file: string, { json }: { readonly json?: boolean }): Promise<Exit> {
+async function showPlan(cli: Cli, file: string, { json }: { readonly json?: boolean }): Promise<Exit> {
   const { parseSituation } = await import('../../api/situation.ts')
-  const { planSituation } = await import('../../core/plan/plan.ts')
+  const { previewNextDecision } = await import('../../core/plan/plan.ts')
   const read = await readJson(file)
   if ('sentence' in read) return fail(cli, { exit: 'no', sentence: read.sentence })
   const parsed = parseSituation(read.value)
@@ -24,7 +24,7 @@ async function plan(cli: Cli, file: string, { json }: { readonly json?: boolean 
     const sentence = `${file} is not a state export from this version of the watchdog:\n  ${parsed.sentences.join('\n  ')}`
     return fail(cli, { exit: 'no', sentence })
   }
-  const result = planSituation(parsed.situation)
+  const result = previewNextDecision(parsed.situation)
   if (json === true) {
     const { withBothNames } = await import('../../api/former-names.ts')
     cli.terminal.out(JSON.stringify(withBothNames('plan --json', result), null, 2))

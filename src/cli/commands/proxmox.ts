@@ -34,7 +34,7 @@ export function proxmoxCommand(cli: Cli): Command {
     .command('check')
     .description('check each endpoint of each cluster and list missing privileges; exits with 0 if all checks pass')
     .option('--json', 'print JSON')
-    .action(async (options: { json?: boolean }) => cli.end(await check(cli, options)))
+    .action(async (options: { json?: boolean }) => cli.end(await checkProxmoxAccess(cli, options)))
   return proxmox
 }
 
@@ -48,7 +48,7 @@ async function printRoleCommands(cli: Cli, options: RoleOptions): Promise<Exit> 
     return fail(cli, { exit: 'usage', sentence: `${token} is not a valid token name.` })
   const major = Number(/^(\d+)/.exec(pve)?.[1] ?? 'NaN')
   if (!(major >= 7)) return fail(cli, { exit: 'usage', sentence: 'Proxmox VE 7, 8 and 9 are supported.' })
-  const features = await featuresOf(cli, options.features)
+  const features = await selectFeatures(cli, options.features)
   if (!features.ok) return fail(cli, { exit: 'usage', sentence: features.sentence })
   const commands = roleCommands({ features: features.list, user, major, ...(token === false ? {} : { token }) })
   // The commands are printed without wrapping, so that they can be copied and run.
@@ -56,7 +56,7 @@ async function printRoleCommands(cli: Cli, options: RoleOptions): Promise<Exit> 
   return 'ok'
 }
 
-async function featuresOf(cli: Cli, given: string | undefined) {
+async function selectFeatures(cli: Cli, given: string | undefined) {
   const { isFeature, PROXMOX_FEATURES } = await import('../../core/audit/access/features.ts')
   const among = (names: readonly string[]) => ({
     ok: true as const,
@@ -86,7 +86,7 @@ async function configuredFeatures(cli: Cli): Promise<readonly string[]> {
   return features.length > 0 ? features : ['views', 'agent', 'journals']
 }
 
-async function check(cli: Cli, options: { readonly json?: boolean }): Promise<Exit> {
+async function checkProxmoxAccess(cli: Cli, options: { readonly json?: boolean }): Promise<Exit> {
   const { configurationOf } = await import('../configuration.ts')
   const loaded = configurationOf(cli)
   if (!loaded.ok) return fail(cli, loaded)

@@ -2,7 +2,7 @@ import { Command } from 'commander'
 import type { Cli } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
 
-const EXIT_OF = {
+const EXIT_BY_OUTCOME = {
   ok: 'ok',
   configuration: 'configuration',
   state: 'state',
@@ -23,5 +23,5 @@ export function runCommand(cli: Cli): Command {
 export async function run(cli: Cli): Promise<Exit> {
   const { runDaemon } = await import('../../app/run.ts')
   const { config, stateDirectory } = cli.globals()
-  return EXIT_OF[await runDaemon({ env: cli.env, config, stateDirectory })]
+  return EXIT_BY_OUTCOME[await runDaemon({ env: cli.env, config, stateDirectory })]
 }

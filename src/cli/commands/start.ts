@@ -15,13 +15,13 @@ export function startCommand(cli: Cli): Command {
       '--strip <kind>',
       'ignore the configuration and start the lab with this kind of power device, such as shelly',
     )
-    .action(async ({ strip }: { strip?: string }) => cli.end(await start(cli, strip)))
+    .action(async ({ strip }: { strip?: string }) => cli.end(await startWatchdogOrLab(cli, strip)))
 }
 
-async function start(cli: Cli, strip: string | undefined): Promise<Exit> {
+async function startWatchdogOrLab(cli: Cli, strip: string | undefined): Promise<Exit> {
   const { existsSync } = await import('node:fs')
-  const { configurationPresence } = await import('../../config/locate.ts')
-  const meant = cli.globals().config !== undefined || configurationPresence(cli.env, existsSync) !== 'none'
+  const { detectConfigurationSource } = await import('../../config/locate.ts')
+  const meant = cli.globals().config !== undefined || detectConfigurationSource(cli.env, existsSync) !== 'none'
   if (meant && strip === undefined) return run(cli)
   return startLabRun(cli, { strip, tour: true, stay: cli.terminal.canAsk })
 }

@@ -11,16 +11,16 @@ export function stateCommand(cli: Cli): Command {
     .command('backup')
     .description('make the running watchdog write a consistent copy of its state, as its own user')
     .argument('<file>', 'the file to create')
-    .action(async (file: string) => cli.end(await backup(cli, file)))
+    .action(async (file: string) => cli.end(await backUpState(cli, file)))
   state
     .command('export')
     .description('write the current state as JSON for `plan FILE`; it contains no secrets')
     .argument('[file]', 'the file to create; by default standard output')
-    .action(async (file: string | undefined) => cli.end(await exportTo(cli, file)))
+    .action(async (file: string | undefined) => cli.end(await exportState(cli, file)))
   return state
 }
 
-async function backup(cli: Cli, file: string): Promise<Exit> {
+async function backUpState(cli: Cli, file: string): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
   const { dirname, resolve } = await import('node:path')
   const found = await clientOf(cli)
@@ -36,7 +36,7 @@ async function backup(cli: Cli, file: string): Promise<Exit> {
 /**
  * The files in the state directory that a backup does not include, but that are needed to restore it on a new machine.
  */
-const OTHER_STATE_FILES = {
+const FILES_EXCLUDED_FROM_BACKUP = {
   'accounts.sqlite': 'users and API tokens',
   known_hosts: 'the SSH host keys of the nodes',
 }
@@ -45,17 +45,17 @@ async function filesNotInBackup(directory: string): Promise<string[]> {
   const { readdir } = await import('node:fs/promises')
   const { join } = await import('node:path')
   // If the directory cannot be listed, assume that all of the files exist.
-  const present = await readdir(directory).catch(() => Object.keys(OTHER_STATE_FILES))
+  const present = await readdir(directory).catch(() => Object.keys(FILES_EXCLUDED_FROM_BACKUP))
   return [
     'the configuration file, and the environment variables of the service',
     'the files that the configuration refers to: secrets, SSH keys, certificates and scripts',
-    ...Object.entries(OTHER_STATE_FILES)
+    ...Object.entries(FILES_EXCLUDED_FROM_BACKUP)
       .filter(([name]) => present.includes(name))
       .map(([name, what]) => `${join(directory, name)}: ${what}`),
   ]
 }
 
-async function exportTo(cli: Cli, file: string | undefined): Promise<Exit> {
+async function exportState(cli: Cli, file: string | undefined): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)

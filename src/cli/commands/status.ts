@@ -13,10 +13,10 @@ export function statusCommand(cli: Cli): Command {
       'after',
       '\nExamples:\n  proxmox-watchdog status --watch\n  proxmox-watchdog status --json | jq .hosts[].verdict',
     )
-    .action(async (options: Options) => cli.end(await status(cli, options)))
+    .action(async (options: Options) => cli.end(await showStatus(cli, options)))
 }
 
-async function status(cli: Cli, options: Options): Promise<Exit> {
+async function showStatus(cli: Cli, options: Options): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)

@@ -16,7 +16,7 @@ export function uninstallCheckCommand(cli: Cli): Command {
 
 async function uninstallCheck(cli: Cli): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
-  const { leftoversFromStatus: leftByDaemon, leftoversFromDirectory: leftInState } = await import('../left-behind.ts')
+  const { leftoversFromStatus, leftoversFromDirectory } = await import('../left-behind.ts')
   // Never fall back to a running simulation, because its state is unrelated to the installed watchdog.
   const found = await clientOf(cli, false)
   if (!found.ok) return fail(cli, found)

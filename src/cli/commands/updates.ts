@@ -2,11 +2,11 @@ import { Command } from 'commander'
 import { type Cli, fail } from '../cli.ts'
 import type { UpdateFlags } from '../updates.ts'
 
-const NOW = ['--now', 'do not wait for an update window'] as const
-const NO_WAIT = ['--no-wait', 'return once the request is accepted'] as const
-const YES = ['-y, --yes', 'do not ask for confirmation'] as const
+const NOW_OPTION = ['--now', 'do not wait for an update window'] as const
+const NO_WAIT_OPTION = ['--no-wait', 'return once the request is accepted'] as const
+const YES_OPTION = ['-y, --yes', 'do not ask for confirmation'] as const
 
-const HELP = `
+const HELP_EPILOGUE = `
 The update runs in the watchdog, so Ctrl-C only stops the output. run and resume exit with 1 if the update stops, is paused or is aborted, and with 75 if the watchdog is unreachable for 30 minutes. For guests, see \`patching\`.
 
 Examples:
@@ -16,7 +16,7 @@ Examples:
 export function updatesCommand(cli: Cli): Command {
   const group = new Command('updates')
     .description('update the Proxmox hosts one at a time, without downtime')
-    .addHelpText('after', HELP)
+    .addHelpText('after', HELP_EPILOGUE)
   const add = (name: keyof typeof import('../updates.ts'), description: string) =>
     group
       .command(name, { isDefault: name === 'status' })
@@ -34,7 +34,7 @@ export function updatesCommand(cli: Cli): Command {
     command
       .option('--only <hosts...>', 'only these hosts, separated by spaces or commas')
       .option('--security-only', 'only packages from security repositories')
-      .option(...NOW)
+      .option(...NOW_OPTION)
   add('status', 'show the progress of the current or last update')
     .option('-w, --watch', 'redraw every second')
     .option('--json', 'print JSON')
@@ -42,15 +42,15 @@ export function updatesCommand(cli: Cli): Command {
     .option('--packages', 'list every package with its versions')
     .option('--json', 'print JSON')
   choosing(add('run', 'start an update and follow it'))
-    .option(...YES)
-    .option(...NO_WAIT)
+    .option(...YES_OPTION)
+    .option(...NO_WAIT_OPTION)
   add('pause', 'pause the update; a migration, upgrade or reboot in progress will finish first')
   add('resume', 'continue an update that is paused or has stopped, and follow it')
-    .option(...NOW)
-    .option(...NO_WAIT)
+    .option(...NOW_OPTION)
+    .option(...NO_WAIT_OPTION)
   add('abort', 'put the current host back into service and end the update')
     .option('--force', 'end at once, and list what is left to undo by hand')
-    .option(...YES)
+    .option(...YES_OPTION)
   add('history', 'list recent updates').option('--json', 'print JSON')
   return group
 }

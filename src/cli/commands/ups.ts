@@ -20,23 +20,23 @@ export function upsCommand(cli: Cli): Command {
   rejectUnknownSubcommands(ups, ups.command('status', { isDefault: true }))
     .description('show each UPS and any power failure in progress')
     .option('--json', 'print JSON')
-    .action(async (options: Options) => cli.end(await show(cli, options, 'renderUps')))
+    .action(async (options: Options) => cli.end(await showUps(cli, options, 'renderUps')))
   ups
     .command('history')
     .description('show the reports of past power failures')
     .option('--json', 'print JSON')
-    .action(async (options: Options) => cli.end(await show(cli, options, 'renderUpsHistory')))
-  addPlan(ups, cli)
-  addPostpone(ups, cli)
-  addRehearse(ups, cli)
-  addTest(ups, cli)
+    .action(async (options: Options) => cli.end(await showUps(cli, options, 'renderUpsHistory')))
+  addPlanCommand(ups, cli)
+  addPostponeCommand(ups, cli)
+  addRehearseCommand(ups, cli)
+  addTestCommand(ups, cli)
   addControlCommands(ups, cli)
   ups
     .command('notify')
     .description('poll each UPS now; use this as the NOTIFYCMD of upsmon')
     .argument('[message...]', 'the message from upsmon, which is ignored')
     .addHelpText('after', NOTIFY_EPILOGUE)
-    .action(async () => cli.end(await notify(cli)))
+    .action(async () => cli.end(await triggerUpsPoll(cli)))
   return ups
 }
 
@@ -58,7 +58,7 @@ function addAssumptionOptions(command: Command): Command {
     .option('--json', 'print JSON')
 }
 
-function addPlan(ups: Command, cli: Cli): void {
+function addPlanCommand(ups: Command, cli: Cli): void {
   addAssumptionOptions(ups.command('plan'))
     .description('show what would happen if mains failed now, or how the current power failure continues')
     .argument('[file]', 'a file written by `state export`; - for standard input')
@@ -76,7 +76,7 @@ or a forced shutdown still shuts everything down at once. Exits with 1 if nothin
 Example:
   proxmox-watchdog ups postpone 15m`
 
-function addPostpone(ups: Command, cli: Cli): void {
+function addPostponeCommand(ups: Command, cli: Cli): void {
   ups
     .command('postpone')
     .description('delay the next stage of the current power failure')
@@ -88,7 +88,7 @@ function addPostpone(ups: Command, cli: Cli): void {
     })
 }
 
-function addRehearse(ups: Command, cli: Cli): void {
+function addRehearseCommand(ups: Command, cli: Cli): void {
   addAssumptionOptions(ups.command('rehearse'))
     .description('check that each UPS, API, shell and outlet is ready for the plan, without changing anything')
     .addHelpText('after', '\nExits with 1 if a check fails.')
@@ -98,7 +98,7 @@ function addRehearse(ups: Command, cli: Cli): void {
     })
 }
 
-function addTest(ups: Command, cli: Cli): void {
+function addTestCommand(ups: Command, cli: Cli): void {
   ups
     .command('test')
     .description('run the battery test of a UPS')
@@ -144,24 +144,24 @@ function addControlCommands(ups: Command, cli: Cli): void {
 async function resolveUpsName(cli: Cli, given: string | undefined): Promise<string | undefined> {
   if (given === undefined) return undefined
   const { clientOf } = await import('../client.ts')
-  const { canonicalName: spelled } = await import('../names.ts')
+  const { canonicalName } = await import('../names.ts')
   const found = await clientOf(cli)
-  return found.ok ? spelled(found.client, 'ups', given) : given
+  return found.ok ? canonicalName(found.client, 'ups', given) : given
 }
 
-async function show(cli: Cli, options: Options, how: 'renderUps' | 'renderUpsHistory'): Promise<Exit> {
+async function showUps(cli: Cli, options: Options, how: 'renderUps' | 'renderUpsHistory'): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('ups')
   if (!reply.ok) return fail(cli, reply)
   cli.terminal.out(
-    options.json === true ? JSON.stringify(reply.value, null, 2) : await renderAnswer(cli, reply.value, how),
+    options.json === true ? JSON.stringify(reply.value, null, 2) : await renderUpsResponse(cli, reply.value, how),
   )
   return 'ok'
 }
 
-async function renderAnswer(
+async function renderUpsResponse(
   cli: Cli,
   answer: UpsStatusResponse,
   how: 'renderUps' | 'renderUpsHistory',
@@ -171,7 +171,7 @@ async function renderAnswer(
   return render[how](answer, canvasOf(cli.terminal))
 }
 
-async function notify(cli: Cli): Promise<Exit> {
+async function triggerUpsPoll(cli: Cli): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)

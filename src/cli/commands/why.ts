@@ -31,7 +31,7 @@ export function whyCommand(cli: Cli): Command {
     .option(
       '--boot <number>',
       'the reboot to explain: -1 is the latest, -2 the one before; also works with --journal',
-      bootArgument,
+      parseBootOption,
       -1,
     )
     .option('--journal <file>', 'work offline from the journal of the boot that ended; - for standard input')
@@ -39,16 +39,16 @@ export function whyCommand(cli: Cli): Command {
     .option('--netconsole <file>', 'with --journal: kernel messages received by netconsole')
     .option('--json', 'print JSON')
     .addHelpText('after', EPILOGUE)
-    .action(async (node: string | undefined, options: Options) => cli.end(await why(cli, node, options)))
+    .action(async (node: string | undefined, options: Options) => cli.end(await explainReboot(cli, node, options)))
 }
 
-function bootArgument(text: string): number {
+function parseBootOption(text: string): number {
   const value = Number(text)
   if (/^-\d{1,2}$/.test(text) && value >= -50 && value <= -1) return value
   throw new InvalidArgumentError('A number from -1 (the newest) down to -50 is expected.')
 }
 
-async function why(cli: Cli, node: string | undefined, options: Options): Promise<Exit> {
+async function explainReboot(cli: Cli, node: string | undefined, options: Options): Promise<Exit> {
   const { journal, current, netconsole } = options
   if (journal !== undefined) return explainFromFiles(cli, node, { ...options, journal })
   if (current !== undefined || netconsole !== undefined) {
@@ -62,8 +62,8 @@ async function explainFromWatchdog(cli: Cli, given: string, { boot, json }: Opti
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  const { canonicalName: spelled } = await import('../names.ts')
-  const node = await spelled(found.client, 'node', given)
+  const { canonicalName } = await import('../names.ts')
+  const node = await canonicalName(found.client, 'node', given)
   const call = (query: { readonly boot?: number }) => {
     return found.client.call('reboots', { node, query, timeoutMs: TIMEOUT_MS })
   }
@@ -76,12 +76,12 @@ async function explainFromWatchdog(cli: Cli, given: string, { boot, json }: Opti
   if (json === true) {
     const { reboots: _, ...about } = reply.value
     cli.terminal.out(JSON.stringify({ ...about, ...reboot }, null, 2))
-    return exitOf(reboot)
+    return exitForRebootCause(reboot)
   }
-  const { renderWhy } = await import('../render/why.ts')
+  const { renderRebootExplanation } = await import('../render/why.ts')
   const { canvasOf } = await import('../text/canvas.ts')
-  cli.terminal.out(renderWhy(reply.value, boot, canvasOf(cli.terminal)))
-  return exitOf(reboot)
+  cli.terminal.out(renderRebootExplanation(reply.value, boot, canvasOf(cli.terminal)))
+  return exitForRebootCause(reboot)
 }
 
 async function explainFromFiles(
@@ -100,9 +100,9 @@ async function explainFromFiles(
     const { canvasOf } = await import('../text/canvas.ts')
     cli.terminal.out(renderVerdict(judged.node, report, canvasOf(cli.terminal)))
   }
-  return exitOf(report)
+  return exitForRebootCause(report)
 }
 
-function exitOf({ cause }: RebootVerdictReport): Exit {
+function exitForRebootCause({ cause }: RebootVerdictReport): Exit {
   return cause === 'abrupt-undetermined' || cause === 'cannot-tell' ? 'no' : 'ok'
 }

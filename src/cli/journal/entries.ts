@@ -14,14 +14,14 @@ const NEEDED_FIELDS: ReadonlySet<string> = new Set([
   'SYSLOG_PID',
   'MESSAGE',
 ])
-const MAX_VALUE = 8_192
+const MAX_VALUE_LENGTH = 8_192
 
 /**
  * Matches a field such as `MESSAGE=text`. The verbose format indents it by four spaces, and the export format does not.
  */
-const FIELD = /^( {4})?([A-Z0-9_]+)=(.*)$/s
+const FIELD_PATTERN = /^( {4})?([A-Z0-9_]+)=(.*)$/s
 /** Matches the header of a verbose entry, such as `Fri 2026-11-20 19:19:22.498656 UTC [s=6c...;i=1;b=...]`. */
-const VERBOSE = /^(\S+ \d{4}-\d\d-\d\d \d\d:\d\d:\d\d\S* \S+) \[s=[0-9a-f]+;/
+const VERBOSE_HEADER_PATTERN = /^(\S+ \d{4}-\d\d-\d\d \d\d:\d\d:\d\d\S* \S+) \[s=[0-9a-f]+;/
 
 /**
  * Converts journalctl's structured formats to ordinary log lines. It handles json, json-pretty, json-sse, json-seq,
@@ -30,28 +30,28 @@ const VERBOSE = /^(\S+ \d{4}-\d\d-\d\d \d\d:\d\d:\d\d\S* \S+) \[s=[0-9a-f]+;/
  */
 export class JournalEntryDecoder {
   #fields: Fields | undefined
-  #stamp: string | undefined
-  #object: string[] | undefined
-  #binary: { readonly name: string; text: string } | undefined
+  #verboseTimestamp: string | undefined
+  #pendingJsonLines: string[] | undefined
+  #pendingBinaryField: { readonly name: string; text: string } | undefined
   #bootId: string | undefined
 
   take(line: string): readonly string[] {
-    if (this.#binary !== undefined) return this.#takeBinary(line, this.#binary)
+    if (this.#pendingBinaryField !== undefined) return this.#readBinaryField(line, this.#pendingBinaryField)
     const text = line.endsWith('\r') ? line.slice(0, -1) : line
-    if (this.#object !== undefined) return this.#takeObject(text, this.#object)
+    if (this.#pendingJsonLines !== undefined) return this.#readJsonLine(text, this.#pendingJsonLines)
     const first = text.charCodeAt(0)
     // A JSON entry starts with `{`, the record separator of json-seq, or the `data: ` of json-sse.
     if (first === 0x7b || first === 0x1e || text.startsWith('data: {')) {
       const json = text.slice(text.indexOf('{'))
       if (json !== '{') return this.#fromJson(json)
-      this.#object = [json]
+      this.#pendingJsonLines = [json]
       return []
     }
     if (text.startsWith('__CURSOR=')) {
       this.#fields = new Map()
       return []
     }
-    if (this.#fields !== undefined) return this.#takeField(text, this.#fields)
+    if (this.#fields !== undefined) return this.#readFieldLine(text, this.#fields)
     return this.#startsVerboseEntry(text) ? [] : [decodeLine(text)]
   }
 
@@ -59,20 +59,22 @@ export class JournalEntryDecoder {
   end(): readonly string[] {
     const fields = this.#fields
     this.#fields = undefined
-    return fields === undefined ? [] : this.#lines(fields)
+    return fields === undefined ? [] : this.#toLogLines(fields)
   }
 
   #startsVerboseEntry(text: string): boolean {
-    this.#stamp = text.includes('[s=') ? VERBOSE.exec(text.replace(/\p{Cc}\[[\d;]*m/gu, ''))?.[1] : undefined
-    if (this.#stamp !== undefined) this.#fields = new Map()
-    return this.#stamp !== undefined
+    this.#verboseTimestamp = text.includes('[s=')
+      ? VERBOSE_HEADER_PATTERN.exec(text.replace(/\p{Cc}\[[\d;]*m/gu, ''))?.[1]
+      : undefined
+    if (this.#verboseTimestamp !== undefined) this.#fields = new Map()
+    return this.#verboseTimestamp !== undefined
   }
 
-  #takeField(text: string, fields: Fields): readonly string[] {
-    if (this.#stamp !== undefined) {
+  #readFieldLine(text: string, fields: Fields): readonly string[] {
+    if (this.#verboseTimestamp !== undefined) {
       const plain = text.replace(/\p{Cc}\[[\d;]*m/gu, '')
       if (plain.startsWith('    ')) {
-        const [, indent, name = '', value = ''] = FIELD.exec(plain) ?? []
+        const [, indent, name = '', value = ''] = FIELD_PATTERN.exec(plain) ?? []
         if (indent !== undefined) setField(fields, name, value)
         return []
       }
@@ -80,14 +82,14 @@ export class JournalEntryDecoder {
       return [...ended, ...(this.#startsVerboseEntry(text) || plain === '' ? [] : [decodeLine(text)])]
     }
     if (text === '') return this.end()
-    const [, indent, name = '', value = ''] = FIELD.exec(text) ?? []
+    const [, indent, name = '', value = ''] = FIELD_PATTERN.exec(text) ?? []
     if (indent === undefined && name !== '') setField(fields, name, value)
-    else if (/^[A-Z0-9_]+$/.test(text)) this.#binary = { name: text, text: '' }
+    else if (/^[A-Z0-9_]+$/.test(text)) this.#pendingBinaryField = { name: text, text: '' }
     return []
   }
 
   /** Reads a binary field, which is a 64-bit little-endian length followed by the value. */
-  #takeBinary(line: string, binary: { readonly name: string; text: string }): readonly string[] {
+  #readBinaryField(line: string, binary: { readonly name: string; text: string }): readonly string[] {
     binary.text = binary.text === '' ? `${line}\n` : `${binary.text}${line}\n`
     if (binary.text.length < 8) return []
     let length = 0
@@ -95,19 +97,19 @@ export class JournalEntryDecoder {
     // The value is followed by a newline.
     if (binary.text.length <= 8 + length) {
       // Truncate a huge value, such as a core dump, and subtract the dropped bytes from its length prefix.
-      const over = binary.text.length - 8 - MAX_VALUE
-      if (over > 0) binary.text = `${lengthBytes(length - over)}${binary.text.slice(8, 8 + MAX_VALUE)}`
+      const over = binary.text.length - 8 - MAX_VALUE_LENGTH
+      if (over > 0) binary.text = `${encodeLengthPrefix(length - over)}${binary.text.slice(8, 8 + MAX_VALUE_LENGTH)}`
       return []
     }
     if (this.#fields !== undefined) setField(this.#fields, binary.name, binary.text.slice(8, 8 + length))
-    this.#binary = undefined
+    this.#pendingBinaryField = undefined
     return []
   }
 
-  #takeObject(text: string, object: string[]): readonly string[] {
+  #readJsonLine(text: string, object: string[]): readonly string[] {
     if (object.length < 1_000) object.push(text)
     if (text !== '}') return []
-    this.#object = undefined
+    this.#pendingJsonLines = undefined
     return this.#fromJson(object.join('\n'))
   }
 
@@ -122,13 +124,13 @@ export class JournalEntryDecoder {
       if (Array.isArray(first)) fields.set(name, decodeLine(Buffer.from(first as number[]).toString('latin1')))
       else if (typeof first === 'string' || typeof first === 'number') fields.set(name, `${first}`)
     }
-    return this.#lines(fields)
+    return this.#toLogLines(fields)
   }
 
-  #lines(fields: Fields): readonly string[] {
+  #toLogLines(fields: Fields): readonly string[] {
     const of = (name: string) => fields.get(name)
     const at = Number(of('__REALTIME_TIMESTAMP')) / 1000
-    const stamp = this.#stamp ?? (at > 0 && at < 8e15 ? new Date(at).toISOString() : undefined)
+    const stamp = this.#verboseTimestamp ?? (at > 0 && at < 8e15 ? new Date(at).toISOString() : undefined)
     // Only the first line of a multi-line message is kept, since journalctl's text formats print the others as separate
     // lines.
     const message = of('MESSAGE')?.split('\n', 1)[0]
@@ -150,10 +152,10 @@ export class JournalEntryDecoder {
  * Stores a field unless it is already set, so that later lines of a multi-line message cannot overwrite real fields.
  */
 function setField(fields: Fields, name: string, value: string): void {
-  if (NEEDED_FIELDS.has(name) && !fields.has(name)) fields.set(name, decodeLine(value.slice(0, MAX_VALUE)))
+  if (NEEDED_FIELDS.has(name) && !fields.has(name)) fields.set(name, decodeLine(value.slice(0, MAX_VALUE_LENGTH)))
 }
 
-function lengthBytes(length: number): string {
+function encodeLengthPrefix(length: number): string {
   let text = ''
   for (let rest = length, index = 0; index < 8; index += 1, rest = Math.floor(rest / 256)) {
     text += String.fromCharCode(rest % 256)

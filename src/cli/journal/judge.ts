@@ -1,7 +1,7 @@
 import { count } from '../../api/words/format.ts'
-import { NewestBoots } from '../../core/reboots/boots.ts'
+import { RecentBootsCollector } from '../../core/reboots/boots.ts'
 import { classifyReboot } from '../../core/reboots/classify.ts'
-import { betweenMs, type JournalLine, parseLine, plainLine } from '../../core/reboots/journal-line.ts'
+import { type JournalLine, msBetweenLines, parseLine, stripControlCharacters } from '../../core/reboots/journal-line.ts'
 import type { BootRecord, RebootVerdict } from '../../core/reboots/types.ts'
 import type { Result } from '../../core/result.ts'
 import { JournalEntryDecoder } from './entries.ts'
@@ -22,7 +22,7 @@ export type RebootFiles = {
 
 type RebootAnalysis = Result<{ node: string; verdict: RebootVerdict }>
 
-const REMEDY = 'Export the journal with LC_ALL=C journalctl -b -1 -o short-iso-precise.'
+const EXPORT_JOURNAL_HINT = 'Export the journal with LC_ALL=C journalctl -b -1 -o short-iso-precise.'
 
 /**
  * Determines the cause of a reboot from log files of any size, in any format that journalctl, rsyslog or dmesg writes.
@@ -34,32 +34,32 @@ export async function analyzeRebootFiles(
   now = new Date(),
 ): Promise<RebootAnalysis> {
   const boot = files.boot ?? -1
-  const journal = await journalOf(files.journal, 1 - boot)
+  const journal = await readJournalFile(files.journal, 1 - boot)
   if (!journal.ok) return journal
-  const current = files.current === undefined ? undefined : await journalOf(files.current)
+  const current = files.current === undefined ? undefined : await readJournalFile(files.current)
   if (current?.ok === false) return current
-  const netconsole = files.netconsole === undefined ? undefined : await newestLines(files.netconsole)
+  const netconsole = files.netconsole === undefined ? undefined : await readLastLines(files.netconsole)
   if (netconsole?.ok === false) return netconsole
   const boots = boot === -1 ? journal.boots : journal.boots.slice(0, boot + 1)
   if (boot !== -1 && (files.current !== undefined || boots.length < 2)) {
-    const sentence = `--boot ${boot} is not in ${nameOf(files.journal)}, which contains ${count(journal.boots.length, 'boot')}.`
+    const sentence = `--boot ${boot} is not in ${displayFileName(files.journal)}, which contains ${count(journal.boots.length, 'boot')}.`
     return { ok: false, sentence }
   }
   const next = current === undefined ? (boots.length > 1 ? boots.at(-1) : undefined) : current.boots[0]
   const previous = (current === undefined && boots.length > 1 ? boots.at(-2) : boots.at(-1)) ?? []
   const isLast = previous === boots.at(-1)
-  const name = node ?? hostOf(previous) ?? hostOf(next ?? []) ?? 'the node'
+  const name = node ?? findHostName(previous) ?? findHostName(next ?? []) ?? 'the node'
   const ofKernel = previous.every(({ identifier }) => identifier === 'kernel')
   // dmesg output comes from the current boot, so evidence about the previous boot can only be in its first lines.
-  const begin = next ?? (ofKernel && hostOf(previous) === undefined ? previous : undefined)
+  const begin = next ?? (ofKernel && findHostName(previous) === undefined ? previous : undefined)
   const verdict = classifyReboot({
     node: name,
-    previous: record(previous, ofKernel || (isLast && journal.isCut)),
-    current: begin && record(begin, true),
+    previous: toBootRecord(previous, ofKernel || (isLast && journal.isCut)),
+    current: begin && toBootRecord(begin, true),
     also: netconsole === undefined ? {} : { netconsole: netconsole.lines },
   })
   if (next === undefined && verdict.confidence !== 'certain' && isLiveJournal(previous, now)) {
-    const sentence = `${nameOf(files.journal)} contains no reboot: its only boot is still running, and its last line is less than a minute old. Export more of the journal (-S), or the boot before (journalctl -b -1).`
+    const sentence = `${displayFileName(files.journal)} contains no reboot: its only boot is still running, and its last line is less than a minute old. Export more of the journal (-S), or the boot before (journalctl -b -1).`
     return { ok: false, sentence }
   }
   const more: string[] = []
@@ -74,7 +74,7 @@ export async function analyzeRebootFiles(
   return { ok: true, node: name, verdict: { ...verdict, missing: [...more, ...verdict.missing] } }
 }
 
-const record = (lines: readonly JournalLine[], endMissing: boolean): BootRecord => {
+const toBootRecord = (lines: readonly JournalLine[], endMissing: boolean): BootRecord => {
   return { lines: lines.map(({ text }) => text), endMissing }
 }
 
@@ -94,12 +94,12 @@ function isLiveJournal(lines: readonly JournalLine[], now: Date): boolean {
     const short = `${date.toUTCString().slice(8, 11)} ${date.toISOString().slice(8, 10)} ${date.toISOString().slice(11, 19)}`
     return [parseLine(`${date.toISOString()} x y: `), parseLine(`${short} x y: `)]
   })
-  return moments.some((moment) => moment !== undefined && Math.abs(betweenMs(last, moment)) < LIVE_JOURNAL_AGE_MS)
+  return moments.some((moment) => moment !== undefined && Math.abs(msBetweenLines(last, moment)) < LIVE_JOURNAL_AGE_MS)
 }
 
-const hostOf = (lines: readonly JournalLine[]) => lines.find(({ host }) => host !== undefined)?.host
+const findHostName = (lines: readonly JournalLine[]) => lines.find(({ host }) => host !== undefined)?.host
 
-const nameOf = (file: string) => (file === '-' ? 'standard input' : file)
+const displayFileName = (file: string) => (file === '-' ? 'standard input' : file)
 
 type Journal = {
   /** The most recent boots, oldest first. None of them is empty. */
@@ -109,20 +109,20 @@ type Journal = {
 }
 
 /** Matches a pager's status text, which may be on its own line or at the start of the next log line. */
-const PAGER = /^(?:lines \d+-\d+(?:\/\d+)?(?: \(END\)| \d+%)?|\(END\))(?: +|$)/
-const PAGER_IN_THE_MIDDLE = /^lines \d+-\d+(?:\/\d+)?(?: \d+%)?$/
+const PAGER_STATUS_PATTERN = /^(?:lines \d+-\d+(?:\/\d+)?(?: \(END\)| \d+%)?|\(END\))(?: +|$)/
+const PAGER_PROMPT_BEFORE_END = /^lines \d+-\d+(?:\/\d+)?(?: \d+%)?$/
 
-async function journalOf(file: string, max = 2): Promise<Result<Journal>> {
-  const newest = new NewestBoots(max)
+async function readJournalFile(file: string, max = 2): Promise<Result<Journal>> {
+  const newest = new RecentBootsCollector(max)
   const entries = new JournalEntryDecoder()
   let first: string | undefined
   let last = ''
   const take = (text: string) => {
-    const line = plainLine(text)
+    const line = stripControlCharacters(text)
     if (line.trim() === '') return
     first ??= line
     last = line
-    newest.take(line.startsWith('lines ') || line.startsWith('(END)') ? line.replace(PAGER, '') : line)
+    newest.take(line.startsWith('lines ') || line.startsWith('(END)') ? line.replace(PAGER_STATUS_PATTERN, '') : line)
   }
   const read = await forEachLine(file, (line) => {
     for (const text of entries.take(line)) take(text)
@@ -132,12 +132,15 @@ async function journalOf(file: string, max = 2): Promise<Result<Journal>> {
   const boots = newest.boots.map(parseBoot)
   const lines = boots.flatMap((boot) => (boot.lines.length === 0 ? [] : [boot.lines]))
   const refusal =
-    boots.find(({ why }) => why !== undefined)?.why ?? (isInOrder(lines) ? undefined : OUT_OF_ORDER_MESSAGE)
+    boots.find(({ why }) => why !== undefined)?.why ?? (isChronological(lines) ? undefined : OUT_OF_ORDER_MESSAGE)
   if (refusal === undefined && lines.length > 0) {
-    return { ok: true, boots: lines, isCut: read.cut !== '' || PAGER_IN_THE_MIDDLE.test(last.trim()) }
+    return { ok: true, boots: lines, isCut: read.cut !== '' || PAGER_PROMPT_BEFORE_END.test(last.trim()) }
   }
-  const seen = first === undefined ? 'it is empty' : `it begins with “${shortened(first)}”`
-  return { ok: false, sentence: `${nameOf(file)} contains ${refusal ?? `no journal lines: ${seen}`}. ${REMEDY}` }
+  const seen = first === undefined ? 'it is empty' : `it begins with “${truncateForMessage(first)}”`
+  return {
+    ok: false,
+    sentence: `${displayFileName(file)} contains ${refusal ?? `no journal lines: ${seen}`}. ${EXPORT_JOURNAL_HINT}`,
+  }
 }
 
 /** Matches a time of day near the start of a line, which suggests a log line. */
@@ -161,7 +164,7 @@ function parseBoot(texts: readonly string[]): { readonly lines: readonly Journal
     }
   }
   if (unread !== undefined && unreadLines > lines.length / 10) {
-    return { lines, why: `lines in an unknown format, such as “${shortened(unread)}”` }
+    return { lines, why: `lines in an unknown format, such as “${truncateForMessage(unread)}”` }
   }
   if (isTruncatedByPager(lines)) {
     return { lines, why: 'lines that a pager cut off at the right edge (--no-pager keeps them whole)' }
@@ -184,23 +187,23 @@ const OUT_OF_ORDER_MESSAGE = 'an older part after a newer one: put the oldest fi
 /** The clock is assumed to be corrected by less than this amount after a boot. */
 const MAX_CLOCK_CORRECTION_MS = 12 * 3_600_000
 
-function isInOrder(boots: readonly (readonly JournalLine[])[]): boolean {
+function isChronological(boots: readonly (readonly JournalLine[])[]): boolean {
   const ends = boots.flatMap((lines) => [lines[0], lines.at(-1)]).filter((line) => line !== undefined)
   // Timestamps relative to boot cannot be compared across boots.
   if (ends.some(({ host, timeMs, uptimeS }) => host === undefined || timeMs === (uptimeS ?? -1) * 1000)) return true
   const [first, last] = [ends[0], ends.at(-1)]
-  return first === undefined || last === undefined || betweenMs(first, last) > -MAX_CLOCK_CORRECTION_MS
+  return first === undefined || last === undefined || msBetweenLines(first, last) > -MAX_CLOCK_CORRECTION_MS
 }
 
-const shortened = (text: string) => (text.length > 80 ? `${text.slice(0, 79)}…` : text)
+const truncateForMessage = (text: string) => (text.length > 80 ? `${text.slice(0, 79)}…` : text)
 
 /** Only this many lines from the end of a netconsole log are kept, since earlier ones do not explain the reboot. */
 const MAX_LINES = 10_000
 
-async function newestLines(file: string): Promise<Result<{ lines: readonly string[] }>> {
+async function readLastLines(file: string): Promise<Result<{ lines: readonly string[] }>> {
   let lines: string[] = []
   const read = await forEachLine(file, (line) => {
-    const text = plainLine(decodeLine(line)).trimEnd()
+    const text = stripControlCharacters(decodeLine(line)).trimEnd()
     if (text !== '') lines.push(text)
     if (lines.length > 2 * MAX_LINES) lines = lines.slice(-MAX_LINES)
   })
@@ -217,8 +220,8 @@ async function forEachLine(file: string, take: (line: string) => void): Promise<
     for await (const lines of rawLines(file, ending)) for (const line of lines) take(line)
     return { ok: true, cut }
   } catch (error) {
-    if (error instanceof BinaryFileError) return { ok: false, sentence: `${nameOf(file)} ${error.message}` }
+    if (error instanceof BinaryFileError) return { ok: false, sentence: `${displayFileName(file)} ${error.message}` }
     const code = (error as NodeJS.ErrnoException).code ?? 'unknown'
-    return { ok: false, sentence: `${nameOf(file)} cannot be read (${code}).` }
+    return { ok: false, sentence: `${displayFileName(file)} cannot be read (${code}).` }
   }
 }

@@ -6,7 +6,7 @@ export class BinaryFileError extends Error {}
 
 const CHUNK_BYTES = 256 * 1024
 /** Lines longer than this are truncated, because a single JSON entry may contain a whole core dump. */
-const MAX_LINE = 1024 * 1024
+const MAX_LINE_LENGTH = 1024 * 1024
 
 /** Binary formats, identified by their magic bytes. */
 const BINARY_FORMATS: readonly (readonly [string, (file: string) => string])[] = [
@@ -24,20 +24,20 @@ const BINARY_FORMATS: readonly (readonly [string, (file: string) => string])[] =
 export async function* rawLines(file: string, ending: (cut: string) => void): AsyncGenerator<readonly string[]> {
   const input = file === '-' ? process.stdin : createReadStream(file, { highWaterMark: CHUNK_BYTES })
   let rest = ''
-  for await (const chunk of asText(input, file)) {
+  for await (const chunk of readTextChunks(input, file)) {
     const text = chunk.toString('latin1')
     // Skip the rest of a line that is already too long.
-    const from = rest.length < MAX_LINE ? 0 : text.indexOf('\n')
+    const from = rest.length < MAX_LINE_LENGTH ? 0 : text.indexOf('\n')
     if (from < 0) continue
     const lines = `${rest}${text.slice(from)}`.split('\n')
-    rest = (lines.pop() ?? '').slice(0, MAX_LINE)
+    rest = (lines.pop() ?? '').slice(0, MAX_LINE_LENGTH)
     yield lines
   }
   if (rest !== '') yield [rest]
   ending(rest)
 }
 
-async function* asText(input: AsyncIterable<Buffer>, file: string): AsyncGenerator<Buffer> {
+async function* readTextChunks(input: AsyncIterable<Buffer>, file: string): AsyncGenerator<Buffer> {
   const chunks = input[Symbol.asyncIterator]()
   let first = Buffer.alloc(0)
   // A pipe may deliver the first bytes one at a time.
@@ -49,21 +49,21 @@ async function* asText(input: AsyncIterable<Buffer>, file: string): AsyncGenerat
   const begin = first.toString('latin1', 0, 8)
   const found = BINARY_FORMATS.find(([magic]) => begin.startsWith(magic))
   if (found !== undefined) throw new BinaryFileError(found[1](file === '-' ? 'FILE' : file))
-  async function* all(): AsyncGenerator<Buffer> {
+  async function* allChunks(): AsyncGenerator<Buffer> {
     if (first.length > 0) yield first
     for (let next = await chunks.next(); next.done !== true; next = await chunks.next()) yield next.value
   }
   if (begin.startsWith('\u001f\u008b')) {
     const { Readable } = await import('node:stream')
-    const unpacked = Readable.from(all()).compose(createGunzip()) as unknown as AsyncIterable<Buffer>
+    const unpacked = Readable.from(allChunks()).compose(createGunzip()) as unknown as AsyncIterable<Buffer>
     yield* unpacked
     return
   }
   const wide = detectUtf16(begin)
-  if (wide === undefined) yield* all()
+  if (wide === undefined) yield* allChunks()
   else {
     const decoder = new TextDecoder(wide)
-    for await (const chunk of all()) yield Buffer.from(decoder.decode(chunk, { stream: true }))
+    for await (const chunk of allChunks()) yield Buffer.from(decoder.decode(chunk, { stream: true }))
   }
 }
 
@@ -74,13 +74,13 @@ function detectUtf16(begin: string): 'utf-16le' | 'utf-16be' | undefined {
 }
 
 const NON_ASCII = /[\u0080-\u00ff]/
-const utf8 = new TextDecoder('utf-8', { fatal: true })
+const utf8Decoder = new TextDecoder('utf-8', { fatal: true })
 
 /** Decodes a line of raw bytes as UTF-8, falling back to Latin-1. */
 export function decodeLine(line: string): string {
   if (!NON_ASCII.test(line)) return line
   try {
-    return utf8.decode(Buffer.from(line, 'latin1'))
+    return utf8Decoder.decode(Buffer.from(line, 'latin1'))
   } catch {
     return line
   }

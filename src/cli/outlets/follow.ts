@@ -1,12 +1,12 @@
 import type { Status } from '../../api/status.ts'
 import { clockTime } from '../../api/words/format.ts'
-import { operationBrief } from '../../api/words/power.ts'
+import { describeOperationStep } from '../../api/words/power.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client } from '../client.ts'
 import type { Exit } from '../exit-codes.ts'
 import { interruptSignal, pause } from '../interruption.ts'
 import { type Paint, painter, SEVERITY_STYLE, sanitizeLine } from '../text/paint.ts'
-import { affectsTarget, Progress, type SwitchAction, type SwitchTarget, subjectOf } from './progress.ts'
+import { affectsTarget, findSwitchTarget, type SwitchAction, SwitchProgress, type SwitchTarget } from './progress.ts'
 
 const POLL_INTERVAL_MS = 500
 /**
@@ -17,7 +17,7 @@ const IDLE_POLLS_UNTIL_DONE = 3
 /** If no power operation has appeared after this many polls, the command reports an unknown outcome. */
 const MAX_IDLE_POLLS = 20
 
-export type FollowedOrder = {
+export type TrackedSwitchRequest = {
   readonly subject: SwitchTarget
   readonly wanted: SwitchAction
   readonly operation: string | undefined
@@ -29,24 +29,24 @@ export type FollowedOrder = {
  * Prints each step of a power request until it ends. It polls the event history instead of streaming it, so that it can
  * keep following the operation across a restart of the watchdog.
  */
-export async function followOrder(cli: Cli, client: Client, followed: FollowedOrder): Promise<Exit> {
+export async function followSwitchRequest(cli: Cli, client: Client, followed: TrackedSwitchRequest): Promise<Exit> {
   const stop = interruptSignal()
   const view = new ProgressView(cli)
-  const progress = new Progress(followed.subject, followed.wanted, followed.operation)
+  const progress = new SwitchProgress(followed.subject, followed.wanted, followed.operation)
   let afterId = followed.afterId
   let idle = 0
   while (!stop.aborted) {
     const [status, history] = await pollStatusAndEvents(client, afterId)
     if (status === undefined || history === undefined) {
-      view.away()
+      view.markUnreachable()
     } else {
-      view.back()
+      view.markReachable()
       for (const event of history) {
         afterId = Math.max(afterId, event.id ?? 0)
         if (progress.take(event)) view.report(event.at, event.severity, event.sentence)
       }
       const operation = status.operations.find((each) => affectsTarget(each, followed.subject))
-      if (operation !== undefined) progress.adopt(operation.id)
+      if (operation !== undefined) progress.trackOperation(operation.id)
       const verifying = isVerifying(status, followed)
       if (progress.exit !== undefined && operation === undefined) return view.end(progress.exit)
       idle = operation === undefined && !verifying ? idle + 1 : 0
@@ -54,7 +54,11 @@ export async function followOrder(cli: Cli, client: Client, followed: FollowedOr
       if (idle > MAX_IDLE_POLLS)
         return fail(cli, { exit: 'unknownOutcome', sentence: view.lost(followed.subject.target) })
       view.wait(
-        operation === undefined ? (verifying ? 'waiting for the host to respond' : '') : operationBrief(operation),
+        operation === undefined
+          ? verifying
+            ? 'waiting for the host to respond'
+            : ''
+          : describeOperationStep(operation),
       )
     }
     await pause(POLL_INTERVAL_MS, stop)
@@ -77,15 +81,15 @@ async function pollStatusAndEvents(client: Client, after: number) {
   return [status.value, history.ok ? history.value.events : undefined] as const
 }
 
-function isVerifying(status: Status, { wanted, subject }: FollowedOrder): boolean {
+function isVerifying(status: Status, { wanted, subject }: TrackedSwitchRequest): boolean {
   if (wanted !== 'verify') return false
   return status.hosts.find(({ name }) => name === subject.host)?.mapping.verifying !== undefined
 }
 
 /** Reports whether the outlets are already in the requested state, in which case no power operation is started. */
-function isInRequestedState(status: Status, { wanted, subject }: FollowedOrder): boolean {
+function isInRequestedState(status: Status, { wanted, subject }: TrackedSwitchRequest): boolean {
   if (wanted !== 'on' && wanted !== 'off') return false
-  const outlets = (subjectOf(status, subject.target)?.outlets ?? []).filter(({ level }) => (level ?? 0) === 0)
+  const outlets = (findSwitchTarget(status, subject.target)?.outlets ?? []).filter(({ level }) => (level ?? 0) === 0)
   return outlets.length > 0 && outlets.every(({ state }) => state === wanted)
 }
 
@@ -115,7 +119,7 @@ class ProgressView {
     if (this.#cli.terminal.interactive) this.#cli.terminal.passing('')
   }
 
-  away(): void {
+  markUnreachable(): void {
     if (!this.#isUnreachable) {
       this.clear()
       this.#cli.terminal.err('The watchdog is not responding. Waiting for it to come back and continue the operation.')
@@ -123,7 +127,7 @@ class ProgressView {
     this.#isUnreachable = true
   }
 
-  back(): void {
+  markReachable(): void {
     this.#isUnreachable = false
   }
 

@@ -9,8 +9,8 @@ import type { Exit } from '../exit-codes.ts'
 import { requesterName } from '../orders.ts'
 import { deviceLines, outletsTable } from '../render/power.ts'
 import { canvasOf } from '../text/canvas.ts'
-import { followOrder } from './follow.ts'
-import { type SwitchAction, type SwitchTarget, subjectOf } from './progress.ts'
+import { followSwitchRequest } from './follow.ts'
+import { findSwitchTarget, type SwitchAction, type SwitchTarget } from './progress.ts'
 
 export async function listOutlets(cli: Cli, options: { readonly json?: boolean }): Promise<Exit> {
   const found = await clientOf(cli)
@@ -50,31 +50,33 @@ export async function switchOutlet(
   target: string,
   options: SwitchOptions,
 ): Promise<Exit> {
-  const times = await timesOf(wanted, options)
+  const times = await parseSwitchDurations(wanted, options)
   if (!times.ok) return fail(cli, times)
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
   const { client } = found
   const status = await client.call('status')
   if (!status.ok) return fail(cli, status)
-  const subject = subjectOf(status.value, target)
-  if (subject === undefined) return fail(cli, { exit: 'no', sentence: unknownTarget(status.value, target) })
+  const subject = findSwitchTarget(status.value, target)
+  if (subject === undefined) return fail(cli, { exit: 'no', sentence: unknownTargetMessage(status.value, target) })
   const agreed = await confirm(
     cli,
     describeSwitch(status.value, subject, wanted, { ...times.value, protected: options.protected }),
     options.yes === true,
   )
   if (!agreed.ok) return fail(cli, agreed)
-  const afterId = await newestId(client)
+  const afterId = await newestEventId(client)
   if (!afterId.ok) return fail(cli, afterId)
-  const reply = await client.call('orders', { body: orderOf(cli, wanted, subject.target, options, times.value) })
+  const reply = await client.call('orders', {
+    body: buildSwitchRequest(cli, wanted, subject.target, options, times.value),
+  })
   if (!reply.ok) return fail(cli, reply)
   if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: `Refused: ${reply.value.sentence}` })
   cli.terminal.out(reply.value.sentence)
-  return followOrder(cli, client, { subject, wanted, operation: reply.value.operation, afterId: afterId.value })
+  return followSwitchRequest(cli, client, { subject, wanted, operation: reply.value.operation, afterId: afterId.value })
 }
 
-async function timesOf(wanted: SwitchAction, options: SwitchOptions): Promise<Reply<SwitchDurations>> {
+async function parseSwitchDurations(wanted: SwitchAction, options: SwitchOptions): Promise<Reply<SwitchDurations>> {
   const wrong = (sentence: string) => ({ ok: false as const, exit: 'usage' as const, sentence })
   if (wanted === 'off') {
     if ((options.for === undefined) === (options.untilReleased !== true)) {
@@ -89,7 +91,7 @@ async function timesOf(wanted: SwitchAction, options: SwitchOptions): Promise<Re
   return hold.ok ? { ok: true, value: { holdMs: hold.ms } } : hold
 }
 
-function orderOf(
+function buildSwitchRequest(
   cli: Cli,
   wanted: SwitchAction,
   target: string,
@@ -108,14 +110,14 @@ function orderOf(
   }
 }
 
-function unknownTarget(status: Status, target: string): string {
+function unknownTargetMessage(status: Status, target: string): string {
   const hosts = status.hosts.filter(({ watchedOnly }) => !watchedOnly).map(({ name }) => name)
   const known =
     hosts.length === 0 ? 'no host has a power device' : `hosts with a power device: ${hosts.slice(0, 20).join(', ')}`
   return `There is no host or outlet (DEVICE/OUTLET) called ${target}; ${known}. \`outlets list\` shows all outlets.`
 }
 
-async function newestId(client: Client): Promise<Reply<number>> {
+async function newestEventId(client: Client): Promise<Reply<number>> {
   const reply = await client.call('events', { query: { limit: 1 } })
   return reply.ok ? { ok: true, value: reply.value.events[0]?.id ?? 0 } : reply
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Event } from '../../api/events.ts'
-import { Progress } from './progress.ts'
+import { SwitchProgress } from './progress.ts'
 
 const subject = { target: 'pve1', host: 'pve1', outlets: [] }
 const event = (code: string, over: Partial<Event> = {}): Event => ({
@@ -18,7 +18,7 @@ function exitAfter(
   codes: readonly string[],
   operation: string | undefined = 'plan-1',
 ) {
-  const progress = new Progress(subject, wanted, operation)
+  const progress = new SwitchProgress(subject, wanted, operation)
   for (const code of codes) progress.take(event(code))
   return progress.exit
 }
@@ -47,7 +47,7 @@ describe('Progress', () => {
   })
 
   it('Progress ignores the events of other hosts and operations', () => {
-    const progress = new Progress(subject, 'cycle', 'plan-1')
+    const progress = new SwitchProgress(subject, 'cycle', 'plan-1')
     expect(progress.take(event('cycle-done', { host: 'pve2', operation: 'plan-2' }))).toBe(false)
     expect(progress.take(event('storm', { host: undefined, operation: undefined }))).toBe(false)
     expect(progress.exit).toBeUndefined()

@@ -13,7 +13,7 @@ export type SwitchTarget = {
 }
 
 /** Looks up a host or outlet by name. Returns undefined if there is none. */
-export function subjectOf(status: Status, name: string): SwitchTarget | undefined {
+export function findSwitchTarget(status: Status, name: string): SwitchTarget | undefined {
   const all = [...status.hosts.flatMap(({ outlets }) => outlets), ...status.otherOutlets]
   const nameOf = ({ device, outlet }: Outlet) => `${device}/${outlet}`
   const target = findName([...status.hosts.map((host) => host.name), ...all.map(nameOf)], name)
@@ -26,14 +26,14 @@ export function subjectOf(status: Status, name: string): SwitchTarget | undefine
 
 /** Reports whether a power operation affects the given host or outlet. */
 export function affectsTarget(operation: Pick<Operation, 'target'>, subject: SwitchTarget): boolean {
-  return isAbout(operation.target, subject)
+  return matchesTarget(operation.target, subject)
 }
 
 /**
  * Compares against both the host name and the outlet name, because the watchdog may use either for a host with one
  * outlet.
  */
-function isAbout(target: string | undefined, subject: SwitchTarget): boolean {
+function matchesTarget(target: string | undefined, subject: SwitchTarget): boolean {
   return (
     target !== undefined &&
     (target === subject.host || target === subject.target || target === `outlet:${subject.target}`)
@@ -67,39 +67,45 @@ const EXIT_BY_EVENT: Readonly<Record<SwitchAction, Readonly<Record<string, Exit>
  * Tracks the progress of one request to switch power. Events must be passed in ID order, and the caller handles
  * timeouts.
  */
-export class Progress {
-  readonly #subject: SwitchTarget
-  readonly #wanted: SwitchAction
-  readonly #operations = new Set<string>()
-  #suspect = false
+export class SwitchProgress {
+  readonly #switchTarget: SwitchTarget
+  readonly #requestedAction: SwitchAction
+  readonly #operationIds = new Set<string>()
+  #isMappingSuspect = false
   exit: Exit | undefined
 
   constructor(subject: SwitchTarget, wanted: SwitchAction, operation: string | undefined) {
-    this.#subject = subject
-    this.#wanted = wanted
-    if (operation !== undefined) this.#operations.add(operation)
+    this.#switchTarget = subject
+    this.#requestedAction = wanted
+    if (operation !== undefined) this.#operationIds.add(operation)
   }
 
   /**
    * Associates a running power operation with this request. This is safe because a host or outlet has only one
    * operation at a time.
    */
-  adopt(operation: string): void {
-    this.#operations.add(operation)
+  trackOperation(operation: string): void {
+    this.#operationIds.add(operation)
   }
 
   /** Processes an event, and returns true if it belongs to the request and should be printed. */
   take(event: Event): boolean {
-    if (event.code === 'cycle-planned' && isAbout(event.host, this.#subject) && event.operation !== undefined) {
-      this.#operations.add(event.operation)
+    if (
+      event.code === 'cycle-planned' &&
+      matchesTarget(event.host, this.#switchTarget) &&
+      event.operation !== undefined
+    ) {
+      this.#operationIds.add(event.operation)
     }
     const ours =
-      event.operation === undefined ? isAbout(event.host, this.#subject) : this.#operations.has(event.operation)
+      event.operation === undefined
+        ? matchesTarget(event.host, this.#switchTarget)
+        : this.#operationIds.has(event.operation)
     if (!ours) return false
-    if (event.code === 'mapping-suspect') this.#suspect = true
-    const end = EXIT_BY_EVENT[this.#wanted][event.code]
+    if (event.code === 'mapping-suspect') this.#isMappingSuspect = true
+    const end = EXIT_BY_EVENT[this.#requestedAction][event.code]
     // After a failure, the operation may start again on a fallback device, so only the last outcome counts.
-    if (end !== undefined) this.exit = this.#suspect && end !== 'ok' ? 'unproven' : end
+    if (end !== undefined) this.exit = this.#isMappingSuspect && end !== 'ok' ? 'unproven' : end
     if (event.code === 'cycle-fallback' || event.code === 'cycle-planned') this.exit = undefined
     return true
   }

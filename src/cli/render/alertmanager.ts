@@ -1,20 +1,24 @@
 import { withBothNames } from '../../api/former-names.ts'
 import { durationText } from '../../api/words/format.ts'
-import type { AlertDestination, PlacedFinding } from '../../clients/alertmanager/check.ts'
+import type { AlertDestination, FindingWithPosition } from '../../clients/alertmanager/check.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Style, sanitizeLine } from '../text/paint.ts'
 
 export type AlertmanagerReport = {
   readonly file: string
-  readonly findings: readonly PlacedFinding[]
+  readonly findings: readonly FindingWithPosition[]
   readonly deadMan: readonly AlertDestination[]
   readonly critical: readonly AlertDestination[]
   /** The receiver YAML to paste into the file, if one is needed. */
   readonly receiver?: string | undefined
 }
 
-const STYLES: Readonly<Record<PlacedFinding['severity'], Style>> = { error: 'red', warning: 'yellow', note: 'cyan' }
+const SEVERITY_STYLES: Readonly<Record<FindingWithPosition['severity'], Style>> = {
+  error: 'red',
+  warning: 'yellow',
+  note: 'cyan',
+}
 
 /**
  * Renders each finding with its position, impact and remedy, followed by the alert routes and the receiver to paste.
@@ -24,7 +28,7 @@ export function renderCheck(checked: AlertmanagerReport, deadMan: string, canvas
   const { paint, columns } = canvas
   const lines = findings.flatMap((found) => findingLines(found, file, canvas))
   if (lines.length > 0) lines.push('')
-  lines.push(paint('bold', `${sanitizeLine(file)}: ${counts(findings)}`))
+  lines.push(paint('bold', `${sanitizeLine(file)}: ${describeFindingCounts(findings)}`))
   lines.push(wrap(`  ${sanitizeLine(deadMan)} goes to ${describeRoutes(checked.deadMan)}.`, columns, '  '))
   lines.push(wrap(`  A critical alert goes to ${describeRoutes(checked.critical)}.`, columns, '  '))
   if (checked.receiver !== undefined) {
@@ -39,17 +43,17 @@ export function renderCheck(checked: AlertmanagerReport, deadMan: string, canvas
   return lines.join('\n')
 }
 
-function findingLines(found: PlacedFinding, file: string, { paint, columns }: Canvas): string[] {
+function findingLines(found: FindingWithPosition, file: string, { paint, columns }: Canvas): string[] {
   const { severity, code, line, column, sentence, why, remedy } = found
   const place = line === undefined ? sanitizeLine(file) : `${sanitizeLine(file)}:${line}:${column}`
   return [
-    wrap(`${place}: ${paint(STYLES[severity], severity)} ${code}: ${sanitizeLine(sentence)}`, columns, '  '),
+    wrap(`${place}: ${paint(SEVERITY_STYLES[severity], severity)} ${code}: ${sanitizeLine(sentence)}`, columns, '  '),
     wrap(`  Why: ${sanitizeLine(why)}`, columns, '       '),
     wrap(`  Do:  ${sanitizeLine(remedy)}`, columns, '       '),
   ]
 }
 
-function counts(findings: readonly PlacedFinding[]): string {
+function describeFindingCounts(findings: readonly FindingWithPosition[]): string {
   const words = (['error', 'warning', 'note'] as const).flatMap((severity) => {
     const count = findings.filter((found) => found.severity === severity).length
     return count === 0 ? [] : [`${count} ${severity}${count === 1 ? '' : 's'}`]
@@ -89,7 +93,7 @@ export function checkAsJson({ file, findings, deadMan, critical, receiver }: Ale
 }
 
 /** Formats a path like `route.routes[0].receiver`. */
-function formatPath(path: PlacedFinding['path']): string {
+function formatPath(path: FindingWithPosition['path']): string {
   return path.reduce<string>(
     (text, step) => `${text}${typeof step === 'number' ? `[${step}]` : text === '' ? step : `.${step}`}`,
     '',

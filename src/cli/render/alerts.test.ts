@@ -2,10 +2,10 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { alertingWithProblems, delivery, incident, LEGS } from '../../../test/faces/alert-situation.ts'
 import { ago, HOUR, MINUTE, NOON } from '../../../test/faces/clock.ts'
 import { atEveryWidth } from '../../../test/faces/screens.ts'
-import { alertOf, alertReportOf, briefOf, deliveryOf, silenceOf } from '../../http/views/alerts.ts'
+import { alertingSummaryOf, alertOf, alertReportOf, deliveryOf, silenceOf } from '../../http/views/alerts.ts'
 import type { IncidentDetail } from '../../ports/alerting.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { forTerminal, painter } from '../text/paint.ts'
+import { painter, sanitizeForTerminal } from '../text/paint.ts'
 import {
   alertsTable,
   deadLettersTable,
@@ -141,7 +141,10 @@ describe('rendering of alerts', () => {
     const servers = [{ name: 'a:9093' }, { name: 'b:9093', awaySinceMs: NOON.wallMs - 5 * MINUTE }]
     const briefs = [{}, { failingSinceMs: NOON.wallMs - HOUR }].map((own) => {
       const { failingSinceMs: _, ...channel } = { failingSinceMs: 0, ...status.channels[0], channel: 'am', servers }
-      return alertSummaryLine(briefOf({ ...status, channels: [{ ...channel, ...own } as never] }, NOON), paint)
+      return alertSummaryLine(
+        alertingSummaryOf({ ...status, channels: [{ ...channel, ...own } as never] }, NOON),
+        paint,
+      )
     })
     expect(briefs[0]).toContain('b:9093 of am has been unreachable for 5 min')
     expect(briefs[1]).toContain('channel am has been failing for 1 h')
@@ -150,6 +153,6 @@ describe('rendering of alerts', () => {
 
   it('the alerts table is coloured if colour is enabled', () => {
     const [, line = ''] = alertsTable([alertOf(incident(1), NOON)], { paint: painter(true), columns: 0 })
-    expect(forTerminal(line)).toContain('\u001b[31mcritical\u001b[0m')
+    expect(sanitizeForTerminal(line)).toContain('\u001b[31mcritical\u001b[0m')
   })
 })

@@ -1,11 +1,11 @@
-import type { Alert, AlertReport, Delivery, DrillLeg, Silence } from '../../api/alerts.ts'
+import type { Alert, AlertReport, Delivery, DrillChannelResult, Silence } from '../../api/alerts.ts'
 import {
   alertRemarks,
   alertSentences,
   deliveryRemarks,
-  otherAnnotations,
-  reasonOf,
-  stateSentence,
+  describeAlertStatus,
+  describeDeliveryError,
+  nonFeaturedAnnotations,
   truncateLine,
 } from '../../api/words/alerts.ts'
 import { durationText, formatTimeUntil, localTime } from '../../api/words/format.ts'
@@ -22,7 +22,7 @@ const ALERT_STYLE: Readonly<Record<Alert['severity'], Style | undefined>> = {
 }
 
 /** Alert summaries are truncated to this length, because they come from other systems and can be very long. */
-const MAX_SUMMARY = 100
+const MAX_SUMMARY_LENGTH = 100
 
 const COLUMNS = [
   { title: 'ID', right: true },
@@ -34,26 +34,26 @@ const COLUMNS = [
   { title: 'REMARKS', prose: true },
 ] as const
 
-const RANK: Readonly<Record<Alert['severity'], number>> = { emergency: 0, critical: 1, warning: 2, info: 3 }
+const SEVERITY_RANK: Readonly<Record<Alert['severity'], number>> = { emergency: 0, critical: 1, warning: 2, info: 3 }
 
 /** Renders one row per alert. Firing alerts come first, sorted by severity, and ties keep their order. */
 export function alertsTable(alerts: readonly Alert[], canvas: Canvas): string[] {
   const rankOf = ({ status, severity, muted }: Alert) =>
-    status === 'resolved' ? 20 : RANK[severity] + (muted === undefined ? 0 : 10)
+    status === 'resolved' ? 20 : SEVERITY_RANK[severity] + (muted === undefined ? 0 : 10)
   const ordered = alerts.toSorted((a, b) => rankOf(a) - rankOf(b))
   const rows = ordered.map((alert): Cell[] => [
     String(alert.id),
     { text: alert.severity, style: alert.status === 'resolved' ? undefined : ALERT_STYLE[alert.severity] },
-    { text: stateOf(alert), style: alert.status === 'resolved' ? 'green' : undefined },
+    { text: alertStateLabel(alert), style: alert.status === 'resolved' ? 'green' : undefined },
     durationText(alert.started.agoMs),
     truncateLine(alert.name, 40),
-    alert.summary === alert.name ? '' : truncateLine(alert.summary, MAX_SUMMARY),
+    alert.summary === alert.name ? '' : truncateLine(alert.summary, MAX_SUMMARY_LENGTH),
     alertRemarks(alert),
   ])
   return table(COLUMNS, rows, canvas)
 }
 
-function stateOf({ status, muted }: Alert): string {
+function alertStateLabel({ status, muted }: Alert): string {
   return status === 'firing' && muted !== undefined ? 'muted' : status
 }
 
@@ -61,14 +61,14 @@ function stateOf({ status, muted }: Alert): string {
 export function renderAlert(report: AlertReport, canvas: Canvas): string {
   const { alert, timeline, deliveries, extra } = report
   const inside = { ...canvas, columns: canvas.columns === 0 ? 0 : canvas.columns - 2 }
-  const others = otherAnnotations(alert)
+  const others = nonFeaturedAnnotations(alert)
   const sections = [
     headerLines(report, canvas),
-    titled('Labels', keyValueLines(Object.entries(alert.labels)), canvas),
-    titled('Annotations', keyValueLines(others), canvas),
-    titled('Further fields', extra === undefined ? [] : [sanitizeLine(JSON.stringify(extra))], canvas),
-    titled('Timeline', timelineLines(timeline, canvas), canvas),
-    titled('Messages', deliveries.length === 0 ? [] : messagesTable(deliveries, inside), canvas),
+    titledSection('Labels', keyValueLines(Object.entries(alert.labels)), canvas),
+    titledSection('Annotations', keyValueLines(others), canvas),
+    titledSection('Further fields', extra === undefined ? [] : [sanitizeLine(JSON.stringify(extra))], canvas),
+    titledSection('Timeline', timelineLines(timeline, canvas), canvas),
+    titledSection('Messages', deliveries.length === 0 ? [] : messagesTable(deliveries, inside), canvas),
   ]
   return sections
     .filter((lines) => lines.length > 0)
@@ -84,7 +84,7 @@ function headerLines(report: AlertReport, { paint, columns }: Canvas): string[] 
   return [
     paint('bold', wrap(`${id}  ${sanitizeLine(title)}`, columns, '  ')),
     wrap(
-      `  ${paint(alert.status === 'resolved' ? 'green' : ALERT_STYLE[alert.severity], stateSentence(alert))}`,
+      `  ${paint(alert.status === 'resolved' ? 'green' : ALERT_STYLE[alert.severity], describeAlertStatus(alert))}`,
       columns,
       '  ',
     ),
@@ -105,7 +105,7 @@ function keyValueLines(entries: readonly (readonly [string, string])[]): string[
   return entries.map(([name, value]) => `${sanitizeLine(name).padEnd(width)}  ${sanitizeLine(value)}`)
 }
 
-function titled(title: string, lines: readonly string[], { paint, columns }: Canvas): string[] {
+function titledSection(title: string, lines: readonly string[], { paint, columns }: Canvas): string[] {
   if (lines.length === 0) return []
   return [paint('bold', title), ...lines.map((line) => `  ${wrap(line, columns === 0 ? 0 : columns - 2, '      ')}`)]
 }
@@ -160,12 +160,12 @@ export function deadLettersTable(deliveries: readonly Delivery[], canvas: Canvas
     { text: delivery.severity, style: ALERT_STYLE[delivery.severity] },
     durationText(delivery.created.agoMs),
     String(delivery.attempts),
-    reasonOf(delivery) || 'it expired',
+    describeDeliveryError(delivery) || 'it expired',
   ])
   return table(columns, rows, canvas)
 }
 
-const MAX_MATCHERS = 80
+const MAX_MATCHERS_LENGTH = 80
 
 /** Renders the silences with the IDs that `alerts unsilence` accepts. */
 export function silencesTable(silences: readonly Silence[], canvas: Canvas): string[] {
@@ -178,19 +178,19 @@ export function silencesTable(silences: readonly Silence[], canvas: Canvas): str
   ]
   const rows = silences.map(({ id, matchers, ends, by, comment }): Cell[] => [
     String(id),
-    truncateLine(matchers.join(', '), MAX_MATCHERS),
+    truncateLine(matchers.join(', '), MAX_MATCHERS_LENGTH),
     formatTimeUntil(ends.inMs),
     by,
-    truncateLine(comment, MAX_MATCHERS),
+    truncateLine(comment, MAX_MATCHERS_LENGTH),
   ])
   return table(columns, rows, canvas)
 }
 
-const PROOFS = { accepted: 'accepted', 'read-back': 'read back', returned: 'came back' } as const
-const MAX_SENTENCE = 120
+const DELIVERY_PROOF_LABELS = { accepted: 'accepted', 'read-back': 'read back', returned: 'came back' } as const
+const MAX_REMARK_LENGTH = 120
 
 /** Renders the result of a test alert for each channel, with its latency and proof of delivery. */
-export function drillResultsTable(legs: readonly DrillLeg[], canvas: Canvas): string[] {
+export function drillResultsTable(legs: readonly DrillChannelResult[], canvas: Canvas): string[] {
   const columns = [
     { title: 'CHANNEL' },
     { title: 'RESULT' },
@@ -201,13 +201,13 @@ export function drillResultsTable(legs: readonly DrillLeg[], canvas: Canvas): st
   const rows = legs.map(({ channel, ok, proof, latencyMs, sentence }): Cell[] => [
     channel,
     { text: ok ? 'ok' : 'FAILED', style: ok ? 'green' : 'red' },
-    latencyMs === undefined ? '' : latency(latencyMs),
-    proof === undefined ? '' : PROOFS[proof],
-    truncateLine(sentence, MAX_SENTENCE),
+    latencyMs === undefined ? '' : formatLatency(latencyMs),
+    proof === undefined ? '' : DELIVERY_PROOF_LABELS[proof],
+    truncateLine(sentence, MAX_REMARK_LENGTH),
   ])
   return table(columns, rows, canvas)
 }
 
-function latency(ms: number): string {
+function formatLatency(ms: number): string {
   return ms < 10_000 ? `${Math.round(ms)} ms` : `${Math.round(ms / 1000)} s`
 }

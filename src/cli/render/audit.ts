@@ -1,5 +1,5 @@
 import type { AuditFinding } from '../../api/audit.ts'
-import { findingCounts, findingGroups, placeOf } from '../../api/words/audit.ts'
+import { findingCounts, findingGroups, findingLocation } from '../../api/words/audit.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Style, sanitizeLine } from '../text/paint.ts'
@@ -20,15 +20,15 @@ export function renderAudit(findings: readonly AuditFinding[], canvas: Canvas, a
 }
 
 export function findingLines(findings: readonly AuditFinding[], canvas: Canvas, all = true): string[] {
-  return findingGroups(findings).flatMap((those) => groupLines(those, canvas, all))
+  return findingGroups(findings).flatMap((those) => findingGroupLines(those, canvas, all))
 }
 
-function groupLines(those: readonly AuditFinding[], { paint, columns }: Canvas, all: boolean): string[] {
+function findingGroupLines(those: readonly AuditFinding[], { paint, columns }: Canvas, all: boolean): string[] {
   const [found] = those
   if (found === undefined) return []
   const { severity, code, why } = found
   const titles = those.map((finding) => {
-    const place = placeOf(finding)
+    const place = findingLocation(finding)
     const where = place === '' ? '' : `${sanitizeLine(place)} `
     return wrap(
       `${paint(STYLES[severity], severity)} ${where}${code}: ${sanitizeLine(finding.sentence)}`,

@@ -4,9 +4,9 @@ import { cutOffViews, healthyViews, nodeDownViews } from '../../../test/faces/cl
 import { atEveryWidth } from '../../../test/faces/screens.ts'
 import { cluster as clusterSchema, guests as guestsSchema } from '../../api/cluster.ts'
 import { describeQuorum } from '../../api/words/cluster.ts'
-import { judgeCluster } from '../../core/cluster/model.ts'
+import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterViews, GuestRow, NodeView } from '../../core/cluster/types.ts'
-import { clusterOf, guestsBriefOf, guestsOf } from '../../http/views/cluster.ts'
+import { clusterOf, guestCountSummaryOf, guestsOf } from '../../http/views/cluster.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { painter } from '../text/paint.ts'
 import { renderCluster } from './cluster.ts'
@@ -24,10 +24,10 @@ afterAll(() => {
 const paint = painter(false)
 const golden = (name: string) => new URL(`../../../test/golden/cli/${name}.txt`, import.meta.url).pathname
 const screen = (views: ClusterViews) => (canvas: Canvas) =>
-  renderCluster(clusterSchema.parse(clusterOf(judgeCluster(views, NOON))), canvas)
+  renderCluster(clusterSchema.parse(clusterOf(buildClusterModel(views, NOON))), canvas)
 const guestList = (views: ClusterViews) => (canvas: Canvas) => {
-  const model = judgeCluster(views, NOON)
-  return renderGuests([{ ...guestsSchema.parse(guestsOf(model)), brief: guestsBriefOf(model) }], canvas)
+  const model = buildClusterModel(views, NOON)
+  return renderGuests([{ ...guestsSchema.parse(guestsOf(model)), brief: guestCountSummaryOf(model) }], canvas)
 }
 
 /** Only pve3 responds, and it has no quorum. */

@@ -3,11 +3,11 @@ import {
   describeCeph,
   describeClusterState,
   describeHa,
+  describeQdeviceFailure,
   guestsLine,
   isHaUnused,
-  qdeviceWords,
 } from '../../api/words/cluster.ts'
-import { count, durationText, formatUsage, percent } from '../../api/words/format.ts'
+import { count, durationText, formatPercentage, formatUsage } from '../../api/words/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Paint, type Style, sanitizeLine } from '../text/paint.ts'
@@ -19,10 +19,10 @@ export function renderCluster(cluster: Cluster, canvas: Canvas): string {
   const sections: (readonly string[])[] = [
     [...problemLines(cluster, canvas), headline(cluster, canvas), ...summaryLines(cluster, canvas)],
     nodeTable(cluster, canvas),
-    titled('Not read', readErrorLines(cluster.notRead, canvas), paint),
-    titled('Storage', storageTable(cluster, canvas), paint),
-    titled('Replication', replicationTable(cluster, canvas), paint),
-    titled('Running tasks', taskTable(cluster, canvas), paint),
+    titledSection('Not read', readErrorLines(cluster.notRead, canvas), paint),
+    titledSection('Storage', storageTable(cluster, canvas), paint),
+    titledSection('Replication', replicationTable(cluster, canvas), paint),
+    titledSection('Running tasks', taskTable(cluster, canvas), paint),
   ]
   return sections
     .filter((lines) => lines.length > 0)
@@ -49,7 +49,7 @@ function headline(cluster: Cluster, { paint, columns }: Canvas): string {
 function summaryLines({ quorum, ha, ceph, guests, troubles: listed }: Cluster, { paint, columns }: Canvas): string[] {
   const isOdd = quorum !== undefined && quorum.qdevice !== 'none' && quorum.qdevice !== 'connected'
   const lines: (readonly [string, string])[] = [
-    ...(isOdd ? [['QDevice', qdeviceWords(quorum, paint)] as const] : []),
+    ...(isOdd ? [['QDevice', describeQdeviceFailure(quorum, paint)] as const] : []),
     ...(guests.total + guests.templates === 0 ? [] : [['Guests', guestsLine(guests, paint)] as const]),
     ...(ha === undefined || isHaUnused(ha) ? [] : [['HA', describeHa(ha, listed !== undefined, paint)] as const]),
     ...(ceph === undefined || (ceph.health !== 'HEALTH_OK' && listed !== undefined)
@@ -65,7 +65,7 @@ function summaryLines({ quorum, ha, ceph, guests, troubles: listed }: Cluster, {
  * If more than this many API sections of a node cannot be read, the node is probably down, so only their number is
  * shown.
  */
-const MAX_SECTIONS = 4
+const MAX_LISTED_SECTIONS = 4
 
 /**
  * Lists the data that could not be read, one line per node and error. Features that a node lacks, such as Ceph, are
@@ -77,7 +77,7 @@ function readErrorLines(all: readonly ClusterReadFailure[], { paint, columns }: 
   return [...grouped.values()].map((those) => {
     const [{ node, code, sentence } = { node: '', code: '', sentence: '' }] = those
     const sections = those.flatMap(({ section }) => section ?? [])
-    const isMost = sections.length > MAX_SECTIONS
+    const isMost = sections.length > MAX_LISTED_SECTIONS
     const parts = sections.length === 0 ? '' : ` (${isMost ? `${sections.length} parts` : sections.join(', ')})`
     const ages = those.flatMap(({ lastReadAgeMs }) => lastReadAgeMs ?? [])
     const last = ages.length === 0 ? 'never read' : `last read ${durationText(Math.max(...ages))} ago`
@@ -86,7 +86,7 @@ function readErrorLines(all: readonly ClusterReadFailure[], { paint, columns }: 
   })
 }
 
-function titled(title: string, lines: readonly string[], paint: Paint): string[] {
+function titledSection(title: string, lines: readonly string[], paint: Paint): string[] {
   return lines.length === 0 ? [] : [paint('bold', title), ...lines]
 }
 
@@ -111,33 +111,33 @@ const COLUMNS = [
 function nodeTable({ nodes }: Cluster, canvas: Canvas): string[] {
   const rank = ({ online }: ClusterNode) => (online === false ? 0 : online === null ? 1 : 2)
   const ordered = nodes.toSorted((a, b) => rank(a) - rank(b))
-  return nodes.length === 0 ? [] : table(COLUMNS, ordered.map(row), canvas)
+  return nodes.length === 0 ? [] : table(COLUMNS, ordered.map(nodeRow), canvas)
 }
 
-function row(node: ClusterNode): Cell[] {
+function nodeRow(node: ClusterNode): Cell[] {
   return [
     node.name,
-    stateOf(node),
-    seenBy(node),
-    viewOf(node),
+    nodeStateCell(node),
+    seenByCell(node),
+    ownViewCell(node),
     node.uptimeS === undefined ? '' : durationText(node.uptimeS * 1000),
     node.version ?? '',
-    node.cpuRatio === undefined ? '' : percent(node.cpuRatio),
+    node.cpuRatio === undefined ? '' : formatPercentage(node.cpuRatio),
     usageCell(node.memoryBytes, node.memoryMaxBytes),
     usageCell(node.rootUsedBytes, node.rootTotalBytes),
-    lrmOf(node),
-    { text: remarks(node).join('; '), style: 'yellow' },
+    lrmStateCell(node),
+    { text: nodeRemarks(node).join('; '), style: 'yellow' },
   ]
 }
 
-function stateOf({ online, inMaintenance }: ClusterNode): Cell {
+function nodeStateCell({ online, inMaintenance }: ClusterNode): Cell {
   if (online === null) return { text: 'unknown', style: 'yellow' }
   if (!online) return { text: 'OFFLINE', style: 'red' }
   return inMaintenance ? { text: 'maintenance', style: 'yellow' } : { text: 'online', style: 'green' }
 }
 
 /** Lists which other nodes see this node as online and which do not. The cell is empty if all of them do. */
-function seenBy({ seenBy: seers, notSeenBy }: ClusterNode): Cell {
+function seenByCell({ seenBy: seers, notSeenBy }: ClusterNode): Cell {
   if (seers.length + notSeenBy.length === 0) return 'unknown'
   if (notSeenBy.length === 0) return ''
   return {
@@ -146,18 +146,18 @@ function seenBy({ seenBy: seers, notSeenBy }: ClusterNode): Cell {
   }
 }
 
-const VIEW_STYLE: Readonly<Record<ClusterNode['standing'], Style | undefined>> = {
+const OWN_VIEW_STYLE: Readonly<Record<ClusterNode['standing'], Style | undefined>> = {
   fresh: undefined,
   'no-quorum': 'red',
   stale: 'yellow',
   silent: 'yellow',
 }
 
-function viewOf({ standing, viewAgeMs }: ClusterNode): Cell {
+function ownViewCell({ standing, viewAgeMs }: ClusterNode): Cell {
   if (standing === 'fresh') return ''
   const age = viewAgeMs === undefined ? '' : durationText(viewAgeMs)
   const text = standing === 'silent' ? 'never read' : standing === 'no-quorum' ? 'no quorum' : `stale ${age}`
-  return { text, style: VIEW_STYLE[standing] }
+  return { text, style: OWN_VIEW_STYLE[standing] }
 }
 
 function usageCell(part: number | undefined, whole: number | undefined): Cell {
@@ -165,13 +165,13 @@ function usageCell(part: number | undefined, whole: number | undefined): Cell {
   return { text: formatUsage(part, whole), style: part / whole > 0.9 ? 'red' : undefined }
 }
 
-function lrmOf({ lrm }: ClusterNode): Cell {
+function lrmStateCell({ lrm }: ClusterNode): Cell {
   if (lrm === undefined) return ''
   if (lrm.dead) return { text: `${lrm.state} (dead?)`, style: 'red' }
   return lrm.watchdog === 'active' ? `${lrm.state}, watchdog` : lrm.state === 'idle' ? '' : lrm.state
 }
 
-function remarks(node: ClusterNode): string[] {
+function nodeRemarks(node: ClusterNode): string[] {
   return [
     node.losingCostsQuorum === true ? 'needed for quorum' : '',
     node.haState === undefined || node.haState === 'online' ? '' : `HA: ${node.haState}`,
@@ -194,7 +194,9 @@ function storageTable({ storages }: Cluster, canvas: Canvas): string[] {
   ]
   const groups = Map.groupBy(storages, ({ storage, node, shared }) => (shared ? storage : `${storage}\n${node}`))
   const odd = (those: readonly ClusterStorage[]) => those.some(({ active }) => active !== true)
-  const ordered = [...groups.values()].toSorted((a, b) => Number(odd(b)) - Number(odd(a)) || ratioOf(b) - ratioOf(a))
+  const ordered = [...groups.values()].toSorted(
+    (a, b) => Number(odd(b)) - Number(odd(a)) || usageInTenths(b) - usageInTenths(a),
+  )
   return table(columns, ordered.map(storageRow), canvas)
 }
 
@@ -202,7 +204,7 @@ function storageTable({ storages }: Cluster, canvas: Canvas): string[] {
  * Returns the storage usage rounded to tenths, so that sorting keeps storages with similar usage in their original
  * order.
  */
-function ratioOf(those: readonly ClusterStorage[]): number {
+function usageInTenths(those: readonly ClusterStorage[]): number {
   return Math.max(
     ...those.map(({ usedBytes, totalBytes }) => (totalBytes === 0 ? 0 : Math.round((10 * usedBytes) / totalBytes))),
   )

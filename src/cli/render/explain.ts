@@ -1,5 +1,11 @@
 import type { HostReport } from '../../api/status.ts'
-import { failedRounds, holdingGuards, isHealthy, PROBE_RESULTS, powerSentences } from '../../api/words/explain.ts'
+import {
+  blockingGuardsOf,
+  describeFailedRounds,
+  isHealthy,
+  PROBE_RESULTS,
+  powerSentences,
+} from '../../api/words/explain.ts'
 import { appendDeadline, durationText } from '../../api/words/format.ts'
 import { requestLines } from '../../api/words/power.ts'
 import { wrap } from '../../core/layout.ts'
@@ -18,7 +24,7 @@ export function renderExplanation(report: HostReport, canvas: Canvas, allGuards 
   const { paint, columns } = canvas
   const inside = { paint, columns: columns === 0 ? 0 : columns - 2 }
   const line = (text: string) => `  ${wrap(text, inside.columns, '    ')}`
-  const holding = holdingGuards(report, allGuards)
+  const holding = blockingGuardsOf(report, allGuards)
   const passed = allGuards ? report.guards.filter(({ holds }) => !holds) : []
   const sections: (readonly [string, readonly string[]])[] = [
     [
@@ -29,20 +35,20 @@ export function renderExplanation(report: HostReport, canvas: Canvas, allGuards 
       'In progress',
       report.operations.flatMap((operation) => operationLines(operation, inside).map((text) => `  ${text}`)),
     ],
-    ['Evidence', evidence(report, inside).map((text) => `  ${text}`)],
+    ['Evidence', probeResultLines(report, inside).map((text) => `  ${text}`)],
     ['Power', powerSentences(report).map(line)],
     ['Requests', requestLines(report.requests).map(line)],
     ['Guards that are not blocking', passed.map(({ code, sentence }) => line(`${paint('dim', code)}: ${sentence}`))],
   ]
   return [
-    heading(report, canvas),
+    hostHeading(report, canvas),
     ...sections
       .filter(([, lines]) => lines.length > 0)
       .map(([title, lines]) => [paint('bold', title), ...lines].join('\n')),
   ].join('\n\n')
 }
 
-function heading({ host }: HostReport, { paint, columns }: Canvas): string {
+function hostHeading({ host }: HostReport, { paint, columns }: Canvas): string {
   const since = host.since === undefined ? '' : ` for ${durationText(host.since.agoMs)}`
   const verdict = paint(VERDICT_STYLE[host.verdict], host.verdict)
   const next = host.next === undefined ? 'Nothing is known yet.' : appendDeadline(host.next.sentence, host.next.due)
@@ -56,7 +62,7 @@ function heading({ host }: HostReport, { paint, columns }: Canvas): string {
   ].join('\n')
 }
 
-function evidence({ host }: HostReport, canvas: Canvas): string[] {
+function probeResultLines({ host }: HostReport, canvas: Canvas): string[] {
   const columns = [
     { title: 'PROBE' },
     { title: 'RESULT' },
@@ -71,5 +77,8 @@ function evidence({ host }: HostReport, canvas: Canvas): string[] {
     asked === undefined ? '' : `${durationText(asked.agoMs)} ago`,
     detail ?? '',
   ])
-  return [...table(columns, rows, canvas), ...failedRounds(host).map((text) => wrap(text, canvas.columns, '  '))]
+  return [
+    ...table(columns, rows, canvas),
+    ...describeFailedRounds(host).map((text) => wrap(text, canvas.columns, '  ')),
+  ]
 }

@@ -1,5 +1,5 @@
 import type { GuestWatchdogResponse } from '../../api/guest-watchdog.ts'
-import { setupLines } from '../../core/guests/setup.ts'
+import { guestSetupScript } from '../../core/guests/setup.ts'
 import { wrap } from '../../core/layout.ts'
 import { list } from '../../core/phrase.ts'
 import type { GuestSystem } from '../../core/state/features/guests.ts'
@@ -23,7 +23,7 @@ export function renderGuestWatchdog(status: GuestWatchdogResponse, { paint, colu
     state: sentence,
     device: deviceText(status.device),
     pending: pending && `${pending.device ? deviceText(pending.device) : 'removal'}. ${pending.sentence}`,
-    inside: insideText(status),
+    inside: guestDriverText(status),
     resets: `${resets.watchdog} by its watchdog, ${resets.probable} probable, ${resets.recovery} by recovery`,
   })
   const lines = rows.flatMap(([label, text]) =>
@@ -38,7 +38,7 @@ function deviceText(device: GuestWatchdogResponse['device']): string {
   return device === undefined ? 'none' : `${device.model}, action ${device.action}`
 }
 
-function insideText({ inside, trouble, sentence }: GuestWatchdogResponse): string | undefined {
+function guestDriverText({ inside, trouble, sentence }: GuestWatchdogResponse): string | undefined {
   if (inside === undefined) return trouble === undefined || sentence.includes(trouble) ? undefined : trouble
   const blacklisted = inside.blacklists.length === 0 ? 'not blacklisted' : `blacklisted in ${list(inside.blacklists)}`
   return `kernel ${inside.kernel}, module i6300esb ${inside.module}, ${blacklisted}`
@@ -48,12 +48,15 @@ function insideText({ inside, trouble, sentence }: GuestWatchdogResponse): strin
  * Renders the remaining setup steps, ending with a newline. The result is empty if there are none, unless `--os` was
  * given.
  */
-export function renderSetup({ verdict, system, guest, inside }: GuestWatchdogResponse, asked?: GuestSystem): string {
+export function renderSetupInstructions(
+  { verdict, system, guest, inside }: GuestWatchdogResponse,
+  asked?: GuestSystem,
+): string {
   const enable = `proxmox-watchdog guests watchdog enable ${sanitizeLine(guest)}`
   if (asked === undefined && verdict === 'none') return `\nTo add one: ${enable}\n`
   if (asked === undefined && (verdict === 'fed' || verdict === 'paused')) return ''
   const chosen = asked ?? system
   const where = chosen === undefined ? 'Linux with systemd; see --os for others' : chosen
   const byAgent = inside === undefined || inside.module === 'missing' ? '' : `\nOr run: ${enable} --inside\n`
-  return `\nTo set up the guest (${where}), run this in it as an administrator:\n\n${setupLines(chosen)}\n${byAgent}`
+  return `\nTo set up the guest (${where}), run this in it as an administrator:\n\n${guestSetupScript(chosen)}\n${byAgent}`
 }

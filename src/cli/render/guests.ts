@@ -1,6 +1,6 @@
-import type { Guest, Guests, GuestsBrief } from '../../api/cluster.ts'
+import type { Guest, GuestCountSummary, Guests } from '../../api/cluster.ts'
 import { guestsLine } from '../../api/words/cluster.ts'
-import { durationText, formatUsage, percent } from '../../api/words/format.ts'
+import { durationText, formatPercentage, formatUsage } from '../../api/words/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { sanitizeLine } from '../text/paint.ts'
@@ -26,39 +26,39 @@ export function guestsTable(guests: readonly Guest[], canvas: Canvas): string[] 
     if (guest.running === false) return guest.shouldRun === true ? 0 : 3
     return guest.running === null ? 1 : 2
   }
-  return table(COLUMNS, guests.toSorted((a, b) => rank(a) - rank(b)).map(row), canvas)
+  return table(COLUMNS, guests.toSorted((a, b) => rank(a) - rank(b)).map(guestRow), canvas)
 }
 
-function row(guest: Guest): Cell[] {
+function guestRow(guest: Guest): Cell[] {
   const { running } = guest
   return [
     guest.id,
     guest.name,
     guest.node,
-    stateOf(guest),
+    guestStateCell(guest),
     running === true ? durationText(guest.uptimeS * 1000) : '',
-    running === true ? percent(guest.cpuRatio) : '',
+    running === true ? formatPercentage(guest.cpuRatio) : '',
     running === true && guest.memoryMaxBytes > 0 ? formatUsage(guest.memoryBytes, guest.memoryMaxBytes) : '',
-    haOf(guest),
+    haStateCell(guest),
     guest.tags.join(' '),
-    { text: remarks(guest).join('; '), style: 'yellow' },
+    { text: guestRemarks(guest).join('; '), style: 'yellow' },
   ]
 }
 
-function stateOf({ template, running, shouldRun }: Guest): Cell {
+function guestStateCell({ template, running, shouldRun }: Guest): Cell {
   if (template) return { text: 'template', style: 'dim' }
   if (running === null) return { text: 'unknown', style: 'yellow' }
   if (running) return { text: 'running', style: 'green' }
   return shouldRun === true ? { text: 'DOWN', style: 'red' } : { text: 'stopped', style: 'dim' }
 }
 
-function haOf({ haState, haRequested }: Guest): Cell {
+function haStateCell({ haState, haRequested }: Guest): Cell {
   if (haState === undefined) return ''
   if (haRequested === undefined || haRequested === haState) return haState
   return { text: `${haState}, should be ${haRequested}`, style: haState === 'error' ? 'red' : 'yellow' }
 }
 
-function remarks(guest: Guest): string[] {
+function guestRemarks(guest: Guest): string[] {
   return [
     guest.lock === undefined ? '' : `locked: ${guest.lock}`,
     guest.task === undefined ? '' : `${guest.task} running`,
@@ -68,7 +68,7 @@ function remarks(guest: Guest): string[] {
 
 /** Renders each cluster's guests with the same counts as the `cluster` command, and warns if the data is stale. */
 export function renderGuests(
-  clusters: readonly (Guests & { readonly brief?: GuestsBrief | undefined })[],
+  clusters: readonly (Guests & { readonly brief?: GuestCountSummary | undefined })[],
   canvas: Canvas,
 ): string {
   const { paint, columns } = canvas

@@ -1,6 +1,6 @@
 import type { History, HistoryLine } from '../../api/cluster.ts'
-import { bytes, clockTime, durationText, localTime, percent } from '../../api/words/format.ts'
-import { chartRows, columnsOf, niceTop } from '../../core/history/chart.ts'
+import { clockTime, durationText, formatByteSize, formatPercentage, localTime } from '../../api/words/format.ts'
+import { chartColumnValues, chartRows, niceAxisMaximum } from '../../core/history/chart.ts'
 import { sampleAt } from '../../core/history/lines.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
@@ -13,7 +13,7 @@ export type HistoryCanvas = Canvas & {
   readonly atMs?: number
 }
 
-const TITLES: Readonly<Record<History['metric'], string>> = {
+const METRIC_TITLES: Readonly<Record<History['metric'], string>> = {
   cpu: 'CPU',
   mem: 'Memory',
   disk: 'Disk',
@@ -22,17 +22,17 @@ const TITLES: Readonly<Record<History['metric'], string>> = {
 }
 
 /** The chart width to use if the output is not a terminal. */
-const WIDTH = 80
+const DEFAULT_WIDTH = 80
 
 /** Renders a heading, a chart with statistics for each series, and notes on missing data. */
 export function renderHistory(history: History, canvas: HistoryCanvas): string {
   const { paint } = canvas
-  const columns = canvas.columns === 0 ? WIDTH : canvas.columns
+  const columns = canvas.columns === 0 ? DEFAULT_WIDTH : canvas.columns
   const weighted = history.target === 'cluster' && ['cpu', 'load'].includes(history.metric) ? ', weighted by cores' : ''
-  const heading = `${TITLES[history.metric]} of ${sanitizeLine(history.title)}${weighted}`
+  const heading = `${METRIC_TITLES[history.metric]} of ${sanitizeLine(history.title)}${weighted}`
   const charts = history.lines.map((line) => [
     ...(history.lines.length > 1 ? [paint('bold', line.name)] : []),
-    ...drawLine(history, line, { ...canvas, columns }),
+    ...drawSeriesChart(history, line, { ...canvas, columns }),
     wrap(statisticsLine(history, line, canvas), columns, '  '),
   ])
   return [
@@ -41,7 +41,7 @@ export function renderHistory(history: History, canvas: HistoryCanvas): string {
       ...wrap(`${describeRange(history)}; ${describeResolution(history)}`, columns, '  ').split('\n'),
     ],
     ...charts,
-    remarks(history).map((text) => paint('yellow', wrap(`! ${sanitizeLine(text)}`, columns, '  '))),
+    missingDataNotes(history).map((text) => paint('yellow', wrap(`! ${sanitizeLine(text)}`, columns, '  '))),
   ]
     .filter((lines) => lines.length > 0)
     .map((lines) => lines.join('\n'))
@@ -76,11 +76,11 @@ function statisticsLine(history: History, line: HistoryLine, { atMs, paint }: Hi
 }
 
 export function formatValue(unit: HistoryLine['unit'], value: number): string {
-  if (unit === 'ratio') return percent(value)
-  return unit === 'load' ? value.toFixed(2) : `${bytes(value)}/s`
+  if (unit === 'ratio') return formatPercentage(value)
+  return unit === 'load' ? value.toFixed(2) : `${formatByteSize(value)}/s`
 }
 
-function remarks({ reaches, firstDataS, missing, lines }: History): string[] {
+function missingDataNotes({ reaches, firstDataS, missing, lines }: History): string[] {
   const nothing = lines.every(({ min }) => min === undefined)
   const begin =
     reaches || nothing
@@ -93,11 +93,11 @@ function remarks({ reaches, firstDataS, missing, lines }: History): string[] {
   return [...begin, ...missing]
 }
 
-const BLOCKS = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█']
-const PLAIN = [' ', '.', ':', '#']
-const HEIGHT = 8
+const BLOCK_CHARACTERS = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█']
+const ASCII_CHARACTERS = [' ', '.', ':', '#']
+const CHART_HEIGHT = 8
 /** The chart height to use if several series are shown at once. */
-const LOW_HEIGHT = 5
+const COMPACT_CHART_HEIGHT = 5
 const MIN_WIDTH = 12
 const MAX_WIDTH = 160
 const DAY_MS = 86_400_000
@@ -105,19 +105,19 @@ const DAY_MS = 86_400_000
 /**
  * Draws the chart of one series, with the scale on the left, the time axis below and a marker at the requested time.
  */
-function drawLine(history: History, line: HistoryLine, canvas: HistoryCanvas): string[] {
+function drawSeriesChart(history: History, line: HistoryLine, canvas: HistoryCanvas): string[] {
   const { paint, plain, columns, atMs } = canvas
   if (line.max === undefined || history.resolutionS === null) return []
-  const top = niceTop(line.max, line.unit)
-  const marks = [scale(line.unit, top), scale(line.unit, top / 2), scale(line.unit, 0)]
+  const top = niceAxisMaximum(line.max, line.unit)
+  const marks = [formatAxisLabel(line.unit, top), formatAxisLabel(line.unit, top / 2), formatAxisLabel(line.unit, 0)]
   const margin = Math.max(...marks.map((mark) => mark.length))
   const width = Math.min(MAX_WIDTH, Math.max(MIN_WIDTH, columns - margin - 2))
   const fromS = Date.parse(history.from) / 1000
   const toS = Date.parse(history.to) / 1000
   const samples = line.points.map(({ timeS, value }) => (value === null ? { timeS } : { timeS, value }))
-  const values = columnsOf(samples, { fromS, toS, stepS: history.resolutionS }, width)
-  const height = history.lines.length > 1 ? LOW_HEIGHT : HEIGHT
-  const rows = chartRows(values, top, height, plain ? PLAIN : BLOCKS)
+  const values = chartColumnValues(samples, { fromS, toS, stepS: history.resolutionS }, width)
+  const height = history.lines.length > 1 ? COMPACT_CHART_HEIGHT : CHART_HEIGHT
+  const rows = chartRows(values, top, height, plain ? ASCII_CHARACTERS : BLOCK_CHARACTERS)
   const [tick, corner, floor] = plain ? ['|', '+', '-'] : ['┤', '└', '─']
   const drawn = rows.map((row, index) => {
     const mark = index === 0 ? marks[0] : index === Math.floor(height / 2) ? marks[1] : ''
@@ -127,19 +127,19 @@ function drawLine(history: History, line: HistoryLine, canvas: HistoryCanvas): s
   return [
     ...drawn,
     paint('dim', `${(marks[2] ?? '').padStart(margin)} ${corner}${floor.repeat(width)}`),
-    ...(atMs === undefined ? [] : [`${indent}${pointer(atMs / 1000, fromS, toS, width, plain)}`]),
+    ...(atMs === undefined ? [] : [`${indent}${timeMarkerLine(atMs / 1000, fromS, toS, width, plain)}`]),
     paint('dim', `${indent}${timeAxis(fromS * 1000, toS * 1000, width)}`.trimEnd()),
   ]
 }
 
-function pointer(atS: number, fromS: number, toS: number, width: number, plain: boolean): string {
+function timeMarkerLine(atS: number, fromS: number, toS: number, width: number, plain: boolean): string {
   const column = Math.floor(((atS - fromS) / (toS - fromS)) * width)
   return `${' '.repeat(Math.max(0, Math.min(width - 1, column)))}${plain ? '^' : '▲'}`
 }
 
-function scale(unit: HistoryLine['unit'], value: number): string {
-  if (unit === 'ratio') return percent(value)
-  return unit === 'load' ? String(value) : `${bytes(value)}/s`
+function formatAxisLabel(unit: HistoryLine['unit'], value: number): string {
+  if (unit === 'ratio') return formatPercentage(value)
+  return unit === 'load' ? String(value) : `${formatByteSize(value)}/s`
 }
 
 /** Labels the start and end of the time axis, and the middle if there is room. */

@@ -1,4 +1,4 @@
-import { type CheckedImage, hasUpdate, type ImageReport, newerTagsOf } from '../../core/images/types.ts'
+import { type CheckedImage, describeNewerTags, hasUpdate, type ImageReport } from '../../core/images/types.ts'
 import { count } from '../../core/phrase.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Style, sanitizeLine } from '../text/paint.ts'
@@ -17,7 +17,7 @@ export function renderImages({ images, skipped, unread }: ImageReport, isAll: bo
     some.flatMap((each) =>
       entry(label, style, each.image, [
         each.why ?? (each.updatesUnknown && `Updates are unknown. ${each.updatesUnknown}`),
-        ...updatesOf(each),
+        ...updateDetails(each),
         ...each.places,
       ]),
     )
@@ -49,8 +49,8 @@ export function renderImages({ images, skipped, unread }: ImageReport, isAll: bo
   return [...lines, '', summary.filter(Boolean).join(' ')].join('\n').trimStart()
 }
 
-function updatesOf(image: CheckedImage): (string | undefined)[] {
+function updateDetails(image: CheckedImage): (string | undefined)[] {
   const { isPinOutdated, digest, link } = image
   if (!hasUpdate(image)) return []
-  return [newerTagsOf(image), isPinOutdated ? `Its tag now points to ${digest}.` : undefined, link]
+  return [describeNewerTags(image), isPinOutdated ? `Its tag now points to ${digest}.` : undefined, link]
 }

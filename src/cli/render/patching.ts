@@ -5,7 +5,7 @@ import type { Canvas } from '../text/canvas.ts'
 import { sanitizeLine } from '../text/paint.ts'
 import { table } from '../text/table.ts'
 
-const NONE = 'No guests have been patched yet: see docs/automated-patching-guide.md.'
+const NO_RUNS_MESSAGE = 'No guests have been patched yet: see docs/automated-patching-guide.md.'
 
 const STYLES = {
   waiting: 'dim',
@@ -20,7 +20,7 @@ const STYLES = {
 } as const
 
 export function renderPatchRun(run: PatchRunResponse | undefined, canvas: Canvas): string {
-  if (run === undefined) return NONE
+  if (run === undefined) return NO_RUNS_MESSAGE
   const { id, playbook, started, sentence, guests } = run
   const title = `Run ${id}${playbook === undefined ? '' : ` of ${playbook}`}, started ${durationText(started.agoMs)} ago`
   const rows = guests.map((guest) => [
@@ -37,7 +37,7 @@ export function renderPatchRun(run: PatchRunResponse | undefined, canvas: Canvas
 }
 
 export function renderPatchRuns(runs: readonly PatchRunResponse[], canvas: Canvas): string {
-  if (runs.length === 0) return NONE
+  if (runs.length === 0) return NO_RUNS_MESSAGE
   const rows = runs.map(({ started, state, sentence }) => [
     localTime(started.at),
     { text: state, style: STYLES[state] },

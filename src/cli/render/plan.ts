@@ -14,11 +14,11 @@ export function renderPlan(plan: Plan, canvas: Canvas): string {
   const healthy = plan.hosts.filter(isHealthy).map(({ host }) => host)
   const lines = [paint('bold', `Situation at ${time}, mode ${plan.mode}`), '']
   for (const host of plan.hosts) if (!isHealthy(host)) lines.push(...hostLines(host, canvas))
-  if (healthy.length > 0) lines.push(labelled(paint('green', 'healthy'), 'healthy  ', healthy.join(', '), canvas))
+  if (healthy.length > 0) lines.push(labelledLine(paint('green', 'healthy'), 'healthy  ', healthy.join(', '), canvas))
   lines.push('', paint('bold', 'The next step'))
   if (plan.tells.length === 0 && plan.does.length === 0) lines.push('  No events and no actions.')
-  for (const { severity, sentence } of plan.tells) lines.push(indented('event', `${severity}: ${sentence}`, canvas))
-  for (const sentence of plan.does) lines.push(indented('action', `${sentence}.`, canvas))
+  for (const { severity, sentence } of plan.tells) lines.push(indentedLine('event', `${severity}: ${sentence}`, canvas))
+  for (const sentence of plan.does) lines.push(indentedLine('action', `${sentence}.`, canvas))
   if (plan.againInMs !== undefined && plan.againInMs < 1000) lines.push('  Another step follows immediately.')
   return lines.join('\n')
 }
@@ -26,18 +26,18 @@ export function renderPlan(plan: Plan, canvas: Canvas): string {
 function hostLines({ verdict, sentence, refusals, next }: HostPlan, canvas: Canvas): string[] {
   const name = canvas.paint(VERDICT_STYLE[verdict], verdict)
   return [
-    labelled(name, verdict.padEnd(9), sentence, canvas),
-    ...refusals.map((refusal) => indented('held', `${refusal.code}: ${refusal.sentence}`, canvas)),
-    indented('next', next.sentence, canvas),
+    labelledLine(name, verdict.padEnd(9), sentence, canvas),
+    ...refusals.map((refusal) => indentedLine('held', `${refusal.code}: ${refusal.sentence}`, canvas)),
+    indentedLine('next', next.sentence, canvas),
   ]
 }
 
-function indented(label: string, text: string, canvas: Canvas): string {
-  return labelled(`  ${label}`, `  ${label.padEnd(7)}`, text, canvas)
+function indentedLine(label: string, text: string, canvas: Canvas): string {
+  return labelledLine(`  ${label}`, `  ${label.padEnd(7)}`, text, canvas)
 }
 
 /** Renders a labelled line. `plain` is the padded label, and `painted` is the coloured label without padding. */
-function labelled(painted: string, plain: string, text: string, { columns }: Canvas): string {
+function labelledLine(painted: string, plain: string, text: string, { columns }: Canvas): string {
   const space = ' '.repeat(plain.length - plain.trimEnd().length)
   return wrap(painted + space + sanitizeLine(text), columns, ' '.repeat(plain.length))
 }

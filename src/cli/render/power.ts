@@ -1,6 +1,6 @@
 import type { Device, Operation, Outlet } from '../../api/power.ts'
 import { durationText, formatTimeUntil } from '../../api/words/format.ts'
-import { deviceState, operationTitle, outletName, outletRemarks, watts } from '../../api/words/power.ts'
+import { deviceState, formatWatts, operationTitle, outletName, outletRemarks } from '../../api/words/power.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Paint, type Style, sanitizeLine } from '../text/paint.ts'
@@ -24,7 +24,7 @@ export function outletsTable(outlets: readonly Outlet[], canvas: Canvas): string
     outlet.label ?? '',
     outlet.alias ?? '',
     { text: outlet.state, style: stateStyle(outlet.state) },
-    { text: watts(outlet.watts), style: outlet.overLimit ? 'red' : undefined },
+    { text: formatWatts(outlet.watts), style: outlet.overLimit ? 'red' : undefined },
     outlet.maxWatts === undefined ? '' : `${outlet.maxWatts} W`,
     outlet.read === undefined ? 'never' : `${durationText(outlet.read.agoMs)} ago`,
     outletRemarks(outlet),
@@ -68,13 +68,13 @@ const STAGE_NAMES = { checking: 'checking', 'all-off': 'turning off', holding: '
 
 /** Renders a power operation with its stages, what it is waiting for, and the state of each outlet. */
 export function operationLines(operation: Operation, { paint, columns }: Canvas): string[] {
-  const lines = [paint('bold', sanitizeLine(operationTitle(operation))), `  ${stages(operation, paint)}`]
+  const lines = [paint('bold', sanitizeLine(operationTitle(operation))), `  ${stageProgressLine(operation, paint)}`]
   if (operation.aborted !== undefined) lines.push(paint('yellow', `  ended early: ${operation.aborted.sentence}`))
   for (const leg of operation.legs) {
     const parts = [
       outletName(leg),
       leg.step,
-      watts(leg.watts),
+      formatWatts(leg.watts),
       leg.attempts > 1 ? `try ${leg.attempts}` : '',
       leg.deviceTimer === undefined
         ? ''
@@ -86,7 +86,7 @@ export function operationLines(operation: Operation, { paint, columns }: Canvas)
   return lines.flatMap((line) => wrap(line, columns, '    ').split('\n'))
 }
 
-function stages(operation: Operation, paint: Paint): string {
+function stageProgressLine(operation: Operation, paint: Paint): string {
   const names: readonly string[] = STAGES[operation.kind]
   const at = names.indexOf(operation.barrier === 'stuck' ? 'all-on' : operation.barrier)
   return names
@@ -94,12 +94,12 @@ function stages(operation: Operation, paint: Paint): string {
       const title = STAGE_NAMES[name as keyof typeof STAGE_NAMES]
       if (index < at) return `${paint('green', '✓')} ${title}`
       if (index > at) return paint('dim', `· ${title}`)
-      return `${paint('cyan', '▸')} ${paint('bold', title)}${detail(operation, paint)}`
+      return `${paint('cyan', '▸')} ${paint('bold', title)}${currentStageDetail(operation, paint)}`
     })
     .join('  ')
 }
 
-function detail(operation: Operation, paint: Paint): string {
+function currentStageDetail(operation: Operation, paint: Paint): string {
   if (operation.barrier === 'stuck') return paint('red', ' failed, retrying')
   const overdue = operation.mustBeOnBy !== undefined && operation.mustBeOnBy.inMs < -1000
   if (overdue) return paint('red', `, ${formatTimeUntil(operation.mustBeOnBy?.inMs ?? 0)}`)

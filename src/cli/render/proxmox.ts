@@ -27,7 +27,7 @@ export function renderProxmoxCheck(check: ClusterCheck, canvas: Canvas): string 
 function endpointLines(endpoint: EndpointCheck, { paint, columns }: Canvas): string[] {
   const { ok, asked, trouble } = endpoint
   const mark = !asked ? paint('yellow', 'not asked') : ok ? paint('green', 'ok') : paint('red', endpoint.code ?? 'no')
-  const facts = factsOf(endpoint)
+  const facts = endpointDetails(endpoint)
   return [
     wrap(
       `  ${sanitizeLine(endpoint.endpoint)}: ${mark}${facts.length === 0 ? '' : `, ${facts.map(sanitizeLine).join(', ')}`}`,
@@ -39,14 +39,22 @@ function endpointLines(endpoint: EndpointCheck, { paint, columns }: Canvas): str
   ]
 }
 
-const TRUST = {
+const TLS_TRUST_LABELS = {
   fingerprint: 'fingerprint pinned',
   ca: 'CA pinned',
   system: 'certificate checked against the system CAs',
   nothing: 'certificate not checked',
 } as const
 
-function factsOf({ node, version, clusterName, quorate, clockOffsetS, tokenAccepted, trust }: EndpointCheck): string[] {
+function endpointDetails({
+  node,
+  version,
+  clusterName,
+  quorate,
+  clockOffsetS,
+  tokenAccepted,
+  trust,
+}: EndpointCheck): string[] {
   return [
     ...(node === undefined ? [] : [node]),
     ...(version === undefined ? [] : [`Proxmox VE ${version}`]),
@@ -54,7 +62,7 @@ function factsOf({ node, version, clusterName, quorate, clockOffsetS, tokenAccep
     ...(quorate === undefined ? [] : [quorate ? 'quorate' : 'without quorum']),
     ...(clockOffsetS === undefined ? [] : [`clock off by ${clockOffsetS} s`]),
     ...(tokenAccepted === undefined ? [] : [tokenAccepted ? 'token accepted' : 'token refused']),
-    ...(trust === undefined ? [] : [TRUST[trust]]),
+    ...(trust === undefined ? [] : [TLS_TRUST_LABELS[trust]]),
   ]
 }
 

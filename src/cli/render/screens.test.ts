@@ -6,9 +6,9 @@ import type { AuditFinding, NodeWatchdogStatusResponse } from '../../api/audit.t
 import type { Event } from '../../api/events.ts'
 import { parseSituation } from '../../api/situation.ts'
 import type { UpsStatusResponse } from '../../api/ups.ts'
-import { planSituation } from '../../core/plan/plan.ts'
+import { previewNextDecision } from '../../core/plan/plan.ts'
 import type { Forecast } from '../../core/plan/ups/types.ts'
-import { pastOf } from '../../http/views/moments.ts'
+import { toPastTime } from '../../http/views/moments.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { renderCheck } from './alertmanager.ts'
 import { renderAudit } from './audit.ts'
@@ -29,7 +29,7 @@ afterAll(() => {
 })
 
 const iso = (ms: number) => new Date(ago(ms).wallMs).toISOString()
-const since = (ms: number) => pastOf(ago(ms), NOON)
+const since = (ms: number) => toPastTime(ago(ms), NOON)
 
 const fence = (node: string): AuditFinding => ({
   ...{ code: 'self-fence-active', severity: 'info', cluster: 'home', node },
@@ -154,7 +154,7 @@ const NODE: NodeWatchdogStatusResponse = {
 function plan(canvas: Canvas): string {
   const file = new URL('../../../test/golden/plans/storm-of-two.json', import.meta.url)
   const parsed = parseSituation(JSON.parse(readFileSync(file, 'utf8')))
-  return parsed.ok ? renderPlan(planSituation(parsed.situation), canvas) : parsed.sentences.join('\n')
+  return parsed.ok ? renderPlan(previewNextDecision(parsed.situation), canvas) : parsed.sentences.join('\n')
 }
 
 const way = (receiver: string) => ({ receiver, tellsSomebody: true, everyMs: 4 * HOUR })

@@ -1,16 +1,16 @@
-import type { AlertingBrief } from '../../api/alerts.ts'
+import type { AlertingSummary } from '../../api/alerts.ts'
 import type { Host, Status } from '../../api/status.ts'
 import { appendDeadline, durationText } from '../../api/words/format.ts'
 import { instanceLines } from '../../api/words/pair.ts'
-import { outletName, outletRemarks, requestLines, watts } from '../../api/words/power.ts'
+import { formatWatts, outletName, outletRemarks, requestLines } from '../../api/words/power.ts'
 import {
   deliveryProblems,
   dryRunNotice,
   healthySentence,
   hostRemarks,
+  hostSortRank,
   isolationNotice,
   monitoringProblems,
-  rankOf,
 } from '../../api/words/status.ts'
 import { wrap } from '../../core/layout.ts'
 import { largest } from '../../core/long-lists.ts'
@@ -35,17 +35,17 @@ const MAX_SHOWN_PROBLEMS = 5
 export function renderStatus(status: Status, canvas: Canvas): string {
   const { paint } = canvas
   const sections = [
-    [...siteLines(status, canvas), ...watchdogLines(status, canvas)],
+    [...siteProblemLines(status, canvas), ...watchdogLines(status, canvas)],
     hostTable(status, canvas),
     status.operations.flatMap((operation) => operationLines(operation, canvas)),
-    titled('Instances', pairLines(status, paint), canvas),
-    titled('Requests', requestLines(status.requests), canvas),
-    titled('References', referenceLines(status, paint), canvas),
-    titled('Power devices', deviceLines(status.devices.filter(needsAttention), { paint, columns: 0 }), canvas),
-    titled('Other outlets', otherOutlets(status, paint), canvas),
+    titledSection('Instances', instanceStatusLines(status, paint), canvas),
+    titledSection('Requests', requestLines(status.requests), canvas),
+    titledSection('References', referenceLines(status, paint), canvas),
+    titledSection('Power devices', deviceLines(status.devices.filter(needsAttention), { paint, columns: 0 }), canvas),
+    titledSection('Other outlets', unmappedOutletLines(status, paint), canvas),
   ].filter((lines) => lines.length > 0)
   const taken = sections.reduce((sum, lines) => sum + lines.join('\n').split('\n').length + 1, 0)
-  const events = titled('Last events', lastEvents(status, canvas, taken), canvas)
+  const events = titledSection('Last events', recentEventLines(status, canvas, taken), canvas)
   return [...sections, events]
     .filter((lines) => lines.length > 0)
     .map((lines) => lines.join('\n'))
@@ -53,8 +53,8 @@ export function renderStatus(status: Status, canvas: Canvas): string {
 }
 
 /** Lists the site's problems, most severe first, or states that there are none. */
-function siteLines(status: Status, { paint, columns }: Canvas): string[] {
-  const { hosts, round, troubles = hostsNotUp(hosts) } = status
+function siteProblemLines(status: Status, { paint, columns }: Canvas): string[] {
+  const { hosts, round, troubles = problemsFromHostStates(hosts) } = status
   const critical = troubles.filter(({ severity }) => severity === 'critical').map(({ sentence }) => sentence)
   const warnings = troubles.filter(({ severity }) => severity === 'warning').map(({ sentence }) => sentence)
   const all = [
@@ -73,7 +73,7 @@ function siteLines(status: Status, { paint, columns }: Canvas): string[] {
  * Derives the list of problems from the state of each host, because older versions of the watchdog do not send that
  * list.
  */
-function hostsNotUp(hosts: readonly Host[]): NonNullable<Status['troubles']> {
+function problemsFromHostStates(hosts: readonly Host[]): NonNullable<Status['troubles']> {
   return hosts
     .filter(({ verdict }) => verdict !== 'up')
     .map(({ name, verdict }) =>
@@ -101,7 +101,7 @@ function watchdogLines(status: Status, { paint, columns }: Canvas): string[] {
   ]
 }
 
-function pairLines({ pair }: Status, paint: Paint): string[] {
+function instanceStatusLines({ pair }: Status, paint: Paint): string[] {
   if (pair === undefined) return []
   return instanceLines(pair).map(({ isHealthy, sentence }) => (isHealthy ? sentence : paint('yellow', sentence)))
 }
@@ -121,8 +121,8 @@ const COLUMNS = [
 function hostTable(status: Status, canvas: Canvas): string[] {
   if (status.hosts.length === 0) return []
   const severalClusters = new Set(status.hosts.map(({ cluster }) => cluster)).size > 1
-  const remarksOf = new Map(status.hosts.map((host) => [host, remarks(host, canvas)]))
-  const ordered = status.hosts.toSorted((a, b) => rankOf(a, remarksOf.get(a)) - rankOf(b, remarksOf.get(b)))
+  const remarksOf = new Map(status.hosts.map((host) => [host, hostRemarkLines(host, canvas)]))
+  const ordered = status.hosts.toSorted((a, b) => hostSortRank(a, remarksOf.get(a)) - hostSortRank(b, remarksOf.get(b)))
   const rows = ordered.map((host): Cell[] => [
     host.name,
     severalClusters ? host.cluster : '',
@@ -149,11 +149,11 @@ function powerCell(host: Host): Cell {
   const metered = host.outlets.filter((outlet) => outlet.watts !== undefined)
   if (metered.length === 0) return ''
   const total = metered.reduce((sum, outlet) => sum + (outlet.watts ?? 0), 0)
-  return { text: watts(total), style: metered.some(({ overLimit }) => overLimit) ? 'red' : undefined }
+  return { text: formatWatts(total), style: metered.some(({ overLimit }) => overLimit) ? 'red' : undefined }
 }
 
 /** Returns the remarks on a host that needs attention. A healthy host has none. */
-function remarks(host: Host, { paint, columns }: Canvas): string[] {
+function hostRemarkLines(host: Host, { paint, columns }: Canvas): string[] {
   const lines = [
     ...hostRemarks(host),
     ...(host.verdict === 'up' || host.next === undefined
@@ -182,7 +182,7 @@ function needsAttention({ reachable, identityOk, faults }: Status['devices'][num
 }
 
 /** Lists the outlets that are not mapped to a host and need attention. `outlets list` shows all outlets. */
-function otherOutlets(status: Status, paint: Paint): string[] {
+function unmappedOutletLines(status: Status, paint: Paint): string[] {
   const odd = status.otherOutlets.flatMap((outlet) => {
     const says = outletRemarks({ ...outlet, protected: false })
     return says === '' ? [] : [{ outlet, says }]
@@ -190,7 +190,7 @@ function otherOutlets(status: Status, paint: Paint): string[] {
   const width = largest(odd.map(({ outlet }) => outletName(outlet).length))
   return odd.map(({ outlet, says }) => {
     const { label, alias, state, overLimit } = outlet
-    const parts = [outletName(outlet).padEnd(width), label ?? alias ?? '', state, watts(outlet.watts)]
+    const parts = [outletName(outlet).padEnd(width), label ?? alias ?? '', state, formatWatts(outlet.watts)]
     return `${parts.filter((part) => part !== '').join('  ')}  ${paint(overLimit ? 'red' : 'dim', says)}`
   })
 }
@@ -199,7 +199,7 @@ function otherOutlets(status: Status, paint: Paint): string[] {
 const RESERVED_LINES = 2
 
 /** Renders the latest events. A terminal shows the newest first, and only as many as fit without scrolling. */
-function lastEvents({ events }: Status, { paint, columns, rows = 0 }: Canvas, taken: number): string[] {
+function recentEventLines({ events }: Status, { paint, columns, rows = 0 }: Canvas, taken: number): string[] {
   const canvas = { paint, columns: columns === 0 ? 0 : columns - 2 }
   const lines = events.map((event) => eventLine(event, canvas, 'clock'))
   if (columns === 0) return lines
@@ -210,7 +210,7 @@ function lastEvents({ events }: Status, { paint, columns, rows = 0 }: Canvas, ta
   })
 }
 
-function titled(title: string, lines: readonly string[], { paint, columns }: Canvas): string[] {
+function titledSection(title: string, lines: readonly string[], { paint, columns }: Canvas): string[] {
   if (lines.length === 0) return []
   const inside = columns === 0 ? 0 : columns - 2
   return [
@@ -222,17 +222,17 @@ function titled(title: string, lines: readonly string[], { paint, columns }: Can
 const SEVERITY_ORDER = ['emergency', 'critical', 'warning', 'info']
 
 /** Summarizes the firing alerts and any delivery problems in one line. */
-export function alertSummaryLine(brief: AlertingBrief, paint: Paint): string {
+export function alertSummaryLine(brief: AlertingSummary, paint: Paint): string {
   const trouble = deliveryProblems(brief)
-  const grave = trouble.length > 0 || firingOf(brief) > 0
-  return paint(grave ? 'yellow' : undefined, `Alerts: ${[firing(brief), ...trouble].join('; ')}.`)
+  const grave = trouble.length > 0 || firingAlertCount(brief) > 0
+  return paint(grave ? 'yellow' : undefined, `Alerts: ${[describeFiringAlerts(brief), ...trouble].join('; ')}.`)
 }
 
-export function firingOf({ firing }: AlertingBrief): number {
+export function firingAlertCount({ firing }: AlertingSummary): number {
   return Object.values(firing).reduce((sum, each) => sum + each, 0)
 }
 
-function firing(brief: AlertingBrief): string {
+function describeFiringAlerts(brief: AlertingSummary): string {
   const kinds = SEVERITY_ORDER.flatMap((severity) =>
     (brief.firing[severity] ?? 0) > 0 ? [`${brief.firing[severity]} ${severity}`] : [],
   )

@@ -1,13 +1,13 @@
 import type { UpdatePlan, UpdateRunResponse, Updates } from '../../api/updates.ts'
 import { durationText, localTime } from '../../api/words/format.ts'
 import {
+  describeChangesToUndo,
+  describePlannedGuests,
+  describePlannedHost,
   hostDetails,
   hostState,
   isBeingUpdated,
-  leftoverLines,
   NOT_CONFIGURED,
-  plannedGuests,
-  plannedTitle,
   planVerdict,
   progressOf,
   RUN_TONES,
@@ -18,14 +18,15 @@ import { type Style, sanitizeLine } from '../text/paint.ts'
 import { table, wrap } from '../text/table.ts'
 
 const STYLES = { ok: 'green', unknown: 'dim', warning: 'yellow', critical: 'red' } as const
-const NONE = 'No update has run yet. `proxmox-watchdog updates plan` shows what one would do.'
-const CONTINUE = 'Continue with `proxmox-watchdog updates resume`, or end it with `proxmox-watchdog updates abort`.'
-const MAX_PACKAGES_NAMED = 8
+const NO_RUNS_MESSAGE = 'No update has run yet. `proxmox-watchdog updates plan` shows what one would do.'
+const RESUME_OR_ABORT_HINT =
+  'Continue with `proxmox-watchdog updates resume`, or end it with `proxmox-watchdog updates abort`.'
+const MAX_LISTED_PACKAGES = 8
 
 export function renderUpdates({ schedule, run }: Updates, canvas: Canvas): string {
   const when = schedule === undefined ? NOT_CONFIGURED : sanitizeLine(scheduleSentence(schedule))
   if (run !== undefined) return `${renderUpdateRun(run, canvas)}\n\n${when}`
-  return schedule === undefined ? when : `${NONE}\n${when}`
+  return schedule === undefined ? when : `${NO_RUNS_MESSAGE}\n${when}`
 }
 
 export function renderUpdateRun(run: UpdateRunResponse, canvas: Canvas): string {
@@ -45,7 +46,7 @@ export function renderUpdateRun(run: UpdateRunResponse, canvas: Canvas): string 
   ] as const
   const remarks = [
     ...hosts.flatMap(({ notes }) => notes).filter((note) => !sentence.includes(note)),
-    ...(state === 'paused' || state === 'stopped' ? [...leftoverLines(run), CONTINUE] : []),
+    ...(state === 'paused' || state === 'stopped' ? [...describeChangesToUndo(run), RESUME_OR_ABORT_HINT] : []),
   ]
   return [
     `${title} ${paint(STYLES[RUN_TONES[state]], state)}: ${progressOf(run)}. Started ${durationText(started.agoMs)} ago by ${sanitizeLine(by)}.`,
@@ -57,7 +58,7 @@ export function renderUpdateRun(run: UpdateRunResponse, canvas: Canvas): string 
 }
 
 export function renderUpdateHistory(runs: readonly UpdateRunResponse[], canvas: Canvas): string {
-  if (runs.length === 0) return NONE
+  if (runs.length === 0) return NO_RUNS_MESSAGE
   const columns = [
     { title: 'STARTED' },
     { title: 'BY', spare: 1 },
@@ -84,11 +85,11 @@ export function renderUpdatePlan(plan: UpdatePlan, allPackages: boolean, { paint
   const verdict = planVerdict(plan)
   const hosts = plan.hosts.flatMap((host) => [
     '',
-    paint('bold', sanitizeLine(plannedTitle(host))),
+    paint('bold', sanitizeLine(describePlannedHost(host))),
     ...against(host.objections),
     ...host.warnings.map((sentence) => line(`Warning: ${sentence}`, 'yellow')),
     ...packageLines(host.packages ?? [], allPackages).map((text) => line(text, 'dim')),
-    ...plannedGuests(host).map((sentence) => line(sentence)),
+    ...describePlannedGuests(host).map((sentence) => line(sentence)),
     ...host.steps.map(({ atMs, what }) => line(`${`+${durationText(atMs)}`.padEnd(12)} ${what}`)),
     ...(host.ifRebootHangs === undefined ? [] : [line(host.ifRebootHangs)]),
   ])
@@ -97,7 +98,7 @@ export function renderUpdatePlan(plan: UpdatePlan, allPackages: boolean, { paint
 
 function packageLines(packages: NonNullable<UpdatePlan['hosts'][number]['packages']>, all: boolean): string[] {
   if (all || packages.length === 0) return packages.map(({ name, from = 'new', to }) => `${name} ${from} -> ${to}`)
-  const names = packages.slice(0, MAX_PACKAGES_NAMED).map(({ name }) => name)
+  const names = packages.slice(0, MAX_LISTED_PACKAGES).map(({ name }) => name)
   const more = packages.length - names.length
   return [`Packages: ${names.join(', ')}${more > 0 ? ` and ${more} more (--packages)` : ''}`]
 }

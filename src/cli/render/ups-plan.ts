@@ -6,7 +6,7 @@ import {
   ROUTINE_EVENT_CODES,
 } from '../../api/words/ups-plan.ts'
 import { durationText } from '../../core/phrase.ts'
-import type { Forecast, ForecastCluster, ForecastHost, ForecastUnit } from '../../core/plan/ups/types.ts'
+import type { Forecast, ForecastCluster, ForecastHost, UpsForecast } from '../../core/plan/ups/types.ts'
 import type { PlanRisk } from '../../core/ups/risks.ts'
 import { sanitizeLine } from '../text/paint.ts'
 import { table, wrap } from '../text/table.ts'
@@ -23,7 +23,7 @@ export function renderUpsPlan(forecast: Forecast, risks: readonly PlanRisk[], ca
       wrap(`  ${isGrave ? '!' : '-'} ${sanitizeLine(sentence)}`, columns, '    '),
     ),
     '',
-    ...unitLines(forecast.units, canvas),
+    ...upsTableLines(forecast.units, canvas),
     '',
     ...hostLines(forecast, canvas),
     '',
@@ -36,7 +36,7 @@ export function renderUpsPlan(forecast: Forecast, risks: readonly PlanRisk[], ca
   ].join('\n')
 }
 
-function unitLines(units: readonly ForecastUnit[], canvas: Canvas): string[] {
+function upsTableLines(units: readonly UpsForecast[], canvas: Canvas): string[] {
   const titles = [
     ...['UPS', 'CHARGE', 'LEFT', 'FINAL CHARGE'].map((title) => ({ title })),
     { title: 'LOAD', prose: true },
@@ -47,14 +47,14 @@ function unitLines(units: readonly ForecastUnit[], canvas: Canvas): string[] {
       unit.unit,
       unit.chargePercent === undefined ? '?' : `${Math.round(unit.chargePercent)} %`,
       unit.runtimeMs === undefined ? '?' : durationText(unit.runtimeMs),
-      endOf(unit),
-      loadOf(unit),
+      finalChargeCell(unit),
+      describeLoad(unit),
     ]),
     canvas,
   )
 }
 
-function loadOf({ watts, loads, restRatio }: ForecastUnit): string {
+function describeLoad({ watts, loads, restRatio }: UpsForecast): string {
   const share = (ratio: number) => `${Math.round(ratio * 100)} %`
   const parts = loads.map(
     ({ host, watts: own, ratio }) => `${host} ${own === undefined ? share(ratio) : `${Math.round(own)} W`}`,
@@ -63,7 +63,7 @@ function loadOf({ watts, loads, restRatio }: ForecastUnit): string {
   return `${watts === undefined ? '' : `${Math.round(watts)} W: `}${[...parts, ...rest].join(', ')}`
 }
 
-function endOf({ leftPercent, emptyAfterMs }: ForecastUnit) {
+function finalChargeCell({ leftPercent, emptyAfterMs }: UpsForecast) {
   if (emptyAfterMs !== undefined) return { text: `empty after ${durationText(emptyAfterMs)}`, style: 'red' as const }
   return leftPercent === undefined ? '' : `${Math.round(leftPercent)} %`
 }
@@ -78,7 +78,7 @@ function hostLines({ hosts, mainsBackAfterMs: mainsMs }: Forecast, canvas: Canva
     host.stage ?? 'stays up',
     host.guests === 0 ? '' : `${host.guests} in ${durationText(host.guestsMs)}`,
     durationText(host.nodeMs),
-    offOf(host),
+    powerOffTimeCell(host),
     host.backAfterMs === undefined || mainsMs === undefined
       ? ''
       : durationText(Math.max(0, host.backAfterMs - mainsMs)),
@@ -86,7 +86,7 @@ function hostLines({ hosts, mainsBackAfterMs: mainsMs }: Forecast, canvas: Canva
   return table(titles, rows, canvas)
 }
 
-function offOf({ offAfterMs, lostPowerAfterMs }: ForecastHost) {
+function powerOffTimeCell({ offAfterMs, lostPowerAfterMs }: ForecastHost) {
   if (lostPowerAfterMs !== undefined) {
     return { text: `${durationText(lostPowerAfterMs)}, power lost`, style: 'red' as const }
   }

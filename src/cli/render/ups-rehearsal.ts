@@ -1,16 +1,16 @@
-import type { RehearsedPart } from '../../api/ups.ts'
+import type { RehearsalCheckResult } from '../../api/ups.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { sanitizeLine } from '../text/paint.ts'
 
-const MARKS = {
+const RESULT_LABELS = {
   ok: { mark: 'ok  ', style: 'green' },
   hint: { mark: 'note', style: 'yellow' },
   failed: { mark: 'no  ', style: 'red' },
 } as const
 
 /** Renders the results of the `ups rehearse` checks, grouped by the component that was checked. */
-export function renderRehearsal(parts: readonly RehearsedPart[], { paint, columns }: Canvas): string {
+export function renderRehearsal(parts: readonly RehearsalCheckResult[], { paint, columns }: Canvas): string {
   const about = [...new Set(parts.map((part) => part.about))]
   const failed = parts.filter(({ result }) => result === 'failed').length
   const lines = about.flatMap((name) => [
@@ -18,7 +18,7 @@ export function renderRehearsal(parts: readonly RehearsedPart[], { paint, column
     ...parts
       .filter((part) => part.about === name)
       .map(({ result, sentence }) => {
-        const { mark, style } = MARKS[result]
+        const { mark, style } = RESULT_LABELS[result]
         return wrap(`  ${paint(style, mark)}  ${sanitizeLine(sentence)}`, columns, ' '.repeat(8))
       }),
   ])

@@ -1,6 +1,13 @@
 import type { UpsOutage, UpsStatusResponse, UpsUnit } from '../../api/ups.ts'
 import { clockTime, localTime } from '../../api/words/format.ts'
-import { chargeOf, describeStageProgress, loadOf, NO_UPS, outageSentence, statusOf } from '../../api/words/ups.ts'
+import {
+  describeStageProgress,
+  formatUpsCharge,
+  formatUpsFlags,
+  formatUpsLoad,
+  NO_UPS,
+  outageSentence,
+} from '../../api/words/ups.ts'
 import { wrap } from '../../core/layout.ts'
 import { durationText } from '../../core/phrase.ts'
 import type { Canvas } from '../text/canvas.ts'
@@ -12,13 +19,13 @@ const MAX_SHOWN_EVENTS = 8
 /** Renders one line per UPS. During a power failure it also shows the progress of every host. */
 export function renderUps({ configured, units, outage }: UpsStatusResponse, canvas: Canvas): string {
   if (!configured) return NO_UPS
-  const lines = unitLines(units, canvas)
+  const lines = upsTableLines(units, canvas)
   if (outage === undefined) return lines.join('\n')
   const [head = '', ...rest] = outageLines(outage, canvas)
   return [head, '', ...lines, '', ...rest].join('\n')
 }
 
-function unitLines(units: readonly UpsUnit[], canvas: Canvas): string[] {
+function upsTableLines(units: readonly UpsUnit[], canvas: Canvas): string[] {
   const titles = [
     ...['UPS', 'ON', 'FOR', 'CHARGE', 'LEFT'].map((title) => ({ title })),
     ...[
@@ -30,10 +37,10 @@ function unitLines(units: readonly UpsUnit[], canvas: Canvas): string[] {
     unit.name,
     { text: unit.supply, style: unit.supply === 'mains' ? ('green' as const) : ('red' as const) },
     unit.since === undefined ? '' : durationText(unit.since.agoMs),
-    chargeOf(unit),
+    formatUpsCharge(unit),
     unit.runtimeMs === undefined ? '' : durationText(unit.runtimeMs),
-    loadOf(unit),
-    statusOf(unit),
+    formatUpsLoad(unit),
+    formatUpsFlags(unit),
   ])
   const unresponsive = units.filter(({ heard }) => !heard)
   return [

@@ -1,30 +1,34 @@
 import type { Reboot, Reboots, RebootVerdictReport } from '../../api/reboots.ts'
 import { durationText, localTime } from '../../api/words/format.ts'
-import { confidenceSuffix, describeAlternativeCauses, downtimeSuffix, SOURCES } from '../../api/words/why.ts'
+import { confidenceSuffix, describeAlternativeCauses, downtimeSuffix, LOG_SOURCE_LABELS } from '../../api/words/why.ts'
 import { wrap, wrapLines } from '../../core/layout.ts'
 import { ADVICE } from '../../core/reboots/advice.ts'
 import type { RebootCause } from '../../core/reboots/types.ts'
-import { isExpected, severityOf } from '../../core/reboots/weight.ts'
+import { isExpectedReboot, severityOf } from '../../core/reboots/weight.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Style, sanitizeLine } from '../text/paint.ts'
 import { table } from '../text/table.ts'
 
 /** At most this many earlier reboots are listed. */
-const MAX_EARLIER = 5
+const MAX_EARLIER_REBOOTS = 5
 
 /**
  * Renders the cause of a reboot, the confidence in it, the supporting log lines, other possible causes and any missing
  * evidence.
  */
-export function renderWhy({ cluster, node, host, reboots }: Reboots, boot: number, canvas: Canvas): string {
+export function renderRebootExplanation(
+  { cluster, node, host, reboots }: Reboots,
+  boot: number,
+  canvas: Canvas,
+): string {
   const reboot = reboots.find((each) => each.boot === boot)
   const { paint } = canvas
   if (reboot === undefined) return ''
   const name = host === undefined || host === node ? '' : `, host ${host}`
   const began = `rebooted ${durationText(reboot.began.agoMs)} ago, at ${localTime(reboot.began.at)}`
   const heading = `${paint('bold', sanitizeLine(node))} (cluster ${sanitizeLine(cluster)}${sanitizeLine(name)}) ${began}`
-  const earlier = reboots.filter((each) => each.boot < boot).slice(0, MAX_EARLIER)
-  const parts = [heading, ...verdictSections(reboot, canvas), ...earlierSection(earlier, canvas)]
+  const earlier = reboots.filter((each) => each.boot < boot).slice(0, MAX_EARLIER_REBOOTS)
+  const parts = [heading, ...verdictSections(reboot, canvas), ...earlierRebootsSection(earlier, canvas)]
   return wrapLines(parts.join('\n\n'), canvas.columns)
 }
 
@@ -43,7 +47,7 @@ function verdictSections(verdict: RebootVerdictReport, { paint, columns }: Canva
   const sections: (readonly [string, readonly string[]])[] = [
     [
       'Cause',
-      [`  ${paint(styleOf(cause), cause)}${confidenceSuffix(verdict)}${downtimeSuffix(verdict)}`, line(sentence)],
+      [`  ${paint(styleForCause(cause), cause)}${confidenceSuffix(verdict)}${downtimeSuffix(verdict)}`, line(sentence)],
     ],
     ['Evidence', evidenceLines(verdict).map((text) => wrap(`  ${text}`, columns, '      '))],
     ['Could be', describeAlternativeCauses(verdict).map(line)],
@@ -55,17 +59,17 @@ function verdictSections(verdict: RebootVerdictReport, { paint, columns }: Canva
     .map(([title, lines]) => [paint('bold', title), ...lines].join('\n'))
 }
 
-function styleOf(cause: RebootCause): Style {
-  if (isExpected({ cause })) return 'green'
+function styleForCause(cause: RebootCause): Style {
+  if (isExpectedReboot({ cause })) return 'green'
   return severityOf({ cause }) === 'critical' ? 'red' : 'yellow'
 }
 
 function evidenceLines({ lines }: RebootVerdictReport): string[] {
-  const width = Math.max(0, ...lines.map(({ source }) => SOURCES[source].length))
-  return lines.map(({ source, text }) => `${SOURCES[source].padEnd(width)}  ${sanitizeLine(text)}`)
+  const width = Math.max(0, ...lines.map(({ source }) => LOG_SOURCE_LABELS[source].length))
+  return lines.map(({ source, text }) => `${LOG_SOURCE_LABELS[source].padEnd(width)}  ${sanitizeLine(text)}`)
 }
 
-function earlierSection(reboots: readonly Reboot[], canvas: Canvas): string[] {
+function earlierRebootsSection(reboots: readonly Reboot[], canvas: Canvas): string[] {
   if (reboots.length === 0) return []
   const columns = [
     { title: 'BOOT', right: true },
@@ -76,7 +80,7 @@ function earlierSection(reboots: readonly Reboot[], canvas: Canvas): string[] {
   const rows = reboots.map(({ boot, began, cause, confidence }) => [
     String(boot),
     localTime(began.at),
-    { text: cause, style: styleOf(cause) },
+    { text: cause, style: styleForCause(cause) },
     confidence,
   ])
   const lines = table(columns, rows, { ...canvas, columns: canvas.columns === 0 ? 0 : canvas.columns - 2 }).map(

@@ -4,32 +4,34 @@ import { widthOf, wrap } from '../../core/layout.ts'
  * Help texts are wrapped at 120 columns in the source, so a line of at least this length is assumed to continue on the
  * next line.
  */
-const MIN_FULL_LINE = 90
+const MIN_WRAPPED_LINE_LENGTH = 90
 
 /** Reflows a help text for the terminal. Paragraphs are rewrapped, and examples keep their own lines. */
-export function helpText(text: string, columns: number): string {
+export function reflowHelpText(text: string, columns: number): string {
   const lines: string[] = []
   let goesOn = false
   for (const line of text.split('\n')) {
     const isProse = /^\S/.test(line)
     if (goesOn && isProse) lines.push(`${lines.pop()} ${line}`)
     else lines.push(line)
-    goesOn = isProse && line.length >= MIN_FULL_LINE
+    goesOn = isProse && line.length >= MIN_WRAPPED_LINE_LENGTH
   }
   return lines
-    .map((line) => (COMMAND.test(line) ? wrapCommand(line, columns) : wrap(line, columns, indentOf(line))))
+    .map((line) =>
+      EXAMPLE_COMMAND_PATTERN.test(line) ? wrapCommand(line, columns) : wrap(line, columns, indentOf(line)),
+    )
     .join('\n')
 }
 
 /** Matches an example command. An example followed by a remark does not match, as it is not meant to be copied. */
-const COMMAND = /^ {2}\S+(?: \S+)+$/
-const QUOTED = /"[^"]*"|'[^']*'/g
+const EXAMPLE_COMMAND_PATTERN = /^ {2}\S+(?: \S+)+$/
+const QUOTED_STRING_PATTERN = /"[^"]*"|'[^']*'/g
 const NO_BREAK_SPACE = '\u00a0'
 
 /** Wraps a command with shell line continuations so that it can be copied. Quoted strings are never split. */
 function wrapCommand(line: string, columns: number): string {
   if (widthOf(line) <= columns) return line
-  const whole = line.replaceAll(QUOTED, (quoted) => quoted.replaceAll(' ', NO_BREAK_SPACE))
+  const whole = line.replaceAll(QUOTED_STRING_PATTERN, (quoted) => quoted.replaceAll(' ', NO_BREAK_SPACE))
   return wrap(whole, columns === 0 ? 0 : columns - 2, '    ')
     .replaceAll('\n', ' \\\n')
     .replaceAll(NO_BREAK_SPACE, ' ')

@@ -3,8 +3,8 @@ import { escapeInvisible } from '../../core/visible.ts'
 
 export { sanitizeLine } from '../../core/visible.ts'
 
-const CODES = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, magenta: 35, cyan: 36 } as const
-export type Style = keyof typeof CODES
+const ANSI_STYLE_CODES = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, magenta: 35, cyan: 36 } as const
+export type Style = keyof typeof ANSI_STYLE_CODES
 
 export type Paint = (style: Style | undefined, text: string) => string
 
@@ -16,11 +16,13 @@ const ownColourCode = (code: number) => `\u001b[${COLOUR_NONCE};${code}m`
 
 export function painter(colour: boolean): Paint {
   return (style, text) =>
-    colour && style !== undefined && text !== '' ? `${ownColourCode(CODES[style])}${text}${ownColourCode(0)}` : text
+    colour && style !== undefined && text !== ''
+      ? `${ownColourCode(ANSI_STYLE_CODES[style])}${text}${ownColourCode(0)}`
+      : text
 }
 
 /** Makes text safe for a terminal. Our own colour codes are kept, and all other control characters are made visible. */
-export function forTerminal(text: string): string {
+export function sanitizeForTerminal(text: string): string {
   // The parts at odd indexes are colour codes.
   const parts = text.split(OWN_COLOUR_PATTERN)
   return parts.map((part, index) => (index % 2 === 1 ? `\u001b[${part}m` : escapeInvisible(part))).join('')

@@ -18,7 +18,7 @@ export type Column = {
   readonly spare?: number
 }
 
-const GAP = '  '
+const COLUMN_GAP = '  '
 const OVERFLOW_INDENT = '    '
 /** Free text is moved below its row if fewer than this many characters would fit in its column. */
 const MIN_PROSE_WIDTH = 28
@@ -45,38 +45,38 @@ export function tableRows(
 ): string[][] {
   const { paint, columns: room } = typeof canvas === 'function' ? { paint: canvas, columns: 0 } : canvas
   const used = columns.flatMap((column, index): VisibleColumn[] => {
-    const widths = rows.map((row) => widthOf(textOf(row[index])))
+    const widths = rows.map((row) => widthOf(cellText(row[index])))
     return widths.some((width) => width > 0) ? [{ index, width: largest(widths, widthOf(column.title)) }] : []
   })
-  const { shown, below } = layOut(columns, used, room)
+  const { shown, below } = chooseVisibleColumns(columns, used, room)
   const titles = shown.map(({ index }) => ({ text: columns[index]?.title ?? '', style: 'bold' as const }))
   return [
-    [lineOf(columns, shown, titles, paint)],
+    [formatRowLine(columns, shown, titles, paint)],
     ...rows.map((row) => {
       const cells = shown.map(({ index }) => row[index])
-      return [...rowLines(columns, shown, cells, paint), ...linesBelow(columns, below, row, paint, room)]
+      return [...rowLines(columns, shown, cells, paint), ...overflowLines(columns, below, row, paint, room)]
     }),
   ]
 }
 
-const totalOf = (shown: readonly VisibleColumn[]) =>
-  shown.reduce((sum, { width }) => sum + width, GAP.length * Math.max(0, shown.length - 1))
+const totalWidth = (shown: readonly VisibleColumn[]) =>
+  shown.reduce((sum, { width }) => sum + width, COLUMN_GAP.length * Math.max(0, shown.length - 1))
 
 /**
  * Chooses the columns to show. Free text is wrapped or moved below its row first, since no information is lost that
  * way. Then optional columns are dropped.
  */
-function layOut(columns: readonly Column[], used: readonly VisibleColumn[], room: number) {
-  if (room === 0 || totalOf(used) <= room) return { shown: used, below: [] }
+function chooseVisibleColumns(columns: readonly Column[], used: readonly VisibleColumn[], room: number) {
+  if (room === 0 || totalWidth(used) <= room) return { shown: used, below: [] }
   const last = used.at(-1)
   const isProse = ({ index }: VisibleColumn) => columns[index]?.prose === true
   const bare = used.filter((each) => !isProse(each))
-  const free = room - totalOf(bare) - GAP.length
+  const free = room - totalWidth(bare) - COLUMN_GAP.length
   if (last !== undefined && isProse(last) && used.length - bare.length === 1 && free >= MIN_PROSE_WIDTH) {
     return { shown: [...bare, { ...last, width: free }], below: [] }
   }
   let shown = bare
-  while (totalOf(shown) > room) {
+  while (totalWidth(shown) > room) {
     const spared = shown.reduce<VisibleColumn | undefined>((max, each) => {
       const [own = 0, before = 0] = [columns[each.index]?.spare, max && columns[max.index]?.spare]
       return own > before ? each : max
@@ -96,17 +96,17 @@ function rowLines(
 ): string[] {
   const last = shown.at(-1)
   const cell = cells.at(-1)
-  if (last === undefined || widthOf(textOf(cell)) <= last.width) return [lineOf(columns, shown, cells, paint)]
-  const [first = '', ...more] = wrap(textOf(cell), last.width, '').split('\n')
+  if (last === undefined || widthOf(cellText(cell)) <= last.width) return [formatRowLine(columns, shown, cells, paint)]
+  const [first = '', ...more] = wrap(cellText(cell), last.width, '').split('\n')
   const style = typeof cell === 'object' ? cell.style : undefined
-  const indent = ' '.repeat(totalOf(shown) - last.width)
+  const indent = ' '.repeat(totalWidth(shown) - last.width)
   return [
-    lineOf(columns, shown, [...cells.slice(0, -1), { text: first, style }], paint),
+    formatRowLine(columns, shown, [...cells.slice(0, -1), { text: first, style }], paint),
     ...more.map((text) => indent + paint(style, text)),
   ]
 }
 
-function lineOf(
+function formatRowLine(
   columns: readonly Column[],
   shown: readonly VisibleColumn[],
   cells: readonly (Cell | undefined)[],
@@ -115,17 +115,17 @@ function lineOf(
   return shown
     .map(({ index, width }, place) => {
       const cell = cells[place]
-      const text = textOf(cell)
+      const text = cellText(cell)
       const space = ' '.repeat(Math.max(0, width - widthOf(text)))
       const painted = paint(typeof cell === 'object' ? cell.style : undefined, text)
       return columns[index]?.right === true ? space + painted : painted + space
     })
-    .join(GAP)
+    .join(COLUMN_GAP)
     .trimEnd()
 }
 
 /** Renders the cells that did not fit into the row: all free text, and other cells only if they are red or yellow. */
-function linesBelow(
+function overflowLines(
   columns: readonly Column[],
   below: readonly VisibleColumn[],
   row: readonly Cell[],
@@ -134,7 +134,7 @@ function linesBelow(
 ): string[] {
   const parts = below.flatMap(({ index }) => {
     const cell = row[index]
-    const text = textOf(cell)
+    const text = cellText(cell)
     const style = typeof cell === 'object' ? cell.style : undefined
     const { title = '', prose = false } = columns[index] ?? {}
     const isShown = text !== '' && (prose || style === 'red' || style === 'yellow')
@@ -143,6 +143,6 @@ function linesBelow(
   return parts.length === 0 ? [] : wrap(OVERFLOW_INDENT + parts.join('; '), room, OVERFLOW_INDENT).split('\n')
 }
 
-function textOf(cell: Cell | undefined): string {
+function cellText(cell: Cell | undefined): string {
   return sanitizeLine(typeof cell === 'object' ? cell.text : (cell ?? ''))
 }

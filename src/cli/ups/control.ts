@@ -18,12 +18,12 @@ export async function testBattery(cli: Cli, ups: string | undefined, options: Te
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  const which = await unitOf(found.client, ups)
+  const which = await selectUps(found.client, ups)
   if (!which.ok) return fail(cli, which)
   const listed = await found.client.call('upsCommands', { query: { ups: which.name }, timeoutMs: TIMEOUT_MS })
   if (!listed.ok) return fail(cli, listed)
   if (!listed.value.ok) return fail(cli, { exit: 'no', sentence: listed.value.sentence })
-  const command = commandOf(listed.value.commands, options)
+  const command = chooseTestCommand(listed.value.commands, options)
   if (command === undefined) {
     const tests = listed.value.commands.filter((name) => name.startsWith('test.'))
     const knows = tests.length === 0 ? 'it supports no tests' : `it supports ${tests.join(', ')}`
@@ -42,7 +42,7 @@ export async function testBattery(cli: Cli, ups: string | undefined, options: Te
 }
 
 /** Chooses the test command. Some UPSes have only a generic test instead of a quick one. */
-function commandOf(known: readonly string[], { deep, stop }: TestOptions): string | undefined {
+function chooseTestCommand(known: readonly string[], { deep, stop }: TestOptions): string | undefined {
   const wanted =
     stop === true
       ? ['test.battery.stop']
@@ -62,7 +62,7 @@ export async function setUpsVariable(
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  const which = await unitOf(found.client, options.ups)
+  const which = await selectUps(found.client, options.ups)
   if (!which.ok) return fail(cli, which)
   const body = { ups: which.name, variable, value }
   const reply = await found.client.call('upsSet', { body, timeoutMs: TIMEOUT_MS })
@@ -81,7 +81,7 @@ export async function forceUpsShutdown(
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  const which = await unitOf(found.client, ups)
+  const which = await selectUps(found.client, ups)
   if (!which.ok) return fail(cli, which)
   const agreed = await confirm(cli, forcedShutdownWarning(which.name), options.yes === true)
   if (!agreed.ok) return fail(cli, agreed)
@@ -93,7 +93,7 @@ export async function forceUpsShutdown(
 }
 
 /** Returns the named UPS, or the only one if no name was given. */
-async function unitOf(client: Client, ups: string | undefined): Promise<Result<{ name: string }, CliFailure>> {
+async function selectUps(client: Client, ups: string | undefined): Promise<Result<{ name: string }, CliFailure>> {
   const reply = await client.call('ups')
   if (!reply.ok) return reply
   const names = reply.value.units.map(({ name }) => name)

@@ -17,9 +17,9 @@ export type PlanOptions = AssumptionOptions & { readonly json?: boolean }
  */
 export async function planPowerFailure(cli: Cli, given: string | undefined, supposed: PlanOptions): Promise<Exit> {
   const { file, options } = given === undefined ? splitFileFromOptions(supposed) : { file: given, options: supposed }
-  const found = file === undefined ? await fetchSituation(cli) : await situationInFile(file)
+  const found = file === undefined ? await fetchSituation(cli) : await readSituationFile(file)
   if (!found.ok) return fail(cli, found)
-  const plan = await forecastOf(found.situation, options)
+  const plan = await simulatePowerFailure(found.situation, options)
   if (!plan.ok) return fail(cli, plan)
   const { forecast, risks } = plan
   if (options.json === true) cli.terminal.out(JSON.stringify({ ...forecast, risks }, null, 2))
@@ -58,7 +58,7 @@ export async function rehearsePowerFailure(cli: Cli, options: PlanOptions): Prom
   if (!rehearsed.ok) return fail(cli, rehearsed)
   const now = await exportSituation(found.client)
   if (!now.ok) return fail(cli, now)
-  const plan = await forecastOf(now.situation, options)
+  const plan = await simulatePowerFailure(now.situation, options)
   if (!plan.ok) return fail(cli, plan)
   const { parts } = rehearsed.value
   const { forecast, risks } = plan
@@ -85,7 +85,10 @@ export type PlanForecast = {
 }
 
 /** Simulates the plan in this process, so that it puts no load on the watchdog. */
-async function forecastOf({ state, at }: Situation, options: AssumptionOptions): Promise<PlanForecast | CliFailure> {
+async function simulatePowerFailure(
+  { state, at }: Situation,
+  options: AssumptionOptions,
+): Promise<PlanForecast | CliFailure> {
   const { ups } = state.policy
   if (ups === undefined) return { ok: false, exit: 'no', sentence: NO_UPS }
   const given = await parseAssumptions(
@@ -115,7 +118,7 @@ async function exportSituation(client: Client): Promise<Result<{ situation: Situ
 }
 
 /** Reads a state snapshot from a file written by `state export`. */
-async function situationInFile(file: string): Promise<Result<{ situation: Situation }, CliFailure>> {
+async function readSituationFile(file: string): Promise<Result<{ situation: Situation }, CliFailure>> {
   const { readFileSync } = await import('node:fs')
   const { decodeText } = await import('../../config/saved-text.ts')
   try {

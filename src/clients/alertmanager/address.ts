@@ -4,7 +4,8 @@ export const HOOK_PATH = '/hooks/alertmanager'
 const PRIVATE_HOST_NAME =
   /(?:^[^.]+|\.(?:local|lan|home|internal|intranet|localdomain|home\.arpa|svc|cluster\.local|test|localhost))$/i
 const IP_ADDRESS = /^(?:\d+\.\d+\.\d+\.\d+|\[.*\])$/
-const BALANCER = /(?:^|[.-])(?:lb|vip|haproxy|proxy|ha|balancer|loadbalancer|ingress|gateway|gw|virtual)\d*(?:[.-]|$)/i
+const LOAD_BALANCER_NAME =
+  /(?:^|[.-])(?:lb|vip|haproxy|proxy|ha|balancer|loadbalancer|ingress|gateway|gw|virtual)\d*(?:[.-]|$)/i
 
 /** Returns a URL that is safe to print. The user, path and query are removed because they may contain a token. */
 export function redactedUrl(url: string): string {
@@ -24,7 +25,7 @@ export function hostOf(url: string): string {
 
 /** Guesses from the host name whether the URL points to a load balancer. */
 export function looksLikeLoadBalancer(url: string): boolean {
-  return URL.canParse(url) && BALANCER.test(new URL(url).hostname)
+  return URL.canParse(url) && LOAD_BALANCER_NAME.test(new URL(url).hostname)
 }
 
 /** Returns why a POST to the URL is likely to be redirected, or undefined if nothing suggests a redirect. */
@@ -43,7 +44,7 @@ export function likelyRedirectReason(url: string): string | undefined {
 }
 
 /** Appends the hook path to a relay URL that has no path. */
-export function hookAddress(relay: string): string {
+export function relayHookUrl(relay: string): string {
   if (!URL.canParse(relay)) return relay
   const url = new URL(relay)
   if (url.pathname === '/' || url.pathname === '') url.pathname = HOOK_PATH
@@ -60,7 +61,7 @@ const ALERTMANAGER_API: IncompatibleService = {
     'Use the URL of the service that delivers the notifications. The address of Alertmanager itself belongs in prometheus.yml.',
 }
 
-const otherService = (what: string, remedy: string): IncompatibleService => ({
+const incompatibleService = (what: string, remedy: string): IncompatibleService => ({
   what,
   answer: 'It does not accept Alertmanager’s payload format',
   remedy,
@@ -80,19 +81,19 @@ const INCOMPATIBLE_SERVICES: readonly (readonly [address: RegExp, deaf: Incompat
   [/^[^/]*:9093\/*(?:-\/(?:healthy|ready|reload)\/*)?$/, ALERTMANAGER_API],
   [
     /^[^/]*:9090\/(?:.*\/)?(?:api\/v1\/.*)?$/,
-    otherService('Prometheus', 'Use the URL of the service that delivers the notifications.'),
+    incompatibleService('Prometheus', 'Use the URL of the service that delivers the notifications.'),
   ],
   [
     /^(?:\w+\.)?discord(?:app)?\.com\/api\/(?:v\d+\/)?webhooks\//,
-    otherService('a Discord webhook', 'Use `discord_configs`, or post to proxmox-watchdog.'),
+    incompatibleService('a Discord webhook', 'Use `discord_configs`, or post to proxmox-watchdog.'),
   ],
-  [/^hooks\.slack(?:-gov)?\.com\/services\//, otherService('a Slack webhook', 'Use `slack_configs`.')],
+  [/^hooks\.slack(?:-gov)?\.com\/services\//, incompatibleService('a Slack webhook', 'Use `slack_configs`.')],
   [
     /^[^/]*\.webhook\.office\.com\//,
-    otherService('a Microsoft Teams webhook', 'Use `msteams_configs` (0.26) or `msteamsv2_configs` (0.28).'),
+    incompatibleService('a Microsoft Teams webhook', 'Use `msteams_configs` (0.26) or `msteamsv2_configs` (0.28).'),
   ],
-  [/^api\.telegram\.org\//, otherService('the Telegram API', 'Use `telegram_configs`.')],
-  [/^api\.pushover\.net\//, otherService('the Pushover API', 'Use `pushover_configs`.')],
+  [/^api\.telegram\.org\//, incompatibleService('the Telegram API', 'Use `telegram_configs`.')],
+  [/^api\.pushover\.net\//, incompatibleService('the Pushover API', 'Use `pushover_configs`.')],
 ]
 
 export function findIncompatibleService(url: string): IncompatibleService | undefined {

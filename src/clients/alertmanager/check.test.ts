@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { readDocument } from '../../config/yaml/document.ts'
 import { checkAlertmanager } from './check.ts'
 import { FINDING_CODES } from './finding.ts'
-import { flattenRoutes, matchRoutes, periodMs } from './routes.ts'
+import { effectiveRepeatIntervalMs, flattenRoutes, matchRoutes } from './routes.ts'
 
 const OPTIONS = { deadMan: 'Watchdog', relays: ['http://10.0.0.7:8000'] }
 const nowhere = { position: () => undefined }
@@ -108,7 +108,8 @@ describe('the routing tree', () => {
       fc.property(anything, fc.dictionary(fc.string(), fc.string()), (data, labels) => {
         const { model } = checkAlertmanager({ data: { route: data }, ...nowhere }, OPTIONS)
         if (model.route.matchers.length === 0) expect(matchRoutes(model.route, labels).length).toBeGreaterThan(0)
-        for (const route of flattenRoutes(model.route)) expect(periodMs(route)).toBeGreaterThan(route.repeatIntervalMs)
+        for (const route of flattenRoutes(model.route))
+          expect(effectiveRepeatIntervalMs(route)).toBeGreaterThan(route.repeatIntervalMs)
       }),
     )
   })

@@ -9,14 +9,14 @@ import type { AlertmanagerFinding } from './finding.ts'
 import type { Labels } from './matcher-types.ts'
 import {
   type AlertmanagerModel,
+  buildModel,
   type Check,
   type CheckOptions,
-  CRITICAL,
   deadManLabels,
   matchingRoutes,
-  modelOf,
+  SAMPLE_CRITICAL_LABELS,
 } from './model.ts'
-import { periodMs } from './routes.ts'
+import { effectiveRepeatIntervalMs } from './routes.ts'
 
 const CHECKS: readonly Check[] = [
   checkRootRoute,
@@ -36,14 +36,14 @@ const CHECKS: readonly Check[] = [
   checkFollowRedirects,
 ]
 
-export type PlacedFinding = AlertmanagerFinding & { readonly line?: number; readonly column?: number }
+export type FindingWithPosition = AlertmanagerFinding & { readonly line?: number; readonly column?: number }
 
 /** A receiver that an alert is routed to, and how often the notification repeats while the alert keeps firing. */
 export type AlertDestination = { readonly receiver: string; readonly tellsSomebody: boolean; readonly everyMs: number }
 
 export type AlertmanagerReport = {
   /** The findings, sorted by their position in the file. */
-  readonly findings: readonly PlacedFinding[]
+  readonly findings: readonly FindingWithPosition[]
   readonly deadMan: readonly AlertDestination[]
   readonly critical: readonly AlertDestination[]
   readonly model: AlertmanagerModel
@@ -52,21 +52,24 @@ export type AlertmanagerReport = {
 /** Interprets a parsed alertmanager.yml as Alertmanager does and reports its pitfalls. It never throws. */
 export function checkAlertmanager(source: YamlSource, options: CheckOptions): AlertmanagerReport {
   const findings: AlertmanagerFinding[] = []
-  const model = modelOf(source, options, findings)
+  const model = buildModel(source, options, findings)
   for (const check of CHECKS) findings.push(...check(model))
   return {
     findings: locateFindings(findings, source),
     deadMan: destinationsOf(model, deadManLabels(options)),
-    critical: destinationsOf(model, CRITICAL),
+    critical: destinationsOf(model, SAMPLE_CRITICAL_LABELS),
     model,
   }
 }
 
 /** Adds a line and column to each finding, removes duplicates and sorts the findings by position. */
-export function locateFindings(findings: readonly AlertmanagerFinding[], source: YamlSource): readonly PlacedFinding[] {
+export function locateFindings(
+  findings: readonly AlertmanagerFinding[],
+  source: YamlSource,
+): readonly FindingWithPosition[] {
   const seen = new Set<string>()
   return findings
-    .map((one): PlacedFinding => ({ ...one, ...source.position(one.path, one.at) }))
+    .map((one): FindingWithPosition => ({ ...one, ...source.position(one.path, one.at) }))
     .filter(({ line, column, code, sentence }) => {
       const key = `${line}:${column} ${code} ${sentence}`
       return !seen.has(key) && seen.add(key)
@@ -79,6 +82,6 @@ function destinationsOf(model: AlertmanagerModel, labels: Labels): readonly Aler
   return all.map((route) => ({
     receiver: route.receiver,
     tellsSomebody: notifying.includes(route),
-    everyMs: periodMs(route),
+    everyMs: effectiveRepeatIntervalMs(route),
   }))
 }

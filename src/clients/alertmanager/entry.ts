@@ -19,8 +19,8 @@ export class UnquotedScalar {
 }
 
 /** The spellings of booleans in gopkg.in/yaml.v2 (resolve.go), the parser that Alertmanager uses. */
-const TRUE = /^(?:[yY]|yes|Yes|YES|on|On|ON|true|True|TRUE)$/
-const FALSE = /^(?:[nN]|no|No|NO|off|Off|OFF|false|False|FALSE)$/
+const YAML_TRUE = /^(?:[yY]|yes|Yes|YES|on|On|ON|true|True|TRUE)$/
+const YAML_FALSE = /^(?:[nN]|no|No|NO|off|Off|OFF|false|False|FALSE)$/
 
 /** A location in the file, which may or may not hold a value. Its accessors never throw, whatever the value is. */
 export class YamlEntry {
@@ -33,7 +33,7 @@ export class YamlEntry {
   }
 
   /** Whether the key is present in the file, even if its value is null. */
-  get given(): boolean {
+  get isPresent(): boolean {
     return this.value !== undefined
   }
 
@@ -71,7 +71,7 @@ export class YamlEntry {
     return ['string', 'number', 'boolean'].includes(typeof this.value) ? String(this.value) : undefined
   }
 
-  texts(): string[] {
+  stringItems(): string[] {
     return this.items().flatMap((item) => item.text() ?? [])
   }
 
@@ -80,7 +80,7 @@ export class YamlEntry {
    */
   flag(): boolean | undefined {
     const text = this.isUnquoted ? (this.text() ?? '') : ''
-    if (TRUE.test(text)) return true
-    return FALSE.test(text) ? false : undefined
+    if (YAML_TRUE.test(text)) return true
+    return YAML_FALSE.test(text) ? false : undefined
   }
 }

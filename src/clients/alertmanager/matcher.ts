@@ -1,5 +1,5 @@
 import type { Result } from '../../core/result.ts'
-import { goRegExp } from './go/regexp.ts'
+import { compileGoRegExp } from './go/regexp.ts'
 import type { Labels, Matcher, Operator, RawMatcher } from './matcher-types.ts'
 import { readUtf8Matchers } from './matcher-utf8.ts'
 
@@ -14,7 +14,7 @@ export function matcher(name: string, operator: Operator, value: string): Parsed
   if (operator === '=' || operator === '!=') {
     return { ok: true, matcher: { name, operator, value, test: (found) => (found === value) === (operator === '=') } }
   }
-  const expression = goRegExp(value)
+  const expression = compileGoRegExp(value)
   if (!expression.ok)
     return { ok: false, sentence: `its regular expression is not valid in Go: ${expression.sentence}` }
   const { test, since } = expression

@@ -5,7 +5,7 @@ import { validateGrammar, versionFindings } from './grammar/refusals.ts'
 import type { Labels, Matcher } from './matcher-types.ts'
 import { matchersOf, parseLegacyMatchers } from './read-matchers.ts'
 import { type Receiver, receiversOf, type Webhook, webhooksOf } from './receivers.ts'
-import { matchRoutes, type Route, routesOf } from './routes.ts'
+import { buildRouteTree, matchRoutes, type Route } from './routes.ts'
 
 export type CheckOptions = {
   /** The name of the always-firing alert that feeds the dead man's switch. */
@@ -29,11 +29,15 @@ export type AlertmanagerModel = {
 export type Check = (model: AlertmanagerModel) => readonly AlertmanagerFinding[]
 
 /** Builds the model. Invalid parts of the file are added to `findings` and left out of the model. */
-export function modelOf(source: YamlSource, options: CheckOptions, findings: AlertmanagerFinding[]): AlertmanagerModel {
+export function buildModel(
+  source: YamlSource,
+  options: CheckOptions,
+  findings: AlertmanagerFinding[],
+): AlertmanagerModel {
   const root = new YamlEntry(source.data)
   const receivers = receiversOf(root)
   const notes = validateGrammar(root)
-  const route = routesOf(root.get('route'), notes)
+  const route = buildRouteTree(root.get('route'), notes)
   const inhibitions = inhibitionsOf(root, notes)
   findings.push(...notes.findings, ...versionFindings(notes.needs))
   return { options, root, route, receivers, webhooks: webhooksOf(receivers, root), inhibitions, needs: notes.needs }
@@ -45,9 +49,9 @@ export function deadManLabels({ deadMan }: CheckOptions): Labels {
 }
 
 /** A sample critical alert with a name that no route matches specifically. */
-export const CRITICAL: Labels = { alertname: 'AnyCriticalAlert', severity: 'critical' }
+export const SAMPLE_CRITICAL_LABELS: Labels = { alertname: 'AnyCriticalAlert', severity: 'critical' }
 /** A sample non-critical alert. */
-export const WARNING: Labels = { alertname: 'AnyOtherAlert', severity: 'warning' }
+export const SAMPLE_WARNING_LABELS: Labels = { alertname: 'AnyOtherAlert', severity: 'warning' }
 
 export function integrationsOf({ receivers }: AlertmanagerModel, { receiver }: Route): Receiver['integrations'] {
   return receivers.find(({ name }) => name === receiver)?.integrations ?? []
@@ -95,7 +99,7 @@ function inhibitionsOf(root: YamlEntry, notes: FindingCollector): readonly Inhib
       entry,
       source: inhibitMatchers(entry, 'source', notes),
       target: inhibitMatchers(entry, 'target', notes),
-      equal: entry.get('equal').texts(),
+      equal: entry.get('equal').stringItems(),
     }))
 }
 

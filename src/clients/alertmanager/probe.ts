@@ -1,7 +1,7 @@
 import { httpCall } from '../../io/http-client/call.ts'
 import { redactedUrl } from './address.ts'
 import { type AlertmanagerFinding, finding } from './finding.ts'
-import { addressEntry, type Webhook } from './receivers.ts'
+import { type Webhook, webhookUrlEntry } from './receivers.ts'
 
 const PROBE_TIMEOUT_MS = 5_000
 /** These statuses mean that the server does not support HEAD. The probe then sends an empty POST. */
@@ -37,7 +37,7 @@ async function probe(hook: Webhook, url: string, signal: AbortSignal): Promise<A
   let answer = await ask('HEAD')
   if (answer.ok && HEAD_UNSUPPORTED.has(answer.status)) answer = await ask('POST')
   if (!answer.ok) {
-    return finding('warning', 'url-unreachable', addressEntry(hook), {
+    return finding('warning', 'url-unreachable', webhookUrlEntry(hook), {
       sentence: `${redactedUrl(url)} is not reachable from this machine: ${answer.sentence}.`,
       why: 'If Alertmanager cannot reach it either, nobody is notified.',
       remedy: 'Run this check on the machine that runs Alertmanager.',
@@ -47,7 +47,7 @@ async function probe(hook: Webhook, url: string, signal: AbortSignal): Promise<A
   const { location } = answer.headers
   const goal = typeof location === 'string' && URL.canParse(location, url) ? new URL(location, url).href : undefined
   const { severity, why } = redirectConsequence(answer.status, goal !== undefined && followsRedirects(hook))
-  return finding(severity, 'url-redirects', addressEntry(hook), {
+  return finding(severity, 'url-redirects', webhookUrlEntry(hook), {
     sentence: `${redactedUrl(url)} responds with a redirect (${answer.status})${goal === undefined ? '' : `, to ${redactedUrl(goal)}`}.`,
     why,
     remedy: 'Use the final URL, and set follow_redirects: false.',

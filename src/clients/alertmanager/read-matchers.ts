@@ -9,7 +9,7 @@ const NEVER_MATCHES: Matcher = { name: '', operator: '=', value: '' }
 
 /** Parses a list of matchers and reports the invalid ones. */
 export function matchersOf(list: YamlEntry, notes: FindingCollector): Matcher[] {
-  if (list.given && list.value !== null && !Array.isArray(list.value)) {
+  if (list.isPresent && list.value !== null && !Array.isArray(list.value)) {
     reportInvalidMatcher(list, 'a list is expected', notes)
     return [NEVER_MATCHES]
   }
@@ -21,7 +21,7 @@ export function matchersOf(list: YamlEntry, notes: FindingCollector): Matcher[] 
       reportInvalidMatcher(entry, parsed.sentence, notes)
       return [NEVER_MATCHES]
     }
-    if (parsed.since !== undefined) notes.need(entry, parsed.since)
+    if (parsed.since !== undefined) notes.requireVersion(entry, parsed.since)
     for (const found of parsed.matchers) warnIfUntranslatable(entry, found, notes)
     return parsed.matchers
   })
@@ -38,7 +38,7 @@ export function parseLegacyMatchers(entry: YamlEntry, operator: Operator, notes:
       reportInvalidMatcher(value, made.sentence, notes)
       return NEVER_MATCHES
     }
-    if (made.since !== undefined) notes.need(value, made.since)
+    if (made.since !== undefined) notes.requireVersion(value, made.since)
     warnIfUntranslatable(value, made.matcher, notes)
     return made.matcher
   })
@@ -48,7 +48,7 @@ function reportInvalidMatcher(entry: YamlEntry, sentence: string, notes: Finding
   const remedy = sentence.includes('regular expression')
     ? 'Use only Go syntax. To exclude values, use a negative matcher such as alertname!~"...".'
     : 'Write it as severity="critical" or alertname=~"Host.*", in single quotes where YAML needs them.'
-  notes.refuse(entry, 'matcher-invalid', `A matcher cannot be parsed: ${sentence}.`, remedy)
+  notes.addError(entry, 'matcher-invalid', `A matcher cannot be parsed: ${sentence}.`, remedy)
 }
 
 function warnIfUntranslatable(entry: YamlEntry, { test, name }: Matcher, notes: FindingCollector): void {

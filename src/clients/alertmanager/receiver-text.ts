@@ -1,44 +1,44 @@
-import { hookAddress } from './address.ts'
+import { relayHookUrl } from './address.ts'
 
-const PLACEHOLDERS = ['http://relay-a.lan:8000', 'http://relay-b.lan:8000'] as const
-const NAME = 'proxmox-watchdog'
+const EXAMPLE_RELAY_URLS = ['http://relay-a.lan:8000', 'http://relay-b.lan:8000'] as const
+const RECEIVER_NAME = 'proxmox-watchdog'
 
 /**
  * Returns a YAML snippet for alertmanager.yml: a receiver with one entry for each of two relays, and a route for the
  * always-firing alert. The snippet refers to token files and never contains a token.
  */
-export function receiverText(
+export function relayReceiverSnippet(
   relays: { readonly a?: string | undefined; readonly b?: string | undefined },
   deadMan: string,
 ): string {
   const entries = (
     [
-      ['a', relays.a ?? PLACEHOLDERS[0]],
-      ['b', relays.b ?? PLACEHOLDERS[1]],
+      ['a', relays.a ?? EXAMPLE_RELAY_URLS[0]],
+      ['b', relays.b ?? EXAMPLE_RELAY_URLS[1]],
     ] as const
-  ).map(([letter, relay]) => webhook(hookAddress(relay), letter))
+  ).map(([letter, relay]) => webhookEntryYaml(relayHookUrl(relay), letter))
   return `route:
   # Keep your existing route settings. Alerts go to the relays unless another route matches them.
-  receiver: ${NAME}
+  receiver: ${RECEIVER_NAME}
   group_by: [alertname, cluster]
   routes:
     # This heartbeat is sent every minute: it is evaluated every 30s and repeated if it is older than 45s.
-    - matchers: [${quoted(`alertname=${JSON.stringify(deadMan)}`)}]
-      receiver: ${NAME}
+    - matchers: [${quoteYamlString(`alertname=${JSON.stringify(deadMan)}`)}]
+      receiver: ${RECEIVER_NAME}
       group_wait: 0s
       group_interval: 30s
       repeat_interval: 45s
 
 receivers:
-  - name: ${NAME}
+  - name: ${RECEIVER_NAME}
     # Two entries, no load balancer: Alertmanager delivers to each of them and keeps a log for each. The relays agree on
     # which of them notifies you.
     webhook_configs:
 ${entries.join('')}`
 }
 
-function webhook(url: string, letter: string): string {
-  return `      - url: ${quoted(url)}
+function webhookEntryYaml(url: string, letter: string): string {
+  return `      - url: ${quoteYamlString(url)}
         send_resolved: true
         max_alerts: 0
         http_config:
@@ -47,11 +47,11 @@ function webhook(url: string, letter: string): string {
           authorization:
             type: Bearer
             # Store this relay's hook token in this file, and make it readable only by Alertmanager.
-            credentials_file: /etc/alertmanager/${NAME}-${letter}.token
+            credentials_file: /etc/alertmanager/${RECEIVER_NAME}-${letter}.token
 `
 }
 
 /** Formats the text as a single-quoted YAML string. */
-function quoted(text: string): string {
+function quoteYamlString(text: string): string {
   return `'${text.replaceAll("'", "''").replaceAll(/[\r\n]+/g, ' ')}'`
 }

@@ -35,12 +35,14 @@ export function receiversOf(root: YamlEntry): readonly Receiver[] {
       entry,
       integrations: entry.fields().flatMap(([key, list]) => {
         const kind = /^(\w+)_configs$/.exec(key)?.[1]
-        return kind === undefined ? [] : list.items().map((item) => ({ kind, entry: item, isDeaf: isDeaf(kind, item) }))
+        return kind === undefined
+          ? []
+          : list.items().map((item) => ({ kind, entry: item, isDeaf: isIncompatibleWebhook(kind, item) }))
       }),
     }))
 }
 
-function isDeaf(kind: string, entry: YamlEntry): boolean {
+function isIncompatibleWebhook(kind: string, entry: YamlEntry): boolean {
   return kind === 'webhook' && findIncompatibleService(entry.get('url').text() ?? '') !== undefined
 }
 
@@ -58,7 +60,7 @@ export function webhooksOf(receivers: readonly Receiver[], root: YamlEntry): rea
 }
 
 /** Returns the webhook's `url` entry, or the webhook's own entry if it has no `url`. */
-export function addressEntry({ entry }: Webhook): YamlEntry {
+export function webhookUrlEntry({ entry }: Webhook): YamlEntry {
   const url = entry.get('url')
-  return url.given ? url : new YamlEntry(entry.value, entry.path)
+  return url.isPresent ? url : new YamlEntry(entry.value, entry.path)
 }

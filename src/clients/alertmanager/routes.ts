@@ -19,15 +19,19 @@ export type Route = {
   readonly routes: readonly Route[]
 }
 
-type Inherited = Pick<Route, 'receiver' | 'groupIntervalMs' | 'repeatIntervalMs'>
+type InheritedRouteSettings = Pick<Route, 'receiver' | 'groupIntervalMs' | 'repeatIntervalMs'>
 
 /** The defaults of Alertmanager's `dispatch.DefaultRouteOpts`. */
-const DEFAULTS: Inherited = { receiver: '', groupIntervalMs: 300_000, repeatIntervalMs: 14_400_000 }
+const DEFAULTS: InheritedRouteSettings = { receiver: '', groupIntervalMs: 300_000, repeatIntervalMs: 14_400_000 }
 
 /** Builds the routing tree like `dispatch.NewRoute`. Invalid parts are reported and left out. */
-export function routesOf(entry: YamlEntry, notes: FindingCollector, above: Inherited = DEFAULTS): Route {
-  const groupIntervalMs = interval(entry.get('group_interval'), above.groupIntervalMs)
-  const repeatIntervalMs = interval(entry.get('repeat_interval'), above.repeatIntervalMs)
+export function buildRouteTree(
+  entry: YamlEntry,
+  notes: FindingCollector,
+  above: InheritedRouteSettings = DEFAULTS,
+): Route {
+  const groupIntervalMs = parseIntervalOrInherit(entry.get('group_interval'), above.groupIntervalMs)
+  const repeatIntervalMs = parseIntervalOrInherit(entry.get('repeat_interval'), above.repeatIntervalMs)
   const inherited = { receiver: entry.get('receiver').text() || above.receiver, groupIntervalMs, repeatIntervalMs }
   return {
     entry,
@@ -38,12 +42,12 @@ export function routesOf(entry: YamlEntry, notes: FindingCollector, above: Inher
       ...matchersOf(entry.get('matchers'), notes),
     ],
     goOn: entry.get('continue').flag() === true,
-    mutedIn: entry.get('mute_time_intervals').texts(),
-    activeIn: entry.get('active_time_intervals').texts(),
+    mutedIn: entry.get('mute_time_intervals').stringItems(),
+    activeIn: entry.get('active_time_intervals').stringItems(),
     routes: entry
       .get('routes')
       .items()
-      .map((child) => routesOf(child, notes, inherited)),
+      .map((child) => buildRouteTree(child, notes, inherited)),
   }
 }
 
@@ -70,12 +74,12 @@ export function flattenRoutes(route: Route): readonly Route[] {
  * Returns how often the notification for a firing alert is repeated. Alertmanager evaluates a group once per
  * `group_interval` and notifies only if the last notification is strictly older than `repeat_interval`.
  */
-export function periodMs({ groupIntervalMs, repeatIntervalMs }: Route): number {
+export function effectiveRepeatIntervalMs({ groupIntervalMs, repeatIntervalMs }: Route): number {
   return (Math.floor(repeatIntervalMs / groupIntervalMs) + 1) * groupIntervalMs
 }
 
 /** Parses an interval and falls back to the inherited one. The grammar check reports invalid durations. */
-function interval(entry: YamlEntry, inheritedMs: number): number {
+function parseIntervalOrInherit(entry: YamlEntry, inheritedMs: number): number {
   const ms = parseDuration(entry.text() ?? '') ?? 0
   return ms > 0 ? ms : inheritedMs
 }

@@ -1,7 +1,7 @@
 import { isRecord } from '../../core/json.ts'
-import type { Entries } from '../../core/pair/records.ts'
+import type { EtcdEntries } from '../../core/pair/records.ts'
 import { failure } from '../../core/result.ts'
-import type { SharedResult, SharedStore, SharedWrite } from '../../ports/pair.ts'
+import type { SharedStore, SharedStoreResult, SharedStoreWrite } from '../../ports/pair.ts'
 import { EtcdGateway, type GatewaySettings } from './gateway.ts'
 
 export type EtcdSettings = GatewaySettings & { readonly prefix: string; readonly leaseMs: number }
@@ -9,7 +9,7 @@ export type EtcdSettings = GatewaySettings & { readonly prefix: string; readonly
 type Entry = { readonly revision: number; readonly text: string }
 type EntriesByKey = Map<string, Entry>
 
-const MALFORMED = failure('malformed-answer', 'The response from etcd is incomplete.')
+const MALFORMED_RESPONSE = failure('malformed-answer', 'The response from etcd is incomplete.')
 
 /**
  * Implements the shared store on etcd's v3 JSON API, as of etcd 3.4.23: bytes are base64, 64-bit numbers are strings,
@@ -28,31 +28,31 @@ export class EtcdStore implements SharedStore {
     this.#leaseSeconds = Math.ceil(settings.leaseMs / 1000)
   }
 
-  async grant(): Promise<SharedResult<{ lease: string }>> {
+  async grant(): Promise<SharedStoreResult<{ lease: string }>> {
     this.#cache.clear()
     const answer = await this.#call('lease/grant', { TTL: this.#leaseSeconds })
     if (!answer.ok) return answer
-    return typeof answer.body.ID === 'string' ? { ok: true, lease: answer.body.ID } : MALFORMED
+    return typeof answer.body.ID === 'string' ? { ok: true, lease: answer.body.ID } : MALFORMED_RESPONSE
   }
 
-  async renew(lease: string): Promise<SharedResult<{ isAlive: boolean }>> {
+  async renew(lease: string): Promise<SharedStoreResult<{ isAlive: boolean }>> {
     const answer = await this.#call('lease/keepalive', { ID: lease })
     return answer.ok ? { ok: true, isAlive: Number(answer.body.TTL) > 0 } : answer
   }
 
-  async revoke(lease: string): Promise<SharedResult> {
+  async revoke(lease: string): Promise<SharedStoreResult> {
     const answer = await this.#call('lease/revoke', { ID: lease })
     // An etcd user that has lost write access cannot revoke its lease, which then simply expires.
     return answer.ok || answer.code === 'no-lease' || answer.code === 'forbidden' ? { ok: true } : answer
   }
 
-  async read(folders: readonly string[]): Promise<SharedResult<{ entries: Entries }>> {
+  async read(folders: readonly string[]): Promise<SharedStoreResult<{ entries: EtcdEntries }>> {
     const name = folders.join()
     const known = this.#cache.get(name)
     // The range ends at "0", the character after "/" in ASCII.
     const ranges = folders.map((folder) => ({
-      key: this.#key(folder),
-      range_end: this.#key(`${folder.slice(0, -1)}0`),
+      key: this.#encodeKey(folder),
+      range_end: this.#encodeKey(`${folder.slice(0, -1)}0`),
     }))
     const success = [{ keys_only: true }, { min_mod_revision: (known?.revision ?? 0) + 1 }].flatMap((filter) =>
       ranges.map((range) => ({ request_range: { ...range, ...filter } })),
@@ -60,7 +60,7 @@ export class EtcdStore implements SharedStore {
     const answer = await this.#call('kv/txn', { success })
     if (!answer.ok) return answer
     const { responses, header } = answer.body
-    if (!Array.isArray(responses) || responses.length !== success.length) return MALFORMED
+    if (!Array.isArray(responses) || responses.length !== success.length) return MALFORMED_RESPONSE
     const changed = this.#parseEntries(responses.slice(ranges.length))
     const found: EntriesByKey = new Map()
     for (const [key, { revision }] of this.#parseEntries(responses.slice(0, ranges.length))) {
@@ -68,32 +68,36 @@ export class EtcdStore implements SharedStore {
       if (entry?.revision !== revision) {
         // The revisions went backwards, which means that etcd was restored from a backup.
         this.#cache.clear()
-        return known === undefined ? MALFORMED : this.read(folders)
+        return known === undefined ? MALFORMED_RESPONSE : this.read(folders)
       }
       found.set(key, entry)
     }
     this.#cache.set(name, { revision: Number((header as Record<string, unknown>).revision) || 0, found })
-    return { ok: true, entries: textsOf(found) }
+    return { ok: true, entries: valuesByKey(found) }
   }
 
-  async write({ expect, put, lease }: SharedWrite): Promise<SharedResult<{ isWritten: boolean; found: Entries }>> {
+  async write({
+    expect,
+    put,
+    lease,
+  }: SharedStoreWrite): Promise<SharedStoreResult<{ isWritten: boolean; found: EtcdEntries }>> {
     const answer = await this.#call('kv/txn', {
       compare: Object.entries(expect).map(([key, text]) => ({
-        key: this.#key(key),
+        key: this.#encodeKey(key),
         result: 'EQUAL',
         ...(text === undefined ? { target: 'CREATE', create_revision: 0 } : { target: 'VALUE', value: encode(text) }),
       })),
       success: put.map(([key, text]) =>
         text === undefined
-          ? { request_delete_range: { key: this.#key(key) } }
-          : { request_put: { key: this.#key(key), value: encode(text), lease } },
+          ? { request_delete_range: { key: this.#encodeKey(key) } }
+          : { request_put: { key: this.#encodeKey(key), value: encode(text), lease } },
       ),
-      failure: Object.keys(expect).map((key) => ({ request_range: { key: this.#key(key) } })),
+      failure: Object.keys(expect).map((key) => ({ request_range: { key: this.#encodeKey(key) } })),
     })
     if (!answer.ok) return answer
     const { succeeded, responses } = answer.body
-    if (!Array.isArray(responses)) return MALFORMED
-    return { ok: true, isWritten: succeeded === true, found: textsOf(this.#parseEntries(responses)) }
+    if (!Array.isArray(responses)) return MALFORMED_RESPONSE
+    return { ok: true, isWritten: succeeded === true, found: valuesByKey(this.#parseEntries(responses)) }
   }
 
   close(): void {
@@ -108,7 +112,7 @@ export class EtcdStore implements SharedStore {
     return answer
   }
 
-  #key(key: string): string {
+  #encodeKey(key: string): string {
     return encode(`${this.#prefix}${key}`)
   }
 
@@ -129,4 +133,4 @@ export class EtcdStore implements SharedStore {
 
 const encode = (text: string) => Buffer.from(text).toString('base64')
 const decode = (bytes: unknown) => (typeof bytes === 'string' ? Buffer.from(bytes, 'base64').toString('utf8') : '')
-const textsOf = (found: EntriesByKey): Entries => new Map([...found].map(([key, { text }]) => [key, text]))
+const valuesByKey = (found: EntriesByKey): EtcdEntries => new Map([...found].map(([key, { text }]) => [key, text]))

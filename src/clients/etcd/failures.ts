@@ -16,7 +16,7 @@ export type EtcdCode =
   | 'malformed-answer'
 
 /** The patterns match the messages in api/v3rpc/rpctypes/error.go of etcd-io/etcd, which the gateway passes on. */
-const REFUSALS: readonly (readonly [RegExp, EtcdCode, string])[] = [
+const KNOWN_ETCD_ERRORS: readonly (readonly [RegExp, EtcdCode, string])[] = [
   [
     /database space exceeded/,
     'full',
@@ -53,8 +53,8 @@ const REFUSALS: readonly (readonly [RegExp, EtcdCode, string])[] = [
   [/no leader|leader changed|request timed out/, 'no-quorum', 'This etcd member cannot reach a quorum.'],
 ]
 
-export function refusalOf(status: number, said: string): CodedFailure<EtcdCode> {
-  const known = REFUSALS.find(([pattern]) => pattern.test(said))
+export function classifyEtcdError(status: number, said: string): CodedFailure<EtcdCode> {
+  const known = KNOWN_ETCD_ERRORS.find(([pattern]) => pattern.test(said))
   if (known !== undefined) return failure(known[1], known[2])
   const words = /^(?:etcdserver|auth|connection error|all SubConns)[\x20-\x7e]{0,300}/.exec(said)?.[0]
   if (words !== undefined) return failure('refused', `etcd rejected the request (${words}).`)

@@ -6,7 +6,7 @@ import { isRecord, parseJsonObject } from '../../core/json.ts'
 import { durationText } from '../../core/phrase.ts'
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 import { exchange } from '../../io/http-client/exchange.ts'
-import { connectionFailure, type EtcdCode, refusalOf } from './failures.ts'
+import { classifyEtcdError, connectionFailure, type EtcdCode } from './failures.ts'
 
 export type GatewaySettings = {
   readonly endpoints: readonly string[]
@@ -26,7 +26,7 @@ const NON_RETRYABLE_CODES: readonly EtcdCode[] = ['full', 'forbidden', 'login-re
 export class EtcdGateway {
   readonly #settings: GatewaySettings
   readonly #agents = new Map<string, Agent>()
-  #preferred = 0
+  #preferredEndpointIndex = 0
   #token: string | undefined
   #isClosed = false
 
@@ -37,14 +37,14 @@ export class EtcdGateway {
   /** Tries each endpoint once, so the request must be idempotent. It never rejects. */
   async call(path: string, body: object): Promise<GatewayResult> {
     const { endpoints } = this.#settings
-    const first = this.#preferred
+    const first = this.#preferredEndpointIndex
     const failures = new Map<number, CodedFailure<EtcdCode>>()
     for (let step = 0; step < endpoints.length && !this.#isClosed; step += 1) {
       const index = (first + step) % endpoints.length
       const endpoint = endpoints[index] as string
-      const answer = await this.#callLoggedIn(endpoint, path, body)
+      const answer = await this.#callAuthenticated(endpoint, path, body)
       if (answer.ok || NON_RETRYABLE_CODES.includes(answer.code)) {
-        this.#preferred = index
+        this.#preferredEndpointIndex = index
         return answer
       }
       failures.set(index, answer)
@@ -61,7 +61,7 @@ export class EtcdGateway {
     for (const agent of this.#agents.values()) agent.destroy()
   }
 
-  async #callLoggedIn(endpoint: string, path: string, body: object): Promise<GatewayResult> {
+  async #callAuthenticated(endpoint: string, path: string, body: object): Promise<GatewayResult> {
     const { login } = this.#settings
     if (login === undefined || this.#token !== undefined) {
       const answer = await this.#post(endpoint, path, body, this.#token)
@@ -154,5 +154,5 @@ function parseResponse(status: number, text: string): GatewayResult {
   const body = isRecord(message?.result) ? message.result : message
   if (status === 200 && isRecord(body?.header)) return { ok: true, body }
   const said = isRecord(message?.error) ? message.error.message : message?.message
-  return refusalOf(status, typeof said === 'string' ? said : text)
+  return classifyEtcdError(status, typeof said === 'string' ? said : text)
 }

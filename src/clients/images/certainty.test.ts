@@ -2,10 +2,10 @@
 import { expect, test } from 'vitest'
 import { run } from '../../../test/faces/command-line.ts'
 import { folderWith, StrictRegistry } from '../../../test/images/strict-registry.ts'
-import { EMPTY_IMAGE_MEMORY, newsOf } from '../../core/images/news.ts'
+import { EMPTY_IMAGE_CHECK_HISTORY, unreportedImageNotices } from '../../core/images/news.ts'
 import { checkImages } from './check.ts'
 import { findImages } from './files/find.ts'
-import { updatesOf } from './reference.ts'
+import { findTagUpdates } from './reference.ts'
 
 type Files = Record<string, string>
 
@@ -112,7 +112,7 @@ test.each([
   ['1.27', '1.27.3 1.28-rc1 20250108', {}],
   ['20250108', '20250301', { newerTag: '20250301' }],
 ])('for the tag %s, the registry tags %s give %j', (tag, tags, updates) => {
-  expect(updatesOf(tag, tags.split(' '))).toEqual(updates)
+  expect(findTagUpdates(tag, tags.split(' '))).toEqual(updates)
 })
 
 test('an image whose updates are unknown does not look up to date, and a version among them is reported', async () => {
@@ -125,7 +125,7 @@ test('an image whose updates are unknown does not look up to date, and a version
     'exists:2.0',
   ])
   expect(out).toContain('Updates are unknown for 2.')
-  expect(newsOf(report, newsOf(report, EMPTY_IMAGE_MEMORY).memory).news).toMatchObject([
-    { code: 'image-check-incomplete', sentence: expect.stringContaining('app:1.0-old') },
-  ])
+  expect(
+    unreportedImageNotices(report, unreportedImageNotices(report, EMPTY_IMAGE_CHECK_HISTORY).memory).news,
+  ).toMatchObject([{ code: 'image-check-incomplete', sentence: expect.stringContaining('app:1.0-old') }])
 })

@@ -1,13 +1,13 @@
-import type { CheckedImage, ImageReport, Remark } from '../../core/images/types.ts'
+import type { CheckedImage, ImageReport, LocatedProblem } from '../../core/images/types.ts'
 import { findImages, type ImageSource } from './files/find.ts'
 import {
+  findTagUpdates,
   fullName,
   isVersion,
   parseReference,
   type Reference,
   registryName,
   splitReference,
-  updatesOf,
 } from './reference.ts'
 import { Registry, type RegistryAccess } from './registry.ts'
 
@@ -40,7 +40,7 @@ export async function checkImages(request: CheckRequest): Promise<ImageReport> {
   const { used, skipped, unread } = collectImages(request)
   const images: CheckedImage[] = []
   const valid = used.flatMap(({ parsed, doubt, ...use }) => {
-    if (!parsed.ok) images.push({ ...use, ...applyUncertainty({ state: 'missing', why: parsed.sentence }, doubt) })
+    if (!parsed.ok) images.push({ ...use, ...downgradeIfUncertain({ state: 'missing', why: parsed.sentence }, doubt) })
     return parsed.ok ? [{ use, doubt, reference: parsed.reference }] : []
   })
   const pausedUntilMs: Record<string, number> = {}
@@ -51,7 +51,7 @@ export async function checkImages(request: CheckRequest): Promise<ImageReport> {
       const access: RegistryAccess = Object.assign({}, ...settings, { registry: name })
       const registry = await Registry.open(access, request.pausedUntilMs?.[name])
       for (const { use, doubt, reference } of uses) {
-        const verdict = applyUncertainty(await checkReference(registry, reference, request.updates), doubt)
+        const verdict = downgradeIfUncertain(await checkReference(registry, reference, request.updates), doubt)
         images.push({ ...use, ...verdict, link: registry.link(reference.repository) })
       }
       if (registry.pausedUntilMs > Date.now()) pausedUntilMs[name] = registry.pausedUntilMs
@@ -62,17 +62,21 @@ export async function checkImages(request: CheckRequest): Promise<ImageReport> {
 }
 
 /** Downgrades `missing` to `unknown` if it is not certain that the image will be pulled. */
-function applyUncertainty(verdict: ImageVerdict, doubt: string | undefined): ImageVerdict {
+function downgradeIfUncertain(verdict: ImageVerdict, doubt: string | undefined): ImageVerdict {
   if (verdict.state !== 'missing' || doubt === undefined) return verdict
   return { state: 'unknown', why: `${verdict.why} However, it may never be pulled: ${doubt}.` }
 }
 
-function collectImages({ sources, ignore }: CheckRequest): { used: ImageUsage[]; skipped: Remark[]; unread: Remark[] } {
+function collectImages({ sources, ignore }: CheckRequest): {
+  used: ImageUsage[]
+  skipped: LocatedProblem[]
+  unread: LocatedProblem[]
+} {
   const patterns = ignore.map((text) => new RegExp(`^${text.replace(/[^\w*]/g, '\\$&').replace(/\*+/g, '.*')}$`))
   const isIgnored = (text: string) => patterns.some((pattern) => pattern.test(text))
   const { found, unread } = findImages(sources, isIgnored)
   const used = new Map<string, ImageUsage>()
-  const skipped: Remark[] = []
+  const skipped: LocatedProblem[] = []
   for (const { text, file, line, skip, doubt } of found) {
     const place = `${file}:${line}`
     const parsed = parseReference(text)
@@ -110,7 +114,7 @@ async function checkReference(
   const digest = current.ok ? current.digest : undefined
   const failure = [current, listed].find((each) => each?.ok === false)
   const isPinOutdated = pin === undefined || digest === undefined ? undefined : pin !== digest
-  const { newerTag, closerTags, unclearTag } = updatesOf(tag, listed?.ok ? listed.tags : [])
+  const { newerTag, closerTags, unclearTag } = findTagUpdates(tag, listed?.ok ? listed.tags : [])
   const isTagGone = head.ok && !head.exists
   const reasons = [
     failure?.sentence,

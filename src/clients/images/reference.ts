@@ -69,22 +69,22 @@ export function isVersion(tag: string): boolean {
 }
 
 /** Matches numbers, but skips the digits in the names of CPU architectures. */
-const NUMBER_OR_PROCESSOR =
+const NUMBER_OR_ARCHITECTURE =
   /(?<![a-z])(?:arm(?:32|64)?(?:v\d+)?|amd64(?:v\d)?|aarch64|x86(?:[-_]64)?|x64|i[36]86|ppc64|s390|riscv64|mips64)|(\d+)/gi
 const PRERELEASE =
   /(?<![a-z])(?:rc|alpha|beta|dev|pre|preview|nightly|snapshot|test|unstable|canary)(?![a-z])|\d[ab]\d/i
 /** Projects may skip a major version or two. A larger jump usually comes from an older numbering scheme. */
 const MAX_MAJOR_STEP = 3
 
-const shapeOf = (tag: string) => tag.replace(NUMBER_OR_PROCESSOR, (word, digits) => (digits ? '#' : word))
-const numbersOf = (tag: string) =>
-  [...tag.matchAll(NUMBER_OR_PROCESSOR)].flatMap(([, each]) => (each ? Number(each) : []))
+const tagPatternOf = (tag: string) => tag.replace(NUMBER_OR_ARCHITECTURE, (word, digits) => (digits ? '#' : word))
+const numbersInTag = (tag: string) =>
+  [...tag.matchAll(NUMBER_OR_ARCHITECTURE)].flatMap(([, each]) => (each ? Number(each) : []))
 const versionOf = (tag: string) => /\d+(?:\.\d+)*/.exec(tag)?.[0].split('.').map(Number) ?? []
 /** Compares two versions by the components that both of them have. */
 const compare = (a: readonly number[], b: readonly number[]) =>
   a.map((number, index) => number - (b[index] ?? number)).find((each) => each !== 0) ?? 0
 
-export type Updates = {
+export type TagUpdates = {
   readonly newerTag?: string
   /** The newest tags of the same minor and major version, if `newerTag` is not one of them. */
   readonly closerTags?: readonly string[]
@@ -96,12 +96,12 @@ export type Updates = {
  * Finds the tags that are higher than `tag` and differ from it only in their numbers. For example, `1.27-alpine` leads
  * to `1.29-alpine`, but never to `1.29`, `1.29.1-alpine`, a release candidate or another architecture.
  */
-export function updatesOf(tag: string, tags: readonly string[]): Updates {
-  const [shape, ours] = [shapeOf(tag), numbersOf(tag)]
+export function findTagUpdates(tag: string, tags: readonly string[]): TagUpdates {
+  const [shape, ours] = [tagPatternOf(tag), numbersInTag(tag)]
   const [major = 0, minor] = ours
   const higher = tags
-    .filter((other) => shapeOf(other) === shape)
-    .map((text) => ({ text, numbers: numbersOf(text) }))
+    .filter((other) => tagPatternOf(other) === shape)
+    .map((text) => ({ text, numbers: numbersInTag(text) }))
     .filter(({ numbers }) => compare(numbers, ours) > 0)
     .sort((a, b) => compare(a.numbers, b.numbers))
   const majorOf = (each?: { numbers: number[] }) => each?.numbers[0] ?? major
@@ -128,5 +128,5 @@ export function updatesOf(tag: string, tags: readonly string[]): Updates {
 }
 
 export function newerTag(tag: string, tags: readonly string[]): string | undefined {
-  return updatesOf(tag, tags).newerTag
+  return findTagUpdates(tag, tags).newerTag
 }

@@ -4,7 +4,7 @@ import { parseJsonObject } from '../../core/json.ts'
 import { durationText } from '../../core/phrase.ts'
 import type { Failure, Result } from '../../core/result.ts'
 import { type HttpResponse, httpCall } from '../../io/http-client/call.ts'
-import type { Pinning } from '../../io/tls/pinning.ts'
+import type { TlsSettings } from '../../io/tls/pinning.ts'
 import { DIGEST, DOCKER_HUB } from './reference.ts'
 
 // The settings for a registry that implements the OCI distribution API and token authentication
@@ -14,7 +14,7 @@ export type RegistryAccess = {
   readonly registry: string
   /** The base URL, if it differs from `https://` followed by the registry's name. */
   readonly url?: string
-  readonly tls?: Pinning
+  readonly tls?: TlsSettings
   /** The credentials in the form `USER:PASSWORD`. */
   readonly login?: string
 }
@@ -34,15 +34,15 @@ const MAX_FAILURES_IN_A_ROW = 3
 export const MAX_RETRY_WAIT_MS = 10_000
 export const MAX_TAG_PAGES = 200
 /** Some rate limits are very short. For example, public.ecr.aws allows one anonymous pull per second. */
-const RETRY_WITHOUT_HINT_MS = 2_000
-const PAUSE_WITHOUT_HINT_MS = 3_600_000
+const DEFAULT_RETRY_DELAY_MS = 2_000
+const DEFAULT_RATE_LIMIT_PAUSE_MS = 3_600_000
 
 type RegistryResponse = HttpResponse | Failure
 type RegistryRequest = { readonly method: 'GET' | 'HEAD'; readonly url: URL; readonly repository: string }
 
 /** A client for one registry during one check. Calls must not overlap. A failure means "unknown", never "missing". */
 export class Registry {
-  readonly #access: RegistryAccess
+  readonly #registrySettings: RegistryAccess
   readonly #authorizations = new Map<string, string>()
   #origin: string
   /** The failure that stopped all further requests to this registry. */
@@ -53,7 +53,7 @@ export class Registry {
 
   private constructor(access: RegistryAccess, pausedUntilMs: number) {
     const { registry, url = `https://${registry === DOCKER_HUB ? 'registry-1.docker.io' : registry}` } = access
-    this.#access = access
+    this.#registrySettings = access
     this.#origin = new URL(url).origin
     this.pausedUntilMs = pausedUntilMs
   }
@@ -83,7 +83,7 @@ export class Registry {
     })
     if (!answer.ok) return answer
     if (answer.status === 404) return { ok: true, exists: false }
-    if (answer.status !== 200) return this.#refusal(answer)
+    if (answer.status !== 200) return this.#httpFailure(answer)
     if (header(answer, 'content-type').includes('html')) return this.#failure('responded with a web page')
     const digest = header(answer, 'docker-content-digest')
     return { ok: true, exists: true, digest: DIGEST.test(digest) ? digest : undefined }
@@ -93,7 +93,7 @@ export class Registry {
   async pullDigest(repository: string, tag: string): Promise<Result<{ digest: string }>> {
     const answer = await this.#request({ method: 'GET', url: this.#url(`${repository}/manifests/${tag}`), repository })
     if (!answer.ok) return answer
-    if (answer.status !== 200) return this.#refusal(answer)
+    if (answer.status !== 200) return this.#httpFailure(answer)
     return { ok: true, digest: `sha256:${createHash('sha256').update(answer.text).digest('hex')}` }
   }
 
@@ -104,7 +104,7 @@ export class Registry {
       if (pages.length === MAX_TAG_PAGES) return this.#failure(`lists more than ${MAX_TAG_PAGES} pages of tags`)
       const answer = await this.#request({ method: 'GET', url, repository })
       if (!answer.ok) return answer
-      if (answer.status !== 200) return this.#refusal(answer)
+      if (answer.status !== 200) return this.#httpFailure(answer)
       const tags = parseJsonObject(answer.text)?.tags
       if (tags !== null && !Array.isArray(tags)) return this.#failure('sent a list of tags that cannot be read')
       pages.push((tags ?? []).filter((tag) => typeof tag === 'string'))
@@ -116,7 +116,7 @@ export class Registry {
 
   /** Returns the URL of a page that lists the repository's tags. */
   link(repository: string): string {
-    const { registry } = this.#access
+    const { registry } = this.#registrySettings
     if (registry === DOCKER_HUB)
       return `https://hub.docker.com/${`r/${repository}`.replace(/^r\/library\//, '_/')}/tags`
     if (registry === 'quay.io') return `https://quay.io/repository/${repository}?tab=tags`
@@ -148,13 +148,13 @@ export class Registry {
    * that the credentials do not leak.
    */
   async #logIn(refusal: HttpResponse, { origin }: URL, repository: string): Promise<Result<{ authorization: string }>> {
-    const login = origin === this.#origin ? this.#access.login : undefined
+    const login = origin === this.#origin ? this.#registrySettings.login : undefined
     const basic = login === undefined ? undefined : `Basic ${Buffer.from(login).toString('base64')}`
     const challenge = header(refusal, 'www-authenticate')
     const field = (name: string) =>
       new RegExp(`\\b${name}=(?:"([^"]*)"|([^,\\s]*))`, 'i').exec(challenge)?.slice(1).join('')
     const realm = /^bearer /i.test(challenge) ? URL.parse(field('realm') ?? '') : null
-    if (realm === null) return basic === undefined ? this.#refusal(refusal) : { ok: true, authorization: basic }
+    if (realm === null) return basic === undefined ? this.#httpFailure(refusal) : { ok: true, authorization: basic }
     if (realm.protocol !== 'https:' && this.#origin.startsWith('https:'))
       return this.#failure('asked for a login without TLS, so no credentials were sent')
     realm.searchParams.set('service', field('service') ?? '')
@@ -162,8 +162,8 @@ export class Registry {
     const answer = await this.#call('GET', realm, basic)
     if (!answer.ok) return answer
     // Trying a wrong password for each image would lock the account.
-    if (answer.status === 401 && basic !== undefined) this.#fatalFailure = this.#refusal(answer)
-    if (answer.status !== 200) return this.#refusal(answer)
+    if (answer.status === 401 && basic !== undefined) this.#fatalFailure = this.#httpFailure(answer)
+    if (answer.status !== 200) return this.#httpFailure(answer)
     const body = parseJsonObject(answer.text)
     const token = body?.token || body?.access_token
     return typeof token === 'string' ? { ok: true, authorization: `Bearer ${token}` } : this.#failure('sent no token')
@@ -176,7 +176,7 @@ export class Registry {
     isRetry = false,
   ): Promise<RegistryResponse> {
     if (this.#fatalFailure !== undefined) return this.#fatalFailure
-    if (this.pausedUntilMs > Date.now()) return this.#paused()
+    if (this.pausedUntilMs > Date.now()) return this.#rateLimitFailure()
     const answer = await httpCall({
       method,
       url: url.href,
@@ -185,7 +185,7 @@ export class Registry {
         'user-agent': 'proxmox-watchdog',
         ...(authorization === undefined ? {} : { authorization }),
       },
-      tls: url.hostname === new URL(this.#origin).hostname ? this.#access.tls : undefined,
+      tls: url.hostname === new URL(this.#origin).hostname ? this.#registrySettings.tls : undefined,
       timeoutMs: TIMEOUT_MS,
       maxAnswerBytes: MAX_RESPONSE_BYTES,
     })
@@ -196,27 +196,28 @@ export class Registry {
       return failure
     }
     if (answer.status !== 429) return answer
-    const waitMs = answer.retryAfterMs ?? (isRetry ? PAUSE_WITHOUT_HINT_MS : RETRY_WITHOUT_HINT_MS)
+    const waitMs = answer.retryAfterMs ?? (isRetry ? DEFAULT_RATE_LIMIT_PAUSE_MS : DEFAULT_RETRY_DELAY_MS)
     if (waitMs <= MAX_RETRY_WAIT_MS && !isRetry)
       return sleep(waitMs).then(() => this.#call(method, url, authorization, true))
     this.pausedUntilMs = Date.now() + Math.max(waitMs, MAX_RETRY_WAIT_MS)
-    return this.#paused()
+    return this.#rateLimitFailure()
   }
 
-  #paused(): Failure {
+  #rateLimitFailure(): Failure {
     return this.#failure(
       `is rate-limiting requests and will not be queried again for ${durationText(this.pausedUntilMs - Date.now())}`,
     )
   }
 
-  #refusal({ status }: HttpResponse): Failure {
+  #httpFailure({ status }: HttpResponse): Failure {
     if (status !== 401 && status !== 403) return this.#failure(`returned HTTP ${status}`)
-    const cause = this.#access.login === undefined ? 'it needs a login' : 'the login is wrong or lacks read access'
+    const cause =
+      this.#registrySettings.login === undefined ? 'it needs a login' : 'the login is wrong or lacks read access'
     return this.#failure(`denies access: the repository does not exist, or ${cause}`)
   }
 
   #failure(what: string): Failure {
-    return { ok: false, sentence: `${this.#access.registry} ${what}.` }
+    return { ok: false, sentence: `${this.#registrySettings.registry} ${what}.` }
   }
 
   #url(path: string): URL {

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { netconsoleClues } from '../../core/reboots/clues.ts'
-import { oneLine, readDatagram } from './datagram.ts'
+import { readDatagram, sanitizeKernelLine } from './datagram.ts'
 import { FragmentAssembler } from './fragments.ts'
 
 const extended = (text: string | Buffer) => {
@@ -61,7 +61,7 @@ describe('netconsole datagrams', () => {
         },
       ),
     )
-    expect(oneLine('\u001b[2Jx\r\ny\u202e')).toBe(' [2Jx y')
+    expect(sanitizeKernelLine('\u001b[2Jx\r\ny\u202e')).toBe(' [2Jx y')
   })
 })
 

@@ -25,11 +25,11 @@ export type Header = {
 /** Matches a header such as `2,471,28773688,-;` or `6.14.8-2-pve,2,471,28773688,-,ncfrag=0/1135;`. */
 const HEADER = /^(?:[^,;\s]{1,64},)?(\d{1,5}),(\d{1,20}),(\d{1,17}),([^;\n]{0,400});/
 const FRAGMENT = /(?:^|,)ncfrag=(\d{1,6})\/(\d{1,6})(?:,|$)/
-const MAX_HEADER = 512
+const MAX_HEADER_BYTES = 512
 const MIN_USERSPACE_PRIORITY = 8
 
 export function readDatagram(bytes: Buffer): Datagram {
-  const header = HEADER.exec(bytes.toString('latin1', 0, MAX_HEADER))
+  const header = HEADER.exec(bytes.toString('latin1', 0, MAX_HEADER_BYTES))
   if (header === null) return { kind: 'plain', lines: linesOf(bytes.toString('utf8')) }
   const [all, priority, sequence = '', timeUs, more = ''] = header
   const fragment = FRAGMENT.exec(more)
@@ -43,25 +43,25 @@ export function readDatagram(bytes: Buffer): Datagram {
 }
 
 /** Formats the message without its key-value metadata, as the kernel prints it on a console. */
-export function textOf({ priority, timeUs }: Header, body: Buffer): string {
+export function formatKernelMessage({ priority, timeUs }: Header, body: Buffer): string {
   const end = body.indexOf('\n')
   const message = body.subarray(0, end < 0 ? body.length : end).toString('utf8')
   // Messages that a program wrote to /dev/kmsg are marked, so that they are not mistaken for kernel messages.
   const by = priority < MIN_USERSPACE_PRIORITY ? '' : '(a program) '
-  return oneLine(`[${(timeUs / 1_000_000).toFixed(6).padStart(12)}] ${by}${message}`)
+  return sanitizeKernelLine(`[${(timeUs / 1_000_000).toFixed(6).padStart(12)}] ${by}${message}`)
 }
 
 function linesOf(text: string): readonly string[] {
   return text
     .split('\n')
-    .map(oneLine)
+    .map(sanitizeKernelLine)
     .filter((line) => line.trim() !== '')
 }
 
-const MAX_LINE = 1_024
+const MAX_LINE_LENGTH = 1_024
 
 /** Removes control characters and line breaks so that the text is safe for a terminal, and limits its length. */
-export function oneLine(text: string): string {
+export function sanitizeKernelLine(text: string): string {
   const clean = text.replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, ' ').trimEnd()
-  return clean.length <= MAX_LINE ? clean : `${clean.slice(0, MAX_LINE - 1)}…`
+  return clean.length <= MAX_LINE_LENGTH ? clean : `${clean.slice(0, MAX_LINE_LENGTH - 1)}…`
 }

@@ -1,62 +1,68 @@
-import { type Datagram, type Header, textOf } from './datagram.ts'
+import { type Datagram, formatKernelMessage, type Header } from './datagram.ts'
 
-type Extended = Extract<Datagram, { kind: 'extended' }>
-type Assembly = { readonly header: Header; readonly body: Buffer; readonly begunMs: number; parts: [number, number][] }
+type ExtendedDatagram = Extract<Datagram, { kind: 'extended' }>
+type PartialMessage = {
+  readonly header: Header
+  readonly body: Buffer
+  readonly begunMs: number
+  parts: [number, number][]
+}
 
-const MAX_MESSAGE = 65_536
-const MAX_ASSEMBLIES = 8
+const MAX_MESSAGE_BYTES = 65_536
+const MAX_PARTIAL_MESSAGES = 8
 /** The kernel sends all fragments at once, so a fragment that is still missing after this time was lost. */
 const REASSEMBLY_TIMEOUT_MS = 1_000
-const GAP = ' [...] '
+const GAP_MARKER = ' [...] '
 
 /** Reassembles one host's fragmented messages. If a fragment is lost, the rest of the message is still returned. */
 export class FragmentAssembler {
   /** The incomplete messages by sequence number, oldest first. */
-  readonly #assemblies = new Map<string, Assembly>()
+  readonly #partialMessages = new Map<string, PartialMessage>()
 
   get waiting(): number {
-    return this.#assemblies.size
+    return this.#partialMessages.size
   }
 
   /** Adds a datagram and returns the text of every message that is now complete or has been abandoned. */
-  take({ header, body, fragment }: Extended, nowMs: number): readonly string[] {
-    if (fragment === undefined) return [textOf(header, body)]
+  take({ header, body, fragment }: ExtendedDatagram, nowMs: number): readonly string[] {
+    if (fragment === undefined) return [formatKernelMessage(header, body)]
     const { offset, total } = fragment
-    if (total > MAX_MESSAGE || offset + body.length > total) return [textOf(header, body)]
+    if (total > MAX_MESSAGE_BYTES || offset + body.length > total) return [formatKernelMessage(header, body)]
     const given = this.#evictIfFull(header.sequence)
-    const assembly = this.#assemblies.get(header.sequence) ?? {
+    const assembly = this.#partialMessages.get(header.sequence) ?? {
       header,
       body: Buffer.alloc(total),
       begunMs: nowMs,
       parts: [],
     }
-    this.#assemblies.set(header.sequence, assembly)
+    this.#partialMessages.set(header.sequence, assembly)
     // A different message with the same sequence number means that the kernel has restarted.
-    if (assembly.body.length !== total) return [...given, ...this.#end(header.sequence), textOf(header, body)]
+    if (assembly.body.length !== total)
+      return [...given, ...this.#finishMessage(header.sequence), formatKernelMessage(header, body)]
     body.copy(assembly.body, offset)
     assembly.parts.push([offset, offset + body.length])
-    return isComplete(assembly) ? [...given, ...this.#end(header.sequence)] : given
+    return isComplete(assembly) ? [...given, ...this.#finishMessage(header.sequence)] : given
   }
 
   /** Removes and returns the incomplete messages that have timed out, or all of them. */
   flush(nowMs: number | 'all'): readonly string[] {
-    const due = [...this.#assemblies].filter(
+    const due = [...this.#partialMessages].filter(
       ([, { begunMs }]) => nowMs === 'all' || nowMs - begunMs >= REASSEMBLY_TIMEOUT_MS,
     )
-    return due.flatMap(([sequence]) => this.#end(sequence))
+    return due.flatMap(([sequence]) => this.#finishMessage(sequence))
   }
 
   #evictIfFull(sequence: string): readonly string[] {
-    if (this.#assemblies.has(sequence) || this.#assemblies.size < MAX_ASSEMBLIES) return []
-    const [oldest = ''] = this.#assemblies.keys()
-    return this.#end(oldest)
+    if (this.#partialMessages.has(sequence) || this.#partialMessages.size < MAX_PARTIAL_MESSAGES) return []
+    const [oldest = ''] = this.#partialMessages.keys()
+    return this.#finishMessage(oldest)
   }
 
-  #end(sequence: string): readonly string[] {
-    const assembly = this.#assemblies.get(sequence)
+  #finishMessage(sequence: string): readonly string[] {
+    const assembly = this.#partialMessages.get(sequence)
     if (assembly === undefined) return []
-    this.#assemblies.delete(sequence)
-    return [textOf(assembly.header, joinFragments(assembly))]
+    this.#partialMessages.delete(sequence)
+    return [formatKernelMessage(assembly.header, joinFragments(assembly))]
   }
 }
 
@@ -70,18 +76,18 @@ function mergeRanges(parts: readonly [number, number][]): readonly [number, numb
   return whole
 }
 
-function isComplete({ parts, body }: Assembly): boolean {
+function isComplete({ parts, body }: PartialMessage): boolean {
   const [first, ...others] = mergeRanges(parts)
   return others.length === 0 && first !== undefined && first[0] === 0 && first[1] === body.length
 }
 
 /** Joins the received fragments and marks each gap. */
-function joinFragments({ parts, body }: Assembly): Buffer {
+function joinFragments({ parts, body }: PartialMessage): Buffer {
   const there = mergeRanges(parts)
   const pieces = there.flatMap(([from, to], index) => {
     const gap = index === 0 ? from > 0 : true
-    return gap ? [Buffer.from(GAP), body.subarray(from, to)] : [body.subarray(from, to)]
+    return gap ? [Buffer.from(GAP_MARKER), body.subarray(from, to)] : [body.subarray(from, to)]
   })
   const cut = (there.at(-1)?.[1] ?? 0) < body.length
-  return Buffer.concat(cut ? [...pieces, Buffer.from(GAP)] : pieces)
+  return Buffer.concat(cut ? [...pieces, Buffer.from(GAP_MARKER)] : pieces)
 }

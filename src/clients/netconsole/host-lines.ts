@@ -3,38 +3,38 @@ import type { NetconsoleLine } from './settings.ts'
 const MAX_LINES = 1_000
 const MAX_CHARACTERS = 256 * 1024
 /** A panic with the stacks of every CPU has a few thousand lines. More than this in one second counts as a flood. */
-const MAX_PER_SECOND = 5_000
+const MAX_LINES_PER_SECOND = 5_000
 
 /** Buffers the most recent lines of one host, with limits on their number, size and rate. */
-export class HostLines {
+export class HostLineBuffer {
   #lines: NetconsoleLine[] = []
-  #characters = 0
-  #taken = 0
-  #dropped = 0
-  #secondMs = 0
-  #inSecond = 0
+  #characterCount = 0
+  #acceptedCount = 0
+  #droppedCount = 0
+  #rateWindowStartMs = 0
+  #linesInRateWindow = 0
 
   get stats(): { readonly lines: number; readonly dropped: number; readonly lastAtMs?: number } {
     const lastAtMs = this.#lines.at(-1)?.atMs
-    return { lines: this.#taken, dropped: this.#dropped, lastAtMs }
+    return { lines: this.#acceptedCount, dropped: this.#droppedCount, lastAtMs }
   }
 
   /** Adds a line. Returns false if the rate limit dropped it. */
   add(line: NetconsoleLine, monoMs: number): boolean {
-    if (monoMs - this.#secondMs >= 1_000) {
-      this.#secondMs = monoMs
-      this.#inSecond = 0
+    if (monoMs - this.#rateWindowStartMs >= 1_000) {
+      this.#rateWindowStartMs = monoMs
+      this.#linesInRateWindow = 0
     }
-    this.#inSecond += 1
-    if (this.#inSecond > MAX_PER_SECOND) {
-      this.#dropped += 1
+    this.#linesInRateWindow += 1
+    if (this.#linesInRateWindow > MAX_LINES_PER_SECOND) {
+      this.#droppedCount += 1
       return false
     }
-    this.#taken += 1
+    this.#acceptedCount += 1
     this.#lines.push(line)
-    this.#characters += line.text.length
+    this.#characterCount += line.text.length
     // The buffer is pruned in batches, because shifting a thousand entries for every line would be too slow.
-    if (this.#lines.length >= 2 * MAX_LINES || this.#characters > 2 * MAX_CHARACTERS) this.#prune()
+    if (this.#lines.length >= 2 * MAX_LINES || this.#characterCount > 2 * MAX_CHARACTERS) this.#prune()
     return true
   }
 
@@ -51,6 +51,6 @@ export class HostLines {
       from += 1
     }
     this.#lines = this.#lines.slice(from)
-    this.#characters = characters
+    this.#characterCount = characters
   }
 }

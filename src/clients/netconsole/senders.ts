@@ -14,43 +14,46 @@ export const systemLookup: Lookup = async (name) => {
 }
 
 /** Maps source addresses to hosts. If a name temporarily fails to resolve, its previous addresses are kept. */
-export class Senders {
+export class SenderAddressMap {
   readonly #lookup: Lookup
   #hosts: readonly KnownHost[]
-  #resolved = new Map<string, readonly string[]>()
-  #byAddress = new Map<string, string>()
+  #addressesByName = new Map<string, readonly string[]>()
+  #hostByAddress = new Map<string, string>()
 
   constructor(hosts: readonly KnownHost[], lookUp: Lookup) {
     this.#hosts = hosts
     this.#lookup = lookUp
-    this.#index()
+    this.#rebuildIndex()
   }
 
   hostOf(address: string): string | undefined {
-    return this.#byAddress.get(normalizeAddress(address))
+    return this.#hostByAddress.get(normalizeAddress(address))
   }
 
-  use(hosts: readonly KnownHost[]): void {
+  setHosts(hosts: readonly KnownHost[]): void {
     this.#hosts = hosts
-    this.#index()
+    this.#rebuildIndex()
   }
 
   /** Resolves all host names again. */
   async resolve(): Promise<void> {
     const names = [...new Set(this.#hosts.map(({ address }) => address).filter((address) => isIP(address) === 0))]
     const found = await Promise.all(names.map(async (name) => [name, await this.#lookup(name)] as const))
-    this.#resolved = new Map(
-      found.map(([name, addresses]) => [name, addresses.length > 0 ? addresses : (this.#resolved.get(name) ?? [])]),
+    this.#addressesByName = new Map(
+      found.map(([name, addresses]) => [
+        name,
+        addresses.length > 0 ? addresses : (this.#addressesByName.get(name) ?? []),
+      ]),
     )
-    this.#index()
+    this.#rebuildIndex()
   }
 
-  #index(): void {
-    this.#byAddress = new Map()
+  #rebuildIndex(): void {
+    this.#hostByAddress = new Map()
     for (const { name, address } of this.#hosts) {
-      const addresses = isIP(address) === 0 ? (this.#resolved.get(address) ?? []) : [address]
+      const addresses = isIP(address) === 0 ? (this.#addressesByName.get(address) ?? []) : [address]
       for (const each of addresses) {
-        if (!this.#byAddress.has(normalizeAddress(each))) this.#byAddress.set(normalizeAddress(each), name)
+        if (!this.#hostByAddress.has(normalizeAddress(each))) this.#hostByAddress.set(normalizeAddress(each), name)
       }
     }
   }

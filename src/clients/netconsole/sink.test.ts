@@ -1,7 +1,7 @@
 import { createSocket, type Socket } from 'node:dgram'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { HostLines } from './host-lines.ts'
-import { Senders } from './senders.ts'
+import { HostLineBuffer } from './host-lines.ts'
+import { SenderAddressMap } from './senders.ts'
 import type { NetconsoleLine } from './settings.ts'
 import { type NetconsoleParts, type NetconsoleSink, openNetconsole } from './sink.ts'
 
@@ -121,7 +121,7 @@ describe('the sink', () => {
 
 describe('the lines of one host', () => {
   it('the line buffer is bounded in count and size and keeps the newest lines', () => {
-    const lines = new HostLines()
+    const lines = new HostLineBuffer()
     for (let index = 0; index < 5_000; index += 1) lines.add({ atMs: index, text: `line ${index}` }, index * 10)
     expect(lines.since(0)).toHaveLength(1_000)
     expect(lines.since(0).at(-1)?.text).toBe('line 4999')
@@ -132,7 +132,7 @@ describe('the lines of one host', () => {
   })
 
   it('the line buffer drops lines above the rate limit', () => {
-    const lines = new HostLines()
+    const lines = new HostLineBuffer()
     const taken = Array.from({ length: 6_000 }, () => lines.add({ atMs: 0, text: 'x' }, 100)).filter(Boolean)
     expect(taken).toHaveLength(5_000)
     expect(lines.stats.dropped).toBe(1_000)
@@ -143,7 +143,7 @@ describe('the lines of one host', () => {
 describe('senders', () => {
   it('a sender is identified by its address, including an IPv4-mapped one', async () => {
     const found: Record<string, string[]> = { 'pve2.example': ['192.0.2.2', '2001:db8::2'] }
-    const senders = new Senders(
+    const senders = new SenderAddressMap(
       [
         { name: 'pve1', address: '192.0.2.1' },
         { name: 'pve2', address: 'pve2.example' },

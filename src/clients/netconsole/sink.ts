@@ -3,8 +3,8 @@ import { isIPv6 } from 'node:net'
 import type { CodedFailure, Result } from '../../core/result.ts'
 import { readDatagram } from './datagram.ts'
 import { FragmentAssembler } from './fragments.ts'
-import { HostLines } from './host-lines.ts'
-import { type Lookup, Senders, systemLookup } from './senders.ts'
+import { HostLineBuffer } from './host-lines.ts'
+import { type Lookup, SenderAddressMap, systemLookup } from './senders.ts'
 import type { KnownHost, NetconsoleLine, NetconsoleSettings, NetconsoleStats } from './settings.ts'
 
 export type NetconsoleParts = {
@@ -17,7 +17,7 @@ export type NetconsoleParts = {
   readonly lookup?: Lookup
 }
 
-export type NetconsoleOpening = Result<{ sink: NetconsoleSink }, CodedFailure>
+export type OpenNetconsoleResult = Result<{ sink: NetconsoleSink }, CodedFailure>
 
 const RESOLVE_EVERY_MS = 300_000
 /** How often to flush messages that are missing a fragment. */
@@ -27,7 +27,7 @@ const RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024
 const MAX_UNKNOWN_SENDERS = 8
 
 /** Starts listening for kernel messages. It never throws, and returns a failure if the socket cannot be opened. */
-export function openNetconsole(settings: NetconsoleSettings, parts: NetconsoleParts): Promise<NetconsoleOpening> {
+export function openNetconsole(settings: NetconsoleSettings, parts: NetconsoleParts): Promise<OpenNetconsoleResult> {
   const { listen, port } = settings
   const socket = createSocket(isIPv6(listen) ? 'udp6' : 'udp4')
   return new Promise((resolve) => {
@@ -61,7 +61,7 @@ function describeBindError(code: string): string {
   }
 }
 
-type HostBuffers = { readonly lines: HostLines; readonly fragments: FragmentAssembler }
+type HostBuffers = { readonly lines: HostLineBuffer; readonly fragments: FragmentAssembler }
 
 /**
  * Receives plain and extended netconsole messages from known hosts and keeps the most recent lines of each. UDP senders
@@ -70,20 +70,20 @@ type HostBuffers = { readonly lines: HostLines; readonly fragments: FragmentAsse
 export class NetconsoleSink {
   readonly #socket: Socket
   readonly #parts: NetconsoleParts
-  readonly #senders: Senders
+  readonly #senders: SenderAddressMap
   readonly #buffersByHost = new Map<string, HostBuffers>()
   readonly #resolveTimer: NodeJS.Timeout
   #flushTimer: NodeJS.Timeout | undefined
-  #unknown = 0
+  #unknownDatagramCount = 0
   #unknownSenders: string[] = []
   #closed = false
 
   constructor(socket: Socket, { hosts }: NetconsoleSettings, parts: NetconsoleParts) {
     this.#socket = socket
     this.#parts = parts
-    this.#senders = new Senders(hosts, parts.lookup ?? systemLookup)
+    this.#senders = new SenderAddressMap(hosts, parts.lookup ?? systemLookup)
     socket.on('message', (bytes, sender) => this.#onDatagram(bytes, sender))
-    socket.on('error', (error) => this.#failed(error))
+    socket.on('error', (error) => this.#onSocketError(error))
     try {
       socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES)
     } catch {
@@ -100,7 +100,7 @@ export class NetconsoleSink {
 
   /** Replaces the list of hosts after a configuration change. */
   use(hosts: readonly KnownHost[]): Promise<void> {
-    this.#senders.use(hosts)
+    this.#senders.setHosts(hosts)
     const names = new Set(hosts.map(({ name }) => name))
     for (const name of this.#buffersByHost.keys()) if (!names.has(name)) this.#buffersByHost.delete(name)
     return this.#senders.resolve()
@@ -113,7 +113,7 @@ export class NetconsoleSink {
 
   stats(): NetconsoleStats {
     const hosts = Object.fromEntries([...this.#buffersByHost].map(([host, { lines }]) => [host, lines.stats]))
-    return { hosts, unknown: this.#unknown, unknownSenders: this.#unknownSenders }
+    return { hosts, unknown: this.#unknownDatagramCount, unknownSenders: this.#unknownSenders }
   }
 
   /** Stops listening. The socket and all timers are released when the promise resolves. */
@@ -122,14 +122,14 @@ export class NetconsoleSink {
     this.#closed = true
     clearInterval(this.#resolveTimer)
     clearTimeout(this.#flushTimer)
-    for (const [host, { fragments }] of this.#buffersByHost) this.#add(host, fragments.flush('all'))
+    for (const [host, { fragments }] of this.#buffersByHost) this.#addLines(host, fragments.flush('all'))
     return new Promise((resolve) => this.#socket.close(() => resolve()))
   }
 
   #onDatagram(bytes: Buffer, { address }: RemoteInfo): void {
     const host = this.#senders.hostOf(address)
     if (host === undefined) {
-      this.#unknown += 1
+      this.#unknownDatagramCount += 1
       if (!this.#unknownSenders.includes(address)) {
         this.#unknownSenders = [...this.#unknownSenders, address].slice(-MAX_UNKNOWN_SENDERS)
       }
@@ -137,18 +137,18 @@ export class NetconsoleSink {
     }
     const datagram = readDatagram(bytes)
     const { fragments } = this.#buffersFor(host)
-    this.#add(host, datagram.kind === 'plain' ? datagram.lines : fragments.take(datagram, performance.now()))
+    this.#addLines(host, datagram.kind === 'plain' ? datagram.lines : fragments.take(datagram, performance.now()))
     if (fragments.waiting > 0) this.#flushTimer ??= setTimeout(() => this.#flushExpired(), FLUSH_INTERVAL_MS)
   }
 
   #flushExpired(): void {
     this.#flushTimer = undefined
-    for (const [host, { fragments }] of this.#buffersByHost) this.#add(host, fragments.flush(performance.now()))
+    for (const [host, { fragments }] of this.#buffersByHost) this.#addLines(host, fragments.flush(performance.now()))
     const waits = [...this.#buffersByHost.values()].some(({ fragments }) => fragments.waiting > 0)
     if (waits) this.#flushTimer = setTimeout(() => this.#flushExpired(), FLUSH_INTERVAL_MS)
   }
 
-  #add(host: string, texts: readonly string[]): void {
+  #addLines(host: string, texts: readonly string[]): void {
     const { lines } = this.#buffersFor(host)
     const atMs = this.#parts.wallMs()
     for (const text of texts) {
@@ -160,12 +160,12 @@ export class NetconsoleSink {
   #buffersFor(host: string): HostBuffers {
     const known = this.#buffersByHost.get(host)
     if (known !== undefined) return known
-    const speaker = { lines: new HostLines(), fragments: new FragmentAssembler() }
+    const speaker = { lines: new HostLineBuffer(), fragments: new FragmentAssembler() }
     this.#buffersByHost.set(host, speaker)
     return speaker
   }
 
-  #failed(error: Error): void {
+  #onSocketError(error: Error): void {
     this.#parts.onFailure?.(`netconsole has stopped receiving: ${error.message}.`)
     void this.close()
   }

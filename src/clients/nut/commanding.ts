@@ -4,8 +4,8 @@ import { NutConnection } from './connection.ts'
 import type { NutOutcome } from './protocol.ts'
 import type { NutUnit } from './settings.ts'
 
-const TRACK_EVERY_MS = 500
-const TRACK_LIMIT_MS = 15_000
+const TRACKING_POLL_INTERVAL_MS = 500
+const TRACKING_TIMEOUT_MS = 15_000
 
 /** Runs `ask` on a new connection and closes the connection afterwards. */
 async function withConnection<T>(
@@ -88,12 +88,12 @@ async function sendTracked(
 }
 
 async function pollTracking(connection: NutConnection, id: string, clock: Clock): Promise<NutOutcome<string>> {
-  const until = clock.now().monoMs + TRACK_LIMIT_MS
+  const until = clock.now().monoMs + TRACKING_TIMEOUT_MS
   for (;;) {
     const reported = await connection.ask('GET', 'TRACKING', id)
     if (!reported.ok) return reported
     const state = reported.value.join(' ')
     if (state !== 'PENDING' || clock.now().monoMs >= until) return { ok: true, value: state }
-    await clock.sleep(TRACK_EVERY_MS)
+    await clock.sleep(TRACKING_POLL_INTERVAL_MS)
   }
 }

@@ -3,7 +3,7 @@ import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { failure } from '../../core/result.ts'
 import { loadPin } from '../../io/tls/pinning.ts'
-import { errorOf, LineSplitter, lineOf, type NutOutcome, splitWords } from './protocol.ts'
+import { formatCommandLine, LineSplitter, type NutOutcome, parseErrorResponse, splitWords } from './protocol.ts'
 import { type NutUnit, serverOf } from './settings.ts'
 
 const MAX_ROWS = 10_000
@@ -18,23 +18,23 @@ type PendingRequest = {
 export class NutConnection {
   readonly server: string
   readonly #timeoutMs: number
-  readonly #tcp: Socket
+  readonly #tcpSocket: Socket
   readonly #signal: AbortSignal | undefined
   readonly #abort = () => this.close()
   #socket: Socket
-  #lines = new LineSplitter()
-  #waiting: PendingRequest | undefined
+  #lineSplitter = new LineSplitter()
+  #pendingRequest: PendingRequest | undefined
   #queue: Promise<unknown> = Promise.resolve()
-  #ended: NutOutcome<never> | undefined
+  #closeReason: NutOutcome<never> | undefined
 
   private constructor(socket: Socket, server: string, timeoutMs: number, signal?: AbortSignal) {
-    this.#tcp = socket
+    this.#tcpSocket = socket
     this.#signal = signal
     signal?.addEventListener('abort', this.#abort)
     this.#socket = socket
     this.server = server
     this.#timeoutMs = timeoutMs
-    this.#listen(socket)
+    this.#attachListeners(socket)
   }
 
   /**
@@ -46,14 +46,14 @@ export class NutConnection {
     const socket = await connectSocket(unit, timeoutMs, signal)
     if (typeof socket === 'string') return failure('unreachable', `upsd at ${server} ${socket}.`)
     const connection = new NutConnection(socket, server, timeoutMs, signal)
-    const begun = await connection.#begin(unit)
+    const begun = await connection.#handshake(unit)
     if (begun.ok) return { ok: true, value: connection }
     connection.close()
     return begun
   }
 
   get closed(): boolean {
-    return this.#ended !== undefined
+    return this.#closeReason !== undefined
   }
 
   /** Sends a command and returns the words of its one-line response. An `ERR` response is a failure. */
@@ -68,7 +68,7 @@ export class NutConnection {
   }
 
   close(): void {
-    this.#end(failure('unreachable', `The connection to upsd at ${this.server} was closed.`))
+    this.#closeWith(failure('unreachable', `The connection to upsd at ${this.server} was closed.`))
   }
 
   #enqueue(words: readonly string[], isList: boolean): Promise<NutOutcome<readonly (readonly string[])[]>> {
@@ -78,22 +78,22 @@ export class NutConnection {
   }
 
   #send(words: readonly string[], isList: boolean): Promise<NutOutcome<readonly (readonly string[])[]>> {
-    if (this.#ended !== undefined) return Promise.resolve(this.#ended)
+    if (this.#closeReason !== undefined) return Promise.resolve(this.#closeReason)
     return new Promise((resolve) => {
       const timer = setTimeout(() => {
-        this.#end(failure('timeout', `upsd at ${this.server} did not respond to ${words[0]} in time.`))
+        this.#closeWith(failure('timeout', `upsd at ${this.server} did not respond to ${words[0]} in time.`))
       }, this.#timeoutMs)
       const end: PendingRequest['end'] = (outcome) => {
         clearTimeout(timer)
-        this.#waiting = undefined
+        this.#pendingRequest = undefined
         resolve(outcome)
       }
-      this.#waiting = { isList, rows: [], end }
-      this.#socket.write(lineOf(words))
+      this.#pendingRequest = { isList, rows: [], end }
+      this.#socket.write(formatCommandLine(words))
     })
   }
 
-  async #begin(unit: NutUnit): Promise<NutOutcome<void>> {
+  async #handshake(unit: NutUnit): Promise<NutOutcome<void>> {
     if (unit.tls !== undefined) {
       const secured = await this.#startTls(unit)
       if (!secured.ok) return secured
@@ -123,7 +123,7 @@ export class NutConnection {
       const timer = setTimeout(() => socket.destroy(new Error('the TLS handshake timed out')), this.#timeoutMs)
       const end = (outcome: NutOutcome<void>) => {
         clearTimeout(timer)
-        if (!outcome.ok) this.#end(outcome)
+        if (!outcome.ok) this.#closeWith(outcome)
         resolve(outcome)
       }
       socket.once('error', (error) => end(failure('tls', `upsd at ${this.server}: ${error.message}.`)))
@@ -133,33 +133,33 @@ export class NutConnection {
         if (refusal !== undefined) return end(failure('tls', `upsd at ${this.server} is not trusted: ${refusal}.`))
         socket.removeAllListeners('error')
         // Any plaintext that was buffered after the STARTTLS response is unauthenticated and must be discarded.
-        this.#lines = new LineSplitter()
+        this.#lineSplitter = new LineSplitter()
         this.#socket = socket
-        this.#listen(socket)
+        this.#attachListeners(socket)
         end({ ok: true, value: undefined })
       })
     })
   }
 
-  #listen(socket: Socket): void {
+  #attachListeners(socket: Socket): void {
     socket.setEncoding('utf8')
     socket.on('data', (chunk) => this.#onData(String(chunk)))
-    socket.on('error', (error) => this.#end(failure('unreachable', `upsd at ${this.server}: ${error.message}.`)))
-    socket.on('close', () => this.#end(failure('unreachable', `upsd at ${this.server} closed the connection.`)))
+    socket.on('error', (error) => this.#closeWith(failure('unreachable', `upsd at ${this.server}: ${error.message}.`)))
+    socket.on('close', () => this.#closeWith(failure('unreachable', `upsd at ${this.server} closed the connection.`)))
   }
 
   #onData(chunk: string): void {
-    const lines = this.#lines.take(chunk)
+    const lines = this.#lineSplitter.take(chunk)
     if (lines === undefined) return this.#failProtocol()
     for (const line of lines) this.#onLine(line)
   }
 
   #onLine(line: string): void {
-    const waiting = this.#waiting
+    const waiting = this.#pendingRequest
     if (line === '' || waiting === undefined) return
     const words = splitWords(line)
     if (words === undefined || words.length === 0) return this.#failProtocol()
-    if (words[0] === 'ERR') return waiting.end(errorOf(this.server, words))
+    if (words[0] === 'ERR') return waiting.end(parseErrorResponse(this.server, words))
     if (!waiting.isList) return waiting.end({ ok: true, value: [words] })
     if (words[0] === 'BEGIN') return
     if (words[0] === 'END') return waiting.end({ ok: true, value: waiting.rows })
@@ -168,20 +168,20 @@ export class NutConnection {
   }
 
   #failProtocol(): void {
-    this.#end(failure('broken', `The server at ${this.server} is not upsd.`))
+    this.#closeWith(failure('broken', `The server at ${this.server} is not upsd.`))
   }
 
-  #end(why: NutOutcome<never>): void {
-    if (this.#ended !== undefined) return
-    this.#ended = why
+  #closeWith(why: NutOutcome<never>): void {
+    if (this.#closeReason !== undefined) return
+    this.#closeReason = why
     this.#socket.removeAllListeners('data')
     this.#signal?.removeEventListener('abort', this.#abort)
     // The connection is reset rather than closed, because the kernel would keep retransmitting and a power-off command
     // could arrive minutes late.
-    if (this.#waiting !== undefined && this.#tcp.readyState === 'open')
-      this.#tcp.on('error', () => {}).resetAndDestroy()
+    if (this.#pendingRequest !== undefined && this.#tcpSocket.readyState === 'open')
+      this.#tcpSocket.on('error', () => {}).resetAndDestroy()
     this.#socket.destroy()
-    this.#waiting?.end(why)
+    this.#pendingRequest?.end(why)
   }
 }
 

@@ -13,13 +13,13 @@ export type LoginState = { readonly held: boolean; readonly refused?: string }
  * Stays logged in to upsd on behalf of one host until the host is confirmed off, because the primary upsmon waits for
  * all logouts before it cuts the power. Each login has its own connection, since upsd allows one LOGIN per connection.
  */
-export class HeldLogin {
+export class PersistentLogin {
   readonly #closing = new AbortController()
-  readonly #running: Promise<void>
+  readonly #loginLoop: Promise<void>
   #state: LoginState = { held: false }
 
   constructor(unit: NutUnit, clock: Clock, timeoutMs: number) {
-    this.#running = this.#run(unit, clock, timeoutMs)
+    this.#loginLoop = this.#run(unit, clock, timeoutMs)
   }
 
   /** The state of the login after the last reply from upsd. */
@@ -30,7 +30,7 @@ export class HeldLogin {
   /** Logs out and closes the connection. */
   async release(): Promise<void> {
     this.#closing.abort()
-    await this.#running
+    await this.#loginLoop
   }
 
   async #run(unit: NutUnit, clock: Clock, timeoutMs: number): Promise<void> {
@@ -38,7 +38,7 @@ export class HeldLogin {
     while (!signal.aborted) {
       const opened = await NutConnection.open(unit, timeoutMs)
       if (opened.ok) {
-        await this.#hold(opened.value, unit, clock)
+        await this.#stayLoggedIn(opened.value, unit, clock)
         opened.value.close()
       }
       if (!opened.ok) this.#state = { held: false }
@@ -46,7 +46,7 @@ export class HeldLogin {
     }
   }
 
-  async #hold(connection: NutConnection, { upsName }: NutUnit, clock: Clock): Promise<void> {
+  async #stayLoggedIn(connection: NutConnection, { upsName }: NutUnit, clock: Clock): Promise<void> {
     const { signal } = this.#closing
     const login = await connection.ask('LOGIN', upsName)
     // A broken connection does not mean that the credentials were rejected.

@@ -5,11 +5,11 @@ const MAX_WORDS = 32
 const MAX_CHARACTERS = 512
 
 /** Formats a command line for upsd. Words with special characters are quoted, and `"` and `\` are escaped. */
-export function lineOf(words: readonly string[]): string {
-  return `${words.map(quoted).join(' ')}\n`
+export function formatCommandLine(words: readonly string[]): string {
+  return `${words.map(quoteWord).join(' ')}\n`
 }
 
-function quoted(word: string): string {
+function quoteWord(word: string): string {
   return /^[\w.@:+-]+$/.test(word) ? word : `"${word.replaceAll(/["\\]/g, '\\$&')}"`
 }
 
@@ -22,7 +22,7 @@ export function splitWords(line: string): readonly string[] | undefined {
       at += 1
       continue
     }
-    const word = line[at] === '"' ? quotedWord(line, at + 1) : plainWord(line, at)
+    const word = line[at] === '"' ? parseQuotedWord(line, at + 1) : parseUnquotedWord(line, at)
     if (word === undefined || word.text.length > MAX_CHARACTERS || words.length === MAX_WORDS) return undefined
     words.push(word.text)
     at = word.end
@@ -32,7 +32,7 @@ export function splitWords(line: string): readonly string[] | undefined {
 
 type Word = { readonly text: string; readonly end: number }
 
-function plainWord(line: string, from: number): Word {
+function parseUnquotedWord(line: string, from: number): Word {
   let text = ''
   let at = from
   for (; at < line.length && line[at] !== ' ' && line[at] !== '\t'; at += 1) {
@@ -42,7 +42,7 @@ function plainWord(line: string, from: number): Word {
   return { text, end: at }
 }
 
-function quotedWord(line: string, from: number): Word | undefined {
+function parseQuotedWord(line: string, from: number): Word | undefined {
   let text = ''
   for (let at = from; at < line.length; at += 1) {
     if (line[at] === '"') return { text, end: at + 1 }
@@ -57,12 +57,12 @@ const MAX_LINE_CHARACTERS = 64 * 1024
 
 /** Splits a stream of chunks into lines. It returns undefined if a line is too long to come from upsd. */
 export class LineSplitter {
-  #rest = ''
+  #partialLine = ''
 
   take(chunk: string): readonly string[] | undefined {
-    const lines = `${this.#rest}${chunk}`.split('\n')
-    this.#rest = lines.pop() ?? ''
-    if (this.#rest.length > MAX_LINE_CHARACTERS || lines.some(({ length }) => length > MAX_LINE_CHARACTERS))
+    const lines = `${this.#partialLine}${chunk}`.split('\n')
+    this.#partialLine = lines.pop() ?? ''
+    if (this.#partialLine.length > MAX_LINE_CHARACTERS || lines.some(({ length }) => length > MAX_LINE_CHARACTERS))
       return undefined
     return lines.map((line) => (line.endsWith('\r') ? line.slice(0, -1) : line))
   }
@@ -101,7 +101,7 @@ const FAILURES_BY_ERROR: Readonly<Record<string, readonly [NutFailure, string]>>
 }
 
 /** Converts an error response such as `ERR ACCESS-DENIED` to a failure. */
-export function errorOf(server: string, words: readonly string[]): NutOutcome<never> {
+export function parseErrorResponse(server: string, words: readonly string[]): NutOutcome<never> {
   const word = words[1] ?? 'UNKNOWN'
   const [code, what] = FAILURES_BY_ERROR[word] ?? (['refused', `returned the error ${word.slice(0, 60)}`] as const)
   return failure(code, `upsd at ${server} ${what}.`)

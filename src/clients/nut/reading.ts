@@ -23,7 +23,7 @@ export function pollStatusOf(code: NutFailure): UpsPollOutcome {
 
 /** One old driver (metasys) reports bypass as `BY`. */
 const STATUS_ALIASES: Readonly<Record<string, string>> = { BY: 'BYPASS' }
-const MAX_TEXT = 200
+const MAX_TEXT_LENGTH = 200
 
 /** Builds a reading from the variables of a UPS. Numbers that cannot be parsed are omitted. */
 export function readingOf(
@@ -51,25 +51,25 @@ export function readingOf(
     status: tokens,
     chargePercent: parseQuantity(variables['battery.charge'], PERCENT),
     lowChargePercent: parseQuantity(variables['battery.charge.low'], PERCENT),
-    runtimeMs: runtime(variables['battery.runtime']),
-    lowRuntimeMs: runtime(variables['battery.runtime.low']),
+    runtimeMs: parseRuntimeMs(variables['battery.runtime']),
+    lowRuntimeMs: parseRuntimeMs(variables['battery.runtime.low']),
     loadPercent,
     watts: reported ?? estimated,
     nominalWatts,
     inputVolts: parseQuantity(variables['input.voltage'], VOLTS),
     model: variables['device.model'] ?? variables['ups.model'],
-    alarm: text(variables['ups.alarm']),
-    testFailed: failedTest(variables['ups.test.result']),
+    alarm: sanitizeUpsText(variables['ups.alarm']),
+    testFailed: selfTestFailure(variables['ups.test.result']),
   }
 }
 
 /** Conversion factors by unit suffix. A value without a suffix is in NUT's standard unit. */
-type Units = Readonly<Record<string, number>>
-const PERCENT: Units = { '': 1, '%': 1, percent: 1 }
-const WATTS: Units = { '': 1, w: 1, watt: 1, watts: 1, kw: 1_000 }
-const VOLTS: Units = { '': 1, v: 1, volt: 1, volts: 1 }
+type UnitFactors = Readonly<Record<string, number>>
+const PERCENT: UnitFactors = { '': 1, '%': 1, percent: 1 }
+const WATTS: UnitFactors = { '': 1, w: 1, watt: 1, watts: 1, kw: 1_000 }
+const VOLTS: UnitFactors = { '': 1, v: 1, volt: 1, volts: 1 }
 const MINUTE_MS = 60_000
-const TIME: Units = {
+const TIME_UNITS: UnitFactors = {
   '': 1_000,
   s: 1_000,
   sec: 1_000,
@@ -91,7 +91,7 @@ const TIME: Units = {
  * on the UPS's text with a unit or a decimal comma. A negative value or text such as `N/A` means that it is
  * unavailable.
  */
-function parseQuantity(said: string | undefined, units: Units): number | undefined {
+function parseQuantity(said: string | undefined, units: UnitFactors): number | undefined {
   const [, number = '', unit = ''] = /^\s*\+?(\d+(?:[.,]\d+)?)\s*([a-z%]*)\.?\s*$/i.exec(said ?? '') ?? []
   const factor = units[unit.toLowerCase()]
   return number === '' || factor === undefined ? undefined : Number(number.replace(',', '.')) * factor
@@ -100,8 +100,8 @@ function parseQuantity(said: string | undefined, units: Units): number | undefin
 /** Some UPSes report a runtime of 65,535 s, the 16-bit maximum, if the load is too low for an estimate. */
 const RUNTIME_UNKNOWN_MS = 65_535_000
 
-function runtime(said: string | undefined): number | undefined {
-  const ms = parseQuantity(said, TIME)
+function parseRuntimeMs(said: string | undefined): number | undefined {
+  const ms = parseQuantity(said, TIME_UNITS)
   return ms === undefined || ms >= RUNTIME_UNKNOWN_MS ? undefined : Math.round(ms)
 }
 
@@ -117,15 +117,15 @@ const APC_FAILURES: Readonly<Record<string, string>> = {
  * failed`, `FAIL`, `Bad battery pack: replace`, `Change Battery`, `Failed;Source: Internal`). A test that was not run,
  * is in progress or was aborted is not a failure.
  */
-function failedTest(said = ''): string | undefined {
+function selfTestFailure(said = ''): string | undefined {
   const ofApc = APC_FAILURES[said.trim()]
   if (ofApc !== undefined) return ofApc
   const isGood = /\b(?:no|without) (?:fail|error|warning)/i.test(said)
-  return !isGood && /fail|error|warning|\bbad\b|replace|change/i.test(said) ? text(said) : undefined
+  return !isGood && /fail|error|warning|\bbad\b|replace|change/i.test(said) ? sanitizeUpsText(said) : undefined
 }
 
-function text(said: string | undefined): string | undefined {
+function sanitizeUpsText(said: string | undefined): string | undefined {
   const line = (said ?? '').replaceAll(/[\s\p{C}]+/gu, ' ').trim()
   if (line === '') return undefined
-  return line.length <= MAX_TEXT ? line : `${line.slice(0, MAX_TEXT - 1)}…`
+  return line.length <= MAX_TEXT_LENGTH ? line : `${line.slice(0, MAX_TEXT_LENGTH - 1)}…`
 }

@@ -1,4 +1,4 @@
-import type { Pinning } from '../../io/tls/pinning.ts'
+import type { TlsSettings } from '../../io/tls/pinning.ts'
 
 /** The connection settings for one UPS that upsd serves. */
 export type NutUnit = {
@@ -12,7 +12,7 @@ export type NutUnit = {
   /** The password. `reveal` throws if it cannot be read. */
   readonly password?: { reveal(): string }
   /** How to verify the certificate. If this is set, nothing is sent until STARTTLS has succeeded. */
-  readonly tls?: Pinning
+  readonly tls?: TlsSettings
 }
 
 export type NutSettings = {

@@ -29,11 +29,11 @@ export class UpsPoller {
   readonly #parts: PollParts
   #status: string | undefined
   #variables: NutVariables = {}
-  #readMs = 0
+  #lastFullReadMs = 0
   #connection: NutConnection | undefined
   #connectionNumber = 0
   #failures = 0
-  #failedUntilMs = Number.NEGATIVE_INFINITY
+  #reconnectAtMs = Number.NEGATIVE_INFINITY
   #lastFailure: NutOutcome<never> = failure('unreachable', 'The UPS has not been polled yet.')
 
   constructor(unit: NutUnit, parts: PollParts) {
@@ -47,7 +47,7 @@ export class UpsPoller {
 
   /** Polls the UPS once. After a connection failure it backs off, and reports the last failure in the meantime. */
   async look(): Promise<UpsReading> {
-    const connection = await this.#connected()
+    const connection = await this.#ensureConnected()
     if (!connection.ok) return this.#failedReading(connection)
     const reading = await this.#readStatus(connection.value)
     if (connection.value.closed) this.#scheduleReconnect()
@@ -59,10 +59,10 @@ export class UpsPoller {
     this.#connection = undefined
   }
 
-  async #connected(): Promise<NutOutcome<NutConnection>> {
+  async #ensureConnected(): Promise<NutOutcome<NutConnection>> {
     const { clock, timeoutMs, nextConnection } = this.#parts
     if (this.#connection !== undefined && !this.#connection.closed) return { ok: true, value: this.#connection }
-    if (clock.now().monoMs < this.#failedUntilMs) return this.#lastFailure
+    if (clock.now().monoMs < this.#reconnectAtMs) return this.#lastFailure
     const opened = await NutConnection.open(this.unit, timeoutMs)
     if (!opened.ok) {
       this.#lastFailure = opened
@@ -80,7 +80,7 @@ export class UpsPoller {
     this.#connection = undefined
     const waitMs = Math.min(MAX_RECONNECT_DELAY_MS, MIN_RECONNECT_DELAY_MS * 2 ** this.#failures)
     this.#failures = Math.min(this.#failures + 1, 10)
-    this.#failedUntilMs = clock.now().monoMs + waitMs * (0.75 + random() / 4)
+    this.#reconnectAtMs = clock.now().monoMs + waitMs * (0.75 + random() / 4)
   }
 
   async #readStatus(connection: NutConnection): Promise<UpsReading> {
@@ -89,22 +89,27 @@ export class UpsPoller {
     if (!status.ok) return this.#failedReading(status)
     const reported = status.value[3] ?? ''
     const nowMs = this.#parts.clock.now().monoMs
-    if (this.#status !== reported || nowMs - this.#readMs >= FULL_READ_INTERVAL_MS) {
+    if (this.#status !== reported || nowMs - this.#lastFullReadMs >= FULL_READ_INTERVAL_MS) {
       const all = await connection.list('VAR', upsName)
       if (!all.ok) return this.#failedReading(all)
       this.#variables = Object.fromEntries(all.value.map(([, , name = '', value = '']) => [name, value]))
       this.#status = reported
-      this.#readMs = nowMs
+      this.#lastFullReadMs = nowMs
     }
-    return readingOf(this.#base(), reported, this.#variables)
+    return readingOf(this.#commonReadingFields(), reported, this.#variables)
   }
 
   #failedReading(outcome: NutOutcome<never>): UpsReading {
-    if (outcome.ok) return { ...this.#base(), hearing: 'broken', status: [] }
-    return { ...this.#base(), hearing: pollStatusOf(outcome.code), status: [], sentence: outcome.sentence }
+    if (outcome.ok) return { ...this.#commonReadingFields(), hearing: 'broken', status: [] }
+    return {
+      ...this.#commonReadingFields(),
+      hearing: pollStatusOf(outcome.code),
+      status: [],
+      sentence: outcome.sentence,
+    }
   }
 
-  #base(): Pick<UpsReading, 'ups' | 'at' | 'connection'> {
+  #commonReadingFields(): Pick<UpsReading, 'ups' | 'at' | 'connection'> {
     return { ups: this.unit.name, at: this.#parts.clock.now(), connection: this.#connectionNumber }
   }
 }

@@ -2,7 +2,7 @@ import type { UpsReading } from '../../core/state/features/ups-site.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { UpsAnswer, UpsWatch } from '../../ports/ups.ts'
 import { forceShutdown, listCommands, runCommand, setVariable } from './commanding.ts'
-import { HeldLogin, type LoginState } from './held-login.ts'
+import { type LoginState, PersistentLogin } from './held-login.ts'
 import type { NutSettings, NutUnit } from './settings.ts'
 import { UpsPoller } from './unit-poll.ts'
 
@@ -16,59 +16,59 @@ export function watchNut(settings: NutSettings, parts: NutParts): UpsWatch {
 class NutWatch implements UpsWatch {
   readonly #settings: NutSettings
   readonly #parts: NutParts
-  readonly #polls: readonly UpsPoller[]
-  readonly #held = new Map<string, HeldLogin>()
+  readonly #pollers: readonly UpsPoller[]
+  readonly #loginsByKey = new Map<string, PersistentLogin>()
   readonly #closing = new AbortController()
-  #connections = 0
-  #running: readonly Promise<void>[] = []
-  #poked = new AbortController()
+  #connectionCount = 0
+  #pollLoops: readonly Promise<void>[] = []
+  #wakePollers = new AbortController()
 
   constructor(settings: NutSettings, parts: NutParts) {
     this.#settings = settings
     this.#parts = parts
     const { units, timeoutMs } = settings
     const nextConnection = () => {
-      this.#connections += 1
-      return this.#connections
+      this.#connectionCount += 1
+      return this.#connectionCount
     }
-    this.#polls = units.map((unit) => new UpsPoller(unit, { ...parts, timeoutMs, nextConnection }))
+    this.#pollers = units.map((unit) => new UpsPoller(unit, { ...parts, timeoutMs, nextConnection }))
   }
 
   start(listener: (readings: readonly UpsReading[]) => void): void {
-    this.#running = this.#polls.map((poll) => this.#run(poll, listener))
+    this.#pollLoops = this.#pollers.map((poll) => this.#run(poll, listener))
   }
 
   poke(): void {
-    this.#poked.abort()
-    this.#poked = new AbortController()
+    this.#wakePollers.abort()
+    this.#wakePollers = new AbortController()
   }
 
   variables(ups: string): Readonly<Record<string, string>> {
-    return this.#polls.find(({ unit }) => unit.name === ups)?.variables ?? {}
+    return this.#pollers.find(({ unit }) => unit.name === ups)?.variables ?? {}
   }
 
   hold(ups: string, host: string): void {
-    const unit = this.#unit(ups)
+    const unit = this.#findUnit(ups)
     const key = `${ups}/${host}`
     // upsd does not accept a LOGIN without a user.
-    if (unit?.username === undefined || this.#held.has(key) || this.#closing.signal.aborted) return
-    this.#held.set(key, new HeldLogin(unit, this.#parts.clock, this.#settings.timeoutMs))
+    if (unit?.username === undefined || this.#loginsByKey.has(key) || this.#closing.signal.aborted) return
+    this.#loginsByKey.set(key, new PersistentLogin(unit, this.#parts.clock, this.#settings.timeoutMs))
   }
 
   release(ups: string, host: string): void {
     const key = `${ups}/${host}`
-    const held = this.#held.get(key)
-    this.#held.delete(key)
+    const held = this.#loginsByKey.get(key)
+    this.#loginsByKey.delete(key)
     void held?.release()
   }
 
   logins(ups: string): Readonly<Record<string, LoginState>> {
-    const own = [...this.#held].filter(([key]) => key.startsWith(`${ups}/`))
+    const own = [...this.#loginsByKey].filter(([key]) => key.startsWith(`${ups}/`))
     return Object.fromEntries(own.map(([key, login]) => [key.slice(ups.length + 1), login.state]))
   }
 
   async commands(ups: string): Promise<UpsAnswer & { readonly commands: readonly string[] }> {
-    const unit = this.#unit(ups)
+    const unit = this.#findUnit(ups)
     if (unit === undefined) return { ...unknownUps(ups), commands: [] }
     const listed = await listCommands(unit, this.#settings.timeoutMs)
     if (!listed.ok) return { ...listed, commands: [] }
@@ -81,29 +81,29 @@ class NutWatch implements UpsWatch {
   }
 
   async command(ups: string, command: string): Promise<UpsAnswer> {
-    const unit = this.#unit(ups)
+    const unit = this.#findUnit(ups)
     if (unit === undefined) return unknownUps(ups)
     return runCommand(unit, command, this.#parts.clock, this.#settings.timeoutMs)
   }
 
   async set(ups: string, variable: string, value: string): Promise<UpsAnswer> {
-    const unit = this.#unit(ups)
+    const unit = this.#findUnit(ups)
     if (unit === undefined) return unknownUps(ups)
     return setVariable(unit, { variable, value }, this.#parts.clock, this.#settings.timeoutMs)
   }
 
   async forceShutdown(ups: string): Promise<UpsAnswer> {
-    const unit = this.#unit(ups)
+    const unit = this.#findUnit(ups)
     return unit === undefined ? unknownUps(ups) : forceShutdown(unit, this.#settings.timeoutMs)
   }
 
   async close(): Promise<void> {
     this.#closing.abort()
-    this.#poked.abort()
-    for (const poll of this.#polls) poll.close()
-    const held = [...this.#held.values()]
-    this.#held.clear()
-    await Promise.all([...this.#running, ...held.map((each) => each.release())])
+    this.#wakePollers.abort()
+    for (const poll of this.#pollers) poll.close()
+    const held = [...this.#loginsByKey.values()]
+    this.#loginsByKey.clear()
+    await Promise.all([...this.#pollLoops, ...held.map((each) => each.release())])
   }
 
   async #run(poll: UpsPoller, listener: (readings: readonly UpsReading[]) => void): Promise<void> {
@@ -111,8 +111,8 @@ class NutWatch implements UpsWatch {
     while (!signal.aborted) {
       const reading = await poll.look()
       if (signal.aborted) return
-      listener([this.#withLogin(reading)])
-      await this.#parts.clock.sleep(this.#settings.pollMs, AbortSignal.any([signal, this.#poked.signal]))
+      listener([this.#withLoginError(reading)])
+      await this.#parts.clock.sleep(this.#settings.pollMs, AbortSignal.any([signal, this.#wakePollers.signal]))
     }
   }
 
@@ -120,13 +120,13 @@ class NutWatch implements UpsWatch {
    * Adds the error to a UPS reading if upsd rejected a login. Polling needs no password, so a wrong one would otherwise
    * go unnoticed.
    */
-  #withLogin(reading: UpsReading): UpsReading {
-    const own = [...this.#held].filter(([key]) => key.startsWith(`${reading.ups}/`))
+  #withLoginError(reading: UpsReading): UpsReading {
+    const own = [...this.#loginsByKey].filter(([key]) => key.startsWith(`${reading.ups}/`))
     const loginRefused = own.map(([, login]) => login.state.refused).find((sentence) => sentence !== undefined)
     return loginRefused === undefined ? reading : { ...reading, loginRefused }
   }
 
-  #unit(ups: string): NutUnit | undefined {
+  #findUnit(ups: string): NutUnit | undefined {
     return this.#settings.units.find(({ name }) => name === ups)
   }
 }

@@ -1,5 +1,5 @@
 import type { Revealable } from '../../config/secret.ts'
-import type { Pinning } from '../../io/tls/pinning.ts'
+import type { TlsSettings } from '../../io/tls/pinning.ts'
 
 export type ProxmoxEndpoint = {
   /** The address of a single node, such as `https://10.0.0.1:8006`. It must not be shared by several nodes. */
@@ -7,7 +7,7 @@ export type ProxmoxEndpoint = {
   /** The expected node name. If a different node responds, the mismatch is reported and its data is ignored. */
   readonly node?: string
   /** Overrides the TLS settings of the cluster. */
-  readonly tls?: Pinning
+  readonly tls?: TlsSettings
 }
 
 export type ProxmoxAuth =
@@ -29,7 +29,7 @@ export type ProxmoxSettings = {
   /**
    * The CA or fingerprint to trust. The default is the system's CAs, which reject Proxmox's self-signed certificates.
    */
-  readonly tls?: Pinning
+  readonly tls?: TlsSettings
   /** The poll interval for data that changes quickly. */
   readonly pollMs: number
   /** The timeout for one call, from its start to the last byte of the response. */

@@ -37,7 +37,7 @@ export function assignRoles(pollers: readonly EndpointPoller[]): EndpointRoles {
 }
 
 /** A node's quorum status is considered stale once it is older than this many poll intervals. */
-const FRESH_POLLS = 2.5
+const MAX_STATUS_AGE_POLLS = 2.5
 
 /**
  * Chooses the endpoint that polls cluster-wide data. It keeps the current endpoint as long as that node has quorum, and
@@ -51,7 +51,7 @@ export function chooseClusterWidePoller(
 ): EndpointPoller | undefined {
   const there = [...activeByNode.values()].filter(({ up }) => up)
   const good = there.filter(({ reads: { status } }) => {
-    return status?.value.quorate === true && elapsedMs(status.at, now) <= FRESH_POLLS * pollMs
+    return status?.value.quorate === true && elapsedMs(status.at, now) <= MAX_STATUS_AGE_POLLS * pollMs
   })
   const among = good.length > 0 ? good : there
   return before !== undefined && among.includes(before) ? before : among[0]
@@ -94,14 +94,14 @@ export function endpointsOf(pollers: readonly EndpointPoller[], standing: Endpoi
       ...(error === undefined ? {} : { lastError: { code: error.code, sentence: error.sentence } }),
     }
   })
-  return [...states, ...withoutEndpoint(pollers, standing)]
+  return [...states, ...membersWithoutEndpoint(pollers, standing)]
 }
 
 /**
  * Lists the members without an endpoint. The list is empty until every endpoint is identified, because an unidentified
  * one could belong to any member.
  */
-function withoutEndpoint(pollers: readonly EndpointPoller[], standing: EndpointRoles): EndpointState[] {
+function membersWithoutEndpoint(pollers: readonly EndpointPoller[], standing: EndpointRoles): EndpointState[] {
   if (pollers.some(({ node }) => node === undefined)) return []
   const members = new Map<string, string | undefined>()
   for (const poller of standing.activeByNode.values()) {

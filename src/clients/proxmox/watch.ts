@@ -3,8 +3,8 @@ import { failure } from '../../core/result.ts'
 import type { ClusterAction } from '../../core/state/features/cluster-actions.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type {
+  ApiCallStats,
   ApiOutcome,
-  CallStat,
   EndpointState,
   GuestLocation,
   HistoryQuery,
@@ -16,15 +16,15 @@ import { Semaphore } from './api/semaphore.ts'
 import { act } from './asking/actions.ts'
 import type { ClusterClient } from './asking/cluster-client.ts'
 import { callWithFailover } from './asking/cluster-client.ts'
-import { fetchMobility } from './asking/mobility.ts'
+import { fetchMigrationConstraints } from './asking/mobility.ts'
 import {
   explainTask,
+  fetchGuestConfigAndTasks,
   fetchHistory,
   fetchJournal,
   fetchPermissions,
   fetchStorages,
   fetchWakeAddress,
-  lookAtGuest,
 } from './asking/queries.ts'
 import { restorePoints } from './asking/restore-points.ts'
 import { createVmApi } from './guests/vm-api.ts'
@@ -44,12 +44,12 @@ const CALLS_PER_ENDPOINT = 4
 
 /** Starts polling a cluster immediately. `close` stops all polling and releases the connections. */
 export function watchCluster(settings: ProxmoxSettings, parts: WatchParts): WritableCluster {
-  const watch = new Watch(settings, parts)
+  const watch = new PollingClusterWatch(settings, parts)
   watch.start()
   return watch
 }
 
-class Watch implements WritableCluster {
+class PollingClusterWatch implements WritableCluster {
   readonly cluster: string
   readonly pollMs: number
   readonly #clock: Clock
@@ -74,12 +74,16 @@ class Watch implements WritableCluster {
         random,
         pollMs: settings.pollMs,
         logs,
-        wanted: (poller) => this.#wanted(poller),
-        changed: () => this.#changed(),
+        wanted: (poller) => this.#pollingScopeOf(poller),
+        changed: () => this.#notifyChanged(),
         configuredNode: endpoint.node,
       })
     })
-    this.#client = { clock, ask: (kind, node, call) => this.#ask(kind, node, call), views: () => this.views() }
+    this.#client = {
+      clock,
+      ask: (kind, node, call) => this.#callBestEndpoint(kind, node, call),
+      views: () => this.views(),
+    }
   }
 
   start(): void {
@@ -101,7 +105,7 @@ class Watch implements WritableCluster {
     return () => this.#listeners.delete(listener)
   }
 
-  stats(): readonly CallStat[] {
+  stats(): readonly ApiCallStats[] {
     return this.#pollers.flatMap(({ endpoint }) => endpoint.stats())
   }
 
@@ -138,11 +142,11 @@ class Watch implements WritableCluster {
   }
 
   lookAtGuest(guest: string, node: string, sinceS: number, signal?: AbortSignal) {
-    return lookAtGuest(this.#client, guest, node, sinceS, signal)
+    return fetchGuestConfigAndTasks(this.#client, guest, node, sinceS, signal)
   }
 
   mobility(guest: string, node: string, signal?: AbortSignal, batch?: object) {
-    return fetchMobility(this.#client, guest, node, signal, batch)
+    return fetchMigrationConstraints(this.#client, guest, node, signal, batch)
   }
 
   storages(node: string, signal?: AbortSignal) {
@@ -157,7 +161,7 @@ class Watch implements WritableCluster {
     return act(this.#client, action, signal)
   }
 
-  #changed(): void {
+  #notifyChanged(): void {
     this.#views = undefined
     this.#roles = undefined
     for (const listener of this.#listeners) listener()
@@ -168,7 +172,7 @@ class Watch implements WritableCluster {
     return this.#roles
   }
 
-  #wanted(poller: EndpointPoller): { readonly all: boolean; readonly once: boolean } {
+  #pollingScopeOf(poller: EndpointPoller): { readonly all: boolean; readonly once: boolean } {
     // The roles are recomputed, because the response that the poller has just received may have changed them.
     this.#roles = assignRoles(this.#pollers)
     this.#clusterWidePoller = chooseClusterWidePoller(
@@ -181,7 +185,7 @@ class Watch implements WritableCluster {
     return { all: isActive, once: this.#clusterWidePoller === poller }
   }
 
-  async #ask<T>(
+  async #callBestEndpoint<T>(
     kind: 'read' | 'write',
     node: string | undefined,
     call: (endpoint: Endpoint) => Promise<CallOutcome<T>>,

@@ -3,15 +3,15 @@ import { type Revealable, SecretMissing } from '../../config/secret.ts'
 import { parseJson } from '../../core/json.ts'
 import { failure } from '../../core/result.ts'
 import { type HttpResponse, httpCall } from '../../io/http-client/call.ts'
-import type { Pinning } from '../../io/tls/pinning.ts'
-import type { KeyState, RelayAnswer, RelayPeer } from '../../ports/relay-peer.ts'
+import type { TlsSettings } from '../../io/tls/pinning.ts'
+import type { EventDeliveryState, RelayAnswer, RelayPeer } from '../../ports/relay-peer.ts'
 
 export type RelaySettings = {
   /** The base URL of the other relay, such as `http://10.0.0.8:8000`. */
   readonly peer: string
   /** The secret that both relays share. */
   readonly token: Revealable
-  readonly tls?: Pinning
+  readonly tls?: TlsSettings
   /** The timeout for one request. */
   readonly timeoutMs?: number
 }
@@ -31,7 +31,7 @@ async function queryInBatches(
   keys: readonly string[],
   signal: AbortSignal,
 ): Promise<RelayAnswer> {
-  const states: [string, KeyState][] = []
+  const states: [string, EventDeliveryState][] = []
   for (let from = 0; from < keys.length; from += MAX_RELAY_KEYS) {
     const some = keys.slice(from, from + MAX_RELAY_KEYS)
     const answer = await queryStates(settings, some, signal)
@@ -79,6 +79,8 @@ function parseResponse({ status, text }: HttpResponse, keys: readonly string[]):
   if (!parsed.success) return failure('malformed-answer', 'the response is not from a relay')
   const { states } = parsed.data
   // The response is untrusted, so only the requested keys are used. A key that it omits is treated as unknown.
-  const answered = keys.map((key) => [key, Object.hasOwn(states, key) ? (states[key] as KeyState) : 'unknown'] as const)
+  const answered = keys.map(
+    (key) => [key, Object.hasOwn(states, key) ? (states[key] as EventDeliveryState) : 'unknown'] as const,
+  )
   return { ok: true, states: Object.fromEntries(answered) }
 }

@@ -1,7 +1,7 @@
 import type { NodeCommand } from '../../ports/node-shell.ts'
 
 /** The common start of each script. `refuse` prints a reason and exits without making changes. */
-const BEGIN = `set -u
+const SCRIPT_PRELUDE = `set -u
 LC_ALL=C
 PATH="$PATH:/usr/sbin:/usr/bin:/sbin:/bin"
 export LC_ALL PATH
@@ -9,24 +9,24 @@ refuse() { echo "refused $1"; exit 3; }
 [ "$(id -u)" = 0 ] || refuse 'root privileges are required'
 `
 
-const HOLDERS = `find /proc/[0-9]*/fd -maxdepth 1 -lname '/dev/watchdog*' -printf '%h\\n' 2>/dev/null`
+const FIND_WATCHDOG_HOLDERS = `find /proc/[0-9]*/fd -maxdepth 1 -lname '/dev/watchdog*' -printf '%h\\n' 2>/dev/null`
 
 /**
  * The scripts that change a node. They are fixed text without external input, and none opens a watchdog device. Each
  * checks its preconditions again immediately before it acts.
  */
-export const ACT_SCRIPTS: Readonly<Record<NodeCommand, string>> = {
-  'mask-mux': `${BEGIN}
+export const NODE_COMMAND_SCRIPTS: Readonly<Record<NodeCommand, string>> = {
+  'mask-mux': `${SCRIPT_PRELUDE}
 systemctl mask watchdog-mux.service >/dev/null 2>&1 || refuse 'systemd could not mask watchdog-mux'
 echo done
 `,
   // If watchdog-mux receives SIGTERM while no HA service is connected, it closes the device with the magic character,
   // which stops the timer.
-  'stop-mux': `${BEGIN}
+  'stop-mux': `${SCRIPT_PRELUDE}
 pid=$(systemctl show -p MainPID --value watchdog-mux.service 2>/dev/null)
 [ -e /run/watchdog-mux.active ] && refuse 'clients are connected to watchdog-mux: stopping it now would reset the node'
 [ "\${pid:-0}" -gt 0 ] || { echo done; exit 0; }
-for folder in $(${HOLDERS} | sort -u); do
+for folder in $(${FIND_WATCHDOG_HOLDERS} | sort -u); do
   [ "$folder" = "/proc/$pid/fd" ] || refuse 'another process holds the watchdog device'
 done
 for folder in /sys/class/watchdog/*; do
@@ -39,18 +39,18 @@ done
 systemctl stop watchdog-mux.service >/dev/null 2>&1 || refuse 'systemd could not stop watchdog-mux'
 echo done
 `,
-  'unload-softdog': `${BEGIN}
+  'unload-softdog': `${SCRIPT_PRELUDE}
 [ -d /sys/module/softdog ] || { echo done; exit 0; }
-[ -z "$(${HOLDERS})" ] || refuse 'a process holds the watchdog device'
+[ -z "$(${FIND_WATCHDOG_HOLDERS})" ] || refuse 'a process holds the watchdog device'
 modprobe -r softdog >/dev/null 2>&1 || refuse 'softdog could not be unloaded'
 echo done
 `,
-  'unmask-mux': `${BEGIN}
+  'unmask-mux': `${SCRIPT_PRELUDE}
 systemctl unmask watchdog-mux.service >/dev/null 2>&1 || refuse 'systemd could not unmask watchdog-mux'
 echo done
 `,
   // watchdog-mux exits immediately if a crashed instance left /run/watchdog-mux.active behind.
-  'start-mux': `${BEGIN}
+  'start-mux': `${SCRIPT_PRELUDE}
 pid=$(systemctl show -p MainPID --value watchdog-mux.service 2>/dev/null)
 [ "\${pid:-0}" -gt 0 ] && { echo done; exit 0; }
 [ -e /run/watchdog-mux.active ] && refuse 'a stale /run/watchdog-mux.active keeps watchdog-mux from starting: restart the node'
@@ -58,7 +58,7 @@ systemctl start watchdog-mux.service >/dev/null 2>&1 || refuse 'systemd could no
 echo done
 `,
   // Proxmox itself stops any remaining guests during the shutdown.
-  'shut-down': `${BEGIN}
+  'shut-down': `${SCRIPT_PRELUDE}
 systemctl --no-block poweroff >/dev/null 2>&1 || refuse 'systemctl poweroff failed'
 echo done
 `,

@@ -1,6 +1,6 @@
 import type { SshSettings } from './settings.ts'
 
-const CONNECT_S = 8
+const CONNECT_TIMEOUT_S = 8
 
 /**
  * Returns the arguments for ssh(1), which then reads no configuration file and never prompts. An unknown host key is
@@ -11,14 +11,14 @@ export function sshArguments({ user, port, keyFile, knownHostsFile }: SshSetting
   const options = [
     'BatchMode=yes',
     'StrictHostKeyChecking=accept-new',
-    `UserKnownHostsFile=${pathValue(knownHostsFile)}`,
+    `UserKnownHostsFile=${quoteSshPath(knownHostsFile)}`,
     'GlobalKnownHostsFile=/dev/null',
     'UpdateHostKeys=no',
-    `IdentityFile=${pathValue(keyFile)}`,
+    `IdentityFile=${quoteSshPath(keyFile)}`,
     'IdentitiesOnly=yes',
     'IdentityAgent=none',
     'PreferredAuthentications=publickey',
-    `ConnectTimeout=${CONNECT_S}`,
+    `ConnectTimeout=${CONNECT_TIMEOUT_S}`,
     'ConnectionAttempts=1',
     'ServerAliveInterval=5',
     'ServerAliveCountMax=3',
@@ -46,7 +46,7 @@ export function sshArguments({ user, port, keyFile, knownHostsFile }: SshSetting
 }
 
 /** Quotes a path for ssh_config(5), in which `%` starts a token and `\` and `"` must be escaped. */
-function pathValue(path: string): string {
+function quoteSshPath(path: string): string {
   return `"${path.replaceAll('%', '%%').replaceAll('\\', '\\\\').replaceAll('"', '\\"')}"`
 }
 

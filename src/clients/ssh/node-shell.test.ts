@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { NODE_COMMANDS } from '../../ports/node-shell.ts'
-import { ACT_SCRIPTS } from './act-scripts.ts'
+import { NODE_COMMAND_SCRIPTS } from './act-scripts.ts'
 import { isAddress, sshArguments } from './arguments.ts'
 import { INSPECT_NODE_SCRIPT } from './inspect-script.ts'
 import { createNodeShell } from './node-shell.ts'
@@ -62,7 +62,7 @@ describe('inspecting a node', () => {
     expect(looked).toMatchObject({ ok: true, facts: { deviceNode: true, holders: [{}, {}] } })
   })
 
-  test.each([['look', INSPECT_NODE_SCRIPT] as const, ...Object.entries(ACT_SCRIPTS)])(
+  test.each([['look', INSPECT_NODE_SCRIPT] as const, ...Object.entries(NODE_COMMAND_SCRIPTS)])(
     'the script %s uses the device path only in comparisons, and is valid shell',
     (_, script) => {
       const places = script.split('\n').filter((line) => line.includes('/dev/watchdog'))

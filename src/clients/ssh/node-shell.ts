@@ -1,7 +1,7 @@
 import { parseInspection } from '../../core/node-watchdog/inspection.ts'
 import type { NodeCommand } from '../../ports/node-shell.ts'
 import type { WritableShell } from '../../ports/write-access.ts'
-import { ACT_SCRIPTS } from './act-scripts.ts'
+import { NODE_COMMAND_SCRIPTS } from './act-scripts.ts'
 import { INSPECT_NODE_SCRIPT } from './inspect-script.ts'
 import { addressOf, runScript, unexpectedOutput } from './run-script.ts'
 import type { SshSettings } from './settings.ts'
@@ -18,11 +18,11 @@ const ACTION_TIMEOUT_MS = 120_000
 
 /** Creates a shell that runs OpenSSH as a child process, with one connection per command. */
 export function createNodeShell(cluster: string, settings: SshSettings, parts: ShellParts = {}): WritableShell {
-  return new Shell(cluster, settings, parts)
+  return new SshNodeShell(cluster, settings, parts)
 }
 
 /** Wraps a shell so that it accepts node names, because SSH addresses are keyed by host name. */
-export function byNodeName(shell: WritableShell, hostOf: (node: string) => string | undefined): WritableShell {
+export function withNodeNameLookup(shell: WritableShell, hostOf: (node: string) => string | undefined): WritableShell {
   const nameOf = (node: string) => hostOf(node) ?? `node ${node}`
   return {
     cluster: shell.cluster,
@@ -32,7 +32,7 @@ export function byNodeName(shell: WritableShell, hostOf: (node: string) => strin
   }
 }
 
-class Shell implements WritableShell {
+class SshNodeShell implements WritableShell {
   readonly cluster: string
   readonly #settings: SshSettings
   readonly #parts: ShellParts
@@ -55,7 +55,7 @@ class Shell implements WritableShell {
   }
 
   async act(node: string, act: NodeCommand, signal?: AbortSignal) {
-    const outcome = await this.#run(node, ACT_SCRIPTS[act], ACTION_TIMEOUT_MS, signal)
+    const outcome = await this.#run(node, NODE_COMMAND_SCRIPTS[act], ACTION_TIMEOUT_MS, signal)
     if (!outcome.ok) return outcome
     return outcome.stdout.trimEnd().endsWith('done') ? { ok: true as const } : unexpectedOutput(node)
   }

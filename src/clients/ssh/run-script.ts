@@ -16,8 +16,8 @@ export type ScriptOptions = {
 }
 
 const MAX_OUTPUT_BYTES = 256 * 1024
-const REFUSED = 3
-const CONNECTION_FAILED = 255
+const EXIT_REFUSED = 3
+const EXIT_CONNECTION_FAILED = 255
 
 /**
  * Runs a POSIX shell script on a node over a new SSH connection. The script is sent on standard input, so commands in
@@ -69,11 +69,11 @@ function failureOf(node: string, address: string, outcome: ChildOutcome, timeout
     const sentence = `The SSH command on ${place} did not finish within ${durationText(timeoutMs)}.`
     return { ok: false, code: 'timeout', sentence, mayHaveHappened: true }
   }
-  if (end.kind === 'exited' && end.exitCode === REFUSED) {
+  if (end.kind === 'exited' && end.exitCode === EXIT_REFUSED) {
     const why = /^refused (.{1,200})$/m.exec(stdout)?.[1] ?? 'no reason given'
     return { ok: false, code: 'refused', sentence: `${place} refused: ${sanitizeOutput(why)}.`, mayHaveHappened: false }
   }
-  if (end.kind === 'exited' && end.exitCode === CONNECTION_FAILED)
+  if (end.kind === 'exited' && end.exitCode === EXIT_CONNECTION_FAILED)
     return connectionFailure(place, sanitizeOutput(stderr))
   const how =
     end.kind === 'exited'

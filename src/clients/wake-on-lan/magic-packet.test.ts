@@ -1,7 +1,7 @@
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { expect, test } from 'vitest'
-import { magicPacket, wakeByPacket } from './magic-packet.ts'
+import { magicPacket, sendWakeOnLan } from './magic-packet.ts'
 
 test('a magic packet is six 0xFF bytes followed by 16 copies of the MAC address', () => {
   const packet = magicPacket('BC:24:11-00:0a:ff') ?? Buffer.alloc(0)
@@ -14,7 +14,7 @@ test.each(['', 'bc:24:11', 'bc:24:11:00:0a:fg', 'bc:24:11:00:0a:ff:00'])(
   '“%s” is not a valid MAC address',
   async (mac) => {
     expect(magicPacket(mac)).toBeUndefined()
-    expect(await wakeByPacket(mac)).toMatchObject({ ok: false })
+    expect(await sendWakeOnLan(mac)).toMatchObject({ ok: false })
   },
 )
 
@@ -23,7 +23,7 @@ test('a magic packet arrives at the given address', async () => {
   socket.bind(0, '127.0.0.1')
   await once(socket, 'listening')
   const arrived = once(socket, 'message')
-  expect(await wakeByPacket('bc:24:11:00:0a:ff', '127.0.0.1', socket.address().port)).toEqual({ ok: true })
+  expect(await sendWakeOnLan('bc:24:11:00:0a:ff', '127.0.0.1', socket.address().port)).toEqual({ ok: true })
   expect(((await arrived) as [Buffer])[0]).toEqual(magicPacket('bc:24:11:00:0a:ff'))
   socket.close()
 })

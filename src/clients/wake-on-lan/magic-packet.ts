@@ -2,7 +2,7 @@ import { createSocket } from 'node:dgram'
 import type { Result } from '../../core/result.ts'
 
 const PORT = 9
-const COPIES = 16
+const MAC_REPETITIONS = 16
 
 /**
  * Builds a magic packet: six 0xFF bytes followed by 16 copies of the MAC address (AMD's Magic Packet Technology white
@@ -11,11 +11,11 @@ const COPIES = 16
 export function magicPacket(mac: string): Buffer | undefined {
   const bytes = mac.split(/[:-]/).map((part) => (/^[0-9a-f]{2}$/i.test(part) ? Number.parseInt(part, 16) : Number.NaN))
   if (bytes.length !== 6 || bytes.some(Number.isNaN)) return undefined
-  return Buffer.concat([Buffer.alloc(6, 0xff), ...Array.from({ length: COPIES }, () => Buffer.from(bytes))])
+  return Buffer.concat([Buffer.alloc(6, 0xff), ...Array.from({ length: MAC_REPETITIONS }, () => Buffer.from(bytes))])
 }
 
 /** Broadcasts a magic packet, because a sleeping machine has no IP address. There is no reply. */
-export function wakeByPacket(mac: string, to = '255.255.255.255', port = PORT): Promise<Result> {
+export function sendWakeOnLan(mac: string, to = '255.255.255.255', port = PORT): Promise<Result> {
   const packet = magicPacket(mac)
   if (packet === undefined) return Promise.resolve({ ok: false, sentence: `${mac} is not a MAC address.` })
   return new Promise((resolve) => {

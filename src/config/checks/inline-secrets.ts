@@ -1,6 +1,6 @@
 import { isRecord } from '../../core/json.ts'
 import { listOf, type Path } from '../path.ts'
-import { intendedSecret, yamlLine } from '../problems/written-otherwise.ts'
+import { suggestSecretReference, yamlLine } from '../problems/written-otherwise.ts'
 import { SECRET_EXPECTED } from '../values.ts'
 import type { ConfigFinding } from './finding.ts'
 
@@ -22,7 +22,7 @@ function findSecretsIn(map: Record<string, unknown>, path: Path): ConfigFinding[
     if (isRecord(value)) return findSecretsIn(value, [...path, key])
     const plain = typeof value === 'string' || typeof value === 'number'
     if (!plain || !SECRET_OPTION.test(key)) return []
-    const meant = intendedSecret(value)
+    const meant = suggestSecretReference(value)
     const instead = meant === undefined ? {} : { instead: [yamlLine([key], meant)] }
     return [{ path: [...path, key], message: SECRET_EXPECTED, ...instead }]
   })

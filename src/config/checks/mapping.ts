@@ -12,11 +12,11 @@ export function mappingFindings(sketch: ConfigOutline, registries: Registries): 
       [...host.power, ...host.fallback].flatMap((ref) => {
         const device = devices.get(ref.device)
         return device === undefined
-          ? [unknownDevice(ref, sketch.devices)]
+          ? [unknownDeviceFinding(ref, sketch.devices)]
           : checkOutletRef(ref, host, device, registries)
       }),
     ),
-    ...sharedOutlets(sketch),
+    ...findSharedOutlets(sketch),
     ...sketch.hosts.flatMap(checkFallbackWithoutPower),
   ]
 }
@@ -33,15 +33,15 @@ function checkOutletRef(
     const message = `${who} is mapped to outlet ${ref.outlet} of ${ref.device}, which is protected and never switched automatically; remove \`power\` to only monitor the host`
     return [{ path: [...ref.path, 'outlet'], first: [...protectedEntry.path, 'protected'], message }]
   }
-  return checkAddressing(ref, host, device, registries)
+  return checkOutletAddressing(ref, host, device, registries)
 }
 
-function unknownDevice(ref: OutletReference, devices: readonly DeviceOutline[]): ConfigFinding {
+function unknownDeviceFinding(ref: OutletReference, devices: readonly DeviceOutline[]): ConfigFinding {
   const names = devices.flatMap(({ name }) => name ?? [])
   return { path: [...ref.path, 'device'], ...describeUnknownName('power device', ref.device, names, 'powerDevices') }
 }
 
-function checkAddressing(
+function checkOutletAddressing(
   ref: OutletReference,
   host: HostOutline,
   device: DeviceOutline,
@@ -70,7 +70,7 @@ function checkAddressing(
   return [{ path: at, message, suggestion }]
 }
 
-function sharedOutlets({ hosts }: ConfigOutline): ConfigFinding[] {
+function findSharedOutlets({ hosts }: ConfigOutline): ConfigFinding[] {
   const seen = new Map<string, { readonly host: HostOutline; readonly ref: OutletReference }>()
   return hosts.flatMap((host) =>
     [...host.power, ...host.fallback].flatMap((ref) => {

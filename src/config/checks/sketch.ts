@@ -40,30 +40,30 @@ export type DeviceOutline = NamedEntry & {
 export function outlineOf(data: unknown): ConfigOutline {
   const root = isRecord(data) ? data : {}
   return {
-    hosts: mapEntries(root.hosts, ['hosts']).map(([host, path]) => ({
+    hosts: objectEntriesWithPaths(root.hosts, ['hosts']).map(([host, path]) => ({
       name: nonEmptyString(host.name),
       address: nonEmptyString(host.address),
       path,
       power: outletReferences(host.power, [...path, 'power']),
       fallback: outletReferences(host.fallback, [...path, 'fallback']),
     })),
-    devices: mapEntries(root.powerDevices, ['powerDevices']).map(([device, path]) => ({
+    devices: objectEntriesWithPaths(root.powerDevices, ['powerDevices']).map(([device, path]) => ({
       name: nonEmptyString(device.name),
       driver: nonEmptyString(device.driver),
       written: device,
       path,
-      outlets: mapEntries(device.outlets, [...path, 'outlets']).flatMap(([entry, at]) => {
-        const outlet = outletText(entry.outlet)
+      outlets: objectEntriesWithPaths(device.outlets, [...path, 'outlets']).flatMap(([entry, at]) => {
+        const outlet = outletAsString(entry.outlet)
         return outlet === undefined ? [] : [{ outlet, protected: entry.protected === true, path: at }]
       }),
     })),
     references: namedEntries(root.references, ['references']),
     ...alertingOutline(root),
-    proxmox: mapEntries(root.proxmox, ['proxmox']).map(([entry, path]) => ({
+    proxmox: objectEntriesWithPaths(root.proxmox, ['proxmox']).map(([entry, path]) => ({
       name: nonEmptyString(entry.cluster) ?? 'default',
       path,
     })),
-    clusters: mapEntries(root.hosts, ['hosts']).map(([host]) => nonEmptyString(host.cluster) ?? 'default'),
+    clusters: objectEntriesWithPaths(root.hosts, ['hosts']).map(([host]) => nonEmptyString(host.cluster) ?? 'default'),
   }
 }
 
@@ -71,12 +71,12 @@ export function outlineOf(data: unknown): ConfigOutline {
 function alertingOutline(root: Record<string, unknown>) {
   const alerts = isRecord(root.alerts) ? root.alerts : {}
   const deadman = isRecord(root.deadman) ? root.deadman : {}
-  const receivers = mapEntries(alerts.receivers, ['alerts', 'receivers'])
+  const receivers = objectEntriesWithPaths(alerts.receivers, ['alerts', 'receivers'])
   return {
     channels: namedEntries(root.channels, ['channels']),
     receivers: namedEntries(alerts.receivers, ['alerts', 'receivers']),
     chains: receivers.flatMap(([receiver, path]) => nameReferences(receiver.chain, [...path, 'chain'])),
-    routed: mapEntries(alerts.routes, ['alerts', 'routes']).flatMap(([route, path]) =>
+    routed: objectEntriesWithPaths(alerts.routes, ['alerts', 'routes']).flatMap(([route, path]) =>
       nameReferences(route.receivers, [...path, 'receivers']),
     ),
     heartbeats: namedEntries(root.heartbeats, ['heartbeats']),
@@ -86,7 +86,7 @@ function alertingOutline(root: Record<string, unknown>) {
 }
 
 function namedEntries(value: unknown, base: Path): NamedEntry[] {
-  return mapEntries(value, base).map(([entry, path]) => ({ name: nonEmptyString(entry.name), path }))
+  return objectEntriesWithPaths(value, base).map(([entry, path]) => ({ name: nonEmptyString(entry.name), path }))
 }
 
 /** Collects the names in a list, including those in nested lists. */
@@ -100,19 +100,19 @@ function nameReferences(value: unknown, base: Path): NameReference[] {
 }
 
 function outletReferences(value: unknown, base: Path): OutletReference[] {
-  return mapEntries(value, base).flatMap(([entry, path]) => {
+  return objectEntriesWithPaths(value, base).flatMap(([entry, path]) => {
     const device = nonEmptyString(entry.device)
-    const outlet = entry.outlet === undefined ? '' : outletText(entry.outlet)
+    const outlet = entry.outlet === undefined ? '' : outletAsString(entry.outlet)
     return device === undefined || outlet === undefined ? [] : [{ device, outlet, path }]
   })
 }
 
-function mapEntries(value: unknown, base: Path): [Record<string, unknown>, Path][] {
+function objectEntriesWithPaths(value: unknown, base: Path): [Record<string, unknown>, Path][] {
   return listOf(value).flatMap((entry, index) => (isRecord(entry) ? [[entry, [...base, index]]] : []))
 }
 
 const nonEmptyString = (value: unknown) => (typeof value === 'string' && value !== '' ? value : undefined)
 
-function outletText(value: unknown): string | undefined {
+function outletAsString(value: unknown): string | undefined {
   return typeof value === 'number' ? String(value) : nonEmptyString(value)
 }

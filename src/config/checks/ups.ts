@@ -41,15 +41,15 @@ function stageFindings({ ups }: ParsedFile, fed: readonly string[]): ConfigFindi
 }
 
 /** The section that defines each kind of name. */
-const SECTIONS = { host: 'hosts', UPS: 'ups.units', 'UPS-powered host': 'ups.hosts' } as const
+const SECTION_BY_NAME_KIND = { host: 'hosts', UPS: 'ups.units', 'UPS-powered host': 'ups.hosts' } as const
 
 function checkKnownName(
   name: string,
   known: readonly string[],
-  what: keyof typeof SECTIONS,
+  what: keyof typeof SECTION_BY_NAME_KIND,
   path: ConfigFinding['path'],
 ): ConfigFinding[] {
-  return known.includes(name) ? [] : [{ path, ...describeUnknownName(what, name, known, SECTIONS[what]) }]
+  return known.includes(name) ? [] : [{ path, ...describeUnknownName(what, name, known, SECTION_BY_NAME_KIND[what]) }]
 }
 
 function findDuplicates(

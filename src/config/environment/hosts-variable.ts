@@ -8,7 +8,7 @@ export type ListedHost = { readonly name: string; readonly address: string; read
 export type ParsedHosts = { readonly hosts: readonly ListedHost[]; readonly problems: readonly HostsProblem[] }
 export type HostsProblem = { readonly message: string; readonly value: string }
 
-const ENTRY = /^(?<name>[^=\s]+)\s*=\s*(?:\[(?<bracketed>[^\]]*)\]|(?<bare>[^@\s]+))(?:@(?<outlet>.*))?$/
+const HOST_ENTRY_PATTERN = /^(?<name>[^=\s]+)\s*=\s*(?:\[(?<bracketed>[^\]]*)\]|(?<bare>[^@\s]+))(?:@(?<outlet>.*))?$/
 
 /**
  * Parses `HOSTS`, a comma-separated list of `NAME=ADDRESS@OUTLET` such as `pve1=192.168.1.105@0,nas=192.168.30.10`, and
@@ -35,7 +35,7 @@ function readEntry(written: string): ListedHost | string {
 }
 
 function parseEntry(entry: string): ListedHost | string {
-  const groups = ENTRY.exec(entry)?.groups
+  const groups = HOST_ENTRY_PATTERN.exec(entry)?.groups
   if (groups === undefined) return 'NAME=ADDRESS@OUTLET is expected, with commas between the hosts'
   const { name = '', bracketed, bare, outlet } = groups
   if (!entryName().safeParse(name).success) return `${name} is not a valid host name`

@@ -58,7 +58,7 @@ describe('overlayEnvironment', () => {
       powerDevices: [{ name: 'bmc' }, { name: 'rack', address: '10.0.0.9' }],
       hosts: [{ power: [{ device: 'rack', outlet: 2 }] }],
     })
-    expect(origins.exactly(['powerDevices', 1, 'address'])).toBe('KASA_IP')
+    expect(origins.variableAtExactPath(['powerDevices', 1, 'address'])).toBe('KASA_IP')
     expect(origins.variable(['powerDevices', 0, 'name'])).toBeUndefined()
     expect(origins.variable(['hosts', 0, 'power', 0])).toBe('HOSTS')
   })

@@ -1,15 +1,15 @@
 import { isRecord } from '../../core/json.ts'
 import { listOf } from '../path.ts'
 import type { Problem, Warning } from '../problem.ts'
-import { ENVIRONMENT, Origins } from '../problems/origins.ts'
+import { ENVIRONMENT, VariableOrigins } from '../problems/origins.ts'
 import { normalizeDuration } from '../problems/shown-value.ts'
 import { PLACEHOLDER } from '../secret.ts'
 import { normalizeWord } from '../slips/as-seen.ts'
 import { parseDuration } from '../values.ts'
 import { readHostsVariable } from './hosts-variable.ts'
 import {
+  definedVariableNames,
   type Environment,
-  givenVariables,
   readVariable,
   STATE_DIRECTORY_VARIABLE,
   VARIABLES,
@@ -20,7 +20,7 @@ type Settings = Record<string, unknown>
 
 export type OverlayResult = {
   readonly data: unknown
-  readonly origins: Origins
+  readonly origins: VariableOrigins
   readonly problems: readonly Problem[]
   readonly warnings: readonly Warning[]
 }
@@ -35,23 +35,23 @@ const DEFAULT_STRIP_NAME = 'strip'
  * value.
  */
 export function overlayEnvironment(data: unknown, env: Environment): OverlayResult {
-  const overlay = new Overlay(data, env)
-  const given = givenVariables(env)
+  const overlay = new EnvironmentOverlay(data, env)
+  const given = definedVariableNames(env)
   if (data !== undefined && !isRecord(data)) return overlay.result(data)
-  if (data === undefined) overlay.standAlone(given)
-  overlay.placeholders(given)
-  overlay.numbers()
+  if (data === undefined) overlay.configureWithoutFile(given)
+  overlay.rejectPlaceholders(given)
+  overlay.applyNumericVariables()
   const device = overlay.kasa(given)
   overlay.hosts(device)
   overlay.stateDirectory()
   return overlay.result(overlay.root)
 }
 
-class Overlay {
+class EnvironmentOverlay {
   readonly root: Settings
   readonly #env: Environment
   readonly #hasNoFile: boolean
-  readonly #origins = new Origins()
+  readonly #origins = new VariableOrigins()
   readonly #problems: Problem[] = []
   readonly #warnings: Warning[] = []
 
@@ -66,7 +66,7 @@ class Overlay {
   }
 
   /** Checks that the variables are complete when there is no file. An incomplete set would leave hosts unprotected. */
-  standAlone(given: readonly VariableName[]): void {
+  configureWithoutFile(given: readonly VariableName[]): void {
     // The schema validates the mode later. The MODE variable is ignored when there is a file, because it may have been
     // set for another program.
     const mode = readVariable(this.#env, 'MODE')
@@ -85,7 +85,7 @@ class Overlay {
     for (const name of missing) {
       const example = name === 'HOSTS' ? ', such as pve1=192.168.1.105@0' : ''
       const message = `is not set${example}; without a configuration file it is required together with ${given.join(', ')}`
-      this.#problem(name, message)
+      this.#addProblem(name, message)
     }
   }
 
@@ -93,28 +93,33 @@ class Overlay {
    * Rejects placeholder values left over from a deployment manifest. Otherwise the watchdog would monitor no hosts or
    * poll a power strip that does not exist.
    */
-  placeholders(given: readonly VariableName[]): void {
+  rejectPlaceholders(given: readonly VariableName[]): void {
     for (const name of given.filter((name) => readVariable(this.#env, name) === PLACEHOLDER)) {
       const example = VARIABLES.find((known) => known.name === name)?.example ?? ''
       const suchAs = name === 'KASA_PASSWORD' ? '' : `, such as ${example}`
-      this.#problem(name, `is still set to the placeholder ${PLACEHOLDER}: replace it with your own value${suchAs}`)
+      this.#addProblem(name, `is still set to the placeholder ${PLACEHOLDER}: replace it with your own value${suchAs}`)
     }
   }
 
-  numbers(): void {
-    this.#set('CHECK_INTERVAL', 'rounds', 'interval', durationOf)
-    this.#set('FAILURE_THRESHOLD', 'rounds', 'failureThreshold', parseWholeNumber)
-    this.#set('BOOT_WAIT_TIME', 'recovery', 'offHold', durationOf)
-    this.#set('MAX_POWER_CYCLES', 'recovery', 'maxCyclesPerOutage', parseWholeNumber)
-    this.#set('METRICS_PORT', 'http', 'port', parseWholeNumber)
+  applyNumericVariables(): void {
+    this.#applyVariable('CHECK_INTERVAL', 'rounds', 'interval', parseDurationVariable)
+    this.#applyVariable('FAILURE_THRESHOLD', 'rounds', 'failureThreshold', parseWholeNumber)
+    this.#applyVariable('BOOT_WAIT_TIME', 'recovery', 'offHold', parseDurationVariable)
+    this.#applyVariable('MAX_POWER_CYCLES', 'recovery', 'maxCyclesPerOutage', parseWholeNumber)
+    this.#applyVariable('METRICS_PORT', 'http', 'port', parseWholeNumber)
   }
 
-  #set(name: VariableName, section: string, key: string, read: (text: string) => string | number | InvalidValue): void {
+  #applyVariable(
+    name: VariableName,
+    section: string,
+    key: string,
+    read: (text: string) => string | number | InvalidValue,
+  ): void {
     const text = readVariable(this.#env, name)
     if (text === undefined) return
     const value = read(text)
     if (typeof value === 'object') {
-      this.#problem(name, value.message, text)
+      this.#addProblem(name, value.message, text)
       return
     }
     const present = this.root[section] ?? {}
@@ -129,13 +134,13 @@ class Overlay {
     const wanted = KASA_VARIABLES.filter((name) => given.includes(name))
     const devices = [...listOf(this.root.powerDevices)]
     const found = devices.flatMap((device, index) => (isRecord(device) && device.driver === 'kasa' ? [index] : []))
-    const nameAt = (index: number) => nameOf(devices[index], DEFAULT_STRIP_NAME)
+    const nameAt = (index: number) => entryNameOrDefault(devices[index], DEFAULT_STRIP_NAME)
     if (wanted.length > 0 && found.length > 1) {
       // Only KASA_IP is an error here, because KASA_USERNAME and KASA_PASSWORD may have been set for the `discover`
       // command.
       const names = found.map(nameAt).join(', ')
       if (wanted.includes('KASA_IP'))
-        this.#problem(
+        this.#addProblem(
           'KASA_IP',
           `the file has ${found.length} kasa devices (${names}), so it is unclear which one this address is for`,
         )
@@ -162,15 +167,15 @@ class Overlay {
     }
     devices[index] = device
     this.root.powerDevices = devices
-    return nameOf(device, DEFAULT_STRIP_NAME)
+    return entryNameOrDefault(device, DEFAULT_STRIP_NAME)
   }
 
   hosts(device: string | undefined): void {
     const text = readVariable(this.#env, 'HOSTS')
     if (text === undefined || text === PLACEHOLDER) return
     const read = readHostsVariable(text)
-    for (const { message, value } of read.problems) this.#problem('HOSTS', message, value)
-    const replaced = listOf(this.root.hosts).map((host) => nameOf(host, '?'))
+    for (const { message, value } of read.problems) this.#addProblem('HOSTS', message, value)
+    const replaced = listOf(this.root.hosts).map((host) => entryNameOrDefault(host, '?'))
     if (replaced.length > 0) {
       const sentence = `HOSTS replaces the hosts of the file (${replaced.join(', ')}) and all their settings.`
       this.#warnings.push({ code: 'hosts-replaced', sentence })
@@ -185,7 +190,7 @@ class Overlay {
     const severalReported = this.#problems.some((problem) => problem.path.startsWith('KASA_'))
     if (mapped !== undefined && device === undefined && !this.#hasNoFile && !severalReported) {
       const message = `${mapped.name} is on outlet ${mapped.outlet}, but the file does not have exactly one kasa device; set KASA_IP or give the hosts in the file`
-      this.#problem('HOSTS', message)
+      this.#addProblem('HOSTS', message)
       this.root.hosts = []
     }
     if (this.#hasNoFile && device === undefined)
@@ -200,7 +205,7 @@ class Overlay {
     this.#origins.set(['stateDirectory'], STATE_DIRECTORY_VARIABLE)
   }
 
-  #problem(name: VariableName, message: string, value?: string): void {
+  #addProblem(name: VariableName, message: string, value?: string): void {
     this.#problems.push({
       file: ENVIRONMENT,
       path: name,
@@ -211,7 +216,7 @@ class Overlay {
 }
 
 /** Returns the name of an entry, or `otherwise` if the name is not a string. The schema reports that later. */
-function nameOf(entry: unknown, otherwise: string): string {
+function entryNameOrDefault(entry: unknown, otherwise: string): string {
   return isRecord(entry) && typeof entry.name === 'string' ? entry.name : otherwise
 }
 
@@ -223,7 +228,7 @@ function parseWholeNumber(text: string): number | InvalidValue {
 }
 
 /** Accepts a plain number of seconds or a duration. */
-function durationOf(text: string): string | InvalidValue {
+function parseDurationVariable(text: string): string | InvalidValue {
   const word = normalizeWord(text)
   if (/^\d{1,9}$/.test(word)) return `${word}s`
   if (parseDuration(word) !== undefined) return word

@@ -69,7 +69,7 @@ export const VARIABLES = [
 export type VariableName = (typeof VARIABLES)[number]['name']
 
 /** This variable names the file to load. `--config` takes precedence. */
-export const FILE_VARIABLE = 'PROXMOX_WATCHDOG_CONFIG'
+export const CONFIG_FILE_VARIABLE = 'PROXMOX_WATCHDOG_CONFIG'
 
 /** systemd sets this variable for `StateDirectory=`. */
 export const STATE_DIRECTORY_VARIABLE = 'STATE_DIRECTORY'
@@ -89,6 +89,6 @@ export function readVariable(env: Environment, name: string): string | undefined
 }
 
 /** Returns the configuration variables that are set. MODE is excluded because it may be set for another program. */
-export function givenVariables(env: Environment): VariableName[] {
+export function definedVariableNames(env: Environment): VariableName[] {
   return VARIABLES.map(({ name }) => name).filter((name) => name !== 'MODE' && readVariable(env, name) !== undefined)
 }

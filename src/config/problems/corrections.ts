@@ -3,7 +3,7 @@ import { isRecord } from '../../core/json.ts'
 import { type Path, valueAt } from '../path.ts'
 import { normalizeWord } from '../slips/as-seen.ts'
 import { DURATION_EXPECTED, VARIABLE_EXPECTED } from '../values.ts'
-import { nearestBoolean, normalizeDuration } from './shown-value.ts'
+import { normalizeBooleanWord, normalizeDuration } from './shown-value.ts'
 
 type Issue = z.core.$ZodIssue
 
@@ -14,19 +14,19 @@ type Issue = z.core.$ZodIssue
  */
 export function applyCorrections(data: unknown, issues: readonly Issue[]): unknown {
   let result = data
-  for (const { path, value } of issues.flatMap((issue) => corrections(issue, [], data))) {
-    result = withValue(result, path, value)
+  for (const { path, value } of issues.flatMap((issue) => correctionsForIssue(issue, [], data))) {
+    result = withValueAtPath(result, path, value)
   }
   return result === data ? undefined : result
 }
 
 type Correction = { readonly path: Path; readonly value: unknown }
 
-function corrections(issue: Issue, base: Path, data: unknown): Correction[] {
+function correctionsForIssue(issue: Issue, base: Path, data: unknown): Correction[] {
   const path = [...base, ...(issue.path as Path)]
   const given = valueAt(data, path)
   if (issue.code === 'invalid_union' && !('discriminator' in issue)) {
-    const found = issue.errors.map((form) => form.flatMap((one) => corrections(one, path, data)))
+    const found = issue.errors.map((form) => form.flatMap((one) => correctionsForIssue(one, path, data)))
     return found.find((some) => some.length > 0) ?? []
   }
   if (typeof given !== 'string') return []
@@ -40,36 +40,36 @@ function correctedValue(given: string, issue: Issue): unknown {
   if (issue.message === DURATION_EXPECTED) return normalizeDuration(word)
   if (issue.message === VARIABLE_EXPECTED) return word.replace(/^\$(?:\{(\w+)\}|(\w+))$/, '$1$2')
   if (issue.code === 'invalid_type') {
-    if (issue.expected === 'boolean') return booleanOf(word)
+    if (issue.expected === 'boolean') return parseBooleanWord(word)
     const isNumber = ['number', 'int'].includes(issue.expected)
     return isNumber && /^\d{1,9}(?:\.\d{1,6})?$/.test(word) ? Number(word) : undefined
   }
-  const options = optionsOf(issue)
+  const options = allowedValues(issue)
   if (options === undefined) return word
   return options.includes(word) ? word : options.find((option) => option.toLowerCase() === word.toLowerCase())
 }
 
-function booleanOf(word: string): boolean | undefined {
-  const nearest = nearestBoolean(word)
+function parseBooleanWord(word: string): boolean | undefined {
+  const nearest = normalizeBooleanWord(word)
   return nearest === undefined || /^[01]$/.test(word) ? undefined : nearest === 'true'
 }
 
 /** Returns the allowed values, or undefined if the issue is not about a fixed set of values. */
-function optionsOf(issue: Issue): readonly string[] | undefined {
+function allowedValues(issue: Issue): readonly string[] | undefined {
   if (issue.code === 'invalid_value') return issue.values.map(String)
   if (issue.code !== 'invalid_union') return undefined
   return ((issue as { options?: readonly unknown[] }).options ?? []).map(String)
 }
 
 /** Sets the value at `path`. It copies the maps and lists along the path, so the input is not modified. */
-function withValue(data: unknown, path: Path, value: unknown): unknown {
+function withValueAtPath(data: unknown, path: Path, value: unknown): unknown {
   const [step, ...rest] = path
   if (step === undefined) return value
-  if (Array.isArray(data)) return data.with(step as number, withValue(data[step as number], rest, value))
+  if (Array.isArray(data)) return data.with(step as number, withValueAtPath(data[step as number], rest, value))
   if (!isRecord(data)) return data
   const copy = Object.assign(Object.create(Object.getPrototypeOf(data)), data) as Record<string, unknown>
   Object.defineProperty(copy, step, {
-    value: withValue(data[step], rest, value),
+    value: withValueAtPath(data[step], rest, value),
     enumerable: true,
     configurable: true,
     writable: true,

@@ -4,7 +4,7 @@ import { isRecord } from '../../core/json.ts'
 import { type JsonSchema, keysAt } from '../json-schema.ts'
 import { listOf, type Path, valueAt } from '../path.ts'
 import { ADDRESS_EXPECTED_PREFIX, DURATION_EXPECTED, isNetworkAddress, NAME_EXPECTED } from '../values.ts'
-import { nearestBoolean, suggestDuration } from './shown-value.ts'
+import { normalizeBooleanWord, suggestDuration } from './shown-value.ts'
 import { extractAddress, suggestName, suggestOutletRef, suggestProbe, yamlLine } from './written-otherwise.ts'
 
 type Issue = z.core.$ZodIssue
@@ -16,7 +16,7 @@ export function suggestLines(issue: Issue, path: Path, around: SuggestionContext
   if (value === undefined || value === null) return undefined
   const line = (meant: unknown) => (meant === undefined ? undefined : [yamlLine(path, meant)])
   if (issue.message === DURATION_EXPECTED) return line(suggestDuration(value))
-  if (issue.message.startsWith(ADDRESS_EXPECTED_PREFIX)) return addressLines(value, path, around)
+  if (issue.message.startsWith(ADDRESS_EXPECTED_PREFIX)) return suggestAddressLines(value, path, around)
   if (issue.message === NAME_EXPECTED) return line(suggestName(String(value)) || undefined)
   if (path.at(-2) === 'probes') return line(suggestProbe(value, keysAt(around.schema(), {}, path)))
   if (issue.code !== 'invalid_type') return undefined
@@ -29,7 +29,7 @@ export function suggestLines(issue: Issue, path: Path, around: SuggestionContext
     case 'string':
       return Number.isSafeInteger(value) ? line(String(value)) : undefined
     case 'array':
-      return listLines(value, path, around)
+      return suggestListLines(value, path, around)
     case 'object':
       return line(suggestEntry(value, path, around.data))
     default:
@@ -38,7 +38,7 @@ export function suggestLines(issue: Issue, path: Path, around: SuggestionContext
 }
 
 function suggestBoolean(value: unknown): boolean | undefined {
-  const word = nearestBoolean(typeof value === 'number' ? String(value) : value)
+  const word = normalizeBooleanWord(typeof value === 'number' ? String(value) : value)
   return word === undefined ? undefined : word === 'true'
 }
 
@@ -52,7 +52,11 @@ function suggestNumber(value: unknown): number | undefined {
 }
 
 /** Suggests replacing a URL or `HOST:PORT` with the plain address. The port is moved to its own key or into a probe. */
-function addressLines(value: unknown, path: Path, { data, schema }: SuggestionContext): readonly string[] | undefined {
+function suggestAddressLines(
+  value: unknown,
+  path: Path,
+  { data, schema }: SuggestionContext,
+): readonly string[] | undefined {
   const [only] = Array.isArray(value) && value.length === 1 ? value : [value]
   // nginx and Go write "all addresses" as `*:8000` or `:8000`.
   const text = path.at(-1) === 'listen' && typeof only === 'string' ? only.replace(/^\*?(?=:\d|$)/, '0.0.0.0') : only
@@ -71,7 +75,11 @@ function addressLines(value: unknown, path: Path, { data, schema }: SuggestionCo
   return [address, yamlLine(['probes'], [{ [/^https:/i.test(String(value)) ? 'https' : 'tcp']: { port } }])]
 }
 
-function listLines(value: unknown, path: Path, { data, schema }: SuggestionContext): readonly string[] | undefined {
+function suggestListLines(
+  value: unknown,
+  path: Path,
+  { data, schema }: SuggestionContext,
+): readonly string[] | undefined {
   const key = path.at(-1)
   const entry = [...path, 0]
   const several = typeof value === 'string' ? value.split(/\s*[,;]\s*/).filter((part) => part !== '') : []

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { z } from 'zod'
 import { issueProblems } from './issues.ts'
-import { Origins } from './origins.ts'
+import { VariableOrigins } from './origins.ts'
 
 /** Returns the problems of `data`, and how often the schema issues were accessed to find them. */
 function checked(schema: z.ZodType, data: unknown) {
@@ -11,7 +11,7 @@ function checked(schema: z.ZodType, data: unknown) {
     return Reflect.get(issue, key)
   }
   const issues = (schema.safeParse(data).error?.issues ?? []).map((issue) => new Proxy<typeof issue>(issue, { get }))
-  const problems = issueProblems(issues, data, { origins: new Origins() }, () => ({}))
+  const problems = issueProblems(issues, data, { origins: new VariableOrigins() }, () => ({}))
   return { problems, looks }
 }
 

@@ -1,15 +1,15 @@
 import type { z } from 'zod'
 import { isRecord } from '../../core/json.ts'
-import { type JsonSchema, keysAt, sectionsWith } from '../json-schema.ts'
+import { type JsonSchema, keysAt, sectionsWithKey } from '../json-schema.ts'
 import { formatPath, type Path, valueAt } from '../path.ts'
 import type { Problem } from '../problem.ts'
 import { ADDRESS_EXPECTED_PREFIX, DURATION_EXPECTED, SECRET_EXPECTED } from '../values.ts'
 import { suggestHostEntry, suggestLines, suggestProbeEntry } from './instead.ts'
 import { closestMatch } from './nearest.ts'
 import { problemAt, type ValueSources } from './origins.ts'
-import { NO_MATCHING_FORMAT, oneOf } from './sentences.ts'
-import { mayBeSecret, shownValue } from './shown-value.ts'
-import { intendedSecret, yamlLine } from './written-otherwise.ts'
+import { expectedOneOfMessage, NO_MATCHING_FORMAT } from './sentences.ts'
+import { formatValueForMessage, mayBeSecret } from './shown-value.ts'
+import { suggestSecretReference, yamlLine } from './written-otherwise.ts'
 
 type Issue = z.core.$ZodIssue
 export type IssueContext = { readonly data: unknown; readonly places: ValueSources; readonly schema: () => JsonSchema }
@@ -26,31 +26,32 @@ export function issueProblems(
   const placeOf = ({ path }: Issue) => formatPath(path as Path)
   const ofWrongKind = new Set(issues.filter(({ code }) => code === 'invalid_type').map(placeOf))
   const relevant = issues.filter((issue) => !/^too_/.test(issue.code) || !ofWrongKind.has(placeOf(issue)))
-  return relevant.flatMap((issue) => translate(issue, [], context))
+  return relevant.flatMap((issue) => issueToProblems(issue, [], context))
 }
 
-function translate(issue: Issue, base: Path, context: IssueContext): Problem[] {
+function issueToProblems(issue: Issue, base: Path, context: IssueContext): Problem[] {
   const path = [...base, ...(issue.path as Path)]
   const probe = suggestProbeEntry(path, context)
   if (probe !== undefined) {
     const message = 'a probe must be a probe type, or a map from the type to its settings'
-    return [problemOf(message, probe.path, context, { instead: [probe.line], showShape: false })]
+    return [createProblem(message, probe.path, context, { instead: [probe.line], showShape: false })]
   }
   const host = suggestHostEntry(path, context)
   if (host !== undefined) {
     const message = 'each entry needs a `name` key, followed by its settings'
-    return [problemOf(message, host.path, context, { instead: host.lines, showShape: false })]
+    return [createProblem(message, host.path, context, { instead: host.lines, showShape: false })]
   }
   const written = findMisspelledKey(path, context)
   // If an entry's `driver` or `type` key is misspelled, the schema does not check its keys at all, so the typo is
   // reported here.
-  if (written !== undefined) return 'discriminator' in issue ? [unknownKey(written, path.slice(0, -1), context)] : []
-  if (issue.code === 'unrecognized_keys') return issue.keys.map((key) => unknownKey(key, path, context))
+  if (written !== undefined)
+    return 'discriminator' in issue ? [unknownKeyProblem(written, path.slice(0, -1), context)] : []
+  if (issue.code === 'unrecognized_keys') return issue.keys.map((key) => unknownKeyProblem(key, path, context))
   if (issue.code === 'invalid_union') {
-    if ('discriminator' in issue) return [unknownVariant(issue, path, context)]
+    if ('discriminator' in issue) return [unknownVariantProblem(issue, path, context)]
     if (issue.message === NO_MATCHING_FORMAT) return closestAlternativeProblems(issue.errors, path, context)
   }
-  return [plainProblem(issue, path, context)]
+  return [invalidValueProblem(issue, path, context)]
 }
 
 /** Returns the key that is a misspelling of the one at `path`. The typo is then reported instead of a missing key. */
@@ -101,14 +102,14 @@ function closestAlternativeProblems(
   const isOtherKind = (issue: Issue) =>
     issue.path.length === 0 && (issue.code === 'invalid_type' || (issue.code === 'invalid_value' && !isText))
   const written = forms.find((issues) => !issues.some(isOtherKind))
-  if (written !== undefined && value !== null) return written.flatMap((issue) => translate(issue, path, context))
+  if (written !== undefined && value !== null) return written.flatMap((issue) => issueToProblems(issue, path, context))
   const messages = new Set(forms.flat().map((issue) => issue.message.replace(/ is expected$/, '')))
   messages.delete(NO_MATCHING_FORMAT)
   const message = messages.size === 0 ? NO_MATCHING_FORMAT : `${[...messages].join(' or ')} is expected`
-  return [problemOf(message, path, context)]
+  return [createProblem(message, path, context)]
 }
 
-function unknownKey(key: string, path: Path, context: IssueContext): Problem {
+function unknownKeyProblem(key: string, path: Path, context: IssueContext): Problem {
   const candidates = keysAt(context.schema(), context.data, path)
   const inProbes = path.at(-2) === 'probes'
   const [, word = '', value] = KEY_WITHOUT_COLON.exec(key) ?? []
@@ -120,7 +121,7 @@ function unknownKey(key: string, path: Path, context: IssueContext): Problem {
     })
   }
   const suggestion = suggestKey(key, candidates, valueAt(context.data, path))
-  const home = suggestion === undefined ? sectionsWith(context.schema(), key) : []
+  const home = suggestion === undefined ? sectionsWithKey(context.schema(), key) : []
   const message = inProbes ? `there is no probe kind \`${key}\`` : `\`${key}\` is not a known key`
   const more =
     home.length > 0
@@ -131,26 +132,28 @@ function unknownKey(key: string, path: Path, context: IssueContext): Problem {
   return problemAt(context.places, [...path, key], { message: message + more, suggestion }, 'key')
 }
 
-function unknownVariant(issue: Issue, path: Path, context: IssueContext): Problem {
+function unknownVariantProblem(issue: Issue, path: Path, context: IssueContext): Problem {
   const options = ((issue as { options?: readonly unknown[] }).options ?? []).map(String)
   const given = valueAt(context.data, path)
   if (given === undefined || given === null) {
-    return problemAt(context.places, path, { message: `\`${path.at(-1)}\` is required: ${oneOf(options)}` })
+    return problemAt(context.places, path, {
+      message: `\`${path.at(-1)}\` is required: ${expectedOneOfMessage(options)}`,
+    })
   }
-  const message = `there is no such ${path.at(-1)}: ${oneOf(options)}`
-  return problemOf(message, path, context, {
+  const message = `there is no such ${path.at(-1)}: ${expectedOneOfMessage(options)}`
+  return createProblem(message, path, context, {
     suggestion: typeof given === 'string' ? closestMatch(given, options) : undefined,
   })
 }
 
-function plainProblem(issue: Issue, path: Path, context: IssueContext): Problem {
+function invalidValueProblem(issue: Issue, path: Path, context: IssueContext): Problem {
   const value = valueAt(context.data, path)
   const instead = suggestLines(issue, path, context)
   const isNumber = issue.code === 'invalid_type' && issue.expected === 'string' && typeof value === 'number'
   if (isNumber && issue.message !== DURATION_EXPECTED && !issue.message.startsWith(ADDRESS_EXPECTED_PREFIX)) {
-    return problemOf(`${issue.message}; put the number in quotes`, path, context, { instead })
+    return createProblem(`${issue.message}; put the number in quotes`, path, context, { instead })
   }
-  return problemOf(issue.message, path, context, {
+  return createProblem(issue.message, path, context, {
     suggestion: instead === undefined ? suggestionFor(issue, value) : undefined,
     instead,
     // A custom rule that involves several keys may report an absent key, but that does not mean that the key is
@@ -173,13 +176,13 @@ type ProblemDetails = {
   readonly showShape?: boolean
 }
 
-function problemOf(message: string, path: Path, context: IssueContext, details: ProblemDetails = {}): Problem {
+function createProblem(message: string, path: Path, context: IssueContext, details: ProblemDetails = {}): Problem {
   const { suggestion, instead, required = true, showShape = true } = details
   const value = valueAt(context.data, path)
   const missing = value === undefined && required && isRecord(valueAt(context.data, path.slice(0, -1)))
   const secret = message === SECRET_EXPECTED || mayBeSecret(path)
-  const shown = secret || (typeof value === 'object' && !showShape) ? undefined : shownValue(value)
-  const reference = message === SECRET_EXPECTED ? intendedSecret(value) : undefined
+  const shown = secret || (typeof value === 'object' && !showShape) ? undefined : formatValueForMessage(value)
+  const reference = message === SECRET_EXPECTED ? suggestSecretReference(value) : undefined
   const prefix = missing ? `\`${path.at(-1)}\` is required: ` : value === null ? 'no value is given: ' : ''
   return problemAt(context.places, path, {
     message: prefix + message,

@@ -1,4 +1,4 @@
-const MAX_WORD = 64
+const MAX_WORD_LENGTH = 64
 
 /** Ignores case and separators, so that `failure_threshold`, `Failure-Threshold` and `failureThreshold` are equal. */
 function normalize(word: string): string {
@@ -24,7 +24,7 @@ function editDistance(a: string, b: string): number {
   return last[b.length] as number
 }
 
-function lettersMissing(wanted: string, offered: string): number {
+function countMissingLetters(wanted: string, offered: string): number {
   let missing = 0
   for (const letter of wanted) if (!offered.includes(letter)) missing += 1
   return missing
@@ -33,16 +33,16 @@ function lettersMissing(wanted: string, offered: string): number {
 /** Returns the candidate closest to `word`, or undefined if none is close. */
 export function closestMatch(word: string, candidates: readonly string[]): string | undefined {
   const wanted = normalize(word)
-  if (wanted === '' || wanted.length > MAX_WORD) return undefined
+  if (wanted === '' || wanted.length > MAX_WORD_LENGTH) return undefined
   let best: { readonly candidate: string; readonly distance: number } | undefined
   for (const candidate of candidates) {
     const offered = normalize(candidate)
-    if (offered.length > MAX_WORD) continue
+    if (offered.length > MAX_WORD_LENGTH) continue
     const begins = wanted.length >= 3 && (offered.startsWith(wanted) || wanted.startsWith(offered))
     const maxDistance = Math.max(1, Math.floor(Math.max(wanted.length, offered.length) / 3))
     // Each letter that is missing from the candidate needs at least one edit. Counting those letters is much cheaper
     // than computing the edit distance, and rules out most candidates.
-    if (!begins && lettersMissing(wanted, offered) > maxDistance) continue
+    if (!begins && countMissingLetters(wanted, offered) > maxDistance) continue
     const distance = editDistance(wanted, offered)
     const near = distance <= maxDistance
     // Any two one-letter names are one edit apart, which does not make them similar.

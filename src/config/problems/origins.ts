@@ -5,7 +5,7 @@ import type { Position, SourceDocument } from '../yaml/document.ts'
 export const ENVIRONMENT = 'environment'
 
 /** Records which environment variable set each value that did not come from the file. */
-export class Origins {
+export class VariableOrigins {
   readonly #variables = new Map<string, string>()
 
   set(path: Path, variable: string): void {
@@ -22,13 +22,13 @@ export class Origins {
   }
 
   /** Returns the variable that set the value at exactly this path. */
-  exactly(path: Path): string | undefined {
+  variableAtExactPath(path: Path): string | undefined {
     return this.#variables.get(formatPath(path))
   }
 }
 
 /** The sources used to trace a value of the merged configuration back to a line or a variable. */
-export type ValueSources = { readonly document?: SourceDocument | undefined; readonly origins: Origins }
+export type ValueSources = { readonly document?: SourceDocument | undefined; readonly origins: VariableOrigins }
 
 /** Creates a problem that points to the line or variable that set the value at `path`. */
 export function problemAt(

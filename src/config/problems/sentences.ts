@@ -1,6 +1,6 @@
 import type { z } from 'zod'
 
-const EXPECTED: Readonly<Record<string, string>> = {
+const EXPECTED_TYPE_MESSAGES: Readonly<Record<string, string>> = {
   string: 'text is expected',
   number: 'a number is expected',
   int: 'a whole number is expected',
@@ -14,12 +14,12 @@ const EXPECTED: Readonly<Record<string, string>> = {
 export const NO_MATCHING_FORMAT = 'this value does not match any accepted format'
 
 /** Returns the message for an issue whose schema defines none. The message never contains the value. */
-export function sentenceOf(issue: z.core.$ZodRawIssue): string {
+export function defaultIssueMessage(issue: z.core.$ZodRawIssue): string {
   switch (issue.code) {
     case 'invalid_type':
-      return EXPECTED[issue.expected as string] ?? `${issue.expected} is expected`
+      return EXPECTED_TYPE_MESSAGES[issue.expected as string] ?? `${issue.expected} is expected`
     case 'invalid_value':
-      return oneOf(issue.values as readonly unknown[])
+      return expectedOneOfMessage(issue.values as readonly unknown[])
     case 'too_small':
     case 'too_big':
       return describeBound(issue.code === 'too_small', issue)
@@ -36,7 +36,7 @@ export function sentenceOf(issue: z.core.$ZodRawIssue): string {
   }
 }
 
-export function oneOf(values: readonly unknown[]): string {
+export function expectedOneOfMessage(values: readonly unknown[]): string {
   return values.length === 1 ? `${values[0]} is expected` : `one of ${values.join(', ')} is expected`
 }
 

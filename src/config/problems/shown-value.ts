@@ -1,21 +1,21 @@
 import type { Path } from '../path.ts'
 
 const MAX_SHOWN_LENGTH = 60
-const SECRET_WORD = /pass|secret|token|credential|community/i
-const SECRET_KEY = /pass|secret|token|credential|community|private|api[-_]?key|auth[-_]?key|^key$/i
+const SECRET_WORD_PATTERN = /pass|secret|token|credential|community/i
+const SECRET_KEY_PATTERN = /pass|secret|token|credential|community|private|api[-_]?key|auth[-_]?key|^key$/i
 
 /** Reports whether any key in `path` has a name that suggests a secret. It errs on the side of returning true. */
 export function mayBeSecret(path: Path): boolean {
-  return path.some((step) => typeof step === 'string' && SECRET_KEY.test(step))
+  return path.some((step) => typeof step === 'string' && SECRET_KEY_PATTERN.test(step))
 }
 
 /** Formats a value for a message: on one line, shortened, and without the credentials in a URL. */
-export function shownValue(value: unknown): string | undefined {
+export function formatValueForMessage(value: unknown): string | undefined {
   if (value === null || value === undefined) return undefined
   if (Array.isArray(value)) return 'a list'
   if (typeof value === 'object') return 'a map'
   // A missing colon can make a password part of the preceding value.
-  if (typeof value === 'string' && SECRET_WORD.test(value)) return undefined
+  if (typeof value === 'string' && SECRET_WORD_PATTERN.test(value)) return undefined
   const text = String(value)
     .replaceAll(/\/\/[^/@\s]*@/g, '//***@')
     .replaceAll(/[\p{Cc}\p{Cf}]/gu, ' ')
@@ -24,7 +24,7 @@ export function shownValue(value: unknown): string | undefined {
   return typeof value === 'string' && needsQuotes ? `"${short}"` : short
 }
 
-const UNITS: readonly [RegExp, string][] = [
+const DURATION_UNIT_PATTERNS: readonly [RegExp, string][] = [
   [/^(?:ms|millis(?:econds?)?)$/, 'ms'],
   [/^(?:s|secs?|seconds?|sek(?:unden?)?)$/, 's'],
   [/^(?:m|mins?|minut(?:es?|en?))$/, 'm'],
@@ -32,15 +32,15 @@ const UNITS: readonly [RegExp, string][] = [
   [/^(?:d|days?|tage?n?)$/, 'd'],
   [/^(?:w|weeks?|wochen?)$/, 'w'],
 ]
-const AMOUNT = /(\d{1,9}(?:\.\d{1,3})?)\s*([a-z]+)\.?/gi
+const AMOUNT_WITH_UNIT = /(\d{1,9}(?:\.\d{1,3})?)\s*([a-z]+)\.?/gi
 
 /** Converts `10 minutes` to `10m` and `1 hour and 30 min` to `1h30m`. Returns undefined if the text is ambiguous. */
 export function normalizeDuration(text: string): string | undefined {
   // A capital M could mean months or millions.
   if (/\d\s*M(?![A-Za-z])/.test(text)) return undefined
-  if (text.replaceAll(AMOUNT, '').replaceAll(/\b(?:and|und)\b|[\s,]/gi, '') !== '') return undefined
-  const parts = [...text.matchAll(AMOUNT)].map(([, amount, word = '']) => {
-    const unit = UNITS.find(([pattern]) => pattern.test(word.toLowerCase()))?.[1]
+  if (text.replaceAll(AMOUNT_WITH_UNIT, '').replaceAll(/\b(?:and|und)\b|[\s,]/gi, '') !== '') return undefined
+  const parts = [...text.matchAll(AMOUNT_WITH_UNIT)].map(([, amount, word = '']) => {
+    const unit = DURATION_UNIT_PATTERNS.find(([pattern]) => pattern.test(word.toLowerCase()))?.[1]
     // Weeks are converted to days, because durations in the configuration have no unit for weeks.
     return unit === 'w' ? `${7 * Number(amount)}d` : unit === undefined ? undefined : `${amount}${unit}`
   })
@@ -59,7 +59,7 @@ export function suggestDuration(value: unknown): string | undefined {
 }
 
 /** Maps words such as `yes` and `on`, which are strings in YAML 1.2, to `true` or `false`. */
-export function nearestBoolean(value: unknown): string | undefined {
+export function normalizeBooleanWord(value: unknown): string | undefined {
   if (typeof value !== 'string') return undefined
   if (/^(?:y|yes|on|true|1|ja|enabled?)$/i.test(value)) return 'true'
   return /^(?:n|no|off|false|0|nein|disabled?)$/i.test(value) ? 'false' : undefined

@@ -71,7 +71,7 @@ export function suggestProbe(value: unknown, kinds: readonly string[]): unknown 
  * Converts `$KASA_PASSWORD`, `env:KASA_PASSWORD` or `/etc/kasa.txt` to a secret reference. Returns undefined for
  * anything that could be the secret itself.
  */
-export function intendedSecret(value: unknown): unknown {
+export function suggestSecretReference(value: unknown): unknown {
   if (typeof value !== 'string') return undefined
   const [, braced, bare, named] =
     /^(?:\$\{([A-Z][A-Z\d_]+)\}|\$([A-Z][A-Z\d]*_[A-Z\d_]+)|env[:=. ]+([A-Z][A-Z\d]*_[A-Z\d_]+))$/.exec(value) ?? []
@@ -95,7 +95,11 @@ export function extractAddress(written: string): ExtractedAddress | undefined {
   const plain = /^[\d.]+$/.test(address) ? address.replaceAll(/(^|\.)0+(?=\d)/g, '$1') : address
   if (!isNetworkAddress(plain))
     return isIP(text.replace(/\/\d+$/, '')) === 6 ? { address: text.replace(/\/\d+$/, '') } : undefined
-  if (scheme === undefined && rest !== '' && (!/^\/\d{1,3}$/.test(rest) || isNetwork(plain, Number(rest.slice(1)))))
+  if (
+    scheme === undefined &&
+    rest !== '' &&
+    (!/^\/\d{1,3}$/.test(rest) || isSubnetAddress(plain, Number(rest.slice(1))))
+  )
     return undefined
   return port === undefined ? { address: plain } : { address: plain, port: Number(port) }
 }
@@ -108,7 +112,7 @@ function cleanAddress(written: string): string {
 }
 
 /** Reports whether the address is that of a network, such as `192.168.1.0/24`, rather than a machine. */
-function isNetwork(address: string, length: number): boolean {
+function isSubnetAddress(address: string, length: number): boolean {
   if (isIP(address) !== 4 || length >= 31) return false
   const bits = address.split('.').reduce((sum, part) => sum * 256 + Number(part), 0)
   return bits % 2 ** (32 - length) === 0

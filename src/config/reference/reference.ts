@@ -15,7 +15,9 @@ export function renderReference(registries: Registries): string {
     INTRODUCTION,
     '## The file',
     keyTable(schema),
-    ...Object.entries(schema.properties ?? {}).flatMap(([name, section]) => sections([name], section, new Map())),
+    ...Object.entries(schema.properties ?? {}).flatMap(([name, section]) =>
+      renderKeySections([name], section, new Map()),
+    ),
     ...probeSections(schema, registries),
     ...environmentSection(),
   ]
@@ -41,9 +43,14 @@ but removed from a token or URL. \`config check\` reports secrets that look wron
  * `titles` records the tables that were already rendered, so that a repeated table becomes a link. `kind` is set if
  * only one driver or type has the key.
  */
-function sections(path: readonly string[], schema: JsonSchema, titles: Map<string, string>, kind?: string): string[] {
+function renderKeySections(
+  path: readonly string[],
+  schema: JsonSchema,
+  titles: Map<string, string>,
+  kind?: string,
+): string[] {
   // Probes are skipped here because they are documented once, in a section of their own.
-  const forms = path.at(-1) === 'probes' ? [] : mapsIn(schema)
+  const forms = path.at(-1) === 'probes' ? [] : objectSchemasIn(schema)
   // Alternatives that have one key each, such as the forms of `tls`, are shown in their parent's table row.
   const isInline = forms.length > 1 && forms.every((form) => Object.keys(form.properties ?? {}).length === 1)
   if (forms.length === 0 || isInline) return []
@@ -55,7 +62,7 @@ function sections(path: readonly string[], schema: JsonSchema, titles: Map<strin
     if (earlier !== undefined) return [heading, `It has the same keys as [${earlier}](#${anchorOf(earlier)}).`]
     titles.set(keys, title)
     const below = Object.entries(map.properties ?? {}).flatMap(([key, one]) =>
-      sections([...path, key], one, titles, ofKind),
+      renderKeySections([...path, key], one, titles, ofKind),
     )
     return [heading, ...introduction, keys, ...below]
   }
@@ -73,11 +80,11 @@ function sections(path: readonly string[], schema: JsonSchema, titles: Map<strin
 const anchorOf = (title: string) => title.toLowerCase().replace(/[.:]/g, '').replaceAll(' ', '-')
 
 /** Returns the object schemas that the value can match. For a list or dictionary, it returns those of the entries. */
-function mapsIn(schema: JsonSchema): JsonSchema[] {
+function objectSchemasIn(schema: JsonSchema): JsonSchema[] {
   if (isSecret(schema)) return []
   if (schema.properties !== undefined) return [schema]
   const inner = schema.oneOf ?? schema.anyOf ?? [schema.items ?? schema.additionalProperties]
-  return inner.flatMap((one) => (typeof one === 'object' ? mapsIn(one) : []))
+  return inner.flatMap((one) => (typeof one === 'object' ? objectSchemasIn(one) : []))
 }
 
 /**

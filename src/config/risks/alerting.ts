@@ -1,8 +1,8 @@
-import { URL_CHANNEL } from '../schema/channels.ts'
+import { URL_CHANNEL_TYPE } from '../schema/channels.ts'
 import type { Secret } from '../secret.ts'
 import { joinNames, type Risk, type RiskRule } from './risk.ts'
 
-export const actingWithoutChannel: RiskRule = ({ mode, alerting }) => {
+export const noChannelRisk: RiskRule = ({ mode, alerting }) => {
   if (mode !== 'act' || alerting.channels.length > 0) return []
   return [
     {
@@ -55,7 +55,7 @@ export const droppedCriticalAlertsRisk: RiskRule = ({ alerting }): Risk[] => {
 }
 
 /** Warns about channels that no receiver uses. Such channels only receive emergency alerts and test messages. */
-export const unusedChannel: RiskRule = ({ alerting }): Risk[] => {
+export const unusedChannelRisk: RiskRule = ({ alerting }): Risk[] => {
   const { channels, alerts } = alerting
   if (alerts.receivers.length === 0) return []
   const used = new Set(alerts.receivers.flatMap(({ chain }) => chain.flat()))
@@ -76,8 +76,8 @@ export const unusedChannel: RiskRule = ({ alerting }): Risk[] => {
 export const invalidChannelUrlRisk: RiskRule = ({ alerting }, { revealSecrets = false, troubleWithUrl }): Risk[] => {
   if (!revealSecrets || troubleWithUrl === undefined) return []
   return alerting.channels.flatMap(({ name, type, settings }): Risk[] => {
-    const url = type === URL_CHANNEL ? (settings as { readonly url?: Secret }).url : undefined
-    const trouble = url === undefined || isMissing(url) ? undefined : troubleWithUrl(url)
+    const url = type === URL_CHANNEL_TYPE ? (settings as { readonly url?: Secret }).url : undefined
+    const trouble = url === undefined || isSecretMissing(url) ? undefined : troubleWithUrl(url)
     if (trouble === undefined) return []
     return [
       {
@@ -89,7 +89,7 @@ export const invalidChannelUrlRisk: RiskRule = ({ alerting }, { revealSecrets = 
   })
 }
 
-function isMissing(secret: Secret): boolean {
+function isSecretMissing(secret: Secret): boolean {
   try {
     secret.reveal()
     return false

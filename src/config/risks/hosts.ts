@@ -4,10 +4,10 @@ import type { Configuration, HostConfiguration } from '../configuration.ts'
 import type { ProxmoxConfiguration } from '../proxmox.ts'
 import { joinNames, type MachineFacts, type Risk, type RiskRule } from './risk.ts'
 
-const names = (hosts: readonly HostConfiguration[]) => joinNames(hosts.map(({ name }) => name))
-const isCycled = ({ levels, runsHere }: HostConfiguration) => levels.length > 0 && !runsHere
+const joinHostNames = (hosts: readonly HostConfiguration[]) => joinNames(hosts.map(({ name }) => name))
+const canBePowerCycled = ({ levels, runsHere }: HostConfiguration) => levels.length > 0 && !runsHere
 
-export const noHosts: RiskRule = ({ hosts, alerting }) => {
+export const noHostsRisk: RiskRule = ({ hosts, alerting }) => {
   // An instance that only receives heartbeats or forwards alerts does not need any hosts.
   if (hosts.length > 0 || alerting.expectations.length > 0 || alerting.hooks !== undefined) return []
   return [
@@ -19,7 +19,7 @@ export const noHosts: RiskRule = ({ hosts, alerting }) => {
   ]
 }
 
-export const nothingToCycle: RiskRule = ({ hosts, mode }) => {
+export const noPowerDeviceRisk: RiskRule = ({ hosts, mode }) => {
   if (mode !== 'act' || hosts.length === 0 || hosts.some(({ levels }) => levels.length > 0)) return []
   return [
     {
@@ -53,21 +53,21 @@ export const runsOnProtectedHostRisk: RiskRule = ({ hosts }, { ownAddresses = []
  * Proxmox API can identify that host.
  */
 export const unknownHypervisorRisk: RiskRule = ({ hosts, proxmox }, { guest }) => {
-  const cycled = hosts.filter(isCycled)
+  const cycled = hosts.filter(canBePowerCycled)
   const isKnown = hosts.some((host) => host.runsHere) || proxmox.length > 0
   if (guest === undefined || cycled.length === 0 || isKnown) return []
   return [
     {
       code: 'carrier-unknown',
-      sentence: `The watchdog runs in a ${guest}. If that is on one of the hosts that it power-cycles (${names(cycled)}), it could cut its own power, and nothing would turn it back on.`,
+      sentence: `The watchdog runs in a ${guest}. If that is on one of the hosts that it power-cycles (${joinHostNames(cycled)}), it could cut its own power, and nothing would turn it back on.`,
       remedy:
         'Set `runsHere: true` for the host that it runs on, or configure `proxmox` so that the watchdog can find out.',
     },
   ]
 }
 
-export const weakProbes: RiskRule = ({ hosts }) => {
-  const cycled = hosts.filter(isCycled)
+export const weakProbesRisk: RiskRule = ({ hosts }) => {
+  const cycled = hosts.filter(canBePowerCycled)
   const kernelOnly = cycled.filter(({ channels }) => channels.every(({ proves }) => proves !== 'userland'))
   const single = cycled.filter((host) => host.channels.length === 1 && !kernelOnly.includes(host))
   return [
@@ -76,7 +76,7 @@ export const weakProbes: RiskRule = ({ hosts }) => {
       : [
           {
             code: 'kernel-only' as const,
-            sentence: `The probes of ${names(kernelOnly)} only check that the kernel is running: a host whose services have hung would look healthy.`,
+            sentence: `The probes of ${joinHostNames(kernelOnly)} only check that the kernel is running: a host whose services have hung would look healthy.`,
             remedy: 'Add a probe that tests a service, such as `https` (Proxmox, port 8006) or `tcp` with a banner.',
           },
         ]),
@@ -85,25 +85,25 @@ export const weakProbes: RiskRule = ({ hosts }) => {
       : [
           {
             code: 'single-probe' as const,
-            sentence: `Only one probe checks ${names(single)}: a single failed service would look like a dead host and trigger a power cycle.`,
+            sentence: `Only one probe checks ${joinHostNames(single)}: a single failed service would look like a dead host and trigger a power cycle.`,
             remedy: 'Add a second probe of another kind, such as `icmp`.',
           },
         ]),
   ]
 }
 
-export const sharedAddress: RiskRule = ({ hosts }) => {
+export const sharedAddressRisk: RiskRule = ({ hosts }) => {
   const byAddress = new Map<string, HostConfiguration[]>()
   for (const host of hosts) byAddress.set(host.address, [...(byAddress.get(host.address) ?? []), host])
   return [...byAddress].flatMap(([address, sharing]) => {
-    if (sharing.length < 2 || !sharing.some(isCycled)) return []
+    if (sharing.length < 2 || !sharing.some(canBePowerCycled)) return []
     // Hosts may share an address if their ports differ, as with port forwarding.
     const probes = sharing.flatMap((host) => host.channels.map(({ name }) => name))
     if (new Set(probes).size === probes.length) return []
     return [
       {
         code: 'shared-address',
-        sentence: `${names(sharing)} have the same address ${address}: a reply from one counts as a reply from the other.`,
+        sentence: `${joinHostNames(sharing)} have the same address ${address}: a reply from one counts as a reply from the other.`,
         remedy: 'Give each host its own address.',
       },
     ]
@@ -133,7 +133,7 @@ function findCaseConflicts(what: string, named: readonly { readonly name: string
 }
 
 /** Warns about typos such as `192.168.1.1O5` (with the letter O), which would be resolved as a host name. */
-export const addressMistyped: RiskRule = (configuration) =>
+export const mistypedAddressRisk: RiskRule = (configuration) =>
   hostsAndReferences(configuration).flatMap(({ name, address }): Risk[] => {
     const meant = address.replaceAll(/o/gi, '0').replaceAll(/[il]/gi, '1')
     if (isIP(address) !== 0 || isIP(meant) !== 4) return []
@@ -153,7 +153,7 @@ function hostsAndReferences({
   return [...hosts, ...references]
 }
 
-export const noReference: RiskRule = ({ references, hosts }) => {
+export const noReferenceRisk: RiskRule = ({ references, hosts }) => {
   if (references.length > 0 || !hosts.some(({ levels }) => levels.length > 0)) return []
   return [
     {
@@ -165,7 +165,7 @@ export const noReference: RiskRule = ({ references, hosts }) => {
   ]
 }
 
-export const referenceIsHost: RiskRule = ({ references, hosts }) => {
+export const referenceIsHostRisk: RiskRule = ({ references, hosts }) => {
   return references.flatMap((reference) => {
     const host = hosts.find(({ address, levels }) => address === reference.address && levels.length > 0)
     if (host === undefined) return []
@@ -180,21 +180,21 @@ export const referenceIsHost: RiskRule = ({ references, hosts }) => {
 }
 
 /** Warns about hosts that can never be power-cycled, because nothing would be left to confirm their failure. */
-export const neverRecovered: RiskRule = (configuration, surroundings) => [
-  ...withoutPeers(configuration),
-  ...withoutReference(configuration, surroundings),
+export const unrecoverableHostRisk: RiskRule = (configuration, surroundings) => [
+  ...soleEndpointRisks(configuration),
+  ...missingReferenceRisks(configuration, surroundings),
 ]
 
 /**
  * Finds nodes that are the only API endpoint of their cluster. A cluster with one configured host is skipped, since it
  * may really have only one node.
  */
-function withoutPeers({ proxmox, hosts }: Configuration): Risk[] {
+function soleEndpointRisks({ proxmox, hosts }: Configuration): Risk[] {
   return proxmox.flatMap((entry): Risk[] => {
     const nodes = hosts.filter(({ cluster }) => cluster === entry.cluster)
     if (nodes.length < 2) return []
     return nodes
-      .filter((host) => isCycled(host) && entry.endpoints.every((endpoint) => isEndpointOf(endpoint, host)))
+      .filter((host) => canBePowerCycled(host) && entry.endpoints.every((endpoint) => isEndpointOf(endpoint, host)))
       .map(({ name }) => ({
         code: 'never-recovered',
         sentence: `${name} is the only API endpoint of cluster ${entry.cluster}. If it hangs, no other node can confirm that, so it will not be power-cycled unless it is the only node.`,
@@ -218,13 +218,13 @@ function isEndpointOf(
  * Finds hosts that will not be power-cycled because no other target can be probed to rule out a fault in the watchdog's
  * own network.
  */
-function withoutReference(configuration: Configuration, { gateway }: MachineFacts): Risk[] {
+function missingReferenceRisks(configuration: Configuration, { gateway }: MachineFacts): Risk[] {
   const { references, hosts } = configuration
   // If it is unknown whether this machine has a default gateway, assume that it does.
   const isAlone =
     references.length === 0 && !defaultGatewayProbe(configuration, gateway === 'none' ? undefined : (gateway ?? ''))
   const lost = hosts.filter((host) => {
-    if (!isCycled(host)) return false
+    if (!canBePowerCycled(host)) return false
     return references.length > 0 ? references.every(({ address }) => address === host.address) : isAlone
   })
   if (lost.length === 0) return []

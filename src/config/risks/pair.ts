@@ -24,7 +24,7 @@ export const unprotectedEtcdRisk: RiskRule = ({ pair }) => {
  * Warns whenever both `pair` and a power failure plan are configured. The plan needs etcd, and the configuration does
  * not show whether the plan shuts down etcd's hosts.
  */
-export const planNeedsEtcd: RiskRule = ({ pair, ups }) => {
+export const etcdShutdownRisk: RiskRule = ({ pair, ups }) => {
   if (pair === undefined || ups === undefined || ups.policy.hosts.length === 0) return []
   return [
     {

@@ -39,13 +39,14 @@ function plaintextTransportOf(settings: unknown, surroundings: MachineFacts): Pl
   const { upsName, server, tls } = settings
   const leaves = (address: unknown) => typeof address === 'string' && !isLocalAddress(address, surroundings)
   if (upsName !== undefined) {
-    if (tls !== undefined || !holdsSecret(settings) || !leaves(server)) return undefined
+    if (tls !== undefined || !containsSecret(settings) || !leaves(server)) return undefined
     return { how: 'to upsd without TLS', remedy: 'Give upsd a certificate, and set `tls` for this UPS.' }
   }
   const addresses = ADDRESS_KEYS.flatMap((key) => addressesIn(settings[key], surroundings))
   // The signing secret is never transmitted.
   const { signingSecret: _, ...sent } = settings
-  if (!holdsSecret(sent) || !addresses.some((url) => url.protocol === 'http:' && leaves(url.hostname))) return undefined
+  if (!containsSecret(sent) || !addresses.some((url) => url.protocol === 'http:' && leaves(url.hostname)))
+    return undefined
   return { how: 'over plain HTTP', remedy: 'Use an address with https, or one on this machine.' }
 }
 
@@ -67,9 +68,9 @@ function isRevealable(value: unknown): value is { reveal(): string } {
   return typeof (value as { reveal?: unknown } | undefined)?.reveal === 'function'
 }
 
-function holdsSecret(settings: unknown): boolean {
+function containsSecret(settings: unknown): boolean {
   if (isRevealable(settings)) return true
-  return typeof settings === 'object' && settings !== null && Object.values(settings).some(holdsSecret)
+  return typeof settings === 'object' && settings !== null && Object.values(settings).some(containsSecret)
 }
 
 /** Reports whether `host` is this machine, so that the traffic cannot be intercepted on the network. */
@@ -81,15 +82,15 @@ function isLocalAddress(host: string, { ownAddresses = [] }: Pick<MachineFacts, 
  * Returns the port or URL at which other machines can use the read-only API without a login, or undefined if they
  * cannot.
  */
-export function openToNetworkAt({ listen, port, read, url }: Configuration['http']): string | undefined {
+export function unauthenticatedApiLocation({ listen, port, read, url }: Configuration['http']): string | undefined {
   if (read === 'login') return undefined
   if (!LOOPBACK.test(listen)) return `port ${port}`
   return url === undefined || LOOPBACK.test(new URL(url).hostname) ? undefined : url
 }
 
 /** Warns if other machines can read the API without a login, or must send their tokens over plain HTTP. */
-export const openApiRisk: RiskRule = ({ http, alerting }: Configuration): Risk[] => {
-  const where = openToNetworkAt(http)
+export const exposedApiRisk: RiskRule = ({ http, alerting }: Configuration): Risk[] => {
+  const where = unauthenticatedApiLocation(http)
   if (LOOPBACK.test(http.listen)) {
     if (where === undefined) return []
     const sentence = `Anyone who can reach ${where} (http.url) can read the hosts, outlets and alerts without a login, unless the proxy there asks for one.`
@@ -101,7 +102,7 @@ export const openApiRisk: RiskRule = ({ http, alerting }: Configuration): Risk[]
   const callers = [
     ...(hooks === undefined ? [] : ['hooks']),
     ...(relay === undefined ? [] : ['relay']),
-    ...(listOf(expectations).some(holdsSecret) ? ['deadman'] : []),
+    ...(listOf(expectations).some(containsSecret) ? ['deadman'] : []),
     ...(http.proxy === undefined ? [] : ['http.proxy']),
   ]
   const read: Risk = {

@@ -1,70 +1,76 @@
 import type { Configuration } from '../configuration.ts'
 import {
-  actingWithoutChannel,
   droppedCriticalAlertsRisk,
   invalidChannelUrlRisk,
+  noChannelRisk,
   noHeartbeatRisk,
   singleChannelRisk,
-  unusedChannel,
+  unusedChannelRisk,
 } from './alerting.ts'
 import {
-  addressMistyped,
-  neverRecovered,
-  noHosts,
-  noReference,
-  nothingToCycle,
-  referenceIsHost,
+  mistypedAddressRisk,
+  noHostsRisk,
+  noPowerDeviceRisk,
+  noReferenceRisk,
+  referenceIsHostRisk,
   runsOnProtectedHostRisk,
-  sharedAddress,
+  sharedAddressRisk,
   similarNamesRisk,
   unknownHypervisorRisk,
-  weakProbes,
+  unrecoverableHostRisk,
+  weakProbesRisk,
 } from './hosts.ts'
-import { planNeedsEtcd, unprotectedEtcdRisk } from './pair.ts'
-import { openApiRisk, plaintextSecretRisk } from './plain.ts'
+import { etcdShutdownRisk, unprotectedEtcdRisk } from './pair.ts'
+import { exposedApiRisk, plaintextSecretRisk } from './plain.ts'
 import type { MachineFacts, Risk, RiskRule } from './risk.ts'
 import { ignoredEnvironmentRisk, unreadableFileRisk, unwritableStateRisk } from './service.ts'
-import { bootGraceShort, dailyLimitTooLowRisk, offHoldShort, shortDetectionRisk } from './timing.ts'
-import { fileWritable, malformedSecretRisk, secretMissing, secretReadable, tlsUnverified } from './trust.ts'
+import { dailyLimitTooLowRisk, shortBootGraceRisk, shortDetectionRisk, shortPowerOffTimeRisk } from './timing.ts'
+import {
+  malformedSecretRisk,
+  missingSecretRisk,
+  unverifiedTlsRisk,
+  worldReadableSecretRisk,
+  worldWritableConfigRisk,
+} from './trust.ts'
 import { noShutdownMethodRisk, noStartMethodRisk, upsWithoutHostsRisk } from './ups.ts'
 
 const RULES: readonly RiskRule[] = [
   unwritableStateRisk,
   unreadableFileRisk,
   ignoredEnvironmentRisk,
-  noHosts,
-  nothingToCycle,
-  actingWithoutChannel,
+  noHostsRisk,
+  noPowerDeviceRisk,
+  noChannelRisk,
   singleChannelRisk,
   noHeartbeatRisk,
   droppedCriticalAlertsRisk,
-  unusedChannel,
+  unusedChannelRisk,
   invalidChannelUrlRisk,
-  neverRecovered,
-  noReference,
-  referenceIsHost,
+  unrecoverableHostRisk,
+  noReferenceRisk,
+  referenceIsHostRisk,
   runsOnProtectedHostRisk,
   unknownHypervisorRisk,
   upsWithoutHostsRisk,
   noShutdownMethodRisk,
   noStartMethodRisk,
-  planNeedsEtcd,
+  etcdShutdownRisk,
   unprotectedEtcdRisk,
-  sharedAddress,
+  sharedAddressRisk,
   similarNamesRisk,
-  addressMistyped,
-  weakProbes,
+  mistypedAddressRisk,
+  weakProbesRisk,
   shortDetectionRisk,
-  bootGraceShort,
-  offHoldShort,
+  shortBootGraceRisk,
+  shortPowerOffTimeRisk,
   dailyLimitTooLowRisk,
-  secretMissing,
+  missingSecretRisk,
   malformedSecretRisk,
-  tlsUnverified,
+  unverifiedTlsRisk,
   plaintextSecretRisk,
-  openApiRisk,
-  secretReadable,
-  fileWritable,
+  exposedApiRisk,
+  worldReadableSecretRisk,
+  worldWritableConfigRisk,
 ]
 
 /** Returns the risks of a valid configuration, with the most serious kinds first. */

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { loadConfiguration } from '../load.ts'
-import { SERVICE_FILE } from '../locate.ts'
+import { SERVICE_CONFIG_FILE } from '../locate.ts'
 import { TEST_REGISTRIES } from '../testing/registries.ts'
 import { ignoredEnvironmentRisk } from './service.ts'
 
@@ -11,6 +11,6 @@ it('lines that systemd ignores in the environment file are reported only for the
     const loaded = loadConfiguration({ file, text: 'mode: dry-run\n', env: {} }, TEST_REGISTRIES)
     return loaded.ok ? ignoredEnvironmentRisk(loaded.configuration, { environmentTrouble }) : []
   }
-  expect(reported(SERVICE_FILE)).toMatchObject([{ sentence: expect.stringContaining('ignores all of it') }])
+  expect(reported(SERVICE_CONFIG_FILE)).toMatchObject([{ sentence: expect.stringContaining('ignores all of it') }])
   expect(reported('/srv/c.yaml')).toEqual([])
 })

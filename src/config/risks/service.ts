@@ -1,5 +1,5 @@
 import { dirname, resolve, sep } from 'node:path'
-import { DEFAULT_STATE_DIRECTORY, SERVICE_FILE } from '../locate.ts'
+import { DEFAULT_STATE_DIRECTORY, SERVICE_CONFIG_FILE } from '../locate.ts'
 import { secretsOf } from '../secret.ts'
 import { configuredComponents, type Risk, type RiskRule } from './risk.ts'
 
@@ -27,7 +27,7 @@ export const unwritableStateRisk: RiskRule = ({ file, stateDirectory }) => {
 /** Warns about files that the service cannot read. A manual check as root or as the owner would not notice this. */
 export const unreadableFileRisk: RiskRule = (configuration, { serviceMayRead }) => {
   const { file } = configuration
-  if (file === undefined || resolve(file) !== SERVICE_FILE || serviceMayRead === undefined) return []
+  if (file === undefined || resolve(file) !== SERVICE_CONFIG_FILE || serviceMayRead === undefined) return []
   const secrets = configuredComponents(configuration).flatMap(({ settings }) =>
     secretsOf(settings).flatMap(({ secret }) => ('file' in secret.source ? [secret.source.file] : [])),
   )
@@ -39,7 +39,7 @@ export const unreadableFileRisk: RiskRule = (configuration, { serviceMayRead }) 
         code: 'file-out-of-reach',
         sentence: `The service cannot read ${each}.`,
         remedy: isHidden
-          ? `Move it to ${dirname(SERVICE_FILE)}.`
+          ? `Move it to ${dirname(SERVICE_CONFIG_FILE)}.`
           : `sudo chgrp proxmox-watchdog ${each} && sudo chmod g+r ${each}`,
       },
     ]
@@ -48,7 +48,7 @@ export const unreadableFileRisk: RiskRule = (configuration, { serviceMayRead }) 
 
 /** Warns about lines in the environment file that `config check` accepts but systemd ignores. */
 export const ignoredEnvironmentRisk: RiskRule = ({ file }, { environmentTrouble }) => {
-  const trouble = file !== undefined && resolve(file) === SERVICE_FILE ? environmentTrouble?.() : undefined
+  const trouble = file !== undefined && resolve(file) === SERVICE_CONFIG_FILE ? environmentTrouble?.() : undefined
   if (trouble === undefined) return []
   return [
     {

@@ -6,7 +6,7 @@ const SWITCH_RESTART_MS = 30_000
 /** Servers with a lot of memory can take longer than this to start their kernel. */
 const MIN_BOOT_GRACE_MS = 120_000
 /** Some power supplies keep the board running for several seconds after the outlet is turned off. */
-const SUPPLIES_DRAIN_MS = 5000
+const POWER_SUPPLY_DRAIN_MS = 5000
 
 export const shortDetectionRisk: RiskRule = ({ rounds }) => {
   const noReplyMs = rounds.intervalMs * rounds.failureThreshold
@@ -20,7 +20,7 @@ export const shortDetectionRisk: RiskRule = ({ rounds }) => {
   ]
 }
 
-export const bootGraceShort: RiskRule = ({ hosts }) => {
+export const shortBootGraceRisk: RiskRule = ({ hosts }) => {
   const short = hosts.filter(({ levels, bootGraceMs }) => levels.length > 0 && bootGraceMs < MIN_BOOT_GRACE_MS)
   if (short.length === 0) return []
   const shortestMs = Math.min(...short.map(({ bootGraceMs }) => bootGraceMs))
@@ -33,13 +33,13 @@ export const bootGraceShort: RiskRule = ({ hosts }) => {
   ]
 }
 
-export const offHoldShort: RiskRule = ({ hosts }) => {
-  const short = hosts.filter(({ levels, offHoldMs }) => levels.length > 0 && offHoldMs < SUPPLIES_DRAIN_MS)
+export const shortPowerOffTimeRisk: RiskRule = ({ hosts }) => {
+  const short = hosts.filter(({ levels, offHoldMs }) => levels.length > 0 && offHoldMs < POWER_SUPPLY_DRAIN_MS)
   if (short.length === 0) return []
   return [
     {
       code: 'off-hold-short',
-      sentence: `The power of ${joinNames(short.map(({ name }) => name))} stays off for less than ${durationText(SUPPLIES_DRAIN_MS)}, which may be too short to drain a power supply.`,
+      sentence: `The power of ${joinNames(short.map(({ name }) => name))} stays off for less than ${durationText(POWER_SUPPLY_DRAIN_MS)}, which may be too short to drain a power supply.`,
       remedy: 'Set `recovery.offHold` to `10s` or more.',
     },
   ]

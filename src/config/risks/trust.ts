@@ -3,10 +3,10 @@ import { listOf } from '../path.ts'
 import { findSecretProblem, type Secret, SecretMissing, secretsOf } from '../secret.ts'
 import { configuredComponents, type Risk, type RiskRule } from './risk.ts'
 
-const OTHERS_WRITE = 0o002
-const OTHERS_READ = 0o004
+const WORLD_WRITABLE_BIT = 0o002
+const WORLD_READABLE_BIT = 0o004
 
-export const tlsUnverified: RiskRule = (configuration) => {
+export const unverifiedTlsRisk: RiskRule = (configuration) => {
   return configuredComponents(configuration).flatMap(({ name, settings }): Risk[] => {
     if (secretsOf(settings).length === 0 || !skipsVerification(settings)) return []
     return [
@@ -28,7 +28,7 @@ function skipsVerification(settings: unknown): boolean {
   return ['ssl_insecure', 'ssl-insecure'].some((key) => ['1', 'true', 'yes', 'on'].includes(String(options[key])))
 }
 
-export const secretMissing: RiskRule = (configuration, { revealSecrets = false }) => {
+export const missingSecretRisk: RiskRule = (configuration, { revealSecrets = false }) => {
   if (!revealSecrets) return []
   return configuredComponents(configuration).flatMap(({ name, settings }) =>
     secretsOf(settings).flatMap(({ path, secret }): Risk[] => {
@@ -76,12 +76,12 @@ function inspectSecret(secret: Secret): ReturnType<typeof findSecretProblem> {
   }
 }
 
-export const secretReadable: RiskRule = (configuration, { fileMode }) => {
+export const worldReadableSecretRisk: RiskRule = (configuration, { fileMode }) => {
   const files = configuredComponents(configuration).flatMap(({ settings }) =>
     secretsOf(settings).flatMap(({ secret }) => ('file' in secret.source ? [secret.source.file] : [])),
   )
   return [...new Set(files)].flatMap((file): Risk[] => {
-    if (((fileMode?.(file) ?? 0) & OTHERS_READ) === 0) return []
+    if (((fileMode?.(file) ?? 0) & WORLD_READABLE_BIT) === 0) return []
     return [
       {
         code: 'secret-readable',
@@ -92,8 +92,8 @@ export const secretReadable: RiskRule = (configuration, { fileMode }) => {
   })
 }
 
-export const fileWritable: RiskRule = ({ file }, { fileMode }) => {
-  if (file === undefined || ((fileMode?.(file) ?? 0) & OTHERS_WRITE) === 0) return []
+export const worldWritableConfigRisk: RiskRule = ({ file }, { fileMode }) => {
+  if (file === undefined || ((fileMode?.(file) ?? 0) & WORLD_WRITABLE_BIT) === 0) return []
   return [
     {
       code: 'file-writable',

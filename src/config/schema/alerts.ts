@@ -10,17 +10,17 @@ const MAX_TIMER_MS = 20 * DAY_MS
 const MAX_ENTRIES = 1000
 
 /** The schema of a label matcher such as `host=~"pve.*"`. */
-export const matcher = () =>
+export const matcherSchema = () =>
   z.string().superRefine((text, context) => {
     const parsed = parseMatcher(text)
     if (!parsed.ok) context.addIssue({ code: 'custom', message: parsed.sentence })
   })
 
-const matchers = () => z.array(matcher()).max(64)
+const matcherListSchema = () => z.array(matcherSchema()).max(64)
 
-const channelNames = () => z.array(z.string().min(1)).min(1, 'at least one channel is expected').max(64)
+const channelNamesSchema = () => z.array(z.string().min(1)).min(1, 'at least one channel is expected').max(64)
 
-export const receiver = section({
+export const receiverSchema = section({
   name: entryName().describe('Name of the receiver. Routes refer to it by this name.'),
   chain: z
     .array(
@@ -29,7 +29,7 @@ export const receiver = section({
           .string()
           .min(1)
           .transform((name) => [name]),
-        channelNames(),
+        channelNamesSchema(),
       ]),
     )
     .min(1, 'at least one channel is expected')
@@ -47,9 +47,9 @@ export const receiver = section({
     .describe('When a message counts as confirmed: once the service accepts it, or once someone runs `alerts ack`.'),
 })
 
-export const route = section(
+export const routeSchema = section(
   {
-    matchers: matchers()
+    matchers: matcherListSchema()
       .prefault([])
       .describe(
         'Label matchers as in Alertmanager, such as `cluster=home`, `alertname!=X` or `host=~"pve.*"`. All must match. An empty list matches every alert.',
@@ -67,9 +67,9 @@ export const route = section(
   { matchers: 'match', severities: 'severity', goOn: 'continue' },
 )
 
-const inhibition = section({
-  source: matchers().min(1).describe('Matchers for the alert that inhibits others while it is firing.'),
-  target: matchers().min(1).describe('Matchers for the alerts that are inhibited.'),
+const inhibitionSchema = section({
+  source: matcherListSchema().min(1).describe('Matchers for the alert that inhibits others while it is firing.'),
+  target: matcherListSchema().min(1).describe('Matchers for the alerts that are inhibited.'),
   equal: z
     .array(
       z.string().regex(/^[a-zA-Z_]\w*(?:=[a-zA-Z_]\w*)?$/, 'a label, or LABEL_OF_SOURCE=LABEL_OF_TARGET, is expected'),
@@ -96,17 +96,17 @@ export const alerts = section({
     .optional()
     .describe('The sender named in messages. Default: the name of this machine.'),
   receivers: z
-    .array(receiver)
+    .array(receiverSchema)
     .max(MAX_ENTRIES)
     .prefault([])
     .describe('Named chains of channels. Default: one receiver, `everybody`, that notifies all channels at once.'),
   routes: z
-    .array(route)
+    .array(routeSchema)
     .max(MAX_ENTRIES)
     .prefault([])
     .describe('Rules that send alerts to receivers. An alert that matches no route goes to the first receiver.'),
   inhibit: z
-    .array(inhibition)
+    .array(inhibitionSchema)
     .max(MAX_ENTRIES)
     .prefault([])
     .describe(

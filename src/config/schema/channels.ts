@@ -4,7 +4,7 @@ import { duration, entryName, secret } from '../values.ts'
 import { section } from './section.ts'
 
 /** The type of a channel that is given as a single URL. The URL's scheme selects the integration. */
-export const URL_CHANNEL = 'url'
+export const URL_CHANNEL_TYPE = 'url'
 
 const HOUR_MS = 3_600_000
 
@@ -32,7 +32,7 @@ const commonKeys = () => ({
 export type ParsedChannel = Readonly<z.output<z.ZodObject<ReturnType<typeof commonKeys>>> & { type: string }>
 
 /** Returns the schema of a channel, which combines the common keys with those of each type. */
-export function channel(channels: Registries['channels']) {
+export function channelSchema(channels: Registries['channels']) {
   const variants = Object.values(channels).map((declaration) => {
     for (const key of ['name', 'type', 'local', 'rate']) {
       if (key in declaration.schema.shape) throw new TypeError(`channel ${declaration.type} declares the key ${key}`)
@@ -42,7 +42,7 @@ export function channel(channels: Registries['channels']) {
   })
   const byUrl = z.strictObject({
     ...commonKeys(),
-    type: z.literal(URL_CHANNEL).describe('The scheme of the URL selects the integration.'),
+    type: z.literal(URL_CHANNEL_TYPE).describe('The scheme of the URL selects the integration.'),
     url: secret('token').describe(
       'The whole channel as one URL, such as `discord://TOKEN@ID`, `ntfy://HOST/TOPIC`, `telegram://TOKEN@telegram?chats=ID`, `gotify://HOST/TOKEN`, `pushover://shoutrrr:TOKEN@USER`, `slack://hook:A-B-C@webhook`, `smtp://USER:PASSWORD@HOST/?from=A&to=B`. The whole URL is a secret, because it contains one.',
     ),

@@ -1,18 +1,18 @@
 import { z } from 'zod'
 import type { Registries } from '../registry.ts'
 import { alerts } from './alerts.ts'
-import { channel } from './channels.ts'
-import { deadman, heartbeat } from './heartbeats.ts'
+import { channelSchema } from './channels.ts'
+import { deadmanSchema, heartbeatSchema } from './heartbeats.ts'
 import { hooks, relay } from './hooks.ts'
-import { host, reference } from './hosts.ts'
+import { host, referenceSchema } from './hosts.ts'
 import { http } from './http.ts'
 import { images } from './images.ts'
 import { nodes } from './nodes.ts'
 import { pair } from './pair.ts'
-import { powerDevice } from './power-devices.ts'
+import { powerDeviceSchema } from './power-devices.ts'
 import { guests, netconsole, proxmox } from './proxmox.ts'
 import { section } from './section.ts'
-import { deviceCheck, history, log, mode, recovery, rounds, stateDirectory } from './sections.ts'
+import { deviceCheckIntervalSchema, history, log, mode, recovery, rounds, stateDirectory } from './sections.ts'
 import { updates } from './updates.ts'
 import { ups } from './ups.ts'
 
@@ -28,16 +28,16 @@ export function configurationSchema(registries: Registries) {
     history,
     rounds,
     recovery,
-    deviceCheckMs: deviceCheck,
+    deviceCheckMs: deviceCheckIntervalSchema,
     references: z
-      .array(reference(registries.probes))
+      .array(referenceSchema(registries.probes))
       .max(MAX_ENTRIES)
       .prefault([])
       .describe(
         'Targets that respond while the watchdog’s own network is healthy: a gateway, a DNS server. If none responds, no host is power-cycled.',
       ),
     powerDevices: z
-      .array(powerDevice(registries.drivers))
+      .array(powerDeviceSchema(registries.drivers))
       .max(MAX_ENTRIES)
       .prefault([])
       .describe('Power strips, PDUs, BMCs and other devices that switch power.'),
@@ -48,7 +48,7 @@ export function configurationSchema(registries: Registries) {
     ups,
     updates,
     channels: z
-      .array(channel(registries.channels))
+      .array(channelSchema(registries.channels))
       .max(MAX_ENTRIES)
       .prefault([])
       .describe('Notification channels, such as chat, push messages, e-mail or your own program.'),
@@ -57,13 +57,13 @@ export function configurationSchema(registries: Registries) {
     relay,
     pair,
     heartbeats: z
-      .array(heartbeat(registries.heartbeats))
+      .array(heartbeatSchema(registries.heartbeats))
       .max(MAX_ENTRIES)
       .prefault([])
       .describe(
         'External services that receive a regular heartbeat and alert you when it stops. It is sent only while the watchdog is healthy.',
       ),
-    deadman: deadman(registries.probes),
+    deadman: deadmanSchema(registries.probes),
     images,
     hosts: z.array(host(registries.probes)).max(MAX_ENTRIES).prefault([]).describe('The machines to watch.'),
   }).describe('Configuration of proxmox-watchdog')

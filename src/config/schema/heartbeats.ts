@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import type { Registries } from '../registry.ts'
 import { duration, entryName, networkAddress, secret } from '../values.ts'
-import { matcher } from './alerts.ts'
+import { matcherSchema } from './alerts.ts'
 import { probeList } from './probes.ts'
 import { section } from './section.ts'
 
@@ -9,7 +9,7 @@ const DAY_MS = 86_400_000
 const MAX_ENTRIES = 256
 
 /** Returns the schema of an external service that receives heartbeats and raises an alarm when they stop. */
-export function heartbeat(heartbeats: Registries['heartbeats']) {
+export function heartbeatSchema(heartbeats: Registries['heartbeats']) {
   const variants = Object.values(heartbeats).map((declaration) => {
     for (const key of ['name', 'type', 'every']) {
       if (key in declaration.schema.shape) throw new TypeError(`heartbeat ${declaration.type} declares the key ${key}`)
@@ -27,7 +27,7 @@ export function heartbeat(heartbeats: Registries['heartbeats']) {
   return z.discriminatedUnion('type', variants as never)
 }
 
-const expectation = section({
+const expectedHeartbeatSchema = section({
   name: entryName().describe('Name of the sender, which must call /heartbeats/NAME.'),
   everyMs: duration(1000, 30 * DAY_MS)
     .optional()
@@ -36,7 +36,7 @@ const expectation = section({
     .optional()
     .describe('How late a heartbeat may be. Default: twice the period, at least `90s`.'),
   alert: z
-    .array(matcher())
+    .array(matcherSchema())
     .min(1)
     .optional()
     .describe(
@@ -46,10 +46,10 @@ const expectation = section({
 })
 
 /** Returns the schema of the dead man's switch, which monitors a watchdog at another site. */
-export function deadman(probes: Registries['probes']) {
+export function deadmanSchema(probes: Registries['probes']) {
   return section({
     expect: z
-      .array(expectation)
+      .array(expectedHeartbeatSchema)
       .max(MAX_ENTRIES)
       .prefault([])
       .describe(

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { pinning } from '../../io/tls/pinning.ts'
+import { tlsSchema } from '../../io/tls/pinning.ts'
 import { duration, secret } from '../values.ts'
 import { section } from './section.ts'
 
@@ -30,7 +30,7 @@ export const hooks = section({
 export const relay = section({
   token: secret('token').describe('The secret that both relays share.'),
   peer: z.url({ protocol: /^https?$/ }).describe('The other relay, such as `http://10.0.0.8:8000`.'),
-  tls: pinning().optional(),
+  tls: tlsSchema().optional(),
   waitMs: duration(0, 3_600_000)
     .prefault('0s')
     .describe(

@@ -3,26 +3,26 @@ import { NO_NODE } from '../../core/state/policy.ts'
 import type { ConfigFinding } from '../checks/finding.ts'
 import type { Registries } from '../registry.ts'
 import { entryName, macAddress, networkAddress, port } from '../values.ts'
-import { outletNumber } from './power-devices.ts'
+import { outletIdSchema } from './power-devices.ts'
 import { probeList } from './probes.ts'
 import { section } from './section.ts'
-import { bootGrace, offHold, onWedged } from './sections.ts'
+import { bootGraceSchema, onWedged, powerOffTimeSchema } from './sections.ts'
 
 export const DEFAULT_HOST_PROBES = ['icmp', 'https'] as const
 export const DEFAULT_REFERENCE_PROBES = ['icmp'] as const
-const MAX_SUPPLIES = 8
+const MAX_POWER_SUPPLIES = 8
 
-const powerRefs = () =>
+const outletListSchema = () =>
   z
     .array(
       section({
         device: z.string().min(1).describe('Name of a power device.'),
-        outlet: outletNumber()
+        outlet: outletIdSchema()
           .optional()
           .describe('The outlet on that device. Omit it for a device that is a single switch, such as a BMC.'),
       }),
     )
-    .max(MAX_SUPPLIES)
+    .max(MAX_POWER_SUPPLIES)
     .prefault([])
 
 export function host(probes: Registries['probes']) {
@@ -42,10 +42,10 @@ export function host(probes: Registries['probes']) {
     probes: probeList(probes, DEFAULT_HOST_PROBES).describe(
       'The probes to run in each round, each given by name or as a map with settings. Any reply counts as a sign of life.',
     ),
-    power: powerRefs().describe(
+    power: outletListSchema().describe(
       'The outlets that power the host, one entry per power supply. They are switched together. Without any, the host is only monitored.',
     ),
-    fallback: powerRefs().describe('The device to use if `power` cannot be switched, such as the host’s BMC.'),
+    fallback: outletListSchema().describe('The device to use if `power` cannot be switched, such as the host’s BMC.'),
     wakeOnLan: section({
       mac: macAddress().describe('MAC address of the network card that wakes the host.'),
       broadcast: z
@@ -66,8 +66,8 @@ export function host(probes: Registries['probes']) {
       .describe(
         'Set this if the watchdog runs on this host or in one of its guests. The host is then never power-cycled automatically.',
       ),
-    offHoldMs: offHold().optional().describe('Overrides `recovery.offHold` for this host.'),
-    bootGraceMs: bootGrace().optional().describe('Overrides `recovery.bootGrace` for this host.'),
+    offHoldMs: powerOffTimeSchema().optional().describe('Overrides `recovery.offHold` for this host.'),
+    bootGraceMs: bootGraceSchema().optional().describe('Overrides `recovery.bootGrace` for this host.'),
     onWedged: onWedged.optional().describe('Overrides `recovery.onWedged` for this host.'),
   })
 }
@@ -91,7 +91,7 @@ export function sharedNodeFindings(
   })
 }
 
-export function reference(probes: Registries['probes']) {
+export function referenceSchema(probes: Registries['probes']) {
   return section({
     name: entryName().describe('Name of the reference, such as `gateway`.'),
     address: networkAddress().describe('Host name or IP address to probe.'),

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { loadConfiguration } from '../load.ts'
 import { formatProblems } from '../problem.ts'
-import { openApiRisk } from '../risks/plain.ts'
+import { exposedApiRisk } from '../risks/plain.ts'
 import { TEST_REGISTRIES } from '../testing/registries.ts'
 
 const load = (http: string) =>
@@ -37,7 +37,7 @@ it.each([
   [TLS, ['api-open']],
 ])('with %s only the other risk of the port remains', (http, codes) => {
   const loaded = load(http)
-  expect(loaded.ok && openApiRisk(loaded.configuration, {}).map(({ code }) => code)).toEqual(codes)
+  expect(loaded.ok && exposedApiRisk(loaded.configuration, {}).map(({ code }) => code)).toEqual(codes)
 })
 
 it.each([
@@ -48,5 +48,5 @@ it.each([
   ['url: "http://[::1]:8000"', []],
 ])('a port on loopback with %s has the risks %j', (http, codes) => {
   const loaded = load(`listen: 127.0.0.1, ${http}`)
-  expect(loaded.ok && openApiRisk(loaded.configuration, {}).map(({ code }) => code)).toEqual(codes)
+  expect(loaded.ok && exposedApiRisk(loaded.configuration, {}).map(({ code }) => code)).toEqual(codes)
 })

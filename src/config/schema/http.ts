@@ -2,35 +2,37 @@ import { z } from 'zod'
 import { networkAddress, port, secret } from '../values.ts'
 import { section } from './section.ts'
 
-const text = z.string().min(1)
-const texts = z.array(text)
-const header = z.string().regex(/^[\w-]+$/, 'the name of an HTTP header is expected')
+const nonEmptyString = z.string().min(1)
+const stringListSchema = z.array(nonEmptyString)
+const headerNameSchema = z.string().regex(/^[\w-]+$/, 'the name of an HTTP header is expected')
 
 const isPlainUrl = (url: string) => /^https?:\/\/[^\s?#@/][^\s?#@]*$/i.test(url) && URL.canParse(url)
 const HTTPS_OR_LOOPBACK = /^https:|^http:\/\/(?:localhost|127(?:\.\d+){3}|\[::1\])(?:[:/]|$)/i
 
 const roles = {
-  operators: texts
+  operators: stringListSchema
     .default([])
     .describe('Groups whose members may read and act. `"*"` matches every authenticated user.'),
-  viewers: texts.default([]).describe('Groups whose members may only read. `"*"` matches every authenticated user.'),
+  viewers: stringListSchema
+    .default([])
+    .describe('Groups whose members may only read. `"*"` matches every authenticated user.'),
 }
 const hasRole = (given: Record<keyof typeof roles, readonly string[]>) =>
   given.operators.length + given.viewers.length > 0
 const ROLE_EXPECTED = 'a group in `operators` or `viewers` is expected: without one nobody could log in'
 
 const tls = section({
-  certificateFile: text.describe('PEM file with the certificate, followed by its chain.'),
-  keyFile: text.describe('PEM file with the unencrypted private key.'),
+  certificateFile: nonEmptyString.describe('PEM file with the certificate, followed by its chain.'),
+  keyFile: nonEmptyString.describe('PEM file with the unencrypted private key.'),
 })
 
 const proxy = section({
   secret: secret('token').describe(
     'The secret that the proxy sends as `X-Proxy-Secret`. Without it the headers are ignored.',
   ),
-  userHeader: header.default('Remote-User').describe('The header with the name of the user.'),
-  groupsHeader: header.default('Remote-Groups').describe('The header with the groups of the user.'),
-  groupsSeparator: text.default(',').describe('The separator between groups in `groupsHeader`.'),
+  userHeader: headerNameSchema.default('Remote-User').describe('The header with the name of the user.'),
+  groupsHeader: headerNameSchema.default('Remote-Groups').describe('The header with the groups of the user.'),
+  groupsSeparator: nonEmptyString.default(',').describe('The separator between groups in `groupsHeader`.'),
   ...roles,
 }).refine(hasRole, ROLE_EXPECTED)
 
@@ -39,13 +41,15 @@ const openId = section({
     .string()
     .refine((url) => isPlainUrl(url) && HTTPS_OR_LOOPBACK.test(url), 'an address with https:// is expected')
     .describe('The issuer, exactly as the provider gives it. Plain HTTP is accepted only on this machine.'),
-  clientId: text.describe('The client ID registered with the provider.'),
+  clientId: nonEmptyString.describe('The client ID registered with the provider.'),
   clientSecret: secret().describe(
     'The client secret. It is sent as `client_secret_basic`, or as `client_secret_post` if the provider rejects its URL-encoded form.',
   ),
-  label: text.default('single sign-on').describe('The name of the provider on the login button.'),
-  scopes: texts.default(['profile', 'email', 'groups']).describe('The scopes to ask for, besides `openid`.'),
-  groupsClaim: text.default('groups').describe('The claim with the groups, in the ID token or the user info.'),
+  label: nonEmptyString.default('single sign-on').describe('The name of the provider on the login button.'),
+  scopes: stringListSchema.default(['profile', 'email', 'groups']).describe('The scopes to ask for, besides `openid`.'),
+  groupsClaim: nonEmptyString
+    .default('groups')
+    .describe('The claim with the groups, in the ID token or the user info.'),
   ...roles,
 }).refine(hasRole, ROLE_EXPECTED)
 

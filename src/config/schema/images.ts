@@ -1,16 +1,16 @@
 import { z } from 'zod'
-import { pinning } from '../../io/tls/pinning.ts'
+import { tlsSchema } from '../../io/tls/pinning.ts'
 import { duration, secret } from '../values.ts'
 import { section } from './section.ts'
 
-const account = {
+const credentialFields = {
   username: z.string().min(1).optional().describe('The username to log in with.'),
   password: secret('token').optional().describe('The password or access token of that user. Read access is enough.'),
 }
 const isCompleteLogin = ({ username, password }: { username?: unknown; password?: unknown }) => !username === !password
 const INCOMPLETE_LOGIN = 'a login needs both username and password'
 
-const repository = section({
+const repositorySchema = section({
   url: z
     .string()
     .regex(
@@ -19,10 +19,10 @@ const repository = section({
     )
     .describe('URL of the repository: `https://`, `http://` or `file://`.'),
   branch: z.string().min(1).optional().describe('The branch to check, if not the default one.'),
-  ...account,
+  ...credentialFields,
 }).refine(isCompleteLogin, INCOMPLETE_LOGIN)
 
-const registry = section({
+const registrySchema = section({
   registry: z
     .string()
     .regex(/^[^/@\s]+$/, 'a host with an optional port is expected, as in an image reference')
@@ -35,19 +35,22 @@ const registry = section({
     )
     .optional()
     .describe('The URL to query instead, such as a mirror or the same host over `http://`.'),
-  tls: pinning().optional(),
-  ...account,
+  tls: tlsSchema().optional(),
+  ...credentialFields,
 }).refine(isCompleteLogin, INCOMPLETE_LOGIN)
 
 export const images = section({
   paths: z.array(z.string().min(1)).prefault([]).describe('Folders and files to search for image references.'),
   repositories: z
-    .array(repository)
+    .array(repositorySchema)
     .prefault([])
     .describe('Git repositories, cloned again for each check. Needs `git`.'),
   everyMs: duration(3_600_000).prefault('1d').describe('Time between checks; at least an hour.'),
   ignore: z.array(z.string().min(1)).prefault([]).describe('Images and files to leave out; `*` matches any text.'),
-  registries: z.array(registry).prefault([]).describe('Registries that need a login, a certificate or plain HTTP.'),
+  registries: z
+    .array(registrySchema)
+    .prefault([])
+    .describe('Registries that need a login, a certificate or plain HTTP.'),
 })
   .refine(
     ({ paths, repositories }) => paths?.length + repositories?.length !== 0,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { loadConfiguration } from '../load.ts'
 import { formatProblem } from '../problem.ts'
-import { STRIP, TEST_REGISTRIES } from '../testing/registries.ts'
+import { POWER_STRIP_YAML, TEST_REGISTRIES } from '../testing/registries.ts'
 
 function refused(text: string, env = {}): string {
   const loaded = loadConfiguration({ file: '/etc/w/c.yaml', text, env }, TEST_REGISTRIES)
@@ -14,7 +14,7 @@ test.each(WORDS)('a host, device, cluster or reference may not be called %s', (w
   expect(refused(`hosts: [{ name: ${word}, address: 10.0.0.1 }]`)).toContain('choose another')
   expect(refused(`hosts: [{ name: pve1, address: 10.0.0.1, cluster: ${word} }]`)).toContain('choose another')
   expect(refused(`references: [{ name: ${word}, address: 10.0.0.1 }]`)).toContain('choose another')
-  expect(refused(`${STRIP.replace(/name: [\w-]+/, `name: ${word}`)}`)).toContain('choose another')
+  expect(refused(`${POWER_STRIP_YAML.replace(/name: [\w-]+/, `name: ${word}`)}`)).toContain('choose another')
 })
 
 test('an outlet may not be named after a property of Object.prototype', () => {

@@ -8,7 +8,7 @@ const MINUTE_MS = 60_000
  * The maximum number of services that a node can wait for at boot. Each check starts a process on the node in every
  * attempt.
  */
-const MAX_GATE_TARGETS = 32
+const MAX_BOOT_GATE_TARGETS = 32
 
 /**
  * The node stores these URLs in a space-separated list and logs them, so they may not contain spaces or credentials.
@@ -20,16 +20,16 @@ function isHostAndPort(text: string): boolean {
   return isNetworkAddress(bracketed ?? plain ?? '') && Number(port) <= 65_535
 }
 
-const targets = (target: z.ZodString, description: string) =>
-  z.array(target).max(MAX_GATE_TARGETS).prefault([]).describe(description)
+const targetListSchema = (target: z.ZodString, description: string) =>
+  z.array(target).max(MAX_BOOT_GATE_TARGETS).prefault([]).describe(description)
 
 const bootGate = section({
-  storages: targets(entryName(), 'Proxmox storages that must be active.'),
-  urls: targets(
+  storages: targetListSchema(entryName(), 'Proxmox storages that must be active.'),
+  urls: targetListSchema(
     z.string().refine(isPlainUrl, 'an http:// or https:// URL without spaces or a login is expected'),
     'URLs that must answer with 2xx, 401 or 403.',
   ),
-  truenas: targets(
+  truenas: targetListSchema(
     z
       .string()
       .refine(
@@ -38,9 +38,9 @@ const bootGate = section({
       ),
     'TrueNAS systems whose API must be up: an address, or a URL without a path.',
   ),
-  nfs: targets(networkAddress(), 'Servers that must accept connections on port 2049.'),
-  iscsi: targets(networkAddress(), 'Servers that must accept connections on port 3260.'),
-  ports: targets(
+  nfs: targetListSchema(networkAddress(), 'Servers that must accept connections on port 2049.'),
+  iscsi: targetListSchema(networkAddress(), 'Servers that must accept connections on port 3260.'),
+  ports: targetListSchema(
     z.string().refine(isHostAndPort, 'an address with a port, such as nas:445, is expected'),
     'Other TCP ports that must be open, as `HOST:PORT`.',
   ),

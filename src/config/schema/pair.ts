@@ -2,9 +2,9 @@ import { z } from 'zod'
 import { duration, entryName, secret } from '../values.ts'
 import { section } from './section.ts'
 
-const text = z.string().min(1)
+const nonEmptyString = z.string().min(1)
 
-const endpoint = z
+const etcdEndpointSchema = z
   .string()
   .refine(
     (url) => /^https?:\/\/[^\s?#@/]+\/?$/.test(url) && URL.canParse(url),
@@ -12,21 +12,25 @@ const endpoint = z
   )
 
 const tls = section({
-  caFile: text.optional().describe('PEM file with the CA that signed etcd’s certificates.'),
-  certificateFile: text.optional().describe('PEM file with the client certificate, if etcd requires one.'),
-  keyFile: text.optional().describe('PEM file with the unencrypted private key.'),
+  caFile: nonEmptyString.optional().describe('PEM file with the CA that signed etcd’s certificates.'),
+  certificateFile: nonEmptyString.optional().describe('PEM file with the client certificate, if etcd requires one.'),
+  keyFile: nonEmptyString.optional().describe('PEM file with the unencrypted private key.'),
 }).refine(
   ({ certificateFile, keyFile }) => (certificateFile === undefined) === (keyFile === undefined),
   '`certificateFile` and `keyFile` are expected together',
 )
 
 const login = section({
-  username: text.describe('A user of etcd with `readwrite` on the prefix.'),
+  username: nonEmptyString.describe('A user of etcd with `readwrite` on the prefix.'),
   password: secret().describe('The password of the etcd user.'),
 })
 
 export const pair = section({
-  endpoints: z.array(endpoint).min(1).max(9).describe('The client addresses of etcd’s members, tried in this order.'),
+  endpoints: z
+    .array(etcdEndpointSchema)
+    .min(1)
+    .max(9)
+    .describe('The client addresses of etcd’s members, tried in this order.'),
   prefix: z
     .string()
     .regex(/^[\w./-]{1,200}$/, 'letters, digits, dots, dashes, underscores and slashes are expected')

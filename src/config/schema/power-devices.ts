@@ -7,7 +7,7 @@ export const DEFAULT_MAX_WATTS = 150
 const MAX_OUTLETS = 256
 
 /** The schema of an outlet, given by number or by the device's name for it. The parsed value is always a string. */
-export const outletNumber = () =>
+export const outletIdSchema = () =>
   z
     .union([
       z.int('a whole number is expected').min(0, 'an outlet is numbered from 0').max(100_000),
@@ -18,8 +18,8 @@ export const outletNumber = () =>
     ])
     .transform(String)
 
-const outlet = section({
-  outlet: outletNumber().describe(
+const outletSchema = section({
+  outlet: outletIdSchema().describe(
     'Number or name of the outlet, as `discover` lists it. Kasa and Shelly count from 0.',
   ),
   label: z.string().max(64).optional().describe('A label for what is plugged into it.'),
@@ -41,7 +41,7 @@ const outlet = section({
 const commonKeys = {
   name: entryName().describe('Name of the device. Hosts refer to it by this name.'),
   outlets: z
-    .array(outlet)
+    .array(outletSchema)
     .max(MAX_OUTLETS)
     .prefault([])
     .describe('Outlets that need a label, protection or a limit. Other outlets do not need to be listed.'),
@@ -50,7 +50,7 @@ const commonKeys = {
 export type ParsedDevice = Readonly<z.output<z.ZodObject<typeof commonKeys>> & { driver: string }>
 
 /** Returns the schema of a power device, which combines the common keys with those of each driver. */
-export function powerDevice(drivers: Registries['drivers']) {
+export function powerDeviceSchema(drivers: Registries['drivers']) {
   const variants = Object.values(drivers).map((declaration) => {
     for (const key of ['name', 'driver', 'outlets']) {
       // A driver that declared one of these keys would silently shadow the common one.

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { sentenceOf } from '../problems/sentences.ts'
+import { defaultIssueMessage } from '../problems/sentences.ts'
 import type { Registries } from '../registry.ts'
 
 export type ProbeEntry = string | Readonly<Record<string, Record<string, unknown>>>
@@ -11,7 +11,7 @@ function probeEntry(probes: Registries['probes']): z.ZodType<ProbeEntry> {
   const kinds = Object.keys(probes)
   const byName = z.enum(kinds).superRefine((kind, context) => {
     // A bare name uses the defaults, so it is an error if the kind has required settings.
-    const parsed = (probes[kind] as Registries['probes'][string]).schema.safeParse({}, { error: sentenceOf })
+    const parsed = (probes[kind] as Registries['probes'][string]).schema.safeParse({}, { error: defaultIssueMessage })
     const issue = parsed.error?.issues[0]
     if (issue === undefined) return
     const needed = `\`${issue.path.join('.')}\`: ${issue.message}`

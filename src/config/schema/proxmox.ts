@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { pinning } from '../../io/tls/pinning.ts'
+import { tlsSchema } from '../../io/tls/pinning.ts'
 import { duration, entryName, networkAddress, port, secret } from '../values.ts'
 import { section } from './section.ts'
 
@@ -7,10 +7,10 @@ const MINUTE_MS = 60_000
 const DAY_MS = 1440 * MINUTE_MS
 const MAX_ENTRIES = 64
 
-const TOKEN_ID = /^[^\s@!=]+@[A-Za-z][\w.-]*![A-Za-z][\w.-]*$/
-const USER = /^[^\s@!=]+@[A-Za-z][\w.-]*$/
+const TOKEN_ID_PATTERN = /^[^\s@!=]+@[A-Za-z][\w.-]*![A-Za-z][\w.-]*$/
+const USER_NAME_PATTERN = /^[^\s@!=]+@[A-Za-z][\w.-]*$/
 
-const endpoint = section({
+const endpointSchema = section({
   url: z
     .url({ protocol: /^https$/, error: 'an address such as https://192.168.1.105:8006 is expected' })
     .describe('The API URL of one node. Use the node’s own address, not one that several nodes share.'),
@@ -19,7 +19,7 @@ const endpoint = section({
     .describe(
       'The name that the node has in the cluster. The watchdog reports it if a different node responds at this URL.',
     ),
-  tls: pinning().optional(),
+  tls: tlsSchema().optional(),
 })
 
 const ssh = section({
@@ -39,31 +39,34 @@ const ssh = section({
     'SSH access to the nodes, for tasks that the API cannot do. It is used by `audit`, `nodes`, `node-watchdog disarm --for-good`, and `updates`.',
   )
 
-const cluster = section({
+const clusterSchema = section({
   cluster: entryName()
     .default('default')
     .describe('Name of the cluster. It must match the `cluster` key of the hosts that are its nodes.'),
   endpoints: z
-    .array(endpoint)
+    .array(endpointSchema)
     .min(1, 'at least one endpoint is expected')
     .max(MAX_ENTRIES)
     .describe('The API endpoints. List every node, so that each can report its own view of the cluster.'),
   token: section({
     id: z
       .string()
-      .regex(TOKEN_ID, 'a token such as watchdog@pve!watchdog is expected')
+      .regex(TOKEN_ID_PATTERN, 'a token such as watchdog@pve!watchdog is expected')
       .describe('User, realm and name of the token.'),
     secret: secret('token').describe('The secret of the token.'),
   })
     .optional()
     .describe('An API token; `proxmox-watchdog proxmox role` prints the commands that create it.'),
   login: section({
-    username: z.string().regex(USER, 'a user such as watchdog@pve is expected').describe('User and realm.'),
+    username: z
+      .string()
+      .regex(USER_NAME_PATTERN, 'a user such as watchdog@pve is expected')
+      .describe('User and realm.'),
     password: secret().describe('The password.'),
   })
     .optional()
     .describe('A username and password to use instead of a token.'),
-  tls: pinning().optional(),
+  tls: tlsSchema().optional(),
   pollMs: duration(5_000, 5 * MINUTE_MS)
     .prefault('15s')
     .describe('Time between two polls of fast-changing data. Other data is polled less often.'),
@@ -81,7 +84,7 @@ const cluster = section({
 })
 
 export const proxmox = z
-  .array(cluster)
+  .array(clusterSchema)
   .max(MAX_ENTRIES)
   .prefault([])
   .describe('Proxmox clusters to monitor through their API, including membership, guests, storage and backups.')

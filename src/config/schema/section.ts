@@ -1,9 +1,9 @@
 import { z } from 'zod'
 
-const UNIT = /(?:Ms|Percent|Minute)$/
+const UNIT_SUFFIX = /(?:Ms|Percent|Minute)$/
 
 type ReadonlyList<Value> = Value extends readonly (infer Item)[] ? readonly ReadonlyList<Item>[] : Value
-type Fields<Parsed> = { readonly [Field in keyof Parsed]: ReadonlyList<Parsed[Field]> }
+type SectionFields<Parsed> = { readonly [Field in keyof Parsed]: ReadonlyList<Parsed[Field]> }
 
 /**
  * Declares a section of the configuration file by its internal field names. The key in the file is the field name
@@ -14,7 +14,7 @@ export function section<Shape extends Record<string, z.ZodType>>(
   shape: Shape,
   keys: { readonly [Field in keyof NoInfer<Shape>]?: string } = {},
 ) {
-  const names = Object.keys(shape).map((field) => ({ field, key: keys[field] ?? field.replace(UNIT, '') }))
+  const names = Object.keys(shape).map((field) => ({ field, key: keys[field] ?? field.replace(UNIT_SUFFIX, '') }))
   const written = Object.fromEntries(names.map(({ field, key }) => [key, shape[field] as z.ZodType]))
   if (Object.keys(written).length < names.length) throw new TypeError('two fields of a section have the same key')
   // This uses `overwrite` because with `transform`, one bad value would suppress the `refine` errors of the others.
@@ -23,5 +23,5 @@ export function section<Shape extends Record<string, z.ZodType>>(
     for (const { field, key } of names) if (values[key] !== undefined) fields[field] = values[key]
     return fields
   })
-  return schema as z.ZodType<Fields<z.output<z.ZodObject<Shape>>>, object>
+  return schema as z.ZodType<SectionFields<z.output<z.ZodObject<Shape>>>, object>
 }

@@ -52,14 +52,14 @@ export const rounds = section({
 
 export const onWedged = z.enum(['alert', 'cycle'])
 
-export const offHold = () => duration(100, DAY_MS)
-export const bootGrace = () => duration(0, DAY_MS)
+export const powerOffTimeSchema = () => duration(100, DAY_MS)
+export const bootGraceSchema = () => duration(0, DAY_MS)
 
 export const recovery = section({
-  offHoldMs: offHold()
+  offHoldMs: powerOffTimeSchema()
     .prefault('10m')
     .describe('How long a host stays off in a power cycle, counted from when its outlets are confirmed off.'),
-  bootGraceMs: bootGrace()
+  bootGraceMs: bootGraceSchema()
     .optional()
     .describe(
       'How long a host may take to boot after it is turned on or after a blackout. Default: the value of `offHold`.',
@@ -110,6 +110,6 @@ export const recovery = section({
   .prefault({})
   .describe('Timing and limits for power-cycling dead hosts.')
 
-export const deviceCheck = duration(100, DAY_MS)
+export const deviceCheckIntervalSchema = duration(100, DAY_MS)
   .prefault('60s')
   .describe('Time between two checks of each power device, to find a broken one before it is needed.')

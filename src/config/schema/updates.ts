@@ -2,7 +2,7 @@ import { z } from 'zod'
 import type { UpdateWindow } from '../../core/state/features/updates.ts'
 import { parseWindow } from '../../core/updates/windows.ts'
 import { duration, timeZone } from '../values.ts'
-import { matcher } from './alerts.ts'
+import { matcherSchema } from './alerts.ts'
 import { section } from './section.ts'
 
 const MINUTE_MS = 60_000
@@ -11,21 +11,21 @@ const MAX_ENTRIES = 1000
 const WINDOW_EXPECTED =
   'a window such as "saturday 02:00-05:00", "mon-fri 22:00-01:00" or "daily 03:00-04:00" is expected'
 
-const window = z
+const updateWindowSchema = z
   .string({ error: WINDOW_EXPECTED })
   .refine((text) => parseWindow(text) !== undefined, WINDOW_EXPECTED)
   .transform((text) => parseWindow(text) as UpdateWindow)
 
-const names = () => z.array(z.string().min(1)).max(MAX_ENTRIES)
-const deadline = (usual: string) => duration(MINUTE_MS, DAY_MS).prefault(usual)
+const nameListSchema = () => z.array(z.string().min(1)).max(MAX_ENTRIES)
+const deadlineSchema = (usual: string) => duration(MINUTE_MS, DAY_MS).prefault(usual)
 
 export const updates = section({
-  hosts: names()
+  hosts: nameListSchema()
     .min(1, 'at least one host is expected')
     .optional()
     .describe('The hosts to update, in this order. Default: all hosts of the Proxmox clusters that have `ssh`.'),
   windows: z
-    .array(window)
+    .array(updateWindowSchema)
     .max(MAX_ENTRIES)
     .prefault([])
     .describe('When the update of a host may begin, such as `saturday 02:00-05:00`. Default: at any time.'),
@@ -35,7 +35,7 @@ export const updates = section({
     .default(false)
     .describe('Start an update automatically at the beginning of each update window.'),
   blockingAlerts: z
-    .array(matcher())
+    .array(matcherSchema())
     .max(MAX_ENTRIES)
     .prefault(['severity="critical"'])
     .describe('No host update starts while a firing alert matches one of these. Silenced alerts do not count.'),
@@ -66,7 +66,7 @@ export const updates = section({
     .enum(['refuse', 'shut-down'])
     .default('refuse')
     .describe('Whether a guest that cannot be migrated stops the run, or is shut down for the reboot.'),
-  shutDownTags: names()
+  shutDownTags: nameListSchema()
     .prefault(['update-shutdown'])
     .describe('Guests with one of these tags are shut down for a reboot instead of being migrated.'),
   maxMemoryPercent: z
@@ -93,12 +93,12 @@ export const updates = section({
     .describe(
       '`cycle` power-cycles a host whose reboot hangs, and boots the previous kernel if its boot loader allows that.',
     ),
-  waitDeadlineMs: deadline('45m').describe(
+  waitDeadlineMs: deadlineSchema('45m').describe(
     'How long an update may be blocked by a backup, a lock, Ceph or an alert before it stops.',
   ),
-  migrationDeadlineMs: deadline('1h').describe('How long one migration may take.'),
-  upgradeDeadlineMs: deadline('1h').describe('How long the upgrade of one host may take. dpkg is never killed.'),
-  rebootDeadlineMs: deadline('15m').describe('After this time a reboot counts as hung.'),
+  migrationDeadlineMs: deadlineSchema('1h').describe('How long one migration may take.'),
+  upgradeDeadlineMs: deadlineSchema('1h').describe('How long the upgrade of one host may take. dpkg is never killed.'),
+  rebootDeadlineMs: deadlineSchema('15m').describe('After this time a reboot counts as hung.'),
 })
   .optional()
   .describe('Rolling updates of Proxmox hosts (docs/rolling-updates.md). `updates: {}` enables them with the defaults.')

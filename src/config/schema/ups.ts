@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { pinning } from '../../io/tls/pinning.ts'
+import { tlsSchema } from '../../io/tls/pinning.ts'
 import { duration, entryName, macAddress, networkAddress, port, secret } from '../values.ts'
 import { section } from './section.ts'
 
@@ -7,9 +7,9 @@ const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
 const MAX_ENTRIES = 64
 
-const percent = () => z.number().min(0).max(100)
+const percentSchema = () => z.number().min(0).max(100)
 
-const unit = section(
+const upsUnitSchema = section(
   {
     name: entryName().describe('Name of the UPS. `ups.hosts` refers to it by this name.'),
     server: networkAddress().describe('Host name or IP address of upsd.'),
@@ -27,7 +27,7 @@ const unit = section(
       .describe(
         'Credentials for upsd. Without them, the primary upsmon does not wait for the hosts and may cut the power while they shut down.',
       ),
-    tls: pinning().optional(),
+    tls: tlsSchema().optional(),
     nominalWatts: z.number().positive().optional().describe('The rated load in watts, if the UPS does not report it.'),
     deadMs: duration(5_000, 10 * MINUTE_MS)
       .prefault('15s')
@@ -38,7 +38,7 @@ const unit = section(
   { deadMs: 'deadAfter' },
 )
 
-const poweredHost = section({
+const poweredHostSchema = section({
   host: z.string().min(1).describe('Name of a host.'),
   units: z
     .array(z.string().min(1))
@@ -70,13 +70,15 @@ const poweredHost = section({
     ),
 })
 
-export const stage = section(
+export const stageSchema = section(
   {
     name: entryName().describe('Name of the stage.'),
     afterMs: duration(0, 24 * HOUR_MS)
       .optional()
       .describe('The stage begins after this time on battery.'),
-    chargeBelowPercent: percent().optional().describe('The stage begins when the charge falls below this percentage.'),
+    chargeBelowPercent: percentSchema()
+      .optional()
+      .describe('The stage begins when the charge falls below this percentage.'),
     runtimeBelowMs: duration(0, 24 * HOUR_MS)
       .optional()
       .describe('The stage begins when the estimated runtime of the UPS falls below this.'),
@@ -93,25 +95,25 @@ export const stage = section(
   path: ['after'],
 })
 
-const stages = () => z.array(stage).max(16).optional()
+const stageListSchema = () => z.array(stageSchema).max(16).optional()
 
 export const ups = section(
   {
     units: z
-      .array(unit)
+      .array(upsUnitSchema)
       .max(MAX_ENTRIES)
       .prefault([])
       .describe('The UPSes to monitor through upsd (Network UPS Tools).'),
-    hosts: z.array(poweredHost).max(MAX_ENTRIES).prefault([]).describe('Which host is powered by which UPS.'),
+    hosts: z.array(poweredHostSchema).max(MAX_ENTRIES).prefault([]).describe('Which host is powered by which UPS.'),
     primary: z
       .array(z.string().min(1))
       .max(MAX_ENTRIES)
       .prefault([])
       .describe('Hosts that shut down last and start first. Default: the first entry of `hosts`.'),
-    stages: stages().describe(
+    stages: stageListSchema().describe(
       'What is shut down, and when. By default, the primary hosts shut down after 15 min and all others after 5 min.',
     ),
-    phases: stages().meta({
+    phases: stageListSchema().meta({
       deprecated: true,
       description: 'The former name of `stages`. Still accepted, but not together with `stages`.',
     }),
@@ -140,7 +142,7 @@ export const ups = section(
     stableMs: duration(0, 24 * HOUR_MS)
       .prefault('5m')
       .describe('How long mains power must last before it counts as restored.'),
-    returnChargePercent: percent()
+    returnChargePercent: percentSchema()
       .default(20)
       .describe('Hosts are not started until the battery charge has reached this percentage.'),
     firmwareWaitMs: duration(0, HOUR_MS).prefault('2m').describe('How long a host may take to start by itself.'),

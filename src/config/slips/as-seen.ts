@@ -7,8 +7,8 @@ const HYPHENS = /[\u2010\u2011]/g
 /** Matches an en dash or minus sign that a word processor substituted for the `-` of a list entry. */
 const LIST_DASHES = /^( *)[\u2012-\u2015\u2212](?= )/gm
 /** Matches a line of YAML such as `mode: act`, `hosts:` or `- name: pve1`. */
-const SETTING = /^\s*(?:- +)*["']?[\w.-]+["']?\s*:(?:\s|$)|^\s*- /
-const FENCE = /^\s*(?:```|~~~)[\w-]*\s*$/
+const YAML_SETTING_LINE = /^\s*(?:- +)*["']?[\w.-]+["']?\s*:(?:\s|$)|^\s*- /
+const CODE_FENCE_LINE = /^\s*(?:```|~~~)[\w-]*\s*$/
 
 /**
  * Normalizes text pasted from a web page, chat or word processor. It replaces unusual spaces and line endings, and
@@ -23,22 +23,22 @@ export function normalizePastedText(text: string): string {
     .replaceAll(UNICODE_SPACES, ' ')
     .replaceAll(HYPHENS, '-')
     .replaceAll(LIST_DASHES, '$1-')
-  return withoutFence(plain)
+  return stripCodeFence(plain)
 }
 
 /** Removes a code fence and the prose around it, unless that prose looks like a setting. */
-function withoutFence(text: string): string {
+function stripCodeFence(text: string): string {
   const lines = text.split('\n')
-  const fences = lines.flatMap((line, index) => (FENCE.test(line) ? [index] : []))
+  const fences = lines.flatMap((line, index) => (CODE_FENCE_LINE.test(line) ? [index] : []))
   const [from, to = lines.length] = fences
   if (from === undefined || fences.length > 2) return text
   const isOutside = (index: number) => index <= from || index >= to
-  const isProse = lines.every((line, index) => !isOutside(index) || !SETTING.test(line))
+  const isProse = lines.every((line, index) => !isOutside(index) || !YAML_SETTING_LINE.test(line))
   return isProse ? lines.map((line, index) => (isOutside(index) ? '' : line)).join('\n') : text
 }
 
-const FULL_WIDTH = /[\uff01-\uff5e]/g
-const QUOTED = /^(?:["“”„‟«»]([^"“”„‟«»]*)["“”„‟«»]|['‘’‚‛‹›`]([^'‘’‚‛‹›`]*)['‘’‚‛‹›`])$/
+const FULL_WIDTH_CHARACTERS = /[\uff01-\uff5e]/g
+const QUOTED_WORD_PATTERN = /^(?:["“”„‟«»]([^"“”„‟«»]*)["“”„‟«»]|['‘’‚‛‹›`]([^'‘’‚‛‹›`]*)['‘’‚‛‹›`])$/
 const DASHES = /[\u2012-\u2015\u2212]/g
 
 /**
@@ -48,10 +48,10 @@ const DASHES = /[\u2012-\u2015\u2212]/g
 export function normalizeWord(text: string): string {
   const plain = text
     .replaceAll(INVISIBLE_CHARACTERS, '')
-    .replaceAll(FULL_WIDTH, (letter) => String.fromCharCode(letter.charCodeAt(0) - 0xfee0))
+    .replaceAll(FULL_WIDTH_CHARACTERS, (letter) => String.fromCharCode(letter.charCodeAt(0) - 0xfee0))
     .replaceAll(HYPHENS, '-')
     .trim()
-  const [, double, single] = QUOTED.exec(plain) ?? []
+  const [, double, single] = QUOTED_WORD_PATTERN.exec(plain) ?? []
   const word = (double ?? single ?? plain).trim()
   // Dashes are kept in text that has several words.
   return /\s/.test(word) ? word : word.replaceAll(DASHES, '-')

@@ -6,11 +6,11 @@ export const CODE_FENCE_MESSAGE = 'this line is a Markdown code fence; delete it
 
 export const MISSING_DASH_MESSAGE = 'the dash that begins a list entry is missing'
 export const UNBALANCED_MESSAGE = 'the quotes or brackets are not balanced'
-const KEY = /^(?:- +)*["']?[\w.-]+["']?\s*:(?:\s|$)/
+const KEY_PATTERN = /^(?:- +)*["']?[\w.-]+["']?\s*:(?:\s|$)/
 const BRACKETS = { '[': ']', '{': '}' } as const
 
 /** Returns candidate corrections for the line at `index`, most likely first. Each fixes one common YAML mistake. */
-export function editsOf(lines: readonly string[], index: number): Edit[] {
+export function candidateEdits(lines: readonly string[], index: number): Edit[] {
   const line = lines[index] ?? ''
   const [, margin = '', rest = ''] = /^([ \t]*)(.*)$/.exec(line) ?? []
   if (rest === '' || rest.startsWith('#')) return []
@@ -19,17 +19,17 @@ export function editsOf(lines: readonly string[], index: number): Edit[] {
     if (changed !== line) edits.push({ index, line: changed, words })
   }
   if (/^(?:```|~~~)/.test(rest)) put('', CODE_FENCE_MESSAGE)
-  for (const changed of withMissingSpaces(rest)) put(margin + changed, 'a space is missing')
+  for (const changed of insertMissingSpaces(rest)) put(margin + changed, 'a space is missing')
   const words = margin.includes('\t')
     ? 'the line is indented with a tab, but YAML allows only spaces'
     : 'the indentation does not match the surrounding lines'
   // Do not re-indent an empty section. It is valid YAML at any indentation, so the edit would wrongly look like a fix.
   const isEmpty = /:$/.test(rest) && !lines[index + 1]?.startsWith(`${margin} `)
   for (const width of isEmpty ? [] : nearbyIndents(lines, index)) put(' '.repeat(width) + rest, words)
-  for (const width of dashIndents(lines, index, margin)) {
+  for (const width of candidateDashIndents(lines, index, margin)) {
     put(`${' '.repeat(width)}- ${rest}`, MISSING_DASH_MESSAGE)
   }
-  put(margin + withColon(rest), 'a colon is missing')
+  put(margin + insertMissingColon(rest), 'a colon is missing')
   put(
     line.replaceAll(/(:\s+\d+),(\d{1,2}\s*[a-z]*)(?=\s*(?:[,}#]|$))/gi, '$1.$2'),
     'a number takes a decimal point, not a comma',
@@ -43,14 +43,14 @@ export function editsOf(lines: readonly string[], index: number): Edit[] {
     put(' '.repeat(width) + closed, UNBALANCED_MESSAGE)
   put(line.replaceAll(/\[\s*(\w+: [^[\]{}]*?)\s*\]/g, '[{ $1 }]'), 'the settings of an entry go in { }')
   put(line.replaceAll(/(?<=[{,;]\s*\w+: [^\s,;{}]+)(?:\s*;\s*|\s+)(?=\w+: )/g, ', '), 'a comma is missing')
-  put(margin + inBraces(rest), 'a nested setting must be in { } or on its own line')
+  put(margin + wrapValueInBraces(rest), 'a nested setting must be in { } or on its own line')
   put(margin + quoteValue(rest), 'this value contains special characters and must be quoted')
   put(margin + straightenQuotes(rest), 'these are typographic quotes instead of straight ones')
   return edits
 }
 
 /** Inserts the missing space in `name:pve1` and `-name: pve1`. */
-function withMissingSpaces(rest: string): string[] {
+function insertMissingSpaces(rest: string): string[] {
   const afterDash = rest.replace(/^-(?=[\w"'{[])/, '- ')
   const afterColon = (text: string) => text.replace(/^((?:- +)*[A-Za-z]\w*):(?=[^\s/])/, '$1: ')
   const within = afterDash.replaceAll(/([{,]\s*[A-Za-z]\w*):(?=[^\s/])/g, '$1: ')
@@ -84,7 +84,7 @@ function nearbyLines(lines: readonly string[], index: number, step: 1 | -1): str
   return found
 }
 
-function dashIndents(lines: readonly string[], index: number, margin: string): number[] {
+function candidateDashIndents(lines: readonly string[], index: number, margin: string): number[] {
   if ((lines[index] as string).trim().startsWith('- ')) return []
   const siblings = [...nearbyLines(lines, index, 1), ...nearbyLines(lines, index, -1)]
   const dashes = siblings.flatMap((line) => /^( *)- /.exec(line)?.[1]?.length ?? [])
@@ -92,10 +92,12 @@ function dashIndents(lines: readonly string[], index: number, margin: string): n
 }
 
 /** Inserts the missing colon in `mode = act`, `mode act` or a lone `hosts`. */
-function withColon(rest: string): string {
+function insertMissingColon(rest: string): string {
   return rest
     .replace(/^((?:- +)*[A-Za-z]\w*)\s*[=\uff1a]\s*(?=\S)/, '$1: ')
-    .replace(/^((?:- +)*[A-Za-z]\w*)(?: +(?=[\w"'[{]))/, (all, key: string) => (KEY.test(rest) ? all : `${key}: `))
+    .replace(/^((?:- +)*[A-Za-z]\w*)(?: +(?=[\w"'[{]))/, (all, key: string) =>
+      KEY_PATTERN.test(rest) ? all : `${key}: `,
+    )
     .replace(/^([A-Za-z]\w*)$/, '$1:')
 }
 
@@ -129,7 +131,7 @@ export function closeBrackets(line: string): string {
 }
 
 /** Turns `http: port: 8000` into `http: { port: 8000 }`. */
-function inBraces(rest: string): string {
+function wrapValueInBraces(rest: string): string {
   return rest.replace(/^((?:- +)*[A-Za-z]\w*:) +([A-Za-z]\w*: +\S.*?)\s*$/, '$1 { $2 }')
 }
 

@@ -21,12 +21,12 @@ export function explainMistakes(text: string, { file, judge, knownKeys }: Explai
   if (merge !== undefined) return [{ file, line: merge, column: 1, path: '', message: MERGE_CONFLICT_MESSAGE }]
   const fixed = fixRecurringMistakes(text, judge)
   const habits = fixed.habits.map(({ more, ...edit }): Problem => {
-    const { message, ...place } = editProblem(edit, text, file, knownKeys)
+    const { message, ...place } = editToProblem(edit, text, file, knownKeys)
     const others = more === 0 ? '' : more === 1 ? ' (likewise in another line)' : ` (likewise in ${more} other lines)`
     return { ...place, message: message + others }
   })
   const { edits, judged } = repairMistakes(fixed.text, judge)
-  const slips = edits.map((edit) => editProblem(edit, fixed.text, file, knownKeys))
+  const slips = edits.map((edit) => editToProblem(edit, fixed.text, file, knownKeys))
   return [...habits, ...slips, ...remainingProblems(judged)]
 }
 
@@ -44,7 +44,7 @@ function remainingProblems({ readable, problems }: CheckResult): readonly Proble
   return readable ? problems : problems.slice(0, 1)
 }
 
-function editProblem({ index, line, words }: Edit, text: string, file: string, known: ReadonlySet<string>): Problem {
+function editToProblem({ index, line, words }: Edit, text: string, file: string, known: ReadonlySet<string>): Problem {
   const before = text.split('\n')[index] ?? ''
   const column = before.length - before.trimStart().length + 1
   const message = line === '' || line.trim().startsWith('#') ? words : `${words}; write \`${redactLine(line, known)}\``
@@ -64,7 +64,7 @@ export function findInvisibleCharacters(
   const index = text.split(/\r\n?|\n/).findIndex((line, at) => line !== seen[at])
   if (index < 0) return undefined
   const line = seen[index] ?? ''
-  return editProblem(
+  return editToProblem(
     { index, line, words: line === '' ? CODE_FENCE_MESSAGE : INVISIBLE_CHARACTERS_MESSAGE },
     text,
     file,
@@ -72,15 +72,15 @@ export function findInvisibleCharacters(
   )
 }
 
-const MAX_SHOWN = 120
-const KEY = /(?<=^|[\s{,])["']?([\w.-]+)["']?\s*:(?=\s|$)/g
+const MAX_SHOWN_LENGTH = 120
+const KEY_PATTERN = /(?<=^|[\s{,])["']?([\w.-]+)["']?\s*:(?=\s|$)/g
 /** Matches the keys whose values are notification URLs or topics, which contain a secret. */
-const SECRET_ADDRESS = /^(?:url|webhook|topic)$/
+const SECRET_ADDRESS_KEYS = /^(?:url|webhook|topic)$/
 /**
  * Matches words that suggest a secret. A syntax error can make the next line, which may hold a password, part of a
  * value.
  */
-const SECRET_WORD = /pass|secret|token|credential|community/i
+const SECRET_WORD_PATTERN = /pass|secret|token|credential|community/i
 
 /**
  * Redacts a line for use in a message. It keeps the values of keys that are known not to be secret and replaces the
@@ -89,13 +89,13 @@ const SECRET_WORD = /pass|secret|token|credential|community/i
 function redactLine(line: string, known: ReadonlySet<string>): string {
   const code = line.replace(/\s+#.*$/, '').trimEnd()
   const start = /^\s*(?:- +)*[[{\s]*/.exec(code)?.[0].length ?? 0
-  const keys = [...code.matchAll(KEY)]
+  const keys = [...code.matchAll(KEY_PATTERN)]
   if (keys.length === 0 && !/[^\s[\]{},]/.test(code.slice(start))) return code
   if (keys[0]?.index !== start) return `${code.slice(0, start)}...`
-  const isSecret = (key: string) => mayBeSecret([key]) || SECRET_ADDRESS.test(key)
+  const isSecret = (key: string) => mayBeSecret([key]) || SECRET_ADDRESS_KEYS.test(key)
   const hidden = keys.find(([, key = '']) => !known.has(key) || isSecret(key))
   const cut = hidden === undefined ? code.length : hidden.index + (known.has(hidden[1] ?? '') ? hidden[0].length : 0)
-  const word = SECRET_WORD.exec(code.slice(0, hidden?.index))?.index ?? cut
-  const shown = code.slice(0, Math.min(cut, word, MAX_SHOWN))
+  const word = SECRET_WORD_PATTERN.exec(code.slice(0, hidden?.index))?.index ?? cut
+  const shown = code.slice(0, Math.min(cut, word, MAX_SHOWN_LENGTH))
   return shown === code ? code : `${shown}${/\s$/.test(shown) ? '' : ' '}...`
 }

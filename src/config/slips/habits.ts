@@ -9,23 +9,26 @@ type RecurringMistake = { readonly words: string; readonly without: (lines: read
 /** The fix for the first line that has a recurring mistake. `more` is the number of other lines that have it. */
 export type RecurringFix = Edit & { readonly more: number }
 
-const eachLine = (pattern: RegExp, instead: string) => (lines: readonly string[]) =>
+const replaceInEachLine = (pattern: RegExp, instead: string) => (lines: readonly string[]) =>
   lines.map((line) => line.replace(pattern, instead))
 
 const RECURRING_MISTAKES: readonly RecurringMistake[] = [
-  { words: 'the text was copied with its line numbers; remove them', without: withoutNumbers },
-  { words: 'the text was copied with a prefix on each line; remove it', without: withoutPrefix },
-  { words: 'this line is a shell command; delete it', without: withoutShell },
-  { words: 'the text was copied from the source of a web page', without: withoutEntities },
-  { words: 'a comment begins with `#`', without: eachLine(/^(\s*|[^"']*\s)(?:\/\/|;)(?=\s|$)/, '$1#') },
-  { words: 'each entry of a list begins with `- `', without: eachLine(/^(\s*)(?:[*+•·‣◦▪]|\d+[.)])\s+(?=\S)/, '$1- ') },
-  { words: 'a space is missing after the dash', without: eachLine(/^(\s*)-(?=[\w"'{])/, '$1- ') },
-  { words: MISSING_DASH_MESSAGE, without: eachLine(/^( *) {2}(?=name:\s)/, '$1- ') },
-  { words: 'the line is indented with a tab, but YAML allows only spaces', without: withoutTabs },
-  { words: 'a line must not end with a comma or a semicolon', without: eachLine(/(?<=[^\s,;])[,;]\s*$/, '') },
+  { words: 'the text was copied with its line numbers; remove them', without: stripLineNumbers },
+  { words: 'the text was copied with a prefix on each line; remove it', without: stripLinePrefix },
+  { words: 'this line is a shell command; delete it', without: stripShellCommands },
+  { words: 'the text was copied from the source of a web page', without: decodeHtmlEntities },
+  { words: 'a comment begins with `#`', without: replaceInEachLine(/^(\s*|[^"']*\s)(?:\/\/|;)(?=\s|$)/, '$1#') },
+  {
+    words: 'each entry of a list begins with `- `',
+    without: replaceInEachLine(/^(\s*)(?:[*+•·‣◦▪]|\d+[.)])\s+(?=\S)/, '$1- '),
+  },
+  { words: 'a space is missing after the dash', without: replaceInEachLine(/^(\s*)-(?=[\w"'{])/, '$1- ') },
+  { words: MISSING_DASH_MESSAGE, without: replaceInEachLine(/^( *) {2}(?=name:\s)/, '$1- ') },
+  { words: 'the line is indented with a tab, but YAML allows only spaces', without: replaceTabsWithSpaces },
+  { words: 'a line must not end with a comma or a semicolon', without: replaceInEachLine(/(?<=[^\s,;])[,;]\s*$/, '') },
   {
     words: 'a key and its value must be separated by a colon and a space',
-    without: eachLine(/^(\s*(?:- +)*[A-Za-z]\w*)\s*=\s*/, '$1: '),
+    without: replaceInEachLine(/^(\s*(?:- +)*[A-Za-z]\w*)\s*=\s*/, '$1: '),
   },
   { words: 'the keys of a list entry must line up with its first key, not with the dash', without: reindentEntryKeys },
 ]
@@ -56,14 +59,14 @@ export function fixRecurringMistakes(
 const isNonBlank = (line: string) => line.trim() !== ''
 
 /** Removes line numbers copied from an editor, `cat -n` or `grep -n`. */
-function withoutNumbers(lines: readonly string[]): readonly string[] {
+function stripLineNumbers(lines: readonly string[]): readonly string[] {
   const numbers = lines.filter(isNonBlank).map((line) => Number(/^\s*(\d+)(?=[\s:|]|$)/.exec(line)?.[1]))
   const areCounted = numbers.every((number, index) => index === 0 || number > (numbers[index - 1] as number))
   return areCounted && numbers.length > 1 ? lines.map((line) => line.replace(/^\s*\d+(?:[\s:|]|$)/, '')) : lines
 }
 
 /** Removes a prefix from every line, such as `>` from a quoted mail or `+` from a diff. */
-function withoutPrefix(lines: readonly string[]): readonly string[] {
+function stripLinePrefix(lines: readonly string[]): readonly string[] {
   const sign = /^[>+|]/.exec(lines.find(isNonBlank) ?? '')?.[0]
   if (sign === undefined || !lines.filter(isNonBlank).every((line) => line.startsWith(sign))) return lines
   const isSpaced = lines.every((line) => line.length < 2 || line[1] === ' ')
@@ -71,14 +74,14 @@ function withoutPrefix(lines: readonly string[]): readonly string[] {
 }
 
 /** Removes pasted shell commands, such as `cat > FILE <<EOF` with its terminator or a command after a prompt. */
-function withoutShell(lines: readonly string[]): readonly string[] {
+function stripShellCommands(lines: readonly string[]): readonly string[] {
   const end = lines.flatMap((line) => /<<-?\s*["']?(\w+)/.exec(line)?.[1] ?? [])[0]
   return lines.map((line) =>
     line === end || /<<-?\s*["']?\w+|^(?:\S+@\S+[:~]\S*)?[$#] ?(?:sudo|cat|nano|vi|vim)\s/.test(line) ? '' : line,
   )
 }
 
-const ENTITIES: Readonly<Record<string, string>> = {
+const HTML_ENTITIES: Readonly<Record<string, string>> = {
   nbsp: ' ',
   quot: '"',
   amp: '&',
@@ -90,13 +93,13 @@ const ENTITIES: Readonly<Record<string, string>> = {
   '#160': ' ',
 }
 
-function withoutEntities(lines: readonly string[]): readonly string[] {
+function decodeHtmlEntities(lines: readonly string[]): readonly string[] {
   return lines.map((line) =>
-    line.replace(/<br ?\/?>$/, '').replaceAll(/&(#?\w{2,5});/g, (all, name: string) => ENTITIES[name] ?? all),
+    line.replace(/<br ?\/?>$/, '').replaceAll(/&(#?\w{2,5});/g, (all, name: string) => HTML_ENTITIES[name] ?? all),
   )
 }
 
-function withoutTabs(lines: readonly string[]): readonly string[] {
+function replaceTabsWithSpaces(lines: readonly string[]): readonly string[] {
   return lines.map((line) => line.replace(/^\t+/, (tabs) => '  '.repeat(tabs.length)).replace(/^(\s*-)\t+/, '$1 '))
 }
 

@@ -10,12 +10,12 @@ import { TEST_REGISTRIES } from './registries.ts'
 // A minimal file from which the defaults are derived. Tests override only the defaults they need, so new keys do not
 // break them.
 
-const written = {
+const minimalFile = {
   hosts: [{ name: 'pve1', address: '192.0.2.1' }],
   ups: { units: [{ name: 'rack', server: '192.0.2.9' }] },
 }
-const parsed = configurationSchema(TEST_REGISTRIES).parse(written)
-const { configuration } = resolveConfiguration(parsed, written, TEST_REGISTRIES)
+const parsedMinimalFile = configurationSchema(TEST_REGISTRIES).parse(minimalFile)
+const { configuration } = resolveConfiguration(parsedMinimalFile, minimalFile, TEST_REGISTRIES)
 const { hosts, ups, disabledAlerts: _, ...policy } = toPolicy(configuration)
 
 export const DEFAULT_POLICY: Policy = { ...policy, hosts: [] }

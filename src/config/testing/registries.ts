@@ -2,22 +2,22 @@ import { z } from 'zod'
 import type { Registries } from '../registry.ts'
 import { duration, networkAddress, port, secret } from '../values.ts'
 
-const create = () => Promise.reject(new Error('reading a configuration creates nothing'))
-const CHANNEL = { rate: { burst: 1, refillMs: 1000 }, schemes: [], create }
+const rejectCreation = () => Promise.reject(new Error('reading a configuration creates nothing'))
+const CHANNEL_DEFAULTS = { rate: { burst: 1, refillMs: 1000 }, schemes: [], create: rejectCreation }
 
 /** A small registry for testing the configuration without adapters. Its schemas resemble those of the real drivers. */
 export const TEST_REGISTRIES: Registries = {
   probes: {
     icmp: {
       kind: 'icmp',
-      create,
+      create: rejectCreation,
       schema: z.strictObject({ timeout: duration(100).prefault('3s').describe('Longest wait.') }),
       provesWith: () => 'kernel',
       maxMs: (settings) => (settings as { timeout: number }).timeout,
     },
     https: {
       kind: 'https',
-      create,
+      create: rejectCreation,
       schema: z.strictObject({
         port: port().default(8006).describe('Port.'),
         timeout: duration(100).default(5000).describe('Longest wait.'),
@@ -27,7 +27,7 @@ export const TEST_REGISTRIES: Registries = {
     },
     tcp: {
       kind: 'tcp',
-      create,
+      create: rejectCreation,
       schema: z.strictObject({ port: port().describe('Port.'), banner: z.string().optional().describe('Banner.') }),
       provesWith: (settings) => ((settings as { banner?: string }).banner === undefined ? 'kernel' : 'userland'),
       maxMs: () => 1000,
@@ -36,7 +36,7 @@ export const TEST_REGISTRIES: Registries = {
   drivers: {
     kasa: {
       driver: 'kasa',
-      create,
+      create: rejectCreation,
       schema: z.strictObject({
         address: networkAddress().describe('Address.'),
         username: z.string().optional().describe('Account.'),
@@ -48,7 +48,7 @@ export const TEST_REGISTRIES: Registries = {
     },
     switch: {
       driver: 'switch',
-      create,
+      create: rejectCreation,
       schema: z.strictObject({
         program: z.string().describe('Program.'),
         wait: duration().default(1500).describe('Wait.'),
@@ -60,12 +60,12 @@ export const TEST_REGISTRIES: Registries = {
   },
   channels: {
     chat: {
-      ...CHANNEL,
+      ...CHANNEL_DEFAULTS,
       type: 'chat',
       schema: z.strictObject({ webhook: secret().describe('Address of the webhook.') }),
     },
     pager: {
-      ...CHANNEL,
+      ...CHANNEL_DEFAULTS,
       type: 'pager',
       schema: z.strictObject({
         number: z.string().describe('Number.'),
@@ -74,9 +74,13 @@ export const TEST_REGISTRIES: Registries = {
     },
   },
   heartbeats: {
-    ping: { type: 'ping', create, schema: z.strictObject({ url: secret().describe('Address that is called.') }) },
+    ping: {
+      type: 'ping',
+      create: rejectCreation,
+      schema: z.strictObject({ url: secret().describe('Address that is called.') }),
+    },
   },
 }
 
 /** A `powerDevices` section with one strip, for tests that need a device. */
-export const STRIP = 'powerDevices: [{ name: strip, driver: kasa, address: 10.0.0.5 }]\n'
+export const POWER_STRIP_YAML = 'powerDevices: [{ name: strip, driver: kasa, address: 10.0.0.5 }]\n'

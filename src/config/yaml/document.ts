@@ -2,8 +2,8 @@ import { LineCounter } from 'yaml'
 import { formatPath, type Path } from '../path.ts'
 import type { Problem } from '../problem.ts'
 import { MAX_SYNTAX_ERRORS, parseYaml, type YamlError } from './parse.ts'
-import { plainData, type ReadScalar } from './plain.ts'
-import { yamlSentence } from './sentences.ts'
+import { type ScalarConverter, toPlainData } from './plain.ts'
+import { yamlErrorMessage } from './sentences.ts'
 
 const MEBIBYTE = 1024 * 1024
 /**
@@ -30,7 +30,7 @@ export type SourceDocument = {
 export type DocumentResult = { readonly document?: SourceDocument; readonly problems: readonly Problem[] }
 
 /** Parses a YAML text and never throws. A value used through an alias has the position of the anchor's definition. */
-export function readDocument(text: string, file: string, scalar?: ReadScalar): DocumentResult {
+export function readDocument(text: string, file: string, scalar?: ScalarConverter): DocumentResult {
   const whole = (message: string): DocumentResult => ({ problems: [{ file, path: '', message }] })
   const bytes = Buffer.byteLength(text)
   if (bytes > MAX_FILE_BYTES) return whole(tooLargeMessage(bytes))
@@ -50,7 +50,7 @@ export function readDocument(text: string, file: string, scalar?: ReadScalar): D
   if (parsed.contents === null) {
     return problems.length > 0 ? { problems } : whole('the file is empty: at least `hosts:` is expected')
   }
-  const plain = plainData(parsed, scalar)
+  const plain = toPlainData(parsed, scalar)
   for (const trouble of plain.troubles.slice(0, MAX_PROBLEMS)) {
     problems.push({ file, ...at(trouble.offset), path: formatPath(trouble.path), message: trouble.message })
   }
@@ -79,7 +79,7 @@ function syntaxProblems(slips: readonly YamlError[], text: string): SyntaxProble
   for (const { code, offset } of slips.toSorted((a, b) => a.offset - b.offset)) {
     const line = text.lastIndexOf('\n', offset - 1)
     const key = code === 'DUPLICATE_KEY' ? `key ${offset}` : `line ${line}`
-    if (!problems.has(key)) problems.set(key, { offset, message: yamlSentence(code, text, offset) })
+    if (!problems.has(key)) problems.set(key, { offset, message: yamlErrorMessage(code, text, offset) })
   }
   const all = [...problems.values()]
   if (all.length <= MAX_PROBLEMS) return all

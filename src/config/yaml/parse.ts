@@ -1,5 +1,5 @@
 import { Composer, type CST, type Document, isMap, isScalar, isSeq, Lexer, type LineCounter, Parser } from 'yaml'
-import { MAX_VALUES, TOO_DEEP, TOO_MANY } from './plain.ts'
+import { MAX_VALUES, TOO_DEEP_MESSAGE, TOO_MANY_VALUES_MESSAGE } from './plain.ts'
 
 /**
  * The maximum nesting depth while parsing. A real configuration needs about ten levels, but a typo can add one level
@@ -25,7 +25,7 @@ export type ParsedYaml = {
 type LimitExceeded = { readonly offset: number; readonly message: string }
 
 type ErrorPosition = number | readonly number[] | { readonly offset: number }
-type ReportError = (source: ErrorPosition, code: string) => void
+type ErrorReporter = (source: ErrorPosition, code: string) => void
 
 /**
  * Parses the first YAML document in linear time and memory. The library's own entry point is avoided because it
@@ -33,7 +33,7 @@ type ReportError = (source: ErrorPosition, code: string) => void
  */
 export function parseYaml(text: string, lines: LineCounter): ParsedYaml {
   const slips: YamlError[] = []
-  const note: ReportError = (source, code) => {
+  const note: ErrorReporter = (source, code) => {
     if (slips.length >= MAX_SYNTAX_ERRORS) throw new TooManyErrors()
     slips.push({ code, offset: offsetOf(source) })
   }
@@ -51,7 +51,7 @@ export function parseYaml(text: string, lines: LineCounter): ParsedYaml {
       }
       document = found
     }
-    const { beyond } = tokens
+    const { exceededLimit: beyond } = tokens
     // Errors at or after the point where parsing stopped are only a consequence of stopping.
     if (beyond !== undefined) return { slips: slips.filter(({ offset }) => offset < beyond.offset), beyond }
     if (document === undefined) return { slips }
@@ -66,36 +66,41 @@ export function parseYaml(text: string, lines: LineCounter): ParsedYaml {
 class TooManyErrors extends Error {}
 
 /** The lexer emits this marker before each scalar. */
-const SCALAR = '\u001F'
+const SCALAR_MARKER = '\u001F'
 
 class LimitedTokenizer {
   readonly #text: string
-  readonly #lines: LineCounter
-  readonly #reportError: ReportError
-  beyond: LimitExceeded | undefined
+  readonly #lineCounter: LineCounter
+  readonly #reportError: ErrorReporter
+  exceededLimit: LimitExceeded | undefined
 
-  constructor(text: string, lines: LineCounter, note: ReportError) {
+  constructor(text: string, lines: LineCounter, note: ErrorReporter) {
     this.#text = text
-    this.#lines = lines
+    this.#lineCounter = lines
     this.#reportError = note
   }
 
   *read(): Generator<CST.Token> {
-    const parser = new Parser(this.#lines.addNewLine)
-    this.#lines.addNewLine(0)
+    const parser = new Parser(this.#lineCounter.addNewLine)
+    this.#lineCounter.addNewLine(0)
     let scalars = 0
     for (const lexeme of new Lexer().lex(this.#text)) {
-      yield* this.#withoutErrors(parser.next(lexeme))
-      if (lexeme === SCALAR) scalars++
-      const message = parser.stack.length > MAX_PARSER_DEPTH ? TOO_DEEP : scalars > MAX_VALUES ? TOO_MANY : undefined
+      yield* this.#filterErrorTokens(parser.next(lexeme))
+      if (lexeme === SCALAR_MARKER) scalars++
+      const message =
+        parser.stack.length > MAX_PARSER_DEPTH
+          ? TOO_DEEP_MESSAGE
+          : scalars > MAX_VALUES
+            ? TOO_MANY_VALUES_MESSAGE
+            : undefined
       if (message === undefined) continue
-      this.beyond = { offset: parser.offset, message }
+      this.exceededLimit = { offset: parser.offset, message }
       break
     }
-    yield* this.#withoutErrors(parser.end())
+    yield* this.#filterErrorTokens(parser.end())
   }
 
-  *#withoutErrors(tokens: Iterable<CST.Token>): Generator<CST.Token> {
+  *#filterErrorTokens(tokens: Iterable<CST.Token>): Generator<CST.Token> {
     for (const token of tokens) {
       if (token.type === 'error') this.#reportError(token, 'UNEXPECTED_TOKEN')
       else yield token
@@ -104,7 +109,7 @@ class LimitedTokenizer {
 }
 
 /** Reports duplicate keys. It compares keys by value as the library does, but uses a set to stay linear. */
-function reportDuplicateKeys(node: unknown, note: ReportError): void {
+function reportDuplicateKeys(node: unknown, note: ErrorReporter): void {
   if (isSeq(node)) for (const item of node.items) reportDuplicateKeys(item, note)
   if (!isMap(node)) return
   const seen = new Set<unknown>()

@@ -8,12 +8,13 @@ const MAX_DEPTH = 32
  */
 export const MAX_VALUES = 1_000_000
 
-export const TOO_DEEP = `lists and maps are nested more than ${MAX_DEPTH} deep`
+export const TOO_DEEP_MESSAGE = `lists and maps are nested more than ${MAX_DEPTH} deep`
 /**
  * The limit is hard-coded in this message, because formatting `MAX_VALUES` as a number would add 20 ms to the startup
  * time.
  */
-export const TOO_MANY = 'the file has more than 1,000,000 keys and values after expanding aliases (*name)'
+export const TOO_MANY_VALUES_MESSAGE =
+  'the file has more than 1,000,000 keys and values after expanding aliases (*name)'
 
 type ConversionError = { readonly offset: number; readonly path: Path; readonly message: string }
 
@@ -28,18 +29,18 @@ export type PlainData = {
  * A function that converts a YAML scalar to a value. It is needed for the files of other programs, which interpret some
  * words and numbers differently.
  */
-export type ReadScalar = (scalar: Scalar) => unknown
+export type ScalarConverter = (scalar: Scalar) => unknown
 
 type NodeOffsets = { readonly key?: number; readonly value: number }
 
 /** Joins a path into a map key. The prefixes and the NUL separator keep different paths distinct. */
-const keyOf = (path: Path) => path.map((step) => (typeof step === 'number' ? `#${step}` : `.${step}`)).join('\u0000')
+const pathKey = (path: Path) => path.map((step) => (typeof step === 'number' ? `#${step}` : `.${step}`)).join('\u0000')
 
 /**
  * Converts the document to plain maps and lists, and records the position of each value. The library's conversion is
  * avoided because it throws on undefined aliases, builds circular data from recursive anchors and drops positions.
  */
-export function plainData(document: Document.Parsed, scalar: ReadScalar = ({ value }) => value): PlainData {
+export function toPlainData(document: Document.Parsed, scalar: ScalarConverter = ({ value }) => value): PlainData {
   const walk = new DocumentConverter(scalar)
   const data = document.contents === null ? undefined : walk.value(document.contents, [], 0)
   return {
@@ -47,7 +48,7 @@ export function plainData(document: Document.Parsed, scalar: ReadScalar = ({ val
     troubles: walk.troubles,
     offset(path, at) {
       for (let length = path.length; length >= 0; length--) {
-        const place = walk.places.get(keyOf(path.slice(0, length)))
+        const place = walk.places.get(pathKey(path.slice(0, length)))
         if (place === undefined) continue
         // A missing value is reported at the key of its parent, where the user will look first.
         const wantsKey = at === 'key' || length < path.length
@@ -62,38 +63,38 @@ class DocumentConverter {
   readonly troubles: ConversionError[] = []
   readonly places = new Map<string, NodeOffsets>()
   readonly #anchors = new Map<string, Node>()
-  readonly #open = new Set<Node>()
-  readonly #scalar: ReadScalar
+  readonly #nodesInProgress = new Set<Node>()
+  readonly #convertScalar: ScalarConverter
   readonly #reportedLimits = new Set<string>()
-  #values = 0
+  #valueCount = 0
 
-  constructor(scalar: ReadScalar) {
-    this.#scalar = scalar
+  constructor(scalar: ScalarConverter) {
+    this.#convertScalar = scalar
   }
 
   value(node: unknown, path: Path, before: number, key?: number): unknown {
     const offset = offsetOf(node) ?? key ?? before
-    this.places.set(keyOf(path), key === undefined ? { value: offset } : { key, value: offset })
-    if (path.length > MAX_DEPTH) return this.#reportLimit(TOO_DEEP, offset, path)
-    if (this.#exceedsValueLimit(1)) return this.#reportLimit(TOO_MANY, offset, path)
-    const resolved = isAlias(node) ? this.#alias(node.source, offset, path) : (node as Node | null)
+    this.places.set(pathKey(path), key === undefined ? { value: offset } : { key, value: offset })
+    if (path.length > MAX_DEPTH) return this.#reportLimit(TOO_DEEP_MESSAGE, offset, path)
+    if (this.#exceedsValueLimit(1)) return this.#reportLimit(TOO_MANY_VALUES_MESSAGE, offset, path)
+    const resolved = isAlias(node) ? this.#resolveAlias(node.source, offset, path) : (node as Node | null)
     if (resolved === null || resolved === undefined) return null
     const anchor = (resolved as { anchor?: string }).anchor
     if (anchor !== undefined) this.#anchors.set(anchor, resolved)
-    if (isScalar(resolved)) return this.#scalar(resolved)
-    this.#open.add(resolved)
+    if (isScalar(resolved)) return this.#convertScalar(resolved)
+    this.#nodesInProgress.add(resolved)
     const plain = isSeq(resolved)
       ? resolved.items.map((item, index) => this.value(item, [...path, index], offset))
       : isMap(resolved)
-        ? this.#map(resolved.items, path, offset)
+        ? this.#convertMap(resolved.items, path, offset)
         : null
-    this.#open.delete(resolved)
+    this.#nodesInProgress.delete(resolved)
     return plain
   }
 
   #exceedsValueLimit(more: number): boolean {
-    this.#values += more
-    return this.#values > MAX_VALUES
+    this.#valueCount += more
+    return this.#valueCount > MAX_VALUES
   }
 
   #reportLimit(message: string, offset: number, path: Path): undefined {
@@ -102,16 +103,16 @@ class DocumentConverter {
     this.troubles.push({ offset, path: path.slice(0, 3), message })
   }
 
-  #alias(name: string, offset: number, path: Path): Node | undefined {
+  #resolveAlias(name: string, offset: number, path: Path): Node | undefined {
     const target = this.#anchors.get(name)
-    if (target !== undefined && !this.#open.has(target)) return target
+    if (target !== undefined && !this.#nodesInProgress.has(target)) return target
     const message =
       target === undefined ? 'the alias (*name) has no anchor (&name) before it' : 'the alias is inside its own anchor'
     this.troubles.push({ offset, path, message })
     return undefined
   }
 
-  #map(pairs: readonly Pair[], path: Path, before: number): Record<string, unknown> {
+  #convertMap(pairs: readonly Pair[], path: Path, before: number): Record<string, unknown> {
     const plain: Record<string, unknown> = Object.create(null)
     const merged: { pair: Pair; offset: number }[] = []
     for (const pair of pairs) {
@@ -125,22 +126,22 @@ class DocumentConverter {
         plain[name] = this.value(pair.value, [...path, name], offset, offset)
       }
     }
-    for (const { pair, offset } of merged) this.#merge(plain, pair.value, path, offset)
+    for (const { pair, offset } of merged) this.#applyMergeKey(plain, pair.value, path, offset)
     return plain
   }
 
   /** Applies a merge key (`<<: *name`), which copies the keys of another map unless they are already set. */
-  #merge(plain: Record<string, unknown>, node: unknown, path: Path, before: number): void {
+  #applyMergeKey(plain: Record<string, unknown>, node: unknown, path: Path, before: number): void {
     const offset = offsetOf(node) ?? before
-    const source = isAlias(node) ? this.#alias(node.source, offset, path) : node
+    const source = isAlias(node) ? this.#resolveAlias(node.source, offset, path) : node
     if (isSeq(source)) {
-      for (const item of source.items) this.#merge(plain, item, path, offset)
+      for (const item of source.items) this.#applyMergeKey(plain, item, path, offset)
     } else if (isMap(source)) {
       // Every merged key counts towards the limit on values, because checking a key takes time even if it is not
       // copied.
-      if (this.#exceedsValueLimit(source.items.length)) return this.#reportLimit(TOO_MANY, offset, path)
+      if (this.#exceedsValueLimit(source.items.length)) return this.#reportLimit(TOO_MANY_VALUES_MESSAGE, offset, path)
       const absent = source.items.filter((pair) => isScalar(pair.key) && !Object.hasOwn(plain, String(pair.key.value)))
-      Object.assign(plain, this.#map(absent, path, offset))
+      Object.assign(plain, this.#convertMap(absent, path, offset))
     } else if (source !== undefined) {
       this.troubles.push({ offset, path, message: '`<<` takes a map, such as `<<: *name`' })
     }

@@ -1,4 +1,4 @@
-const SENTENCES: Readonly<Record<string, string>> = {
+const YAML_ERROR_MESSAGES: Readonly<Record<string, string>> = {
   ALIAS_PROPS: 'an alias (*name) takes neither a tag nor an anchor',
   BAD_ALIAS: 'the alias (*name) is not well-formed',
   BAD_COLLECTION_TYPE: 'the tag does not match the type of its value',
@@ -23,16 +23,16 @@ const SENTENCES: Readonly<Record<string, string>> = {
 }
 
 /** The prefix of every YAML syntax error message. */
-export const NOT_YAML = 'not valid YAML: '
+export const INVALID_YAML_PREFIX = 'not valid YAML: '
 
 /**
  * Returns the message for an error code of the YAML parser. The parser's own messages are not used because they quote
  * the source, which may contain a secret. Only the name of a duplicate key is quoted.
  */
-export function yamlSentence(code: string, text: string, offset: number): string {
+export function yamlErrorMessage(code: string, text: string, offset: number): string {
   if (code === 'DUPLICATE_KEY') {
     const key = /^["']?([\w.-]{1,64})["']?\s*:/.exec(text.slice(offset, offset + 80))?.[1]
     return key === undefined ? 'a key is given twice in one map' : `\`${key}\` is given twice in one map`
   }
-  return `${NOT_YAML}${SENTENCES[code] ?? 'the text cannot be parsed'}`
+  return `${INVALID_YAML_PREFIX}${YAML_ERROR_MESSAGES[code] ?? 'the text cannot be parsed'}`
 }

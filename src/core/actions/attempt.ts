@@ -1,5 +1,5 @@
 import type { Draft } from '../state/draft.ts'
-import type { ActionResult, AddressedAction, Attempt } from '../state/features/cluster-actions.ts'
+import type { ActionResult, ActionWithCluster, Attempt } from '../state/features/cluster-actions.ts'
 import type { Effect } from '../state/types.ts'
 import { later } from '../time.ts'
 
@@ -26,7 +26,7 @@ export function sendAttempt(
 }
 
 /** Sends an action of the power failure plan. */
-export function sendPlanAction(draft: Draft, before: Attempt, work: AddressedAction, limitMs: number): Attempt {
+export function sendPlanAction(draft: Draft, before: Attempt, work: ActionWithCluster, limitMs: number): Attempt {
   return sendAttempt(draft, before, limitMs, (id) => ({ kind: 'action', action: { id, limitMs, ...work } }))
 }
 

@@ -1,8 +1,8 @@
 import { durationText, list } from '../phrase.ts'
-import { describeRequest, endOf, requestsOn, startedBy } from '../power/requests.ts'
-import { installingOn } from '../queries/live-update.ts'
+import { describeRequest, requestExpiryOf, requestsForTarget, startedBy } from '../power/requests.ts'
+import { updateInstallingOnHost } from '../queries/live-update.ts'
 import { isIdle, planNeedsHaDisarmed } from '../queries/plan-progress.ts'
-import { anyOnBattery, liveOutage, onBattery, unknownUnits, upsHostOf } from '../queries/supply.ts'
+import { activePowerOutage, anyOnBattery, onBattery, upsesInUnknownState, upsHostOf } from '../queries/supply.ts'
 import type { PowerRequest, Purpose } from '../state/features/power.ts'
 import { feedsOf, metaOf, modeOf, roundOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
@@ -33,13 +33,13 @@ export type HoldRule<Code extends string = string> = {
   readonly check: (state: State, target: HoldTarget, now: At) => string | undefined
 }
 
-export const notLeader: HoldRule<'not-leader'> = {
+export const notLeaderRule: HoldRule<'not-leader'> = {
   code: 'not-leader',
   when: 'This instance is not the leader.',
   check: (state) => roundOf(state).pair?.refusal,
 }
 
-export const storeUnavailable = (sentence = 'The state cannot be written.'): HoldRule<'store-unavailable'> => ({
+export const storeUnavailableRule = (sentence = 'The state cannot be written.'): HoldRule<'store-unavailable'> => ({
   code: 'store-unavailable',
   when: 'The state cannot be written.',
   check: (state, { stored }) => (stored || roundOf(state).storeOk ? undefined : sentence),
@@ -57,11 +57,11 @@ export const dryRun = (sentence: string): HoldRule<'dry-run'> => ({
 })
 
 /** A plan that has shut hosts down must also bring them back, so it keeps the mode in which it began. */
-export const dryRunAtStart: HoldRule = {
+export const dryRunAtOutageStartRule: HoldRule = {
   code: 'dry-run',
   when: 'The mode was dry-run when the power failure began.',
   check: (state) =>
-    (liveOutage(state)?.dryRun ?? modeOf(state) === 'dry-run')
+    (activePowerOutage(state)?.dryRun ?? modeOf(state) === 'dry-run')
       ? 'The mode is dry-run: steps are reported, but not carried out.'
       : undefined,
 }
@@ -70,7 +70,7 @@ export const dryRunAtStart: HoldRule = {
  * Only the configured mode counts here. Honouring a dry-run that was forced after a loss of state would leave nodes
  * running on a dying battery.
  */
-export const dryRunConfigured: HoldRule = {
+export const dryRunConfiguredRule: HoldRule = {
   code: 'dry-run',
   when: 'The configured mode is dry-run.',
   check: ({ policy }) => (policy.mode === 'dry-run' ? 'The mode is dry-run: no stage begins.' : undefined),
@@ -93,11 +93,11 @@ export const hostRequestRule = <Code extends string>(
   code,
   when: REQUEST_DESCRIPTIONS[owner],
   check(state, { host = '*' }, now) {
-    const found = requestsOn(state, host).find(
+    const found = requestsForTarget(state, host).find(
       ({ purpose, goal, blocks }) => purpose === owner && goal === 'hands-off' && blocks.includes(blocked),
     )
     if (found === undefined) return undefined
-    const end = endOf(found.until)
+    const end = requestExpiryOf(found.until)
     const left = end === undefined ? 'until further notice' : `for another ${durationText(elapsedMs(now, end))}`
     const what = {
       operator: 'Recovery is paused',
@@ -120,9 +120,9 @@ export const blockingRequestRule = (
   code,
   when: REQUEST_DESCRIPTIONS[owner],
   check(state, target) {
-    const found = hostsOf(state, target)
-      .flatMap((host) => requestsOn(state, host))
-      .find((each) => ownerOf(each) === owner && each.blocks.includes(blocked))
+    const found = affectedHostsOf(state, target)
+      .flatMap((host) => requestsForTarget(state, host))
+      .find((each) => requestOwnerOf(each) === owner && each.blocks.includes(blocked))
     if (found === undefined) return undefined
     if (owner === 'other') return `${describeRequest(found)} takes priority.`
     const who = found.target === '*' ? 'The watchdog' : found.target
@@ -130,12 +130,12 @@ export const blockingRequestRule = (
   },
 })
 
-function ownerOf({ purpose, goal }: PowerRequest): RequestOwner {
+function requestOwnerOf({ purpose, goal }: PowerRequest): RequestOwner {
   return goal === 'hands-off' && (purpose === 'operator' || purpose === 'maintenance') ? purpose : 'other'
 }
 
 /** Returns the hosts that the target may involve. A node without a matched host may be any of the unmatched hosts. */
-function hostsOf(state: State, { node, host, guestHost }: HoldTarget): readonly string[] {
+function affectedHostsOf(state: State, { node, host, guestHost }: HoldTarget): readonly string[] {
   const own = guestHost === undefined ? [] : [guestHost]
   if (host !== undefined || node === undefined) return [host ?? '*', ...own]
   return [node, ...own, ...Object.values(feedsOf(state).peers).flatMap(({ unmatched = {} }) => Object.keys(unmatched))]
@@ -152,7 +152,7 @@ export const installingPackagesRule = (holds: 'always' | 'unless-paused'): HoldR
       ? 'The host is installing packages.'
       : 'The host is installing packages, and the update is not paused.',
   check(state, { host = '' }) {
-    const run = installingOn(state, host)
+    const run = updateInstallingOnHost(state, host)
     if (run === undefined || (holds === 'unless-paused' && run.paused !== undefined)) return undefined
     const anyway = holds === 'always' ? '' : ' To switch it anyway, first run proxmox-watchdog updates pause.'
     return `${host} is installing packages, and may not boot again if it loses power now.${anyway}`
@@ -160,7 +160,7 @@ export const installingPackagesRule = (holds: 'always' | 'unless-paused'): HoldR
 })
 
 /** An update of any host blocks the action, because it also migrates guests to and from other hosts. */
-export const anyHostUpdate: HoldRule = {
+export const anyHostUpdateRule: HoldRule = {
   code: 'updating',
   when: 'Any host is being updated.',
   check(state) {
@@ -169,7 +169,7 @@ export const anyHostUpdate: HoldRule = {
   },
 }
 
-export const guestPatching = (when: string): HoldRule => ({
+export const guestPatchingRule = (when: string): HoldRule => ({
   code: 'guest-patching',
   when,
   check: (_, { patching }) => (patching ? 'Guests are being patched.' : undefined),
@@ -180,29 +180,29 @@ export const guestPatching = (when: string): HoldRule => ({
  * shut nothing down, so then it ends as soon as mains returns.
  */
 function isPowerFailure(state: State, now: At): boolean {
-  return state.policy.ups !== undefined && (anyOnBattery(state, now) || liveOutage(state)?.dryRun === false)
+  return state.policy.ups !== undefined && (anyOnBattery(state, now) || activePowerOutage(state)?.dryRun === false)
 }
 
-export const powerFailure = (code: string, sentence = 'A power failure is in progress.'): HoldRule => ({
+export const powerFailureRule = (code: string, sentence = 'A power failure is in progress.'): HoldRule => ({
   code,
   when: 'A power failure is in progress.',
   check: (state, _, now) => (isPowerFailure(state, now) ? sentence : undefined),
 })
 
-export const powerFailureOfHost: HoldRule<'ups-on-battery'> = {
+export const hostPowerFailureRule: HoldRule<'ups-on-battery'> = {
   code: 'ups-on-battery',
   when: 'A power failure is in progress, unless mains has returned and the host is back.',
   check(state, { host = '' }, now) {
     if (!isPowerFailure(state, now)) return undefined
     if (anyOnBattery(state, now)) return 'The cluster is on battery, so the power failure plan controls the hosts.'
-    const outage = liveOutage(state)
+    const outage = activePowerOutage(state)
     const progress = outage?.hosts[host]
     if (outage?.phase === 'returning' && (progress === undefined || isIdle(progress))) return undefined
     return 'The power failure plan is still running, and will restart the hosts in order.'
   },
 }
 
-export const hostOnBattery: HoldRule<'ups-on-battery'> = {
+export const hostOnBatteryRule: HoldRule<'ups-on-battery'> = {
   code: 'ups-on-battery',
   when: 'The host is on battery again.',
   check(state, { host = '' }, now) {
@@ -213,11 +213,11 @@ export const hostOnBattery: HoldRule<'ups-on-battery'> = {
   },
 }
 
-export const upsUnknown: HoldRule<'ups-unknown'> = {
+export const upsUnknownRule: HoldRule<'ups-unknown'> = {
   code: 'ups-unknown',
   when: 'The state of a UPS is unknown.',
   check(state, _, now) {
-    const names = unknownUnits(state, now)
+    const names = upsesInUnknownState(state, now)
     if (names.length === 0) return undefined
     const responds = names.length === 1 ? 'it responds' : 'they respond'
     return `The state of UPS ${list(names)} is unknown, so a power failure cannot be ruled out until ${responds} or the batteries have certainly run out.`

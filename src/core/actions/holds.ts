@@ -2,23 +2,23 @@ import type { GuardCode, Hold } from '../codes.ts'
 import type { State } from '../state/types.ts'
 import type { At } from '../time.ts'
 import {
-  anyHostUpdate,
+  anyHostUpdateRule,
   blockingRequestRule,
   dryRun,
-  dryRunAtStart,
-  dryRunConfigured,
-  guestPatching,
+  dryRunAtOutageStartRule,
+  dryRunConfiguredRule,
+  guestPatchingRule,
   type HoldRule,
   type HoldTarget,
   haMustStayDisarmedRule,
-  hostOnBattery,
+  hostOnBatteryRule,
+  hostPowerFailureRule,
   hostRequestRule,
   installingPackagesRule,
-  notLeader,
-  powerFailure,
-  powerFailureOfHost,
-  storeUnavailable,
-  upsUnknown,
+  notLeaderRule,
+  powerFailureRule,
+  storeUnavailableRule,
+  upsUnknownRule,
 } from './holds-rules.ts'
 
 /**
@@ -37,7 +37,7 @@ type HoldRow<Code extends string = string> = { readonly what: string } & Readonl
 >
 
 const OPERATOR_HOLDS = {
-  leadership: [notLeader],
+  leadership: [notLeaderRule],
   store: [],
   pause: [],
   maintenance: [],
@@ -47,11 +47,11 @@ const OPERATOR_HOLDS = {
 } as const
 
 const SWITCH_HOLDS = {
-  leadership: [notLeader],
-  store: [storeUnavailable('The state cannot be written, so a power cycle could not be tracked safely.')],
+  leadership: [notLeaderRule],
+  store: [storeUnavailableRule('The state cannot be written, so a power cycle could not be tracked safely.')],
   pause: [hostRequestRule('paused', 'operator', 'recovery')],
   maintenance: [hostRequestRule('maintenance', 'maintenance', 'recovery')],
-  battery: [powerFailureOfHost, upsUnknown],
+  battery: [hostPowerFailureRule, upsUnknownRule],
   'dry-run': [dryRun('The mode is dry-run: actions are only reported, nothing is switched.')],
 } as const
 
@@ -75,7 +75,7 @@ const SWITCH_ROWS = {
     pause: [],
     maintenance: [],
     work: [],
-    battery: [hostOnBattery],
+    battery: [hostOnBatteryRule],
   },
   'switch-operator': {
     what: 'Cut the power of a host at an operator’s request',
@@ -86,32 +86,36 @@ const SWITCH_ROWS = {
 } satisfies Record<string, HoldRow<GuardCode>>
 
 const UPDATE_HOLDS = {
-  leadership: [notLeader],
-  store: [storeUnavailable()],
+  leadership: [notLeaderRule],
+  store: [storeUnavailableRule()],
   pause: [blockingRequestRule('paused', 'operator', 'update')],
   maintenance: [blockingRequestRule('paused', 'maintenance', 'update')],
   work: [blockingRequestRule('paused', 'other', 'update')],
-  battery: [powerFailure('ups-on-battery', 'A power failure is in progress; the update waits until it is over.')],
+  battery: [powerFailureRule('ups-on-battery', 'A power failure is in progress; the update waits until it is over.')],
   'dry-run': [{ ...dryRun('The watchdog is in dry-run mode, so it updates nothing.'), lasting: true }],
 } as const
 
 const GUEST_HOLDS = {
-  leadership: [notLeader],
+  leadership: [notLeaderRule],
   pause: [blockingRequestRule('paused', 'operator', 'recovery')],
   maintenance: [blockingRequestRule('paused', 'maintenance', 'recovery')],
   work: [blockingRequestRule('paused', 'other', 'recovery')],
-  battery: [powerFailure('power-failure')],
+  battery: [powerFailureRule('power-failure')],
 } as const
 
 /** The rules that can block each kind of action. `npm run generate` writes this table to docs/holds.md. */
 export const HOLDS = {
   ...SWITCH_ROWS,
-  'power-stage': { what: 'Begin a stage of the power failure plan', ...OPERATOR_HOLDS, 'dry-run': [dryRunConfigured] },
+  'power-stage': {
+    what: 'Begin a stage of the power failure plan',
+    ...OPERATOR_HOLDS,
+    'dry-run': [dryRunConfiguredRule],
+  },
   'power-failure': {
     what: 'Carry out a step of the power failure plan',
     ...OPERATOR_HOLDS,
-    store: [storeUnavailable()],
-    'dry-run': [dryRunAtStart],
+    store: [storeUnavailableRule()],
+    'dry-run': [dryRunAtOutageStartRule],
   },
   'update-order': {
     what: 'Accept a new rolling update',
@@ -123,15 +127,15 @@ export const HOLDS = {
   'update-take-out': {
     what: 'Take a host out of service for a rolling update',
     ...UPDATE_HOLDS,
-    work: [...UPDATE_HOLDS.work, guestPatching('Guests are being patched, and the host’s update has not begun.')],
-    battery: [...UPDATE_HOLDS.battery, upsUnknown],
+    work: [...UPDATE_HOLDS.work, guestPatchingRule('Guests are being patched, and the host’s update has not begun.')],
+    battery: [...UPDATE_HOLDS.battery, upsUnknownRule],
   },
   'update-undo': { what: 'Undo an aborted rolling update', ...UPDATE_HOLDS, pause: [], maintenance: [], work: [] },
   'guest-recovery': {
     what: 'Reset a hung VM',
     ...GUEST_HOLDS,
-    store: [storeUnavailable()],
-    work: [...GUEST_HOLDS.work, guestPatching('The VM may be the one that is being patched.')],
+    store: [storeUnavailableRule()],
+    work: [...GUEST_HOLDS.work, guestPatchingRule('The VM may be the one that is being patched.')],
     'dry-run': [dryRun('The mode is dry-run; otherwise it would be reset now.')],
   },
   'missed-start': {
@@ -147,14 +151,14 @@ export const HOLDS = {
     // themselves record unfinished work.
     leadership: [],
     store: [],
-    work: [anyHostUpdate, ...UPDATE_HOLDS.work],
+    work: [anyHostUpdateRule, ...UPDATE_HOLDS.work],
     battery: GUEST_HOLDS.battery,
     'dry-run': [dryRun('The watchdog is in dry-run mode and changes no guest; --check shows what would be patched.')],
   },
   disarm: {
     what: 'Disarm the watchdog of a node at an operator’s request',
     ...OPERATOR_HOLDS,
-    store: [storeUnavailable()],
+    store: [storeUnavailableRule()],
   },
   'arm-ha': { what: 'Arm HA again after `node-watchdog disarm`', ...OPERATOR_HOLDS, battery: [haMustStayDisarmedRule] },
   order: { what: 'Start watchdog-mux again, or change or test the watchdog of a VM', ...OPERATOR_HOLDS },
@@ -162,7 +166,7 @@ export const HOLDS = {
 
 export type ActionPurpose = keyof typeof HOLDS
 export type SwitchPurpose = keyof typeof SWITCH_ROWS
-type CodeOf<Purpose> = Purpose extends SwitchPurpose ? GuardCode : string
+type HoldCodeOf<Purpose> = Purpose extends SwitchPurpose ? GuardCode : string
 
 /**
  * Returns everything that keeps an action of this purpose from running on this target now. An empty list means that it may
@@ -174,7 +178,7 @@ export function holdsOn<Purpose extends ActionPurpose>(
   target: HoldTarget,
   now: At,
   reasons: readonly HoldReason[] = HOLD_REASONS,
-): Hold<CodeOf<Purpose>>[] {
+): Hold<HoldCodeOf<Purpose>>[] {
   const row: HoldRow = HOLDS[purpose]
   const holds: Hold[] = []
   for (const reason of reasons) {
@@ -183,5 +187,5 @@ export function holdsOn<Purpose extends ActionPurpose>(
       if (sentence !== undefined) holds.push(lasting ? { code, sentence, lasting } : { code, sentence })
     }
   }
-  return holds as Hold<CodeOf<Purpose>>[]
+  return holds as Hold<HoldCodeOf<Purpose>>[]
 }

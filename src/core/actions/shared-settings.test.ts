@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { row } from '../node-watchdog/testing/observations.ts'
+import { disarmRowFixture } from '../node-watchdog/testing/observations.ts'
 import type { State } from '../state/types.ts'
-import { decideRelease, ownersOf, type SharedSetting } from './shared-settings.ts'
+import { decideSettingRelease, type SharedSetting, settingOwnersOf } from './shared-settings.ts'
 
 const outage = (phase: string, progress?: object, step = 'running') => ({
   powerOutages: {
@@ -11,7 +11,7 @@ const outage = (phase: string, progress?: object, step = 'running') => ({
 const update = (marks: object) => ({
   updateRuns: { one: { hosts: [{ host: 'pve1', cluster: 'home', step: 'rebooting', ...marks }] } },
 })
-const disarm = (more = {}) => ({ disarms: { 'home/pve2': row({ node: 'pve2', haAsked: true, ...more }) } })
+const disarm = (more = {}) => ({ disarms: { 'home/pve2': disarmRowFixture({ node: 'pve2', haAsked: true, ...more }) } })
 const stateOf = (...parts: object[]): State =>
   Object.assign({ disarms: {}, powerOutages: {}, updateRuns: {} }, ...parts)
 
@@ -62,12 +62,12 @@ test.each<[string, SharedSetting, string, State, string]>([
   ],
   ['the plan clears noout beside an update without it', 'noout', 'ups', stateOf(update({ maintenance: true })), 'undo'],
 ])('when an owner releases a shared setting, %s', (_, setting, self, state, expected) => {
-  expect(decideRelease(ownersOf(state, 'home', setting, self)).do).toBe(expected)
+  expect(decideSettingRelease(settingOwnersOf(state, 'home', setting, self)).do).toBe(expected)
 })
 
 test('a setting that no feature has applied has no owner that would undo it', () => {
   const state = stateOf(outage('on-battery', { ha: 'free', ceph: 'clear' }), disarm({ haAsked: false }), update({}))
   for (const setting of ['ha-disarmed', 'ha-maintenance', 'noout'] as const) {
-    expect(ownersOf(state, 'home', setting).filter(({ undoes }) => undoes)).toEqual([])
+    expect(settingOwnersOf(state, 'home', setting).filter(({ undoes }) => undoes)).toEqual([])
   }
 })

@@ -1,7 +1,7 @@
 import { list } from '../phrase.ts'
-import { currentHost, liveRun } from '../queries/live-update.ts'
+import { activeUpdateRun, currentHost } from '../queries/live-update.ts'
 import { planNeedsHaDisarmed } from '../queries/plan-progress.ts'
-import { liveOutage } from '../queries/supply.ts'
+import { activePowerOutage } from '../queries/supply.ts'
 import type { State } from '../state/types.ts'
 
 /** A setting of a whole cluster that several features, and people, may rely on at the same time. */
@@ -30,16 +30,16 @@ export type SettingOwner = {
 }
 
 /** Returns the owners of a setting, except for the one with the ID `except`. */
-export function ownersOf(
+export function settingOwnersOf(
   state: State,
   cluster: string,
   setting: SharedSetting,
   except?: string,
 ): readonly SettingOwner[] {
   const all = [
-    ...(setting === 'ha-disarmed' ? disarmOwners(state, cluster) : []),
-    planOwner(state, cluster, setting),
-    updateOwner(state, cluster, setting),
+    ...(setting === 'ha-disarmed' ? disarmsAsSettingOwners(state, cluster) : []),
+    powerPlanAsSettingOwner(state, cluster, setting),
+    updateAsSettingOwner(state, cluster, setting),
   ]
   return all.filter(
     (owner): owner is SettingOwner => owner !== undefined && owner.id !== except && (owner.needs || owner.undoes),
@@ -50,7 +50,7 @@ export function ownersOf(
  * Decides how an owner releases a shared setting. The last owner undoes the setting. Any other owner leaves that to a
  * remaining owner that will undo it later, or waits if there is none.
  */
-export function decideRelease(others: readonly SettingOwner[]): {
+export function decideSettingRelease(others: readonly SettingOwner[]): {
   readonly do: 'undo' | 'leave' | 'wait'
   readonly reason: string
 } {
@@ -60,7 +60,7 @@ export function decideRelease(others: readonly SettingOwner[]): {
   return { do: needing.some(({ undoes }) => undoes) ? 'leave' : 'wait', reason }
 }
 
-function disarmOwners({ disarms }: State, cluster: string): readonly SettingOwner[] {
+function disarmsAsSettingOwners({ disarms }: State, cluster: string): readonly SettingOwner[] {
   return Object.values(disarms)
     .filter((row) => row.cluster === cluster && row.haAsked)
     .map(({ node, goal, askedAt, mode }) => ({
@@ -74,8 +74,8 @@ function disarmOwners({ disarms }: State, cluster: string): readonly SettingOwne
 }
 
 /** The power failure plan needs its settings until its nodes are back, even before it has applied them. */
-function planOwner(state: State, cluster: string, setting: SharedSetting): SettingOwner | undefined {
-  const outage = liveOutage(state)
+function powerPlanAsSettingOwner(state: State, cluster: string, setting: SharedSetting): SettingOwner | undefined {
+  const outage = activePowerOutage(state)
   if (outage === undefined || setting === 'ha-maintenance') return undefined
   const { ha, haWay, ceph = 'clear' } = outage.clusters[cluster] ?? {}
   const about = { id: 'ups', reason: 'the power failure', needs: planNeedsHaDisarmed(state, cluster) }
@@ -84,8 +84,8 @@ function planOwner(state: State, cluster: string, setting: SharedSetting): Setti
   return { ...about, undoes, isUndoing: undoes && ha === 'arming', mode: 'ignore' }
 }
 
-function updateOwner(state: State, cluster: string, setting: SharedSetting): SettingOwner | undefined {
-  const run = liveRun(state)
+function updateAsSettingOwner(state: State, cluster: string, setting: SharedSetting): SettingOwner | undefined {
+  const run = activeUpdateRun(state)
   const host = run && currentHost(run)
   if (host?.cluster !== cluster) return undefined
   const about = { id: 'update', reason: `the update of ${host.host}` }

@@ -258,7 +258,7 @@ const SUMMARIES: Record<ClusterAlert, (what: string, parts: { name: string; clus
  * Returns `web1 (qemu/100)` for the ID `qemu/100` if the alert's description names the guest that way, and otherwise the
  * ID. The subject and labels cannot hold the name, because renaming a guest would then create a new alert.
  */
-export function displayNameIn(description: string, id: string): string {
+export function guestDisplayNameFromDescription(description: string, id: string): string {
   const end = description.indexOf(` (${id})`)
   return end < 0 || !/^(?:qemu|lxc)\//.test(id) ? id : `${description.slice(0, end).split(' ').at(-1)} (${id})`
 }
@@ -266,7 +266,7 @@ export function displayNameIn(description: string, id: string): string {
 /** Returns the summary of a cluster alert. `subject` is `CLUSTER` or `CLUSTER/NAME`, such as `home/qemu/100`. */
 export function clusterSummary(alert: ClusterAlert, subject: string, description: string): string {
   const [cluster = '', ...rest] = subject.split('/')
-  const name = displayNameIn(description, rest.join('/'))
+  const name = guestDisplayNameFromDescription(description, rest.join('/'))
   const what = name === '' ? `cluster ${cluster}` : `${name} in cluster ${cluster}`
   const summary = SUMMARIES[alert](what, { name, cluster })
   return name === '' ? summary.replace(/^cluster /, 'Cluster ') : summary

@@ -194,7 +194,7 @@ export const POWER_ALERTS = {
 } as const satisfies Record<string, AlertDefinition>
 
 /** All built-in alerts. The names must not change, because routes, silences and `disabledAlerts` refer to them. */
-export const OWN_ALERTS = {
+export const BUILT_IN_ALERTS = {
   ProxmoxHostDown: {
     severity: 'critical',
     about: 'host',
@@ -680,18 +680,18 @@ export const OWN_ALERTS = {
   ...CLUSTER_ALERTS,
 } as const satisfies Record<string, AlertDefinition>
 
-export type OwnAlertName = keyof typeof OWN_ALERTS
+export type BuiltInAlertName = keyof typeof BUILT_IN_ALERTS
 type AlertNameOfKind<K extends AlertDefinition['kind']> = {
-  [N in OwnAlertName]: (typeof OWN_ALERTS)[N]['kind'] extends K ? N : never
-}[OwnAlertName]
+  [N in BuiltInAlertName]: (typeof BUILT_IN_ALERTS)[N]['kind'] extends K ? N : never
+}[BuiltInAlertName]
 
 /** The alerts that fire and later resolve, as opposed to notices. */
-export type ConditionName = AlertNameOfKind<'condition' | 'raised' | 'observed'>
+export type ConditionAlertName = AlertNameOfKind<'condition' | 'raised' | 'observed'>
 /** The alerts that other components can raise and clear with an `observed` input. */
-export type ObservedName = AlertNameOfKind<'observed'>
+export type ObservedAlertName = AlertNameOfKind<'observed'>
 export type NoticeName = AlertNameOfKind<'notice'>
 
 /** Returns the link to the alert's section in docs/runbook.md. */
-export function runbookOf(name: string): string {
+export function runbookLinkOf(name: string): string {
   return `docs/runbook.md#${name.toLowerCase()}`
 }

@@ -1,10 +1,10 @@
 import type { Labels } from '../alert-catalog/types.ts'
 
 /** The two halves of the FNV offset basis, and the low word of the FNV prime, which is 2^40 + 0x1b3. */
-const OFFSET_HIGH = 0xcbf2_9ce4
-const OFFSET_LOW = 0x8422_2325
-const PRIME_LOW = 0x1b3
-const WORD = 0x1_0000_0000
+const FNV_OFFSET_HIGH = 0xcbf2_9ce4
+const FNV_OFFSET_LOW = 0x8422_2325
+const FNV_PRIME_LOW = 0x1b3
+const UINT32_RANGE = 0x1_0000_0000
 const SEPARATOR = 0xff
 
 /**
@@ -12,8 +12,8 @@ const SEPARATOR = 0xff
  * `LabelSet.Fingerprint` in Prometheus, so an alert keeps its fingerprint when it passes through Alertmanager.
  */
 export function fingerprintOf(labels: Labels): string {
-  const hash = new Hash()
-  for (const name of Object.keys(labels).sort(byBytes)) {
+  const hash = new Fnv1aHash()
+  for (const name of Object.keys(labels).sort(compareUtf8)) {
     hash.addText(name)
     hash.add(SEPARATOR)
     hash.addText(labels[name] ?? '')
@@ -25,9 +25,9 @@ export function fingerprintOf(labels: Labels): string {
 /**
  * Compares strings by UTF-8 bytes, as Go does. JavaScript's UTF-16 order differs outside the Basic Multilingual Plane.
  */
-function byBytes(a: string, b: string): number {
+function compareUtf8(a: string, b: string): number {
   for (let at = 0; at < a.length && at < b.length; ) {
-    const [one, other] = [codeAt(a, at), codeAt(b, at)]
+    const [one, other] = [codePointOrReplacement(a, at), codePointOrReplacement(b, at)]
     if (one !== other) return one - other
     at += one > 0xffff ? 2 : 1
   }
@@ -35,21 +35,21 @@ function byBytes(a: string, b: string): number {
 }
 
 /** Returns the code point at an index. A lone surrogate is treated as U+FFFD. */
-function codeAt(text: string, at: number): number {
+function codePointOrReplacement(text: string, at: number): number {
   const code = text.codePointAt(at) as number
   return code >= 0xd800 && code <= 0xdfff ? 0xfffd : code
 }
 
 /** A 64-bit hash stored in two 32-bit words. The product of a word and the prime's low word is exact in a double. */
-class Hash {
-  #high = OFFSET_HIGH
-  #low = OFFSET_LOW
+class Fnv1aHash {
+  #high = FNV_OFFSET_HIGH
+  #low = FNV_OFFSET_LOW
 
   add(byte: number): void {
     const low = (this.#low ^ byte) >>> 0
-    const product = low * PRIME_LOW
+    const product = low * FNV_PRIME_LOW
     // Multiplying by 2^40 shifts the low word up by one word and eight bits, and the high word overflows.
-    const high = this.#high * PRIME_LOW + Math.floor(product / WORD) + (low << 8)
+    const high = this.#high * FNV_PRIME_LOW + Math.floor(product / UINT32_RANGE) + (low << 8)
     this.#low = product >>> 0
     this.#high = high >>> 0
   }
@@ -62,13 +62,13 @@ class Hash {
         this.add(code)
         continue
       }
-      const found = codeAt(text, at)
+      const found = codePointOrReplacement(text, at)
       if (found > 0xffff) at += 1
-      this.#addLong(found)
+      this.#addMultiByteCodePoint(found)
     }
   }
 
-  #addLong(code: number): void {
+  #addMultiByteCodePoint(code: number): void {
     if (code < 0x800) this.add(0xc0 | (code >> 6))
     else if (code < 0x1_0000) this.add(0xe0 | (code >> 12))
     else {

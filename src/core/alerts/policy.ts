@@ -41,11 +41,11 @@ export type ChannelPolicy = {
    * True if the channel forwards to an Alertmanager that sends the alerts back, and so does not reach a person itself.
    */
   readonly loops: boolean
-  readonly rate: Rate
+  readonly rate: RateLimit
 }
 
 /** A rate limit that allows `burst` messages at once, and then one every `refillMs`. */
-export type Rate = { readonly burst: number; readonly refillMs: number }
+export type RateLimit = { readonly burst: number; readonly refillMs: number }
 
 export type ReceiverPolicy = {
   readonly name: string

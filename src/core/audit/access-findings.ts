@@ -1,6 +1,6 @@
 import { list } from '../phrase.ts'
-import { majorOf } from './access/features.ts'
-import { missingFor, surplusPrivileges } from './access/missing.ts'
+import { oldestMajorVersion } from './access/features.ts'
+import { missingPrivilegesFor, surplusPrivileges } from './access/missing.ts'
 import { finding } from './finding.ts'
 import type { AuditedCluster, AuditFinding } from './types.ts'
 
@@ -47,13 +47,15 @@ function endpointFindings({ cluster, endpoints, model }: AuditedCluster): AuditF
 
 function tokenFindings({ cluster, features, permissions, model }: AuditedCluster): AuditFinding[] {
   if (permissions === undefined) return []
-  const major = majorOf(model?.nodes.map(({ version }) => version) ?? [])
+  const major = oldestMajorVersion(model?.nodes.map(({ version }) => version) ?? [])
   const about = { cluster }
   const lacking = features.flatMap((feature) =>
-    missingFor(feature, permissions, major).map(({ privilege, path }) => `${privilege} on ${path} (${feature})`),
+    missingPrivilegesFor(feature, permissions, major).map(
+      ({ privilege, path }) => `${privilege} on ${path} (${feature})`,
+    ),
   )
   const more = Object.entries(surplusPrivileges(features, permissions, major)).map(
-    ([privilege, paths]) => `${privilege} on ${shortest(paths)}`,
+    ([privilege, paths]) => `${privilege} on ${shortestPath(paths)}`,
   )
   const found: AuditFinding[] = []
   if (lacking.length > 0) {
@@ -75,6 +77,6 @@ function tokenFindings({ cluster, features, permissions, model }: AuditedCluster
   return found
 }
 
-function shortest(paths: readonly string[]): string {
+function shortestPath(paths: readonly string[]): string {
   return paths.toSorted((a, b) => a.length - b.length)[0] ?? '/'
 }

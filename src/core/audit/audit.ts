@@ -4,11 +4,11 @@ import { disarmFindings } from './disarm-findings.ts'
 import { guestFindings } from './guest-findings.ts'
 import { nodeFindings, softdogFindings } from './node-findings.ts'
 import { notificationFindings } from './notification-findings.ts'
-import { pathFindings } from './path-findings.ts'
+import { alertingPathFindings } from './path-findings.ts'
 import { quorumFindings } from './quorum-findings.ts'
 import type { AuditFinding, AuditInput } from './types.ts'
 
-const ORDER = ['critical', 'warning', 'info'] as const
+const SEVERITY_ORDER = ['critical', 'warning', 'info'] as const
 
 /**
  * Finds everything that could reset a node, cost quorum or block notifications. The most severe findings come first.
@@ -23,13 +23,13 @@ export function audit(input: AuditInput): readonly AuditFinding[] {
       ...disarmFindings(cluster),
       ...guestFindings(cluster),
     ]),
-    ...pathFindings(input),
+    ...alertingPathFindings(input),
     ...notificationFindings(path),
     ...clusters.flatMap(accessFindings),
   ]
-  return found.toSorted((a, b) => ORDER.indexOf(a.severity) - ORDER.indexOf(b.severity))
+  return found.toSorted((a, b) => SEVERITY_ORDER.indexOf(a.severity) - SEVERITY_ORDER.indexOf(b.severity))
 }
 
-export function worst(findings: readonly Pick<AuditFinding, 'severity'>[]): FindingSeverity | undefined {
-  return ORDER.find((severity) => findings.some((each) => each.severity === severity))
+export function worstSeverity(findings: readonly Pick<AuditFinding, 'severity'>[]): FindingSeverity | undefined {
+  return SEVERITY_ORDER.find((severity) => findings.some((each) => each.severity === severity))
 }

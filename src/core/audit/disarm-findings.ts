@@ -3,13 +3,13 @@ import { elapsedMs } from '../time.ts'
 import { finding } from './finding.ts'
 import type { AuditedCluster, AuditFinding } from './types.ts'
 
-const OVERDUE_MS = 900_000
+const REARM_OVERDUE_MS = 900_000
 
 /** Reports HA that is disarmed, whether by the watchdog or not, and nodes that are overdue to be armed again. */
 export function disarmFindings({ cluster, model, disarmed }: AuditedCluster): readonly AuditFinding[] {
   const about = { cluster }
   const late = disarmed.filter(
-    (row) => row.goal === 'armed' && model !== undefined && elapsedMs(row.since, model.at) > OVERDUE_MS,
+    (row) => row.goal === 'armed' && model !== undefined && elapsedMs(row.since, model.at) > REARM_OVERDUE_MS,
   )
   const found = late.map((row) =>
     finding(

@@ -3,7 +3,7 @@ import { list } from '../phrase.ts'
 import { finding } from './finding.ts'
 import type { AuditedCluster, AuditFinding } from './types.ts'
 
-const MAX_NAMED = 5
+const MAX_LISTED_GUESTS = 5
 
 /** Reports VMs whose watchdog device does not protect them or cannot be checked. */
 export function guestFindings({ cluster, guestWatchdogs = [] }: AuditedCluster): AuditFinding[] {
@@ -20,7 +20,9 @@ export function guestFindings({ cluster, guestWatchdogs = [] }: AuditedCluster):
   const unseen = guestWatchdogs.filter(({ verdict }) => verdict === 'unknown').map(({ guest }) => guestName(guest))
   if (unseen.length === 0) return found
   const names =
-    unseen.length > MAX_NAMED ? [...unseen.slice(0, MAX_NAMED), `${unseen.length - MAX_NAMED} more`] : unseen
+    unseen.length > MAX_LISTED_GUESTS
+      ? [...unseen.slice(0, MAX_LISTED_GUESTS), `${unseen.length - MAX_LISTED_GUESTS} more`]
+      : unseen
   const sentence = `It is unknown whether anything feeds the watchdog of ${list(names)}.`
   const remedy = 'Run proxmox-watchdog guests watchdog status GUEST to see why.'
   return [...found, finding('guest-watchdog-unseen', sentence, remedy, { cluster })]

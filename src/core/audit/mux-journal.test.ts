@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { muxJournal } from './mux-journal.ts'
+import { parseWatchdogMuxJournal } from './mux-journal.ts'
 
 const at = (second: number, text: string) => `Nov 20 18:58:${String(second).padStart(2, '0')} pve3 ${text}`
 const START = at(1, "watchdog-mux[134]: Watchdog driver 'Software Watchdog', version 0")
@@ -12,7 +12,7 @@ const ACTIVE = [
 describe('the watchdog state in the journal', () => {
   it('the journal shows the driver, the softdog options, the clients, and that HA closed the watchdog', () => {
     const softdog = at(0, 'kernel: softdog: initialized. soft_noboot=0 soft_margin=60 sec soft_panic=0 (nowayout=0)')
-    expect(muxJournal('pve3', [softdog, START, ...ACTIVE])).toEqual({
+    expect(parseWatchdogMuxJournal('pve3', [softdog, START, ...ACTIVE])).toEqual({
       mux: 'running',
       driver: 'Software Watchdog',
       lrm: 'active',
@@ -20,21 +20,25 @@ describe('the watchdog state in the journal', () => {
       clients: [144],
       softdog: { marginS: 60, nowayout: false, noboot: false },
     })
-    const closed = muxJournal('pve3', [START, ...ACTIVE, at(9, 'pve-ha-lrm[144]: watchdog closed (disabled)')])
+    const closed = parseWatchdogMuxJournal('pve3', [
+      START,
+      ...ACTIVE,
+      at(9, 'pve-ha-lrm[144]: watchdog closed (disabled)'),
+    ])
     expect(closed).toMatchObject({ mux: 'running', lrm: 'closed' })
   })
 
   it('the journal shows an exit of watchdog-mux or an imminent fence, and is otherwise inconclusive', () => {
     expect(
-      muxJournal('pve3', [
+      parseWatchdogMuxJournal('pve3', [
         START,
         at(5, 'watchdog-mux[134]: got terminate request'),
         at(5, 'watchdog-mux[134]: clean exit'),
       ]).mux,
     ).toBe('ended')
     const warned = at(50, 'watchdog-mux[134]: client (PID 144) watchdog is about to expire')
-    expect(muxJournal('pve3', [START, ...ACTIVE, warned]).fence?.line).toBe(warned)
-    expect(muxJournal('pve3', ['-- No entries --'])).toEqual({
+    expect(parseWatchdogMuxJournal('pve3', [START, ...ACTIVE, warned]).fence?.line).toBe(warned)
+    expect(parseWatchdogMuxJournal('pve3', ['-- No entries --'])).toEqual({
       mux: 'unknown',
       lrm: 'unknown',
       crm: 'unknown',
@@ -47,7 +51,12 @@ describe('the watchdog state in the journal', () => {
       at(1, 'sshd[1]: watchdog-mux[134]: clean exit'),
       at(1, 'kernel[7]: softdog: initialized. soft_margin=1 sec (nowayout=1)'),
     ]
-    expect(muxJournal('pve3', lies)).toEqual({ mux: 'unknown', lrm: 'unknown', crm: 'unknown', clients: [] })
+    expect(parseWatchdogMuxJournal('pve3', lies)).toEqual({
+      mux: 'unknown',
+      lrm: 'unknown',
+      crm: 'unknown',
+      clients: [],
+    })
   })
 
   it('the recorded journal of a fence is parsed correctly', () => {
@@ -55,7 +64,7 @@ describe('the watchdog state in the journal', () => {
       new URL('../../../test/golden/reboots/lookalike-copy-ends-at-a-warning/prev.txt', import.meta.url),
       'utf8',
     ).split('\n')
-    expect(muxJournal('pve2', lines)).toMatchObject({
+    expect(parseWatchdogMuxJournal('pve2', lines)).toMatchObject({
       driver: 'Software Watchdog',
       fence: { sentence: expect.any(String) },
     })

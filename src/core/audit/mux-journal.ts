@@ -1,8 +1,8 @@
 import { parseLine } from '../reboots/journal-line.ts'
-import { type LiveSigns, liveSigns } from '../reboots/live.ts'
+import { type LiveJournalWarnings, scanLiveJournal } from '../reboots/live.ts'
 
 /** The state of a node's watchdog according to its journal since boot. It is `unknown` if the lines do not show it. */
-export type MuxJournal = {
+export type WatchdogMuxJournalState = {
   readonly mux: 'running' | 'ended' | 'unknown'
   /** The driver name. `Software Watchdog` is softdog, and any other name is a hardware watchdog. */
   readonly driver?: string
@@ -14,16 +14,16 @@ export type MuxJournal = {
    */
   readonly clients: readonly number[]
   readonly softdog?: { readonly marginS?: number; readonly nowayout?: boolean; readonly noboot?: boolean }
-  readonly fence?: NonNullable<LiveSigns['fence']>
+  readonly fence?: NonNullable<LiveJournalWarnings['fence']>
 }
 
 /** Derives the watchdog state from the journal lines of one boot, in order. Lines may be missing in the middle. */
-export function muxJournal(node: string, lines: readonly string[]): MuxJournal {
-  let mux: MuxJournal['mux'] = 'unknown'
+export function parseWatchdogMuxJournal(node: string, lines: readonly string[]): WatchdogMuxJournalState {
+  let mux: WatchdogMuxJournalState['mux'] = 'unknown'
   let driver: string | undefined
-  let softdog: MuxJournal['softdog']
+  let softdog: WatchdogMuxJournalState['softdog']
   let clients: number[] = []
-  const ha = { 'pve-ha-lrm': 'unknown', 'pve-ha-crm': 'unknown' } as Record<string, MuxJournal['lrm']>
+  const ha = { 'pve-ha-lrm': 'unknown', 'pve-ha-crm': 'unknown' } as Record<string, WatchdogMuxJournalState['lrm']>
   for (const text of lines) {
     const line = parseLine(text)
     if (line === undefined) continue
@@ -44,9 +44,9 @@ export function muxJournal(node: string, lines: readonly string[]): MuxJournal {
       if (/^watchdog closed/.test(message)) ha[identifier] = 'closed'
     }
     // Any program can log as `kernel`, but its lines then carry a PID.
-    if (identifier === 'kernel' && line.pid === undefined) softdog = softdogOf(message) ?? softdog
+    if (identifier === 'kernel' && line.pid === undefined) softdog = parseSoftdogOptions(message) ?? softdog
   }
-  const { fence } = liveSigns(node, lines)
+  const { fence } = scanLiveJournal(node, lines)
   return {
     mux,
     lrm: ha['pve-ha-lrm'] ?? 'unknown',
@@ -59,7 +59,7 @@ export function muxJournal(node: string, lines: readonly string[]): MuxJournal {
 }
 
 /** Parses `softdog: initialized. soft_noboot=0 soft_margin=60 sec soft_panic=0 (nowayout=0)`. */
-function softdogOf(message: string): MuxJournal['softdog'] {
+function parseSoftdogOptions(message: string): WatchdogMuxJournalState['softdog'] {
   const options = /^softdog: initialized\. (.*)$/.exec(message)?.[1]
   if (options === undefined) return undefined
   const value = (name: string) => new RegExp(`\\b${name}=(\\d+)`).exec(options)?.[1]

@@ -1,6 +1,12 @@
 import { list } from '../phrase.ts'
 import { finding } from './finding.ts'
-import { deviceOf, fencesItself, holdsDevice, isClient, usesSoftdog } from './node-picture.ts'
+import {
+  describeWatchdogDevice,
+  hasWatchdogMuxClient,
+  isSelfFencingActive,
+  isWatchdogDeviceOpen,
+  usesSoftdog,
+} from './node-picture.ts'
 import type { AuditedCluster, AuditFinding, NodeFacts } from './types.ts'
 
 /** Reports what is about to reset a node, and what could reset it by accident. */
@@ -9,9 +15,9 @@ export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFact
   if (online === false) return []
   const about = { cluster, node }
   const services = (model?.ha?.value.services ?? []).some(({ state }) => state !== 'ignored')
-  const found = [...imminentResetFindings(facts, about), ...muxMissing(facts, services, about)]
-  const held = holdsDevice(facts)
-  const client = isClient(facts)
+  const found = [...imminentResetFindings(facts, about), ...watchdogMuxMissingFindings(facts, services, about)]
+  const held = isWatchdogDeviceOpen(facts)
+  const client = hasWatchdogMuxClient(facts)
   if (held === undefined && client !== true) {
     const troubles = [facts.journalTrouble, facts.insideTrouble].filter((each) => each !== undefined)
     const said = troubles.length > 0 ? ` ${troubles.join(' ')}` : ''
@@ -21,7 +27,7 @@ export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFact
       finding('watchdog-unseen', `The state of the watchdog device on ${node} is unknown.${said}`, remedy, about),
     ]
   }
-  if (fencesItself(facts) === true) {
+  if (isSelfFencingActive(facts) === true) {
     found.push(
       finding(
         'self-fence-active',
@@ -52,7 +58,7 @@ function openDeviceFinding(
   const use = client === true ? 'only the HA manager uses it (the manager releases it when quorum is lost)' : idle
   return finding(
     'time-bomb',
-    `watchdog-mux on ${node} holds ${deviceOf(facts)} open, and ${use}.`,
+    `watchdog-mux on ${node} holds ${describeWatchdogDevice(facts)} open, and ${use}.`,
     services
       ? 'Never kill or stop watchdog-mux by hand.'
       : `If you do not use HA, run proxmox-watchdog node-watchdog disarm ${node} --for-good. Otherwise never kill or stop watchdog-mux.`,
@@ -98,7 +104,11 @@ function imminentResetFindings({ node, journal, inside }: NodeFacts, about: Node
   ]
 }
 
-function muxMissing({ node, inside, journal }: NodeFacts, services: boolean, about: NodeRef): AuditFinding[] {
+function watchdogMuxMissingFindings(
+  { node, inside, journal }: NodeFacts,
+  services: boolean,
+  about: NodeRef,
+): AuditFinding[] {
   const unit = inside?.units['watchdog-mux']
   const gone = unit === undefined ? journal?.mux === 'ended' : unit.pid === 0
   if (!gone || !services) return []
@@ -135,7 +145,7 @@ function nowayoutFindings(facts: NodeFacts, held: boolean, about: NodeRef): Audi
 /** Reports all nodes that use softdog in a single finding, because most clusters use it everywhere. */
 export function softdogFindings({ cluster, nodes }: AuditedCluster): readonly AuditFinding[] {
   const soft = nodes.filter(
-    (facts) => facts.online !== false && holdsDevice(facts) === true && usesSoftdog(facts) === true,
+    (facts) => facts.online !== false && isWatchdogDeviceOpen(facts) === true && usesSoftdog(facts) === true,
   )
   if (soft.length === 0) return []
   const names = list(soft.map(({ node }) => node))

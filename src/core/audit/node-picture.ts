@@ -1,7 +1,7 @@
 import type { NodeFacts } from './types.ts'
 
 /** Reports whether watchdog-mux holds a device open, or undefined if unknown. Facts read over SSH take precedence. */
-export function holdsDevice({ inside, journal }: NodeFacts): boolean | undefined {
+export function isWatchdogDeviceOpen({ inside, journal }: NodeFacts): boolean | undefined {
   if (inside?.root === true) return inside.holders.length > 0
   const unit = inside?.units['watchdog-mux']
   if (unit !== undefined && unit.active !== 'unknown') return unit.pid > 0
@@ -13,13 +13,13 @@ export function holdsDevice({ inside, journal }: NodeFacts): boolean | undefined
  * Reports whether the node resets itself when it loses quorum, which happens if its LRM feeds the watchdog. The manager
  * instead closes its watchdog when it loses its lock (pve-ha-manager 5.2.0, src/PVE/HA/CRM.pm, lost_manager_lock).
  */
-export function fencesItself(facts: NodeFacts): boolean | undefined {
-  const client = isClient(facts)
+export function isSelfFencingActive(facts: NodeFacts): boolean | undefined {
+  const client = hasWatchdogMuxClient(facts)
   return client === true ? !hasLrmReleasedWatchdog(facts) : client
 }
 
 /** Reports whether the LRM or the HA manager feeds the watchdog. If so, killing that process resets the node. */
-export function isClient(facts: NodeFacts): boolean | undefined {
+export function hasWatchdogMuxClient(facts: NodeFacts): boolean | undefined {
   const { inside, lrm, master, journal } = facts
   // The file /run/watchdog-mux.active is stale if watchdog-mux is not running.
   if (inside !== undefined) return inside.marker && (inside.units['watchdog-mux']?.pid ?? 0) > 0
@@ -43,7 +43,7 @@ export function usesSoftdog({ inside, journal }: NodeFacts): boolean | undefined
 }
 
 /** Names the device for use in a sentence, such as `softdog` or `the device 'iTCO_wdt'`. */
-export function deviceOf(facts: NodeFacts): string {
+export function describeWatchdogDevice(facts: NodeFacts): string {
   if (usesSoftdog(facts) === true) return 'softdog'
   const name = facts.inside?.devices[0]?.identity ?? facts.journal?.driver
   return name === undefined ? 'its watchdog device' : `the device '${name}'`

@@ -6,10 +6,15 @@ const WEEK_MS = 7 * 86_400_000
 
 /** Checks that alerts would reach a person, and that a failure of the watchdog itself would be noticed. */
 export function notificationFindings(path: AlertingPath): readonly AuditFinding[] {
-  return [...channels(path), ...externalMonitorFindings(path), ...drillFindings(path), ...localMachineFindings(path)]
+  return [
+    ...channelFindings(path),
+    ...externalMonitorFindings(path),
+    ...drillFindings(path),
+    ...localMachineFindings(path),
+  ]
 }
 
-function channels({ channels: names }: AlertingPath): AuditFinding[] {
+function channelFindings({ channels: names }: AlertingPath): AuditFinding[] {
   if (names.length === 0) {
     return [
       finding(

@@ -5,7 +5,7 @@ import type { AlertingDependency, AlertingPath, AuditedCluster, AuditFinding, Au
 type AddressOwner = { readonly cluster: string; readonly words: string; readonly node: string }
 
 /** Finds single points of failure on the path from a dead host to the person who is notified. */
-export function pathFindings({ clusters, path }: AuditInput): readonly AuditFinding[] {
+export function alertingPathFindings({ clusters, path }: AuditInput): readonly AuditFinding[] {
   const places = new Map(clusters.flatMap((each) => [...addressOwnersOf(each)]))
   return [...runsOnClusterFindings(path, places), ...dependencyFindings(path, places)]
 }

@@ -1,10 +1,10 @@
-import { quorumMargin, reportedMargin } from '../cluster/margin.ts'
+import { clusterWideMargin, quorumMargin } from '../cluster/margin.ts'
 import { asClause, list } from '../phrase.ts'
 import { finding } from './finding.ts'
-import { fencesItself } from './node-picture.ts'
+import { isSelfFencingActive } from './node-picture.ts'
 import type { AuditedCluster, AuditFinding, NodeFacts, UpsStage } from './types.ts'
 
-const LOST_REMEDY = 'Bring the missing nodes or the QDevice back online, and check the network between them.'
+const QUORUM_LOST_REMEDY = 'Bring the missing nodes or the QDevice back online, and check the network between them.'
 
 /** Checks whether one more failure would cost quorum, and whether the remaining nodes would then reset. */
 export function quorumFindings(audited: AuditedCluster): readonly AuditFinding[] {
@@ -15,7 +15,7 @@ export function quorumFindings(audited: AuditedCluster): readonly AuditFinding[]
     const lost = Object.entries(model?.agreement.views ?? {}).filter(([, { standing }]) => standing === 'no-quorum')
     if (lost.length > 0) {
       const sentence = `Cluster ${cluster} has no quorum, according to ${list(lost.map(([node]) => node))}.`
-      return [finding('quorum-lost', sentence, LOST_REMEDY, about)]
+      return [finding('quorum-lost', sentence, QUORUM_LOST_REMEDY, about)]
     }
     const sentence = `The state of cluster ${cluster} is unknown: no node with quorum has responded recently.`
     return [
@@ -23,11 +23,11 @@ export function quorumFindings(audited: AuditedCluster): readonly AuditFinding[]
     ]
   }
   const { nodes } = model
-  const margin = reportedMargin(model)
+  const margin = clusterWideMargin(model)
   if (margin === undefined) return []
   if (!margin.quorate) {
     const sentence = `Cluster ${cluster} has no quorum: it has ${margin.presentVotes} of ${margin.expectedVotes} votes and needs ${margin.neededVotes}.`
-    return [finding('quorum-lost', sentence, LOST_REMEDY, about)]
+    return [finding('quorum-lost', sentence, QUORUM_LOST_REMEDY, about)]
   }
   const found: AuditFinding[] = []
   if (margin.missingVotes > 0) {
@@ -35,15 +35,15 @@ export function quorumFindings(audited: AuditedCluster): readonly AuditFinding[]
     const sentence = `Cluster ${cluster} is missing ${margin.missingVotes} of ${margin.expectedVotes} votes.${device}`
     found.push(finding('votes-missing', sentence, 'Bring the missing nodes or the QDevice back online.', about))
   }
-  if (margin.survivesFailures === 0 && nodes.length > 1) found.push(nextLoss(audited, about))
+  if (margin.survivesFailures === 0 && nodes.length > 1) found.push(zeroMarginFinding(audited, about))
   return [...found, ...upsFindings(audited, audited.upsStages ?? [])]
 }
 
-function nextLoss(audited: AuditedCluster, about: { readonly cluster: string }): AuditFinding {
+function zeroMarginFinding(audited: AuditedCluster, about: { readonly cluster: string }): AuditFinding {
   const costly = Object.entries(audited.model?.margin?.losingCosts ?? {})
     .filter(([, costs]) => costs)
     .map(([node]) => node)
-  const fencing = fencingNodes(audited)
+  const fencing = selfFencingNodes(audited)
   const which = costly.length === 0 ? 'one more node' : costly.join(' or ')
   const start = `Cluster ${audited.cluster} loses quorum if ${which} fails`
   const remedy =
@@ -60,10 +60,11 @@ function nextLoss(audited: AuditedCluster, about: { readonly cluster: string }):
   return finding('next-loss-fences', rest, remedy, about)
 }
 
-function fencingNodes({ nodes, model }: AuditedCluster): readonly string[] {
+function selfFencingNodes({ nodes, model }: AuditedCluster): readonly string[] {
   // The HA manager may report HA as disarmed while a busy local resource manager (LRM) still has its watchdog open.
   const isDisarmed = model?.ha?.value.armed === 'disarmed'
-  const fences = (facts: NodeFacts) => (isDisarmed ? facts.lrm?.watchdog === 'active' : fencesItself(facts) === true)
+  const fences = (facts: NodeFacts) =>
+    isDisarmed ? facts.lrm?.watchdog === 'active' : isSelfFencingActive(facts) === true
   return nodes.filter((facts) => facts.online !== false && fences(facts)).map(({ node }) => node)
 }
 
@@ -84,7 +85,7 @@ function upsFindings(audited: AuditedCluster, stages: readonly UpsStage[]): Audi
     }
     const left = quorumMargin(status, model?.votes, model?.qdevice?.value)
     if (left.presentVotes >= left.neededVotes || disarmsHa) return []
-    const rest = fencingNodes(audited).filter((node) => !stops.includes(node))
+    const rest = selfFencingNodes(audited).filter((node) => !stops.includes(node))
     if (rest.length === 0) return []
     const because = why === undefined ? '' : ` (${asClause(why)})`
     const sentence = `Stage "${name}" of the power failure plan would reset ${list(rest)}: shutting down ${list(stops)} leaves cluster ${cluster} without quorum, and HA cannot be disarmed first${because}. This stage therefore waits for the last one.`

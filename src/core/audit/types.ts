@@ -6,7 +6,7 @@ import type { DisarmRow } from '../state/features/disarm.ts'
 import type { ProxmoxFeature } from './access/features.ts'
 import type { Permissions } from './access/missing.ts'
 import type { AuditCode, FindingSeverity } from './codes.ts'
-import type { MuxJournal } from './mux-journal.ts'
+import type { WatchdogMuxJournalState } from './mux-journal.ts'
 
 export type AuditFinding = {
   readonly code: AuditCode
@@ -27,7 +27,7 @@ export type NodeFacts = {
   readonly lrm?: Lrm
   /** True if the node is the current HA manager. */
   readonly master: boolean
-  readonly journal?: MuxJournal
+  readonly journal?: WatchdogMuxJournalState
   /** The reason why the journal could not be read. */
   readonly journalTrouble?: string
   readonly inside?: NodeWatchdogFacts

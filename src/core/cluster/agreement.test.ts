@@ -1,46 +1,56 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { VIEW_FRESH_MS } from '../guards/cluster.ts'
+import { MAX_CLUSTER_VIEW_AGE_MS } from '../guards/cluster.ts'
 import { compareViews } from './agreement.ts'
-import { VIEW_LIMIT_MS } from './freshness.ts'
-import { ago, lab, NOW, type NodeSpec } from './testing/lab.ts'
+import { MAX_VIEW_AGE_MS } from './freshness.ts'
+import { ago, buildClusterViews, NOW, type NodeSpec } from './testing/lab.ts'
 import type { NodeView } from './types.ts'
 
 const names = ['pve1', 'pve2', 'pve3', 'pve4', 'pve5']
 const sentences = (specs: Readonly<Record<string, NodeSpec>>, nodes?: readonly string[]) =>
-  compareViews(lab({ specs, ...(nodes === undefined ? {} : { nodes }) }), NOW).differences.map(
+  compareViews(buildClusterViews({ specs, ...(nodes === undefined ? {} : { nodes }) }), NOW).differences.map(
     ({ sentence }) => sentence,
   )
 
 describe('the trusted view', () => {
   it('the trusted view is the most recent one with quorum', () => {
     const specs = { pve1: { ageS: 9 }, pve2: { ageS: 3 }, pve3: { ageS: 1, quorate: false } }
-    expect(compareViews(lab({ specs }), NOW).believed).toBe('pve2')
+    expect(compareViews(buildClusterViews({ specs }), NOW).believed).toBe('pve2')
   })
 
   it('no view is trusted if all are stale or none has quorum', () => {
     expect(
-      compareViews(lab({ specs: { pve1: { ageS: 61 }, pve2: { ageS: 70 }, pve3: { noReply: true } } }), NOW).believed,
+      compareViews(
+        buildClusterViews({ specs: { pve1: { ageS: 61 }, pve2: { ageS: 70 }, pve3: { noReply: true } } }),
+        NOW,
+      ).believed,
     ).toBeUndefined()
     const alone = Object.fromEntries(names.slice(0, 3).map((node) => [node, { sees: [node] }]))
-    expect(compareViews(lab({ specs: alone }), NOW)).toMatchObject({ believed: undefined, splitBrain: undefined })
+    expect(compareViews(buildClusterViews({ specs: alone }), NOW)).toMatchObject({
+      believed: undefined,
+      splitBrain: undefined,
+    })
   })
 
   it('each view is rated as fresh, stale or without quorum', () => {
-    const { views } = compareViews(lab({ specs: { pve2: { sees: ['pve2'] }, pve3: { ageS: 90 } } }), NOW)
+    const { views } = compareViews(buildClusterViews({ specs: { pve2: { sees: ['pve2'] }, pve3: { ageS: 90 } } }), NOW)
     expect(views.pve1).toMatchObject({ standing: 'fresh', quorate: true, ageMs: 5000 })
     expect(views.pve2).toMatchObject({ standing: 'no-quorum', sees: ['pve2'] })
     expect(views.pve3).toMatchObject({ standing: 'stale' })
   })
 
   it('a view is trusted no longer than the guards trust it', () => {
-    expect(VIEW_LIMIT_MS).toBeLessThanOrEqual(VIEW_FRESH_MS)
+    expect(MAX_VIEW_AGE_MS).toBeLessThanOrEqual(MAX_CLUSTER_VIEW_AGE_MS)
   })
 })
 
 describe('differences between views', () => {
   it('no difference is reported while the views agree', () => {
-    expect(compareViews(lab(), NOW)).toMatchObject({ differences: [], doubt: undefined, splitBrain: undefined })
+    expect(compareViews(buildClusterViews(), NOW)).toMatchObject({
+      differences: [],
+      doubt: undefined,
+      splitBrain: undefined,
+    })
   })
 
   it('an isolated node is reported, with the view of each side', () => {
@@ -52,13 +62,13 @@ describe('differences between views', () => {
       'pve1 and pve2 have quorum, pve3 does not.',
     ])
     // The isolated node casts no doubt, because the others agree on the members.
-    expect(compareViews(lab({ specs }), NOW).doubt).toBeUndefined()
+    expect(compareViews(buildClusterViews({ specs }), NOW).doubt).toBeUndefined()
   })
 
   it('a node without quorum that still sees an offline node casts doubt on the trusted view', () => {
     const most = { sees: ['pve1', 'pve2', 'pve3'] }
     const specs = { pve1: most, pve2: most, pve3: most, pve4: { noReply: true }, pve5: { sees: ['pve4', 'pve5'] } }
-    expect(compareViews(lab({ nodes: names, specs }), NOW).doubt).toBe(
+    expect(compareViews(buildClusterViews({ nodes: names, specs }), NOW).doubt).toBe(
       'pve5 sees pve4 as a member, pve1, pve2 and pve3 do not.',
     )
   })
@@ -66,12 +76,14 @@ describe('differences between views', () => {
   it('a one-way partition is reported', () => {
     const specs = { pve2: { sees: ['pve1', 'pve2'] } }
     expect(sentences(specs)).toEqual(['pve1 and pve3 see pve3 as a member, pve2 does not.'])
-    expect(compareViews(lab({ specs }), NOW).doubt).toBe('pve1 and pve3 see pve3 as a member, pve2 does not.')
+    expect(compareViews(buildClusterViews({ specs }), NOW).doubt).toBe(
+      'pve1 and pve3 see pve3 as a member, pve2 does not.',
+    )
   })
 
   it('two quorate partitions that exclude each other are reported as a split brain', () => {
     const specs = { pve1: { sees: ['pve1'], quorate: true }, pve2: { sees: ['pve2'], quorate: true } }
-    const { splitBrain, doubt } = compareViews(lab({ nodes: ['pve1', 'pve2'], specs }), NOW)
+    const { splitBrain, doubt } = compareViews(buildClusterViews({ nodes: ['pve1', 'pve2'], specs }), NOW)
     expect(splitBrain).toBe('Split brain: nodes report quorum but do not see each other (pve1 and pve2).')
     expect(doubt).toBe(splitBrain)
   })
@@ -84,7 +96,7 @@ describe('differences between views', () => {
 
   it('a view read before a node died is no contradiction, but one that keeps listing the node is', () => {
     const now = (askedS: number, sees: string[], sinceS?: number) => {
-      const { status } = lab({ specs: { pve1: { sees, ageS: askedS } } }).views.pve1 as NodeView
+      const { status } = buildClusterViews({ specs: { pve1: { sees, ageS: askedS } } }).views.pve1 as NodeView
       const since = sinceS === undefined ? {} : { since: { 'member pve3': ago(sinceS) } }
       return { sees, ageS: askedS, view: { status: { ...(status as NonNullable<typeof status>), ...since } } }
     }
@@ -119,7 +131,7 @@ describe('for any views', () => {
   it('the order of the views does not change the result', () => {
     fc.assert(
       fc.property(specs, (each) => {
-        const views = lab({ nodes: names, specs: each })
+        const views = buildClusterViews({ nodes: names, specs: each })
         const turned = { ...views, views: Object.fromEntries(Object.entries(views.views).reverse()) }
         expect(compareViews(turned, NOW)).toEqual(compareViews(views, NOW))
       }),
@@ -129,7 +141,7 @@ describe('for any views', () => {
   it('a view that is stale or has no quorum is never trusted', () => {
     fc.assert(
       fc.property(specs, (each) => {
-        const { believed } = compareViews(lab({ nodes: names, specs: each }), NOW)
+        const { believed } = compareViews(buildClusterViews({ nodes: names, specs: each }), NOW)
         if (believed === undefined) return
         expect(each[believed]).toMatchObject({ quorate: true, noReply: false })
         expect(each[believed]?.ageS).toBeLessThanOrEqual(60)
@@ -143,8 +155,8 @@ describe('for any views', () => {
         const voters = Object.fromEntries(
           Object.entries(each).map(([name, one]) => [name, one.quorate ? one : { ...one, noReply: true }]),
         )
-        expect(compareViews(lab({ nodes: names, specs: each }), NOW).believed).toBe(
-          compareViews(lab({ nodes: names, specs: voters }), NOW).believed,
+        expect(compareViews(buildClusterViews({ nodes: names, specs: each }), NOW).believed).toBe(
+          compareViews(buildClusterViews({ nodes: names, specs: voters }), NOW).believed,
         )
       }),
     )

@@ -1,5 +1,5 @@
 import { type At, elapsedMs } from '../time.ts'
-import { type ComparableView, type Difference, differencesOf } from './differences.ts'
+import { type ComparableView, differencesOf, type ViewDifference } from './differences.ts'
 import { DEFAULT_POLL_MS, isFresh } from './freshness.ts'
 import { memberFactKey, reportedConcurrently } from './since.ts'
 import type { ClusterViews, NodeView } from './types.ts'
@@ -25,11 +25,11 @@ export type RatedView = {
 }
 
 /** The result of comparing the views of all nodes. */
-export type Agreement = {
+export type ViewComparison = {
   readonly views: Readonly<Record<string, RatedView>>
   /** The node whose view is trusted, which is the most recently read node with quorum. */
   readonly believed?: string
-  readonly differences: readonly Difference[]
+  readonly differences: readonly ViewDifference[]
   /**
    * A description of the split brain, if two nodes report quorum but do not see each other. No power may be cut while
    * it lasts.
@@ -43,22 +43,22 @@ export type Agreement = {
 }
 
 /** Compares the views of all nodes. The result does not depend on their order. */
-export function compareViews(views: ClusterViews, now: At, pollMs = DEFAULT_POLL_MS): Agreement {
-  const judged = Object.values(views.views).map((view) => judgeView(view, now, pollMs))
+export function compareViews(views: ClusterViews, now: At, pollMs = DEFAULT_POLL_MS): ViewComparison {
+  const judged = Object.values(views.views).map((view) => rateView(view, now, pollMs))
   judged.sort((a, b) => (a.node < b.node ? -1 : 1))
   const comparables = judged.flatMap(({ node, standing }) => comparableViewOf(views.views[node], standing))
   const { differences, doubt } = differencesOf(comparables)
-  const splitBrain = splitBrainOf(comparables)
+  const splitBrain = detectSplitBrain(comparables)
   return {
     views: Object.fromEntries(judged.map((view) => [view.node, view])),
-    believed: freshest(judged),
+    believed: freshestQuorateNode(judged),
     differences,
     splitBrain,
     doubt: splitBrain ?? doubt,
   }
 }
 
-function judgeView({ node, status }: NodeView, now: At, pollMs: number): RatedView {
+function rateView({ node, status }: NodeView, now: At, pollMs: number): RatedView {
   if (status === undefined) return { node, standing: 'silent', sees: [] }
   const { quorate, members } = status.value
   return {
@@ -71,7 +71,7 @@ function judgeView({ node, status }: NodeView, now: At, pollMs: number): RatedVi
   }
 }
 
-function freshest(judged: readonly RatedView[]): string | undefined {
+function freshestQuorateNode(judged: readonly RatedView[]): string | undefined {
   let best: RatedView | undefined
   for (const view of judged) {
     if (view.standing === 'fresh' && (best === undefined || (view.ageMs ?? 0) < (best.ageMs ?? 0))) best = view
@@ -87,7 +87,7 @@ function comparableViewOf(view: NodeView | undefined, standing: ViewQuality): Co
   return [{ node: view.node, status, quorate: status.quorate, read: view.status }]
 }
 
-function splitBrainOf(comparables: readonly ComparableView[]): string | undefined {
+function detectSplitBrain(comparables: readonly ComparableView[]): string | undefined {
   const quorate = comparables.filter((comparable) => comparable.quorate)
   const pairs = quorate.flatMap((a, index) => quorate.slice(index + 1).map((b) => [a, b] as const))
   const apart = pairs.filter(

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { guest, type LabSpec, NOW_S, read, task } from './testing/lab.ts'
-import { findingsIn, held, open, over } from './testing/scene.ts'
+import { guest, NOW_S, read, type TestClusterSpec, task } from './testing/lab.ts'
+import { activeAlertKeys, clearedAlertKeys, findingsIn, open } from './testing/scene.ts'
 import type { Backups, TaskLog } from './types.ts'
 
 type Outcomes = Readonly<Record<number, string | true>>
@@ -25,9 +25,9 @@ function run(
 
 const GUESTS = [100, 101, 102].map((vmid) => guest(vmid, 'pve1'))
 const FAILED = [open('PveBackupFailed', 'home/qemu/100'), open('PveBackupFailed', 'home/pve1')]
-const alertsOf = (tasks: LabSpec['tasks'], more: LabSpec = {}) =>
+const alertsOf = (tasks: TestClusterSpec['tasks'], more: TestClusterSpec = {}) =>
   findingsIn({ guests: GUESTS, tasks: tasks ?? [], ...more })
-const backups = (...jobs: Backups['jobs']): LabSpec => ({ view: { backups: read({ jobs, notBackedUp: [] }) } })
+const backups = (...jobs: Backups['jobs']): TestClusterSpec => ({ view: { backups: read({ jobs, notBackedUp: [] }) } })
 
 describe('a guest whose backup failed', () => {
   it('a failed guest backup is reported with its reason, even if others on the node succeeded', () => {
@@ -47,41 +47,45 @@ describe('a guest whose backup failed', () => {
       run(5, { 100: true }, { node: 'pve2' }),
     ]) {
       const tasks = [failed, good]
-      expect(held(alertsOf(tasks))).toEqual(['PveBackupFailed home/qemu/101'])
-      expect(over(findingsIn({ guests: GUESTS, tasks }, FAILED))).toContain('PveBackupFailed home/qemu/100')
+      expect(activeAlertKeys(alertsOf(tasks))).toEqual(['PveBackupFailed home/qemu/101'])
+      expect(clearedAlertKeys(findingsIn({ guests: GUESTS, tasks }, FAILED))).toContain('PveBackupFailed home/qemu/100')
     }
   })
 
   it('a backup failure is not cleared by a good backup of another guest', () => {
     const tasks = [run(40, { 100: 'x' }), run(10, { 101: true })]
-    expect(over(findingsIn({ guests: GUESTS, tasks }, FAILED))).not.toContain('PveBackupFailed home/qemu/100')
+    expect(clearedAlertKeys(findingsIn({ guests: GUESTS, tasks }, FAILED))).not.toContain(
+      'PveBackupFailed home/qemu/100',
+    )
   })
 
   it('a backup failure is cleared when the guest is deleted', () => {
     const tasks = [run(40, { 999: 'unable to find VM' })]
-    expect(held(alertsOf(tasks))).toEqual([])
-    expect(over(findingsIn({ tasks }, FAILED))).toContain('PveBackupFailed home/qemu/100')
+    expect(activeAlertKeys(alertsOf(tasks))).toEqual([])
+    expect(clearedAlertKeys(findingsIn({ tasks }, FAILED))).toContain('PveBackupFailed home/qemu/100')
   })
 
   it('a backup failure neither fires nor resolves until the log of a later run is read', () => {
     const unread = { ...run(10, {}), log: 'unread' as const }
     expect(alertsOf([run(40, { 100: 'x' }), unread])).toEqual([])
-    expect(over(findingsIn({ guests: GUESTS, tasks: [run(40, { 100: true }), unread] }, FAILED))).toEqual([])
+    expect(clearedAlertKeys(findingsIn({ guests: GUESTS, tasks: [run(40, { 100: true }), unread] }, FAILED))).toEqual(
+      [],
+    )
   })
 
   it("a backup failure is ignored if the guest's jobs are disabled, and a manual one is reported for a day", () => {
     const tasks = [run(40, { 100: 'x' })]
     const off = { id: 'a', enabled: false, vmids: [100] }
     const others = backups(off, { id: 'b', enabled: true, vmids: [101, 102] })
-    expect(held(alertsOf(tasks, others))).not.toContain('PveBackupFailed home/qemu/100')
-    expect(over(findingsIn({ guests: GUESTS, tasks, ...backups(off) }, FAILED))).toContain(
+    expect(activeAlertKeys(alertsOf(tasks, others))).not.toContain('PveBackupFailed home/qemu/100')
+    expect(clearedAlertKeys(findingsIn({ guests: GUESTS, tasks, ...backups(off) }, FAILED))).toContain(
       'PveBackupFailed home/qemu/100',
     )
-    expect(held(alertsOf(tasks, backups(off, { id: 'b', enabled: true, exclude: [101] })))).toContain(
+    expect(activeAlertKeys(alertsOf(tasks, backups(off, { id: 'b', enabled: true, exclude: [101] })))).toContain(
       'PveBackupFailed home/qemu/100',
     )
     const none = { view: { backups: read({ jobs: [], notBackedUp: [{ id: 'qemu/100', vmid: 100, name: 'g100' }] }) } }
-    const byHand = (agoS: number) => held(alertsOf([run(agoS, { 100: 'x' }, { id: '100' })], none))
+    const byHand = (agoS: number) => activeAlertKeys(alertsOf([run(agoS, { 100: 'x' }, { id: '100' })], none))
     expect(byHand(3_600)).toContain('PveBackupFailed home/qemu/100')
     expect(byHand(90_000)).not.toContain('PveBackupFailed home/qemu/100')
   })
@@ -101,20 +105,20 @@ describe('a job that did not reach its guests', () => {
 
   it('a failed job is cleared once the guests of the previous day have been backed up again', () => {
     const before = run(86_000, { 100: true, 101: true })
-    expect(held(alertsOf([before, run(40, {}, offline), run(30, { 100: true })]))).toEqual([
+    expect(activeAlertKeys(alertsOf([before, run(40, {}, offline), run(30, { 100: true })]))).toEqual([
       'PveBackupFailed home/pve1',
     ])
     const tasks = [before, run(40, {}, offline), run(30, { 100: true }), run(20, { 101: true })]
-    expect(held(alertsOf(tasks))).toEqual([])
-    expect(over(findingsIn({ guests: GUESTS, tasks }, FAILED))).toContain('PveBackupFailed home/pve1')
+    expect(activeAlertKeys(alertsOf(tasks))).toEqual([])
+    expect(clearedAlertKeys(findingsIn({ guests: GUESTS, tasks }, FAILED))).toContain('PveBackupFailed home/pve1')
   })
 
   it('an interrupted job is reported for the current guest, and for the node on behalf of the rest', () => {
     const signal = { status: 'interrupted by signal' }
     const broken = run(40, { 100: true, 101: 'interrupted by signal' }, { ...signal, unreached: ['102'] })
-    expect(held(alertsOf([broken]))).toEqual(['PveBackupFailed home/qemu/101', 'PveBackupFailed home/pve1'])
-    expect(held(alertsOf([broken, run(10, { 102: true })]))).toEqual(['PveBackupFailed home/qemu/101'])
+    expect(activeAlertKeys(alertsOf([broken]))).toEqual(['PveBackupFailed home/qemu/101', 'PveBackupFailed home/pve1'])
+    expect(activeAlertKeys(alertsOf([broken, run(10, { 102: true })]))).toEqual(['PveBackupFailed home/qemu/101'])
     const last = run(40, { 101: 'interrupted by signal' }, { ...signal, unreached: [] })
-    expect(held(alertsOf([last]))).toEqual(['PveBackupFailed home/qemu/101'])
+    expect(activeAlertKeys(alertsOf([last]))).toEqual(['PveBackupFailed home/qemu/101'])
   })
 })

@@ -1,7 +1,7 @@
 import { type At, elapsedMs } from '../time.ts'
-import type { Agreement } from './agreement.ts'
+import type { ViewComparison } from './agreement.ts'
 import { DEFAULT_POLL_MS, isFresh } from './freshness.ts'
-import type { ClusterViews, NodeView, Read, Section } from './types.ts'
+import type { ClusterViews, NodeView, Section, TimedReading } from './types.ts'
 
 /** A reading that is trusted for the whole cluster, and the node that reported it. */
 export type TrustedReading<T> = {
@@ -11,7 +11,7 @@ export type TrustedReading<T> = {
   /** True if the reading is current. Otherwise it is only the last known value. */
   readonly fresh: boolean
   readonly value: T
-  readonly since?: Read<T>['since']
+  readonly since?: TimedReading<T>['since']
 }
 
 /** The fields of a node's view that hold polled data. The data of the `node` section is stored in the field `own`. */
@@ -20,7 +20,7 @@ export type ViewFieldValue<F extends ViewField> = NonNullable<NodeView[F]>['valu
 
 export type ViewContext = {
   readonly views: ClusterViews
-  readonly agreement: Agreement
+  readonly agreement: ViewComparison
   readonly now: At
   readonly pollMs?: number
 }
@@ -48,7 +48,7 @@ export function readingOfNode<F extends ViewField>(
   view: NodeView,
   field: F,
 ): TrustedReading<ViewFieldValue<F>> | undefined {
-  const read = view[field] as Read<ViewFieldValue<F>> | undefined
+  const read = view[field] as TimedReading<ViewFieldValue<F>> | undefined
   if (read === undefined) return undefined
   const { now, pollMs = DEFAULT_POLL_MS } = asked
   const fresh = isFresh(field === 'own' ? 'node' : field, read, now, pollMs)

@@ -1,20 +1,20 @@
 import type { At } from '../time.ts'
 import type { GuestModel } from './model-types.ts'
-import { endedOk, isAbout, isRunning } from './tasks.ts'
+import { endedOk, isRunning, isTaskForGuest } from './tasks.ts'
 import type { Task } from './types.ts'
 
 /**
  * Whether a guest should be started. `missed` means that it should have started at boot but did not. `unread` means
  * that the `startall` log has not been read yet.
  */
-export type BootVerdict =
+export type BootStartVerdict =
   | { readonly is: 'missed' }
   | { readonly is: 'unread' }
   | { readonly is: 'unwanted'; readonly why: string }
   | { readonly is: 'unsure'; readonly why: string }
 
 /** The tolerated difference between the clocks of the nodes and the watchdog. */
-const DRIFT_S = 60
+const CLOCK_TOLERANCE_S = 60
 /** A node lists its running tasks and the newest finished ones, 25 in total (pve-common, PVE/RESTEnvironment.pm). */
 const TASK_LIST_LENGTH = 25
 /** Consoles and backups do not change the state of a stopped guest. */
@@ -36,32 +36,39 @@ type GuestRef = Pick<GuestModel, 'id' | 'vmid' | 'node' | 'createdS'>
  * that was due to start. If a user has since created, moved, stopped or tried to start the guest, it is left alone.
  * `isWhole` means that `tasks` contains all tasks of the guest's node.
  */
-export function judgeBootStart(guest: GuestRef, boot: NodeBoot, tasks: readonly Task[], isWhole = false): BootVerdict {
+export function evaluateBootStart(
+  guest: GuestRef,
+  boot: NodeBoot,
+  tasks: readonly Task[],
+  isWhole = false,
+): BootStartVerdict {
   const own = startallTaskOf(guest.node, boot, tasks)
   const sinceS = own?.startS ?? boot.bootedS
-  if (guest.createdS !== undefined && guest.createdS >= sinceS) return unwanted('it was created after the boot')
-  const about = tasks.filter((task) => isAbout(task, guest.vmid) && (task.endS ?? Number.POSITIVE_INFINITY) >= sinceS)
+  if (guest.createdS !== undefined && guest.createdS >= sinceS) return unwantedVerdict('it was created after the boot')
+  const about = tasks.filter(
+    (task) => isTaskForGuest(task, guest.vmid) && (task.endS ?? Number.POSITIVE_INFINITY) >= sinceS,
+  )
   const starts = about.filter((task) => isBootStartTask(task, guest.node, own))
   const other = about.find((task) => !starts.includes(task) && !HARMLESS_TASKS.has(task.type))
-  if (other !== undefined) return unwanted(`another task has run on it since (${other.type})`)
+  if (other !== undefined) return unwantedVerdict(`another task has run on it since (${other.type})`)
   if (tasks.some(({ node, type, startS }) => node === guest.node && BULK_STOP_TASKS.has(type) && startS > sinceS)) {
-    return unwanted('all guests on its node have been stopped since')
+    return unwantedVerdict('all guests on its node have been stopped since')
   }
   if (own?.log === 'unread') return { is: 'unread' }
   const logged = own?.log?.guests[guest.vmid]
   if (logged?.ok === false || starts.some((task) => !isRunning(task) && !endedOk(task))) return { is: 'missed' }
-  if (logged !== undefined || starts.length > 0) return unwanted('its node started it, and it was stopped later')
+  if (logged !== undefined || starts.length > 0) return unwantedVerdict('its node started it, and it was stopped later')
   if (own !== undefined && own.log?.whole !== true) {
-    return unsure(`the startall log of ${guest.node} cannot be read`)
+    return unsureVerdict(`the startall log of ${guest.node} cannot be read`)
   }
   if (own !== undefined && endedOk(own))
-    return unwanted('it was not on the node, or not set to start at boot, when the node booted')
+    return unwantedVerdict('it was not on the node, or not set to start at boot, when the node booted')
   // `startall` did not run or ended early, for example without quorum, so rely on what was observed since the boot.
   if (!boot.steady.includes(guest.id))
-    return unwanted('it was moved to its node, or set to start at boot, after the boot')
+    return unwantedVerdict('it was moved to its node, or set to start at boot, after the boot')
   const nodes = [...new Set(tasks.map(({ node }) => node))].filter((node) => !isWhole || node !== guest.node)
-  const cut = nodes.find((node) => !isListedSince(node, sinceS, tasks))
-  return cut === undefined ? { is: 'missed' } : unsure(truncatedListReason(cut))
+  const cut = nodes.find((node) => !taskListReachesBackTo(node, sinceS, tasks))
+  return cut === undefined ? { is: 'missed' } : unsureVerdict(truncatedListReason(cut))
 }
 
 /** The tasks that create a stopped guest. If the guest is started right away, that is a separate task. */
@@ -76,7 +83,7 @@ const STATE_PRESERVING_TASKS = new Set([...HARMLESS_TASKS, ...CREATION_TASKS, 'q
  * Returns when a guest was created or restored, in seconds. A restored guest reports the creation time of the original.
  */
 function createdAtS({ vmid, createdS = 0 }: GuestRef, tasks: readonly Task[]): number {
-  const making = tasks.filter((task) => CREATION_TASKS.has(task.type) && isAbout(task, vmid))
+  const making = tasks.filter((task) => CREATION_TASKS.has(task.type) && isTaskForGuest(task, vmid))
   return Math.max(createdS, ...making.map(({ startS }) => startS))
 }
 
@@ -87,7 +94,7 @@ function createdAtS({ vmid, createdS = 0 }: GuestRef, tasks: readonly Task[]): n
 export function wasOperatedSince(guest: GuestRef, sinceS: number, tasks: readonly Task[]): boolean {
   const fromS = Math.max(sinceS, createdAtS(guest, tasks))
   return tasks.some(
-    (task) => task.startS >= fromS && !STATE_PRESERVING_TASKS.has(task.type) && isAbout(task, guest.vmid),
+    (task) => task.startS >= fromS && !STATE_PRESERVING_TASKS.has(task.type) && isTaskForGuest(task, guest.vmid),
   )
 }
 
@@ -99,15 +106,15 @@ export function isNewSinceBoot(guest: GuestRef, boot: NodeBoot, tasks: readonly 
   const own = startallTaskOf(guest.node, boot, tasks)
   const bootS = own?.startS ?? boot.bootedS
   const madeS = createdAtS(guest, tasks)
-  if (madeS >= bootS) return isListedSince(guest.node, madeS, tasks)
+  if (madeS >= bootS) return taskListReachesBackTo(guest.node, madeS, tasks)
   if (own?.log === undefined || own.log === 'unread' || !own.log.whole || !endedOk(own)) return false
-  return own.log.guests[guest.vmid] === undefined && isListedSince(guest.node, bootS, tasks)
+  return own.log.guests[guest.vmid] === undefined && taskListReachesBackTo(guest.node, bootS, tasks)
 }
 
 /** Explains why the task list does not cover the whole time since the node booted. Returns undefined if it does. */
 export function whyTaskListIncomplete({ node }: GuestRef, boot: NodeBoot, tasks: readonly Task[]): string | undefined {
   const own = startallTaskOf(node, boot, tasks)
-  const isWhole = own === undefined ? isListedSince(node, boot.bootedS, tasks) : own.past !== true
+  const isWhole = own === undefined ? taskListReachesBackTo(node, boot.bootedS, tasks) : own.past !== true
   return isWhole ? undefined : truncatedListReason(node)
 }
 
@@ -116,15 +123,15 @@ const truncatedListReason = (node: string) => `the task list of ${node} does not
 /** Returns the `startall` task that the node ran at boot. Any later one was started by a user. */
 function startallTaskOf(node: string, { bootedS }: NodeBoot, tasks: readonly Task[]): Task | undefined {
   return tasks
-    .filter((task) => task.node === node && task.type === 'startall' && isByRoot(task))
-    .filter(({ startS }) => startS >= bootedS - DRIFT_S)
+    .filter((task) => task.node === node && task.type === 'startall' && isStartedByRoot(task))
+    .filter(({ startS }) => startS >= bootedS - CLOCK_TOLERANCE_S)
     .sort((a, b) => a.startS - b.startS)[0]
 }
 
 /**
  * Reports whether a node's task list goes back to `sinceS`. Proxmox drops finished tasks from the list, oldest first.
  */
-function isListedSince(node: string, sinceS: number, tasks: readonly Task[]): boolean {
+function taskListReachesBackTo(node: string, sinceS: number, tasks: readonly Task[]): boolean {
   const listed = tasks.filter((task) => task.node === node && task.past !== true)
   return listed.length < TASK_LIST_LENGTH || listed.some((task) => !isRunning(task) && task.startS < sinceS)
 }
@@ -134,16 +141,16 @@ function isListedSince(node: string, sinceS: number, tasks: readonly Task[]): bo
  * counts.
  */
 function isBootStartTask(task: Task, node: string, own: Task | undefined): boolean {
-  if (!/^(?:qm|vz)start$/.test(task.type) || task.node !== node || !isByRoot(task)) return false
+  if (!/^(?:qm|vz)start$/.test(task.type) || task.node !== node || !isStartedByRoot(task)) return false
   return own === undefined || (task.startS >= own.startS && task.startS <= (own.endS ?? Number.POSITIVE_INFINITY))
 }
 
-function isByRoot({ upid }: Task): boolean {
+function isStartedByRoot({ upid }: Task): boolean {
   return /:root@pam:$/.test(upid)
 }
 
-const unwanted = (why: string): BootVerdict => ({ is: 'unwanted', why })
-const unsure = (why: string): BootVerdict => ({ is: 'unsure', why })
+const unwantedVerdict = (why: string): BootStartVerdict => ({ is: 'unwanted', why })
+const unsureVerdict = (why: string): BootStartVerdict => ({ is: 'unsure', why })
 
 /** The observed state of one boot of a node. */
 export type NodeBoot = {

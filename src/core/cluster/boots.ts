@@ -3,29 +3,29 @@ import type { NodeBoot } from './boot-start.ts'
 import { isNewSinceBoot, wasOperatedSince } from './boot-start.ts'
 import type { ClusterModel, GuestModel, NodeModel } from './model-types.ts'
 import { isRunning } from './tasks.ts'
-export type BootMemory = Readonly<Record<string, NodeBoot>>
+export type BootsByNode = Readonly<Record<string, NodeBoot>>
 
 /**
  * If a node has been up longer than this when it is first polled, its guests may have been started and stopped without
  * the watchdog noticing.
  */
-const OBSERVED_WITHIN_S = 1_800
+const MAX_UPTIME_AT_FIRST_POLL_S = 1_800
 /** If no `startall` task appears within this time, the node has no guests to start or the task was missed. */
-const SETTLED_AFTER_S = 300
+const STARTALL_TIMEOUT_S = 300
 /** The tolerated drift between uptime and elapsed time. Uptime is in whole seconds, and requests take time. */
-const DRIFT_S = 60
+const UPTIME_TOLERANCE_S = 60
 
 /** Updates the boot records from the cluster model. Call it on every evaluation with its previous result. */
-export function watchBoots(before: BootMemory, model: ClusterModel): BootMemory {
+export function updateBootRecords(before: BootsByNode, model: ClusterModel): BootsByNode {
   const after: Record<string, NodeBoot> = {}
   for (const node of model.nodes) {
-    const boot = watchBoot(before, node, model)
+    const boot = updateBootRecord(before, node, model)
     if (boot !== undefined) after[node.name] = boot
   }
   return after
 }
 
-function watchBoot(before: BootMemory, node: NodeModel, model: ClusterModel): NodeBoot | undefined {
+function updateBootRecord(before: BootsByNode, node: NodeModel, model: ClusterModel): NodeBoot | undefined {
   const { own, online } = node
   const known = before[node.name]
   // Wait until the guests are known, or they would all appear to have arrived after the boot.
@@ -34,7 +34,7 @@ function watchBoot(before: BootMemory, node: NodeModel, model: ClusterModel): No
   if (own?.fresh !== true || online !== true) return known
   const { uptimeS, bootId } = own.value
   const isSame = known !== undefined && isSameBoot(known, uptimeS, bootId, own.at)
-  const caught = isSame ? known.caught : known !== undefined || uptimeS <= OBSERVED_WITHIN_S
+  const caught = isSame ? known.caught : known !== undefined || uptimeS <= MAX_UPTIME_AT_FIRST_POLL_S
   // Convert the boot time to the node's clock, which its task timestamps use.
   const bootedS = model.at.wallMs / 1000 - uptimeS - elapsedMs(own.at, model.at) / 1000 + (node.clockOffsetS ?? 0)
   const boot: NodeBoot = {
@@ -43,13 +43,13 @@ function watchBoot(before: BootMemory, node: NodeModel, model: ClusterModel): No
     uptimeS,
     at: own.at,
     caught,
-    settled: isSettled(node.name, uptimeS, bootedS, model),
-    done: caught ? handledGuestsOf(isSame ? known.done : [], node.name, bootedS, model) : [],
+    settled: hasFinishedStartingGuests(node.name, uptimeS, bootedS, model),
+    done: caught ? guestsNeedingNoStart(isSame ? known.done : [], node.name, bootedS, model) : [],
     bootedS,
-    steady: residentGuestsOf(isSame ? known.steady : undefined, node.name, model),
-    inUse: inUseOf(isSame ? known : undefined, node.name, bootedS, before, model),
+    steady: onbootGuestsPresentSinceBoot(isSame ? known.steady : undefined, node.name, model),
+    inUse: guestsUsedSinceBoot(isSame ? known : undefined, node.name, bootedS, before, model),
   }
-  return model.sections.tasks?.fresh === true ? withoutNew(boot, node.name, model) : boot
+  return model.sections.tasks?.fresh === true ? withoutNewGuests(boot, node.name, model) : boot
 }
 
 /**
@@ -64,7 +64,7 @@ export function waitsForFirstStart({ id }: GuestModel, { steady, inUse }: NodeBo
  * Removes the guests that were created after the boot from the boot record. The result is stored, because Proxmox soon
  * drops old tasks from its list.
  */
-function withoutNew(boot: NodeBoot, name: string, { guests, tasks }: ClusterModel): NodeBoot {
+function withoutNewGuests(boot: NodeBoot, name: string, { guests, tasks }: ClusterModel): NodeBoot {
   const isNew = (guest: GuestModel) =>
     guest.node === name &&
     guest.running === false &&
@@ -76,13 +76,13 @@ function withoutNew(boot: NodeBoot, name: string, { guests, tasks }: ClusterMode
 
 function isSameBoot(known: NodeBoot, uptimeS: number, bootId: string | undefined, at: At): boolean {
   if (known.bootId !== undefined && bootId !== undefined) return known.bootId === bootId
-  return uptimeS + DRIFT_S >= known.uptimeS + elapsedMs(known.at, at) / 1000
+  return uptimeS + UPTIME_TOLERANCE_S >= known.uptimeS + elapsedMs(known.at, at) / 1000
 }
 
-function isSettled(node: string, uptimeS: number, bootedS: number, { tasks }: ClusterModel): boolean {
+function hasFinishedStartingGuests(node: string, uptimeS: number, bootedS: number, { tasks }: ClusterModel): boolean {
   const starts = tasks.filter((task) => task.node === node && task.type === 'startall')
   if (starts.some(isRunning)) return false
-  return uptimeS >= SETTLED_AFTER_S || starts.some(({ startS }) => startS >= bootedS - DRIFT_S)
+  return uptimeS >= STARTALL_TIMEOUT_S || starts.some(({ startS }) => startS >= bootedS - UPTIME_TOLERANCE_S)
 }
 
 const STOP_OR_MOVE_TASKS = new Set([
@@ -96,13 +96,13 @@ const STOP_OR_MOVE_TASKS = new Set([
   'vzsuspend',
 ])
 
-function handledGuestsOf(
+function guestsNeedingNoStart(
   before: readonly string[],
   node: string,
   bootedS: number,
   { guests, tasks }: ClusterModel,
 ): readonly string[] {
-  const since = tasks.filter((task) => task.node === node && task.startS >= bootedS - DRIFT_S)
+  const since = tasks.filter((task) => task.node === node && task.startS >= bootedS - UPTIME_TOLERANCE_S)
   const handled = new Set(since.filter(({ type }) => STOP_OR_MOVE_TASKS.has(type)).map(({ id }) => id))
   const here = guests.filter((guest) => guest.node === node)
   const now = here.filter(({ running, vmid }) => running === true || handled.has(String(vmid))).map(({ id }) => id)
@@ -110,7 +110,7 @@ function handledGuestsOf(
   return [...all].sort()
 }
 
-function residentGuestsOf(
+function onbootGuestsPresentSinceBoot(
   before: readonly string[] | undefined,
   node: string,
   { guests }: ClusterModel,
@@ -123,11 +123,11 @@ function residentGuestsOf(
  * Returns the guests that have been used since the boot. They are remembered until the next boot, so that a guest that
  * is briefly unlisted is not mistaken for a new one.
  */
-function inUseOf(
+function guestsUsedSinceBoot(
   known: NodeBoot | undefined,
   node: string,
   bootedS: number,
-  before: BootMemory,
+  before: BootsByNode,
   { guests, tasks }: ClusterModel,
 ): readonly string[] {
   const there = new Set(guests.map(({ id }) => id))

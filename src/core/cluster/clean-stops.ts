@@ -12,24 +12,26 @@ export type CleanStop = {
   readonly isGuess?: true
 }
 /** The signs of an intentional shutdown or reboot, by node. They are kept until the node is back. */
-export type StopSigns = Readonly<Record<string, CleanStop & { readonly gone: boolean; readonly byMaintenance?: true }>>
+export type CleanStopIndicators = Readonly<
+  Record<string, CleanStop & { readonly gone: boolean; readonly byMaintenance?: true }>
+>
 
 /** A host that was shut down on purpose triggers an alert after this time, in case it was forgotten. */
-export const SHUT_DOWN_MS = 3_600_000
+export const CLEAN_SHUTDOWN_GRACE_MS = 3_600_000
 
 /** If a node is still up this long after it appeared to shut down, a user probably just stopped all its guests. */
 const UNCONFIRMED_STOP_MS = 300_000
 /** A node that has been gone this long no longer counts as cleanly stopped, and the usual rules apply again. */
-const FORGET_MS = 24 * 3_600_000
+const CLEAN_STOP_RETENTION_MS = 24 * 3_600_000
 
 /**
  * Updates the signs of intentional shutdowns and reboots from the cluster model. Call it on every evaluation with its
  * previous result.
  */
-export function watchStops(before: StopSigns, model: ClusterModel): StopSigns {
-  const after: Record<string, StopSigns[string]> = {}
+export function updateCleanStopIndicators(before: CleanStopIndicators, model: ClusterModel): CleanStopIndicators {
+  const after: Record<string, CleanStopIndicators[string]> = {}
   for (const node of model.nodes) {
-    const sign = signOf(node, model)
+    const sign = detectCleanStopKind(node, model)
     const known = before[node.name]
     const kind = sign ?? known?.kind
     if (kind === undefined) continue
@@ -37,7 +39,7 @@ export function watchStops(before: StopSigns, model: ClusterModel): StopSigns {
     const gone = node.isThere === false || (known?.gone === true && node.isThere === undefined)
     const ageMs = elapsedMs(at, model.at)
     const isBack = known?.gone === true && node.isThere === true && sign === undefined
-    const isOver = ageMs > (gone ? FORGET_MS : UNCONFIRMED_STOP_MS)
+    const isOver = ageMs > (gone ? CLEAN_STOP_RETENTION_MS : UNCONFIRMED_STOP_MS)
     // During a reboot the LRM stays in maintenance mode until the node goes down. If it is active again, it was only
     // slow to leave an earlier maintenance.
     const hasLeftMaintenance = known?.byMaintenance && node.isThere === true && node.lrm?.mode === 'active'
@@ -49,7 +51,7 @@ export function watchStops(before: StopSigns, model: ClusterModel): StopSigns {
 }
 
 /** Returns the clean stops of the nodes that have actually gone down. */
-export function goneCleanly(signs: StopSigns): Readonly<Record<string, CleanStop>> {
+export function completedCleanStops(signs: CleanStopIndicators): Readonly<Record<string, CleanStop>> {
   const gone = Object.entries(signs).filter(([, sign]) => sign.gone)
   return Object.fromEntries(gone.map(([node, { kind, at }]) => [node, { kind, at }]))
 }
@@ -58,7 +60,7 @@ export function goneCleanly(signs: StopSigns): Readonly<Record<string, CleanStop
  * Merges the clean stops found in the cluster state with those found in journals. The journals take precedence unless
  * their result is a guess.
  */
-export function allStops<S extends CleanStop = CleanStop>(
+export function mergeCleanStops<S extends CleanStop = CleanStop>(
   signs: Readonly<Record<string, S>>,
   fromJournals: Readonly<Record<string, NoInfer<S>>>,
 ): Readonly<Record<string, S>> {
@@ -72,7 +74,10 @@ export function allStops<S extends CleanStop = CleanStop>(
  * Returns whether a node appears to be rebooting or shutting down. A `stopall` task may mean either or neither, so it
  * is treated as a reboot, which has the shorter grace period.
  */
-function signOf({ name, isThere, stopping }: NodeModel, { tasks }: ClusterModel): CleanStop['kind'] | undefined {
+function detectCleanStopKind(
+  { name, isThere, stopping }: NodeModel,
+  { tasks }: ClusterModel,
+): CleanStop['kind'] | undefined {
   if (stopping !== undefined || isThere !== true) return stopping
   const isStopping = tasks.some((task) => task.type === 'stopall' && task.node === name && isRunning(task))
   return isStopping ? 'rebooting' : undefined

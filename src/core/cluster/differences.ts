@@ -1,9 +1,9 @@
 import { list } from '../phrase.ts'
 import { memberFactKey, reportedConcurrently } from './since.ts'
-import type { ClusterStatus, Read } from './types.ts'
+import type { ClusterStatus, TimedReading } from './types.ts'
 
 /** A point on which the nodes currently disagree about the state of the cluster. */
-export type Difference = {
+export type ViewDifference = {
   readonly about: 'membership' | 'quorum' | 'configuration'
   /** If the nodes disagree about membership, the node that only some of them list as a member. */
   readonly node?: string
@@ -15,27 +15,29 @@ export type ComparableView = {
   readonly node: string
   readonly status: ClusterStatus
   readonly quorate: boolean
-  readonly read: Pick<Read<ClusterStatus>, 'at' | 'since'>
+  readonly read: Pick<TimedReading<ClusterStatus>, 'at' | 'since'>
 }
 
 /** Describes the differences between the views, and returns the first one that casts doubt on the trusted view. */
 export function differencesOf(comparables: readonly ComparableView[]): {
-  differences: readonly Difference[]
+  differences: readonly ViewDifference[]
   doubt?: string
 } {
   const names = [...new Set(comparables.flatMap(({ status }) => status.members.map(({ name }) => name)))].sort()
-  const members = names.flatMap((name) => membership(comparables, name))
-  const differences = [...members, ...quorum(comparables), ...configuration(comparables)]
+  const members = names.flatMap((name) => membershipDifferences(comparables, name))
+  const differences = [...members, ...quorumDifferences(comparables), ...configurationDifferences(comparables)]
   return {
     differences: differences.map(({ isDoubt: _, ...difference }) => difference),
     doubt: members.find(({ isDoubt }) => isDoubt)?.sentence,
   }
 }
 
-type RatedDifference = Difference & { readonly isDoubt: boolean }
+type RatedDifference = ViewDifference & { readonly isDoubt: boolean }
 
-function membership(comparables: readonly ComparableView[], name: string): RatedDifference[] {
-  const [seers, deniers] = splitByAnswer(comparables, memberFactKey(name), (comparable) => sees(comparable, name))
+function membershipDifferences(comparables: readonly ComparableView[], name: string): RatedDifference[] {
+  const [seers, deniers] = partitionConflictingViews(comparables, memberFactKey(name), (comparable) =>
+    listsAsOnline(comparable, name),
+  )
   if (seers.length === 0 || deniers.length === 0) return []
   // A node without quorum always sees itself and often no other node, so neither is a reason to distrust the quorate
   // nodes.
@@ -44,20 +46,20 @@ function membership(comparables: readonly ComparableView[], name: string): Rated
     {
       about: 'membership',
       node: name,
-      sentence: `${nodeNamesOf(seers)} ${see(seers)} ${name} as a member, ${nodeNamesOf(deniers)} ${doNot(deniers)}.`,
+      sentence: `${nodeNamesOf(seers)} ${conjugateSee(seers)} ${name} as a member, ${nodeNamesOf(deniers)} ${conjugateDoNot(deniers)}.`,
       isDoubt: others.length > 0 && deniers.some(({ quorate }) => quorate),
     },
   ]
 }
 
-function quorum(comparables: readonly ComparableView[]): RatedDifference[] {
-  const [has, hasNot] = splitByAnswer(comparables, 'quorum', ({ quorate }) => quorate)
+function quorumDifferences(comparables: readonly ComparableView[]): RatedDifference[] {
+  const [has, hasNot] = partitionConflictingViews(comparables, 'quorum', ({ quorate }) => quorate)
   if (has.length === 0 || hasNot.length === 0) return []
-  const sentence = `${nodeNamesOf(has)} ${has.length > 1 ? 'have' : 'has'} quorum, ${nodeNamesOf(hasNot)} ${doNot(hasNot)}.`
+  const sentence = `${nodeNamesOf(has)} ${has.length > 1 ? 'have' : 'has'} quorum, ${nodeNamesOf(hasNot)} ${conjugateDoNot(hasNot)}.`
   return [{ about: 'quorum', sentence, isDoubt: false }]
 }
 
-function configuration(comparables: readonly ComparableView[]): RatedDifference[] {
+function configurationDifferences(comparables: readonly ComparableView[]): RatedDifference[] {
   const byVersion = new Map<number, ComparableView[]>()
   const differs = (comparable: ComparableView) => (other: ComparableView) =>
     comparable.status.configVersion !== other.status.configVersion &&
@@ -77,7 +79,7 @@ function configuration(comparables: readonly ComparableView[]): RatedDifference[
  * Splits the views into two groups by a yes-or-no fact. Views that were last polled before the fact changed are
  * ignored.
  */
-function splitByAnswer(
+function partitionConflictingViews(
   comparables: readonly ComparableView[],
   point: string,
   says: (comparable: ComparableView) => boolean,
@@ -90,7 +92,7 @@ function splitByAnswer(
   return [those.filter(says), those.filter((comparable) => !says(comparable))]
 }
 
-function sees({ status }: ComparableView, node: string): boolean {
+function listsAsOnline({ status }: ComparableView, node: string): boolean {
   return status.members.some(({ name, online }) => name === node && online)
 }
 
@@ -98,5 +100,5 @@ function nodeNamesOf(comparables: readonly ComparableView[]): string {
   return list(comparables.map(({ node }) => node).sort())
 }
 
-const see = (comparables: readonly ComparableView[]) => (comparables.length > 1 ? 'see' : 'sees')
-const doNot = (comparables: readonly ComparableView[]) => (comparables.length > 1 ? 'do not' : 'does not')
+const conjugateSee = (comparables: readonly ComparableView[]) => (comparables.length > 1 ? 'see' : 'sees')
+const conjugateDoNot = (comparables: readonly ComparableView[]) => (comparables.length > 1 ? 'do not' : 'does not')

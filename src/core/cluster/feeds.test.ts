@@ -1,13 +1,25 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { peersView } from './feeds.ts'
-import { judgeCluster } from './model.ts'
-import { ago, config, guest, haStatus, type LabSpec, lab, lrm, NOW, read, storage, task } from './testing/lab.ts'
+import { buildClusterModel } from './model.ts'
+import {
+  ago,
+  buildClusterViews,
+  config,
+  guest,
+  haStatus,
+  lrm,
+  NOW,
+  read,
+  storage,
+  type TestClusterSpec,
+  task,
+} from './testing/lab.ts'
 import type { Ceph, HaService } from './types.ts'
 
 const hosts = ['pve1', 'pve2', 'pve3'].map((name, index) => ({ name, address: `10.0.0.${index + 1}` }))
-const peers = (spec: LabSpec = {}, own: readonly string[] = [], beside = {}) =>
-  peersView(lab(spec), hosts, own, NOW, beside)
+const peers = (spec: TestClusterSpec = {}, own: readonly string[] = [], beside = {}) =>
+  peersView(buildClusterViews(spec), hosts, own, NOW, beside)
 
 const without3 = { sees: ['pve1', 'pve2'] }
 const dead3 = { pve1: without3, pve2: without3, pve3: { noReply: true } }
@@ -60,12 +72,15 @@ describe('the cluster view for the guards', () => {
       { name: 'attic', address: '10.0.0.3' },
       { name: 'nas', address: '10.0.0.9' },
     ]
-    expect(peersView(lab(), others, [], NOW)).toMatchObject({ nodes: ['PVE1', 'attic'], members: ['PVE1', 'attic'] })
+    expect(peersView(buildClusterViews(), others, [], NOW)).toMatchObject({
+      nodes: ['PVE1', 'attic'],
+      members: ['PVE1', 'attic'],
+    })
   })
 
   it('the host of one node is never assigned to another', () => {
     // The host has the name of one node and the address of another. The name wins, because a user chose it.
-    expect(peersView(lab(), [{ name: 'pve1', address: '10.0.0.2' }], [], NOW)?.nodes).toEqual(['pve1'])
+    expect(peersView(buildClusterViews(), [{ name: 'pve1', address: '10.0.0.2' }], [], NOW)?.nodes).toEqual(['pve1'])
   })
 })
 
@@ -180,7 +195,7 @@ describe("maintenance, clean stops and the watchdog's own guest", () => {
     }
     expect(peers({ ha: rebooting })?.inMaintenance).toEqual(['pve3'])
     expect(peers({ specs: dead3, ha: rebooting })?.inMaintenance).toEqual([])
-    const { nodes } = judgeCluster(lab({ specs: dead3, ha: rebooting }), NOW)
+    const { nodes } = buildClusterModel(buildClusterViews({ specs: dead3, ha: rebooting }), NOW)
     expect(nodes.find(({ name }) => name === 'pve3')?.stopping).toBe('rebooting')
     expect(peers({ specs: dead3, ha: { ...rebooting, maintenanceWanted: ['pve3'] } })?.inMaintenance).toEqual(['pve3'])
   })
@@ -244,9 +259,9 @@ describe('for any views', () => {
   it('a host is a member only if the trusted view lists its node as online', () => {
     fc.assert(
       fc.property(specs, (each) => {
-        const views = lab({ specs: each })
+        const views = buildClusterViews({ specs: each })
         const result = peersView(views, hosts, [], NOW)
-        const { believed } = judgeCluster(views, NOW).agreement
+        const { believed } = buildClusterModel(views, NOW).agreement
         const seen = believed === undefined ? [] : (each[believed as 'pve1']?.sees ?? [])
         for (const member of result?.members ?? []) expect(seen).toContain(member)
         for (const host of result?.costsQuorum ?? []) expect(result?.members).toContain(host)

@@ -4,10 +4,10 @@ import type { CleanStop } from './clean-stops.ts'
 import { DEFAULT_POLL_MS } from './freshness.ts'
 import { haTransition } from './ha-transition.ts'
 import { type ClusterHost, hostsByNode, unmatchedHosts } from './matching.ts'
-import { judgeCluster } from './model.ts'
+import { buildClusterModel } from './model.ts'
 import type { ClusterModel, GuestModel, NodeModel } from './model-types.ts'
 import { peerReportOn } from './peer-reports.ts'
-import { storageTrouble } from './storage-trouble.ts'
+import { blockingStorageProblem } from './storage-trouble.ts'
 import type { ClusterViews } from './types.ts'
 import { uninterruptibleTasks } from './uncut-tasks.ts'
 
@@ -29,17 +29,20 @@ export function peersView(
   now: At,
   beside: PeersOptions = {},
 ): PeersView | undefined {
-  return peersOf(judgeCluster(views, now, beside.pollMs ?? DEFAULT_POLL_MS), hosts, ownAddresses, { ...beside, views })
+  return peersViewFromModel(buildClusterModel(views, now, beside.pollMs ?? DEFAULT_POLL_MS), hosts, ownAddresses, {
+    ...beside,
+    views,
+  })
 }
 
-export function peersOf(
+export function peersViewFromModel(
   model: ClusterModel,
   hosts: readonly ClusterHost[],
   ownAddresses: readonly string[],
   { cleanStops = {}, views: raw, outsiders }: PeersSources,
 ): PeersView | undefined {
   const { views, believed, doubt } = model.agreement
-  const at = believed === undefined ? lastAt(Object.values(views)) : views[believed]?.at
+  const at = believed === undefined ? latestPollTime(Object.values(views)) : views[believed]?.at
   if (at === undefined) return undefined
   const hostOf = hostsByNode(model.nodes, hosts)
   const toHosts = (nodes: readonly string[]) => nodes.flatMap((node) => hostOf.get(node) ?? [])
@@ -47,7 +50,7 @@ export function peersOf(
     Object.fromEntries(Object.entries(ofNodes).flatMap(([node, value]) => toHosts([node]).map((host) => [host, value])))
   const named = (is: (node: NodeModel) => boolean) => toHosts(model.nodes.filter(is).map(({ name }) => name))
   const { busy, fenced } = haTransition(model)
-  const stops = cleanStopsOfGone(cleanStops, model.nodes)
+  const stops = cleanStopsOfAbsentNodes(cleanStops, model.nodes)
   const isStopped = (node: string) => stops[node]?.kind === 'shut-down'
   const words = model.nodes.map(({ name }) => [
     name,
@@ -71,18 +74,18 @@ export function peersOf(
     fencedNodes: toHosts(fenced),
     // This lists only online nodes, because an offline node has no vote to lose.
     costsQuorum: named(({ costsQuorum }) => costsQuorum === true),
-    storageTrouble: storageTrouble(model),
+    storageTrouble: blockingStorageProblem(model),
     tasks: byHost(uninterruptibleTasks(model)),
     cleanStops: byHost(stops),
     inMaintenance: named(({ inMaintenance }) => inMaintenance),
     carriesUs: toHosts(ownNodes),
-    boots: byHost(bootsOf(model.nodes)),
+    boots: byHost(bootTimesOf(model.nodes)),
     size: model.nodes.length,
     words: byHost(Object.fromEntries(words)),
   }
 }
 
-function bootsOf(nodes: readonly NodeModel[]): NonNullable<PeersView['boots']> {
+function bootTimesOf(nodes: readonly NodeModel[]): NonNullable<PeersView['boots']> {
   const reported = nodes.flatMap(({ name, own }) => {
     if (own === undefined) return []
     return [[name, { at: later(own.at, -own.value.uptimeS * 1000), readAt: own.at }] as const]
@@ -91,12 +94,12 @@ function bootsOf(nodes: readonly NodeModel[]): NonNullable<PeersView['boots']> {
 }
 
 /** Ignores the clean stops of nodes that are online, because they have either not stopped yet or are already back. */
-function cleanStopsOfGone(stops: Readonly<Record<string, CleanStop>>, nodes: readonly NodeModel[]) {
+function cleanStopsOfAbsentNodes(stops: Readonly<Record<string, CleanStop>>, nodes: readonly NodeModel[]) {
   const there = new Set(nodes.filter(({ isThere }) => isThere === true).map(({ name }) => name))
   return Object.fromEntries(Object.entries(stops).filter(([node]) => !there.has(node)))
 }
 
-function lastAt(views: readonly { readonly at?: At; readonly ageMs?: number }[]): At | undefined {
+function latestPollTime(views: readonly { readonly at?: At; readonly ageMs?: number }[]): At | undefined {
   const reported = views.filter(({ at }) => at !== undefined)
   return reported.sort((a, b) => (a.ageMs ?? 0) - (b.ageMs ?? 0))[0]?.at
 }

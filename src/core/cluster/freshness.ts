@@ -1,17 +1,17 @@
 import { type At, elapsedMs } from '../time.ts'
-import type { Read, Section } from './types.ts'
+import type { Section, TimedReading } from './types.ts'
 
 /** The default poll interval of the most frequently read sections. */
 export const DEFAULT_POLL_MS = 15_000
 
 /** Cluster data older than this is not used for decisions. The power cycle safety checks apply the same limit. */
-export const VIEW_LIMIT_MS = 60_000
+export const MAX_VIEW_AGE_MS = 60_000
 
 const MINUTE = 60_000
 const HOUR = 60 * MINUTE
 
 /** The age at which each section becomes stale, as a number of polls or as a fixed time. */
-const LIMITS: Readonly<Record<Section, { readonly polls: number } | { readonly ms: number }>> = {
+const MAX_AGE_BY_SECTION: Readonly<Record<Section, { readonly polls: number } | { readonly ms: number }>> = {
   status: { polls: 4 },
   resources: { polls: 4 },
   ha: { polls: 4 },
@@ -32,11 +32,16 @@ const LIMITS: Readonly<Record<Section, { readonly polls: number } | { readonly m
 }
 
 /** Returns the age in milliseconds up to which a reading of `section` is fresh. */
-export function limitMs(section: Section, pollMs = DEFAULT_POLL_MS): number {
-  const limit = LIMITS[section]
-  return 'ms' in limit ? limit.ms : Math.max(VIEW_LIMIT_MS, limit.polls * pollMs)
+export function maxSectionAgeMs(section: Section, pollMs = DEFAULT_POLL_MS): number {
+  const limit = MAX_AGE_BY_SECTION[section]
+  return 'ms' in limit ? limit.ms : Math.max(MAX_VIEW_AGE_MS, limit.polls * pollMs)
 }
 
-export function isFresh(section: Section, read: Read<unknown> | undefined, now: At, pollMs = DEFAULT_POLL_MS): boolean {
-  return read !== undefined && elapsedMs(read.at, now) <= limitMs(section, pollMs)
+export function isFresh(
+  section: Section,
+  read: TimedReading<unknown> | undefined,
+  now: At,
+  pollMs = DEFAULT_POLL_MS,
+): boolean {
+  return read !== undefined && elapsedMs(read.at, now) <= maxSectionAgeMs(section, pollMs)
 }

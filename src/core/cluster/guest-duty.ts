@@ -5,10 +5,10 @@ import type { Replication } from './types.ts'
  * Matches the tags that silence a guest's alerts. The tags are joined by `;`, as in the metrics, so that Prometheus
  * rules can use the same pattern.
  */
-export const SILENCED = /^(?:.*;)?(?:no-alert|maintenance)(?:;.*)?$/
+export const SILENCING_TAGS_PATTERN = /^(?:.*;)?(?:no-alert|maintenance)(?:;.*)?$/
 
 export function isSilenced({ tags }: Pick<GuestModel, 'tags'>): boolean {
-  return SILENCED.test(tags.join(';'))
+  return SILENCING_TAGS_PATTERN.test(tags.join(';'))
 }
 
 /** Reports whether HA manages the guest, in which case only HA may start and stop it. */

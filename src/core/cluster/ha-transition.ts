@@ -12,10 +12,10 @@ export type HaTransition = {
 /**
  * The pve-ha-manager states in which a service is moving. States such as `error`, `freeze` and `ignored` are stable.
  */
-const MOVING = new Set(['fence', 'recovery', 'migrate', 'relocate'])
-const LOST = new Set(['fence', 'recovery'])
+const MOVING_SERVICE_STATES = new Set(['fence', 'recovery', 'migrate', 'relocate'])
+const FAILOVER_SERVICE_STATES = new Set(['fence', 'recovery'])
 /** The HA states of a node that has stopped reporting to the HA manager, or that is being fenced. */
-const NODE_LOST = new Set(['unknown', 'fence'])
+const LOST_NODE_STATES = new Set(['unknown', 'fence'])
 
 export function haTransition(model: ClusterModel): HaTransition {
   const { ha } = model
@@ -25,12 +25,14 @@ export function haTransition(model: ClusterModel): HaTransition {
   if (!ha.fresh) {
     return { busy: `The HA status was last read ${durationText(ha.ageMs)} ago.`, fenced: [] }
   }
-  return transitionOf(ha.value, (node) => model.nodes.some(({ name, online }) => name === node && online === true))
+  return haTransitionFromStatus(ha.value, (node) =>
+    model.nodes.some(({ name, online }) => name === node && online === true),
+  )
 }
 
-function transitionOf(ha: HaStatus, isOnline: (node: string) => boolean): HaTransition {
-  const moving = ha.services.filter(({ state }) => MOVING.has(state))
-  const lost = Object.keys(ha.nodeStates).filter((node) => NODE_LOST.has(ha.nodeStates[node] ?? ''))
+function haTransitionFromStatus(ha: HaStatus, isOnline: (node: string) => boolean): HaTransition {
+  const moving = ha.services.filter(({ state }) => MOVING_SERVICE_STATES.has(state))
+  const lost = Object.keys(ha.nodeStates).filter((node) => LOST_NODE_STATES.has(ha.nodeStates[node] ?? ''))
   const masterLost = ha.services.length > 0 && ha.master !== undefined && !isOnline(ha.master.node)
   const words = [
     ...moving.slice(0, 4).map(describeMove),
@@ -43,7 +45,7 @@ function transitionOf(ha: HaStatus, isOnline: (node: string) => boolean): HaTran
     ...(ha.armed === 'disarming' ? ['it is being disarmed'] : []),
   ]
   const from = [
-    ...moving.filter(({ state }) => LOST.has(state)).map(({ node }) => node),
+    ...moving.filter(({ state }) => FAILOVER_SERVICE_STATES.has(state)).map(({ node }) => node),
     ...lost,
     ...(masterLost ? [ha.master?.node ?? ''] : []),
   ]

@@ -1,4 +1,4 @@
-import { type BackupsByGuest, backupJobOf, isBackupExpected } from './backup-results.ts'
+import { type BackupsByGuest, backupJobStateOf, isBackupExpected } from './backup-results.ts'
 import { readingOfNode, type TrustedReading, type ViewContext } from './believed.ts'
 import type { GuestModel } from './model-types.ts'
 import { isRunning, taskOnGuest } from './tasks.ts'
@@ -18,20 +18,20 @@ export type GuestSources = {
 /**
  * Builds a model of each guest from the latest cluster resource list, adding its settings, HA state and running task.
  */
-export function judgeGuests(sources: GuestSources): readonly GuestModel[] {
+export function buildGuestModels(sources: GuestSources): readonly GuestModel[] {
   const { resources, ha, backups, tasks, results } = sources
   if (resources === undefined) return []
-  const settings = settingsOf(sources.asked)
+  const settings = newestGuestConfigs(sources.asked)
   const services = new Map(ha?.value.services.map((service) => [service.sid, service]))
   const uncovered = backups === undefined ? undefined : new Set(backups.value.notBackedUp.map(({ id }) => id))
   const running = tasks.filter(isRunning)
   return resources.value.guests
     .map((row): GuestModel => {
-      const service = services.get(sidOf(row))
+      const service = services.get(haServiceIdOf(row))
       const { id, vmid, type, name, node, template, tags, lock } = row
       const known = settings.get(id)
       const result = results.get(vmid)
-      const backupJob = backups && (uncovered?.has(id) ? 'none' : backupJobOf(row, backups.value))
+      const backupJob = backups && (uncovered?.has(id) ? 'none' : backupJobStateOf(row, backups.value))
       // The fields are listed explicitly, because object spread dominates the cost with hundreds of guests per second.
       return {
         id,
@@ -42,7 +42,7 @@ export function judgeGuests(sources: GuestSources): readonly GuestModel[] {
         template,
         tags,
         lock,
-        running: runningOf(row, sources),
+        running: isGuestRunning(row, sources),
         row,
         ageMs: resources.ageMs,
         ha: service && { state: service.state, requestState: service.requestState },
@@ -68,7 +68,7 @@ export function judgeGuests(sources: GuestSources): readonly GuestModel[] {
 }
 
 /** Returns the HA service ID of a guest: `vm:100` for `qemu/100`, and `ct:101` for `lxc/101`. */
-export function sidOf({ type, vmid }: { readonly type: GuestRow['type']; readonly vmid: number }): string {
+export function haServiceIdOf({ type, vmid }: { readonly type: GuestRow['type']; readonly vmid: number }): string {
   return `${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`
 }
 
@@ -76,14 +76,16 @@ export function sidOf({ type, vmid }: { readonly type: GuestRow['type']; readonl
  * Reports whether a guest is running. Returns undefined if its node is offline, because the reported status is then
  * outdated.
  */
-function runningOf({ status, node }: GuestRow, { resources, isOnline }: GuestSources): boolean | undefined {
+function isGuestRunning({ status, node }: GuestRow, { resources, isOnline }: GuestSources): boolean | undefined {
   if (resources?.fresh !== true || !isOnline(node)) return undefined
   if (status === 'stopped') return false
   return status === 'unknown' ? undefined : true
 }
 
 /** Returns the newest configuration that any node reported for each guest, because guests can move between nodes. */
-function settingsOf(asked: ViewContext): ReadonlyMap<string, { readonly config: GuestConfig; readonly ageMs: number }> {
+function newestGuestConfigs(
+  asked: ViewContext,
+): ReadonlyMap<string, { readonly config: GuestConfig; readonly ageMs: number }> {
   const newest = new Map<string, { readonly config: GuestConfig; readonly ageMs: number }>()
   for (const view of Object.values(asked.views.views)) {
     const reading = readingOfNode(asked, view, 'guests')

@@ -25,7 +25,7 @@ export type NodeSources = {
 }
 
 /** Builds a model of every node that appears in any view or has an endpoint. */
-export function judgeNodes(sources: NodeSources): readonly NodeModel[] {
+export function buildNodeModels(sources: NodeSources): readonly NodeModel[] {
   const { asked, believed } = sources
   const views = Object.values(asked.views.views)
   const names = new Set<string>([
@@ -36,20 +36,20 @@ export function judgeNodes(sources: NodeSources): readonly NodeModel[] {
       ? views.flatMap(({ status }) => status?.value.members.map(({ name }) => name) ?? [])
       : []),
   ])
-  return [...names].sort().map((name) => judgeNode(name, sources))
+  return [...names].sort().map((name) => buildNodeModel(name, sources))
 }
 
-function judgeNode(name: string, sources: NodeSources): NodeModel {
+function buildNodeModel(name: string, sources: NodeSources): NodeModel {
   const { asked, believed, margin, ha, lastHa, resources } = sources
   const view = asked.views.views[name]
   const judged = asked.agreement.views[name]
-  const member = believed?.members.find((each) => each.name === name) ?? lastMember(asked, name)
+  const member = believed?.members.find((each) => each.name === name) ?? lastKnownMember(asked, name)
   // A node that the trusted view does not list is no longer a member of the cluster.
   const online = believed?.members.some((each) => each.name === name && each.online)
   const row = online === true ? resources?.value.nodes.find(({ node }) => node === name) : undefined
   const lrm = ha?.value.lrms.find(({ node }) => node === name)
   const haState = ha?.value.nodeStates[name]
-  const isThere = presence(name, asked)
+  const isThere = isNodePresent(name, asked)
   return {
     name,
     nodeId: member?.nodeId,
@@ -63,15 +63,15 @@ function judgeNode(name: string, sources: NodeSources): NodeModel {
     lrm,
     inMaintenance: inMaintenance(name, lastHa, isThere),
     isThere,
-    stopping: stoppingOf(name, lastHa, isThere, isLeavingMaintenance(name, asked)),
+    stopping: stopKindFromLrm(name, lastHa, isThere, isLeavingMaintenance(name, asked)),
     row,
-    ...ownReadingsOf(asked, view, online, row?.uptimeS),
+    ...selfReportedFields(asked, view, online, row?.uptimeS),
     errors: view?.errors ?? {},
-    ages: view === undefined ? {} : agesOf(asked, view),
+    ages: view === undefined ? {} : sectionAgesOf(asked, view),
   }
 }
 
-function presence(name: string, { views, agreement }: ViewContext): boolean | undefined {
+function isNodePresent(name: string, { views, agreement }: ViewContext): boolean | undefined {
   const newest = (standing: ViewQuality) =>
     Object.values(agreement.views)
       .filter((view) => view.node !== name && view.standing === standing)
@@ -104,7 +104,7 @@ function inMaintenance(name: string, ha: HaStatus | undefined, isThere: boolean 
  * Journals are more reliable: some policies record a reboot as a shutdown, and a package update also sets restart mode.
  * Unrequested maintenance precedes both kinds of stop and is treated as a reboot, which has the shorter grace period.
  */
-function stoppingOf(
+function stopKindFromLrm(
   name: string,
   ha: HaStatus | undefined,
   isThere: boolean | undefined,
@@ -137,7 +137,7 @@ function lrmOf(name: string, ha: HaStatus) {
 }
 
 /** Returns the fields that come from the node's own endpoint. */
-function ownReadingsOf(
+function selfReportedFields(
   asked: ViewContext,
   view: NodeView | undefined,
   online: boolean | undefined,
@@ -167,12 +167,12 @@ function rebootRequired({ runningKernel, newestKernel }: Updates): boolean | und
   return runningKernel !== newestKernel
 }
 
-function lastMember(asked: ViewContext, name: string): Member | undefined {
+function lastKnownMember(asked: ViewContext, name: string): Member | undefined {
   const views = Object.values(asked.views.views)
   return views.flatMap(({ status }) => status?.value.members ?? []).find((member) => member.name === name)
 }
 
-function agesOf({ now }: ViewContext, view: NodeView): NodeModel['ages'] {
+function sectionAgesOf({ now }: ViewContext, view: NodeView): NodeModel['ages'] {
   const ages = SECTIONS.flatMap((section) => {
     const read = view[section === 'node' ? 'own' : section]
     return read === undefined ? [] : [[section, elapsedMs(read.at, now)] as const]

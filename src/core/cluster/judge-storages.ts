@@ -9,7 +9,7 @@ export type StorageSources = {
 }
 
 /** Builds the storages of each node from its own recent report, or else from the cluster's resource rows. */
-export function judgeStorages(sources: StorageSources): readonly StorageModel[] {
+export function buildStorageModels(sources: StorageSources): readonly StorageModel[] {
   const found = new Map<string, StorageModel>()
   for (const row of sources.resources?.value.storages ?? []) {
     found.set(`${row.node}/${row.storage}`, fromResourceRow(row, sources))
@@ -23,10 +23,10 @@ export function judgeStorages(sources: StorageSources): readonly StorageModel[] 
       else found.delete(key)
     }
   }
-  return [...found.values()].sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1))
+  return [...found.values()].sort((a, b) => (storageSortKey(a) < storageSortKey(b) ? -1 : 1))
 }
 
-const keyOf = ({ storage, node }: StorageModel) => `${storage}/${node}`
+const storageSortKey = ({ storage, node }: StorageModel) => `${storage}/${node}`
 
 function fromResourceRow(row: StorageRow, { resources, isOnline }: StorageSources): StorageModel {
   const known = resources?.fresh === true && isOnline(row.node) && row.status !== 'unknown'

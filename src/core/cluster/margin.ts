@@ -5,12 +5,12 @@ import type { ClusterStatus, NodeVotes } from './types.ts'
  * Returns the quorum margin of the cluster as a whole, which is the one shown in alerts, metrics and the user
  * interface.
  */
-export function reportedMargin({ margin }: { readonly margin?: QuorumMargin }): QuorumMargin | undefined {
+export function clusterWideMargin({ margin }: { readonly margin?: QuorumMargin }): QuorumMargin | undefined {
   return margin?.withQdevice ?? margin
 }
 
 /** Computes the quorum margin when only `connected` nodes reach the QDevice. Each node runs its own QDevice daemon. */
-export function marginOf(
+export function marginWithPartialQdevice(
   status: ClusterStatus,
   votes: readonly NodeVotes[] | undefined,
   qdevice: QDevice | undefined,
@@ -51,7 +51,7 @@ export function quorumMargin(
     expectedVotes: expected,
     neededVotes,
     presentVotes,
-    survivesFailures: survivable(
+    survivesFailures: survivableFailureCount(
       online.map((node) => node.votes),
       presentVotes - neededVotes,
     ),
@@ -81,7 +81,7 @@ function votesOfQdevice(algorithm: string | undefined, nodes: number): number {
  * Returns how many node failures the cluster survives in the worst case, where the nodes with the most votes fail
  * first.
  */
-function survivable(votes: readonly number[], spare: number): number {
+function survivableFailureCount(votes: readonly number[], spare: number): number {
   let left = spare
   let count = 0
   for (const each of votes.toSorted((a, b) => b - a)) {

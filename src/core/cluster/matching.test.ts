@@ -4,12 +4,12 @@ import { healthySiteState } from '../../../test/faces/situation.ts'
 import { decide } from '../decide.ts'
 import { refusalsFor } from '../guards/evaluate.ts'
 import type { HostPolicy } from '../state/policy.ts'
-import type { Feeds, State } from '../state/types.ts'
+import type { ClusterFeeds, State } from '../state/types.ts'
 import { later } from '../time.ts'
-import { peersOf } from './feeds.ts'
+import { peersViewFromModel } from './feeds.ts'
 import { type ClusterHost, hostsByNode, unmatchedHosts } from './matching.ts'
-import { judgeCluster } from './model.ts'
-import { lab } from './testing/lab.ts'
+import { buildClusterModel } from './model.ts'
+import { buildClusterViews } from './testing/lab.ts'
 
 const nodes = [1, 2].map((n) => ({ name: `pve${n}`, ip: `10.0.0.${n}` }))
 const host = (name: string, more: Partial<ClusterHost> = {}): ClusterHost => ({ name, address: 'far.example', ...more })
@@ -48,12 +48,17 @@ describe('a host without a node', () => {
 })
 
 describe('an unmatched host', () => {
-  const views = lab({ now: NOON })
-  const feedsWith = (pve4: Partial<ClusterHost>): Feeds => {
-    const view = peersOf(judgeCluster(views, NOON), [host('pve1'), host('pve2'), host('pve4', pve4)], [], { views })
+  const views = buildClusterViews({ now: NOON })
+  const feedsWith = (pve4: Partial<ClusterHost>): ClusterFeeds => {
+    const view = peersViewFromModel(
+      buildClusterModel(views, NOON),
+      [host('pve1'), host('pve2'), host('pve4', pve4)],
+      [],
+      { views },
+    )
     return { peers: view === undefined ? {} : { home: view }, peersConfigured: ['home'], peersAsked: { home: 3 } }
   }
-  const feed = (state: State, feeds: Feeds, at = NOON) => decide(state, { kind: 'fed', feeds }, at)
+  const feed = (state: State, feeds: ClusterFeeds, at = NOON) => decide(state, { kind: 'fed', feeds }, at)
   const refusals = (state: State, purpose: 'recovery' | 'update' | 'ups' | 'operator') =>
     refusalsFor(state, state.policy.hosts[3] as HostPolicy, purpose, NOON)
 

@@ -35,14 +35,14 @@ export function hostsByNode(nodes: readonly Node[], hosts: readonly ClusterHost[
     }
   }
   const automatic = hosts.filter(({ node }) => node === undefined)
-  pair(hosts, ({ node }, { name }) => node !== NO_NODE && isSame(node, name))
+  pair(hosts, ({ node }, { name }) => node !== NO_NODE && equalsIgnoringCase(node, name))
   pair(automatic, (host, { name }) => host.name === name)
-  pair(automatic, (host, { name }) => isSame(host.name, name))
-  pair(automatic, ({ address }, { ip }) => isSame(address, ip))
+  pair(automatic, (host, { name }) => equalsIgnoringCase(host.name, name))
+  pair(automatic, ({ address }, { ip }) => equalsIgnoringCase(address, ip))
   if (found.size === nodes.length) return found
 
   // An address that several hosts share, such as that of a proxy, identifies none of them.
-  const ownerOf = new Map(nodes.map((node) => [node, only(hosts.filter((host) => hasAddress(host, node)))]))
+  const ownerOf = new Map(nodes.map((node) => [node, soleElement(hosts.filter((host) => hasAddress(host, node)))]))
   const byAddress = (host: ClusterHost, node: Node) => ownerOf.get(node) === host
   const contradicts = (fits: typeof byAddress, host: ClusterHost, node: Node) =>
     !fits(host, node) && nodes.some((other) => fits(host, other))
@@ -51,19 +51,20 @@ export function hostsByNode(nodes: readonly Node[], hosts: readonly ClusterHost[
   return found
 }
 
-const isSame = (a: string | undefined, b: string | undefined) => a !== undefined && a.toLowerCase() === b?.toLowerCase()
-const only = <T>(all: readonly T[]) => (all.length === 1 ? all[0] : undefined)
+const equalsIgnoringCase = (a: string | undefined, b: string | undefined) =>
+  a !== undefined && a.toLowerCase() === b?.toLowerCase()
+const soleElement = <T>(all: readonly T[]) => (all.length === 1 ? all[0] : undefined)
 
 function hasAddress({ address, resolved = [] }: ClusterHost, { ip }: Node): boolean {
-  return isSame(address, ip) || resolved.some((each) => isSame(each, ip))
+  return equalsIgnoringCase(address, ip) || resolved.some((each) => equalsIgnoringCase(each, ip))
 }
 
 function hasShortName({ name, address }: ClusterHost, node: Node): boolean {
-  return [name, address].some((full) => !/^[\d.]+$/.test(full) && isSame(full.split('.')[0], node.name))
+  return [name, address].some((full) => !/^[\d.]+$/.test(full) && equalsIgnoringCase(full.split('.')[0], node.name))
 }
 
 /** Returns the Proxmox nodes that belong to the named hosts. */
-export function nodesOf(
+export function nodesOfHosts(
   names: readonly string[],
   nodes: readonly Node[],
   hosts: readonly ClusterHost[],
@@ -106,7 +107,9 @@ export function unmatchedHosts(
   }
   for (const host of outsiders) {
     if (host.node === NO_NODE) continue
-    const node = free.find((each) => isSame(host.node, each.name) || hasShortName(host, each) || hasAddress(host, each))
+    const node = free.find(
+      (each) => equalsIgnoringCase(host.node, each.name) || hasShortName(host, each) || hasAddress(host, each),
+    )
     if (node === undefined) continue
     unmatched.set(
       host.name,

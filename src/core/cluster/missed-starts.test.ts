@@ -1,46 +1,52 @@
 import { describe, expect, it } from 'vitest'
 import { later } from '../time.ts'
-import { type BootMemory, watchBoots } from './boots.ts'
-import { describeStarted, judgeStart, type MissedStarts, missedStart, type PreStartReading } from './missed-starts.ts'
-import { judgeCluster } from './model.ts'
+import { type BootsByNode, updateBootRecords } from './boots.ts'
 import {
+  confirmGuestStart,
+  describeLateStart,
+  nextMissedStart,
+  type PreStartReading,
+  type StartAttemptsByNode,
+} from './missed-starts.ts'
+import { buildClusterModel } from './model.ts'
+import {
+  buildClusterViews,
   config,
   guest,
   haStatus,
-  type LabSpec,
-  lab,
   lrm,
   NOW,
   NOW_S,
   nodeStatus,
   read,
   storage,
+  type TestClusterSpec,
   task,
 } from './testing/lab.ts'
 import type { Task, TaskLog } from './types.ts'
 
 const stopped = (vmid: number, more = {}) => guest(vmid, 'pve1', { status: 'stopped', ...more })
 const booted = (uptimeS: number) => ({ pve1: { view: { own: read(nodeStatus({ uptimeS })) } } })
-const missed: LabSpec = {
+const missed: TestClusterSpec = {
   guests: [stopped(101), stopped(102), stopped(103)],
   configs: { 'qemu/101': config({ order: 2 }), 'qemu/102': config({ order: 1, upS: 30 }), 'qemu/103': config() },
   storages: [storage('pve1', 'local')],
   specs: booted(400),
 }
 
-function step(spec: LabSpec, state: MissedStarts = {}, boots: BootMemory = {}, now = NOW) {
-  const model = judgeCluster(lab({ ...spec, now }), now)
-  const after = watchBoots(boots, model)
-  return { ...missedStart(state, model, after), boots: after }
+function step(spec: TestClusterSpec, state: StartAttemptsByNode = {}, boots: BootsByNode = {}, now = NOW) {
+  const model = buildClusterModel(buildClusterViews({ ...spec, now }), now)
+  const after = updateBootRecords(boots, model)
+  return { ...nextMissedStart(state, model, after), boots: after }
 }
 
-const started = (spec: LabSpec, ...more: Parameters<typeof step> extends [unknown, ...infer R] ? R : never) =>
+const started = (spec: TestClusterSpec, ...more: Parameters<typeof step> extends [unknown, ...infer R] ? R : never) =>
   step(spec, ...more).start?.guest.id
 
 describe('guests that did not start at boot', () => {
   it('missed guests are started once each, in start order and after their delays', () => {
     const first = step(missed)
-    expect(first.start && describeStarted(first.start)).toBe(
+    expect(first.start && describeLateStart(first.start)).toBe(
       'g102 (qemu/102) did not start when pve1 booted, although it is set to. The watchdog has started it.',
     )
     const waiting = step(missed, first.state, first.boots)
@@ -66,7 +72,7 @@ describe('guests that did not start at boot', () => {
 
   it('a new boot is detected by the uptime if there is no boot ID', () => {
     const then = later(NOW, 2_000_000)
-    const own = (uptimeS: number, now = NOW): LabSpec => {
+    const own = (uptimeS: number, now = NOW): TestClusterSpec => {
       return { ...missed, specs: { pve1: { view: { own: read(nodeStatus({ uptimeS, bootId: undefined }), 5, now) } } } }
     }
     const first = step(own(400))
@@ -74,7 +80,7 @@ describe('guests that did not start at boot', () => {
     expect(started(own(301, then), first.state, first.boots, then)).toBe('qemu/102')
   })
 
-  it.each<[string, LabSpec]>([
+  it.each<[string, TestClusterSpec]>([
     [
       'without quorum',
       {
@@ -109,8 +115,12 @@ describe('guests that did not start at boot', () => {
     expect(started({ ...missed, ...spec })).toBeUndefined()
   })
 
-  const alone = (more: object, spec: LabSpec = {}): LabSpec => ({ ...missed, guests: [stopped(103, more)], ...spec })
-  it.each<[string, LabSpec]>([
+  const alone = (more: object, spec: TestClusterSpec = {}): TestClusterSpec => ({
+    ...missed,
+    guests: [stopped(103, more)],
+    ...spec,
+  })
+  it.each<[string, TestClusterSpec]>([
     ['that is locked', alone({ lock: 'backup' })],
     ['that runs', alone({ status: 'running' })],
     ['whose state is not known', alone({ status: 'unknown' })],
@@ -137,7 +147,7 @@ describe('guests that did not start at boot', () => {
     expect(started(spec)).toBeUndefined()
   })
 
-  it.each<[string, LabSpec]>([
+  it.each<[string, TestClusterSpec]>([
     [
       'whose start failed when the node booted',
       alone({}, { tasks: [task('qmstart', 'pve1', '103', { endS: NOW_S, status: 'no such volume' })] }),
@@ -185,14 +195,14 @@ describe('evidence from the startall task', () => {
   const failed = startall({ 103: { ok: false, why: 'timeout' } })
   const broken = startall({}, { status: 'no quorum' })
   const other = (count: number) => Array.from({ length: count }, (_, i) => ended('aptupdate', `${i}`))
-  const spec = (tasks: readonly Task[], more: object = {}, row: object = {}): LabSpec => ({
+  const spec = (tasks: readonly Task[], more: object = {}, row: object = {}): TestClusterSpec => ({
     ...missed,
     guests: [stopped(103, row)],
     configs: { 'qemu/103': config(more) },
     tasks,
   })
 
-  it.each<[string, LabSpec]>([
+  it.each<[string, TestClusterSpec]>([
     ['that it could not start', spec([failed])],
     [
       'that it could not start, by the task of that start alone',
@@ -208,7 +218,7 @@ describe('evidence from the startall task', () => {
     expect(started(each)).toBe('qemu/103')
   })
 
-  it.each<[string, LabSpec]>([
+  it.each<[string, TestClusterSpec]>([
     ['that was not there then, or not to start', spec([startall({})])],
     ['that it did start', spec([startall({ 103: { ok: true } })])],
     ['that was restored since', spec([failed, ended('qmrestore', '103')])],
@@ -227,10 +237,10 @@ describe('evidence from the startall task', () => {
     expect(started(spec([broken]), off.state, off.boots, later(NOW, 60_000))).toBeUndefined()
   })
 
-  const last = (each: LabSpec, look: Partial<PreStartReading> = {}) => {
-    const model = judgeCluster(lab(each), NOW)
+  const last = (each: TestClusterSpec, look: Partial<PreStartReading> = {}) => {
+    const model = buildClusterModel(buildClusterViews(each), NOW)
     const { start } = step(each)
-    return start && judgeStart(start, { config: config(), ...look }, model)
+    return start && confirmGuestStart(start, { config: config(), ...look }, model)
   }
 
   it('a missed guest is checked once more right before it is started', () => {

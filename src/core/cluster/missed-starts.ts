@@ -1,15 +1,15 @@
 import { type At, elapsedMs, later } from '../time.ts'
 import type { NodeBoot } from './boot-start.ts'
-import { type BootVerdict, judgeBootStart, whyTaskListIncomplete } from './boot-start.ts'
-import type { BootMemory } from './boots.ts'
+import { type BootStartVerdict, evaluateBootStart, whyTaskListIncomplete } from './boot-start.ts'
+import type { BootsByNode } from './boots.ts'
 import { guestName, isManagedByHa, isSilenced } from './guest-duty.ts'
 import type { ClusterModel, GuestModel, StorageModel } from './model-types.ts'
 import { BULK_TASKS, isRunning } from './tasks.ts'
 import type { GuestConfig, Task } from './types.ts'
 
 /** The start attempts by node. Each guest is tried once per boot, whatever the outcome. */
-export type MissedStarts = Readonly<Record<string, TriedStarts>>
-type TriedStarts = {
+export type StartAttemptsByNode = Readonly<Record<string, StartAttempts>>
+type StartAttempts = {
   /** The sequence number of the node boot that these start attempts belong to. */
   readonly boot: number
   readonly tried: readonly string[]
@@ -26,8 +26,8 @@ export type MissedStart = {
   readonly sinceS: number
 }
 
-export type StartStep = {
-  readonly state: MissedStarts
+export type GuestStartDecision = {
+  readonly state: StartAttemptsByNode
   /**
    * The guest to start, which `state` already records as attempted. The caller must finish this start before it
    * requests the next.
@@ -41,30 +41,30 @@ export type StartStep = {
  * Picks the next `onboot` guest that did not start with its node, one at a time in start order. It picks none without a
  * trusted view, and skips nodes that are still starting their guests.
  */
-export function missedStart(
-  before: MissedStarts,
+export function nextMissedStart(
+  before: StartAttemptsByNode,
   model: ClusterModel,
-  boots: BootMemory,
+  boots: BootsByNode,
   isHeld: (node: string) => boolean = () => false,
-): StartStep {
+): GuestStartDecision {
   const state = attemptsOfCurrentBoot(before, boots)
-  if (!mayStart(model)) return { state }
+  if (!clusterAllowsGuestStarts(model)) return { state }
   let waitUntil: At | undefined
   for (const { name, online, inMaintenance } of model.nodes) {
     const boot = boots[name]
     if (online !== true || inMaintenance || boot === undefined || !boot.caught || !boot.settled) continue
     if (model.tasks.some((task) => task.node === name && isRunning(task) && BULK_TASKS.has(task.type))) continue
     const tried = state[name] ?? { boot: boot.number, tried: [] }
-    const next = missedOn(name, boot, model).find(
-      (guest) => !tried.tried.includes(guest.id) && isReady(guest, model.storages),
+    const next = guestsNotStartedAtBoot(name, boot, model).find(
+      (guest) => !tried.tried.includes(guest.id) && isReadyToStart(guest, model.storages),
     )
     if (next === undefined || isHeld(name)) continue
     if (tried.nextAt !== undefined && elapsedMs(model.at, tried.nextAt) > 0) {
-      waitUntil = sooner(waitUntil, tried.nextAt)
+      waitUntil = earlierTime(waitUntil, tried.nextAt)
       continue
     }
     return {
-      state: { ...state, [name]: withTried(tried, next, model.at) },
+      state: { ...state, [name]: withStartAttempt(tried, next, model.at) },
       start: { guest: next, node: name, boot, sinceS: Math.floor(boot.bootedS) },
     }
   }
@@ -75,14 +75,14 @@ export function missedStart(
  * Returns the node's `onboot` guests that have not run since it booted, in start order, except those known to be
  * stopped for another reason. It does not check whether they may be started.
  */
-export function missedOn(node: string, boot: NodeBoot, model: ClusterModel): readonly GuestModel[] {
+export function guestsNotStartedAtBoot(node: string, boot: NodeBoot, model: ClusterModel): readonly GuestModel[] {
   return model.guests
-    .filter((guest) => guest.node === node && isMissed(guest, boot))
+    .filter((guest) => guest.node === node && hasMissedBootStart(guest, boot))
     .filter((guest) => {
-      const { is } = judgeBootStart(guest, boot, model.tasks)
+      const { is } = evaluateBootStart(guest, boot, model.tasks)
       return is === 'missed' || is === 'unsure'
     })
-    .sort(byOrder)
+    .sort(byStartOrder)
 }
 
 /** The data that is read about a guest right before it is started. */
@@ -96,16 +96,16 @@ export type PreStartReading = {
  * Makes the final decision on a start from freshly read data. `locked` means that the guest is busy and should be
  * checked again later.
  */
-export function judgeStart(
+export function confirmGuestStart(
   { guest, node, boot }: MissedStart,
   { config, tasks }: PreStartReading,
   model: ClusterModel,
-): BootVerdict | { readonly is: 'locked' } {
+): BootStartVerdict | { readonly is: 'locked' } {
   if (!config.onboot) return { is: 'unwanted', why: 'it is no longer set to start at boot' }
   if (config.lock !== undefined) return { is: 'locked' }
   const now = { ...guest, createdS: config.createdS }
   if (tasks === undefined) {
-    const verdict = judgeBootStart(now, boot, model.tasks)
+    const verdict = evaluateBootStart(now, boot, model.tasks)
     const why = whyTaskListIncomplete(now, boot, model.tasks)
     return verdict.is === 'missed' && why !== undefined ? { is: 'unsure', why } : verdict
   }
@@ -114,18 +114,18 @@ export function judgeStart(
     const log = logs.get(task.upid)
     return log === undefined ? task : { ...task, log }
   })
-  return judgeBootStart(now, boot, [...model.tasks.filter((task) => task.node !== node), ...here], true)
+  return evaluateBootStart(now, boot, [...model.tasks.filter((task) => task.node !== node), ...here], true)
 }
 
-export function describeStarted({ guest, node }: MissedStart): string {
+export function describeLateStart({ guest, node }: MissedStart): string {
   return `${guestName(guest)} did not start when ${node} booted, although it is set to. The watchdog has started it.`
 }
 
-export function describeNotStarted({ guest, node }: MissedStart, why: string): string {
+export function describeSkippedStart({ guest, node }: MissedStart, why: string): string {
   return `${guestName(guest)} has not run since ${node} booted. The watchdog is not starting it: ${why}.`
 }
 
-function isMissed(guest: GuestModel, { done }: NodeBoot): boolean {
+function hasMissedBootStart(guest: GuestModel, { done }: NodeBoot): boolean {
   const { onboot, running, template, id } = guest
   return (
     onboot === true &&
@@ -138,7 +138,7 @@ function isMissed(guest: GuestModel, { done }: NodeBoot): boolean {
 }
 
 /** Reports whether the cluster is quorate, has no split brain, and has fresh data for the decision. */
-function mayStart({ trusted, agreement, sections }: ClusterModel): boolean {
+function clusterAllowsGuestStarts({ trusted, agreement, sections }: ClusterModel): boolean {
   return (
     trusted &&
     agreement.splitBrain === undefined &&
@@ -146,7 +146,7 @@ function mayStart({ trusted, agreement, sections }: ClusterModel): boolean {
   )
 }
 
-function isReady(guest: GuestModel, storages: readonly StorageModel[]): boolean {
+function isReadyToStart(guest: GuestModel, storages: readonly StorageModel[]): boolean {
   return guest.lock === undefined && guest.task === undefined && isStorageActive(guest, storages)
 }
 
@@ -162,18 +162,18 @@ function isStorageActive({ node, needs }: GuestModel, storages: readonly Storage
 }
 
 /** Sorts guests as pve-manager does: by start order, with unordered guests last, and then by VMID. */
-function byOrder(a: GuestModel, b: GuestModel): number {
+function byStartOrder(a: GuestModel, b: GuestModel): number {
   return (a.order ?? Number.MAX_SAFE_INTEGER) - (b.order ?? Number.MAX_SAFE_INTEGER) || a.vmid - b.vmid
 }
 
-function attemptsOfCurrentBoot(before: MissedStarts, boots: BootMemory): MissedStarts {
+function attemptsOfCurrentBoot(before: StartAttemptsByNode, boots: BootsByNode): StartAttemptsByNode {
   return Object.fromEntries(Object.entries(before).filter(([node, { boot }]) => boots[node]?.number === boot))
 }
 
-function withTried(tried: TriedStarts, { id, upS }: GuestModel, now: At): TriedStarts {
+function withStartAttempt(tried: StartAttempts, { id, upS }: GuestModel, now: At): StartAttempts {
   return { boot: tried.boot, tried: [...tried.tried, id], nextAt: later(now, (upS ?? 0) * 1000) }
 }
 
-function sooner(a: At | undefined, b: At): At {
+function earlierTime(a: At | undefined, b: At): At {
   return a === undefined || elapsedMs(b, a) > 0 ? b : a
 }

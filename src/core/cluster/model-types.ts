@@ -1,6 +1,6 @@
 import type { QDevice, QuorumMargin } from '../state/features/update-observation.ts'
 import type { At } from '../time.ts'
-import type { Agreement, ViewQuality } from './agreement.ts'
+import type { ViewComparison, ViewQuality } from './agreement.ts'
 import type { TrustedReading } from './believed.ts'
 import type {
   Backups,
@@ -26,7 +26,7 @@ export type ClusterModel = {
   readonly ownName?: string
   /** The time when the model was built. */
   readonly at: At
-  readonly agreement: Agreement
+  readonly agreement: ViewComparison
   /** True if there is a fresh view with quorum. Otherwise the model holds only the last known values. */
   readonly trusted: boolean
   /** The quorum margin according to the trusted view. */
@@ -40,7 +40,7 @@ export type ClusterModel = {
   readonly storages: readonly StorageModel[]
   readonly replication: readonly ReplicationModel[]
   readonly backups?: TrustedReading<Backups>
-  readonly brokenBackups: readonly BrokenBackup[]
+  readonly brokenBackups: readonly AbortedBackupJob[]
   /** All known tasks, newest first. Running tasks have no end time. */
   readonly tasks: readonly Task[]
   readonly ceph?: TrustedReading<Ceph>
@@ -163,4 +163,4 @@ export type GuestBackup = {
 }
 
 /** A backup job that ended early, leaving guests that have not been backed up since. */
-export type BrokenBackup = { readonly node: string; readonly endS: number; readonly status: string }
+export type AbortedBackupJob = { readonly node: string; readonly endS: number; readonly status: string }

@@ -6,20 +6,32 @@ import { readResources } from '../../clients/proxmox/reading/resources.ts'
 import { readClusterStatus } from '../../clients/proxmox/reading/status.ts'
 import { readTasks } from '../../clients/proxmox/reading/tasks.ts'
 import { readVotes } from '../../clients/proxmox/reading/votes.ts'
-import { allStops, type CleanStop, goneCleanly, watchStops } from './clean-stops.ts'
-import { judgeConditions } from './conditions/judge.ts'
-import { intervalS } from './conditions/schedule.ts'
-import { judgeCluster } from './model.ts'
-import { ago, config, guest, type LabSpec, lab, lrm, NOW, nodeStatus, read, storage, task } from './testing/lab.ts'
-import { contextOf, held } from './testing/scene.ts'
-import type { ClusterViews, NodeView, Read } from './types.ts'
+import { type CleanStop, completedCleanStops, mergeCleanStops, updateCleanStopIndicators } from './clean-stops.ts'
+import { evaluateClusterRules } from './conditions/judge.ts'
+import { scheduleIntervalS } from './conditions/schedule.ts'
+import { buildClusterModel } from './model.ts'
+import {
+  ago,
+  buildClusterViews,
+  config,
+  guest,
+  lrm,
+  NOW,
+  nodeStatus,
+  read,
+  storage,
+  type TestClusterSpec,
+  task,
+} from './testing/lab.ts'
+import { activeAlertKeys, ruleContextOf } from './testing/scene.ts'
+import type { ClusterViews, NodeView, TimedReading } from './types.ts'
 
-const model = (spec: LabSpec = {}) => judgeCluster(lab(spec), NOW)
+const model = (spec: TestClusterSpec = {}) => buildClusterModel(buildClusterViews(spec), NOW)
 const without3 = { sees: ['pve1', 'pve2'] }
 const dead3 = { pve1: without3, pve2: without3, pve3: { noReply: true } }
 const cutOff3 = { pve1: without3, pve2: without3, pve3: { sees: ['pve3'] } }
-const node = (spec: LabSpec, name: string) => model(spec).nodes.find((each) => each.name === name)
-const running = (spec: LabSpec) => model(spec).guests.map((each) => each.running)
+const node = (spec: TestClusterSpec, name: string) => model(spec).nodes.find((each) => each.name === name)
+const running = (spec: TestClusterSpec) => model(spec).guests.map((each) => each.running)
 
 describe('stale rows', () => {
   const guests = [guest(100, 'pve3')]
@@ -157,7 +169,8 @@ describe('the model', () => {
 })
 
 describe('a clean stop', () => {
-  const signs = (spec: LabSpec, before = {}, now = NOW) => watchStops(before, judgeCluster(lab({ ...spec, now }), now))
+  const signs = (spec: TestClusterSpec, before = {}, now = NOW) =>
+    updateCleanStopIndicators(before, buildClusterModel(buildClusterViews({ ...spec, now }), now))
   const going = (state: string) => signs({ ha: { lrms: [lrm('pve3', state)] } })
 
   it.each([
@@ -165,8 +178,8 @@ describe('a clean stop', () => {
     ['shutdown mode', 'shut-down'],
   ] as const)('a clean stop is detected from the %s of the LRM', (state, kind) => {
     const before = going(state)
-    expect(goneCleanly(before)).toEqual({})
-    expect(goneCleanly(signs({ specs: dead3 }, before))).toEqual({ pve3: { kind, at: NOW } })
+    expect(completedCleanStops(before)).toEqual({})
+    expect(completedCleanStops(signs({ specs: dead3 }, before))).toEqual({ pve3: { kind, at: NOW } })
   })
 
   it('a clean stop ends when the node is back', () => {
@@ -176,7 +189,7 @@ describe('a clean stop', () => {
 
   it('a stopall task suggests a reboot, and is forgotten if the node stays up', () => {
     const before = signs({ tasks: [task('stopall', 'pve3')] })
-    expect(goneCleanly(signs({ specs: dead3 }, before))).toEqual({ pve3: { kind: 'rebooting', at: NOW } })
+    expect(completedCleanStops(signs({ specs: dead3 }, before))).toEqual({ pve3: { kind: 'rebooting', at: NOW } })
     const late = { ...NOW, monoMs: NOW.monoMs + 301_000, wallMs: NOW.wallMs + 301_000 }
     expect(signs({}, before, late)).toEqual({})
   })
@@ -194,9 +207,9 @@ describe('a clean stop', () => {
   it('the LRM mode takes precedence over a guess from a corosync leave message', () => {
     const sign: Record<string, CleanStop> = { pve3: { kind: 'rebooting', at: NOW } }
     const goodbye: typeof sign = { pve3: { kind: 'shut-down', at: NOW, isGuess: true } }
-    expect(allStops(sign, goodbye)).toEqual(sign)
-    expect(allStops({}, goodbye)).toEqual(goodbye)
-    expect(allStops<CleanStop>(sign, { pve3: { kind: 'shut-down', at: NOW } }).pve3?.kind).toBe('shut-down')
+    expect(mergeCleanStops(sign, goodbye)).toEqual(sign)
+    expect(mergeCleanStops({}, goodbye)).toEqual(goodbye)
+    expect(mergeCleanStops<CleanStop>(sign, { pve3: { kind: 'shut-down', at: NOW } }).pve3?.kind).toBe('shut-down')
   })
 
   it('the last known activity of a dead node does not count as a clean stop', () => {
@@ -218,7 +231,7 @@ describe('schedules', () => {
     ['sat', 604_800],
     ['something else', 86_400],
   ])('the schedule %s has the expected interval', (schedule, seconds) => {
-    expect(intervalS(schedule)).toBe(seconds)
+    expect(scheduleIntervalS(schedule)).toBe(seconds)
   })
 })
 
@@ -228,7 +241,7 @@ describe('the recorded cluster', () => {
     JSON.parse(readFileSync(new URL(`${kind}/${path}.json`, FIXTURES), 'utf8')).data
 
   function recorded(kind: 'healthy' | 'nodedown'): ClusterViews {
-    const put = <T>(value: T | undefined): Read<T> => ({ at: ago(3), value: value as T })
+    const put = <T>(value: T | undefined): TimedReading<T> => ({ at: ago(3), value: value as T })
     const view: NodeView = {
       node: 'pve1',
       endpoint: 'https://10.99.0.1:8006',
@@ -244,7 +257,7 @@ describe('the recorded cluster', () => {
   }
 
   it('the recorded cluster has a margin of two with its QDevice, and each guest is on its node', () => {
-    const result = judgeCluster(recorded('healthy'), NOW)
+    const result = buildClusterModel(recorded('healthy'), NOW)
     expect(result.margin).toMatchObject({ expectedVotes: 5, neededVotes: 3, presentVotes: 5, survivesFailures: 2 })
     expect(result.guests.map(({ id, node: where, running: runs, ha }) => [id, where, runs, ha?.state])).toEqual([
       ['qemu/100', 'pve1', true, 'error'],
@@ -255,14 +268,14 @@ describe('the recorded cluster', () => {
   })
 
   it('the recorded cluster has a smaller margin without one node, which is offline although HA lists it as online', () => {
-    const result = judgeCluster(recorded('nodedown'), NOW)
+    const result = buildClusterModel(recorded('nodedown'), NOW)
     expect(result.margin).toMatchObject({ presentVotes: 4, survivesFailures: 1 })
     expect(result.nodes.map(({ name, online }) => [name, online])).toEqual([
       ['pve1', true],
       ['pve2', true],
       ['pve3', false],
     ])
-    const alerts = held(judgeConditions(contextOf(recorded('nodedown')), []).findings)
+    const alerts = activeAlertKeys(evaluateClusterRules(ruleContextOf(recorded('nodedown')), []).findings)
     expect(alerts).toContain('PveNodeOffline home/pve3')
     expect(alerts).not.toContain('PveMarginZero home')
   })

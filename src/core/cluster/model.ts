@@ -1,7 +1,7 @@
 import type { QDevice } from '../state/features/update-observation.ts'
 import type { At } from '../time.ts'
 import { compareViews, type ViewQuality } from './agreement.ts'
-import { backupsByGuest, brokenBackups } from './backup-results.ts'
+import { backupsByGuest, findAbortedBackupJobs } from './backup-results.ts'
 import {
   newestTrustedReading,
   readingOfNode,
@@ -11,20 +11,20 @@ import {
   type ViewFieldValue,
 } from './believed.ts'
 import { DEFAULT_POLL_MS } from './freshness.ts'
-import { judgeGuests } from './judge-guests.ts'
-import { judgeNodes } from './judge-nodes.ts'
-import { judgeStorages } from './judge-storages.ts'
-import { marginOf } from './margin.ts'
+import { buildGuestModels } from './judge-guests.ts'
+import { buildNodeModels } from './judge-nodes.ts'
+import { buildStorageModels } from './judge-storages.ts'
+import { marginWithPartialQdevice } from './margin.ts'
 import type { ClusterModel, ReplicationModel, SectionState } from './model-types.ts'
 import { combinedQdevice } from './qdevice.ts'
-import { tasksOf } from './tasks.ts'
+import { mergeTaskLists } from './tasks.ts'
 import type { ClusterViews, HaStatus, Section } from './types.ts'
 import { SECTIONS } from './types.ts'
 
 /**
  * Compares and merges the views of a cluster's nodes into the model that the UI, metrics, alerts and safety checks use.
  */
-export function judgeCluster(views: ClusterViews, now: At, pollMs = DEFAULT_POLL_MS): ClusterModel {
+export function buildClusterModel(views: ClusterViews, now: At, pollMs = DEFAULT_POLL_MS): ClusterModel {
   const agreement = compareViews(views, now, pollMs)
   const asked: ViewContext = { views, agreement, now, pollMs }
   const trusted = agreement.believed !== undefined
@@ -36,12 +36,12 @@ export function judgeCluster(views: ClusterViews, now: At, pollMs = DEFAULT_POLL
   const qdevice = combinedQdevice(qdevices) ?? newestTrustedReading(asked, 'qdevice')
   const resources = newestTrustedReading(asked, 'resources') ?? lastKnownReading(asked, 'resources')
   const backups = newestTrustedReading(asked, 'backups')
-  const tasks = tasksOf(asked, isOnline)
+  const tasks = mergeTaskLists(asked, isOnline)
   const results = backupsByGuest(tasks)
-  const guests = judgeGuests({ asked, resources, isOnline, ha, backups, tasks, results })
+  const guests = buildGuestModels({ asked, resources, isOnline, ha, backups, tasks, results })
   const votes = newestTrustedReading(asked, 'votes')?.value
   const connected = qdevices.filter(({ value }) => value.state === 'connected').length
-  const margin = believed && marginOf(believed, votes, qdevice?.value, connected)
+  const margin = believed && marginWithPartialQdevice(believed, votes, qdevice?.value, connected)
   return {
     cluster: views.cluster,
     ownName: views.ownName,
@@ -52,15 +52,15 @@ export function judgeCluster(views: ClusterViews, now: At, pollMs = DEFAULT_POLL
     votes,
     qdevice,
     ha,
-    nodes: judgeNodes({ asked, believed, margin, ha, lastHa: lastHaOf(asked) ?? ha?.value, resources }),
+    nodes: buildNodeModels({ asked, believed, margin, ha, lastHa: lastKnownHaStatus(asked) ?? ha?.value, resources }),
     guests,
-    storages: judgeStorages({ asked, resources, isOnline }),
-    replication: replicationOf(asked),
+    storages: buildStorageModels({ asked, resources, isOnline }),
+    replication: mergeReplicationJobs(asked),
     backups,
-    brokenBackups: brokenBackups(tasks, guests, results),
+    brokenBackups: findAbortedBackupJobs(tasks, guests, results),
     tasks,
     ceph: newestTrustedReading(asked, 'ceph'),
-    sections: sectionsOf(asked),
+    sections: sectionStatesOf(asked),
     unreached: views.unreached,
   }
 }
@@ -80,7 +80,7 @@ function qdevicesOf(asked: ViewContext, isOnline: (node: string) => boolean): re
  * Returns the HA status from a responding node. It prefers a node with quorum, because the data of the others no longer
  * changes.
  */
-function lastHaOf(asked: ViewContext): HaStatus | undefined {
+function lastKnownHaStatus(asked: ViewContext): HaStatus | undefined {
   const reported = (wanted: ViewQuality) =>
     Object.values(asked.views.views)
       .filter(({ node, errors }) => asked.agreement.views[node]?.standing === wanted && errors.status === undefined)
@@ -103,7 +103,7 @@ function lastKnownReading<F extends ViewField>(
  * Merges the replication jobs of all nodes. A job is reported by its source node, which changes on migration, so the
  * newest report is used.
  */
-function replicationOf(asked: ViewContext): readonly ReplicationModel[] {
+function mergeReplicationJobs(asked: ViewContext): readonly ReplicationModel[] {
   const jobs = new Map<string, ReplicationModel>()
   for (const view of Object.values(asked.views.views)) {
     const reported = readingOfNode(asked, view, 'replication')
@@ -118,7 +118,7 @@ function replicationOf(asked: ViewContext): readonly ReplicationModel[] {
   return [...jobs.values()].sort((a, b) => (a.id < b.id ? -1 : 1))
 }
 
-function sectionsOf(asked: ViewContext): ClusterModel['sections'] {
+function sectionStatesOf(asked: ViewContext): ClusterModel['sections'] {
   const states = SECTIONS.flatMap((section: Section) => {
     const reported = newestTrustedReading(asked, section === 'node' ? 'own' : section)
     const state: SectionState =

@@ -2,14 +2,14 @@ import type { EventCode } from '../codes.ts'
 import { asClause } from '../phrase.ts'
 import { parseLine } from '../reboots/journal-line.ts'
 
-const PACKAGE = 'proxmox-watchdog-node'
+const NODE_PACKAGE_NAME = 'proxmox-watchdog-node'
 const MAX_MESSAGE_LENGTH = 500
 
 /**
  * The prefixes of the journal messages that the scripts in deploy/node/lib/ log. Nodes may run an older package, so do
  * not remove any.
  */
-const ALARMS: readonly (readonly [string, EventCode])[] = [
+const EVENT_CODES_BY_PREFIX: readonly (readonly [string, EventCode])[] = [
   ['boot gate: gave up ', 'boot-gate-timed-out'],
   ['network rescue: failed to ', 'network-rescue-failed'],
   ['network rescue: restored ', 'network-rescued'],
@@ -19,9 +19,9 @@ const ALARMS: readonly (readonly [string, EventCode])[] = [
 export function nodeReports(node: string, lines: readonly string[]): { code: EventCode; sentence: string }[] {
   const newest = new Map<EventCode, string>()
   for (const text of lines) {
-    const line = text.includes(PACKAGE) ? parseLine(text) : undefined
-    if (line?.identifier !== PACKAGE) continue
-    const code = ALARMS.find(([start]) => line.message.startsWith(start))?.[1]
+    const line = text.includes(NODE_PACKAGE_NAME) ? parseLine(text) : undefined
+    if (line?.identifier !== NODE_PACKAGE_NAME) continue
+    const code = EVENT_CODES_BY_PREFIX.find(([start]) => line.message.startsWith(start))?.[1]
     if (code === undefined) continue
     newest.delete(code)
     newest.set(code, `On ${node}, the ${asClause(line.message.slice(0, MAX_MESSAGE_LENGTH).replace(':', ''))}.`)

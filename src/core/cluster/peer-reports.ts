@@ -7,7 +7,7 @@ import { FIRST_READ_KEY, memberFactKey } from './since.ts'
 import type { ClusterViews, NodeView } from './types.ts'
 
 /** If a node had been offline this long when quorum was lost, it is assumed to still be offline. */
-const LONG_AWAY_MS = 600_000
+const LONG_OFFLINE_MS = 600_000
 
 /**
  * Summarizes what the other nodes report about `node`. `hostOf` maps a node to its configured host, and `stopped`
@@ -25,7 +25,7 @@ export function peerReportOn(
   const heard = quorate.length > 0 ? quorate : others.filter(({ standing }) => standing === 'no-quorum')
   const newest = heard.toSorted((a, b) => (a.ageMs ?? 0) - (b.ageMs ?? 0))[0]
   const isLost = quorate.length === 0 && heard.length > 0
-  const rivals = isLost ? votesElsewhere(node, heard, model, views, hostOf, stopped) : undefined
+  const rivals = isLost ? countUnseenVotes(node, heard, model, views, hostOf, stopped) : undefined
   return {
     at: newest?.at,
     quorate: quorate.length > 0,
@@ -39,7 +39,7 @@ export function peerReportOn(
  * either, the whole cluster has lost it until a node returns. If they can, the responding nodes may be the isolated
  * side.
  */
-function votesElsewhere(
+function countUnseenVotes(
   node: string,
   heard: readonly RatedView[],
   { nodes }: ClusterModel,
@@ -50,7 +50,7 @@ function votesElsewhere(
   const all = Object.values(views)
   const witnesses = heard.flatMap((view) => views[view.node] ?? [])
   // The votes cannot be counted until the vote configuration and the QDevice status have been read.
-  if (!all.some((view) => isRead(view, 'votes')) || !witnesses.every((view) => isRead(view, 'qdevice')))
+  if (!all.some((view) => isSectionRead(view, 'votes')) || !witnesses.every((view) => isSectionRead(view, 'qdevice')))
     return undefined
   // Both values come from corosync.conf, so they are valid even without quorum.
   const votes = all.flatMap((view) => view.votes ?? []).toSorted((a, b) => elapsedMs(a.at, b.at))[0]?.value ?? []
@@ -60,7 +60,7 @@ function votesElsewhere(
   // A node counts as present only if all responding nodes see it. Otherwise it may be on the other side of a network
   // partition.
   const isThere = (name: string) => heard.every(({ node: own, sees }) => own === name || sees.includes(name))
-  const isOff = (name: string) => stopped(name) || witnesses.some((view) => wasLongAway(view, name))
+  const isOff = (name: string) => stopped(name) || witnesses.some((view) => wasOfflineBeforeQuorumLoss(view, name))
   const missing = [...names].filter((name) => name === node || !isThere(name))
   const hosts: Record<string, number> = {}
   const others: Record<string, number> = {}
@@ -80,7 +80,7 @@ function votesElsewhere(
 }
 
 /** Reports whether a section has been read. A section that the Proxmox version does not support counts as read. */
-function isRead(view: NodeView, section: 'votes' | 'qdevice'): boolean {
+function isSectionRead(view: NodeView, section: 'votes' | 'qdevice'): boolean {
   return view[section] !== undefined || view.errors[section]?.code === 'not-supported'
 }
 
@@ -89,9 +89,9 @@ function hasNoQdevice(view: NodeView | undefined): boolean {
 }
 
 /** Reports whether the polled node saw the named node go offline long before it lost quorum itself. */
-function wasLongAway({ status }: NodeView, name: string): boolean {
+function wasOfflineBeforeQuorumLoss({ status }: NodeView, name: string): boolean {
   const lostAt = status?.since?.quorum
   const awayAt = status?.since?.[memberFactKey(name)] ?? status?.since?.[FIRST_READ_KEY]
   if (status?.value.quorate !== false || lostAt === undefined || awayAt === undefined) return false
-  return elapsedMs(awayAt, lostAt) >= LONG_AWAY_MS
+  return elapsedMs(awayAt, lostAt) >= LONG_OFFLINE_MS
 }

@@ -1,21 +1,21 @@
 import { expect, test } from 'vitest'
-import { watchStops } from './clean-stops.ts'
-import { reportedMargin } from './margin.ts'
-import { judgeCluster } from './model.ts'
+import { updateCleanStopIndicators } from './clean-stops.ts'
+import { clusterWideMargin } from './margin.ts'
+import { buildClusterModel } from './model.ts'
 import { withChangeTimes } from './since.ts'
-import { haStatus, type LabSpec, lab, lrm, NOW, nodeStatus, read, task } from './testing/lab.ts'
-import { findingsIn, held } from './testing/scene.ts'
+import { buildClusterViews, haStatus, lrm, NOW, nodeStatus, read, type TestClusterSpec, task } from './testing/lab.ts'
+import { activeAlertKeys, findingsIn } from './testing/scene.ts'
 import { uninterruptibleTasks } from './uncut-tasks.ts'
 
-const model = (spec: LabSpec) => judgeCluster(lab(spec), NOW)
+const model = (spec: TestClusterSpec) => buildClusterModel(buildClusterViews(spec), NOW)
 const connected = { qdevice: read({ state: 'connected', algorithm: 'LMS', words: 'Connected' } as const) }
 const stopped = { qdevice: read({ state: 'none', words: 'none' } as const) }
 const STOPPED_ON_PVE2 = { view: connected, specs: { pve2: { view: stopped } } }
 
 test('a QDevice daemon that is stopped on one node of three takes no votes from the cluster', () => {
   const judged = model(STOPPED_ON_PVE2)
-  expect(reportedMargin(judged)).toMatchObject({ presentVotes: 5, missingVotes: 0, survivesFailures: 1 })
-  expect(held(findingsIn(STOPPED_ON_PVE2))).toEqual(['PveQDeviceDown home'])
+  expect(clusterWideMargin(judged)).toMatchObject({ presentVotes: 5, missingVotes: 0, survivesFailures: 1 })
+  expect(activeAlertKeys(findingsIn(STOPPED_ON_PVE2))).toEqual(['PveQDeviceDown home'])
   // pve2 itself would lose quorum with the next failure, so no node may be taken down on purpose.
   expect(judged.margin).toMatchObject({ qdevice: 'failed', losingCosts: { pve1: true } })
 })
@@ -28,9 +28,9 @@ test('the QDevice is not reported for a node that is shutting down, has left or 
     specs: { pve2: { view: { ...stopped, own: read({ ...nodeStatus(), uptimeS: 30 }) } } },
   }
   expect(model(left).qdevice?.value.state).toBe('connected')
-  expect(held(findingsIn(booted))).toEqual([])
-  expect(held(findingsIn({ ...STOPPED_ON_PVE2, tasks: [task('stopall', 'pve2')] }))).toEqual([])
-  expect(held(findingsIn(STOPPED_ON_PVE2, [], { inHands: ['pve2'] }))).toEqual([])
+  expect(activeAlertKeys(findingsIn(booted))).toEqual([])
+  expect(activeAlertKeys(findingsIn({ ...STOPPED_ON_PVE2, tasks: [task('stopall', 'pve2')] }))).toEqual([])
+  expect(activeAlertKeys(findingsIn(STOPPED_ON_PVE2, [], { inHands: ['pve2'] }))).toEqual([])
 })
 
 const haWith = (mode: string, maintenanceWanted: string[]) =>
@@ -45,14 +45,14 @@ test('an LRM that still reports a maintenance that was just withdrawn is not reb
     )
     return model({ view: { ha: withChangeTimes('ha', change, read(change.value)) } })
   }
-  expect(watchStops({}, withdrawn(20))).toEqual({})
-  expect(watchStops({}, withdrawn(90))).toMatchObject({ pve2: { kind: 'rebooting' } })
+  expect(updateCleanStopIndicators({}, withdrawn(20))).toEqual({})
+  expect(updateCleanStopIndicators({}, withdrawn(90))).toMatchObject({ pve2: { kind: 'rebooting' } })
 })
 
 test('a sign of a reboot ends when the LRM leaves maintenance on a node that never went away', () => {
-  const before = watchStops({}, model({ ha: haWith('maintenance', []) }))
+  const before = updateCleanStopIndicators({}, model({ ha: haWith('maintenance', []) }))
   expect(before).toMatchObject({ pve2: { kind: 'rebooting' } })
-  expect(watchStops(before, model({ ha: haWith('active', []) }))).toEqual({})
+  expect(updateCleanStopIndicators(before, model({ ha: haWith('active', []) }))).toEqual({})
 })
 
 test('a bulk migration blocks power cuts', () => {

@@ -1,11 +1,11 @@
 import type { QDevice } from '../state/features/update-observation.ts'
 import { elapsedMs } from '../time.ts'
 import { reportedConcurrently } from './since.ts'
-import type { Read } from './types.ts'
+import type { TimedReading } from './types.ts'
 
-export const DAEMON_STOPPED = 'corosync-qdevice is not running there'
+export const QDEVICE_DAEMON_STOPPED = 'corosync-qdevice is not running there'
 
-export type QDeviceReading = Read<QDevice> & { readonly node: string }
+export type QDeviceReading = TimedReading<QDevice> & { readonly node: string }
 
 /**
  * Combines the QDevice states that the nodes report. Each node runs its own daemon, so a failure on any node counts. A
@@ -20,7 +20,7 @@ export function combinedQdevice<W extends QDeviceReading>(readings: readonly W[]
     // If the QDevice was just added or removed, some nodes have not been polled since.
     const device = having.find((other) => reportedConcurrently(dead, other, 'qdevice'))
     if (device === undefined) continue
-    return { ...dead, value: { ...device.value, state: 'failed', words: DAEMON_STOPPED } }
+    return { ...dead, value: { ...device.value, state: 'failed', words: QDEVICE_DAEMON_STOPPED } }
   }
   return readings.toSorted((a, b) => elapsedMs(a.at, b.at))[0]
 }

@@ -1,6 +1,6 @@
 import type { QDevice } from '../state/features/update-observation.ts'
 import { type At, elapsedMs } from '../time.ts'
-import type { ClusterStatus, HaStatus, Read, Section } from './types.ts'
+import type { ClusterStatus, HaStatus, Section, TimedReading } from './types.ts'
 
 /** For each polled section, a function that extracts the values on which nodes can disagree. */
 const COMPARED_FACTS: Readonly<Partial<Record<Section, (value: never) => Readonly<Record<string, unknown>>>>> = {
@@ -26,7 +26,11 @@ export function memberFactKey(node: string): string {
 }
 
 /** Records in a new reading when each compared value last changed, based on the previous reading `before`. */
-export function withChangeTimes<T>(section: Section, before: Read<T> | undefined, read: Read<T>): Read<T> {
+export function withChangeTimes<T>(
+  section: Section,
+  before: TimedReading<T> | undefined,
+  read: TimedReading<T>,
+): TimedReading<T> {
   const pointsOf = COMPARED_FACTS[section] as ((value: T) => Readonly<Record<string, unknown>>) | undefined
   if (pointsOf === undefined) return read
   if (before === undefined) return { ...read, since: { [FIRST_READ_KEY]: read.at } }
@@ -42,18 +46,18 @@ export function withChangeTimes<T>(section: Section, before: Read<T> | undefined
 }
 
 /** The maximum time between two nodes reporting the same change. */
-const SETTLE_MS = 5_000
+const MAX_REPORTING_LAG_MS = 5_000
 
-type Dated = Pick<Read<unknown>, 'at' | 'since'>
+type ReadingTimes = Pick<TimedReading<unknown>, 'at' | 'since'>
 
 /**
  * Reports whether two nodes reported conflicting values at the same time. Nodes are polled at different times, so a
  * reading from before a change does not contradict one from after it.
  */
-export function reportedConcurrently(a: Dated, b: Dated, point: string): boolean {
+export function reportedConcurrently(a: ReadingTimes, b: ReadingTimes, point: string): boolean {
   const until = elapsedMs(a.at, b.at) < 0 ? b.at : a.at
   return [a, b].every(({ since }) => {
     const from = since?.[point]
-    return from === undefined || elapsedMs(from, until) >= SETTLE_MS
+    return from === undefined || elapsedMs(from, until) >= MAX_REPORTING_LAG_MS
   })
 }

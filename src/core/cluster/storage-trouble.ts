@@ -6,25 +6,33 @@ import type { ClusterModel, StorageModel } from './model-types.ts'
  * host causes itself (OSD_DOWN, OSD_HOST_DOWN, MON_DOWN, PG_DEGRADED) are omitted, or that host could never be
  * recovered. Harmless ones (flags such as noout, clock skew, versions, crashes) are omitted too.
  */
-const BLOCKING =
+const BLOCKING_CEPH_CHECK =
   /^(?:PG_AVAILABILITY|PG_DAMAGED|PG_RECOVERY_FULL|PG_BACKFILL_FULL|OSD_FULL|OSD_BACKFILLFULL|POOL_FULL|OBJECT_UNFOUND|OSD_SCRUB_ERRORS|OSD_OUT_OF_ORDER_FULL|FS_DEGRADED|MDS_ALL_DOWN|MDS_DAMAGE)\b/
 
 /**
  * Returns the storage problem that blocks cutting power: a shared guest storage is down everywhere, or Ceph is
  * unhealthy.
  */
-export function storageTrouble({ storages, ceph }: Pick<ClusterModel, 'storages' | 'ceph'>): string | undefined {
-  const gone = [...sharedGuestStorages(storages)].filter(([, those]) => isGone(those)).map(([storage]) => storage)
+export function blockingStorageProblem({
+  storages,
+  ceph,
+}: Pick<ClusterModel, 'storages' | 'ceph'>): string | undefined {
+  const gone = [...sharedGuestStorages(storages)]
+    .filter(([, those]) => isInactiveEverywhere(those))
+    .map(([storage]) => storage)
   if (gone.length > 0) {
     const many = gone.length > 1
     return `Shared ${many ? 'storages' : 'storage'} ${list(gone)} ${many ? 'are' : 'is'} inactive on every node.`
   }
-  return ceph?.fresh === true ? cephTrouble(ceph.value) : undefined
+  return ceph?.fresh === true ? blockingCephProblem(ceph.value) : undefined
 }
 
 /** Returns the Ceph problem that makes losing a host riskier than usual, or undefined if there is none. */
-export function cephTrouble({ health, checks }: NonNullable<ClusterModel['ceph']>['value']): string | undefined {
-  const blocking = checks.filter((check) => BLOCKING.test(check))
+export function blockingCephProblem({
+  health,
+  checks,
+}: NonNullable<ClusterModel['ceph']>['value']): string | undefined {
+  const blocking = checks.filter((check) => BLOCKING_CEPH_CHECK.test(check))
   if (blocking.length > 0) return `Ceph is ${health}: ${list(blocking.slice(0, 3))}.`
   if (health !== 'HEALTH_ERR') return undefined
   return `Ceph is HEALTH_ERR${checks.length === 0 ? '' : `: ${list(checks.slice(0, 3))}`}.`
@@ -33,18 +41,18 @@ export function cephTrouble({ health, checks }: NonNullable<ClusterModel['ceph']
 export function sharedGuestStorages(storages: readonly StorageModel[]): ReadonlyMap<string, readonly StorageModel[]> {
   const shared = new Map<string, StorageModel[]>()
   for (const storage of storages) {
-    if (!storage.shared || !holdsGuests(storage)) continue
+    if (!storage.shared || !storesGuestDisks(storage)) continue
     shared.set(storage.storage, [...(shared.get(storage.storage) ?? []), storage])
   }
   return shared
 }
 
-export function holdsGuests({ content }: StorageModel): boolean {
+export function storesGuestDisks({ content }: StorageModel): boolean {
   return /(?:^|,)\s*(?:images|rootdir)\s*(?:,|$)/.test(content)
 }
 
 /** Reports whether a storage is inactive on every node that reports its state. */
-function isGone(those: readonly StorageModel[]): boolean {
+function isInactiveEverywhere(those: readonly StorageModel[]): boolean {
   const reported = those.filter(({ active }) => active !== undefined)
   return reported.length > 0 && reported.every(({ active }) => active === false)
 }

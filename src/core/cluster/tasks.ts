@@ -5,7 +5,7 @@ import type { Task } from './types.ts'
  * Returns all known tasks, newest first. Running tasks of an offline node are omitted as outdated, unless the node
  * itself reported them recently.
  */
-export function tasksOf(asked: ViewContext, isOnline: (node: string) => boolean): readonly Task[] {
+export function mergeTaskLists(asked: ViewContext, isOnline: (node: string) => boolean): readonly Task[] {
   const byId = new Map<string, Task>()
   for (const task of newestTrustedReading(asked, 'tasks')?.value ?? []) {
     if (task.endS !== undefined || isOnline(task.node)) byId.set(task.upid, task)
@@ -48,7 +48,7 @@ export const BULK_TASKS: ReadonlySet<string> = new Set([
  * Returns the running task that affects a guest. A bulk task or a multi-guest `vzdump` affects all guests on its node.
  */
 export function taskOnGuest(running: readonly Task[], vmid: number, node: string): Task | undefined {
-  const own = running.find((task) => isAbout(task, vmid))
+  const own = running.find((task) => isTaskForGuest(task, vmid))
   if (own !== undefined) return own
   return running.find(
     (task) => task.node === node && (BULK_TASKS.has(task.type) || (task.type === 'vzdump' && task.id === '')),
@@ -56,6 +56,6 @@ export function taskOnGuest(running: readonly Task[], vmid: number, node: string
 }
 
 /** Reports whether a task is about a guest. HA tasks use IDs such as `vm:100`. */
-export function isAbout({ id }: Task, vmid: number): boolean {
+export function isTaskForGuest({ id }: Task, vmid: number): boolean {
   return id === String(vmid) || id === `vm:${vmid}` || id === `ct:${vmid}`
 }

@@ -2,7 +2,7 @@ import type { QDevice } from '../state/features/update-observation.ts'
 import type { At } from '../time.ts'
 
 /** A value and the time, on the watchdog's clock, at which the response arrived. */
-export type Read<T> = {
+export type TimedReading<T> = {
   readonly at: At
   readonly value: T
   /**
@@ -62,24 +62,24 @@ export type NodeView = {
   /** The name of the polled node within the cluster. */
   readonly node: string
   readonly endpoint: string
-  readonly version?: Read<ApiVersion>
-  readonly status?: Read<ClusterStatus>
-  readonly votes?: Read<readonly NodeVotes[]>
-  readonly qdevice?: Read<QDevice>
-  readonly ha?: Read<HaStatus>
-  readonly resources?: Read<Resources>
-  readonly tasks?: Read<readonly Task[]>
-  readonly backups?: Read<Backups>
-  readonly replication?: Read<readonly Replication[]>
+  readonly version?: TimedReading<ApiVersion>
+  readonly status?: TimedReading<ClusterStatus>
+  readonly votes?: TimedReading<readonly NodeVotes[]>
+  readonly qdevice?: TimedReading<QDevice>
+  readonly ha?: TimedReading<HaStatus>
+  readonly resources?: TimedReading<Resources>
+  readonly tasks?: TimedReading<readonly Task[]>
+  readonly backups?: TimedReading<Backups>
+  readonly replication?: TimedReading<readonly Replication[]>
   /** The status of the node itself, which no other node reports. */
-  readonly own?: Read<NodeStatus>
-  readonly storage?: Read<readonly StorageStatus[]>
-  readonly services?: Read<readonly ServiceState[]>
-  readonly updates?: Read<Updates>
-  readonly certificates?: Read<readonly Certificate[]>
+  readonly own?: TimedReading<NodeStatus>
+  readonly storage?: TimedReading<readonly StorageStatus[]>
+  readonly services?: TimedReading<readonly ServiceState[]>
+  readonly updates?: TimedReading<Updates>
+  readonly certificates?: TimedReading<readonly Certificate[]>
   /** The configurations of the guests on this node, keyed by IDs such as `qemu/100`. */
-  readonly guests?: Read<Readonly<Record<string, GuestConfig>>>
-  readonly ceph?: Read<Ceph>
+  readonly guests?: TimedReading<Readonly<Record<string, GuestConfig>>>
+  readonly ceph?: TimedReading<Ceph>
   readonly errors: Readonly<Partial<Record<Section, ReadError>>>
 }
 

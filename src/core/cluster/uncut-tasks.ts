@@ -49,14 +49,14 @@ export function uninterruptibleTasks({ tasks }: Pick<ClusterModel, 'tasks'>): Re
   for (const task of tasks) {
     if (isRunning(task) && isUninterruptible(task)) byNode.set(task.node, [...(byNode.get(task.node) ?? []), task])
   }
-  return Object.fromEntries([...byNode].map(([node, running]) => [node, sentence(node, running)]))
+  return Object.fromEntries([...byNode].map(([node, running]) => [node, describeUninterruptibleTasks(node, running)]))
 }
 
 export function isUninterruptible({ type }: Task): boolean {
   return Object.hasOwn(UNINTERRUPTIBLE_TASKS, type)
 }
 
-function sentence(node: string, tasks: readonly Task[]): string {
+function describeUninterruptibleTasks(node: string, tasks: readonly Task[]): string {
   const words = tasks.slice(0, 3).map(({ type, id }) => `${UNINTERRUPTIBLE_TASKS[type]}${id === '' ? '' : ` (${id})`}`)
   const more = tasks.length > 3 ? ` and ${tasks.length - 3} more` : ''
   return `${node} is running ${tasks.length > 1 ? 'tasks' : 'a task'} that must not be interrupted: ${more === '' ? list(words) : words.join(', ')}${more}.`

@@ -17,12 +17,12 @@ export function classifyRound(host: HostPolicy, answers: readonly Evidence[]): R
     if (answer.says === 'life') {
       if (answer.proves === 'userland') return 'up'
       if (answer.proves === 'kernel') kernelLife = true
-      if (answer.proves === 'kernel' && probeProves(host, answer.channel) === 'userland') noUserlandReply = true
+      if (answer.proves === 'kernel' && proofLevelOfProbe(host, answer.channel) === 'userland') noUserlandReply = true
     } else if (answer.says === 'probe-broken') {
-      if (probeProves(host, answer.channel) !== 'none') broken = true
-    } else if (probeProves(host, answer.channel) !== 'none') {
+      if (proofLevelOfProbe(host, answer.channel) !== 'none') broken = true
+    } else if (proofLevelOfProbe(host, answer.channel) !== 'none') {
       noReply = true
-      if (probeProves(host, answer.channel) === 'userland') noUserlandReply = true
+      if (proofLevelOfProbe(host, answer.channel) === 'userland') noUserlandReply = true
     }
   }
   if (noReply && !broken && !allProbesRan(host, answers)) broken = true
@@ -34,7 +34,7 @@ function allProbesRan(host: HostPolicy, answers: readonly Evidence[]): boolean {
   return host.channels.every(({ name, proves }) => proves === 'none' || answers.some(({ channel }) => channel === name))
 }
 
-function probeProves(host: HostPolicy, channel: string): 'kernel' | 'userland' | 'none' {
+function proofLevelOfProbe(host: HostPolicy, channel: string): 'kernel' | 'userland' | 'none' {
   for (const known of host.channels) if (known.name === channel) return known.proves
   return 'none'
 }

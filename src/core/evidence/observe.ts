@@ -1,19 +1,19 @@
 import { count, durationText, list } from '../phrase.ts'
-import { operationOn } from '../power/arbiter.ts'
-import { knownOffIn } from '../power/known-off.ts'
+import { operationOnTarget } from '../power/arbiter.ts'
+import { knownOffPredicate } from '../power/known-off.ts'
 import { offOnPurpose } from '../power/outlets.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Evidence, EvidenceByHost, Verdict } from '../state/features/evidence.ts'
 import { feedsOf, roundOf } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import { policyIndex } from '../state/policy-index.ts'
-import type { HostNow, State } from '../state/types.ts'
+import type { LiveHostState, State } from '../state/types.ts'
 import { type At, elapsedMs, reached } from '../time.ts'
 import { classifyRound, type RoundResult } from './conclude.ts'
 
 /** The maximum time by which the membership that a cluster reports may lag behind reality. */
 const VIEW_LAG_MS = 30_000
-const CONTRADICTED_MS = 900_000
+const SEEN_BY_PEERS_WEDGED_AFTER_MS = 900_000
 
 /** The prefix of a reference target's name in probe results. */
 export const REFERENCE_PREFIX = 'reference:'
@@ -67,7 +67,7 @@ export function observeRound(draft: Draft, number: number, byHost: EvidenceByHos
  * Records the results of probes that ran outside the regular rounds. A reply counts at once, but a failure counts only
  * in a regular round.
  */
-export function observeProbed(draft: Draft, byHost: EvidenceByHost): void {
+export function recordExtraProbeResults(draft: Draft, byHost: EvidenceByHost): void {
   for (const [name, answers] of byHost) {
     const host = policyIndex(draft.state.policy).host(name)
     if (host === undefined) continue
@@ -76,11 +76,11 @@ export function observeProbed(draft: Draft, byHost: EvidenceByHost): void {
   }
 }
 
-export function hostNowOf(draft: Draft, host: string): HostNow {
+export function hostNowOf(draft: Draft, host: string): LiveHostState {
   return draft.state.hostsNow[host] ?? initialHostNow(host, draft.now)
 }
 
-function initialHostNow(host: string, now: At): HostNow {
+function initialHostNow(host: string, now: At): LiveHostState {
   return {
     host,
     latest: {},
@@ -107,7 +107,7 @@ function observeHost(draft: Draft, host: HostPolicy, answers: readonly Evidence[
   const verdict = seen === 'down' && isSeenByPeersForLong(draft, contradictedSince) ? 'wedged' : seen
   const latest: Record<string, Evidence> = {}
   for (const each of answers) latest[each.channel] = each
-  const after: HostNow = {
+  const after: LiveHostState = {
     ...before,
     ...lastReplyTimes(answers, before),
     latest,
@@ -134,7 +134,7 @@ function isSeenByPeersDespiteFailures(draft: Draft, { name, cluster }: HostPolic
 
 /** Corosync would have noticed a dead node after this long, so the kernel is alive regardless of the probe results. */
 function isSeenByPeersForLong(draft: Draft, since: At | undefined): boolean {
-  return since !== undefined && elapsedMs(since, draft.now) >= CONTRADICTED_MS
+  return since !== undefined && elapsedMs(since, draft.now) >= SEEN_BY_PEERS_WEDGED_AFTER_MS
 }
 
 function verdictOf(before: Verdict, conclusion: RoundResult, dead: boolean, wedged: boolean): Verdict {
@@ -150,8 +150,8 @@ function verdictOf(before: Verdict, conclusion: RoundResult, dead: boolean, wedg
  */
 function lastReplyTimes(
   answers: readonly Evidence[],
-  before: HostNow,
-): Pick<HostNow, 'lastLifeAt' | 'lastUserlandLifeAt'> {
+  before: LiveHostState,
+): Pick<LiveHostState, 'lastLifeAt' | 'lastUserlandLifeAt'> {
   let { lastLifeAt, lastUserlandLifeAt } = before
   for (const { says, proves, sentAt } of answers) {
     if (says !== 'life' || proves === 'none') continue
@@ -165,8 +165,8 @@ function lastReplyTimes(
 function reportHost(
   draft: Draft,
   host: HostPolicy,
-  before: HostNow,
-  after: HostNow,
+  before: LiveHostState,
+  after: LiveHostState,
   answers: readonly Evidence[],
 ): void {
   const about = { host: host.name }
@@ -174,14 +174,14 @@ function reportHost(
   if (after.failures > 0 && after.failures < threshold && before.verdict === 'up') {
     draft.report(
       'host-silent',
-      `${host.name} did not answer (${after.failures} of ${threshold}): ${describe(answers)}.`,
+      `${host.name} did not answer (${after.failures} of ${threshold}): ${describeEvidence(answers)}.`,
       about,
     )
   }
   if (after.unknownRounds === threshold) {
     draft.report(
       'host-unknown',
-      `The state of ${host.name} has been unknown for ${count(threshold, 'round')}: ${describe(answers)}.`,
+      `The state of ${host.name} has been unknown for ${count(threshold, 'round')}: ${describeEvidence(answers)}.`,
       about,
     )
   }
@@ -192,7 +192,7 @@ function reportHost(
   } else if (after.verdict === 'down') {
     draft.report(
       'host-down',
-      `${host.name} is down: no reply in ${count(after.failures, 'round')} (${describe(answers)}).`,
+      `${host.name} is down: no reply in ${count(after.failures, 'round')} (${describeEvidence(answers)}).`,
       about,
     )
   } else if (after.verdict === 'wedged') {
@@ -200,21 +200,21 @@ function reportHost(
       after.contradictedSince === undefined
         ? 'its kernel answers, its userland does not'
         : 'it is not responding to probes, but the other nodes still see it as a member of the cluster'
-    draft.report('host-wedged', `${host.name} is wedged: ${why} (${describe(answers)}).`, about)
+    draft.report('host-wedged', `${host.name} is wedged: ${why} (${describeEvidence(answers)}).`, about)
   } else if (after.verdict === 'up' && draft.state.hosts[host.name]?.outage === undefined) {
-    draft.report('host-up', `${host.name} answers (${describe(answers)}).`, about)
+    draft.report('host-up', `${host.name} answers (${describeEvidence(answers)}).`, about)
   }
 }
 
 /** Returns the reason why a host is expected not to respond, if there is one. */
 function reasonForNoReply(draft: Draft, host: HostPolicy): string | undefined {
   if (offOnPurpose(draft.state, host)) return 'its outlet is off, as requested'
-  if (operationOn(draft.state, host.name) !== undefined) return 'it is being switched'
+  if (operationOnTarget(draft.state, host.name) !== undefined) return 'it is being switched'
   const grace = draft.state.hosts[host.name]?.bootGraceUntil
   return grace !== undefined && !reached(grace, draft.now) ? 'it was switched on a short while ago' : undefined
 }
 
-export function describe(answers: readonly Evidence[]): string {
+export function describeEvidence(answers: readonly Evidence[]): string {
   if (answers.length === 0) return 'no recent probe result'
   return list(answers.map(({ channel, detail }) => `${channel}: ${detail}`))
 }
@@ -252,7 +252,7 @@ function observeReferences(draft: Draft, number: number, byHost: EvidenceByHost)
 }
 
 function hostsNotKnownOff(state: State): readonly HostPolicy[] {
-  const isKnownOff = knownOffIn(state)
+  const isKnownOff = knownOffPredicate(state)
   return state.policy.hosts.filter((host) => !isKnownOff(host))
 }
 

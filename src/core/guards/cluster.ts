@@ -1,6 +1,6 @@
 import { whyUnmatched } from '../cluster/matching.ts'
 import { durationText, list } from '../phrase.ts'
-import { knownOffIn } from '../power/known-off.ts'
+import { knownOffPredicate } from '../power/known-off.ts'
 import type { Purpose } from '../state/features/power.ts'
 import { feedsOf, metaOf } from '../state/initial.ts'
 import { NO_NODE } from '../state/policy.ts'
@@ -10,7 +10,7 @@ import { elapsedMs } from '../time.ts'
 import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
 
 /** The maximum age of a usable view of the cluster. */
-export const VIEW_FRESH_MS = 60_000
+export const MAX_CLUSTER_VIEW_AGE_MS = 60_000
 
 /**
  * The purposes whose power cuts can disturb a running cluster. The power failure plan is excluded: it only switches
@@ -20,11 +20,11 @@ const DISRUPTIVE_PURPOSES: readonly Purpose[] = ['recovery', 'update']
 
 /** Guards based on what the cluster's members report. They do not apply if Proxmox is not configured. */
 export const clusterGuards: readonly Guard[] = [
-  { code: 'peers-unknown', purposes: ['recovery', 'update'], check: peersUnknown },
+  { code: 'peers-unknown', purposes: ['recovery', 'update'], check: checkPeersUnknown },
   // The power failure plan does not need the cluster's membership. But a host that is not matched to a node is blocked,
   // because the `peers-see-it` guard cannot protect it.
   { code: 'peers-unknown', purposes: ['ups'], check: ({ state, host }) => whyUnmatched(state, host.name) },
-  { code: 'peers-see-it', purposes: ['recovery', 'update', 'ups'], check: withPeerView(peersSeeIt) },
+  { code: 'peers-see-it', purposes: ['recovery', 'update', 'ups'], check: withPeerView(checkPeersSeeHost) },
   { code: 'split-brain-risk', purposes: DISRUPTIVE_PURPOSES, check: withPeerView((view) => view.viewsDisagree) },
   {
     code: 'ha-transition',
@@ -43,7 +43,7 @@ export const clusterGuards: readonly Guard[] = [
         : undefined,
     ),
   },
-  { code: 'storage-hold', purposes: RECOVERY_ONLY, check: withQuorateView(storageHold) },
+  { code: 'storage-hold', purposes: RECOVERY_ONLY, check: withQuorateView(checkStorageHealth) },
   {
     code: 'task-running',
     purposes: DISRUPTIVE_PURPOSES,
@@ -109,9 +109,9 @@ function findPeerView(situation: GuardContext): PeerViewSource {
   if (!word.quorate && word.elsewhere === undefined) {
     return { from: 'unheard', sentence: 'None of the other nodes that respond has quorum.' }
   }
-  if (ageMs > VIEW_FRESH_MS)
+  if (ageMs > MAX_CLUSTER_VIEW_AGE_MS)
     return { from: 'unheard', sentence: `The last view of the cluster is ${durationText(ageMs)} old.` }
-  const rivals = word.elsewhere === undefined ? undefined : quorumElsewhere(situation, word.elsewhere)
+  const rivals = word.elsewhere === undefined ? undefined : describeRivalPartition(situation, word.elsewhere)
   if (rivals === undefined) return { from: 'peers', view, quorate: word.quorate }
   const sentence = `None of the other nodes that respond has quorum: they may be cut off from ${rivals}, which could have quorum without them.`
   return { from: 'unheard', sentence }
@@ -128,9 +128,9 @@ function isSingleNode({ state, host: { cluster } }: GuardContext): boolean {
 }
 
 /** Lists the unseen nodes that could form a quorum of their own. Returns undefined if they lack the votes. */
-function quorumElsewhere({ state, host }: GuardContext, elsewhere: UnseenVotes): string | undefined {
+function describeRivalPartition({ state, host }: GuardContext, elsewhere: UnseenVotes): string | undefined {
   const { neededVotes, hosts, awayBefore, others } = elsewhere
-  const isKnownOff = knownOffIn(state)
+  const isKnownOff = knownOffPredicate(state)
   const isOff = (name: string) => {
     const other = policyIndex(state.policy).host(name)
     if (name === host.name || other === undefined || state.hostsNow[name]?.verdict === 'up') return false
@@ -141,12 +141,12 @@ function quorumElsewhere({ state, host }: GuardContext, elsewhere: UnseenVotes):
   return votes < neededVotes ? undefined : list(voters.map(([name]) => name))
 }
 
-function peersUnknown(situation: GuardContext): string | undefined {
+function checkPeersUnknown(situation: GuardContext): string | undefined {
   const hearing = findPeerView(situation)
   return hearing.from === 'unheard' ? hearing.sentence : undefined
 }
 
-function peersSeeIt({ words, members }: PeersView, { host }: GuardContext): string | undefined {
+function checkPeersSeeHost({ words, members }: PeersView, { host }: GuardContext): string | undefined {
   const seen = words?.[host.name]?.seenBy.length ?? (members.includes(host.name) ? 1 : 0)
   return seen > 0 ? `The other nodes still see ${host.name} as a member.` : undefined
 }
@@ -155,7 +155,7 @@ function peersSeeIt({ words, members }: PeersView, { host }: GuardContext): stri
  * Blocks recovery while a storage is down, because that may be why the host hangs. A storage that failed after the host
  * stopped responding is ignored, because that host probably serves it.
  */
-function storageHold(
+function checkStorageHealth(
   { storageTrouble, storageTroubleSince }: PeersView,
   { hostNow }: GuardContext,
 ): string | undefined {

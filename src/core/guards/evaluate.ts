@@ -1,7 +1,7 @@
 import { holdsOn, type SwitchPurpose } from '../actions/holds.ts'
 import { GUARDS, type GuardCode, type Hold } from '../codes.ts'
 import type { PowerOperation, Purpose } from '../state/features/power.ts'
-import { recordOf } from '../state/initial.ts'
+import { hostRecordOf } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 import type { At } from '../time.ts'
@@ -9,7 +9,7 @@ import { clusterGuards } from './cluster.ts'
 import type { Guard, GuardContext, UnresponsiveHosts } from './guard.ts'
 import { instanceGuards } from './instances.ts'
 import { livenessGuards } from './liveness.ts'
-import { orderGuards } from './orders.ts'
+import { operatorRequestGuards } from './orders.ts'
 import { powerGuards } from './power.ts'
 import { stormGuards, unresponsiveHosts } from './storm.ts'
 
@@ -19,13 +19,13 @@ export const ALL_GUARDS: readonly Guard[] = [
   ...stormGuards,
   ...clusterGuards,
   ...powerGuards,
-  ...orderGuards,
+  ...operatorRequestGuards,
 ]
 
 const PAIR_GUARDS = [...instanceGuards, ...ALL_GUARDS]
-const PAIR_CODES = Object.keys(GUARDS) as GuardCode[]
+const ALL_GUARD_CODES = Object.keys(GUARDS) as GuardCode[]
 /** The guard codes that apply when the watchdog runs as a single instance. */
-export const SINGLE_INSTANCE_CODES = PAIR_CODES.filter(
+export const SINGLE_INSTANCE_CODES = ALL_GUARD_CODES.filter(
   (code) => code !== 'not-leader' && !instanceGuards.some((guard) => guard.code === code),
 )
 
@@ -39,7 +39,7 @@ const HOLD_ROW_BY_PURPOSE: Readonly<Record<Purpose, SwitchPurpose>> = {
 }
 
 const isPaired = (state: State) => state.roundNow.now?.pair !== undefined
-const guardsIn = (state: State) => (isPaired(state) ? PAIR_GUARDS : ALL_GUARDS)
+const applicableGuards = (state: State) => (isPaired(state) ? PAIR_GUARDS : ALL_GUARDS)
 
 /** Returns the guards and holds that block cutting the power of `host` for `purpose`. An empty list allows the cut. */
 export function refusalsFor(
@@ -50,14 +50,14 @@ export function refusalsFor(
   self?: PowerOperation,
   unresponsive = unresponsiveHosts(state),
 ): Hold<GuardCode>[] {
-  const found = holdsIn(guardContextOf(state, host, purpose, now, self, unresponsive))
+  const found = evaluateBlockingGuards(guardContextOf(state, host, purpose, now, self, unresponsive))
   return found.filter((hold, index) => found.findIndex(({ code }) => code === hold.code) === index)
 }
 
-function holdsIn(situation: GuardContext, skipped?: GuardCode): Hold<GuardCode>[] {
+function evaluateBlockingGuards(situation: GuardContext, skipped?: GuardCode): Hold<GuardCode>[] {
   const { state, host, purpose, now } = situation
   const holds: Hold<GuardCode>[] = []
-  for (const { code, purposes, check } of guardsIn(state)) {
+  for (const { code, purposes, check } of applicableGuards(state)) {
     const sentence = code !== skipped && purposes.includes(purpose) ? check(situation) : undefined
     if (sentence !== undefined) holds.push({ code, sentence })
   }
@@ -76,7 +76,7 @@ export function evaluateAllGuards(
   const refused = new Map(
     refusalsFor(state, host, purpose, now, self, unresponsive).map(({ code, sentence }) => [code, sentence]),
   )
-  return (isPaired(state) ? PAIR_CODES : SINGLE_INSTANCE_CODES).map((code) => ({
+  return (isPaired(state) ? ALL_GUARD_CODES : SINGLE_INSTANCE_CODES).map((code) => ({
     code,
     holds: refused.has(code),
     sentence: refused.get(code) ?? GUARDS[code],
@@ -96,7 +96,7 @@ function guardContextOf(
     now,
     host,
     hostNow: state.hostsNow[host.name],
-    record: recordOf(state, host.name),
+    record: hostRecordOf(state, host.name),
     purpose,
     unresponsive,
     isHeldAnyway: (other) =>
@@ -106,5 +106,5 @@ function guardContextOf(
 }
 
 function isBlockedApartFromStorm(situation: GuardContext): boolean {
-  return holdsIn(situation, 'storm').some(({ code }) => code !== 'dry-run')
+  return evaluateBlockingGuards(situation, 'storm').some(({ code }) => code !== 'dry-run')
 }

@@ -1,7 +1,7 @@
 import type { GuardCode } from '../codes.ts'
 import type { PowerOperation, Purpose } from '../state/features/power.ts'
 import type { HostPolicy } from '../state/policy.ts'
-import type { HostNow, HostRecord, State } from '../state/types.ts'
+import type { HostRecord, LiveHostState, State } from '../state/types.ts'
 import type { At } from '../time.ts'
 
 /** The input of a guard: one host, the whole state and the current time. */
@@ -9,7 +9,7 @@ export type GuardContext = {
   readonly state: State
   readonly now: At
   readonly host: HostPolicy
-  readonly hostNow: HostNow | undefined
+  readonly hostNow: LiveHostState | undefined
   readonly record: HostRecord
   readonly purpose: Purpose
   readonly unresponsive: UnresponsiveHosts
@@ -32,6 +32,6 @@ export const RECOVERY_ONLY: readonly Purpose[] = ['recovery']
 export const ALL_PURPOSES: readonly Purpose[] = ['operator', 'ups', 'maintenance', 'update', 'recovery']
 
 /** Returns the unresponsive hosts of a cluster. The result is cached, because the guards of every dead host need it. */
-export type UnresponsiveHosts = (cluster: string) => Unresponsive
+export type UnresponsiveHosts = (cluster: string) => UnresponsiveSummary
 
-export type Unresponsive = { readonly names: readonly string[]; readonly limit: number }
+export type UnresponsiveSummary = { readonly names: readonly string[]; readonly limit: number }

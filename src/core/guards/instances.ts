@@ -1,5 +1,5 @@
 import { count, durationText, list } from '../phrase.ts'
-import type { PairNow, SharedVerdict } from '../state/features/pair.ts'
+import type { MultiInstanceStatus, SharedVerdict } from '../state/features/pair.ts'
 import { AUTOMATIC_PURPOSES, outletKey } from '../state/features/power.ts'
 import { metaOf, roundOf } from '../state/initial.ts'
 import { allOutlets } from '../state/policy-index.ts'
@@ -9,12 +9,12 @@ import { ALL_PURPOSES } from './guard.ts'
 
 /** Guards that depend on the other instances. They apply only if `pair` is configured. */
 export const instanceGuards: readonly Guard[] = [
-  { code: 'former-leader', purposes: ALL_PURPOSES, check: formerLeader },
-  { code: 'seen-elsewhere', purposes: AUTOMATIC_PURPOSES, check: seenElsewhere },
-  { code: 'alone', purposes: ['recovery', 'update'], check: tooFewWitnesses },
+  { code: 'former-leader', purposes: ALL_PURPOSES, check: checkFormerLeader },
+  { code: 'seen-elsewhere', purposes: AUTOMATIC_PURPOSES, check: checkSeenByOtherInstance },
+  { code: 'alone', purposes: ['recovery', 'update'], check: checkEnoughWitnesses },
 ]
 
-function formerLeader({ state, host, self, now }: GuardContext): string | undefined {
+function checkFormerLeader({ state, host, self, now }: GuardContext): string | undefined {
   const { inheritedDebts = {} } = metaOf(state)
   for (const key of allOutlets(host).map(outletKey)) {
     const debt = inheritedDebts[key]
@@ -29,7 +29,7 @@ function formerLeader({ state, host, self, now }: GuardContext): string | undefi
   return undefined
 }
 
-function seenElsewhere({ state, host, purpose }: GuardContext): string | undefined {
+function checkSeenByOtherInstance({ state, host, purpose }: GuardContext): string | undefined {
   const lives = (seen: SharedVerdict | undefined) => {
     // The power failure plan has just shut the host down, and the verdicts of other instances lag by a few rounds, so
     // only their latest reply counts.
@@ -45,11 +45,11 @@ function seenElsewhere({ state, host, purpose }: GuardContext): string | undefin
 }
 
 /** Returns the number of other watchdog instances that have recently probed a host. */
-export function countWitnesses({ vantages }: PairNow, host: string): number {
+export function countWitnesses({ vantages }: MultiInstanceStatus, host: string): number {
   return Object.values(vantages).filter((hosts) => hosts[host] !== undefined).length
 }
 
-function tooFewWitnesses({ state, host, now }: GuardContext): string | undefined {
+function checkEnoughWitnesses({ state, host, now }: GuardContext): string | undefined {
   const { pair } = roundOf(state)
   if (pair === undefined) return undefined
   const { witnesses, aloneForMs, whenAlone } = pair.policy

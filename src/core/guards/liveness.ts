@@ -1,5 +1,5 @@
 import { durationText, list } from '../phrase.ts'
-import { powerReturns } from '../queries/power-returns.ts'
+import { possiblePowerReturns } from '../queries/power-returns.ts'
 import { roundOf } from '../state/initial.ts'
 import { sinceMs, sinceStartMs } from '../state/since.ts'
 import { type At, elapsedMs, reached } from '../time.ts'
@@ -7,17 +7,17 @@ import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
 
 /** Guards based on the host's probe results and on the state of the watchdog's own network. */
 export const livenessGuards: readonly Guard[] = [
-  { code: 'host-alive', purposes: ['recovery', 'ups'], check: hostAlive },
-  { code: 'evidence-missing', purposes: ['recovery', 'update'], check: evidenceMissing },
-  { code: 'wedged', purposes: RECOVERY_ONLY, check: wedged },
-  { code: 'self-isolated', purposes: ['recovery', 'update'], check: selfIsolated },
-  { code: 'startup-grace', purposes: ['recovery', 'update'], check: startupGrace },
-  { code: 'boot-grace', purposes: RECOVERY_ONLY, check: bootGrace },
-  { code: 'boot-grace', purposes: RECOVERY_ONLY, check: bootsAfterBlackout },
-  { code: 'network-rescue', purposes: RECOVERY_ONLY, check: networkRescue },
+  { code: 'host-alive', purposes: ['recovery', 'ups'], check: checkHostAlive },
+  { code: 'evidence-missing', purposes: ['recovery', 'update'], check: checkEvidenceMissing },
+  { code: 'wedged', purposes: RECOVERY_ONLY, check: checkWedged },
+  { code: 'self-isolated', purposes: ['recovery', 'update'], check: checkSelfIsolated },
+  { code: 'startup-grace', purposes: ['recovery', 'update'], check: checkStartupGrace },
+  { code: 'boot-grace', purposes: RECOVERY_ONLY, check: checkBootGrace },
+  { code: 'boot-grace', purposes: RECOVERY_ONLY, check: checkBootingAfterBlackout },
+  { code: 'network-rescue', purposes: RECOVERY_ONLY, check: checkNetworkRescue },
 ]
 
-function hostAlive({ state, now, host, hostNow }: GuardContext): string | undefined {
+function checkHostAlive({ state, now, host, hostNow }: GuardContext): string | undefined {
   const life = lastReplyOf(host, hostNow)
   if (life === undefined) return undefined
   const { intervalMs, failureThreshold } = state.policy
@@ -28,17 +28,17 @@ function hostAlive({ state, now, host, hostNow }: GuardContext): string | undefi
 
 function lastReplyOf(host: GuardContext['host'], hostNow: GuardContext['hostNow']): At | undefined {
   const lastLife = host.onWedged === 'cycle' ? hostNow?.lastUserlandLifeAt : hostNow?.lastLifeAt
-  return hasUserland(host) ? lastLife : hostNow?.lastLifeAt
+  return hasUserlandProbe(host) ? lastLife : hostNow?.lastLifeAt
 }
 
-function hasUserland(host: GuardContext['host']): boolean {
+function hasUserlandProbe(host: GuardContext['host']): boolean {
   return host.channels.some(({ proves }) => proves === 'userland')
 }
 
 /**
  * Blocks unless every probe that could prove the host alive has a fresh result, and the failure threshold is reached.
  */
-function evidenceMissing({ state, now, host, hostNow }: GuardContext): string | undefined {
+function checkEvidenceMissing({ state, now, host, hostNow }: GuardContext): string | undefined {
   const { intervalMs, failureThreshold } = state.policy
   for (const { name, proves } of host.channels) {
     if (proves === 'none') continue
@@ -52,12 +52,12 @@ function evidenceMissing({ state, now, host, hostNow }: GuardContext): string | 
   return `${host.name} has not missed enough probe rounds in a row to count as down (${rounds} of ${failureThreshold}).`
 }
 
-function wedged({ host, hostNow }: GuardContext): string | undefined {
+function checkWedged({ host, hostNow }: GuardContext): string | undefined {
   if (hostNow?.verdict !== 'wedged' || host.onWedged === 'cycle') return undefined
   return `${host.name} is wedged: its kernel still answers. Set onWedged: cycle to have such a host power-cycled.`
 }
 
-function selfIsolated({ state }: GuardContext): string | undefined {
+function checkSelfIsolated({ state }: GuardContext): string | undefined {
   const { referencesAnswer, isolatedSince, brokenChannels } = roundOf(state)
   if (referencesAnswer === true) return undefined
   if (referencesAnswer === false && isolatedSince === undefined && brokenChannels.length > 0) {
@@ -68,7 +68,7 @@ function selfIsolated({ state }: GuardContext): string | undefined {
   return 'There is no reference target to distinguish a dead host from a problem in the watchdog’s own network. Configure one.'
 }
 
-function startupGrace({ state, now }: GuardContext): string | undefined {
+function checkStartupGrace({ state, now }: GuardContext): string | undefined {
   const { graceFrom, marksUnread } = roundOf(state)
   if (marksUnread === true) return 'The watchdog is still reading which outlets it turned off before it restarted.'
   const leftMs = state.policy.startupGraceMs - elapsedMs(graceFrom, now)
@@ -76,7 +76,7 @@ function startupGrace({ state, now }: GuardContext): string | undefined {
   return `The watchdog has only just started or resumed, and waits another ${durationText(leftMs)} before it acts.`
 }
 
-function bootGrace({ state, now, host, record }: GuardContext): string | undefined {
+function checkBootGrace({ state, now, host, record }: GuardContext): string | undefined {
   const until = record.bootGraceUntil
   if (until === undefined) return undefined
   if (reached(until, now)) return undefined
@@ -91,9 +91,9 @@ function bootGrace({ state, now, host, record }: GuardContext): string | undefin
  * A host that may have just regained power after a blackout gets the same time to boot as one that the watchdog turned
  * on.
  */
-function bootsAfterBlackout({ state, now, host, hostNow }: GuardContext): string | undefined {
+function checkBootingAfterBlackout({ state, now, host, hostNow }: GuardContext): string | undefined {
   const life = lastReplyOf(host, hostNow)
-  for (const { at, what } of powerReturns(state, host)) {
+  for (const { at, what } of possiblePowerReturns(state, host)) {
     const agoMs = sinceMs(state, at, now)
     if (agoMs >= host.bootGraceMs || (life !== undefined && elapsedMs(life, now) < agoMs)) continue
     return `${host.name} may be booting after a blackout, because ${what} ${durationText(agoMs)} ago. It has another ${durationText(host.bootGraceMs - agoMs)} to boot.`
@@ -105,7 +105,7 @@ function bootsAfterBlackout({ state, now, host, hostNow }: GuardContext): string
  * Gives the node's network rescue time to restore its address. This does not apply to a wedged host, which still has
  * its address, or during the host's own power cycle.
  */
-function networkRescue({ now, host, hostNow, self }: GuardContext): string | undefined {
+function checkNetworkRescue({ now, host, hostNow, self }: GuardContext): string | undefined {
   if (host.rescueWaitMs === undefined || hostNow?.verdict !== 'down' || self !== undefined) return undefined
   const leftMs = host.rescueWaitMs - elapsedMs(hostNow.verdictSince, now)
   if (leftMs <= 0) return undefined

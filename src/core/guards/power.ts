@@ -3,8 +3,8 @@ import { conflictOfLevel, reachableLevels } from '../power/level.ts'
 import type { OutletConflict } from '../power/outlet-conflicts.ts'
 import { turnedOffBy } from '../power/outlet-faults.ts'
 import { outletOf } from '../power/outlets.ts'
-import { requestsOn } from '../power/requests.ts'
-import { liveOutage } from '../queries/supply.ts'
+import { requestsForTarget } from '../power/requests.ts'
+import { activePowerOutage } from '../queries/supply.ts'
 import { AUTOMATIC_PURPOSES, OPERATION_NAMES, outletKey, type PowerOperation } from '../state/features/power.ts'
 import { feedsOf, metaOf } from '../state/initial.ts'
 import { allOutlets, policyIndex } from '../state/policy-index.ts'
@@ -21,32 +21,33 @@ const DAY_MS = 86_400_000
 
 /** Guards on outlets, power devices, cycle limits and running power operations. */
 export const powerGuards: readonly Guard[] = [
-  { code: 'unmapped', purposes: ALL_PURPOSES, check: unmapped },
-  { code: 'protected-outlet', purposes: ALL_PURPOSES, check: protectedOutlet },
-  { code: 'runs-here', purposes: ALL_PURPOSES, check: runsHere },
+  { code: 'unmapped', purposes: ALL_PURPOSES, check: checkHasPowerDevice },
+  { code: 'protected-outlet', purposes: ALL_PURPOSES, check: checkProtectedOutlet },
+  { code: 'runs-here', purposes: ALL_PURPOSES, check: checkRunsWatchdog },
   {
     code: 'outlet-missing',
     purposes: ALL_PURPOSES,
     check: (situation) => outletConflictMessage(situation, 'outlet-missing'),
   },
-  { code: 'identity-mismatch', purposes: ALL_PURPOSES, check: identityMismatch },
-  { code: 'power-device-unreachable', purposes: ALL_PURPOSES, check: unreachable },
-  { code: 'cycle-in-flight', purposes: ALL_PURPOSES, check: cycleInFlight },
-  { code: 'mapping-suspect', purposes: AUTOMATIC_PURPOSES, check: mappingSuspect },
+  { code: 'identity-mismatch', purposes: ALL_PURPOSES, check: checkDeviceIdentity },
+  { code: 'power-device-unreachable', purposes: ALL_PURPOSES, check: checkDeviceReachable },
+  { code: 'cycle-in-flight', purposes: ALL_PURPOSES, check: checkCycleInFlight },
+  { code: 'mapping-suspect', purposes: AUTOMATIC_PURPOSES, check: checkMappingSuspect },
   {
     code: 'outlet-name-mismatch',
     purposes: AUTOMATIC_PURPOSES,
     check: (situation) => outletConflictMessage(situation, 'outlet-name-mismatch'),
   },
-  { code: 'switched-off-by-operator', purposes: AUTOMATIC_PURPOSES, check: switchedOff },
-  { code: 'shut-down', purposes: RECOVERY_ONLY, check: drawsStandby },
-  { code: 'cycle-limit', purposes: RECOVERY_ONLY, check: cycleLimit },
-  { code: 'boot-grace', purposes: ['ups'], check: alreadyBooting },
+  { code: 'switched-off-by-operator', purposes: AUTOMATIC_PURPOSES, check: checkSwitchedOff },
+  { code: 'shut-down', purposes: RECOVERY_ONLY, check: checkStandbyDraw },
+  { code: 'cycle-limit', purposes: RECOVERY_ONLY, check: checkCycleLimit },
+  { code: 'boot-grace', purposes: ['ups'], check: checkAlreadyBooting },
 ]
 
 /** Blocks if a host that was verified off draws power again, which means that it is already booting. */
-function alreadyBooting({ state, host }: GuardContext): string | undefined {
-  if (liveOutage(state)?.hosts[host.name]?.offAt === undefined || state.policy.standbyWatts === 0) return undefined
+function checkAlreadyBooting({ state, host }: GuardContext): string | undefined {
+  if (activePowerOutage(state)?.hosts[host.name]?.offAt === undefined || state.policy.standbyWatts === 0)
+    return undefined
   const watts = (host.levels[0] ?? []).map(
     ({ device, outlet }) => state.devicesNow[device]?.readings[outlet]?.watts ?? 0,
   )
@@ -54,11 +55,11 @@ function alreadyBooting({ state, host }: GuardContext): string | undefined {
   return sum > state.policy.standbyWatts ? `${host.name} draws ${sum.toFixed(0)} W: it is booting.` : undefined
 }
 
-function unmapped({ host }: GuardContext): string | undefined {
+function checkHasPowerDevice({ host }: GuardContext): string | undefined {
   return host.levels.length > 0 ? undefined : `No power device is configured for ${host.name}: it is only watched.`
 }
 
-function protectedOutlet({ state, host, self }: GuardContext): string | undefined {
+function checkProtectedOutlet({ state, host, self }: GuardContext): string | undefined {
   if (self?.overridesProtected === true) return undefined
   const index = policyIndex(state.policy)
   const ref = allOutlets(host).find(
@@ -69,7 +70,7 @@ function protectedOutlet({ state, host, self }: GuardContext): string | undefine
   return `Outlet ${outletKey(ref)}${label === undefined ? '' : ` (${label})`} is protected: it is switched only by hand with --protected.`
 }
 
-function runsHere({ state, host, purpose }: GuardContext): string | undefined {
+function checkRunsWatchdog({ state, host, purpose }: GuardContext): string | undefined {
   // The `peers-unknown` guard blocks automatic cycles of a host that is not matched to a node. Operators bypass that
   // guard, so they need this check.
   for (const { unmatched, ownNodeWithoutHost: node } of purpose === 'operator'
@@ -85,13 +86,13 @@ function runsHere({ state, host, purpose }: GuardContext): string | undefined {
   return `The watchdog runs on ${host.name}, so it could not turn the power back on.`
 }
 
-function identityMismatch({ state, host }: GuardContext): string | undefined {
+function checkDeviceIdentity({ state, host }: GuardContext): string | undefined {
   const bad = allOutlets(host).find(({ device }) => state.devicesNow[device]?.identityOk === false)
   if (bad === undefined) return undefined
   return `${bad.device} is not the device that was pinned. If it was replaced, run proxmox-watchdog devices accept ${bad.device}.`
 }
 
-function unreachable({ state, host, self }: GuardContext): string | undefined {
+function checkDeviceReachable({ state, host, self }: GuardContext): string | undefined {
   if (host.levels.length === 0 || reachableLevels(state, host, self?.level ?? 0).length > 0) return undefined
   const devices = [...new Set(allOutlets(host).map(({ device }) => device))]
   const reasons = devices.map((device) => {
@@ -105,11 +106,11 @@ function unreachable({ state, host, self }: GuardContext): string | undefined {
  * Allows one power operation at a time, with a pause in between. Starting a host after a power failure interrupts
  * nothing, so it skips the pause and may overlap with other starts.
  */
-function cycleInFlight({ state, now, host, self, purpose }: GuardContext): string | undefined {
-  const isStart = purpose === 'ups' && liveOutage(state)?.hosts[host.name]?.offAt !== undefined
+function checkCycleInFlight({ state, now, host, self, purpose }: GuardContext): string | undefined {
+  const isStart = purpose === 'ups' && activePowerOutage(state)?.hosts[host.name]?.offAt !== undefined
   for (const operation of operationsIn(state.intents)) {
     if (operation.id === self?.id) continue
-    if (isStart && letsOthersStart(operation, allOutlets(host))) continue
+    if (isStart && allowsConcurrentStart(operation, allOutlets(host))) continue
     if (hasFinishedCutting(operation) && !sharesDevice(operation, allOutlets(host))) continue
     return `The ${OPERATION_NAMES[operation.kind]} of ${operation.target} is in progress, and only one host is switched at a time.`
   }
@@ -125,7 +126,7 @@ function cycleInFlight({ state, now, host, self, purpose }: GuardContext): strin
  * Reports whether another host may be started while this operation turns its outlets on. That is allowed on a different
  * device, or on the same device once it has accepted the ON.
  */
-export function letsOthersStart(
+export function allowsConcurrentStart(
   { barrier, aborted, legs }: PowerOperation,
   refs: readonly { device: string }[],
 ): boolean {
@@ -146,7 +147,7 @@ function sharesDevice(operation: PowerOperation, refs: readonly { readonly devic
   return operation.legs.some(({ ref }) => refs.some(({ device }) => device === ref.device))
 }
 
-function mappingSuspect({ record }: GuardContext): string | undefined {
+function checkMappingSuspect({ record }: GuardContext): string | undefined {
   return record.mappingSuspect?.sentence
 }
 
@@ -164,8 +165,10 @@ function outletConflictMessage(
   return doubts.includes(undefined) ? undefined : doubts.find((doubt) => doubt?.code === code)?.sentence
 }
 
-function switchedOff({ state, host }: GuardContext): string | undefined {
-  const order = requestsOn(state, host.name).find(({ goal, purpose }) => goal === 'off' && purpose !== 'recovery')
+function checkSwitchedOff({ state, host }: GuardContext): string | undefined {
+  const order = requestsForTarget(state, host.name).find(
+    ({ goal, purpose }) => goal === 'off' && purpose !== 'recovery',
+  )
   if (order !== undefined) return `${host.name} is being kept off at the request of ${order.by}: ${order.reason}.`
   for (const ref of host.levels[0] ?? []) {
     const outlet = state.outlets[outletKey(ref)]
@@ -182,7 +185,7 @@ function switchedOff({ state, host }: GuardContext): string | undefined {
 /**
  * Blocks if the host draws only standby power, which means that it was shut down. A hung host draws its usual power.
  */
-function drawsStandby({ state, host }: GuardContext): string | undefined {
+function checkStandbyDraw({ state, host }: GuardContext): string | undefined {
   const limit = state.policy.standbyWatts
   const legs = host.levels[0] ?? []
   if (limit <= 0 || legs.length === 0) return undefined
@@ -196,12 +199,12 @@ function drawsStandby({ state, host }: GuardContext): string | undefined {
   return `${host.name} draws only ${total.toFixed(1)} W, so it was shut down or its power supply has failed.`
 }
 
-export function cyclesInADay(state: State, record: HostRecord, now: At): number {
+export function countCyclesInLastDay(state: State, record: HostRecord, now: At): number {
   return record.cycleTimes.filter((at) => sinceMs(state, at, now) < DAY_MS).length
 }
 
 /** Enforces the cycle limits per outage and per 24 hours, and the lockout, which outlasts both. */
-function cycleLimit({ state, now, record, self }: GuardContext): string | undefined {
+function checkCycleLimit({ state, now, record, self }: GuardContext): string | undefined {
   // A cycle that has begun is already counted.
   if (self !== undefined && self.barrier !== 'checking') return undefined
   if (record.lockout !== undefined) return record.lockout.sentence
@@ -209,7 +212,7 @@ function cycleLimit({ state, now, record, self }: GuardContext): string | undefi
   const cycles = record.outage?.cycles ?? 0
   if (cycles >= maxCyclesPerOutage)
     return `${count(cycles, 'power cycle')} did not help, and the limit for one outage has been reached.`
-  const recent = cyclesInADay(state, record, now)
+  const recent = countCyclesInLastDay(state, record, now)
   if (recent >= maxCyclesPerDay)
     return `The host has had ${count(recent, 'power cycle')} within a day, which is the limit.`
   return undefined

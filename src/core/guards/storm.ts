@@ -1,17 +1,17 @@
 import { durationText, list } from '../phrase.ts'
-import { knownOffIn } from '../power/known-off.ts'
+import { knownOffPredicate } from '../power/known-off.ts'
 import { isManagedElsewhere } from '../power/managed-elsewhere.ts'
-import { anyOnBattery, unknownUnits } from '../queries/supply.ts'
+import { anyOnBattery, upsesInUnknownState } from '../queries/supply.ts'
 import { memoized } from '../state/derived.ts'
 import { roundOf } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import { policyIndex } from '../state/policy-index.ts'
-import type { HostNow, State } from '../state/types.ts'
+import type { LiveHostState, State } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
-import type { Unresponsive, UnresponsiveHosts } from './guard.ts'
+import type { UnresponsiveHosts, UnresponsiveSummary } from './guard.ts'
 import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
 
-export const stormGuards: readonly Guard[] = [{ code: 'storm', purposes: RECOVERY_ONLY, check: storm }]
+export const stormGuards: readonly Guard[] = [{ code: 'storm', purposes: RECOVERY_ONLY, check: checkStorm }]
 
 /**
  * Returns the hosts of a cluster that are down, wedged, unknown, or missed the last round. Hosts that are off, shut
@@ -21,7 +21,7 @@ export const stormGuards: readonly Guard[] = [{ code: 'storm', purposes: RECOVER
 export function unresponsiveHostNames(state: State, cluster: string): string[] {
   const names: string[] = []
   const mistyped: string[] = []
-  const isKnownOff = knownOffIn(state)
+  const isKnownOff = knownOffPredicate(state)
   for (const host of policyIndex(state.policy).clusters.get(cluster) ?? []) {
     const now = state.hostsNow[host.name]
     if (isAlive(now)) continue
@@ -34,16 +34,16 @@ export function unresponsiveHostNames(state: State, cluster: string): string[] {
   return mistyped.length === 1 ? names.filter((name) => name !== mistyped[0]) : names
 }
 
-export const isAlive = (now: HostNow | undefined) => now?.verdict === 'up' && now.failures === 0
+export const isAlive = (now: LiveHostState | undefined) => now?.verdict === 'up' && now.failures === 0
 
 /** Reports whether the host's name does not resolve and the host has never replied since the watchdog started. */
-function seemsMistyped(now: HostNow | undefined): boolean {
+function seemsMistyped(now: LiveHostState | undefined): boolean {
   if (now === undefined || now.lastLifeAt !== undefined) return false
   return Object.values(now.latest).some(({ noSuchName }) => noSuchName === true)
 }
 
 export function unresponsiveHosts(state: State): UnresponsiveHosts {
-  let counted: Map<string, Unresponsive> | undefined
+  let counted: Map<string, UnresponsiveSummary> | undefined
   return (cluster) => {
     counted ??= new Map()
     const known = counted.get(cluster) ?? {
@@ -61,17 +61,17 @@ export function stormLimit(state: State, cluster: string): number {
   return Math.max(1, Math.floor((count - 1) / 2))
 }
 
-function storm(situation: GuardContext): string | undefined {
+function checkStorm(situation: GuardContext): string | undefined {
   const counted = situation.unresponsive(situation.host.cluster)
   return counted.names.length <= counted.limit || isCanary(situation) ? undefined : stormRefusal(counted).sentence
 }
 
 /** The message is built once and shared by all dead hosts of a cluster. */
-const stormRefusal = memoized((counted: Unresponsive) => ({
+const stormRefusal = memoized((counted: UnresponsiveSummary) => ({
   sentence: `${describeUnresponsive(counted)}. A shared cause, such as the network, is likely.`,
 }))
 
-function describeUnresponsive({ names, limit }: Unresponsive): string {
+function describeUnresponsive({ names, limit }: UnresponsiveSummary): string {
   return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), and the limit is ${limit}`
 }
 
@@ -82,7 +82,7 @@ function describeUnresponsive({ names, limit }: Unresponsive): string {
 function isCanary(situation: GuardContext): boolean {
   const round = roundOf(situation.state)
   if (round.stormCanary !== undefined) return round.stormCanary.host === situation.host.name
-  return canaryDue(situation) === situation.host.name
+  return findStormCanary(situation) === situation.host.name
 }
 
 /**
@@ -92,12 +92,18 @@ function isCanary(situation: GuardContext): boolean {
 const canaryCache = new WeakMap<UnresponsiveHosts, Map<string, string | undefined>>()
 
 /** Returns the host to power-cycle as a test, if one is due: the first dead host that no other guard blocks. */
-function canaryDue({ state, now, host: { cluster }, unresponsive, isHeldAnyway }: GuardContext): string | undefined {
+function findStormCanary({
+  state,
+  now,
+  host: { cluster },
+  unresponsive,
+  isHeldAnyway,
+}: GuardContext): string | undefined {
   const round = roundOf(state)
   const since = round.storms[cluster]
   if (since === undefined || round.referencesAnswer !== true) return undefined
   if (elapsedMs(since, now) < state.policy.stormCanaryAfterMs) return undefined
-  if (anyOnBattery(state, now) || unknownUnits(state, now).length > 0) return undefined
+  if (anyOnBattery(state, now) || upsesInUnknownState(state, now).length > 0) return undefined
   const known = canaryCache.get(unresponsive) ?? new Map<string, string | undefined>()
   canaryCache.set(unresponsive, known)
   if (known.has(cluster)) return known.get(cluster)

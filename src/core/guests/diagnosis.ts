@@ -25,7 +25,7 @@ export type Diagnosis = { readonly verdict: WatchdogVerdict; readonly sentence: 
 /** Determines whether the watchdog would expire if the guest hung now. */
 export function diagnose(facts: WatchdogFacts): Diagnosis {
   const { settings, sample, boot, trouble = '' } = facts
-  if (sample.state === 'watchdog') return { verdict: 'paused', sentence: pausedAdvice(sample.vmid) }
+  if (sample.state === 'watchdog') return { verdict: 'paused', sentence: pausedVmAdvice(sample.vmid) }
   if (settings.current === undefined) {
     if (settings.next === undefined) return { verdict: 'none', sentence: 'It has no watchdog device.' }
     return { verdict: 'pending', sentence: 'Its watchdog device is added the next time Proxmox starts it.' }
@@ -40,7 +40,7 @@ export function diagnose(facts: WatchdogFacts): Diagnosis {
   return diagnoseFeeding(boot.timer, facts.inspection?.feeders ?? [])
 }
 
-export function pausedAdvice(vmid: number): string {
+export function pausedVmAdvice(vmid: number): string {
   return `Its watchdog expired and paused it. To restart it, run on its node: qm reset ${vmid} && qm resume ${vmid}`
 }
 
@@ -80,7 +80,7 @@ export function restartAdvice(guest: GuestModel, { current, next }: WatchdogSett
 }
 
 /** Returns the reason why a VM must not be hung on purpose to test its watchdog, if there is one. */
-export function whyNotTest(facts: WatchdogFacts): string | undefined {
+export function whyHangTestIsUnsafe(facts: WatchdogFacts): string | undefined {
   const { verdict, sentence } = diagnose(facts)
   if (verdict !== 'fed') return sentence
   const action = facts.settings.current?.action

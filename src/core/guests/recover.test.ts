@@ -1,8 +1,17 @@
 import { expect, test } from 'vitest'
-import { judgeCluster } from '../cluster/model.ts'
-import { ago, config, guest, type LabSpec, lab, NOW, read, storage } from '../cluster/testing/lab.ts'
-import { allAlone, allOld } from '../cluster/testing/situations.ts'
-import { type GuestTrack, NEW_TRACK } from '../state/features/guests.ts'
+import { buildClusterModel } from '../cluster/model.ts'
+import {
+  ago,
+  buildClusterViews,
+  config,
+  guest,
+  NOW,
+  read,
+  storage,
+  type TestClusterSpec,
+} from '../cluster/testing/lab.ts'
+import { allNodesIsolated, allViewsStale } from '../cluster/testing/situations.ts'
+import { type GuestMonitorState, INITIAL_GUEST_MONITOR_STATE } from '../state/features/guests.ts'
 import { decideRecovery, externalHold } from './recover.ts'
 import { recordAgentPing, recordSample } from './signs.ts'
 
@@ -14,8 +23,8 @@ const policy = {
   clearAfterHealthyMs: 0,
 }
 
-const still = (seconds: number, misses: number): GuestTrack => ({
-  record: { ...NEW_TRACK.record, run: { agentAnswered: true } },
+const still = (seconds: number, misses: number): GuestMonitorState => ({
+  record: { ...INITIAL_GUEST_MONITOR_STATE.record, run: { agentAnswered: true } },
   signs: {
     sample: { vmid: 100, state: 'running', uptimeS: 9_000, activityBytes: 0 },
     stillSince: ago(seconds),
@@ -24,10 +33,10 @@ const still = (seconds: number, misses: number): GuestTrack => ({
   },
 })
 
-function decided(spec: LabSpec, own = still(300, 3), other = NEW_TRACK): string {
+function decided(spec: TestClusterSpec, own = still(300, 3), other = INITIAL_GUEST_MONITOR_STATE): string {
   const storages = [storage('pve1', 'local'), storage('pve1', 'nas', { status: 'unknown' })]
   const guests = [guest(100, 'pve1'), guest(101, 'pve2')]
-  const model = judgeCluster(lab({ guests, storages, ...needing('local'), ...spec }), NOW)
+  const model = buildClusterModel(buildClusterViews({ guests, storages, ...needing('local'), ...spec }), NOW)
   const tracks = new Map(Object.entries({ 'qemu/100': own, 'qemu/101': other }))
   const decision = decideRecovery({ guest: model.guests[0]!, model, tracks, policy, site: undefined, now: NOW })
   return decision.do === 'hold' ? decision.hold.code : decision.do
@@ -36,7 +45,7 @@ function decided(spec: LabSpec, own = still(300, 3), other = NEW_TRACK): string 
 const needing = (...storages: string[]) => ({ configs: { 'qemu/100': config({ storages }) } })
 const inHa = (state: string) => ({ ha: { services: [{ sid: 'vm:100', node: 'pve1', state }] } })
 
-test.each<[string, string, LabSpec]>([
+test.each<[string, string, TestClusterSpec]>([
   ['a storage that it does not use is inactive', 'reset', {}],
   ['one of its storages is inactive', 'storage', needing('local', 'nas')],
   ['its storage is not listed', 'storage', needing('hidden')],
@@ -49,8 +58,8 @@ test.each<[string, string, LabSpec]>([
   ['HA keeps it started', 'reset', inHa('started')],
   ['HA migrates it', 'ha-busy', inHa('migrate')],
   ['its node is in HA maintenance', 'maintenance', { ha: { maintenanceWanted: ['pve1'] } }],
-  ['no node has quorum', 'cluster-unknown', { specs: allAlone }],
-  ['all views are old', 'cluster-unknown', { specs: allOld }],
+  ['no node has quorum', 'cluster-unknown', { specs: allNodesIsolated }],
+  ['all views are old', 'cluster-unknown', { specs: allViewsStale }],
   ['the tasks are unknown', 'cluster-unknown', { view: { tasks: undefined } }],
 ])('the decision for a hung VM when %s is %s', (_, decision, spec) => {
   expect(decided(spec)).toBe(decision)
@@ -68,7 +77,10 @@ test('a VM on another node that stalled at the same time counts as hung before i
 })
 
 test('an untrusted view, an unknown run state and unknown storages each hold a reset back', () => {
-  const model = judgeCluster(lab({ guests: [guest(100, 'pve1')], storages: [storage('pve1', 'local')] }), NOW)
+  const model = buildClusterModel(
+    buildClusterViews({ guests: [guest(100, 'pve1')], storages: [storage('pve1', 'local')] }),
+    NOW,
+  )
   const vm = { ...model.guests[0]!, needs: ['local'] }
   expect(externalHold(vm, model)).toBeUndefined()
   expect(externalHold(vm, { ...model, trusted: false })?.code).toBe('cluster-unknown')
@@ -84,7 +96,7 @@ test('after a gap between two samples the signs of a hang are collected anew', (
 })
 
 test('the budget of an outage comes back only after the VM has been healthy for long enough', () => {
-  const record = { ...NEW_TRACK.record, outageResets: 2 }
+  const record = { ...INITIAL_GUEST_MONITOR_STATE.record, outageResets: 2 }
   const patient = { ...policy, clearAfterHealthyMs: 60_000 }
   const spentAfter = (seconds: number) =>
     recordAgentPing({ record, signs: { healthySince: ago(seconds) } }, true, patient, NOW).record.outageResets

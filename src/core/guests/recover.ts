@@ -2,14 +2,18 @@ import { holdsOn } from '../actions/holds.ts'
 import type { HoldTarget } from '../actions/holds-rules.ts'
 import { guestName, isManagedByHa } from '../cluster/guest-duty.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
-import { cephTrouble, holdsGuests } from '../cluster/storage-trouble.ts'
+import { blockingCephProblem, storesGuestDisks } from '../cluster/storage-trouble.ts'
 import type { Hold } from '../codes.ts'
 import { count, durationText, list } from '../phrase.ts'
-import { type GuestRecoveryPolicy, type GuestTrack, NEW_TRACK } from '../state/features/guests.ts'
+import {
+  type GuestMonitorState,
+  type GuestRecoveryPolicy,
+  INITIAL_GUEST_MONITOR_STATE,
+} from '../state/features/guests.ts'
 import { roundOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import { type At, elapsedMs } from '../time.ts'
-import { inactiveMs, isHung, isSuspect } from './signs.ts'
+import { inactiveMs, isHung, isPossiblyHung } from './signs.ts'
 
 const DAY_MS = 86_400_000
 const OPT_OUT_TAGS = ['no-recover', 'maintenance']
@@ -18,7 +22,7 @@ export type RecoveryContext = {
   readonly guest: GuestModel
   readonly model: ClusterModel
   /** The tracking state of all VMs in the cluster, by ID. */
-  readonly tracks: ReadonlyMap<string, GuestTrack>
+  readonly tracks: ReadonlyMap<string, GuestMonitorState>
   readonly policy: GuestRecoveryPolicy
   /** The site-wide condition that blocks all VM resets, if there is one. */
   readonly site: Hold | undefined
@@ -26,25 +30,25 @@ export type RecoveryContext = {
 }
 
 export type RecoveryDecision =
-  | { readonly do: 'nothing'; readonly track: GuestTrack }
-  | { readonly do: 'hold'; readonly track: GuestTrack; readonly hold: Hold }
+  | { readonly do: 'nothing'; readonly track: GuestMonitorState }
+  | { readonly do: 'hold'; readonly track: GuestMonitorState; readonly hold: Hold }
   /** The reset is already counted in `track`, which must be stored before the reset is sent. */
-  | { readonly do: 'reset'; readonly track: GuestTrack }
+  | { readonly do: 'reset'; readonly track: GuestMonitorState }
 
-export function isExcluded({ tags }: GuestModel): boolean {
+export function isExcludedFromRecovery({ tags }: GuestModel): boolean {
   return tags.some((tag) => OPT_OUT_TAGS.includes(tag.toLowerCase()))
 }
 
 export function decideRecovery(context: RecoveryContext): RecoveryDecision {
   const { guest, policy, now } = context
-  const before = context.tracks.get(guest.id) ?? NEW_TRACK
-  if (!isSuspect(before, now) || isExcluded(guest)) {
+  const before = context.tracks.get(guest.id) ?? INITIAL_GUEST_MONITOR_STATE
+  if (!isPossiblyHung(before, now) || isExcludedFromRecovery(guest)) {
     return { do: 'nothing', track: before }
   }
   const excuse = externalHold(guest, context.model, before.signs.sample?.lock) ?? multipleHangsHold(context)
   const track = excuse === undefined ? before : { ...before, signs: { ...before.signs, excusedAt: now } }
   if (!isHung(track, policy, now)) return { do: 'nothing', track }
-  const hold = excuse ?? ownHold(track, context) ?? context.site
+  const hold = excuse ?? perGuestHold(track, context) ?? context.site
   return hold === undefined ? { do: 'reset', track: withResetCounted(track, now) } : { do: 'hold', track, hold }
 }
 
@@ -63,18 +67,18 @@ export function externalHold(guest: GuestModel, model: ClusterModel, lock = gues
   }
   const node = model.nodes.find(({ name }) => name === guest.node)
   if (node?.inMaintenance === true) return { code: 'maintenance', sentence: `${guest.node} is in maintenance.` }
-  const trouble = storageTroubleOf(guest, model)
+  const trouble = guestStorageProblem(guest, model)
   return trouble === undefined ? undefined : { code: 'storage', sentence: trouble }
 }
 
-function storageTroubleOf({ node, needs = [] }: GuestModel, { storages, ceph }: ClusterModel): string | undefined {
+function guestStorageProblem({ node, needs = [] }: GuestModel, { storages, ceph }: ClusterModel): string | undefined {
   const here = storages.filter((each) => each.node === node)
-  const needed = needs.length > 0 ? needs : here.filter(holdsGuests).map(({ storage }) => storage)
+  const needed = needs.length > 0 ? needs : here.filter(storesGuestDisks).map(({ storage }) => storage)
   if (needed.length === 0) return `The storages of ${node} are unknown.`
   const inactive = needed.find((name) => !here.some(({ storage, active }) => storage === name && active === true))
   if (inactive !== undefined) return `Storage ${inactive} is not active on ${node}.`
   if (ceph?.value.checks.some((check) => check.startsWith('SLOW_OPS'))) return 'Ceph has slow operations.'
-  return ceph === undefined ? undefined : cephTrouble(ceph.value)
+  return ceph === undefined ? undefined : blockingCephProblem(ceph.value)
 }
 
 /**
@@ -82,20 +86,20 @@ function storageTroubleOf({ node, needs = [] }: GuestModel, { storages, ceph }: 
  * one without being pinged yet.
  */
 function multipleHangsHold({ guest, model, tracks, policy, now }: RecoveryContext): Hold | undefined {
-  const ownMs = Math.max(policy.afterMs, inactiveMs(tracks.get(guest.id) ?? NEW_TRACK, now))
+  const ownMs = Math.max(policy.afterMs, inactiveMs(tracks.get(guest.id) ?? INITIAL_GUEST_MONITOR_STATE, now))
   const others = model.guests.filter(({ id, running }) => {
     const track = tracks.get(id)
     if (id === guest.id || running !== true || track === undefined) return false
     const { sample, misses = 0 } = track.signs
     if (sample?.state === 'io-error' || sample?.state === 'unresponsive') return true
-    return isSuspect(track, now) && (misses > 0 || inactiveMs(track, now) >= ownMs - policy.afterMs / 4)
+    return isPossiblyHung(track, now) && (misses > 0 || inactiveMs(track, now) >= ownMs - policy.afterMs / 4)
   })
   if (others.length === 0) return undefined
   const names = [...others.slice(0, 3).map(guestName), ...(others.length > 3 ? [`${others.length - 3} more`] : [])]
   return { code: 'several-hang', sentence: `${list(names)} stopped responding too, which suggests a storage problem.` }
 }
 
-function ownHold({ record, signs }: GuestTrack, { policy, now }: RecoveryContext): Hold | undefined {
+function perGuestHold({ record, signs }: GuestMonitorState, { policy, now }: RecoveryContext): Hold | undefined {
   const within = (at: At | undefined, ms: number) => at !== undefined && elapsedMs(at, now) < ms
   if (signs.probesDead !== true) {
     const sentence =
@@ -123,7 +127,7 @@ function ownHold({ record, signs }: GuestTrack, { policy, now }: RecoveryContext
   }
 }
 
-function withResetCounted({ record, signs }: GuestTrack, now: At): GuestTrack {
+function withResetCounted({ record, signs }: GuestMonitorState, now: At): GuestMonitorState {
   const resets = [...record.resets.filter((at) => elapsedMs(at, now) < DAY_MS), now]
   return {
     record: { ...record, resets, outageResets: record.outageResets + 1 },
@@ -134,7 +138,7 @@ function withResetCounted({ record, signs }: GuestTrack, now: At): GuestTrack {
 /**
  * Reports whether a VM was reset within the last day. Its record must then be kept, even if the VM is no longer listed.
  */
-export function hasSpentBudget({ record }: GuestTrack, now: At): boolean {
+export function wasResetInLastDay({ record }: GuestMonitorState, now: At): boolean {
   return record.resets.some((at) => elapsedMs(at, now) < DAY_MS)
 }
 

@@ -1,7 +1,7 @@
 import { GUEST_SYSTEMS, type GuestSystem } from '../state/features/guests.ts'
 
 /** Identifies the guest OS from the `id` that the agent reports, which on Linux is `ID` from os-release(5). */
-export function systemOf(id: string): GuestSystem | undefined {
+export function guestSystemFromOsId(id: string): GuestSystem | undefined {
   if (/^(?:almalinux|rocky|rhel|centos|fedora)$/.test(id)) return 'alma'
   return id === 'mswindows' ? 'windows' : GUEST_SYSTEMS.find((each) => each === id)
 }
@@ -11,7 +11,7 @@ export function systemOf(id: string): GuestSystem | undefined {
  * settings, because modules-load.d obeys blacklists and another watchdog may become /dev/watchdog0. The unit does
  * nothing if the device is missing or another program already feeds it.
  */
-export const FEED_SCRIPT = String.raw`cat >/usr/local/sbin/feed-i6300esb <<'EOF'
+export const WATCHDOG_FEED_SCRIPT = String.raw`cat >/usr/local/sbin/feed-i6300esb <<'EOF'
 #!/bin/sh -e
 modprobe i6300esb
 for timer in /sys/class/watchdog/*; do
@@ -36,7 +36,7 @@ EOF
 systemctl enable feed-i6300esb.service
 /usr/local/sbin/feed-i6300esb`
 
-const GET_MODULE = {
+const MODULE_INSTALL_COMMANDS = {
   debian: `# The cloud kernel lacks the module. If this installs a kernel, remove
 # the linux-image-*cloud* packages afterwards and reboot.
 modinfo -n i6300esb || apt-get install -y linux-image-amd64 </dev/null`,
@@ -45,7 +45,7 @@ modinfo -n i6300esb || apt-get install -y linux-image-generic </dev/null`,
   alma: 'modinfo -n i6300esb || dnf install -y "kernel-modules-$(uname -r)" </dev/null',
 }
 
-const WINDOWS = String.raw`# Windows has no driver for this watchdog: use guests.recover instead.
+const WINDOWS_SETUP_SCRIPT = String.raw`# Windows has no driver for this watchdog: use guests.recover instead.
 # In PowerShell: start the agent, answer pings, restart after a stop error.
 Set-Service QEMU-GA -StartupType Automatic -Status Running
 Enable-NetFirewallRule -Name FPS-ICMP4-ERQ-In
@@ -54,7 +54,7 @@ Set-ItemProperty HKLM:\SYSTEM\CurrentControlSet\Control\CrashControl AutoReboot 
 /**
  * Returns the commands to run as administrator in the guest. If the OS is unknown, they work on any Linux with systemd.
  */
-export function setupLines(system: GuestSystem | undefined): string {
-  if (system === undefined) return FEED_SCRIPT
-  return system === 'windows' ? WINDOWS : `${GET_MODULE[system]}\n${FEED_SCRIPT}`
+export function guestSetupScript(system: GuestSystem | undefined): string {
+  if (system === undefined) return WATCHDOG_FEED_SCRIPT
+  return system === 'windows' ? WINDOWS_SETUP_SCRIPT : `${MODULE_INSTALL_COMMANDS[system]}\n${WATCHDOG_FEED_SCRIPT}`
 }

@@ -1,34 +1,34 @@
-import type { GuestRecoveryPolicy, GuestTrack, VmSample } from '../state/features/guests.ts'
+import type { GuestMonitorState, GuestRecoveryPolicy, VmSample } from '../state/features/guests.ts'
 import { type At, elapsedMs } from '../time.ts'
-import { followProcess, recordPageFaults, recordRunState, type TrackUpdate } from './resets.ts'
+import { recordPageFaults, recordRunState, resetTrackIfProcessChanged, type TrackUpdate } from './resets.ts'
 
 const MINUTE_MS = 60_000
 /** The agent logs every call inside the guest, so an active VM is queried only this often. */
-const ROUTINE_MS = 5 * MINUTE_MS
-const MIN_MISSES = 3
+const ROUTINE_AGENT_POLL_MS = 5 * MINUTE_MS
+const MIN_MISSED_PINGS = 3
 /**
  * If a VM stays active this long while its guest agent does not respond, the agent has stopped and the VM is not hung.
  */
-const AGENT_GONE_MS = 10 * MINUTE_MS
+const AGENT_STOPPED_AFTER_MS = 10 * MINUTE_MS
 
 /** Records a status sample. If the previous one is older than `maxGapMs`, everything derived from it is discarded. */
-export function recordSample(before: GuestTrack, sample: VmSample, now: At, maxGapMs: number): TrackUpdate {
-  const followed = followProcess(before, sample)
+export function recordSample(before: GuestMonitorState, sample: VmSample, now: At, maxGapMs: number): TrackUpdate {
+  const followed = resetTrackIfProcessChanged(before, sample)
   const { sampledAt } = followed.signs
   const track = sampledAt !== undefined && elapsedMs(sampledAt, now) > maxGapMs ? { ...followed, signs: {} } : followed
   const { record, signs } = recordPageFaults(recordActivity(track, sample, now), sample, now)
   return recordRunState({ record, signs: { ...signs, sample, sampledAt: now } }, sample, now)
 }
 
-function recordActivity(track: GuestTrack, { state, activityBytes }: VmSample, now: At): GuestTrack {
+function recordActivity(track: GuestMonitorState, { state, activityBytes }: VmSample, now: At): GuestMonitorState {
   const { record, signs } = track
   if (state !== 'running') return { record, signs: { ...signs, stillSince: undefined, misses: 0 } }
   if (signs.stillSince === undefined) return { record, signs: { ...signs, stillSince: now } }
-  return activityBytes === signs.sample?.activityBytes ? track : alive(track, now)
+  return activityBytes === signs.sample?.activityBytes ? track : markAlive(track, now)
 }
 
-function alive({ record, signs }: GuestTrack, now: At): GuestTrack {
-  const isAgentGone = signs.agentLostAt !== undefined && elapsedMs(signs.agentLostAt, now) >= AGENT_GONE_MS
+function markAlive({ record, signs }: GuestMonitorState, now: At): GuestMonitorState {
+  const isAgentGone = signs.agentLostAt !== undefined && elapsedMs(signs.agentLostAt, now) >= AGENT_STOPPED_AFTER_MS
   return {
     record: isAgentGone ? { ...record, run: { ...record.run, agentAnswered: false } } : record,
     signs: { ...signs, aliveAt: now, stillSince: now, misses: 0, probesDead: false },
@@ -39,11 +39,11 @@ function alive({ record, signs }: GuestTrack, now: At): GuestTrack {
  * Records an agent ping. `answered` is undefined if the ping never reached the guest, which is not evidence of a hang.
  */
 export function recordAgentPing(
-  { record, signs }: GuestTrack,
+  { record, signs }: GuestMonitorState,
   answered: boolean | undefined,
   policy: GuestRecoveryPolicy,
   now: At,
-): GuestTrack {
+): GuestMonitorState {
   if (answered !== true) {
     const misses = answered === false ? (signs.misses ?? 0) + 1 : 0
     const agentLostAt = signs.agentLostAt ?? now
@@ -52,7 +52,7 @@ export function recordAgentPing(
   const healthySince = signs.healthySince ?? now
   const outageResets = elapsedMs(healthySince, now) >= policy.clearAfterHealthyMs ? 0 : record.outageResets
   const run = { ...record.run, agentAnswered: true }
-  return alive(
+  return markAlive(
     { record: { ...record, outageResets, run }, signs: { ...signs, healthySince, agentLostAt: undefined } },
     now,
   )
@@ -65,31 +65,33 @@ export type ProbeReplies = { readonly answered: readonly string[]; readonly dead
 
 /** Records probe results. A missing reply counts only if the address used to reply, since a firewall may block it. */
 export function recordProbeReplies(
-  { record, signs }: GuestTrack,
+  { record, signs }: GuestMonitorState,
   { answered, dead }: ProbeReplies,
   now: At,
-): GuestTrack {
+): GuestMonitorState {
   if (answered.length > 0) {
-    return alive({ record: { ...record, run: { ...record.run, answeredAt: answered } }, signs }, now)
+    return markAlive({ record: { ...record, run: { ...record.run, answeredAt: answered } }, signs }, now)
   }
   const probesDead = record.run.answeredAt?.every((address) => dead.includes(address)) === true
   return { record, signs: { ...signs, probesDead } }
 }
 
-export function inactiveMs({ signs }: GuestTrack, now: At): number {
+export function inactiveMs({ signs }: GuestMonitorState, now: At): number {
   return signs.stillSince === undefined ? 0 : elapsedMs(signs.stillSince, now)
 }
 
 /** Reports whether a VM whose agent used to respond has shown no activity for a minute. It may just be idle. */
-export function isSuspect(track: GuestTrack, now: At): boolean {
+export function isPossiblyHung(track: GuestMonitorState, now: At): boolean {
   return track.record.run.agentAnswered === true && inactiveMs(track, now) >= MINUTE_MS
 }
 
-export function isHung(track: GuestTrack, { afterMs }: GuestRecoveryPolicy, now: At): boolean {
-  return isSuspect(track, now) && inactiveMs(track, now) >= afterMs && (track.signs.misses ?? 0) >= MIN_MISSES
+export function isHung(track: GuestMonitorState, { afterMs }: GuestRecoveryPolicy, now: At): boolean {
+  return (
+    isPossiblyHung(track, now) && inactiveMs(track, now) >= afterMs && (track.signs.misses ?? 0) >= MIN_MISSED_PINGS
+  )
 }
 
-type TrackedGuest = { readonly track: GuestTrack }
+type TrackedGuest = { readonly track: GuestMonitorState }
 
 /**
  * Selects the VMs whose agents to call in this poll. Three queues take turns so that none starves: VMs that missed a
@@ -106,9 +108,11 @@ export function dueAgentCalls<T extends TrackedGuest>(
     const { restart, sample, misses = 0 } = each.track.signs
     if (sample?.state !== 'running') return 'none'
     if (restart !== undefined) return 'urgent'
-    if (recovers && isSuspect(each.track, now)) return misses > 0 ? 'urgent' : 'still'
+    if (recovers && isPossiblyHung(each.track, now)) return misses > 0 ? 'urgent' : 'still'
     // Retry sooner after a VM starts, because the first call usually comes before the guest agent is running.
-    return waitedMs(each) >= (sample.uptimeS * 1000 < ROUTINE_MS ? MINUTE_MS : ROUTINE_MS) ? 'routine' : 'none'
+    return waitedMs(each) >= (sample.uptimeS * 1000 < ROUTINE_AGENT_POLL_MS ? MINUTE_MS : ROUTINE_AGENT_POLL_MS)
+      ? 'routine'
+      : 'none'
   }
   const { urgent, still, routine } = Object.groupBy(
     all.toSorted((a, b) => waitedMs(b) - waitedMs(a)),

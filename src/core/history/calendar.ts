@@ -27,7 +27,7 @@ export const UTC: Calendar = {
     const days = Math.floor(wallMs / DAY_MS)
     const second = Math.floor((wallMs - days * DAY_MS) / 1000)
     return {
-      ...dateOf(days),
+      ...dateFromEpochDays(days),
       hour: Math.floor(second / 3600),
       minute: Math.floor(second / 60) % 60,
       second: second % 60,
@@ -35,26 +35,26 @@ export const UTC: Calendar = {
     }
   },
   wallMs({ year, month, day, hour, minute, second }) {
-    return (daysBefore(year, month) + day - 1) * DAY_MS + (hour * 3600 + minute * 60 + second) * 1000
+    return (epochDaysBeforeMonth(year, month) + day - 1) * DAY_MS + (hour * 3600 + minute * 60 + second) * 1000
   },
 }
 
 /**
  * Returns the days from 1970-01-01 to the first of a Gregorian month. Years start in March, so the leap day comes last.
  */
-function daysBefore(year: number, month: number): number {
+function epochDaysBeforeMonth(year: number, month: number): number {
   const years = month > 2 ? year : year - 1
   const months = (month + 9) % 12
   const leaps = Math.floor(years / 4) - Math.floor(years / 100) + Math.floor(years / 400)
   return years * 365 + leaps + Math.floor((months * 153 + 2) / 5) - 719_468
 }
 
-function dateOf(days: number): Pick<CivilTime, 'year' | 'month' | 'day'> {
+function dateFromEpochDays(days: number): Pick<CivilTime, 'year' | 'month' | 'day'> {
   // 400 years have 146,097 days, which gives an estimate that is off by at most one year.
   let year = 1970 + Math.floor((days * 400) / 146_097)
-  if (daysBefore(year + 1, 1) <= days) year += 1
-  if (daysBefore(year, 1) > days) year -= 1
+  if (epochDaysBeforeMonth(year + 1, 1) <= days) year += 1
+  if (epochDaysBeforeMonth(year, 1) > days) year -= 1
   let month = 12
-  while (daysBefore(year, month) > days) month -= 1
-  return { year, month, day: days - daysBefore(year, month) + 1 }
+  while (epochDaysBeforeMonth(year, month) > days) month -= 1
+  return { year, month, day: days - epochDaysBeforeMonth(year, month) + 1 }
 }

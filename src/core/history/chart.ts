@@ -1,7 +1,7 @@
 import type { Sample } from './lines.ts'
 
 /** Returns one value for each column of a chart, or undefined for columns without data. */
-export function columnsOf(
+export function chartColumnValues(
   samples: readonly Sample[],
   span: { readonly fromS: number; readonly toS: number; readonly stepS: number },
   width: number,
@@ -18,7 +18,7 @@ export function columnsOf(
 }
 
 /** Rounds the top of an axis up to 1, 2 or 5 times a power of ten. Byte rates are rounded within their binary unit. */
-export function niceTop(max: number, unit: 'ratio' | 'bytes-per-second' | 'load'): number {
+export function niceAxisMaximum(max: number, unit: 'ratio' | 'bytes-per-second' | 'load'): number {
   if (unit === 'ratio') return [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1].find((top) => max <= top) ?? Math.ceil(max)
   if (!(max > 0)) return 1
   const base = unit === 'load' ? 1 : 1024 ** Math.max(0, Math.floor(Math.log(max) / Math.log(1024)))

@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { readHistory } from '../../clients/proxmox/reading/history.ts'
-import { downsample, resolutionS, sampleAt, seriesOf, summaryOf, within } from './lines.ts'
-import { type Point, seriesDefinitionsFor } from './metrics.ts'
+import { combineSeries, downsample, pointsInRange, resolutionS, sampleAt, summaryOf } from './lines.ts'
+import { type RrdPoint, seriesDefinitionsFor } from './metrics.ts'
 import { timeframeFor } from './timeframe.ts'
 
-const point = (timeS: number, values: Point['values'] = {}): Point => ({ timeS, values })
-const recorded = (name: string): readonly Point[] => {
+const point = (timeS: number, values: RrdPoint['values'] = {}): RrdPoint => ({ timeS, values })
+const recorded = (name: string): readonly RrdPoint[] => {
   const file = new URL(`../../../test/fixtures/pve/responses/healthy/${name}.json`, import.meta.url)
   return readHistory(JSON.parse(readFileSync(file, 'utf8')).data) ?? []
 }
@@ -17,7 +17,7 @@ describe('a series over the nodes of a cluster', () => {
   it('the CPU usage of a cluster is weighted by cores', () => {
     const small = [point(60, { cpu: 1, maxcpu: 2 }), point(120, { cpu: 1, maxcpu: 2 })]
     const large = [point(60, { cpu: 0, maxcpu: 6 }), point(120, {})]
-    expect(seriesOf(cpu!, [small, large]).samples).toEqual([
+    expect(combineSeries(cpu!, [small, large]).samples).toEqual([
       { timeS: 60, value: 0.25 },
       // An offline node does not lower the mean.
       { timeS: 120, value: 1 },
@@ -25,7 +25,7 @@ describe('a series over the nodes of a cluster', () => {
   })
 
   it('a series has no value where no node recorded data', () => {
-    expect(seriesOf(cpu!, [[point(60)], [point(60)]]).samples).toEqual([{ timeS: 60 }])
+    expect(combineSeries(cpu!, [[point(60)], [point(60)]]).samples).toEqual([{ timeS: 60 }])
     expect(summaryOf([{ timeS: 60 }])).toBeUndefined()
   })
 
@@ -34,10 +34,10 @@ describe('a series over the nodes of a cluster', () => {
       [point(60, { netin: 10, netout: 1, memused: 1, memtotal: 4 })],
       [point(60, { netin: 30, netout: 2, memused: 6, memtotal: 10 })],
     ]
-    expect(seriesDefinitionsFor('node', 'net')!.map((recipe) => seriesOf(recipe, nodes).samples[0]?.value)).toEqual([
-      40, 3,
-    ])
-    expect(seriesOf(seriesDefinitionsFor('node', 'mem')![0]!, nodes).samples[0]?.value).toBe(0.5)
+    expect(
+      seriesDefinitionsFor('node', 'net')!.map((recipe) => combineSeries(recipe, nodes).samples[0]?.value),
+    ).toEqual([40, 3])
+    expect(combineSeries(seriesDefinitionsFor('node', 'mem')![0]!, nodes).samples[0]?.value).toBe(0.5)
   })
 })
 
@@ -50,7 +50,7 @@ describe('nodes with different resolutions', () => {
     expect(downsample(fine, 60)).toBe(fine)
     const coarse = [point(0, { netin: 5 }), point(1800, { netin: 5 })]
     const [net] = seriesDefinitionsFor('node', 'net')!
-    expect(seriesOf(net!, [downsample(fine, 1800), coarse]).samples.map(({ value }) => value)).toEqual([15, 35])
+    expect(combineSeries(net!, [downsample(fine, 1800), coarse]).samples.map(({ value }) => value)).toEqual([15, 35])
   })
 })
 
@@ -64,7 +64,7 @@ describe('recorded responses', () => {
     expect(resolutionS(points)).toBe(60)
     for (const metric of metrics) {
       for (const recipe of seriesDefinitionsFor(subject, metric)!) {
-        const line = seriesOf(recipe, [points])
+        const line = combineSeries(recipe, [points])
         expect(summaryOf(line.samples), `${metric} ${recipe.name}`).toBeDefined()
         // The machine had been running for half of that hour.
         expect(line.samples[0]?.value).toBeUndefined()
@@ -73,7 +73,9 @@ describe('recorded responses', () => {
   })
 
   it('the recorded data yields the numbers that Proxmox shows', () => {
-    const line = seriesOf(seriesDefinitionsFor('node', 'cpu')![0]!, [recorded('nodes_pve1_rrddata_timeframe_hour')])
+    const line = combineSeries(seriesDefinitionsFor('node', 'cpu')![0]!, [
+      recorded('nodes_pve1_rrddata_timeframe_hour'),
+    ])
     expect(line.samples.at(-1)?.value).toBeCloseTo(0.562980982390428, 12)
   })
 })
@@ -87,7 +89,7 @@ describe('points', () => {
   })
 
   it('a point is found by any time within its step', () => {
-    expect(within(points, 130, 300, 60).map(({ timeS }) => timeS)).toEqual([120, 180, 300])
+    expect(pointsInRange(points, 130, 300, 60).map(({ timeS }) => timeS)).toEqual([120, 180, 300])
     expect(sampleAt(points, 179, 60)?.timeS).toBe(120)
     expect(sampleAt(points, 250, 60)).toBeUndefined()
   })

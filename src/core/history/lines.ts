@@ -1,4 +1,4 @@
-import type { HistoryUnit, Point, SeriesDefinition } from './metrics.ts'
+import type { HistoryUnit, RrdPoint, SeriesDefinition } from './metrics.ts'
 
 /** A point of a time series. `value` is undefined if nothing was recorded. */
 export type Sample = { readonly timeS: number; readonly value?: number }
@@ -9,7 +9,7 @@ export type Summary = { readonly min: number; readonly avg: number; readonly max
  * Combines the data of one or more sources, such as the nodes of a cluster, into one time series. A source that has no
  * data at a given time is left out of the mean for that time.
  */
-export function seriesOf(recipe: SeriesDefinition, members: readonly (readonly Point[])[]): HistorySeries {
+export function combineSeries(recipe: SeriesDefinition, members: readonly (readonly RrdPoint[])[]): HistorySeries {
   const sums = new Map<number, { value: number; of: number; recorded: boolean }>()
   for (const { timeS, values } of members.flat()) {
     const sum = sums.get(timeS) ?? { value: 0, of: 0, recorded: false }
@@ -31,14 +31,14 @@ export function seriesOf(recipe: SeriesDefinition, members: readonly (readonly P
 }
 
 /** Downsamples points to `stepS`. Proxmox versions differ in resolution, and points must be aligned to be added. */
-export function downsample(points: readonly Point[], stepS: number): readonly Point[] {
+export function downsample(points: readonly RrdPoint[], stepS: number): readonly RrdPoint[] {
   const own = resolutionS(points)
   if (own === undefined || own >= stepS) return points
   const buckets = Map.groupBy(points, ({ timeS }) => Math.floor(timeS / stepS) * stepS)
   return [...buckets].map(([timeS, those]) => ({ timeS, values: meanOf(those) }))
 }
 
-function meanOf(points: readonly Point[]): Point['values'] {
+function meanOf(points: readonly RrdPoint[]): RrdPoint['values'] {
   const sums = new Map<string, { total: number; count: number }>()
   for (const { values } of points) {
     for (const [name, value] of Object.entries(values)) {
@@ -60,7 +60,7 @@ export function resolutionS(points: readonly { readonly timeS: number }[]): numb
 }
 
 /** Returns the points from `fromS` to `toS`, including the point whose time step contains `fromS`. */
-export function within<T extends { readonly timeS: number }>(
+export function pointsInRange<T extends { readonly timeS: number }>(
   points: readonly T[],
   fromS: number,
   toS: number,

@@ -4,11 +4,11 @@ import { type Calendar, type CivilTime, UTC } from './calendar.ts'
 export type Moment = { readonly wallMs: number; readonly length: 'moment' | 'day' }
 
 /** The error text for input that is not a valid time. */
-export const MOMENT_EXPECTED =
+export const INVALID_TIME_HINT =
   'a time such as 2h (ago), 15:00, "yesterday 15:00", "monday 03:00", "2 days ago" or 2025-03-01T12:00 is expected'
 
 const WEEKDAYS = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday']
-const FILLERS = new Set(['at', 'on', 'last', 'the'])
+const FILLER_WORDS = new Set(['at', 'on', 'last', 'the'])
 const UNITS: readonly (readonly [RegExp, number])[] = [
   [/^s(?:ec(?:ond)?s?)?$/, 1_000],
   [/^m(?:in(?:ute)?s?)?$/, 60_000],
@@ -30,12 +30,12 @@ export function parseMoment(text: string, nowMs: number, calendar: Calendar): Mo
   return parseDate(phrase, calendar) ?? parseRelative(phrase, nowMs, calendar) ?? parseNamedDay(phrase, nowMs, calendar)
 }
 
-const DATED =
+const DATE_PATTERN =
   /^(\d{4})-(\d\d)-(\d\d)(?:[t ](\d{1,2}):(\d\d)(?::(\d\d)(?:\.\d+)?)?)? ?(?:(z|utc)|([+-])(\d\d):?(\d\d))?$/
 
 /** Parses ISO 8601 and its common informal variants. */
 function parseDate(phrase: string, calendar: Calendar): Moment | undefined {
-  const match = DATED.exec(phrase)
+  const match = DATE_PATTERN.exec(phrase)
   if (match === null) return undefined
   const [, year, month, day, hour, minute, second, utc, sign, zoneHours, zoneMinutes] = match
   const civil = {
@@ -43,7 +43,7 @@ function parseDate(phrase: string, calendar: Calendar): Moment | undefined {
     ...{ hour: Number(hour ?? 0), minute: Number(minute ?? 0), second: Number(second ?? 0) },
   }
   const zoned = utc !== undefined || sign !== undefined
-  if (!exists(civil) || (zoned && hour === undefined)) return undefined
+  if (!isValidCivilTime(civil) || (zoned && hour === undefined)) return undefined
   const offsetMinutes = Number(zoneHours ?? 0) * 60 + Number(zoneMinutes ?? 0)
   if (offsetMinutes > 14 * 60) return undefined
   const offsetMs = (sign === '-' ? -1 : 1) * offsetMinutes * 60_000
@@ -51,7 +51,7 @@ function parseDate(phrase: string, calendar: Calendar): Moment | undefined {
   return { wallMs, length: hour === undefined ? 'day' : 'moment' }
 }
 
-function exists(civil: CivilTime): boolean {
+function isValidCivilTime(civil: CivilTime): boolean {
   const day = UTC.civil(UTC.wallMs({ ...civil, hour: 0, minute: 0, second: 0 }))
   const carried = day.year !== civil.year || day.month !== civil.month || day.day !== civil.day
   return !carried && civil.hour < 24 && civil.minute < 60 && civil.second < 60
@@ -68,7 +68,7 @@ function parseRelative(phrase: string, nowMs: number, calendar: Calendar): Momen
   let days = 0
   let ms = 0
   for (const [, count, word] of parts) {
-    const unitMs = unitOf(word ?? '')
+    const unitMs = unitLengthMs(word ?? '')
     if (unitMs === undefined) return undefined
     // Fractional days are treated as a fixed duration.
     const isWhole = !count?.includes('.')
@@ -80,14 +80,14 @@ function parseRelative(phrase: string, nowMs: number, calendar: Calendar): Momen
   return { wallMs: base - ms, length: 'moment' }
 }
 
-function unitOf(word: string): number | undefined {
+function unitLengthMs(word: string): number | undefined {
   return UNITS.find(([names]) => names.test(word))?.[1]
 }
 
 /** Parses a day name, a time of day, or both in either order. */
 function parseNamedDay(phrase: string, nowMs: number, calendar: Calendar): Moment | undefined {
-  const words = phrase.split(/[ ,]+/).filter((word) => !FILLERS.has(word))
-  const times = words.map(timeOf)
+  const words = phrase.split(/[ ,]+/).filter((word) => !FILLER_WORDS.has(word))
+  const times = words.map(parseTimeOfDay)
   const clock = times.find((time) => time !== undefined)
   const dayWords = words.filter((_, index) => times[index] === undefined)
   if (words.length === 0 || words.length > 2 || dayWords.length > 1) return undefined
@@ -107,7 +107,7 @@ function parseNamedDay(phrase: string, nowMs: number, calendar: Calendar): Momen
 }
 
 /** Parses a time of day such as `15:00`, `3:00:30`, `3pm` or `noon`. */
-function timeOf(word: string): Pick<CivilTime, 'hour' | 'minute' | 'second'> | undefined {
+function parseTimeOfDay(word: string): Pick<CivilTime, 'hour' | 'minute' | 'second'> | undefined {
   if (word === 'noon' || word === 'midnight') return { hour: word === 'noon' ? 12 : 0, minute: 0, second: 0 }
   const [, hours, minute = '0', second = '0', half] =
     /^(\d{1,2}):([0-5]\d)(?::([0-5]\d))?(am|pm)?$/.exec(word) ?? /^(\d{1,2})()()(am|pm)$/.exec(word) ?? []

@@ -15,7 +15,7 @@ export type Timeframe = (typeof TIMEFRAMES)[number][0]
  * The tolerance at both ends of a timeframe, because the newest data point is incomplete and the oldest covers a whole
  * interval.
  */
-const SLACK_S = 60
+const TIMEFRAME_TOLERANCE_S = 60
 
 /**
  * Returns the finest timeframe that reaches back to `fromS`. If none does, it returns the longest with `reaches` false.
@@ -25,7 +25,7 @@ export function timeframeFor(
   nowS: number,
 ): { readonly timeframe: Timeframe; readonly reaches: boolean } {
   for (const [timeframe, spanS] of TIMEFRAMES) {
-    if (nowS - fromS <= spanS + SLACK_S) return { timeframe, reaches: true }
+    if (nowS - fromS <= spanS + TIMEFRAME_TOLERANCE_S) return { timeframe, reaches: true }
   }
   return { timeframe: 'year', reaches: false }
 }

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest'
 import { UTC } from './calendar.ts'
-import { chartRows, columnsOf, niceTop } from './chart.ts'
-import { type WindowOptions, windowOf } from './window.ts'
+import { chartColumnValues, chartRows, niceAxisMaximum } from './chart.ts'
+import { parseTimeWindow, type WindowOptions } from './window.ts'
 
 /** This is a Saturday. */
 const NOON = Date.UTC(2025, 2, 1, 12)
 const iso = (ms: number) => new Date(ms).toISOString().slice(0, 16)
 
 function window(asked: WindowOptions): string {
-  const answer = windowOf(asked, NOON, UTC)
+  const answer = parseTimeWindow(asked, NOON, UTC)
   if (!answer.ok) return answer.sentence
   const { fromMs, toMs, atMs } = answer.window
   return `${iso(fromMs)} ${iso(toMs)}${atMs === undefined ? '' : ` at ${iso(atMs)}`}`
@@ -45,9 +45,13 @@ describe('a chart', () => {
   it('a coarse sample fills all chart columns that it covers, and gaps stay empty', () => {
     const samples = [{ timeS: 0, value: 1 }, { timeS: 10 }, { timeS: 20, value: 3 }]
     const span = { fromS: 0, toS: 30, stepS: 10 }
-    expect(columnsOf(samples, span, 6)).toEqual([1, 1, undefined, undefined, 3, 3])
-    expect(columnsOf(samples, span, 3)).toEqual([1, undefined, 3])
-    expect(columnsOf([...samples, { timeS: 25, value: 5 }], { ...span, stepS: 5 }, 3)).toEqual([1, undefined, 4])
+    expect(chartColumnValues(samples, span, 6)).toEqual([1, 1, undefined, undefined, 3, 3])
+    expect(chartColumnValues(samples, span, 3)).toEqual([1, undefined, 3])
+    expect(chartColumnValues([...samples, { timeS: 25, value: 5 }], { ...span, stepS: 5 }, 3)).toEqual([
+      1,
+      undefined,
+      4,
+    ])
   })
 
   it('a chart marks values near zero and never overflows', () => {
@@ -65,6 +69,6 @@ describe('a chart', () => {
     [3000, 'bytes-per-second', 5 * 1024],
     [0, 'bytes-per-second', 1],
   ] as const)('the axis for a maximum of %d (%s) ends at %d', (max, unit, top) => {
-    expect(niceTop(max, unit)).toBeCloseTo(top, 9)
+    expect(niceAxisMaximum(max, unit)).toBeCloseTo(top, 9)
   })
 })

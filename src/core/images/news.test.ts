@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { EMPTY_IMAGE_MEMORY, newsOf } from './news.ts'
+import { EMPTY_IMAGE_CHECK_HISTORY, unreportedImageNotices } from './news.ts'
 import type { CheckedImage } from './types.ts'
 
 const AWAY = { state: 'unknown', why: 'away' } as const
@@ -28,11 +28,11 @@ test.each<[string, (Partial<CheckedImage> | 'unread')[], string[]]>([
     ['missing', 'check-incomplete', '', ''],
   ],
 ])('the image check reports %s', (_, checks, expected) => {
-  let memory = EMPTY_IMAGE_MEMORY
+  let memory = EMPTY_IMAGE_CHECK_HISTORY
   const heard = checks.map((check) => {
     const images = check === 'unread' ? [] : [{ image: 'app:1', places: ['f:1'], state: 'exists' as const, ...check }]
     const unread = check === 'unread' ? [{ place: 'f', why: 'gone' }] : []
-    const next = newsOf({ images, unread, skipped: [], pausedUntilMs: {} }, memory)
+    const next = unreportedImageNotices({ images, unread, skipped: [], pausedUntilMs: {} }, memory)
     memory = JSON.parse(JSON.stringify(next.memory))
     return next.news.map(({ code }) => code.replace('image-', '')).join()
   })

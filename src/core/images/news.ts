@@ -1,19 +1,19 @@
-import { type CheckedImage, type ImageReport, newerTagsOf } from './types.ts'
+import { type CheckedImage, describeNewerTags, type ImageReport } from './types.ts'
 
-type RememberedImage = Pick<CheckedImage, 'image' | 'digest' | 'newerTag' | 'closerTags'> & {
+type PreviousImageResult = Pick<CheckedImage, 'image' | 'digest' | 'newerTag' | 'closerTags'> & {
   readonly isMissing: boolean
 }
 
 /** The results of earlier checks, which are kept so that nothing is reported twice. */
-export type ImageMemory = {
-  readonly images: readonly RememberedImage[]
+export type ImageCheckHistory = {
+  readonly images: readonly PreviousImageResult[]
   /** The items that could not be checked, each with its number of consecutive failures. */
   readonly failures: readonly (readonly [what: string, times: number])[]
 }
 
-export const EMPTY_IMAGE_MEMORY: ImageMemory = { images: [], failures: [] }
+export const EMPTY_IMAGE_CHECK_HISTORY: ImageCheckHistory = { images: [], failures: [] }
 
-type ImageNews = {
+type ImageNotice = {
   readonly code: 'image-missing' | 'image-update' | 'image-check-incomplete'
   readonly sentence: string
 }
@@ -24,8 +24,11 @@ const REGISTRY_FAILURES_TO_REPORT = 2
 /**
  * Returns the findings that have not been reported yet. An image that could not be checked keeps its previous result.
  */
-export function newsOf(report: ImageReport, before: ImageMemory): { news: ImageNews[]; memory: ImageMemory } {
-  const news: ImageNews[] = []
+export function unreportedImageNotices(
+  report: ImageReport,
+  before: ImageCheckHistory,
+): { news: ImageNotice[]; memory: ImageCheckHistory } {
+  const news: ImageNotice[] = []
   const known = new Map(before.images.map((each) => [each.image, each]))
   // An image is forgotten only if all files were read and none refers to it.
   const kept = new Map(report.unread.length > 0 ? known : [])
@@ -44,7 +47,7 @@ export function newsOf(report: ImageReport, before: ImageMemory): { news: ImageN
     // Tags such as `latest` are tracked by digest, so unknown updates are reported only for version tags.
     else if (checked.updatesUnknown !== undefined && /:v?\d[^/]*$/.test(image) && !image.includes('@'))
       fail(`Updates of ${image}`, checked.updatesUnknown, REGISTRY_FAILURES_TO_REPORT)
-    news.push(...changesOf(checked, last))
+    news.push(...imageChangeNotices(checked, last))
     kept.set(image, {
       image,
       isMissing: state === 'unknown' ? last?.isMissing === true : state === 'missing',
@@ -56,15 +59,15 @@ export function newsOf(report: ImageReport, before: ImageMemory): { news: ImageN
   return { news, memory: { images: [...kept.values()], failures: [...failures] } }
 }
 
-function changesOf(checked: CheckedImage, last: RememberedImage | undefined): ImageNews[] {
+function imageChangeNotices(checked: CheckedImage, last: PreviousImageResult | undefined): ImageNotice[] {
   const { image, places, state, why, digest, link } = checked
   const more = places.length > 1 ? ` and ${places.length - 1} more` : ''
   const where = `Used in ${places[0]}${more}.${link === undefined ? '' : ` ${link}`}`
   if (state === 'missing')
     return last?.isMissing ? [] : [{ code: 'image-missing', sentence: `${image} is missing. ${why} ${where}` }]
   const updates: string[] = []
-  const newer = newerTagsOf(checked)
-  if (newer !== undefined && newer !== newerTagsOf(last ?? {})) updates.push(newer)
+  const newer = describeNewerTags(checked)
+  if (newer !== undefined && newer !== describeNewerTags(last ?? {})) updates.push(newer)
   // The first digest of an unpinned tag is only recorded, because it is unknown which digest is running.
   const isBehind = checked.isPinOutdated ?? last?.digest !== undefined
   if (isBehind && digest !== undefined && digest !== last?.digest) updates.push(`Its tag now points to ${digest}.`)

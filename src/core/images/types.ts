@@ -26,14 +26,14 @@ export type CheckedImage = {
   readonly link?: string
 }
 
-export type Remark = { readonly place: string; readonly why: string }
+export type LocatedProblem = { readonly place: string; readonly why: string }
 
 export type ImageReport = {
   readonly images: readonly CheckedImage[]
   /** The references that were not checked, such as templates. */
-  readonly skipped: readonly Remark[]
+  readonly skipped: readonly LocatedProblem[]
   /** The files and folders that could not be read. */
-  readonly unread: readonly Remark[]
+  readonly unread: readonly LocatedProblem[]
   /** The registries that requested a pause, with the wall-clock time at which it ends. */
   readonly pausedUntilMs: Readonly<Record<string, number>>
 }
@@ -45,7 +45,7 @@ export function hasUpdate({ newerTag, isPinOutdated }: CheckedImage): boolean {
 }
 
 /** Names the newer tags in a sentence, or returns undefined if there are none. */
-export function newerTagsOf({
+export function describeNewerTags({
   newerTag,
   closerTags,
 }: Pick<CheckedImage, 'newerTag' | 'closerTags'>): string | undefined {

@@ -58,11 +58,11 @@ export function parseInspection(text: string): NodeWatchdogFacts | undefined {
     holders: of('holder').flatMap(([device = '', pid = '', ...command]) =>
       /^\d+$/.test(pid) ? [{ device, pid: Number(pid), command: command.join(' ') }] : [],
     ),
-    devices: devicesOf(of('device')),
-    modules: modulesOf(of('module'), of('parameter')),
+    devices: parseWatchdogDevices(of('device')),
+    modules: parseWatchdogModules(of('module'), of('parameter')),
     units: Object.fromEntries(
       of('unit').flatMap(([name = '', enabled = '', active = '', pid = '0']) =>
-        isUnit(name) ? [[name, { enabled, active, pid: Number(pid) || 0 }]] : [],
+        isWatchdogUnit(name) ? [[name, { enabled, active, pid: Number(pid) || 0 }]] : [],
       ),
     ),
     ...optionalField('configuredModule', one('configured')),
@@ -70,7 +70,7 @@ export function parseInspection(text: string): NodeWatchdogFacts | undefined {
   }
 }
 
-function devicesOf(entries: readonly (readonly string[])[]): NodeWatchdogDevice[] {
+function parseWatchdogDevices(entries: readonly (readonly string[])[]): NodeWatchdogDevice[] {
   const names = [...new Set(entries.map(([name = '']) => name))]
   return names.map((name) => {
     const value = (field: string) =>
@@ -90,7 +90,7 @@ function devicesOf(entries: readonly (readonly string[])[]): NodeWatchdogDevice[
   })
 }
 
-function modulesOf(
+function parseWatchdogModules(
   modules: readonly (readonly string[])[],
   parameters: readonly (readonly string[])[],
 ): WatchdogModule[] {
@@ -102,7 +102,7 @@ function modulesOf(
   }))
 }
 
-function isUnit(name: string): name is WatchdogUnit {
+function isWatchdogUnit(name: string): name is WatchdogUnit {
   return (WATCHDOG_UNITS as readonly string[]).includes(name)
 }
 
@@ -111,6 +111,6 @@ function optionalField<K extends string, T>(key: K, value: T | undefined): { rea
 }
 
 /** Reports whether the holder is watchdog-mux, by the kernel's process name, which is truncated to 15 characters. */
-export function isMux({ command }: DeviceHolder): boolean {
+export function isWatchdogMux({ command }: DeviceHolder): boolean {
   return command === 'watchdog-mux'
 }

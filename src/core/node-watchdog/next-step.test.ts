@@ -5,148 +5,243 @@ import { later } from '../time.ts'
 import { nextStep, rearmIfExpired } from './next-step.ts'
 import { checkDisarm } from './refuse.ts'
 import { adoptDisarmRow } from './restart.ts'
-import { inside, masked, NOW, observation, row } from './testing/observations.ts'
+import {
+  disarmObservationFixture,
+  disarmRowFixture,
+  maskedMuxUnit,
+  NOW,
+  nodeFactsFixture,
+} from './testing/observations.ts'
 import type { DisarmObservation, DisarmStep } from './types.ts'
 
-const looked = (facts = inside(), agoMs = 1_000) => ({
+const looked = (facts = nodeFactsFixture(), agoMs = 1_000) => ({
   inside: { ok: true as const, at: later(NOW, -agoMs), facts },
 })
 const released = { armed: 'disarmed', holding: [] } as const
 const PVE2 = { id: 'disarm/pve2', reason: 'work on pve2', needs: true, undoes: true }
-const closed = { holders: [], units: masked(0), devices: [], modules: [], deviceNode: false }
-const softdogLeft = { holders: [], units: masked(0), devices: [{ name: 'watchdog0', state: 'inactive' }] }
-const good = (more: Partial<DisarmRow> = {}) => row({ forGood: true, ...more })
+const closed = { holders: [], units: maskedMuxUnit(0), devices: [], modules: [], deviceNode: false }
+const softdogLeft = { holders: [], units: maskedMuxUnit(0), devices: [{ name: 'watchdog0', state: 'inactive' }] }
+const good = (more: Partial<DisarmRow> = {}) => disarmRowFixture({ forGood: true, ...more })
 const after = (ms: number) => ({ now: later(NOW, ms) })
 
 const TABLE: readonly [string, DisarmRow, DisarmObservation, DisarmStep['do'] | string][] = [
-  ['HA is asked to let go', row(), observation(), 'disarm-ha'],
-  ['what a person has disarmed is not taken over', row(), observation(released), 'settle'],
-  ['the LRMs are awaited after a person’s request, too', row(), observation({ armed: 'disarming' }), 'wait'],
-  ['what another feature has disarmed is joined', row(), observation({ ...released, owners: [PVE2] }), 'disarm-ha'],
-  ['it is waited for', row({ haAsked: true, askedAt: NOW }), observation({ armed: 'disarming' }), 'wait'],
-  ['each LRM has to let go', row({ haAsked: true }), observation({ armed: 'disarmed', holding: ['pve2'] }), 'wait'],
+  ['HA is asked to let go', disarmRowFixture(), disarmObservationFixture(), 'disarm-ha'],
+  ['what a person has disarmed is not taken over', disarmRowFixture(), disarmObservationFixture(released), 'settle'],
+  [
+    'the LRMs are awaited after a person’s request, too',
+    disarmRowFixture(),
+    disarmObservationFixture({ armed: 'disarming' }),
+    'wait',
+  ],
+  [
+    'what another feature has disarmed is joined',
+    disarmRowFixture(),
+    disarmObservationFixture({ ...released, owners: [PVE2] }),
+    'disarm-ha',
+  ],
+  [
+    'it is waited for',
+    disarmRowFixture({ haAsked: true, askedAt: NOW }),
+    disarmObservationFixture({ armed: 'disarming' }),
+    'wait',
+  ],
+  [
+    'each LRM has to let go',
+    disarmRowFixture({ haAsked: true }),
+    disarmObservationFixture({ armed: 'disarmed', holding: ['pve2'] }),
+    'wait',
+  ],
   [
     'a view without quorum proves nothing',
-    row({ haAsked: true }),
-    observation({ ...released, trusted: false }),
+    disarmRowFixture({ haAsked: true }),
+    disarmObservationFixture({ ...released, trusted: false }),
     'wait',
   ],
   [
     'a request that was lost is made again',
-    row({ haAsked: true, askedAt: NOW }),
-    observation(after(31_000)),
+    disarmRowFixture({ haAsked: true, askedAt: NOW }),
+    disarmObservationFixture(after(31_000)),
     'disarm-ha',
   ],
-  ['it is disarmed', row({ haAsked: true }), observation(released), 'settle'],
-  ['HA never lets go', row({ haAsked: true }), observation({ armed: 'disarming', ...after(901_000) }), 'turn-back'],
-  ['it stays as it is', row({ haAsked: true, settledAt: NOW }), observation(released), 'wait'],
-  ['nothing is begun without quorum', row(), observation({ trusted: false }), 'turn-back not-trusted'],
-  ['nothing while HA moves', row(), observation({ busy: 'HA is busy.' }), 'turn-back ha-transition'],
-  ['an old HA', row(), observation({ armed: 'unknown' }), 'turn-back too-old'],
+  ['it is disarmed', disarmRowFixture({ haAsked: true }), disarmObservationFixture(released), 'settle'],
+  [
+    'HA never lets go',
+    disarmRowFixture({ haAsked: true }),
+    disarmObservationFixture({ armed: 'disarming', ...after(901_000) }),
+    'turn-back',
+  ],
+  [
+    'it stays as it is',
+    disarmRowFixture({ haAsked: true, settledAt: NOW }),
+    disarmObservationFixture(released),
+    'wait',
+  ],
+  [
+    'nothing is begun without quorum',
+    disarmRowFixture(),
+    disarmObservationFixture({ trusted: false }),
+    'turn-back not-trusted',
+  ],
+  [
+    'nothing while HA moves',
+    disarmRowFixture(),
+    disarmObservationFixture({ busy: 'HA is busy.' }),
+    'turn-back ha-transition',
+  ],
+  ['an old HA', disarmRowFixture(), disarmObservationFixture({ armed: 'unknown' }), 'turn-back too-old'],
   [
     'nothing to disarm',
-    row(),
-    observation({ armed: 'standby', services: [], holding: [] }),
+    disarmRowFixture(),
+    disarmObservationFixture({ armed: 'standby', services: [], holding: [] }),
     'turn-back nothing-to-disarm',
   ],
-  ['without services an LRM still holds', row(), observation({ armed: 'standby', services: [] }), 'disarm-ha'],
-  ['an old HA that still holds', row(), observation({ armed: 'unknown', services: [] }), 'turn-back not-released'],
+  [
+    'without services an LRM still holds',
+    disarmRowFixture(),
+    disarmObservationFixture({ armed: 'standby', services: [] }),
+    'disarm-ha',
+  ],
+  [
+    'an old HA that still holds',
+    disarmRowFixture(),
+    disarmObservationFixture({ armed: 'unknown', services: [] }),
+    'turn-back not-released',
+  ],
 
-  ['for good: HA first', good(), observation(looked()), 'disarm-ha'],
-  ['for good: a look before anything', good({ haAsked: true }), observation(released), 'look'],
+  ['for good: HA first', good(), disarmObservationFixture(looked()), 'disarm-ha'],
+  ['for good: a look before anything', good({ haAsked: true }), disarmObservationFixture(released), 'look'],
   [
     'for good: an old look is none',
     good({ haAsked: true }),
-    observation({ ...released, ...looked(inside(), 16_000) }),
+    disarmObservationFixture({ ...released, ...looked(nodeFactsFixture(), 16_000) }),
     'look',
   ],
   [
     'for good: clients',
     good({ haAsked: true }),
-    observation({ ...released, ...looked(inside({ marker: true })) }),
+    disarmObservationFixture({ ...released, ...looked(nodeFactsFixture({ marker: true })) }),
     'wait',
   ],
-  ['for good: masked first', good({ haAsked: true }), observation({ ...released, ...looked() }), 'act mask-mux'],
+  [
+    'for good: masked first',
+    good({ haAsked: true }),
+    disarmObservationFixture({ ...released, ...looked() }),
+    'act mask-mux',
+  ],
   [
     'for good: then stopped',
     good({ haAsked: true, muxTouched: true }),
-    observation({ ...released, ...looked(inside({ units: masked(77) })) }),
+    disarmObservationFixture({ ...released, ...looked(nodeFactsFixture({ units: maskedMuxUnit(77) })) }),
     'act stop-mux',
   ],
   [
     'for good: then softdog goes',
     good({ haAsked: true, muxTouched: true }),
-    observation({ ...released, ...looked(inside(softdogLeft)) }),
+    disarmObservationFixture({ ...released, ...looked(nodeFactsFixture(softdogLeft)) }),
     'act unload-softdog',
   ],
   [
     'for good: closed and gone',
     good({ haAsked: true, muxTouched: true }),
-    observation({ ...released, ...looked(inside(closed)) }),
+    disarmObservationFixture({ ...released, ...looked(nodeFactsFixture(closed)) }),
     'settle',
   ],
-  ['for good without HA in use', good(), observation({ armed: 'standby', services: [], ...looked() }), 'act mask-mux'],
+  [
+    'for good without HA in use',
+    good(),
+    disarmObservationFixture({ armed: 'standby', services: [], ...looked() }),
+    'act mask-mux',
+  ],
   [
     'for good before 9.2 without HA in use',
     good(),
-    observation({ armed: 'unknown', services: [], ...looked() }),
+    disarmObservationFixture({ armed: 'unknown', services: [], ...looked() }),
     'act mask-mux',
   ],
-  ['for good: not reached', good(), observation({ reached: false }), 'turn-back no-inside'],
-  ['for good: quorum', good(), observation({ costsQuorum: true, ...looked() }), 'turn-back quorum-cost'],
-  ['for good: quorum is accepted', good({ acceptsQuorumLoss: true }), observation({ costsQuorum: true }), 'disarm-ha'],
+  ['for good: not reached', good(), disarmObservationFixture({ reached: false }), 'turn-back no-inside'],
+  ['for good: quorum', good(), disarmObservationFixture({ costsQuorum: true, ...looked() }), 'turn-back quorum-cost'],
+  [
+    'for good: quorum is accepted',
+    good({ acceptsQuorumLoss: true }),
+    disarmObservationFixture({ costsQuorum: true }),
+    'disarm-ha',
+  ],
   [
     'for good: a device that cannot be stopped',
     good(),
-    observation(looked(inside({ devices: [{ name: 'watchdog0', state: 'active', nowayout: true }] }))),
+    disarmObservationFixture(
+      looked(nodeFactsFixture({ devices: [{ name: 'watchdog0', state: 'active', nowayout: true }] })),
+    ),
     'turn-back nowayout',
   ],
   [
     'for good: a device that is not reported',
     good(),
-    observation(looked(inside({ devices: [] }))),
+    disarmObservationFixture(looked(nodeFactsFixture({ devices: [] }))),
     'turn-back nowayout',
   ],
   [
     'for good: held by another',
     good(),
-    observation(looked(inside({ holders: [{ device: '/dev/watchdog0', pid: 1, command: 'systemd' }] }))),
+    disarmObservationFixture(
+      looked(nodeFactsFixture({ holders: [{ device: '/dev/watchdog0', pid: 1, command: 'systemd' }] })),
+    ),
     'turn-back device-held',
   ],
-  ['for good: not root', good(), observation(looked(inside({ root: false }))), 'turn-back not-root'],
+  [
+    'for good: not root',
+    good(),
+    disarmObservationFixture(looked(nodeFactsFixture({ root: false }))),
+    'turn-back not-root',
+  ],
 
-  ['armed again: HA is asked', row({ goal: 'armed', haAsked: true }), observation(released), 'arm-ha'],
-  ['armed again: asked blindly, too', row({ goal: 'armed', haAsked: true }), observation({ trusted: false }), 'arm-ha'],
+  [
+    'armed again: HA is asked',
+    disarmRowFixture({ goal: 'armed', haAsked: true }),
+    disarmObservationFixture(released),
+    'arm-ha',
+  ],
+  [
+    'armed again: asked blindly, too',
+    disarmRowFixture({ goal: 'armed', haAsked: true }),
+    disarmObservationFixture({ trusted: false }),
+    'arm-ha',
+  ],
   [
     'armed again: not at once again',
-    row({ goal: 'armed', haAsked: true, askedAt: NOW }),
-    observation(released),
+    disarmRowFixture({ goal: 'armed', haAsked: true, askedAt: NOW }),
+    disarmObservationFixture(released),
     'wait',
   ],
-  ['armed again: it is', row({ goal: 'armed', haAsked: true, askedAt: NOW }), observation(), 'forget'],
   [
-    'armed again: others want it so',
-    row({ goal: 'armed', haAsked: true }),
-    observation({ ...released, owners: [PVE2] }),
+    'armed again: it is',
+    disarmRowFixture({ goal: 'armed', haAsked: true, askedAt: NOW }),
+    disarmObservationFixture(),
     'forget',
   ],
-  ['armed again: nothing was done', row({ goal: 'armed' }), observation(), 'forget'],
+  [
+    'armed again: others want it so',
+    disarmRowFixture({ goal: 'armed', haAsked: true }),
+    disarmObservationFixture({ ...released, owners: [PVE2] }),
+    'forget',
+  ],
+  ['armed again: nothing was done', disarmRowFixture({ goal: 'armed' }), disarmObservationFixture(), 'forget'],
   [
     'armed again: first the mux',
     good({ goal: 'armed', haAsked: true, muxTouched: true }),
-    observation(released),
+    disarmObservationFixture(released),
     'look',
   ],
   [
     'armed again: unmasked',
     good({ goal: 'armed', haAsked: true, muxTouched: true }),
-    observation({ ...released, ...looked(inside(closed)) }),
+    disarmObservationFixture({ ...released, ...looked(nodeFactsFixture(closed)) }),
     'act unmask-mux',
   ],
   [
     'armed again: started',
     good({ goal: 'armed', haAsked: true, muxTouched: true }),
-    observation({ ...released, ...looked(inside({ ...closed, units: {} })) }),
+    disarmObservationFixture({ ...released, ...looked(nodeFactsFixture({ ...closed, units: {} })) }),
     'act start-mux',
   ],
 ]
@@ -161,7 +256,10 @@ describe('the next step', () => {
   })
 
   it('the refusal lists the manual commands if HA cannot be disarmed through the API', () => {
-    const no = checkDisarm(row(), observation({ armed: 'unknown', services: ['vm:100', 'ct:101'] }))
+    const no = checkDisarm(
+      disarmRowFixture(),
+      disarmObservationFixture({ armed: 'unknown', services: ['vm:100', 'ct:101'] }),
+    )
     expect(no?.sentence).toContain('ha-manager set vm:100 --state ignored; ha-manager set ct:101 --state ignored')
   })
 })
@@ -226,12 +324,12 @@ const anyRow = fc
     askedAt: fc.option(at, { nil: undefined }),
     settledAt: fc.option(fc.constant(NOW), { nil: undefined }),
   })
-  .map((more) => row(more as Partial<DisarmRow>))
+  .map((more) => disarmRowFixture(more as Partial<DisarmRow>))
 
 /** The state in which watchdog-mux is about to be stopped. Each case changes a few fields. */
 const READY = {
   row: good({ haAsked: true, muxTouched: true }),
-  observation: observation({ ...released, ...looked(inside({ units: masked(77) })) }),
+  observation: disarmObservationFixture({ ...released, ...looked(nodeFactsFixture({ units: maskedMuxUnit(77) })) }),
 }
 const nearly = fc
   .tuple(anyRow, anyObservation, fc.array(fc.nat(23), { maxLength: 3 }), facts)
@@ -246,7 +344,11 @@ const nearly = fc
     const { goal, forGood, acceptsQuorumLoss, haAsked } = READY.row
     const some = { goal, forGood, acceptsQuorumLoss, haAsked }
     const changed = one<Partial<DisarmRow>>(some, otherRow, 0)
-    const within = one(inside({ units: masked(77) }), otherFacts as ReturnType<typeof inside>, 16)
+    const within = one(
+      nodeFactsFixture({ units: maskedMuxUnit(77) }),
+      otherFacts as ReturnType<typeof nodeFactsFixture>,
+      16,
+    )
     const seen = one(
       { ...READY.observation, ...looked(within) },
       { busy: undefined, ...otherObservation } as DisarmObservation,
@@ -268,7 +370,7 @@ describe('for any observation', () => {
         const { inside: view, now } = seen
         expect(given).toMatchObject({ goal: 'disarmed', forGood: true })
         expect(view?.ok === true && now.monoMs - view.at.monoMs <= 15_000).toBe(true)
-        const known = view?.ok === true ? view.facts : inside()
+        const known = view?.ok === true ? view.facts : nodeFactsFixture()
         expect(known.marker).toBe(false)
         expect(known.holders.every(({ command }) => command === 'watchdog-mux')).toBe(true)
         expect(
@@ -332,14 +434,14 @@ describe('for any observation', () => {
 describe('a disarm request from an earlier boot', () => {
   const boot = (wallMs: number) => ({ wallMs, bootId: 'next', monoMs: 5 })
   it('a disarm request keeps its wall-clock deadline across a reboot', () => {
-    const kept = adoptDisarmRow(row(), boot(NOW.wallMs + 3_600_000))
+    const kept = adoptDisarmRow(disarmRowFixture(), boot(NOW.wallMs + 3_600_000))
     expect(kept.rearmAt).toEqual({ wallMs: NOW.wallMs + 7_200_000, bootId: 'next', monoMs: 3_600_005 })
     expect(rearmIfExpired(kept, { now: kept.rearmAt! }).goal).toBe('armed')
   })
   it('after a reboot, a disarm request ends at once if it is overdue, and within its duration if the clock starts in 1970', () => {
-    expect(rearmIfExpired(adoptDisarmRow(row(), boot(NOW.wallMs + 1e9)), { now: boot(NOW.wallMs + 1e9) }).goal).toBe(
-      'armed',
-    )
-    expect(adoptDisarmRow(row(), boot(0)).rearmAt?.monoMs).toBe(7_200_005)
+    expect(
+      rearmIfExpired(adoptDisarmRow(disarmRowFixture(), boot(NOW.wallMs + 1e9)), { now: boot(NOW.wallMs + 1e9) }).goal,
+    ).toBe('armed')
+    expect(adoptDisarmRow(disarmRowFixture(), boot(0)).rearmAt?.monoMs).toBe(7_200_005)
   })
 })

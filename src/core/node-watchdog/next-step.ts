@@ -1,13 +1,19 @@
-import { decideRelease } from '../actions/shared-settings.ts'
+import { decideSettingRelease } from '../actions/shared-settings.ts'
 import { list } from '../phrase.ts'
 import type { DisarmRow } from '../state/features/disarm.ts'
 import { elapsedMs, reached } from '../time.ts'
-import { isMasked, MAX_INSPECTION_AGE_MS, muxActionStep, muxRuns, stepPermanentDisarm } from './permanent-disarm.ts'
+import {
+  isWatchdogMuxMasked,
+  isWatchdogMuxRunning,
+  MAX_INSPECTION_AGE_MS,
+  muxActionStep,
+  stepPermanentDisarm,
+} from './permanent-disarm.ts'
 import { checkDisarm, isDisarmedByPerson, needsHaDisarm } from './refuse.ts'
 import type { DisarmObservation, DisarmStep } from './types.ts'
 
 /** The time that HA gets to release the node watchdogs. If it takes longer, the disarm is rolled back. */
-export const RELEASE_LIMIT_MS = 900_000
+export const HA_RELEASE_TIMEOUT_MS = 900_000
 /** The interval at which a request is repeated, in case it was lost. */
 export const REQUEST_RETRY_MS = 30_000
 
@@ -31,10 +37,10 @@ export function withGoalArmed(row: DisarmRow, { now }: Pick<DisarmObservation, '
  * state.
  */
 export function nextStep(row: DisarmRow, observation: DisarmObservation): DisarmStep {
-  return row.goal === 'armed' ? stepToArmed(row, observation) : stepToDisarmed(row, observation)
+  return row.goal === 'armed' ? nextArmingStep(row, observation) : nextDisarmingStep(row, observation)
 }
 
-function stepToDisarmed(row: DisarmRow, observation: DisarmObservation): DisarmStep {
+function nextDisarmingStep(row: DisarmRow, observation: DisarmObservation): DisarmStep {
   const { node } = row
   if (row.settledAt !== undefined && !row.forGood) return { do: 'wait', sentence: row.note }
   const isPersons = !row.haAsked && isDisarmedByPerson(observation)
@@ -61,7 +67,7 @@ function stepToDisarmed(row: DisarmRow, observation: DisarmObservation): DisarmS
 function awaitRelease(row: DisarmRow, observation: DisarmObservation): DisarmStep | undefined {
   if (row.settledAt !== undefined) return undefined
   if (observation.trusted && observation.armed === 'disarmed' && observation.holding.length === 0) return undefined
-  if (elapsedMs(row.since, observation.now) > RELEASE_LIMIT_MS) {
+  if (elapsedMs(row.since, observation.now) > HA_RELEASE_TIMEOUT_MS) {
     const sentence = `HA in cluster ${row.cluster} did not release the watchdogs in time and is being armed again. ${describeHaState(observation)}`
     return { do: 'turn-back', code: 'not-released', sentence }
   }
@@ -81,20 +87,20 @@ function describeHaState({ trusted, armed, holding, busy }: DisarmObservation): 
 }
 
 /** Restores the node's watchdog first, because HA needs it, and then arms HA. It retries indefinitely. */
-function stepToArmed(row: DisarmRow, observation: DisarmObservation): DisarmStep {
+function nextArmingStep(row: DisarmRow, observation: DisarmObservation): DisarmStep {
   if (row.muxTouched) {
-    const step = restoreMux(row, observation)
+    const step = restoreWatchdogMux(row, observation)
     if (step !== undefined) return step
   }
   return row.haAsked ? restoreHa(row, observation) : finishedStep(row, 'Its watchdog is back in its previous state.')
 }
 
-function restoreMux({ node }: DisarmRow, { inside, now }: DisarmObservation): DisarmStep | undefined {
+function restoreWatchdogMux({ node }: DisarmRow, { inside, now }: DisarmObservation): DisarmStep | undefined {
   if (inside === undefined || elapsedMs(inside.at, now) > MAX_INSPECTION_AGE_MS) return { do: 'look' }
   if (!inside.ok) return { do: 'wait', sentence: inside.sentence }
   const { facts } = inside
-  if (isMasked(facts)) return muxActionStep('unmask-mux', `Unmasking watchdog-mux on ${node}.`)
-  if (muxRuns(facts)) return undefined
+  if (isWatchdogMuxMasked(facts)) return muxActionStep('unmask-mux', `Unmasking watchdog-mux on ${node}.`)
+  if (isWatchdogMuxRunning(facts)) return undefined
   if (facts.marker) {
     const sentence = `A stale /run/watchdog-mux.active keeps watchdog-mux on ${node} from starting. Reboot the node.`
     return { do: 'wait', sentence }
@@ -104,12 +110,12 @@ function restoreMux({ node }: DisarmRow, { inside, now }: DisarmObservation): Di
 
 function restoreHa(row: DisarmRow, observation: DisarmObservation): DisarmStep {
   const { cluster } = row
-  const next = decideRelease(observation.owners)
-  if (next.do === 'leave') return finishedStep(row, staysDisarmed(cluster, next.reason))
+  const next = decideSettingRelease(observation.owners)
+  if (next.do === 'leave') return finishedStep(row, staysDisarmedMessage(cluster, next.reason))
   if (observation.trusted && (observation.armed === 'armed' || observation.armed === 'standby')) {
     return finishedStep(row, `HA in cluster ${cluster} is armed again.`)
   }
-  if (next.do === 'wait') return { do: 'wait', sentence: staysDisarmed(cluster, next.reason) }
+  if (next.do === 'wait') return { do: 'wait', sentence: staysDisarmedMessage(cluster, next.reason) }
   if (mayRepeatRequest(row, observation)) return { do: 'arm-ha' }
   const stands = observation.trusted
     ? `its state is ${observation.armed}`
@@ -117,7 +123,7 @@ function restoreHa(row: DisarmRow, observation: DisarmObservation): DisarmStep {
   return { do: 'wait', sentence: `Waiting for HA in cluster ${cluster} to be armed; ${stands}.` }
 }
 
-export function staysDisarmed(cluster: string, reason: string): string {
+export function staysDisarmedMessage(cluster: string, reason: string): string {
   return `HA in cluster ${cluster} stays disarmed for ${reason}, and is armed again after that.`
 }
 

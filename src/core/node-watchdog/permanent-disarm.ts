@@ -24,10 +24,10 @@ export function stepPermanentDisarm(row: DisarmRow, observation: DisarmObservati
   if (inside === undefined || elapsedMs(inside.at, now) > MAX_INSPECTION_AGE_MS) return { do: 'look' }
   if (!inside.ok) return { do: 'wait', sentence: inside.sentence }
   const { facts } = inside
-  return muxRuns(facts) ? stopMux(row, observation, facts) : verifyDeviceClosed(row, facts)
+  return isWatchdogMuxRunning(facts) ? stopWatchdogMux(row, observation, facts) : verifyDeviceClosed(row, facts)
 }
 
-function stopMux(row: DisarmRow, observation: DisarmObservation, facts: NodeWatchdogFacts): DisarmStep {
+function stopWatchdogMux(row: DisarmRow, observation: DisarmObservation, facts: NodeWatchdogFacts): DisarmStep {
   const { node } = row
   const no = checkMuxCanStop(node, facts) ?? checkDisarm(row, observation)
   // If the obstacle is temporary, the disarm waits. That is safe, because watchdog-mux is still running.
@@ -38,13 +38,13 @@ function stopMux(row: DisarmRow, observation: DisarmObservation, facts: NodeWatc
   if (!row.haAsked && needsHaDisarm(observation) && !isDisarmedByPerson(observation)) return { do: 'disarm-ha' }
   if (facts.marker)
     return { do: 'wait', sentence: `watchdog-mux on ${node} still has clients. Waiting for them to disconnect.` }
-  if (!isMasked(facts))
+  if (!isWatchdogMuxMasked(facts))
     return muxActionStep('mask-mux', `Masking watchdog-mux on ${node}, so that it stays off after a reboot.`)
   return muxActionStep('stop-mux', `Stopping watchdog-mux on ${node}: it has no clients.`)
 }
 
 function verifyDeviceClosed({ node }: DisarmRow, facts: NodeWatchdogFacts): DisarmStep {
-  if (!isMasked(facts))
+  if (!isWatchdogMuxMasked(facts))
     return muxActionStep('mask-mux', `Masking watchdog-mux on ${node}, so that it stays off after a reboot.`)
   const [holder] = facts.holders
   if (holder !== undefined) {
@@ -63,11 +63,11 @@ function verifyDeviceClosed({ node }: DisarmRow, facts: NodeWatchdogFacts): Disa
   return { do: 'settle', sentence: `watchdog-mux on ${node} is stopped and masked, and the device is ${kept}.` }
 }
 
-export function muxRuns({ units, holders }: NodeWatchdogFacts): boolean {
+export function isWatchdogMuxRunning({ units, holders }: NodeWatchdogFacts): boolean {
   return (units['watchdog-mux']?.pid ?? 0) > 0 || holders.some(({ command }) => command === 'watchdog-mux')
 }
 
-export function isMasked({ units }: NodeWatchdogFacts): boolean {
+export function isWatchdogMuxMasked({ units }: NodeWatchdogFacts): boolean {
   return /^masked/.test(units['watchdog-mux']?.enabled ?? '')
 }
 

@@ -3,7 +3,7 @@ import { durationText, list } from '../phrase.ts'
 import type { DisarmRow } from '../state/features/disarm.ts'
 import { LRM_IDLE_MS } from './holding.ts'
 import type { NodeWatchdogFacts } from './inspection.ts'
-import { isMux } from './inspection.ts'
+import { isWatchdogMux } from './inspection.ts'
 import type { DisarmObservation, DisarmRefusal } from './types.ts'
 
 type DisarmTarget = Pick<DisarmRow, 'cluster' | 'node' | 'forGood' | 'acceptsQuorumLoss'>
@@ -65,7 +65,7 @@ export function checkMuxCanStop(node: string, facts: NodeWatchdogFacts): Hold<Di
       'not-root',
       `The SSH user on ${node} is not root and cannot see which process holds the watchdog device.`,
     )
-  const foreign = facts.holders.find((holder) => !isMux(holder))
+  const foreign = facts.holders.find((holder) => !isWatchdogMux(holder))
   if (foreign !== undefined) {
     const sentence = `${foreign.command} (PID ${foreign.pid}) also holds ${foreign.device} on ${node}, so the device would keep running.`
     return disarmRefusal('device-held', sentence)

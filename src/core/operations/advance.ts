@@ -3,10 +3,10 @@ import type { PowerOperation } from '../state/features/power.ts'
 import { operationsIn } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
 import { reached } from '../time.ts'
-import { stepChecking } from './checking.ts'
-import { stepHolding } from './holding.ts'
-import { startTurningOn, stepAllOff } from './turning-off.ts'
-import { stepAllOn } from './turning-on.ts'
+import { runChecksBeforePowerCut } from './checking.ts'
+import { stepOffPeriod } from './holding.ts'
+import { startTurningOn, stepTurningOff } from './turning-off.ts'
+import { stepTurningOn } from './turning-on.ts'
 
 /**
  * Advances each running power operation by one step. An operation that was just created is skipped until it has been
@@ -16,21 +16,21 @@ export function advanceOperations(draft: Draft, before: State['intents']): void 
   for (const { id } of operationsIn(draft.state.intents)) {
     const operation = draft.state.intents[id]
     if (operation === undefined || before[id] === undefined) continue
-    advance(draft, turnOnIfOverdue(draft, operation) ?? operation)
+    advanceOperation(draft, turnOnIfOverdue(draft, operation) ?? operation)
   }
 }
 
-function advance(draft: Draft, operation: PowerOperation): void {
+function advanceOperation(draft: Draft, operation: PowerOperation): void {
   switch (operation.barrier) {
     case 'checking':
-      return stepChecking(draft, operation)
+      return runChecksBeforePowerCut(draft, operation)
     case 'all-off':
-      return stepAllOff(draft, operation)
+      return stepTurningOff(draft, operation)
     case 'holding':
-      return stepHolding(draft, operation)
+      return stepOffPeriod(draft, operation)
     case 'all-on':
     case 'stuck':
-      return stepAllOn(draft, operation)
+      return stepTurningOn(draft, operation)
   }
 }
 

@@ -1,13 +1,13 @@
 import type { GuardCode, Hold } from '../codes.ts'
 import { refusalsFor } from '../guards/evaluate.ts'
 import { list } from '../phrase.ts'
-import { createOperation, hostOf, subjectOf } from '../power/arbiter.ts'
-import { levelFor } from '../power/level.ts'
-import { tripOf, turnedOffBy } from '../power/outlet-faults.ts'
+import { createOperation, hostOf, hostPolicyOfTarget } from '../power/arbiter.ts'
+import { firstUsableDeviceLevel } from '../power/level.ts'
+import { tripCauseOf, turnedOffBy } from '../power/outlet-faults.ts'
 import { endRequest } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
 import { OPERATION_NAMES, outletKey, outletList, type PowerOperation } from '../state/features/power.ts'
-import { recordOf } from '../state/initial.ts'
+import { hostRecordOf } from '../state/initial.ts'
 import { later, reached } from '../time.ts'
 import { issueCommand, putOperation, slowestCommandMsOf } from './command.ts'
 import { ensureFreshFinalProbe } from './final-probe.ts'
@@ -15,17 +15,17 @@ import { ensureFreshFinalProbe } from './final-probe.ts'
 /** The number of attempts to reach a power device before the host's fallback device is used. */
 const IDENTIFY_TRIES = 3
 /** The number of cycle timestamps to keep, which exceeds any sensible daily limit. */
-const KEPT_CYCLE_TIMES = 32
+const MAX_STORED_CYCLE_TIMES = 32
 /** The margin between the end of the off time and the deadline for the outlet to be on. */
-const ON_SLACK_MS = 60_000
-const MAPPING_CHANGED = 'The configuration of its outlets has changed.'
+const POWER_ON_DEADLINE_MARGIN_MS = 60_000
+const MAPPING_CHANGED_MESSAGE = 'The configuration of its outlets has changed.'
 
 /** Runs the checks before power is cut: it identifies the devices, probes the host again and rechecks the guards. */
-export function stepChecking(draft: Draft, operation: PowerOperation): void {
+export function runChecksBeforePowerCut(draft: Draft, operation: PowerOperation): void {
   if (operation.aborted !== undefined)
     return cancelOperation(draft, operation, operation.aborted.code, operation.aborted.sentence)
-  if (subjectOf(draft.state, operation.target)?.mappingHash !== operation.mappingHash) {
-    return cancelOperation(draft, operation, 'mapping-changed', MAPPING_CHANGED)
+  if (hostPolicyOfTarget(draft.state, operation.target)?.mappingHash !== operation.mappingHash) {
+    return cancelOperation(draft, operation, 'mapping-changed', MAPPING_CHANGED_MESSAGE)
   }
   if (operation.finalProbe?.alive === true && !operation.verifiesMapping) {
     return cancelOperation(
@@ -45,20 +45,20 @@ export function stepChecking(draft: Draft, operation: PowerOperation): void {
       )
     }
     if (leg.identityOk === true || leg.command !== undefined) continue
-    if (leg.attempts >= IDENTIFY_TRIES) return giveUpLevel(draft, operation, leg.lastError?.sentence ?? 'no reply')
+    if (leg.attempts >= IDENTIFY_TRIES) return fallBackOrCancel(draft, operation, leg.lastError?.sentence ?? 'no reply')
     if (leg.nextAt !== undefined && !reached(leg.nextAt, draft.now)) draft.wakeBy(leg.nextAt)
     else issueCommand(draft, operation, index, 'identify')
   }
   const current = draft.state.intents[operation.id] as PowerOperation
   if (current.legs.some(({ identityOk }) => identityOk !== true) || !ensureFreshFinalProbe(draft, current)) return
-  decideToCut(draft, current)
+  decidePowerCut(draft, current)
 }
 
-function decideToCut(draft: Draft, operation: PowerOperation): void {
+function decidePowerCut(draft: Draft, operation: PowerOperation): void {
   const personOff = operation.legs.find(({ before }) => before?.state === 'off')
   if (personOff !== undefined && operation.kind === 'cycle') {
     const key = outletKey(personOff.ref)
-    const tripped = tripOf(personOff.before)
+    const tripped = tripCauseOf(personOff.before)
     draft.put('outlets', key, {
       key,
       lastState: 'off',
@@ -89,20 +89,21 @@ function decideToCut(draft: Draft, operation: PowerOperation): void {
       guards,
     )
   }
-  beginCutting(draft, operation)
+  beginPowerCut(draft, operation)
 }
 
 /** Returns the guards that block a power operation. They are rechecked before each OFF. */
 export function blockingGuards(draft: Draft, operation: PowerOperation): Hold<GuardCode>[] {
-  const host = subjectOf(draft.state, operation.target)
-  if (host?.mappingHash !== operation.mappingHash) return [{ code: 'mapping-suspect', sentence: MAPPING_CHANGED }]
+  const host = hostPolicyOfTarget(draft.state, operation.target)
+  if (host?.mappingHash !== operation.mappingHash)
+    return [{ code: 'mapping-suspect', sentence: MAPPING_CHANGED_MESSAGE }]
   return refusalsFor(draft.state, host, operation.purpose, draft.now, operation)
 }
 
 /**
  * Counts the cycle and records the ON deadline in the same transaction, before the first command that leads to the OFF.
  */
-function beginCutting(draft: Draft, operation: PowerOperation): void {
+function beginPowerCut(draft: Draft, operation: PowerOperation): void {
   const slowest = Math.max(...operation.legs.map((leg) => slowestCommandMsOf(draft, leg)))
   const cycles = countCycle(draft, operation)
   const seen = draft.state.hostsNow[operation.target]
@@ -116,9 +117,9 @@ function beginCutting(draft: Draft, operation: PowerOperation): void {
   }
   putOperation(draft, operation.id, {
     barrier: 'all-off',
-    othersAlive: othersAlive(draft, operation),
+    othersAlive: respondingNeighbourHosts(draft, operation),
     ...(operation.kind === 'cycle'
-      ? { mustBeOnBy: later(draft.now, 3 * slowest + operation.holdMs + ON_SLACK_MS) }
+      ? { mustBeOnBy: later(draft.now, 3 * slowest + operation.holdMs + POWER_ON_DEADLINE_MARGIN_MS) }
       : {}),
     legs: operation.legs.map((leg) => ({
       ...leg,
@@ -142,15 +143,18 @@ function beginCutting(draft: Draft, operation: PowerOperation): void {
 
 function countCycle(draft: Draft, operation: PowerOperation): string {
   if (operation.kind !== 'cycle' || operation.purpose !== 'recovery') return ''
-  const record = recordOf(draft.state, operation.target)
+  const record = hostRecordOf(draft.state, operation.target)
   if (record.outage === undefined) return ''
   const outage = { ...record.outage, cycles: record.outage.cycles + 1 }
-  draft.putRecord(operation.target, { outage, cycleTimes: [...record.cycleTimes, draft.now].slice(-KEPT_CYCLE_TIMES) })
+  draft.putRecord(operation.target, {
+    outage,
+    cycleTimes: [...record.cycleTimes, draft.now].slice(-MAX_STORED_CYCLE_TIMES),
+  })
   return ` (cycle ${outage.cycles} of ${draft.state.policy.maxCyclesPerOutage})`
 }
 
 /** Returns up to 64 responding hosts that share a power device or the cluster with the target. */
-function othersAlive(draft: Draft, operation: PowerOperation): string[] {
+function respondingNeighbourHosts(draft: Draft, operation: PowerOperation): string[] {
   const own = hostOf(draft.state, operation.target)
   const devices = new Set(operation.legs.map(({ ref }) => ref.device))
   const names: string[] = []
@@ -197,18 +201,20 @@ export function cancelOperation(
  * Switches to the host's fallback power device when a device does not respond, or cancels the operation if there is no
  * fallback.
  */
-function giveUpLevel(draft: Draft, operation: PowerOperation, reason: string): void {
-  if (!fallBack(draft, operation, reason)) cancelOperation(draft, operation, 'power-device-unreachable', reason)
+function fallBackOrCancel(draft: Draft, operation: PowerOperation, reason: string): void {
+  if (!tryFallbackDevice(draft, operation, reason))
+    cancelOperation(draft, operation, 'power-device-unreachable', reason)
 }
 
 /**
  * Restarts the operation on the host's next fallback power device, and returns false if there is none. The old
  * operation must not have left any outlet off.
  */
-export function fallBack(draft: Draft, operation: PowerOperation, reason: string): boolean {
+export function tryFallbackDevice(draft: Draft, operation: PowerOperation, reason: string): boolean {
   const host = hostOf(draft.state, operation.target)
   const request = draft.state.claims[operation.claim.id]
-  const level = host === undefined ? undefined : levelFor(draft.state, host, operation.level + 1, operation.purpose)
+  const level =
+    host === undefined ? undefined : firstUsableDeviceLevel(draft.state, host, operation.level + 1, operation.purpose)
   const refs = level === undefined ? undefined : host?.levels[level]
   if (request === undefined || level === undefined || refs === undefined) return false
   draft.put('intents', operation.id, undefined)

@@ -1,21 +1,26 @@
 import { deviceOf } from '../power/outlets.ts'
 import type { Draft } from '../state/draft.ts'
-import type { Command, CommandOp, Leg, PowerOperation } from '../state/features/power.ts'
+import type { Command, CommandOp, OutletProgress, PowerOperation } from '../state/features/power.ts'
 import { metaOf } from '../state/initial.ts'
 import { later } from '../time.ts'
 
 /** A command that cannot be sent within this time is dropped, because the data behind it is stale. */
-const SEND_WITHIN_MS = 5_000
-const FALLBACK_SLOWEST_MS = 60_000
+const COMMAND_SEND_DEADLINE_MS = 5_000
+const DEFAULT_MAX_COMMAND_MS = 60_000
 /** The device's own timer runs this much longer than the off time, so that it never fires before the watchdog's ON. */
 export const TIMER_SLACK_MS = 60_000
 
-export function timerSeconds({ holdMs }: PowerOperation): number {
+export function autoOnTimerSeconds({ holdMs }: PowerOperation): number {
   return Math.ceil((holdMs + TIMER_SLACK_MS) / 1000)
 }
 
 /** Updates the progress of one outlet in a power operation. */
-export function putLeg(draft: Draft, operation: string, index: number, part: Partial<Leg>): void {
+export function updateOutletProgress(
+  draft: Draft,
+  operation: string,
+  index: number,
+  part: Partial<OutletProgress>,
+): void {
   const before = draft.state.intents[operation]
   if (before === undefined) return
   const legs = before.legs.map((leg, at) => (at === index ? { ...leg, ...part } : leg))
@@ -46,17 +51,17 @@ export function issueCommand(
     op,
     attempt: leg.attempts + 1,
     epoch: metaOf(draft.state).epoch,
-    sendBefore: later(draft.now, SEND_WITHIN_MS),
+    sendBefore: later(draft.now, COMMAND_SEND_DEADLINE_MS),
     ...more,
   }
   draft.put('commands', id, command)
-  putLeg(draft, operation.id, index, { command: id, attempts: leg.attempts + 1, nextAt: undefined })
+  updateOutletProgress(draft, operation.id, index, { command: id, attempts: leg.attempts + 1, nextAt: undefined })
   draft.effect({ kind: 'command', command })
 }
 
 /** Returns the longest time that one switching command can take on the outlet's device, in milliseconds. */
-export function slowestCommandMsOf(draft: Draft, leg: Leg): number {
-  return deviceOf(draft.state, leg.ref.device)?.slowestCommandMs ?? FALLBACK_SLOWEST_MS
+export function slowestCommandMsOf(draft: Draft, leg: OutletProgress): number {
+  return deviceOf(draft.state, leg.ref.device)?.slowestCommandMs ?? DEFAULT_MAX_COMMAND_MS
 }
 
 /** Returns an exponential backoff that starts at 1 s and is capped at `maxMs`. */

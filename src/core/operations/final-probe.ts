@@ -1,11 +1,11 @@
-import { describe } from '../evidence/observe.ts'
+import { describeEvidence } from '../evidence/observe.ts'
 import { hostOf } from '../power/arbiter.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Evidence } from '../state/features/evidence.ts'
 import { OFF_SEND_DEADLINE_MS, type PowerOperation } from '../state/features/power.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import { type At, elapsedMs, later, reached } from '../time.ts'
-import { issueCommand, putOperation, timerSeconds } from './command.ts'
+import { autoOnTimerSeconds, issueCommand, putOperation } from './command.ts'
 
 /** The interval between probes of a host while its OFF is in flight. */
 const PROBE_INTERVAL_MS = 2_000
@@ -15,7 +15,7 @@ const FINAL_PROBE_PREFIX = 'last look: '
  * Returns how long an OFF command may still be sent after the final probe or the operator's request. The policy
  * overrides this only for devices that run on a different clock.
  */
-function freshMs({ state }: Draft): number {
+function offSendDeadlineMs({ state }: Draft): number {
   return state.policy.offLeavesWithinMs ?? OFF_SEND_DEADLINE_MS
 }
 
@@ -29,7 +29,7 @@ export function ensureFreshFinalProbe(draft: Draft, operation: PowerOperation): 
   const { answeredAt } = look
   if (answeredAt === undefined) return waitForFinalProbe(draft, operation, look.askedAt)
   const wallMs = draft.now.wallMs - answeredAt.wallMs
-  const isFresh = elapsedMs(answeredAt, draft.now) < freshMs(draft) && wallMs < freshMs(draft)
+  const isFresh = elapsedMs(answeredAt, draft.now) < offSendDeadlineMs(draft) && wallMs < offSendDeadlineMs(draft)
   if (isFresh && look.spent !== true && answeredAt.bootId === draft.now.bootId) return true
   repeatFinalProbe(draft, operation)
   return false
@@ -51,11 +51,11 @@ function repeatFinalProbe(draft: Draft, operation: PowerOperation): void {
 /**
  * Issues an OFF that expires shortly after the final probe or, if there is no such probe, shortly after this decision.
  */
-export function issueOff(draft: Draft, operation: PowerOperation, index: number): void {
+export function issueOffCommand(draft: Draft, operation: PowerOperation, index: number): void {
   const from = operation.finalProbe?.answeredAt ?? draft.now
   const hasTimer = operation.kind === 'cycle' && operation.legs[index]?.deviceTimerAt !== undefined
-  const timer = hasTimer ? { armSeconds: timerSeconds(operation) } : {}
-  issueCommand(draft, operation, index, 'off', { sendBefore: later(from, freshMs(draft)), ...timer })
+  const timer = hasTimer ? { armSeconds: autoOnTimerSeconds(operation) } : {}
+  issueCommand(draft, operation, index, 'off', { sendBefore: later(from, offSendDeadlineMs(draft)), ...timer })
 }
 
 /**
@@ -90,7 +90,7 @@ export function applyProbeResults(
   const before = fresh.filter(({ sentAt }) => operation.allOffAt === undefined || !reached(operation.allOffAt, sentAt))
   const life = before.filter((each) => provesAlive(operation, host, each))
   if (isCancelledByReply(operation) && life.length > 0 && operation.aborted === undefined) {
-    const sentence = `${operation.target} responded again before its power was cut (${describe(life)}).`
+    const sentence = `${operation.target} responded again before its power was cut (${describeEvidence(life)}).`
     return putOperation(draft, operation.id, { aborted: { code: 'host-alive', sentence } })
   }
   if (operation.barrier === 'all-off') recordFinalProbe(draft, operation, host, fresh)
@@ -103,17 +103,17 @@ function recordFinalProbe(draft: Draft, operation: PowerOperation, host: HostPol
     ({ name, proves }) => proves === 'none' || fresh.some(({ channel }) => channel === name),
   )
   if (fresh.length === 0 || !complete) return
-  const broken = fresh.find(({ says, channel }) => says === 'probe-broken' && canProve(host, channel))
+  const broken = fresh.find(({ says, channel }) => says === 'probe-broken' && canProveHostAlive(host, channel))
   if (broken !== undefined && (operation.purpose === 'recovery' || operation.purpose === 'update')) {
     const sentence = `The probe ${broken.channel} is not working: ${broken.detail}.`
     return putOperation(draft, operation.id, { aborted: { code: 'evidence-missing', sentence } })
   }
   const alive = fresh.some((each) => provesAlive(operation, host, each))
   putOperation(draft, operation.id, {
-    finalProbe: { ...look, answeredAt: lastReceivedAt(fresh), alive, sentence: describe(fresh) },
+    finalProbe: { ...look, answeredAt: lastReceivedAt(fresh), alive, sentence: describeEvidence(fresh) },
     basis: [
       ...operation.basis.filter((each) => !each.startsWith(FINAL_PROBE_PREFIX)),
-      `${FINAL_PROBE_PREFIX}${describe(fresh)}`,
+      `${FINAL_PROBE_PREFIX}${describeEvidence(fresh)}`,
     ],
   })
 }
@@ -136,6 +136,6 @@ function provesAlive({ purpose }: PowerOperation, host: HostPolicy, { says, prov
   return says === 'life' && (userlandOnly ? proves === 'userland' : proves !== 'none')
 }
 
-function canProve({ channels }: HostPolicy, channel: string): boolean {
+function canProveHostAlive({ channels }: HostPolicy, channel: string): boolean {
   return channels.some(({ name, proves }) => name === channel && proves !== 'none')
 }

@@ -17,18 +17,18 @@ export const MAPPING_PROBE_DELAYS_MS: readonly number[] = [10_000, 20_000]
  * Handles an operation whose outlets are verified off. A cycle waits for its off time to pass; a requested OFF
  * finishes.
  */
-export function stepHolding(draft: Draft, operation: PowerOperation): void {
+export function stepOffPeriod(draft: Draft, operation: PowerOperation): void {
   if (operation.aborted !== undefined) return abortAndRestorePower(draft, operation)
   if (operation.kind === 'off') return finishRequestedOff(draft, operation)
   const aborted = abortReasonIfBackOn(draft, operation)
   if (aborted !== undefined) return abortAndRestorePower(draft, { ...operation, aborted })
-  const end = holdEnd(draft, operation)
-  if (reached(end, draft.now)) return endHold(draft, operation)
+  const end = offPeriodEnd(draft, operation)
+  if (reached(end, draft.now)) return endOffPeriod(draft, operation)
   probeForMapping(draft, operation)
   draft.wakeBy(end)
 }
 
-function endHold(draft: Draft, operation: PowerOperation): void {
+function endOffPeriod(draft: Draft, operation: PowerOperation): void {
   draft.report(
     'outlets-turning-on',
     `${outletSubjectPhrase(operation)} being turned on after ${durationText(operation.holdMs)}.`,
@@ -44,7 +44,7 @@ function endHold(draft: Draft, operation: PowerOperation): void {
  * Returns when the off time ends. Within one boot it is measured on the monotonic clock. After a reboot the wall clock
  * may be wrong, so it ends at most `holdMs` after this process started.
  */
-export function holdEnd(draft: Draft, operation: PowerOperation): At {
+export function offPeriodEnd(draft: Draft, operation: PowerOperation): At {
   const allOffAt = operation.allOffAt ?? draft.now
   const full = later(allOffAt, operation.holdMs)
   if (allOffAt.bootId === draft.now.bootId) return full

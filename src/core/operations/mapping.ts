@@ -1,4 +1,4 @@
-import { suspectMapping } from '../power/outlets.ts'
+import { markMappingSuspect } from '../power/outlets.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Evidence, EvidenceByHost } from '../state/features/evidence.ts'
 import { outletKey, type PowerOperation } from '../state/features/power.ts'
@@ -10,12 +10,12 @@ import { applyProbeResults } from './final-probe.ts'
 /** A host that replies to a probe sent this long after its verified OFF is powered by another outlet. */
 const STILL_ALIVE_AFTER_MS = 10_000
 /** If another host stops responding within this time after the OFF, the outlet is assumed to power that host. */
-const OTHERS_WITHIN_MS = 60_000
+const OTHER_HOST_FAILURE_WINDOW_MS = 60_000
 
 /**
  * Applies fresh probe results to the running operations, for the final probe and to check that the right host went off.
  */
-export function observeForOperations(draft: Draft, byHost: EvidenceByHost): void {
+export function applyProbesToOperations(draft: Draft, byHost: EvidenceByHost): void {
   for (const { id } of operationsIn(draft.state.intents)) {
     const operation = draft.state.intents[id] as PowerOperation
     if (operation.barrier !== 'all-on' && operation.barrier !== 'stuck')
@@ -43,7 +43,7 @@ function checkMapping(draft: Draft, operation: PowerOperation, byHost: EvidenceB
   if (own.some(({ says }) => says === 'silence') && operation.sawSilence !== true) {
     putOperation(draft, operation.id, { sawSilence: true })
   }
-  const within = later(offAt, OTHERS_WITHIN_MS)
+  const within = later(offAt, OTHER_HOST_FAILURE_WINDOW_MS)
   for (const name of operation.othersAlive ?? []) {
     const answers = (byHost.get(name) ?? []).filter(({ sentAt }) => reached(offAt, sentAt) && !reached(within, sentAt))
     if (answers.length === 0) continue
@@ -79,6 +79,6 @@ function recordOtherHostProbe(
 }
 
 function abortForWrongMapping(draft: Draft, operation: PowerOperation, sentence: string): void {
-  suspectMapping(draft, operation.target, sentence)
+  markMappingSuspect(draft, operation.target, sentence)
   putOperation(draft, operation.id, { aborted: { code: 'mapping-suspect', sentence } })
 }

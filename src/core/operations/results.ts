@@ -1,15 +1,15 @@
 import { checkIdentity, deviceNowOf, observeDeviceFailure } from '../power/outlets.ts'
 import type { Draft } from '../state/draft.ts'
-import type { Command, CommandResult, Leg, PowerOperation, Reading } from '../state/features/power.ts'
+import type { Command, CommandResult, OutletProgress, PowerOperation, Reading } from '../state/features/power.ts'
 import { metaOf } from '../state/initial.ts'
 import { later, reached } from '../time.ts'
-import { backoffMs, putLeg, putOperation, slowestCommandMsOf } from './command.ts'
-import { handleIneffectiveOff, handleReadDuringOff, offConfirmed, REREAD_INTERVAL_MS } from './turning-off.ts'
-import { handleReadAfterOn, onAcknowledged, onFailed } from './turning-on.ts'
+import { backoffMs, putOperation, slowestCommandMsOf, updateOutletProgress } from './command.ts'
+import { handleIneffectiveOff, handleReadDuringOff, REREAD_INTERVAL_MS, recordOffConfirmed } from './turning-off.ts'
+import { handlePowerOnAcknowledged, handlePowerOnFailure, handleReadAfterOn } from './turning-on.ts'
 
 const IDENTIFY_BACKOFF_MAX_MS = 8_000
-const ON_IDENTIFY_BACKOFF_MAX_MS = 60_000
-const DISARM_AGAIN_MS = 10_000
+const POWER_ON_IDENTIFY_MAX_BACKOFF_MS = 60_000
+const TIMER_DISARM_RETRY_MS = 10_000
 
 /** Records the result of a command. The result of a superseded command is ignored. */
 export function handleCommandResult(draft: Draft, id: string, result: CommandResult): void {
@@ -21,7 +21,7 @@ export function handleCommandResult(draft: Draft, id: string, result: CommandRes
   if (operation === undefined || leg?.command !== id || command.epoch !== metaOf(draft.state).epoch) return
   const lastError = result.outcome === 'ok' ? undefined : { code: result.code, sentence: result.sentence }
   const reading = result.outcome === 'ok' ? result.reading : undefined
-  putLeg(draft, operation.id, command.leg, {
+  updateOutletProgress(draft, operation.id, command.leg, {
     command: undefined,
     lastError: lastError ?? (command.op === 'on' || command.op === 'off' ? undefined : leg.lastError),
     ...(reading === undefined ? {} : { last: reading }),
@@ -36,11 +36,11 @@ export function handleCommandResult(draft: Draft, id: string, result: CommandRes
     case 'disarm':
       return handleDisarmResult(draft, current, command, result)
     case 'off':
-      return offResult(draft, current, command, result)
+      return handleOffResult(draft, current, command, result)
     case 'on':
-      return onResult(draft, current, command, result)
+      return handleOnResult(draft, current, command, result)
     case 'read':
-      return readResult(draft, current, command, result)
+      return handleReadResult(draft, current, command, result)
   }
 }
 
@@ -52,11 +52,11 @@ function rememberReading(draft: Draft, command: Command, reading: Reading): void
 
 function handleIdentifyResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
   const { device, outlet } = command.ref
-  const leg = operation.legs[command.leg] as Leg
+  const leg = operation.legs[command.leg] as OutletProgress
   if (result.outcome !== 'ok' || result.identity === undefined) {
     const checking = operation.barrier === 'checking'
-    const waitMs = backoffMs(leg.attempts, checking ? IDENTIFY_BACKOFF_MAX_MS : ON_IDENTIFY_BACKOFF_MAX_MS)
-    putLeg(draft, operation.id, command.leg, { nextAt: later(draft.now, waitMs) })
+    const waitMs = backoffMs(leg.attempts, checking ? IDENTIFY_BACKOFF_MAX_MS : POWER_ON_IDENTIFY_MAX_BACKOFF_MS)
+    updateOutletProgress(draft, operation.id, command.leg, { nextAt: later(draft.now, waitMs) })
     if (result.outcome !== 'ok') observeDeviceFailure(draft, device, result.code, result.sentence)
     return draft.wakeIn(waitMs)
   }
@@ -64,7 +64,7 @@ function handleIdentifyResult(draft: Draft, operation: PowerOperation, command: 
   const identityOk = checkIdentity(draft, device, result.identity, reading === undefined ? {} : { [outlet]: reading })
   draft.put('devicesNow', device, { ...deviceNowOf(draft, device), reachable: true, identityOk, failures: 0 })
   const mismatch = { code: 'identity-mismatch', sentence: `${device} is not the device that was pinned.` }
-  putLeg(draft, operation.id, command.leg, {
+  updateOutletProgress(draft, operation.id, command.leg, {
     identityOk,
     ...(operation.barrier === 'all-off' ? { attempts: 0 } : {}),
     ...(leg.before === undefined && reading !== undefined ? { before: reading } : {}),
@@ -74,7 +74,7 @@ function handleIdentifyResult(draft: Draft, operation: PowerOperation, command: 
     putOperation(draft, operation.id, { aborted: { ...mismatch, code: 'identity-mismatch' } })
   } else if (!identityOk && operation.barrier !== 'checking' && leg.step !== 'on') {
     // An identity mismatch counts as a failure to turn on only if the outlet still has to be turned on.
-    onFailed(draft, draft.state.intents[operation.id] as PowerOperation, command.leg)
+    handlePowerOnFailure(draft, draft.state.intents[operation.id] as PowerOperation, command.leg)
   }
 }
 
@@ -83,7 +83,7 @@ function handleArmResult(draft: Draft, operation: PowerOperation, command: Comma
   const ok = result.outcome === 'ok'
   // An attempt that timed out may have armed the timer, so it has to be disarmed later.
   const mayBe = ok || result.outcome === 'ambiguous'
-  putLeg(draft, operation.id, command.leg, {
+  updateOutletProgress(draft, operation.id, command.leg, {
     timerArmed: mayBe ? 'yes' : 'refused',
     ...(ok ? { deviceTimerAt: later(draft.now, (command.armSeconds ?? 0) * 1000) } : {}),
     ...(operation.legs[command.leg]?.step === 'arming' ? { step: 'turning-off' as const, attempts: 0 } : {}),
@@ -94,26 +94,27 @@ function handleArmResult(draft: Draft, operation: PowerOperation, command: Comma
 function handleDisarmResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
   // A device without a timer has nothing to disarm.
   const done = result.outcome === 'ok' || (result.outcome === 'failed' && result.code === 'not-supported')
-  putLeg(draft, operation.id, command.leg, {
+  updateOutletProgress(draft, operation.id, command.leg, {
     ...(done
       ? { timerArmed: 'disarmed' as const, deviceTimerAt: undefined }
-      : { nextAt: later(draft.now, DISARM_AGAIN_MS) }),
+      : { nextAt: later(draft.now, TIMER_DISARM_RETRY_MS) }),
   })
-  draft.wakeIn(done ? 0 : DISARM_AGAIN_MS)
+  draft.wakeIn(done ? 0 : TIMER_DISARM_RETRY_MS)
 }
 
-function offResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
-  const leg = operation.legs[command.leg] as Leg
+function handleOffResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
+  const leg = operation.legs[command.leg] as OutletProgress
   const sent = result.outcome !== 'not-sent' && result.outcome !== 'failed'
   const landsUntil = later(draft.now, slowestCommandMsOf(draft, leg))
   // The operation has moved on, but the OFF command that was sent may still take effect.
   if (leg.step !== 'turning-off') {
-    if (sent) putLeg(draft, operation.id, command.leg, { offMayLandUntil: landsUntil })
+    if (sent) updateOutletProgress(draft, operation.id, command.leg, { offMayLandUntil: landsUntil })
     return
   }
-  if (result.outcome === 'ok' && result.reading?.state === 'off') return offConfirmed(draft, operation, command.leg)
+  if (result.outcome === 'ok' && result.reading?.state === 'off')
+    return recordOffConfirmed(draft, operation, command.leg)
   if (sent) {
-    putLeg(draft, operation.id, command.leg, {
+    updateOutletProgress(draft, operation.id, command.leg, {
       offMayLandUntil: landsUntil,
       nextAt: later(draft.now, REREAD_INTERVAL_MS),
     })
@@ -122,15 +123,16 @@ function offResult(draft: Draft, operation: PowerOperation, command: Command, re
   handleIneffectiveOff(draft, operation, command.leg, result.sentence, backoffMs(leg.attempts, IDENTIFY_BACKOFF_MAX_MS))
 }
 
-function onResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
-  const leg = operation.legs[command.leg] as Leg
+function handleOnResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
+  const leg = operation.legs[command.leg] as OutletProgress
   if (leg.step !== 'turning-on') return
-  if (result.outcome === 'ok' && result.reading?.state === 'on') return onAcknowledged(draft, operation, command.leg)
-  onFailed(draft, operation, command.leg)
+  if (result.outcome === 'ok' && result.reading?.state === 'on')
+    return handlePowerOnAcknowledged(draft, operation, command.leg)
+  handlePowerOnFailure(draft, operation, command.leg)
 }
 
-function readResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
-  const leg = operation.legs[command.leg] as Leg
+function handleReadResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
+  const leg = operation.legs[command.leg] as OutletProgress
   const state = result.outcome === 'ok' ? (result.reading?.state ?? 'unknown') : 'unknown'
   if (leg.step === 'settling') return handleReadAfterOn(draft, operation, command.leg, state)
   if (leg.step !== 'turning-off') return

@@ -1,31 +1,31 @@
 import { durationText } from '../phrase.ts'
 import { outletSubjectPhrase } from '../power/arbiter.ts'
 import type { Draft } from '../state/draft.ts'
-import { type Leg, OPERATION_NAMES, outletKey, type PowerOperation } from '../state/features/power.ts'
+import { OPERATION_NAMES, type OutletProgress, outletKey, type PowerOperation } from '../state/features/power.ts'
 import { later, reached } from '../time.ts'
 import { blockingGuards } from './checking.ts'
-import { issueCommand, putLeg, putOperation, slowestCommandMsOf, timerSeconds } from './command.ts'
-import { ensureFreshFinalProbe, issueOff, keepProbingDuringOff } from './final-probe.ts'
+import { autoOnTimerSeconds, issueCommand, putOperation, slowestCommandMsOf, updateOutletProgress } from './command.ts'
+import { ensureFreshFinalProbe, issueOffCommand, keepProbingDuringOff } from './final-probe.ts'
 
-const OFF_TRIES = 3
+const MAX_POWER_OFF_ATTEMPTS = 3
 /** The interval between reads of an outlet whose OFF may still take effect. */
 export const REREAD_INTERVAL_MS = 2_000
 
 /**
  * Turns all outlets of an operation off and verifies them. The guards are rechecked before each OFF command is sent.
  */
-export function stepAllOff(draft: Draft, operation: PowerOperation): void {
+export function stepTurningOff(draft: Draft, operation: PowerOperation): void {
   if (operation.aborted !== undefined) return abortAndRestorePower(draft, operation)
   for (const index of operation.legs.keys()) {
     const current = draft.state.intents[operation.id]
     if (current === undefined || current.aborted !== undefined) break
-    stepLeg(draft, current, index)
+    stepOutletOff(draft, current, index)
   }
   const current = draft.state.intents[operation.id]
   if (current === undefined) return
   const aborted = current.aborted ?? abortReasonIfBackOn(draft, current)
   if (aborted !== undefined) return abortAndRestorePower(draft, { ...current, aborted })
-  if (current.legs.every(({ step, command }) => step === 'off' && command === undefined)) enterOffHold(draft, current)
+  if (current.legs.every(({ step, command }) => step === 'off' && command === undefined)) beginOffPeriod(draft, current)
   else keepProbingDuringOff(draft, current)
 }
 
@@ -41,36 +41,36 @@ export function abortReasonIfBackOn(draft: Draft, { legs }: PowerOperation): Pow
   return undefined
 }
 
-function stepLeg(draft: Draft, operation: PowerOperation, index: number): void {
-  const leg = operation.legs[index] as Leg
+function stepOutletOff(draft: Draft, operation: PowerOperation, index: number): void {
+  const leg = operation.legs[index] as OutletProgress
   if (leg.command !== undefined || leg.step === 'off') return
   if (leg.nextAt !== undefined && !reached(leg.nextAt, draft.now)) return draft.wakeBy(leg.nextAt)
-  if (leg.attempts >= OFF_TRIES || (leg.offTries ?? 0) >= OFF_TRIES) {
+  if (leg.attempts >= MAX_POWER_OFF_ATTEMPTS || (leg.offTries ?? 0) >= MAX_POWER_OFF_ATTEMPTS) {
     const sentence = `Outlet ${outletKey(leg.ref)} could not be turned off: ${leg.lastError?.sentence ?? 'it stays on.'}`
     return putOperation(draft, operation.id, { aborted: { code: 'off-failed', sentence } })
   }
   // The device is identified again after a restart, or after another request took over.
   if (leg.identityOk !== true) return issueCommand(draft, operation, index, 'identify')
   if (leg.step === 'arming') {
-    return issueCommand(draft, operation, index, 'arm', { armSeconds: timerSeconds(operation) })
+    return issueCommand(draft, operation, index, 'arm', { armSeconds: autoOnTimerSeconds(operation) })
   }
   // The outcome of an earlier OFF is unknown, so the outlet is read before anything else is sent.
   if (leg.offMayLandUntil !== undefined) return issueCommand(draft, operation, index, 'read')
   // One final probe covers all outlets, so it runs only when every device is ready to switch off.
-  if (operation.legs.some(isGettingReady) || !ensureFreshFinalProbe(draft, operation)) return
+  if (operation.legs.some(isPreparingForOff) || !ensureFreshFinalProbe(draft, operation)) return
   const refusals = blockingGuards(draft, operation)
   if (refusals.length > 0) {
     const sentence = refusals.map((each) => each.sentence).join(' ')
     return putOperation(draft, operation.id, { aborted: { code: (refusals[0] as { code: string }).code, sentence } })
   }
-  putLeg(draft, operation.id, index, {
+  updateOutletProgress(draft, operation.id, index, {
     offCommittedAt: leg.offCommittedAt ?? draft.now,
     offTries: (leg.offTries ?? 0) + 1,
   })
-  issueOff(draft, operation, index)
+  issueOffCommand(draft, operation, index)
 }
 
-function isGettingReady({ step, identityOk }: Leg): boolean {
+function isPreparingForOff({ step, identityOk }: OutletProgress): boolean {
   return step === 'arming' || (step === 'turning-off' && identityOk !== true)
 }
 
@@ -85,15 +85,15 @@ export function handleIneffectiveOff(
   why: string,
   waitMs: number,
 ): void {
-  const leg = operation.legs[index] as Leg
-  putLeg(draft, operation.id, index, {
+  const leg = operation.legs[index] as OutletProgress
+  updateOutletProgress(draft, operation.id, index, {
     identityOk: undefined,
     offMayLandUntil: undefined,
     nextAt: later(draft.now, waitMs),
   })
   if (operation.finalProbe !== undefined)
     putOperation(draft, operation.id, { finalProbe: { ...operation.finalProbe, spent: true } })
-  if ((leg.offTries ?? 0) < OFF_TRIES) {
+  if ((leg.offTries ?? 0) < MAX_POWER_OFF_ATTEMPTS) {
     const next =
       operation.finalProbe === undefined ? '' : `, and ${operation.target} is probed again before the next try`
     draft.report('off-not-landed', `Outlet ${outletKey(leg.ref)} is still on${next}: ${why}`, {
@@ -114,11 +114,11 @@ export function handleReadDuringOff(
   index: number,
   state: 'on' | 'off' | 'unknown',
 ): void {
-  const leg = operation.legs[index] as Leg
-  if (state === 'off') return offConfirmed(draft, operation, index)
+  const leg = operation.legs[index] as OutletProgress
+  if (state === 'off') return recordOffConfirmed(draft, operation, index)
   const mayLand = leg.offMayLandUntil !== undefined && !reached(leg.offMayLandUntil, draft.now)
   // Reading the outlet does not count as an attempt to turn it off.
-  putLeg(draft, operation.id, index, {
+  updateOutletProgress(draft, operation.id, index, {
     attempts: Math.max(0, leg.attempts - 1),
     nextAt: later(draft.now, REREAD_INTERVAL_MS),
   })
@@ -126,19 +126,19 @@ export function handleReadDuringOff(
   handleIneffectiveOff(draft, operation, index, leg.lastError?.sentence ?? 'the OFF had no effect.', REREAD_INTERVAL_MS)
 }
 
-export function offConfirmed(draft: Draft, operation: PowerOperation, index: number): void {
-  putLeg(draft, operation.id, index, {
+export function recordOffConfirmed(draft: Draft, operation: PowerOperation, index: number): void {
+  updateOutletProgress(draft, operation.id, index, {
     step: 'off',
     offConfirmedAt: draft.now,
     // An earlier OFF command may still take effect, so the outlet cannot be verified as on before this time.
-    offMayLandUntil: later(draft.now, slowestCommandMsOf(draft, operation.legs[index] as Leg)),
+    offMayLandUntil: later(draft.now, slowestCommandMsOf(draft, operation.legs[index] as OutletProgress)),
     nextAt: undefined,
     attempts: 0,
   })
   draft.wakeIn(0)
 }
 
-function enterOffHold(draft: Draft, operation: PowerOperation): void {
+function beginOffPeriod(draft: Draft, operation: PowerOperation): void {
   const stays = operation.kind === 'off' ? 'until the request ends' : `for ${durationText(operation.holdMs)}`
   putOperation(draft, operation.id, { barrier: 'holding', allOffAt: draft.now, mappingProbes: 0 })
   draft.report('outlets-off', `${outletSubjectPhrase(operation)} verified off, ${stays}.`, {

@@ -1,23 +1,29 @@
 import { STUCK_AFTER_MS } from '../guards/power.ts'
 import { durationText, list } from '../phrase.ts'
 import { hostOf, outletSubjectPhrase } from '../power/arbiter.ts'
-import { hostsOn } from '../power/outlets.ts'
+import { hostsOnOutlet } from '../power/outlets.ts'
 import { endRequest } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
-import { type Leg, OPERATION_NAMES, outletKey, outletList, type PowerOperation } from '../state/features/power.ts'
-import { recordOf } from '../state/initial.ts'
+import {
+  OPERATION_NAMES,
+  type OutletProgress,
+  outletKey,
+  outletList,
+  type PowerOperation,
+} from '../state/features/power.ts'
+import { hostRecordOf } from '../state/initial.ts'
 import type { HostRecord } from '../state/types.ts'
 import { type At, elapsedMs, later, reached } from '../time.ts'
-import { fallBack } from './checking.ts'
-import { backoffMs, issueCommand, putLeg, putOperation, TIMER_SLACK_MS } from './command.ts'
-import { beginWaking } from './wake-on-lan.ts'
+import { tryFallbackDevice } from './checking.ts'
+import { backoffMs, issueCommand, putOperation, TIMER_SLACK_MS, updateOutletProgress } from './command.ts'
+import { startWakeOnLan } from './wake-on-lan.ts'
 
 /**
  * The delay before an outlet is read back after an ON command. The read also waits until no earlier OFF command can
  * take effect.
  */
 const SETTLE_MS = 2_000
-const ON_BACKOFF_MAX_MS = 60_000
+const POWER_ON_MAX_BACKOFF_MS = 60_000
 /** The number of failed attempts to turn an outlet on before a critical alert is raised. */
 const ALERT_AFTER_TRIES = 3
 const DISARM_TRIES = 2
@@ -26,35 +32,35 @@ const DISARM_TRIES = 2
  * Turns all outlets of an operation on and verifies them, retrying indefinitely. Only the device's identity is checked,
  * not the guards.
  */
-export function stepAllOn(draft: Draft, operation: PowerOperation): void {
+export function stepTurningOn(draft: Draft, operation: PowerOperation): void {
   const since = operation.turningOnSince ?? draft.now
   if (operation.turningOnSince === undefined) putOperation(draft, operation.id, { turningOnSince: since })
   for (const index of operation.legs.keys()) {
     const current = draft.state.intents[operation.id]
-    if (current !== undefined) stepLeg(draft, current, index)
+    if (current !== undefined) stepOutletOn(draft, current, index)
   }
   const current = draft.state.intents[operation.id]
   if (current === undefined) return
-  if (current.legs.every(isDone)) return finish(draft, current)
-  reportTrouble(draft, current, since)
+  if (current.legs.every(isOutletRestored)) return finishOperation(draft, current)
+  reportPowerOnFailure(draft, current, since)
 }
 
-function isDone(leg: Leg): boolean {
-  return leg.step === 'on' && leg.command === undefined && !needsDisarm(leg)
+function isOutletRestored(leg: OutletProgress): boolean {
+  return leg.step === 'on' && leg.command === undefined && !needsTimerDisarm(leg)
 }
 
-function needsDisarm({ timerArmed, attempts }: Leg): boolean {
+function needsTimerDisarm({ timerArmed, attempts }: OutletProgress): boolean {
   return timerArmed === 'yes' && attempts < DISARM_TRIES
 }
 
-function stepLeg(draft: Draft, operation: PowerOperation, index: number): void {
-  const leg = operation.legs[index] as Leg
+function stepOutletOn(draft: Draft, operation: PowerOperation, index: number): void {
+  const leg = operation.legs[index] as OutletProgress
   if (leg.command !== undefined) return
   if (leg.nextAt !== undefined && !reached(leg.nextAt, draft.now)) return draft.wakeBy(leg.nextAt)
   if (leg.step === 'on') {
     // The device's timer is no longer needed. If it cannot be disarmed, it is harmless, because the outlet is already
     // on.
-    if (needsDisarm(leg)) issueCommand(draft, operation, index, 'disarm')
+    if (needsTimerDisarm(leg)) issueCommand(draft, operation, index, 'disarm')
     return
   }
   if (leg.identityOk !== true) return issueCommand(draft, operation, index, 'identify')
@@ -62,12 +68,12 @@ function stepLeg(draft: Draft, operation: PowerOperation, index: number): void {
 }
 
 /** Schedules a read to verify an ON that the device has acknowledged. */
-export function onAcknowledged(draft: Draft, operation: PowerOperation, index: number): void {
-  const leg = operation.legs[index] as Leg
+export function handlePowerOnAcknowledged(draft: Draft, operation: PowerOperation, index: number): void {
+  const leg = operation.legs[index] as OutletProgress
   const soonest = later(draft.now, SETTLE_MS)
   const mayLand = leg.offMayLandUntil
   const at = mayLand === undefined || reached(mayLand, soonest) ? soonest : settleTimeAfter(mayLand, soonest)
-  putLeg(draft, operation.id, index, { step: 'settling', nextAt: at, onSentAt: draft.now })
+  updateOutletProgress(draft, operation.id, index, { step: 'settling', nextAt: at, onSentAt: draft.now })
   draft.wakeBy(at)
 }
 
@@ -81,19 +87,28 @@ export function handleReadAfterOn(
   index: number,
   state: 'on' | 'off' | 'unknown',
 ): void {
-  if (state !== 'on') return onFailed(draft, operation, index)
-  putLeg(draft, operation.id, index, { step: 'on', offMayLandUntil: undefined, attempts: 0, nextAt: undefined })
+  if (state !== 'on') return handlePowerOnFailure(draft, operation, index)
+  updateOutletProgress(draft, operation.id, index, {
+    step: 'on',
+    offMayLandUntil: undefined,
+    attempts: 0,
+    nextAt: undefined,
+  })
   draft.wakeIn(0)
 }
 
-export function onFailed(draft: Draft, operation: PowerOperation, index: number): void {
-  const leg = operation.legs[index] as Leg
-  const waitMs = backoffMs(leg.attempts, ON_BACKOFF_MAX_MS)
-  putLeg(draft, operation.id, index, { step: 'turning-on', identityOk: undefined, nextAt: later(draft.now, waitMs) })
+export function handlePowerOnFailure(draft: Draft, operation: PowerOperation, index: number): void {
+  const leg = operation.legs[index] as OutletProgress
+  const waitMs = backoffMs(leg.attempts, POWER_ON_MAX_BACKOFF_MS)
+  updateOutletProgress(draft, operation.id, index, {
+    step: 'turning-on',
+    identityOk: undefined,
+    nextAt: later(draft.now, waitMs),
+  })
   draft.wakeIn(waitMs)
 }
 
-function reportTrouble(draft: Draft, operation: PowerOperation, since: At): void {
+function reportPowerOnFailure(draft: Draft, operation: PowerOperation, since: At): void {
   const overdueMs = elapsedMs(since, draft.now)
   const failing = operation.legs.filter(({ step, attempts }) => step !== 'on' && attempts > 2 * ALERT_AFTER_TRIES)
   const about = { host: operation.target, intent: operation.id }
@@ -118,7 +133,7 @@ function reportTrouble(draft: Draft, operation: PowerOperation, since: At): void
 }
 
 /** Completes an operation whose outlets have all been confirmed on twice. */
-function finish(draft: Draft, operation: PowerOperation): void {
+function finishOperation(draft: Draft, operation: PowerOperation): void {
   const cut = operation.legs.some(({ offCommittedAt }) => offCommittedAt !== undefined)
   const about = { host: operation.target, intent: operation.id }
   draft.put('intents', operation.id, undefined)
@@ -132,16 +147,17 @@ function finish(draft: Draft, operation: PowerOperation): void {
   reportFinish(draft, operation, about)
   draft.wakeIn(0)
   // If the outlet never went off, the host was not affected, so its fallback power device may be tried at once.
-  if (operation.aborted?.code === 'off-failed' && fallBack(draft, operation, operation.aborted.sentence)) return
+  if (operation.aborted?.code === 'off-failed' && tryFallbackDevice(draft, operation, operation.aborted.sentence))
+    return
   endRequest(draft, operation.claim.id)
   // The hosts are looked up by outlet, because they may have been renamed in the meantime.
-  const fed = cut || operation.kind === 'on' ? operation.legs.flatMap(({ ref }) => hostsOn(draft.state, ref)) : []
+  const fed = cut || operation.kind === 'on' ? operation.legs.flatMap(({ ref }) => hostsOnOutlet(draft.state, ref)) : []
   for (const { name, bootGraceMs } of fed) draft.putRecord(name, { bootGraceUntil: later(draft.now, bootGraceMs) })
   const host = hostOf(draft.state, operation.target)
   if (host !== undefined && (cut || operation.kind === 'on')) {
     draft.putRecord(host.name, {
       bootGraceUntil: later(draft.now, host.bootGraceMs),
-      ...cycledBy(draft, operation),
+      ...outageWithCycledOutlets(draft, operation),
       ...(operation.verifiesMapping === true && operation.aborted === undefined
         ? {
             verifying: {
@@ -155,7 +171,7 @@ function finish(draft: Draft, operation: PowerOperation): void {
           }
         : {}),
     })
-    beginWaking(draft, host, operation.purpose)
+    startWakeOnLan(draft, host, operation.purpose)
   }
   if (operation.kind === 'cycle' && cut) draft.putMeta({ lastCycleEndedAt: draft.now })
 }
@@ -164,8 +180,11 @@ function finish(draft: Draft, operation: PowerOperation): void {
  * Records which outlets a recovery cycle switched. If the host comes back, that proves that they power it. Other
  * operations prove nothing.
  */
-function cycledBy(draft: Draft, { target, purpose, kind, aborted, legs }: PowerOperation): Pick<HostRecord, 'outage'> {
-  const { outage } = recordOf(draft.state, target)
+function outageWithCycledOutlets(
+  draft: Draft,
+  { target, purpose, kind, aborted, legs }: PowerOperation,
+): Pick<HostRecord, 'outage'> {
+  const { outage } = hostRecordOf(draft.state, target)
   if (outage === undefined) return {}
   const isRecovery = purpose === 'recovery' && kind === 'cycle' && aborted === undefined
   return { outage: { ...outage, cycledBy: isRecovery ? legs.map(({ ref }) => outletKey(ref)) : undefined } }

@@ -1,12 +1,12 @@
 import type { GuardCode } from '../codes.ts'
 import { refusalsFor } from '../guards/evaluate.ts'
 import { durationText } from '../phrase.ts'
-import { operationOn } from '../power/arbiter.ts'
+import { operationOnTarget } from '../power/arbiter.ts'
 import type { Draft } from '../state/draft.ts'
 import { outletKey, type Purpose } from '../state/features/power.ts'
 import type { HostPolicy, Policy, WakeOnLan } from '../state/policy.ts'
 import { sinceMs } from '../state/since.ts'
-import type { HostNow, State } from '../state/types.ts'
+import type { LiveHostState, State } from '../state/types.ts'
 import { reached } from '../time.ts'
 
 /**
@@ -39,21 +39,21 @@ export function wakeOnLanOf({ ups }: Policy, { name, wakeOnLan }: HostPolicy): W
  * otherwise, because a person may have turned them off. Updates and the power failure plan start their hosts
  * themselves.
  */
-export function beginWaking(draft: Draft, host: HostPolicy, purpose: Purpose): void {
+export function startWakeOnLan(draft: Draft, host: HostPolicy, purpose: Purpose): void {
   if (purpose !== 'recovery' && purpose !== 'operator') return
   if ((purpose === 'operator' ? wakeOnLanOf(draft.state.policy, host) : host.wakeOnLan) === undefined) return
   draft.putRecord(host.name, { waking: { since: draft.now, purpose } })
 }
 
 /** Sends magic packets until the host replies, its time to boot has run out, or its power is switched again. */
-export function keepWaking(draft: Draft, host: HostPolicy, { lastLifeAt }: HostNow): void {
+export function resendWakeOnLan(draft: Draft, host: HostPolicy, { lastLifeAt }: LiveHostState): void {
   const { state, now } = draft
   const waking = state.hosts[host.name]?.waking
   const to = waking && wakeOnLanOf(state.policy, host)
   if (waking === undefined || to === undefined) return
   const { since, sentAt, purpose } = waking
   const hasReplied = lastLifeAt !== undefined && (lastLifeAt.bootId !== since.bootId || !reached(lastLifeAt, since))
-  if (hasReplied || sinceMs(state, since, now) > host.bootGraceMs || isTakenOver(state, host)) {
+  if (hasReplied || sinceMs(state, since, now) > host.bootGraceMs || isOffOrBeingSwitched(state, host)) {
     return draft.putRecord(host.name, { waking: undefined })
   }
   const leftMs = sentAt === undefined ? 0 : RESEND_MS - sinceMs(state, sentAt, now)
@@ -67,7 +67,7 @@ export function keepWaking(draft: Draft, host: HostPolicy, { lastLifeAt }: HostN
   draft.report('wake-on-lan-sent', sentence, { host: host.name })
 }
 
-function isTakenOver(state: State, { name, levels }: HostPolicy): boolean {
-  if (operationOn(state, name) !== undefined) return true
+function isOffOrBeingSwitched(state: State, { name, levels }: HostPolicy): boolean {
+  if (operationOnTarget(state, name) !== undefined) return true
   return (levels[0] ?? []).some((ref) => state.outlets[outletKey(ref)]?.lastState === 'off')
 }

@@ -1,21 +1,27 @@
 import { list } from '../phrase.ts'
 import type { Draft } from '../state/draft.ts'
-import type { Order } from '../state/types.ts'
+import type { OperatorRequest } from '../state/types.ts'
 
 /** Sends the response to an operator's request. Each request gets exactly one. */
-export function answer(draft: Draft, ok: boolean, code: string, sentence: string, operation?: string): void {
+export function respondToOperator(draft: Draft, ok: boolean, code: string, sentence: string, operation?: string): void {
   draft.effect({ kind: 'answer', ok, code, sentence, intent: operation })
 }
 
-export function refuse(draft: Draft, order: Order, code: string, sentence: string, host?: string): void {
+export function refuseOperatorRequest(
+  draft: Draft,
+  order: OperatorRequest,
+  code: string,
+  sentence: string,
+  host?: string,
+): void {
   draft.report('order-refused', `The ${order.order} request from ${order.by} was refused. ${sentence}`, {
     host,
     guards: [code],
   })
-  answer(draft, false, code, sentence)
+  respondToOperator(draft, false, code, sentence)
 }
 
-export function unknownHost(draft: Draft, name: string): string {
+export function unknownHostMessage(draft: Draft, name: string): string {
   const names = draft.state.policy.hosts.map((host) => host.name)
   return `There is no host ${name}. Configured: ${names.length === 0 ? 'none' : list(names.slice(0, 20))}.`
 }

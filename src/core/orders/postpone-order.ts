@@ -1,37 +1,37 @@
-import { anyOnBattery, liveOutage } from '../queries/supply.ts'
+import { activePowerOutage, anyOnBattery } from '../queries/supply.ts'
 import type { Draft } from '../state/draft.ts'
-import type { Order, State } from '../state/types.ts'
+import type { OperatorRequest, State } from '../state/types.ts'
 import { OutageEditor } from '../ups/outage-edit.ts'
-import { postponement, postponementSentence } from '../ups/timing/postpone.ts'
-import { answer, refuse } from './answer.ts'
+import { computePostponement, postponementSentence } from '../ups/timing/postpone.ts'
+import { refuseOperatorRequest, respondToOperator } from './answer.ts'
 
 /** Postpones the next stage of the current power failure. */
-export function postponeOrder(draft: Draft, order: Extract<Order, { order: 'postpone' }>): void {
+export function handlePostponeRequest(draft: Draft, order: Extract<OperatorRequest, { order: 'postpone' }>): void {
   const { state, now } = draft
   const { ups } = state.policy
-  const outage = liveOutage(state)
+  const outage = activePowerOutage(state)
   if (ups === undefined || outage?.phase !== 'on-battery') {
     const sentence = anyOnBattery(state, now)
       ? 'The UPS has only just gone on battery, and the power failure plan has not begun yet. Try again in a moment.'
       : 'No UPS is on battery, so there is nothing to postpone.'
-    return refuse(draft, order, 'no-power-failure', sentence)
+    return refuseOperatorRequest(draft, order, 'no-power-failure', sentence)
   }
-  const planned = postponement(state, outage, now, order.forMs)
-  if (!planned.ok) return refuse(draft, order, planned.code, planned.sentence)
+  const planned = computePostponement(state, outage, now, order.forMs)
+  if (!planned.ok) return refuseOperatorRequest(draft, order, planned.code, planned.sentence)
   const dryRun = outage.dryRun ? ' The mode is dry-run, so the stage is only reported.' : ''
   const sentence = `${postponementSentence(planned, order.forMs)}${dryRun}`
   const edit = new OutageEditor(draft, ups, outage)
   edit.set({ stages: planned.stages })
   edit.report('power-stage-postponed', `${order.by}: ${sentence}`)
   edit.save()
-  answer(draft, true, 'postponed', sentence)
+  respondToOperator(draft, true, 'postponed', sentence)
 }
 
 /**
  * Returns a warning for the preview and the response of a pause, because users may expect it to stop a shutdown on
  * battery.
  */
-export function notStoppedByPause({ policy }: State): string[] {
+export function pauseDuringOutageWarning({ policy }: State): string[] {
   if (policy.ups === undefined) return []
   return [
     'A pause does not stop the shutdown of hosts in a power failure. To delay that, use Postpone on the page or `proxmox-watchdog ups postpone DURATION`.',

@@ -1,72 +1,84 @@
 import type { GuardCode, Hold } from '../codes.ts'
 import { refusalsFor } from '../guards/evaluate.ts'
-import { beginWaking, wakeOnLanOf } from '../operations/wake-on-lan.ts'
+import { startWakeOnLan, wakeOnLanOf } from '../operations/wake-on-lan.ts'
 import { asClause, durationText } from '../phrase.ts'
-import { hostOf, ON_REQUEST_MS, OUTLET_PREFIX, operationOn, subjectOf } from '../power/arbiter.ts'
-import { deviceOf, hostsOn, offOnPurpose, outletOf } from '../power/outlets.ts'
-import { endRequest, makeRequest, requestsOn } from '../power/requests.ts'
+import {
+  hostOf,
+  hostPolicyOfTarget,
+  OUTLET_PREFIX,
+  operationOnTarget,
+  POWER_ON_REQUEST_TTL_MS,
+} from '../power/arbiter.ts'
+import { deviceOf, hostsOnOutlet, offOnPurpose, outletOf } from '../power/outlets.ts'
+import { endRequest, makeRequest, requestsForTarget } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
 import { type DeviceRef, outletKey, type PowerRequest } from '../state/features/power.ts'
 import { feedsOf, roundOf } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import { allOutlets } from '../state/policy-index.ts'
-import type { Order } from '../state/types.ts'
+import type { OperatorRequest } from '../state/types.ts'
 import { elapsedMs, later, reached } from '../time.ts'
-import { answer, refuse, unknownHost } from './answer.ts'
+import { refuseOperatorRequest, respondToOperator, unknownHostMessage } from './answer.ts'
 
-type SwitchOrder = Extract<Order, { order: 'switch' }>
+type SwitchOrder = Extract<OperatorRequest, { order: 'switch' }>
 
 /**
  * The time that the outlet stays off in a verification cycle. It only has to cover the two probes that show which host
  * went down.
  */
-export const VERIFY_HOLD_MS = 30_000
+export const VERIFICATION_OFF_TIME_MS = 30_000
 
 /**
  * Handles an operator's on, off, cycle or verify request. Only the guards that protect a safety guarantee can refuse
  * it.
  */
-export function switchOrder(draft: Draft, order: SwitchOrder): void {
+export function handleSwitchRequest(draft: Draft, order: SwitchOrder): void {
   if (roundOf(draft.state).stopping) {
-    return refuse(draft, order, 'stopping', 'The watchdog is stopping: it starts no new power operations.')
+    return refuseOperatorRequest(
+      draft,
+      order,
+      'stopping',
+      'The watchdog is stopping: it starts no new power operations.',
+    )
   }
-  const target = targetOf(draft, order)
+  const target = resolveSwitchTarget(draft, order)
   if (target === undefined) return
   const busy = outletBusyMessage(draft, target)
-  if (busy !== undefined) return refuse(draft, order, 'cycle-in-flight', busy, target)
+  if (busy !== undefined) return refuseOperatorRequest(draft, order, 'cycle-in-flight', busy, target)
   const host = hostOf(draft.state, target)
-  if (order.goal === 'on' && host?.levels.length === 0) return wake(draft, order, host)
+  if (order.goal === 'on' && host?.levels.length === 0) return wakeHostOnRequest(draft, order, host)
   const refusals = refusalsOf(draft, order, target)
   // Turning an outlet on is retried indefinitely, so a request for a nonexistent outlet would alert forever.
   const missing = refusals.find(({ code }) => code === 'outlet-missing')
-  if (order.goal === 'on' && missing !== undefined && !isOffByUs(draft, target)) {
-    return refuse(draft, order, missing.code, missing.sentence, target)
+  if (order.goal === 'on' && missing !== undefined && !isTurnedOffByWatchdog(draft, target)) {
+    return refuseOperatorRequest(draft, order, missing.code, missing.sentence, target)
   }
-  if (order.goal === 'on' && host !== undefined && isDownWithPower(draft, host)) return start(draft, order, host)
+  if (order.goal === 'on' && host !== undefined && isDownWithPower(draft, host))
+    return startPoweredHost(draft, order, host)
   if (order.goal === 'on') return turnOn(draft, order, target)
   if (refusals.length > 0) {
     const [first] = refusals as [Hold<GuardCode>]
-    return refuse(draft, order, first.code, refusals.map(({ sentence }) => sentence).join(' '), target)
+    return refuseOperatorRequest(draft, order, first.code, refusals.map(({ sentence }) => sentence).join(' '), target)
   }
   if (order.goal === 'off') return turnOff(draft, order, target)
-  cycle(draft, order, target)
+  requestPowerCycle(draft, order, target)
 }
 
 /** Resolves a host name or `DEVICE/OUTLET`. An outlet that is a host's only power supply resolves to that host. */
-function targetOf(draft: Draft, order: SwitchOrder): string | undefined {
+function resolveSwitchTarget(draft: Draft, order: SwitchOrder): string | undefined {
   if (hostOf(draft.state, order.target) !== undefined) return order.target
   const slash = order.target.indexOf('/')
   if (slash < 0) {
-    refuse(draft, order, 'unknown-host', unknownHost(draft, order.target))
+    refuseOperatorRequest(draft, order, 'unknown-host', unknownHostMessage(draft, order.target))
     return undefined
   }
   const ref: DeviceRef = { device: order.target.slice(0, slash), outlet: order.target.slice(slash + 1) }
   if (deviceOf(draft.state, ref.device) === undefined) {
-    refuse(draft, order, 'unknown-device', `There is no power device ${ref.device}.`)
+    refuseOperatorRequest(draft, order, 'unknown-device', `There is no power device ${ref.device}.`)
     return undefined
   }
   if (!hasOutlet(draft, ref)) {
-    refuse(
+    refuseOperatorRequest(
       draft,
       order,
       'unknown-outlet',
@@ -75,7 +87,7 @@ function targetOf(draft: Draft, order: SwitchOrder): string | undefined {
     return undefined
   }
   const key = outletKey(ref)
-  const only = hostsOn(draft.state, ref).find(
+  const only = hostsOnOutlet(draft.state, ref).find(
     ({ levels }) => levels[0]?.length === 1 && outletKey(levels[0][0] as DeviceRef) === key,
   )
   return only?.name ?? `${OUTLET_PREFIX}${key}`
@@ -101,9 +113,9 @@ function outletBusyMessage(draft: Draft, target: string): string | undefined {
 }
 
 function refusalsOf(draft: Draft, order: SwitchOrder, target: string): Hold<GuardCode>[] {
-  const subject = subjectOf(draft.state, target)
+  const subject = hostPolicyOfTarget(draft.state, target)
   if (subject === undefined) return []
-  const live = operationOn(draft.state, target)
+  const live = operationOnTarget(draft.state, target)
   return refusalsFor(draft.state, subject, 'operator', draft.now).filter(({ code }) => {
     if (code === 'protected-outlet') return !order.protected
     // A request to turn a host off takes over its running power cycle, but a second cycle has to wait.
@@ -111,9 +123,9 @@ function refusalsOf(draft: Draft, order: SwitchOrder, target: string): Hold<Guar
   })
 }
 
-function isOffByUs({ state }: Draft, target: string): boolean {
-  const subject = subjectOf(state, target)
-  return operationOn(state, target) !== undefined || (subject !== undefined && offOnPurpose(state, subject))
+function isTurnedOffByWatchdog({ state }: Draft, target: string): boolean {
+  const subject = hostPolicyOfTarget(state, target)
+  return operationOnTarget(state, target) !== undefined || (subject !== undefined && offOnPurpose(state, subject))
 }
 
 /**
@@ -124,8 +136,8 @@ function isOffByUs({ state }: Draft, target: string): boolean {
 function isDownWithPower(draft: Draft, host: HostPolicy): boolean {
   const { state, now } = draft
   const seen = state.hostsNow[host.name]
-  if (seen === undefined || isOffByUs(draft, host.name)) return false
-  if (requestsOn(state, host.name).some(({ goal }) => goal === 'off')) return false
+  if (seen === undefined || isTurnedOffByWatchdog(draft, host.name)) return false
+  if (requestsForTarget(state, host.name).some(({ goal }) => goal === 'off')) return false
   const isShutDown = feedsOf(state).peers[host.cluster]?.cleanStops[host.name]?.kind === 'shut-down'
   if (seen.verdict !== 'down' && !(isShutDown && seen.failures > 0)) return false
   // If the BMC or an outlet reports that the machine is off, an ON command can start it.
@@ -141,11 +153,11 @@ function isDownWithPower(draft: Draft, host: HostPolicy): boolean {
 }
 
 /** Starts a host whose outlets are already on. Its power is never cut without an explicit request. */
-function start(draft: Draft, order: SwitchOrder, host: HostPolicy): void {
+function startPoweredHost(draft: Draft, order: SwitchOrder, host: HostPolicy): void {
   const { name } = host
   if (wakeOnLanOf(draft.state.policy, host) !== undefined) {
     draft.putRecord(name, { bootGraceUntil: later(draft.now, host.bootGraceMs) })
-    return wake(draft, order, host)
+    return wakeHostOnRequest(draft, order, host)
   }
   const grace = draft.state.hosts[name]?.bootGraceUntil
   const booting =
@@ -153,26 +165,32 @@ function start(draft: Draft, order: SwitchOrder, host: HostPolicy): void {
       ? ''
       : ' It was switched on a short while ago and may still be booting.'
   const sentence = `${name} is not responding, but its power is already on and it has no wakeOnLan setting.${booting} To start it, power-cycle it: proxmox-watchdog outlets cycle ${name}.`
-  refuse(draft, order, 'needs-cycle', sentence, name)
+  refuseOperatorRequest(draft, order, 'needs-cycle', sentence, name)
 }
 
 /** Wakes a host that has no power device, or whose power is already on. */
-function wake(draft: Draft, order: SwitchOrder, host: HostPolicy): void {
+function wakeHostOnRequest(draft: Draft, order: SwitchOrder, host: HostPolicy): void {
   const { name } = host
   if (wakeOnLanOf(draft.state.policy, host) === undefined) {
-    return refuse(draft, order, 'unmapped', `No power device is configured for ${name}: it is only watched.`, name)
+    return refuseOperatorRequest(
+      draft,
+      order,
+      'unmapped',
+      `No power device is configured for ${name}: it is only watched.`,
+      name,
+    )
   }
-  beginWaking(draft, host, 'operator')
+  startWakeOnLan(draft, host, 'operator')
   draft.report('claim-made', `${order.by} asked for ${name} to be turned on: ${asClause(order.reason)}.`, {
     host: name,
   })
-  answer(draft, true, 'turning-on', `${name} is being woken.`)
+  respondToOperator(draft, true, 'turning-on', `${name} is being woken.`)
 }
 
 function turnOn(draft: Draft, order: SwitchOrder, target: string): void {
   endEarlierRequests(draft, target)
-  requestFor(draft, order, target, { goal: 'on', until: { at: later(draft.now, ON_REQUEST_MS) } })
-  answer(draft, true, 'turning-on', `${order.target} is being turned on.`)
+  createOperatorRequest(draft, order, target, { goal: 'on', until: { at: later(draft.now, POWER_ON_REQUEST_TTL_MS) } })
+  respondToOperator(draft, true, 'turning-on', `${order.target} is being turned on.`)
 }
 
 /** Ends earlier operator requests for the same outlets, under any name, so that only the latest one applies. */
@@ -186,12 +204,12 @@ function endEarlierRequests(draft: Draft, target: string): void {
 }
 
 function outletKeysOf(draft: Draft, target: string): Set<string> {
-  return new Set((subjectOf(draft.state, target)?.levels.flat() ?? []).map(outletKey))
+  return new Set((hostPolicyOfTarget(draft.state, target)?.levels.flat() ?? []).map(outletKey))
 }
 
 function turnOff(draft: Draft, order: SwitchOrder, target: string): void {
   if (order.untilMs === undefined) {
-    return refuse(
+    return refuseOperatorRequest(
       draft,
       order,
       'end-missing',
@@ -201,32 +219,32 @@ function turnOff(draft: Draft, order: SwitchOrder, target: string): void {
   }
   const until = order.untilMs === 'release' ? 'release' : { at: later(draft.now, order.untilMs) }
   endEarlierRequests(draft, target)
-  requestFor(draft, order, target, { goal: 'off', until })
+  createOperatorRequest(draft, order, target, { goal: 'off', until })
   const long = order.untilMs === 'release' ? 'until it is turned on by hand' : `for ${durationText(order.untilMs)}`
-  answer(draft, true, 'turning-off', `${order.target} is being turned off ${long}.`)
+  respondToOperator(draft, true, 'turning-off', `${order.target} is being turned off ${long}.`)
 }
 
-function cycle(draft: Draft, order: SwitchOrder, target: string): void {
+function requestPowerCycle(draft: Draft, order: SwitchOrder, target: string): void {
   const verify = order.verify === true
   if (verify && hostOf(draft.state, target) === undefined) {
-    return refuse(
+    return refuseOperatorRequest(
       draft,
       order,
       'unknown-host',
       `Only the outlet of a configured host can be verified, not ${order.target}.`,
     )
   }
-  const holdMs = order.holdMs ?? (verify ? VERIFY_HOLD_MS : undefined)
-  requestFor(draft, order, target, {
+  const holdMs = order.holdMs ?? (verify ? VERIFICATION_OFF_TIME_MS : undefined)
+  createOperatorRequest(draft, order, target, {
     goal: 'cycle',
-    until: { at: later(draft.now, ON_REQUEST_MS) },
+    until: { at: later(draft.now, POWER_ON_REQUEST_TTL_MS) },
     holdMs,
     ...(verify ? { verifiesMapping: true } : {}),
   })
-  answer(draft, true, 'cycling', `The ${verify ? 'supervised ' : ''}power cycle of ${order.target} begins.`)
+  respondToOperator(draft, true, 'cycling', `The ${verify ? 'supervised ' : ''}power cycle of ${order.target} begins.`)
 }
 
-function requestFor(
+function createOperatorRequest(
   draft: Draft,
   order: SwitchOrder,
   target: string,

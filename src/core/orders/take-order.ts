@@ -3,27 +3,27 @@ import { hostOf } from '../power/arbiter.ts'
 import { outletConflicts } from '../power/outlet-conflicts.ts'
 import { endRequest, makeRequest } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
-import { recordOf } from '../state/initial.ts'
+import { hostRecordOf } from '../state/initial.ts'
 import { policyIndex } from '../state/policy-index.ts'
-import type { Order } from '../state/types.ts'
+import type { OperatorRequest } from '../state/types.ts'
 import { later } from '../time.ts'
-import { answer, refuse, unknownHost } from './answer.ts'
-import { notStoppedByPause, postponeOrder } from './postpone-order.ts'
-import { switchOrder } from './switch-order.ts'
+import { refuseOperatorRequest, respondToOperator, unknownHostMessage } from './answer.ts'
+import { handlePostponeRequest, pauseDuringOutageWarning } from './postpone-order.ts'
+import { handleSwitchRequest } from './switch-order.ts'
 
 /** Carries out an operator's request or refuses it with a reason. Each request gets exactly one response. */
-export function handleOrder(draft: Draft, order: Order): void {
+export function handleOperatorRequest(draft: Draft, order: OperatorRequest): void {
   switch (order.order) {
     case 'switch':
-      return switchOrder(draft, order)
+      return handleSwitchRequest(draft, order)
     case 'pause':
-      return pause(draft, order)
+      return pauseRecovery(draft, order)
     case 'resume':
-      return resume(draft, order)
+      return resumeRecovery(draft, order)
     case 'postpone':
-      return postponeOrder(draft, order)
+      return handlePostponeRequest(draft, order)
     case 'maintenance':
-      return maintenance(draft, order)
+      return startMaintenance(draft, order)
     case 'maintenance-end':
       return endMaintenance(draft, order)
     case 'clear-lockout':
@@ -34,13 +34,13 @@ export function handleOrder(draft: Draft, order: Order): void {
 }
 
 /** Refuses the request and returns false if the target is neither `*` nor a configured host. */
-function requireKnownHost(draft: Draft, order: Order, target: string): boolean {
+function requireKnownHost(draft: Draft, order: OperatorRequest, target: string): boolean {
   if (target === '*' || hostOf(draft.state, target) !== undefined) return true
-  refuse(draft, order, 'unknown-host', unknownHost(draft, target))
+  refuseOperatorRequest(draft, order, 'unknown-host', unknownHostMessage(draft, target))
   return false
 }
 
-function pause(draft: Draft, order: Extract<Order, { order: 'pause' }>): void {
+function pauseRecovery(draft: Draft, order: Extract<OperatorRequest, { order: 'pause' }>): void {
   if (!requireKnownHost(draft, order, order.target)) return
   makeRequest(draft, {
     target: order.target,
@@ -55,10 +55,10 @@ function pause(draft: Draft, order: Extract<Order, { order: 'pause' }>): void {
   const long = order.forMs === undefined ? 'until resumed' : `for ${durationText(order.forMs)}`
   const sentence = `Recovery of ${what} is paused ${long}. A power cycle already in progress will finish.`
   draft.report('claim-made', `${order.by}: ${sentence}`, order.target === '*' ? {} : { host: order.target })
-  answer(draft, true, 'paused', [sentence, ...notStoppedByPause(draft.state)].join(' '))
+  respondToOperator(draft, true, 'paused', [sentence, ...pauseDuringOutageWarning(draft.state)].join(' '))
 }
 
-function resume(draft: Draft, order: Extract<Order, { order: 'resume' }>): void {
+function resumeRecovery(draft: Draft, order: Extract<OperatorRequest, { order: 'resume' }>): void {
   if (!requireKnownHost(draft, order, order.target)) return
   const pauses = Object.values(draft.state.claims).filter(
     ({ purpose, goal, target }) => purpose === 'operator' && goal === 'hands-off' && target === order.target,
@@ -70,10 +70,10 @@ function resume(draft: Draft, order: Extract<Order, { order: 'resume' }>): void 
   const did = pauses.length > 0 || (order.target === '*' && forced !== undefined)
   const sentence = did ? `Recovery of ${what} is resumed.` : `Recovery of ${what} was not paused.`
   if (did) draft.report('claim-ended', `${order.by}: ${sentence}`, order.target === '*' ? {} : { host: order.target })
-  answer(draft, true, 'resumed', sentence)
+  respondToOperator(draft, true, 'resumed', sentence)
 }
 
-function maintenance(draft: Draft, order: Extract<Order, { order: 'maintenance' }>): void {
+function startMaintenance(draft: Draft, order: Extract<OperatorRequest, { order: 'maintenance' }>): void {
   if (!requireKnownHost(draft, order, order.host)) return
   endMaintenanceRequests(draft, order.host)
   makeRequest(draft, {
@@ -87,7 +87,7 @@ function maintenance(draft: Draft, order: Extract<Order, { order: 'maintenance' 
   })
   const sentence = `${order.host} is in maintenance for ${durationText(order.forMs)}. It is still monitored, but will not be power-cycled.`
   draft.report('claim-made', `${order.by}: ${sentence}`, { host: order.host })
-  answer(draft, true, 'maintenance', sentence)
+  respondToOperator(draft, true, 'maintenance', sentence)
 }
 
 function endMaintenanceRequests(draft: Draft, host: string): number {
@@ -98,22 +98,23 @@ function endMaintenanceRequests(draft: Draft, host: string): number {
   return requests.length
 }
 
-function endMaintenance(draft: Draft, order: Extract<Order, { order: 'maintenance-end' }>): void {
+function endMaintenance(draft: Draft, order: Extract<OperatorRequest, { order: 'maintenance-end' }>): void {
   if (!requireKnownHost(draft, order, order.host)) return
   const ended = endMaintenanceRequests(draft, order.host)
   const sentence = ended > 0 ? `The maintenance of ${order.host} has ended.` : `${order.host} was not in maintenance.`
   if (ended > 0) draft.report('claim-ended', `${order.by}: ${sentence}`, { host: order.host })
-  answer(draft, true, 'maintenance-ended', sentence)
+  respondToOperator(draft, true, 'maintenance-ended', sentence)
 }
 
-function clearLockout(draft: Draft, order: Extract<Order, { order: 'clear-lockout' }>): void {
+function clearLockout(draft: Draft, order: Extract<OperatorRequest, { order: 'clear-lockout' }>): void {
   if (!requireKnownHost(draft, order, order.host)) return
-  const record = recordOf(draft.state, order.host)
+  const record = hostRecordOf(draft.state, order.host)
   const cleared: string[] = []
   if (record.lockout !== undefined) cleared.push('the lockout')
   if ((record.outage?.cycles ?? 0) > 0) cleared.push('the cycle counter')
   if (record.mappingSuspect !== undefined) cleared.push('the outlet mapping warning')
-  if (cleared.length === 0) return answer(draft, true, 'nothing-to-clear', `${order.host} is not locked out.`)
+  if (cleared.length === 0)
+    return respondToOperator(draft, true, 'nothing-to-clear', `${order.host} is not locked out.`)
   const outage =
     record.outage === undefined ? undefined : { ...record.outage, cycles: 0, wouldCycles: 0, wouldCycleAt: undefined }
   draft.putRecord(order.host, { lockout: undefined, mappingSuspect: undefined, cycleTimes: [], outage })
@@ -122,15 +123,15 @@ function clearLockout(draft: Draft, order: Extract<Order, { order: 'clear-lockou
   const doubts = host === undefined ? [] : outletConflicts(draft.state, host).map((doubt) => ` ${doubt.sentence}`)
   const sentence = `Cleared ${list(cleared)} of ${order.host}.${doubts.join('')}`
   draft.report('lockout-cleared', `${order.by}: ${sentence}`, { host: order.host })
-  answer(draft, true, 'cleared', sentence)
+  respondToOperator(draft, true, 'cleared', sentence)
 }
 
 /** Deletes the pinned identity, so that the next poll pins whichever device responds. */
-function acceptDevice(draft: Draft, order: Extract<Order, { order: 'accept-device' }>): void {
+function acceptDevice(draft: Draft, order: Extract<OperatorRequest, { order: 'accept-device' }>): void {
   const device = policyIndex(draft.state.policy).device(order.device)
   if (device === undefined) {
     const names = draft.state.policy.devices.map(({ name }) => name)
-    return refuse(
+    return refuseOperatorRequest(
       draft,
       order,
       'unknown-device',
@@ -141,7 +142,7 @@ function acceptDevice(draft: Draft, order: Extract<Order, { order: 'accept-devic
     legs.some(({ ref }) => ref.device === order.device),
   )
   if (owed !== undefined && owed.barrier === 'checking') {
-    return refuse(
+    return refuseOperatorRequest(
       draft,
       order,
       'cycle-in-flight',
@@ -160,5 +161,5 @@ function acceptDevice(draft: Draft, order: Extract<Order, { order: 'accept-devic
     }
     draft.putRecord(host.name, { mappingSuspect: suspect, mappingVerifiedAt: undefined, provenOutlets: undefined })
   }
-  answer(draft, true, 'accepted', sentence)
+  respondToOperator(draft, true, 'accepted', sentence)
 }

@@ -1,5 +1,5 @@
 import { AlertContext } from '../alerts/own/condition.ts'
-import { open } from '../alerts/own/lifecycle.ts'
+import { openAlert } from '../alerts/own/lifecycle.ts'
 import { type DecisionStep, decide } from '../decide.ts'
 import { discardEvidenceAfterStall } from '../evidence/observe.ts'
 import { countWitnesses } from '../guards/instances.ts'
@@ -7,22 +7,22 @@ import { Draft } from '../state/draft.ts'
 import { roundOf } from '../state/initial.ts'
 import type { Decision, Input, PairInput, State } from '../state/types.ts'
 import type { At } from '../time.ts'
-import { extendOffUncertainty, recordTakeover } from './takeover.ts'
-import { watchOnly } from './watch-only.ts'
+import { extendPendingOffDeadlines, recordTakeover } from './takeover.ts'
+import { decideAsNonLeader } from './watch-only.ts'
 
 /**
  * The variant of `decide` for several instances. The leader decides like a single instance, and the others only
  * monitor.
  */
-export function decidePaired(state: State, input: Input, now: At, slice?: DecisionStep): Decision {
+export function decideWithMultipleInstances(state: State, input: Input, now: At, slice?: DecisionStep): Decision {
   const before = new Draft(state, now)
   if (input.kind === 'pair') applyPairInput(before, input)
   if (roundOf(before.state).pair?.role !== 'leader')
-    return mergeDecisions(before.decision(), watchOnly(before.state, input, now))
+    return mergeDecisions(before.decision(), decideAsNonLeader(before.state, input, now))
   const takeover = input.kind === 'pair' ? input.takeover : undefined
   const main = decide(before.state, asSingleInstanceInput(input), now, slice)
   const after = new Draft(main.state, now)
-  if (takeover !== undefined) extendOffUncertainty(after)
+  if (takeover !== undefined) extendPendingOffDeadlines(after)
   if (input.kind === 'pair' || input.kind === 'round') trackMissingWitnesses(after)
   const events = main.events.filter(({ code }) => code !== 'watchdog-started')
   return mergeDecisions(mergeDecisions(before.decision(), { ...main, events }), after.decision())
@@ -50,7 +50,7 @@ function applyPairInput(draft: Draft, { pair, rows = [], takeover, doubt, stoodS
   if (doubt !== undefined) {
     draft.putMeta({ forcedDryRun: doubt })
     draft.report('dry-run-forced', doubt)
-    open(new AlertContext(draft, draft.state, false), 'WatchdogDryRunForced', '')
+    openAlert(new AlertContext(draft, draft.state, false), 'WatchdogDryRunForced', '')
   }
 }
 

@@ -1,18 +1,18 @@
 import type { AlertUpdate, Incident } from '../alert-catalog/types.ts'
 import { conditionOf } from '../alerts/own/conditions.ts'
-import { firing, resolved } from '../alerts/own/update.ts'
+import { firingUpdate, resolvedUpdate } from '../alerts/own/update.ts'
 import type { State } from '../state/types.ts'
 import { LOCAL_ALERTS } from './rows.ts'
 
 // Alert states are replicated between instances, but each instance keeps its own incidents and notification queues.
 
 /** Reports whether the leader decides when this incident ends. */
-export function isLeadersIncident({ source, labels }: Pick<Incident, 'source' | 'labels'>): boolean {
+export function isIncidentOwnedByLeader({ source, labels }: Pick<Incident, 'source' | 'labels'>): boolean {
   const { alertname = '' } = labels
   return source === 'own' && conditionOf(alertname) !== undefined && !LOCAL_ALERTS.has(alertname)
 }
 
-function firingRows({ alerts }: State) {
+function firingSharedAlerts({ alerts }: State) {
   return Object.values(alerts).flatMap(({ name, state, fired, raised }) =>
     state === 'firing' && fired !== undefined && !LOCAL_ALERTS.has(name) ? [{ fired, raised }] : [],
   )
@@ -23,20 +23,24 @@ function firingRows({ alerts }: State) {
  * anyone.
  */
 export function inheritedAlerts(state: State, open: readonly Incident[]): AlertUpdate[] {
-  const known = new Set(open.filter(isLeadersIncident).map(({ fingerprint }) => fingerprint))
-  return firingRows(state)
+  const known = new Set(open.filter(isIncidentOwnedByLeader).map(({ fingerprint }) => fingerprint))
+  return firingSharedAlerts(state)
     .filter(({ fired }) => !known.has(fired.fingerprint))
     .map(({ fired, raised }) =>
-      firing(fired, `${raised?.sentence ?? ''} It was firing when this instance took over.`.trim()),
+      firingUpdate(fired, `${raised?.sentence ?? ''} It was firing when this instance took over.`.trim()),
     )
 }
 
 /** Returns resolutions for the incidents that this instance raised and that no longer fire on the leader. */
 export function endedAlerts(state: State, open: readonly Incident[], nowMs: number): AlertUpdate[] {
-  const holds = new Set(firingRows(state).map(({ fired }) => fired.fingerprint))
+  const holds = new Set(firingSharedAlerts(state).map(({ fired }) => fired.fingerprint))
   return open
-    .filter((incident) => isLeadersIncident(incident) && !holds.has(incident.fingerprint))
+    .filter((incident) => isIncidentOwnedByLeader(incident) && !holds.has(incident.fingerprint))
     .map((incident) =>
-      resolved({ ...incident, summary: incident.annotations.summary ?? '' }, 'It is not firing on the leader.', nowMs),
+      resolvedUpdate(
+        { ...incident, summary: incident.annotations.summary ?? '' },
+        'It is not firing on the leader.',
+        nowMs,
+      ),
     )
 }

@@ -1,19 +1,23 @@
 import { count, list } from '../phrase.ts'
 import type { SharedVerdict, SharedVerdicts } from '../state/features/pair.ts'
 import { roundOf } from '../state/initial.ts'
-import type { HostNow, State } from '../state/types.ts'
+import type { LiveHostState, State } from '../state/types.ts'
 import { type At, elapsedMs } from '../time.ts'
 import type { Member } from './records.ts'
 
-const MAX_NAMED = 8
-const MAX_UNREACHABLE = 100
+const MAX_LISTED_NAMES = 8
+const MAX_LISTED_UNREACHABLE_DEVICES = 100
 
 function abbreviatedList(names: readonly string[]): string {
-  return list(names.length > MAX_NAMED ? [...names.slice(0, MAX_NAMED), `${names.length - MAX_NAMED} more`] : names)
+  return list(
+    names.length > MAX_LISTED_NAMES
+      ? [...names.slice(0, MAX_LISTED_NAMES), `${names.length - MAX_LISTED_NAMES} more`]
+      : names,
+  )
 }
 
 /** Returns the problems that would make this instance a poor leader, such as "cannot write its state". */
-export function problemsOf(state: State): string[] {
+export function instanceProblemsOf(state: State): string[] {
   const { storeOk, isolatedSince, brokenChannels } = roundOf(state)
   const unreachable = state.policy.devices
     .map(({ name }) => name)
@@ -22,7 +26,7 @@ export function problemsOf(state: State): string[] {
     ...(storeOk ? [] : ['cannot write its state']),
     ...(isolatedSince === undefined ? [] : ['cannot reach any reference target']),
     ...brokenChannels.map((probe) => `cannot use the probe ${probe}`),
-    ...unreachable.slice(0, MAX_UNREACHABLE).map((name) => `cannot reach ${name}`),
+    ...unreachable.slice(0, MAX_LISTED_UNREACHABLE_DEVICES).map((name) => `cannot reach ${name}`),
   ]
 }
 
@@ -55,7 +59,7 @@ export function sharedVerdictsOf(
 }
 
 /** A single reply from the kernel proves the host alive, even though the `wedged` verdict needs several rounds. */
-function sharedVerdict({ verdict, wedgedRounds }: HostNow): HostNow['verdict'] {
+function sharedVerdict({ verdict, wedgedRounds }: LiveHostState): LiveHostState['verdict'] {
   return wedgedRounds > 0 && verdict !== 'up' ? 'wedged' : verdict
 }
 
@@ -63,16 +67,16 @@ function sharedVerdict({ verdict, wedgedRounds }: HostNow): HostNow['verdict'] {
  * Returns the configuration sections in which two instances differ. Observer instances are exempt, because they need no
  * power devices or notification channels.
  */
-export function differencesOf(own: Member, other: Member): string[] {
+export function differingConfigSections(own: Member, other: Member): string[] {
   if (own.observer || other.observer) return []
   const parts = new Set([...Object.keys(own.settings), ...Object.keys(other.settings)])
   return [...parts].filter((part) => own.settings[part] !== other.settings[part]).sort()
 }
 
 /** Describes conflicts of name, version or configuration between the instances. Returns undefined if there are none. */
-export function mismatchOf(own: Member, others: readonly Member[]): string | undefined {
+export function describeInstanceMismatch(own: Member, others: readonly Member[]): string | undefined {
   const sentences = others.flatMap((other, index) => {
-    const parts = differencesOf(own, other)
+    const parts = differingConfigSections(own, other)
     const isTwin = [own, ...others.slice(0, index)].some(({ name }) => name === other.name)
     return [
       ...(isTwin ? [`Two instances are called ${other.name}: set \`pair.name\`.`] : []),
@@ -91,7 +95,7 @@ export function mismatchOf(own: Member, others: readonly Member[]): string | und
  * Describes missing or impaired instances, or returns undefined if all are healthy. `gone` names those that have
  * disappeared.
  */
-export function degradationOf(
+export function describeDegradedInstances(
   own: Member,
   others: readonly Member[],
   gone: readonly string[],

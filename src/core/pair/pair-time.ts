@@ -19,7 +19,7 @@ export type TimeAnchor = {
 
 const BEFORE_THIS_BOOT = 'before-this-boot'
 
-export function pairMsAt({ pairMs, at }: TimeAnchor, now: At): number {
+export function sharedClockMsAt({ pairMs, at }: TimeAnchor, now: At): number {
   return pairMs + elapsedMs(at, now)
 }
 
@@ -28,7 +28,7 @@ export function pairMsAt({ pairMs, at }: TimeAnchor, now: At): number {
  * that is still accurate. `maxAgeMs` is the maximum age of that write, if known. The result underestimates elapsed
  * time, so that no off time or grace period is cut short.
  */
-export function updateAnchor(
+export function updateTimeAnchor(
   known: TimeAnchor | undefined,
   head: HeadRecord,
   now: At,
@@ -37,21 +37,21 @@ export function updateAnchor(
   const measured = { pairMs: head.pairMs, at: now, isGuess: false }
   if (known === undefined || known.at.bootId !== now.bootId) {
     if (maxAgeMs !== undefined) return measured
-    const guessMs = known === undefined ? head.pairMs + now.wallMs - head.wallMs : pairMsAt(known, now)
+    const guessMs = known === undefined ? head.pairMs + now.wallMs - head.wallMs : sharedClockMsAt(known, now)
     return { pairMs: Math.max(head.pairMs, guessMs), at: now, isGuess: true }
   }
-  const ageMs = pairMsAt(known, now) - head.pairMs
+  const ageMs = sharedClockMsAt(known, now) - head.pairMs
   if (maxAgeMs !== undefined && (known.isGuess || ageMs > maxAgeMs)) return measured
   // A negative age means that the local clock is slow or was stopped.
-  return ageMs < -TOLERANCE_MS ? { ...measured, isGuess: known.isGuess } : known
+  return ageMs < -CLOCK_TOLERANCE_MS ? { ...measured, isGuess: known.isGuess } : known
 }
 
 /** Smaller clock errors are ignored, because correcting one rewrites the timestamps in every local row. */
-const TOLERANCE_MS = 1_000
+const CLOCK_TOLERANCE_MS = 1_000
 
 /** Serializes a row for etcd, converting its timestamps to the clock that the instances share. */
 export function encodeRow(row: unknown, anchor: TimeAnchor, now: At): string {
-  const nowMs = pairMsAt(anchor, now)
+  const nowMs = sharedClockMsAt(anchor, now)
   return JSON.stringify(row, (_field, value: unknown) => {
     if (!isInstant(value)) return value
     const inMs = value.bootId === now.bootId ? value.monoMs - now.monoMs : value.wallMs - now.wallMs
@@ -75,7 +75,7 @@ export function decodeRow(text: string, anchor: TimeAnchor, now: At): unknown {
  * earlier boot, so that the rules for reboots apply.
  */
 export function localInstant(pairMs: number, anchor: TimeAnchor, now: At): At {
-  const at = later(now, pairMs - pairMsAt(anchor, now))
+  const at = later(now, pairMs - sharedClockMsAt(anchor, now))
   return anchor.isGuess || at.monoMs < 0 ? { ...at, bootId: BEFORE_THIS_BOOT, monoMs: pairMs } : at
 }
 

@@ -8,17 +8,17 @@ import type { SharedVerdict, SharedVerdicts } from '../state/features/pair.ts'
  * The version of the data format in etcd. Increase it only for a change that an older release would misread, since
  * older releases then neither replicate nor lead.
  */
-export const FORMAT = 1
+export const ETCD_FORMAT_VERSION = 1
 
 /** The etcd key prefix of the small records that every instance reads on each poll. */
-export const LIVE = 'live/'
-export const LEADER = `${LIVE}leader`
-export const HEAD = `${LIVE}head`
-export const MEMBERS = `${LIVE}members/`
-export const REPORTS = `${LIVE}reports/`
-export const ROWS = 'rows/'
+export const LIVE_KEY_PREFIX = 'live/'
+export const LEADER_KEY = `${LIVE_KEY_PREFIX}leader`
+export const HEAD_KEY = `${LIVE_KEY_PREFIX}head`
+export const MEMBERS_KEY_PREFIX = `${LIVE_KEY_PREFIX}members/`
+export const REPORTS_KEY_PREFIX = `${LIVE_KEY_PREFIX}reports/`
+export const ROWS_KEY_PREFIX = 'rows/'
 
-export type Entries = ReadonlyMap<string, string>
+export type EtcdEntries = ReadonlyMap<string, string>
 
 /** The etcd record that names the leader. It expires with its lease, which is never reused for a second term. */
 export type Leader = { readonly name: string; readonly lease: string; readonly url?: string }
@@ -57,25 +57,25 @@ export type Member = {
 /** The probe results of an instance. `round` distinguishes a new report from the previous one. */
 export type ProbeReportRecord = { readonly round: number; readonly hosts: SharedVerdicts }
 
-function parse(text: string | undefined, types: Readonly<Record<string, string>>) {
+function parseTypedRecord(text: string | undefined, types: Readonly<Record<string, string>>) {
   const value = text === undefined ? undefined : parseJsonObject(text)
   const fits = Object.entries(types).every(([field, type]) => type.split('|').includes(typeof value?.[field]))
   return fits ? value : undefined
 }
 
 export function parseLeader(text: string | undefined): Leader | undefined {
-  return parse(text, { name: 'string', lease: 'string', url: 'string|undefined' }) as Leader | undefined
+  return parseTypedRecord(text, { name: 'string', lease: 'string', url: 'string|undefined' }) as Leader | undefined
 }
 
 export function parseHead(text: string | undefined): HeadRecord | undefined {
   const numbers = { count: 'number', rowsAt: 'number', sinceMs: 'number', pairMs: 'number', wallMs: 'number' }
-  const head = parse(text, { ...numbers, whole: 'boolean', by: 'string' })
-  return head?.format === FORMAT ? (head as HeadRecord) : undefined
+  const head = parseTypedRecord(text, { ...numbers, whole: 'boolean', by: 'string' })
+  return head?.format === ETCD_FORMAT_VERSION ? (head as HeadRecord) : undefined
 }
 
 export function parseMember(text: string): Member | undefined {
   const optional = { url: 'string|undefined', ahead: 'number|undefined' }
-  const member = parse(text, {
+  const member = parseTypedRecord(text, {
     ...optional,
     name: 'string',
     version: 'string',
@@ -86,26 +86,26 @@ export function parseMember(text: string): Member | undefined {
 }
 
 export function parseReport(text: string | undefined): SharedVerdicts {
-  const hosts = parse(text, {})?.hosts
-  return isRecord(hosts) ? Object.fromEntries(Object.entries(hosts).filter(isSighting)) : {}
+  const hosts = parseTypedRecord(text, {})?.hosts
+  return isRecord(hosts) ? Object.fromEntries(Object.entries(hosts).filter(isSharedVerdictEntry)) : {}
 }
 
-function isSighting(entry: [string, unknown]): entry is [string, SharedVerdict] {
+function isSharedVerdictEntry(entry: [string, unknown]): entry is [string, SharedVerdict] {
   const [, seen] = entry
   if (!isRecord(seen) || typeof seen.loss !== 'number' || typeof (seen.answerMs ?? 0) !== 'number') return false
   return seen.verdict === 'up' || seen.verdict === 'wedged' || seen.verdict === 'down'
 }
 
 /** Returns why this version must not use the keys under the prefix, or undefined if it may. */
-export function whyUnusable(entries: Entries): string | undefined {
-  const head = entries.get(HEAD)
-  const format = parse(head, { format: 'number' })?.format
-  if (typeof format === 'number' && format > FORMAT) {
-    return `A newer version has written format ${format} to etcd, and this one reads format ${FORMAT}. Upgrade this instance.`
+export function whyEtcdPrefixUnusable(entries: EtcdEntries): string | undefined {
+  const head = entries.get(HEAD_KEY)
+  const format = parseTypedRecord(head, { format: 'number' })?.format
+  if (typeof format === 'number' && format > ETCD_FORMAT_VERSION) {
+    return `A newer version has written format ${format} to etcd, and this one reads format ${ETCD_FORMAT_VERSION}. Upgrade this instance.`
   }
   const isForeign =
     (head !== undefined && parseHead(head) === undefined) ||
-    (entries.has(LEADER) && parseLeader(entries.get(LEADER)) === undefined)
+    (entries.has(LEADER_KEY) && parseLeader(entries.get(LEADER_KEY)) === undefined)
   return isForeign
     ? 'Another program already stores keys under `pair.prefix` in etcd. Choose another prefix.'
     : undefined

@@ -1,6 +1,6 @@
 import { isDurable } from '../state/apply.ts'
-import { type Change, DURABLE, type DurableName, type State } from '../state/types.ts'
-import { type Entries, ROWS } from './records.ts'
+import { type Change, DURABLE_COLLECTION_NAMES, type DurableName, type State } from '../state/types.ts'
+import { type EtcdEntries, ROWS_KEY_PREFIX } from './records.ts'
 
 /** Alerts that concern a single instance. Each instance raises its own, and their rows are not replicated. */
 export const LOCAL_ALERTS: ReadonlySet<string> = new Set([
@@ -23,37 +23,39 @@ export const MAX_BATCH_ROWS = 100
 const MAX_BATCH_CHARACTERS = 400_000
 
 /** Rows, indexed by their etcd keys. */
-export type Rows = ReadonlyMap<string, unknown>
+export type RowsByEtcdKey = ReadonlyMap<string, unknown>
 export type RowCheck = (collection: DurableName, value: unknown) => string | undefined
 
 /** The collections that are stored under a different name in etcd, for compatibility with released versions. */
-const FOLDERS: ReadonlyMap<string, string> = new Map<DurableName, string>([
+const ETCD_FOLDER_BY_COLLECTION: ReadonlyMap<string, string> = new Map<DurableName, string>([
   ['disarms', 'node-watchdog'],
   ['guestRecords', 'guest'],
 ])
-const COLLECTIONS = new Map([...FOLDERS].map(([collection, folder]) => [folder, collection]))
+const COLLECTION_BY_ETCD_FOLDER = new Map(
+  [...ETCD_FOLDER_BY_COLLECTION].map(([collection, folder]) => [folder, collection]),
+)
 
 export function rowKey(collection: string, key: string): string {
-  return `${ROWS}${FOLDERS.get(collection) ?? collection}/${key}`
+  return `${ROWS_KEY_PREFIX}${ETCD_FOLDER_BY_COLLECTION.get(collection) ?? collection}/${key}`
 }
 
 /** Converts an etcd key and value to a state change. Its collection may be unknown to this version. */
-function changeOf(path: string, value: unknown): Change {
-  const [folder = '', ...key] = path.slice(ROWS.length).split('/')
-  return { collection: COLLECTIONS.get(folder) ?? folder, key: key.join('/'), value } as Change
+function changeFromEtcdEntry(path: string, value: unknown): Change {
+  const [folder = '', ...key] = path.slice(ROWS_KEY_PREFIX.length).split('/')
+  return { collection: COLLECTION_BY_ETCD_FOLDER.get(folder) ?? folder, key: key.join('/'), value } as Change
 }
 
-export function isShared(change: Change): boolean {
+export function isReplicatedChange(change: Change): boolean {
   if (change.collection === 'alerts') return !LOCAL_ALERTS.has(change.key.split('/', 1)[0] as string)
   return isDurable(change) && !(change.key in Object.prototype)
 }
 
 export function isSharedKey(path: string): boolean {
-  return path.startsWith(ROWS) && isShared(changeOf(path, undefined))
+  return path.startsWith(ROWS_KEY_PREFIX) && isReplicatedChange(changeFromEtcdEntry(path, undefined))
 }
 
-export function sharedRows(state: State): Rows {
-  const rows = DURABLE.flatMap((name) =>
+export function sharedRows(state: State): RowsByEtcdKey {
+  const rows = DURABLE_COLLECTION_NAMES.flatMap((name) =>
     Object.entries(state[name]).map(([key, row]) => [rowKey(name, key), row] as const),
   )
   return new Map(rows.filter(([path]) => isSharedKey(path)))
@@ -63,20 +65,20 @@ export function sharedRows(state: State): Rows {
  * Returns the changes that make the shared rows of `state` equal to `entries`, without merging, and the keys of
  * unreadable rows. It skips rows that are unchanged since `before`, and collections of a later version.
  */
-export function adoptRows(
+export function diffAgainstEtcdRows(
   state: State,
-  entries: Entries,
-  before: Entries,
+  entries: EtcdEntries,
+  before: EtcdEntries,
   decode: (text: string) => unknown,
   troubleWith: RowCheck,
 ): { readonly changes: Change[]; readonly unreadable: string[] } {
   const changes = [...sharedRows(state).keys()]
     .filter((path) => !entries.has(path))
-    .map((path) => changeOf(path, undefined))
+    .map((path) => changeFromEtcdEntry(path, undefined))
   const unreadable: string[] = []
   for (const [path, text] of entries) {
     if (before.get(path) === text || !isSharedKey(path)) continue
-    const change = changeOf(path, decode(text))
+    const change = changeFromEtcdEntry(path, decode(text))
     if (troubleWith(change.collection as DurableName, change.value) === undefined) changes.push(change)
     else unreadable.push(path)
   }
@@ -87,7 +89,7 @@ export function adoptRows(
  * Orders the writes, because a leader may die between two transactions. IDs are reserved first and power operations go
  * last: an operation must not begin before its cycle is counted, or end before the host's boot deadline is stored.
  */
-function rankOf(path: string): number {
+function writePriorityOf(path: string): number {
   if (path.startsWith(rowKey('meta', ''))) return 0
   return path.startsWith(rowKey('intents', '')) || path.startsWith(rowKey('commands', '')) ? 2 : 1
 }
@@ -98,7 +100,7 @@ export function nextBatch(waiting: ReadonlyMap<string, string | undefined>): [st
   let characters = 0
   for (const rank of [0, 1, 2]) {
     for (const [path, text] of waiting) {
-      if (rankOf(path) !== rank) continue
+      if (writePriorityOf(path) !== rank) continue
       characters += path.length + (text?.length ?? 0)
       if (batch.length === MAX_BATCH_ROWS || (batch.length > 0 && characters > MAX_BATCH_CHARACTERS)) return batch
       batch.push([path, text])

@@ -1,10 +1,10 @@
-import { putLeg, slowestCommandMsOf } from '../operations/command.ts'
+import { slowestCommandMsOf, updateOutletProgress } from '../operations/command.ts'
 import { list } from '../phrase.ts'
 import type { Draft } from '../state/draft.ts'
 import {
-  type Leg,
   OFF_SEND_DEADLINE_MS,
   OPERATION_NAMES,
+  type OutletProgress,
   outletKey,
   type PowerOperation,
 } from '../state/features/power.ts'
@@ -24,7 +24,7 @@ export const FLAPPING_WINDOW_MS = 1_800_000
 export function recordTakeover(draft: Draft, { name, from, leaseMs }: Takeover): void {
   const { inheritedDebts = {}, takeovers = [] } = metaOf(draft.state)
   const debts = Object.fromEntries(Object.entries(inheritedDebts).filter(([, { until }]) => !reached(until, draft.now)))
-  for (const { operation, leg } of legsPossiblyOff(draft.state)) {
+  for (const { operation, leg } of outletsPossiblyOff(draft.state)) {
     const heldMs = leg.offConfirmedAt === undefined ? 0 : sinceMs(draft.state, leg.offConfirmedAt, draft.now)
     // The former leader needs one lease period to notice, then one command to read the outlet and one to switch it.
     const leftMs = Math.max(0, operation.holdMs - heldMs) + leaseMs + 2 * slowestCommandMsOf(draft, leg)
@@ -43,7 +43,7 @@ export function recordTakeover(draft: Draft, { name, from, leaseMs }: Takeover):
 }
 
 /** Returns the outlets that a running power cycle may have turned off. */
-export function legsPossiblyOff(state: State): { operation: PowerOperation; leg: Leg }[] {
+export function outletsPossiblyOff(state: State): { operation: PowerOperation; leg: OutletProgress }[] {
   return Object.values(state.intents)
     .filter(({ kind }) => kind === 'cycle')
     .flatMap((operation) =>
@@ -55,7 +55,7 @@ export function legsPossiblyOff(state: State): { operation: PowerOperation; leg:
  * Discards an outlet's reading, because one from before the former leader's OFF would look as if the outlet had been
  * turned back on.
  */
-function forgetReading(draft: Draft, { ref }: Leg): void {
+function forgetReading(draft: Draft, { ref }: OutletProgress): void {
   const device = draft.state.devicesNow[ref.device]
   if (device === undefined) return
   const { [ref.outlet]: _stale, ...readings } = device.readings
@@ -66,11 +66,12 @@ function forgetReading(draft: Draft, { ref }: Leg): void {
  * Extends the time in which an OFF command may take effect. Unlike a process that has exited, a former leader may still
  * send the last command that it committed to etcd.
  */
-export function extendOffUncertainty(draft: Draft): void {
+export function extendPendingOffDeadlines(draft: Draft): void {
   const leavesMs = draft.state.policy.offLeavesWithinMs ?? OFF_SEND_DEADLINE_MS
   for (const { id, legs } of Object.values(draft.state.intents)) {
     for (const [index, { offMayLandUntil }] of legs.entries()) {
-      if (offMayLandUntil !== undefined) putLeg(draft, id, index, { offMayLandUntil: later(offMayLandUntil, leavesMs) })
+      if (offMayLandUntil !== undefined)
+        updateOutletProgress(draft, id, index, { offMayLandUntil: later(offMayLandUntil, leavesMs) })
     }
   }
 }

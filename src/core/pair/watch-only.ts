@@ -1,31 +1,31 @@
-import { OWN_ALERTS } from '../alert-catalog/table.ts'
-import { announce } from '../alerts/own/announce.ts'
+import { BUILT_IN_ALERTS } from '../alert-catalog/table.ts'
+import { updateBuiltInAlerts } from '../alerts/own/announce.ts'
 import type { EventCode } from '../codes.ts'
 import { observe } from '../decide.ts'
 import { discardEvidenceAfterStall } from '../evidence/observe.ts'
 import { append } from '../long-lists.ts'
-import { answer } from '../orders/answer.ts'
-import { hostsOn } from '../power/outlets.ts'
+import { respondToOperator } from '../orders/answer.ts'
+import { hostsOnOutlet } from '../power/outlets.ts'
 import { endRequest, expireRequests } from '../power/requests.ts'
 import { watchStorms } from '../recovery/storms.ts'
 import { isDurable } from '../state/apply.ts'
 import { Draft } from '../state/draft.ts'
-import type { Leg, PowerOperation } from '../state/features/power.ts'
+import type { OutletProgress, PowerOperation } from '../state/features/power.ts'
 import { EMPTY_SNAPSHOT, initialState, roundOf } from '../state/initial.ts'
 import type { Decision, Input, State } from '../state/types.ts'
 import { type At, later, reached } from '../time.ts'
-import { watchUnits } from '../ups/battery/units.ts'
-import { isShared, LOCAL_ALERTS } from './rows.ts'
+import { reportUpsProblems } from '../ups/battery/units.ts'
+import { isReplicatedChange, LOCAL_ALERTS } from './rows.ts'
 
 /**
  * Matches the events that are based on this instance's own observations. Other events would repeat, because they depend
  * on rows that only the leader writes.
  */
 const LOCAL_EVENT_CODES = /^(?:host-|probe-|self-isolated|power-device-|high-power|watchdog-|store-|configuration-)/
-const SHARED_ALERTS = Object.keys(OWN_ALERTS).filter((name) => !LOCAL_ALERTS.has(name))
+const SHARED_ALERTS = Object.keys(BUILT_IN_ALERTS).filter((name) => !LOCAL_ALERTS.has(name))
 
 /** Processes an input on an instance that is not the leader. It switches nothing, and refuses operator requests. */
-export function watchOnly(state: State, input: Input, now: At): Decision {
+export function decideAsNonLeader(state: State, input: Input, now: At): Decision {
   const draft = new Draft(state, now)
   const { pair } = roundOf(state)
   const isDetached = pair?.role === 'detached'
@@ -33,7 +33,7 @@ export function watchOnly(state: State, input: Input, now: At): Decision {
   switch (input.kind) {
     case 'operator':
     case 'update-order':
-      answer(draft, false, 'not-leader', pair?.refusal ?? 'This instance is not the leader.')
+      respondToOperator(draft, false, 'not-leader', pair?.refusal ?? 'This instance is not the leader.')
       break
     case 'started':
       draft.report('watchdog-started', `The watchdog started (${state.policy.mode}) as one of several instances.`)
@@ -44,14 +44,14 @@ export function watchOnly(state: State, input: Input, now: At): Decision {
       draft.report('watchdog-stopping', 'The watchdog was asked to stop.')
       break
     default:
-      observeOnly(draft, input, isDetached)
+      recordLocalObservations(draft, input, isDetached)
   }
-  if (isDetached) announceAll(draft, state, input)
-  else announceLocal(draft, input)
+  if (isDetached) evaluateAllAlerts(draft, state, input)
+  else evaluateLocalAlerts(draft, input)
   return draft.decision()
 }
 
-function observeOnly(draft: Draft, input: Input, isDetached: boolean): void {
+function recordLocalObservations(draft: Draft, input: Input, isDetached: boolean): void {
   const seen = new Draft(draft.state, draft.now)
   observe(seen, input)
   for (const change of seen.changes) {
@@ -67,7 +67,7 @@ function observeOnly(draft: Draft, input: Input, isDetached: boolean): void {
 }
 
 /** Evaluates the alerts on a reduced state that contains only this instance's own data. */
-function announceLocal(draft: Draft, input: Input): void {
+function evaluateLocalAlerts(draft: Draft, input: Input): void {
   const { policy, alerts, roundNow } = draft.state
   const disabledAlerts = [...SHARED_ALERTS, ...(policy.disabledAlerts ?? [])]
   const state = {
@@ -77,9 +77,9 @@ function announceLocal(draft: Draft, input: Input): void {
   const local = new Draft(state, draft.now)
   local.put('roundNow', 'now', roundNow.now)
   append(local.events, draft.events)
-  announce(local, state, input)
+  updateBuiltInAlerts(local, state, input)
   for (const change of local.changes) {
-    if (change.collection === 'alerts' && !isShared(change)) draft.put('alerts', change.key, change.value)
+    if (change.collection === 'alerts' && !isReplicatedChange(change)) draft.put('alerts', change.key, change.value)
   }
   append(draft.events, local.events.slice(draft.events.length))
   append(draft.incoming, local.incoming)
@@ -91,13 +91,13 @@ function announceLocal(draft: Draft, input: Input): void {
  * Evaluates all alerts while there is no leader, because no other instance may be left to send notifications. The
  * resulting alert states are discarded once a leader is found.
  */
-function announceAll(draft: Draft, before: State, input: Input): void {
+function evaluateAllAlerts(draft: Draft, before: State, input: Input): void {
   const { ups } = draft.state.policy
-  if (ups !== undefined) watchUnits(draft, ups)
+  if (ups !== undefined) reportUpsProblems(draft, ups)
   for (const operation of Object.values(draft.state.intents)) followOperation(draft, operation)
   expireRequests(draft)
   watchStorms(draft)
-  announce(draft, before, input)
+  updateBuiltInAlerts(draft, before, input)
 }
 
 /**
@@ -115,7 +115,7 @@ function followOperation(draft: Draft, operation: PowerOperation): void {
   if (isOn) {
     draft.put('intents', id, undefined)
     endRequest(draft, operation.claim.id)
-    for (const { name, bootGraceMs } of legs.flatMap(({ ref }) => hostsOn(draft.state, ref))) {
+    for (const { name, bootGraceMs } of legs.flatMap(({ ref }) => hostsOnOutlet(draft.state, ref))) {
       draft.putRecord(name, { bootGraceUntil: later(draft.now, bootGraceMs) })
     }
   } else if (barrier !== 'stuck' && mustBeOnBy !== undefined) {
@@ -124,7 +124,7 @@ function followOperation(draft: Draft, operation: PowerOperation): void {
       code: 'not-leader',
       sentence: 'There is no known leader, and the outlet is not confirmed to be on.',
     }
-    const stuck = legs.map((leg): Leg => ({ ...leg, step: 'turning-on', lastError }))
+    const stuck = legs.map((leg): OutletProgress => ({ ...leg, step: 'turning-on', lastError }))
     draft.put('intents', id, { ...operation, barrier: 'stuck', legs: stuck })
   }
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { GuestModel } from '../cluster/model-types.ts'
-import { inventoryOf, mayBePatched } from './inventory.ts'
+import { inventoryOf, isPossiblyBeingPatched } from './inventory.ts'
 import type { PatchRun } from './run.ts'
 
 test.each([
@@ -34,5 +34,5 @@ test.each([
 ])('in a %s run in which %s is %s, web may be patched: %s', (state, name, guestState, expected) => {
   const guests = ['web', 'db'].map((each, index) => ({ name: each, type: 'qemu', vmid: 100 + index }) as GuestModel)
   const run = { state, guests: [{ name, state: guestState }] } as unknown as PatchRun
-  expect(mayBePatched([run], guests[0] as GuestModel, { cluster: 'main', guests })).toBe(expected)
+  expect(isPossiblyBeingPatched([run], guests[0] as GuestModel, { cluster: 'main', guests })).toBe(expected)
 })

@@ -9,13 +9,13 @@ export type InventoryHost = {
 }
 
 /** Docker assigns these addresses to its bridges on every machine, so they do not identify a guest. */
-const DOCKER_BRIDGE = /^172\.(?:1[7-9]|2\d|3[01])\.0\.1$/
+const DOCKER_BRIDGE_ADDRESS = /^172\.(?:1[7-9]|2\d|3[01])\.0\.1$/
 
 /**
  * The values of `ostype` (pct.conf(5), qm.conf(5)) for systems that cannot be patched, because they lack apt or
  * systemd.
  */
-const UNPATCHABLE = /^(?:alpine|archlinux|centos|devuan|fedora|gentoo|nixos|opensuse|solaris|w\w+)$/
+const UNPATCHABLE_OS_TYPE = /^(?:alpine|archlinux|centos|devuan|fedora|gentoo|nixos|opensuse|solaris|w\w+)$/
 
 /** Returns the guests as Ansible hosts in patching order: canaries first, and the guest that runs the watchdog last. */
 export function inventoryOf(
@@ -36,11 +36,11 @@ export function inventoryOf(
       const name = sanitizeName(guest.name)
       // Skip addresses that two guests share, because Ansible could otherwise patch the guest that has no snapshot.
       const own = guest.addresses.filter(
-        (each) => (addresses.get(each) ?? 0) <= Number(guest.running !== false) && !DOCKER_BRIDGE.test(each),
+        (each) => (addresses.get(each) ?? 0) <= Number(guest.running !== false) && !DOCKER_BRIDGE_ADDRESS.test(each),
       )
       const address = own.find((each) => !each.includes(':')) ?? own[0]
       return {
-        name: names.get(name) === 1 ? name : longName(cluster, guest),
+        name: names.get(name) === 1 ? name : uniqueInventoryName(cluster, guest),
         groups,
         vars: {
           ...(address === undefined ? {} : { ansible_host: address }),
@@ -49,7 +49,9 @@ export function inventoryOf(
           proxmox_vmid: guest.vmid,
           proxmox_kind: guest.type,
           proxmox_tags: guest.tags.map(sanitizeName),
-          ...(UNPATCHABLE.test(guest.ostype ?? '') ? { proxmox_unpatchable: `its system is ${guest.ostype}` } : {}),
+          ...(UNPATCHABLE_OS_TYPE.test(guest.ostype ?? '')
+            ? { proxmox_unpatchable: `its system is ${guest.ostype}` }
+            : {}),
         },
       }
     })
@@ -59,27 +61,27 @@ export function inventoryOf(
  * Reports whether a patch run may be working on a guest. Ansible reports guests by their inventory names, so an
  * unrecognized name is assumed to match every guest.
  */
-export function mayBePatched(
+export function isPossiblyBeingPatched(
   runs: readonly PatchRun[],
   guest: GuestModel,
   { cluster, guests }: Pick<ClusterModel, 'cluster' | 'guests'>,
 ): boolean {
   const isNamed = (each: GuestModel, name: string) =>
-    name === sanitizeName(each.name) || name === longName(cluster, each)
+    name === sanitizeName(each.name) || name === uniqueInventoryName(cluster, each)
   return runs
     .flatMap((run) => (run.state === 'running' ? run.guests : []))
     .filter(({ state }) => state === 'running')
     .some(({ name }) => isNamed(guest, name) || !guests.some((each) => isNamed(each, name)))
 }
 
-function longName(cluster: string, { name, type, vmid }: GuestModel): string {
+function uniqueInventoryName(cluster: string, { name, type, vmid }: GuestModel): string {
   return `${sanitizeName(name) || type}_${sanitizeName(cluster)}_${vmid}`
 }
 
 export function runsWatchdog(guest: GuestModel, ownAddresses: readonly string[]): boolean {
   return isWatchdogGuest(
     guest,
-    ownAddresses.filter((address) => !DOCKER_BRIDGE.test(address)),
+    ownAddresses.filter((address) => !DOCKER_BRIDGE_ADDRESS.test(address)),
   )
 }
 

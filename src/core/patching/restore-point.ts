@@ -18,7 +18,7 @@ export function snapshotName(isoTime: string): string {
 /**
  * Returns the snapshots that patching took, oldest first. A user can keep one permanently by editing its description.
  */
-export function ownSnapshots(snapshots: readonly GuestSnapshot[]): string[] {
+export function patchingSnapshotNames(snapshots: readonly GuestSnapshot[]): string[] {
   return snapshots
     .filter(
       ({ name, description }) => /^patching-\d{8}-\d{6}$/.test(name) && description.trim() === SNAPSHOT_DESCRIPTION,

@@ -48,7 +48,7 @@ export type PatchRun = {
   readonly error?: string
 }
 
-export function withReport(run: PatchRun | undefined, report: PatchReport, now: At): PatchRun {
+export function applyPatchReport(run: PatchRun | undefined, report: PatchReport, now: At): PatchRun {
   const guests = [...new Map([...(run?.guests ?? []), ...report.guests].map((guest) => [guest.name, guest])).values()]
   const known = {
     id: report.run,
@@ -68,8 +68,8 @@ export function withReport(run: PatchRun | undefined, report: PatchReport, now: 
 
 const isDone = ({ state }: PatchedGuest) => state === 'updated' || state === 'unchanged' || state === 'skipped'
 
-const MAX_NAMED = 10
-const MAX_EXPLAINED = 3
+const MAX_LISTED_GUESTS = 10
+const MAX_DETAILED_FAILURES = 3
 
 /** Describes the progress of a run. For a finished run, this is the text of its only notification. */
 export function summaryOf({ state, guests, error, startedAt, reportedAt }: PatchRun): string {
@@ -79,8 +79,8 @@ export function summaryOf({ state, guests, error, startedAt, reportedAt }: Patch
     const names = guests
       .filter(fits)
       .map(({ name, skipped }) => (skipped === undefined ? name : `${name} (${skipped})`))
-    const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : ''
-    return names.length === 0 ? undefined : `${label}: ${names.slice(0, MAX_NAMED).join(', ')}${more}.`
+    const more = names.length > MAX_LISTED_GUESTS ? ` and ${names.length - MAX_LISTED_GUESTS} more` : ''
+    return names.length === 0 ? undefined : `${label}: ${names.slice(0, MAX_LISTED_GUESTS).join(', ')}${more}.`
   }
   const troubled = guests.filter((guest) => !isDone(guest) && guest.state !== 'waiting')
   return [
@@ -88,8 +88,8 @@ export function summaryOf({ state, guests, error, startedAt, reportedAt }: Patch
       ? `Guest patching finished: ${count(guests.length, 'guest')} checked in ${durationText(elapsedMs(startedAt, reportedAt))}.`
       : `Guest patching stopped ${guests.length === 0 ? 'before its first guest' : `with ${progress} done`}.`,
     error,
-    ...troubled.slice(0, MAX_EXPLAINED).map(troubleOf),
-    named('Also failed', (guest) => troubled.includes(guest, MAX_EXPLAINED)),
+    ...troubled.slice(0, MAX_DETAILED_FAILURES).map(describePatchFailure),
+    named('Also failed', (guest) => troubled.includes(guest, MAX_DETAILED_FAILURES)),
     named('Updated', (guest) => guest.state === 'updated'),
     named('Rebooted', (guest) => isDone(guest) && guest.reboot === 'done'),
     named('Reboot due', (guest) => isDone(guest) && guest.reboot === 'due'),
@@ -102,7 +102,7 @@ export function summaryOf({ state, guests, error, startedAt, reportedAt }: Patch
     .join(' ')
 }
 
-function troubleOf({ name, state, step, error, wayBack }: PatchedGuest): string {
+function describePatchFailure({ name, state, step, error, wayBack }: PatchedGuest): string {
   const at = step === undefined ? '' : ` at "${step}"`
   const why = error === undefined ? '' : `: ${error.replace(/\.$/, '')}`
   const what =

@@ -2,8 +2,8 @@ import type { GuardCode, Hold } from '../codes.ts'
 import { decide } from '../decide.ts'
 import { refusalsFor } from '../guards/evaluate.ts'
 import { durationText, list } from '../phrase.ts'
-import { hostOf, operationOn } from '../power/arbiter.ts'
-import { type Explanation, explainHost, unresponsiveIn } from '../recovery/explain.ts'
+import { hostOf, operationOnTarget } from '../power/arbiter.ts'
+import { cachedUnresponsiveHosts, type Explanation, explainHost } from '../recovery/explain.ts'
 import { describeAction } from '../state/features/cluster-actions.ts'
 import type { Verdict } from '../state/features/evidence.ts'
 import { type Command, outletKey } from '../state/features/power.ts'
@@ -34,7 +34,7 @@ export type HostPlan = {
 }
 
 /** Runs one decision on a saved state, without changing or sending anything. */
-export function planSituation({ state, at }: Situation): Plan {
+export function previewNextDecision({ state, at }: Situation): Plan {
   const decision = decide(state, { kind: 'wake' }, at)
   const againInMs = decision.wakeAt === undefined ? undefined : elapsedMs(at, decision.wakeAt)
   return {
@@ -52,12 +52,12 @@ function planHost(state: State, name: string, at: At): HostPlan {
   const host = hostOf(state, name)
   const seen = state.hostsNow[name]
   const dead = seen?.verdict === 'down' || seen?.verdict === 'wedged'
-  const asked = host !== undefined && dead && operationOn(state, name) === undefined
+  const asked = host !== undefined && dead && operationOnTarget(state, name) === undefined
   return {
     host: name,
     verdict: explanation.verdict,
     sentence: explanation.sentence,
-    refusals: asked ? refusalsFor(state, host, 'recovery', at, undefined, unresponsiveIn(state)) : [],
+    refusals: asked ? refusalsFor(state, host, 'recovery', at, undefined, cachedUnresponsiveHosts(state)) : [],
     next: explanation.next,
   }
 }

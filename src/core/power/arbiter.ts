@@ -1,9 +1,9 @@
 import { list } from '../phrase.ts'
-import { derived } from '../state/derived.ts'
+import { cachedPerCollection } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
 import {
   type DeviceRef,
-  type Leg,
+  type OutletProgress,
   outletKey,
   outletList,
   type PowerOperation,
@@ -14,9 +14,9 @@ import { indexByName, policyIndex } from '../state/policy-index.ts'
 import { operationsIn, requestsIn } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs, later } from '../time.ts'
-import { levelFor } from './level.ts'
+import { firstUsableDeviceLevel } from './level.ts'
 import { deviceOf, outletsOffOnRequest } from './outlets.ts'
-import { describeRequest, endRequest, winnerOf } from './requests.ts'
+import { describeRequest, endRequest, winningRequestOf } from './requests.ts'
 
 /** The prefix before `DEVICE/OUTLET` in a target that is an outlet rather than a host. */
 export const OUTLET_PREFIX = 'outlet:'
@@ -29,29 +29,29 @@ export function outletSubjectPhrase({ target, legs }: PowerOperation): string {
 }
 
 /** Starts or changes the power operation of each target according to its highest-priority request. */
-export function arbitrate(draft: Draft): void {
+export function arbitratePowerRequests(draft: Draft): void {
   const requested = requestedTargets(draft.state.claims)
   const operated = operationsByTarget(draft.state.intents)
   for (const target of requested) arbitrateTarget(draft, target)
   for (const target of operated.keys()) if (!requested.has(target)) arbitrateTarget(draft, target)
-  restoreExpiredOffs(draft)
+  restorePowerAfterExpiredRequests(draft)
 }
 
-const requestedTargets = derived((requests: State['claims']): ReadonlySet<string> => {
+const requestedTargets = cachedPerCollection((requests: State['claims']): ReadonlySet<string> => {
   const targets = new Set<string>()
   for (const { target, goal } of requestsIn(requests)) if (goal !== 'hands-off') targets.add(target)
   return targets
 })
 
 export function arbitrateTarget(draft: Draft, target: string): void {
-  const winner = winnerOf(draft.state, target)
-  const live = operationOn(draft.state, target)
+  const winner = winningRequestOf(draft.state, target)
+  const live = operationOnTarget(draft.state, target)
   if (live !== undefined) {
     followWinningRequest(draft, live, winner)
     return
   }
   if (winner === undefined) return
-  if (winner.goal === 'off' && isOff(draft.state, winner)) return
+  if (winner.goal === 'off' && isOffForRequest(draft.state, winner)) return
   beginOperation(draft, winner)
 }
 
@@ -77,7 +77,7 @@ function endEarly(draft: Draft, operation: PowerOperation, code: string, sentenc
  * Converts an operation to serve a higher-priority request, keeping the record of what was already done to the outlets.
  */
 function convertOperation(draft: Draft, operation: PowerOperation, kind: 'off' | 'on', request: PowerRequest): void {
-  if (kind === 'off' && subjectOf(draft.state, operation.target)?.mappingHash !== operation.mappingHash) {
+  if (kind === 'off' && hostPolicyOfTarget(draft.state, operation.target)?.mappingHash !== operation.mappingHash) {
     // These outlets no longer belong to the target. They are turned on, and a new operation turns the right ones off.
     return endEarly(draft, operation, 'outranked', describeRequest(request))
   }
@@ -98,7 +98,7 @@ function convertOperation(draft: Draft, operation: PowerOperation, kind: 'off' |
     onFailedTold: undefined,
     mustBeOnBy: kind === 'off' ? undefined : operation.mustBeOnBy,
     barrier: kind === 'on' ? 'all-on' : backToOff ? 'all-off' : operation.barrier,
-    legs: operation.legs.map((leg): Leg => {
+    legs: operation.legs.map((leg): OutletProgress => {
       const restart = { ...leg, identityOk: undefined, attempts: 0, nextAt: undefined }
       if (kind === 'on') return { ...restart, step: 'turning-on' }
       if (backToOff) return { ...restart, step: 'turning-off', offMayLandUntil: undefined }
@@ -112,11 +112,11 @@ function convertOperation(draft: Draft, operation: PowerOperation, kind: 'off' |
   })
 }
 
-export function operationOn(state: State, target: string): PowerOperation | undefined {
+export function operationOnTarget(state: State, target: string): PowerOperation | undefined {
   return operationsByTarget(state.intents).get(target)
 }
 
-const operationsByTarget = derived((operations: State['intents']) =>
+const operationsByTarget = cachedPerCollection((operations: State['intents']) =>
   indexByName(operationsIn(operations), ({ target }) => target),
 )
 
@@ -125,14 +125,14 @@ export function hostOf(state: State, target: string): HostPolicy | undefined {
 }
 
 /** Returns the host that the guards are checked against. A bare outlet is represented as a host without probes. */
-export function subjectOf(state: State, target: string): HostPolicy | undefined {
+export function hostPolicyOfTarget(state: State, target: string): HostPolicy | undefined {
   if (!target.startsWith(OUTLET_PREFIX)) return hostOf(state, target)
   return {
     name: target,
     address: '',
     cluster: '',
     channels: [],
-    levels: [[refOf(target.slice(OUTLET_PREFIX.length))]],
+    levels: [[parseOutletKey(target.slice(OUTLET_PREFIX.length))]],
     mappingHash: target,
     runsHere: false,
     offHoldMs: state.policy.offHoldMs,
@@ -141,14 +141,14 @@ export function subjectOf(state: State, target: string): HostPolicy | undefined 
   }
 }
 
-function isOff(state: State, request: PowerRequest): boolean {
+function isOffForRequest(state: State, request: PowerRequest): boolean {
   return outletsOffOnRequest(state.outlets).some(({ offOnPurpose }) => offOnPurpose?.claim === request.id)
 }
 
 /** Records a new power operation. Nothing is sent to a device in this step. */
 function beginOperation(draft: Draft, request: PowerRequest): void {
-  const subject = subjectOf(draft.state, request.target)
-  const level = subject === undefined ? 0 : (levelFor(draft.state, subject, 0, request.purpose) ?? 0)
+  const subject = hostPolicyOfTarget(draft.state, request.target)
+  const level = subject === undefined ? 0 : (firstUsableDeviceLevel(draft.state, subject, 0, request.purpose) ?? 0)
   const off = request.goal === 'on' ? offOutlets(draft.state, request.target, subject) : []
   const refs = off.length > 0 ? off : (subject?.levels[level] ?? [])
   if (refs.length === 0) {
@@ -167,10 +167,10 @@ function offOutlets(state: State, target: string, subject: HostPolicy | undefine
       ({ key, offOnPurpose, personOffSince }) =>
         offOnPurpose?.target === target || (own.has(key) && (offOnPurpose ?? personOffSince) !== undefined),
     )
-    .map(({ key }) => refOf(key))
+    .map(({ key }) => parseOutletKey(key))
 }
 
-function refOf(key: string): DeviceRef {
+function parseOutletKey(key: string): DeviceRef {
   const [device = '', ...outlet] = key.split('/')
   return { device, outlet: outlet.join('/') }
 }
@@ -181,7 +181,7 @@ export function createOperation(
   level: number,
   refs: readonly DeviceRef[],
 ): PowerOperation {
-  const host = subjectOf(draft.state, request.target)
+  const host = hostPolicyOfTarget(draft.state, request.target)
   const isAutomatic = request.purpose === 'recovery' || request.purpose === 'ups' || request.purpose === 'update'
   const needsLook =
     request.goal === 'cycle' && (isAutomatic || request.verifiesMapping === true || seemsDead(draft, request.target))
@@ -196,7 +196,7 @@ export function createOperation(
     epoch: draft.state.meta.meta?.epoch ?? 0,
     claim: { id: request.id, revision: request.revision },
     mappingHash: host?.mappingHash ?? request.target,
-    legs: refs.map((ref) => newLeg(draft, request, ref)),
+    legs: refs.map((ref) => newOutletProgress(draft, request, ref)),
     basis: [request.reason],
     barrier: request.goal === 'on' ? 'all-on' : 'checking',
     createdAt: draft.now,
@@ -228,7 +228,7 @@ function seemsDead(draft: Draft, target: string): boolean {
   return seen.lastLifeAt === undefined || elapsedMs(seen.lastLifeAt, draft.now) > draft.state.policy.intervalMs
 }
 
-function newLeg(draft: Draft, { goal }: PowerRequest, ref: DeviceRef): Leg {
+function newOutletProgress(draft: Draft, { goal }: PowerRequest, ref: DeviceRef): OutletProgress {
   const timerUntil = draft.state.outlets[outletKey(ref)]?.timerUntil
   const timer =
     timerUntil === undefined || goal !== 'off' ? {} : { timerArmed: 'yes' as const, deviceTimerAt: timerUntil }
@@ -236,12 +236,16 @@ function newLeg(draft: Draft, { goal }: PowerRequest, ref: DeviceRef): Leg {
 }
 
 /** Turns outlets back on once the request that kept them off has ended. */
-function restoreExpiredOffs(draft: Draft): void {
+function restorePowerAfterExpiredRequests(draft: Draft): void {
   for (const outlet of outletsOffOnRequest(draft.state.outlets)) {
     const off = outlet.offOnPurpose
     if (off === undefined || draft.state.claims[off.claim] !== undefined) continue
-    if (operationOn(draft.state, off.target) !== undefined || winnerOf(draft.state, off.target) !== undefined) continue
-    if (deviceOf(draft.state, refOf(outlet.key).device) === undefined) {
+    if (
+      operationOnTarget(draft.state, off.target) !== undefined ||
+      winningRequestOf(draft.state, off.target) !== undefined
+    )
+      continue
+    if (deviceOf(draft.state, parseOutletKey(outlet.key).device) === undefined) {
       reportOrphanedOutlet(draft, outlet.key, off.by)
       continue
     }
@@ -254,7 +258,7 @@ function restoreExpiredOffs(draft: Draft): void {
       reason: 'the request to keep it off has ended',
       goal: 'on',
       blocks: [],
-      until: { at: later(draft.now, ON_REQUEST_MS) },
+      until: { at: later(draft.now, POWER_ON_REQUEST_TTL_MS) },
       madeAt: draft.now,
     }
     draft.put('claims', request.id, request)
@@ -267,7 +271,7 @@ function reportOrphanedOutlet(draft: Draft, key: string, by: string): void {
   draft.report(
     'breadcrumb-orphaned',
     `Outlet ${key} was turned off at the request of ${by}; that request has ended, but its device is not configured any more. Turn it on by hand.`,
-    refOf(key),
+    parseOutletKey(key),
   )
 }
 
@@ -275,4 +279,4 @@ function reportOrphanedOutlet(draft: Draft, key: string, by: string): void {
  * The lifetime of a request to turn a host on. It can expire safely, because the resulting power operation retries
  * indefinitely.
  */
-export const ON_REQUEST_MS = 3_600_000
+export const POWER_ON_REQUEST_TTL_MS = 3_600_000

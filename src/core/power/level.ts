@@ -20,7 +20,12 @@ export function reachableLevels(state: State, host: HostPolicy, from: number): n
  * Returns the first fallback level whose power devices are reachable and have no outlet conflict, or undefined if there
  * is none.
  */
-export function levelFor(state: State, host: HostPolicy, from: number, purpose: Purpose): number | undefined {
+export function firstUsableDeviceLevel(
+  state: State,
+  host: HostPolicy,
+  from: number,
+  purpose: Purpose,
+): number | undefined {
   return reachableLevels(state, host, from).find((level) => conflictOfLevel(state, host, level, purpose) === undefined)
 }
 

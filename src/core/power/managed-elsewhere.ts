@@ -1,22 +1,22 @@
-import { derived } from '../state/derived.ts'
+import { cachedPerCollection } from '../state/derived.ts'
 import { outletKey } from '../state/features/power.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import { requestsIn } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
 import { OUTLET_PREFIX } from './arbiter.ts'
-import { offOnPurposeIn } from './outlets.ts'
+import { offOnPurposePredicate } from './outlets.ts'
 
 /** Reports whether maintenance, an update, a requested OFF or the power failure plan has taken over the host. */
 export function isManagedElsewhere(state: State, host: HostPolicy): boolean {
   const takenBy = takenOverTargets(state.claims)
-  return (takenBy !== undefined && isTakenOver(host, takenBy)) || offOnPurposeIn(state)(host)
+  return (takenBy !== undefined && isTakenOver(host, takenBy)) || offOnPurposePredicate(state)(host)
 }
 
 /**
  * The targets that a request other than recovery has taken over or wants off. Pauses are excluded, because they do not
  * suppress alerts.
  */
-const takenOverTargets = derived((requests: State['claims']): ReadonlySet<string> | undefined => {
+const takenOverTargets = cachedPerCollection((requests: State['claims']): ReadonlySet<string> | undefined => {
   const targets = new Set<string>()
   for (const request of requestsIn(requests)) {
     if (request.purpose === 'recovery') continue

@@ -4,7 +4,7 @@ import { decide } from '../decide.ts'
 import { apply } from '../state/apply.ts'
 import { initialState } from '../state/initial.ts'
 import type { HostPolicy, Policy } from '../state/policy.ts'
-import type { HostRecord, Input, Pin, State } from '../state/types.ts'
+import type { HostRecord, Input, PinnedDeviceIdentity, State } from '../state/types.ts'
 import { hostsNamedBy, type OutletFacts, outletConflicts } from './outlet-conflicts.ts'
 
 const at = (monoMs: number) => ({ wallMs: 1_000_000 + monoMs, bootId: 'boot', monoMs })
@@ -17,12 +17,16 @@ function policyOf(hosts: Readonly<Record<string, readonly string[]>>): Policy {
   return { ...POLICY, hosts: Object.entries(hosts).map(([name, keys]) => ({ ...MODEL, name, levels: [refs(keys)] })) }
 }
 
-function pin(device: string, names: readonly string[]): Pin {
+function pin(device: string, names: readonly string[]): PinnedDeviceIdentity {
   const aliases = Object.fromEntries(names.entries())
   return { device, deviceId: device, model: 'HS300(US)', at: at(0), aliases, outlets: Object.keys(aliases) }
 }
 
-function doubts(hosts: Parameters<typeof policyOf>[0], pins: readonly Pin[], records: OutletFacts['hosts'] = {}) {
+function doubts(
+  hosts: Parameters<typeof policyOf>[0],
+  pins: readonly PinnedDeviceIdentity[],
+  records: OutletFacts['hosts'] = {},
+) {
   const facts = {
     policy: policyOf(hosts),
     pins: Object.fromEntries(pins.map((each) => [each.device, each])),

@@ -3,7 +3,7 @@ import type { Draft } from '../state/draft.ts'
 import { type DeviceRef, outletKey } from '../state/features/power.ts'
 import type { HostPolicy, Policy } from '../state/policy.ts'
 import { allOutlets, policyIndex } from '../state/policy-index.ts'
-import type { Pin, State } from '../state/types.ts'
+import type { PinnedDeviceIdentity, State } from '../state/types.ts'
 
 /** A conflict between a host's configured outlet and what the device reports. */
 export type OutletConflict = {
@@ -48,7 +48,12 @@ export function outletConflict(facts: OutletFacts, host: HostPolicy, ref: Device
  * Describes a name conflict: the outlet has another host's name, or it names no host while another outlet has this
  * host's name.
  */
-function describeNameConflict(policy: Policy, pin: Pin, host: HostPolicy, ref: DeviceRef): string | undefined {
+function describeNameConflict(
+  policy: Policy,
+  pin: PinnedDeviceIdentity,
+  host: HostPolicy,
+  ref: DeviceRef,
+): string | undefined {
   const named = hostsByOutlet(policy, pin)
   if (named.size === 0) return undefined
   const called = named.get(ref.outlet) ?? []
@@ -70,7 +75,7 @@ function describeNameConflict(policy: Policy, pin: Pin, host: HostPolicy, ref: D
 }
 
 /** Returns a hint if the device numbers its outlets from 0, because the labels printed on a strip start at 1. */
-function zeroBasedHint({ aliases, outlets }: Pin): string[] {
+function zeroBasedHint({ aliases, outlets }: PinnedDeviceIdentity): string[] {
   return outlets?.includes('0') === true || aliases['0'] !== undefined ? ['outlets count from 0'] : []
 }
 
@@ -86,7 +91,7 @@ function describeOutletRange(outlets: readonly string[]): string {
  */
 export function reportOutletConflicts(
   draft: Draft,
-  since?: { readonly device: string; readonly pin: Pin | undefined },
+  since?: { readonly device: string; readonly pin: PinnedDeviceIdentity | undefined },
 ): void {
   const { state } = draft
   if (since !== undefined && state.pins[since.device] === since.pin) return
@@ -162,21 +167,24 @@ export function hostsNamedBy(policy: Policy, alias: string): string[] {
 }
 
 /** The configuration and the device records are immutable, so the result is cached for each pair of them. */
-const tables = new WeakMap<Pin, { readonly policy: Policy; readonly table: ReadonlyMap<string, readonly string[]> }>()
+const hostsByOutletCache = new WeakMap<
+  PinnedDeviceIdentity,
+  { readonly policy: Policy; readonly table: ReadonlyMap<string, readonly string[]> }
+>()
 
-const NO_NAMES: ReadonlyMap<string, readonly string[]> = new Map()
+const EMPTY_OUTLET_NAME_MAP: ReadonlyMap<string, readonly string[]> = new Map()
 
 /** Maps each outlet to the hosts that its name refers to. Outlets that name no host are omitted. */
-function hostsByOutlet(policy: Policy, pin: Pin): ReadonlyMap<string, readonly string[]> {
-  const known = tables.get(pin)
+function hostsByOutlet(policy: Policy, pin: PinnedDeviceIdentity): ReadonlyMap<string, readonly string[]> {
+  const known = hostsByOutletCache.get(pin)
   if (known?.policy === policy) return known.table
   const aliases = Object.entries(pin.aliases)
-  if (aliases.length === 0) return NO_NAMES
+  if (aliases.length === 0) return EMPTY_OUTLET_NAME_MAP
   const table = new Map<string, readonly string[]>()
   for (const [outlet, alias] of aliases) {
     const hosts = hostsNamedBy(policy, alias)
     if (hosts.length > 0) table.set(outlet, hosts)
   }
-  tables.set(pin, { policy, table })
+  hostsByOutletCache.set(pin, { policy, table })
   return table
 }

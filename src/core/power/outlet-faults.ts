@@ -2,7 +2,7 @@ import type { Draft } from '../state/draft.ts'
 import type { DeviceRef, OutletFault, OutletFaultKind, Reading } from '../state/features/power.ts'
 import { outletKey } from '../state/features/power.ts'
 import { policyIndex } from '../state/policy-index.ts'
-import type { DeviceNow, OutletRecord } from '../state/types.ts'
+import type { LiveDeviceState, OutletRecord } from '../state/types.ts'
 
 const FAULT_MESSAGES: Readonly<Record<OutletFaultKind, readonly [effect: string, remedy: string]>> = {
   unreadable: ['is never power-cycled', 'Use a device or a driver that reports the state of its outlets.'],
@@ -27,7 +27,11 @@ export function outletFaults(ref: DeviceRef, host: string, reading: Pick<Reading
 }
 
 /** Returns the faults of the outlets that feed hosts after a check of the device, and reports those that are new. */
-export function observeFaults(draft: Draft, before: DeviceNow, readings: DeviceNow['readings']): DeviceNow['faults'] {
+export function observeFaults(
+  draft: Draft,
+  before: LiveDeviceState,
+  readings: LiveDeviceState['readings'],
+): LiveDeviceState['faults'] {
   let found: Record<string, readonly OutletFault[]> | undefined
   for (const outlet in readings) {
     const reading = readings[outlet] as Reading
@@ -51,7 +55,7 @@ export function observeFaults(draft: Draft, before: DeviceNow, readings: DeviceN
 }
 
 /** Returns why the device's protection has turned the outlet off, or undefined if it does not report that. */
-export function tripOf(reading: Reading | undefined): string | undefined {
+export function tripCauseOf(reading: Reading | undefined): string | undefined {
   return reading?.faults?.find(({ kind }) => kind === 'tripped')?.cause
 }
 

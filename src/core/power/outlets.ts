@@ -1,17 +1,17 @@
 import { durationText } from '../phrase.ts'
-import { downByPlan } from '../queries/plan-progress.ts'
-import { derived } from '../state/derived.ts'
+import { hostsShutDownByPlan } from '../queries/plan-progress.ts'
+import { cachedPerCollection } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
 import { type DeviceRef, outletKey, type Reading } from '../state/features/power.ts'
-import { recordOf, roundOf } from '../state/initial.ts'
+import { hostRecordOf, roundOf } from '../state/initial.ts'
 import type { DevicePolicy, HostPolicy, OutletPolicy } from '../state/policy.ts'
 import { policyIndex } from '../state/policy-index.ts'
 import { operationsIn } from '../state/rows.ts'
 import { sinceMs } from '../state/since.ts'
-import type { DeviceNow, Input, OutletRecord, Pin, State } from '../state/types.ts'
+import type { Input, LiveDeviceState, OutletRecord, PinnedDeviceIdentity, State } from '../state/types.ts'
 import { elapsedMs, later } from '../time.ts'
 import { hostsNamedBy, reportOutletConflicts } from './outlet-conflicts.ts'
-import { observeFaults, tripOf, turnedOffBy } from './outlet-faults.ts'
+import { observeFaults, tripCauseOf, turnedOffBy } from './outlet-faults.ts'
 import { endRequest } from './requests.ts'
 
 /** The time for which an outlet must exceed its power limit before that is reported. */
@@ -34,7 +34,7 @@ export function outletOf(state: State, ref: DeviceRef): OutletPolicy | undefined
   return policyIndex(state.policy).outlet(ref)
 }
 
-export function deviceNowOf(draft: Draft, device: string): DeviceNow {
+export function deviceNowOf(draft: Draft, device: string): LiveDeviceState {
   return (
     draft.state.devicesNow[device] ?? {
       device,
@@ -50,33 +50,33 @@ export function deviceNowOf(draft: Draft, device: string): DeviceNow {
 
 /** Reports whether the watchdog has turned a host off on request. */
 export function offOnPurpose(state: State, host: HostPolicy): boolean {
-  return isOffByUs(offTargets(state.outlets), host)
+  return isHostOffOnRequest(offTargets(state.outlets), host)
 }
 
 const alwaysFalse = () => false
 
 /** Returns a predicate for hosts that are off on request or were shut down by the power failure plan. */
-export function offOnPurposeIn(state: State): (host: HostPolicy) => boolean {
+export function offOnPurposePredicate(state: State): (host: HostPolicy) => boolean {
   const off = offTargets(state.outlets)
-  const down = downByPlan(state)
+  const down = hostsShutDownByPlan(state)
   if (off === undefined && down === undefined) return alwaysFalse
-  return (host) => down?.has(host.name) === true || isOffByUs(off, host)
+  return (host) => down?.has(host.name) === true || isHostOffOnRequest(off, host)
 }
 
 /** Returns the outlets that the watchdog keeps off on request. */
-export const outletsOffOnRequest = derived((outlets: State['outlets']): readonly OutletRecord[] => {
+export const outletsOffOnRequest = cachedPerCollection((outlets: State['outlets']): readonly OutletRecord[] => {
   return Object.values(outlets).filter(({ offOnPurpose }) => offOnPurpose !== undefined)
 })
 
 /** Returns the targets and keys of the outlets that are off on request, or undefined if there are none. */
-const offTargets = derived((outlets: State['outlets']) => {
+const offTargets = cachedPerCollection((outlets: State['outlets']) => {
   const off = outletsOffOnRequest(outlets)
   if (off.length === 0) return undefined
   const keys = Object.keys(outlets).filter((key) => outlets[key]?.offOnPurpose !== undefined)
   return { targets: new Set(off.map(({ offOnPurpose }) => offOnPurpose?.target)), keys: new Set(keys) }
 })
 
-function isOffByUs(off: ReturnType<typeof offTargets>, { name, levels }: HostPolicy): boolean {
+function isHostOffOnRequest(off: ReturnType<typeof offTargets>, { name, levels }: HostPolicy): boolean {
   if (off === undefined) return false
   return off.targets.has(name) || levels.some((level) => level.some((ref) => off.keys.has(outletKey(ref))))
 }
@@ -86,7 +86,7 @@ export function isBeingSwitched(state: State, key: string): boolean {
   return switchedOutlets(state.intents).has(key)
 }
 
-const switchedOutlets = derived((operations: State['intents']) => {
+const switchedOutlets = cachedPerCollection((operations: State['intents']) => {
   return new Set(operationsIn(operations).flatMap(({ legs }) => legs.map(({ ref }) => outletKey(ref))))
 })
 
@@ -113,11 +113,11 @@ export function observeDevice(
     troubleTold: false,
     readings: known,
     faults: identityOk === false ? before.faults : observeFaults(draft, before, known),
-    highPower: observePower(draft, device, before, readings),
+    highPower: trackHighPowerDraw(draft, device, before, readings),
     identityOk,
-  } satisfies Record<keyof DeviceNow, unknown>)
+  } satisfies Record<keyof LiveDeviceState, unknown>)
   if (identityOk === false) return
-  for (const [outlet, reading] of Object.entries(readings)) observeSwitch(draft, { device, outlet }, reading)
+  for (const [outlet, reading] of Object.entries(readings)) recordExternalSwitch(draft, { device, outlet }, reading)
   for (const host of policyIndex(draft.state.policy).hostsOfDevice(device))
     observeMapping(draft, host, device, before, readings)
 }
@@ -125,7 +125,7 @@ export function observeDevice(
 /** Keeps only the outlets in the latest poll, in case the device was replaced by one with fewer outlets. */
 function keepPolledOutlets(
   taken: Readonly<Record<string, Reading>>,
-  before: DeviceNow,
+  before: LiveDeviceState,
   fresh: Readonly<Record<string, Reading>>,
 ) {
   if (fresh === taken) return taken
@@ -218,7 +218,7 @@ function aliasesOf(readings: Readonly<Record<string, Reading>>): Record<string, 
  * Stores the outlet names. A renamed outlet may mean that a plug was moved, so its host's mapping has to be verified
  * again.
  */
-function rememberAliases(draft: Draft, pin: Pin, readings: Readonly<Record<string, Reading>>): void {
+function rememberAliases(draft: Draft, pin: PinnedDeviceIdentity, readings: Readonly<Record<string, Reading>>): void {
   const fresh: Record<string, string> = {}
   for (const [outlet, { alias }] of Object.entries(readings)) {
     if (alias === undefined) continue
@@ -227,10 +227,10 @@ function rememberAliases(draft: Draft, pin: Pin, readings: Readonly<Record<strin
     if (pinned === undefined || pinned === alias) continue
     const ref = { device: pin.device, outlet }
     const called = hostsNamedBy(draft.state.policy, alias)
-    for (const host of hostsOn(draft.state, ref)) {
+    for (const host of hostsOnOutlet(draft.state, ref)) {
       // Renaming an outlet after its host confirms the configuration.
       if (called.includes(host.name)) continue
-      suspectMapping(
+      markMappingSuspect(
         draft,
         host.name,
         `Outlet ${outletKey(ref)} was named “${pinned}” and is now “${alias}”: the plug of ${host.name} may have moved.`,
@@ -242,12 +242,12 @@ function rememberAliases(draft: Draft, pin: Pin, readings: Readonly<Record<strin
   draft.put('pins', pin.device, { ...pin, aliases: { ...pin.aliases, ...fresh } })
 }
 
-export function hostsOn(state: State, ref: DeviceRef): readonly HostPolicy[] {
+export function hostsOnOutlet(state: State, ref: DeviceRef): readonly HostPolicy[] {
   return policyIndex(state.policy).hostsOfOutlet(outletKey(ref))
 }
 
-export function suspectMapping(draft: Draft, host: string, sentence: string): void {
-  if (recordOf(draft.state, host).mappingSuspect !== undefined) return
+export function markMappingSuspect(draft: Draft, host: string, sentence: string): void {
+  if (hostRecordOf(draft.state, host).mappingSuspect !== undefined) return
   draft.putRecord(host, {
     mappingSuspect: { at: draft.now, sentence },
     mappingVerifiedAt: undefined,
@@ -264,21 +264,21 @@ export function suspectMapping(draft: Draft, host: string, sentence: string): vo
  * Records changes to an outlet that the watchdog did not make. Such an outlet was switched by a person, or tripped the
  * device's protection.
  */
-function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
+function recordExternalSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
   const key = outletKey(ref)
   const before: OutletRecord = draft.state.outlets[key] ?? { key }
   const wasOn = before.lastState === 'on' && before.personOffSince === undefined && before.offOnPurpose === undefined
   if (reading.state === 'unknown' || (reading.state === 'on' && wasOn) || isBeingSwitched(draft.state, key)) return
   const wasOff = before.offOnPurpose !== undefined || before.personOffSince !== undefined
   if (reading.state === 'on') draft.put('outlets', key, { key, lastState: 'on', timerUntil: before.timerUntil })
-  const tripped = tripOf(reading)
+  const tripped = tripCauseOf(reading)
   // The device may report that its protection tripped only after it has reported the outlet as off.
   if (reading.state === 'off' && before.personOffSince !== undefined && before.tripped === undefined && tripped) {
     draft.put('outlets', key, { ...before, tripped })
   }
   // Only a change of state is reported.
   if (wasOff === (reading.state === 'off')) return
-  const about = { device: ref.device, outlet: ref.outlet, host: hostsOn(draft.state, ref)[0]?.name }
+  const about = { device: ref.device, outlet: ref.outlet, host: hostsOnOutlet(draft.state, ref)[0]?.name }
   if (reading.state === 'off') {
     draft.put('outlets', key, { ...before, personOffSince: draft.now, lastState: 'off', tripped })
     const mapped = about.host !== undefined || outletOf(draft.state, ref) !== undefined
@@ -307,7 +307,7 @@ function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
 
 /** Gives the hosts on an outlet time to boot after the outlet was turned on by hand. */
 function startBootGrace(draft: Draft, ref: DeviceRef): void {
-  for (const { name, bootGraceMs } of hostsOn(draft.state, ref)) {
+  for (const { name, bootGraceMs } of hostsOnOutlet(draft.state, ref)) {
     draft.putRecord(name, { bootGraceUntil: later(draft.now, bootGraceMs) })
   }
 }
@@ -317,7 +317,7 @@ function observeMapping(
   draft: Draft,
   host: HostPolicy,
   device: string,
-  before: DeviceNow,
+  before: LiveDeviceState,
   readings: Readonly<Record<string, Reading>>,
 ): void {
   const legs = host.levels[0] ?? []
@@ -332,7 +332,7 @@ function observeMapping(
   }
   if (legs.some((leg) => isBeingSwitched(draft.state, outletKey(leg)))) return
   const keys = legs.map(outletKey).join(', ')
-  suspectMapping(draft, host.name, `${host.name} is responding although outlet ${keys} is off or draws no power.`)
+  markMappingSuspect(draft, host.name, `${host.name} is responding although outlet ${keys} is off or draws no power.`)
 }
 
 /**
@@ -340,7 +340,7 @@ function observeMapping(
  * outlet that draws nothing powers no other machine.
  */
 function meterMayLag({ state, now }: Draft, { name }: HostPolicy): boolean {
-  const { bootGraceUntil, backAt, outage } = recordOf(state, name)
+  const { bootGraceUntil, backAt, outage } = hostRecordOf(state, name)
   const seen = state.hostsNow[name]
   if (bootGraceUntil !== undefined || seen?.verdict === 'down') return true
   // The first probe result after the watchdog starts does not mean that the host itself has just started.
@@ -355,13 +355,13 @@ function readingIfUnpowered(reading: Reading | undefined): Reading | undefined {
   return reading?.state === 'off' || drawsNothing ? reading : undefined
 }
 
-function observePower(
+function trackHighPowerDraw(
   draft: Draft,
   device: string,
-  before: DeviceNow,
+  before: LiveDeviceState,
   readings: Readonly<Record<string, Reading>>,
-): DeviceNow['highPower'] {
-  const high: Record<string, { since: DeviceNow['since']; told: boolean }> = {}
+): LiveDeviceState['highPower'] {
+  const high: Record<string, { since: LiveDeviceState['since']; told: boolean }> = {}
   for (const [outlet, { watts }] of Object.entries(readings)) {
     const maxWatts = outletOf(draft.state, { device, outlet })?.maxWatts
     const known = before.highPower[outlet]

@@ -1,4 +1,4 @@
-import { derived } from '../state/derived.ts'
+import { cachedPerCollection } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
 import {
   OPERATION_NAMES,
@@ -13,18 +13,18 @@ import type { State } from '../state/types.ts'
 import { type At, elapsedMs, later, reached } from '../time.ts'
 
 /** Returns when a request expires, or undefined if only its owner can end it. */
-export function endOf(until: RequestExpiry): At | undefined {
+export function requestExpiryOf(until: RequestExpiry): At | undefined {
   if (until === 'release') return undefined
   return 'at' in until ? until.at : later(until.renewedAt, until.ttlMs)
 }
 
-export function requestsOn(state: State, target: string): readonly PowerRequest[] {
+export function requestsForTarget(state: State, target: string): readonly PowerRequest[] {
   const { byTarget, onAll } = requestsByTarget(state.claims)
   return byTarget.get(target) ?? onAll
 }
 
 /** Indexes the requests by target, in order. Requests for all hosts are included under every target. */
-const requestsByTarget = derived((requests: State['claims']) => {
+const requestsByTarget = cachedPerCollection((requests: State['claims']) => {
   const byTarget = new Map<string, PowerRequest[]>()
   const onAll: PowerRequest[] = []
   for (const request of requestsIn(requests)) {
@@ -41,18 +41,18 @@ const requestsByTarget = derived((requests: State['claims']) => {
 })
 
 /** Returns the request that blocks `purpose` on the target, if there is one. */
-export function blockerOf(state: State, target: string, purpose: Purpose): PowerRequest | undefined {
-  return requestsOn(state, target).find((request) => request.blocks.includes(purpose))
+export function blockingRequestOf(state: State, target: string, purpose: Purpose): PowerRequest | undefined {
+  return requestsForTarget(state, target).find((request) => request.blocks.includes(purpose))
 }
 
 /**
  * Returns the effective request for a target, which is the unblocked one with the highest priority, or the newest if
  * several tie. A `hands-off` request only blocks others, so it is never chosen.
  */
-export function winnerOf(state: State, target: string): PowerRequest | undefined {
+export function winningRequestOf(state: State, target: string): PowerRequest | undefined {
   let winner: PowerRequest | undefined
-  for (const request of requestsOn(state, target)) {
-    if (request.goal === 'hands-off' || blockerOf(state, target, request.purpose) !== undefined) continue
+  for (const request of requestsForTarget(state, target)) {
+    if (request.goal === 'hands-off' || blockingRequestOf(state, target, request.purpose) !== undefined) continue
     if (winner === undefined || outranks(request, winner)) winner = request
   }
   return winner
@@ -76,14 +76,14 @@ export function endRequest(draft: Draft, id: string): void {
 /** Ends the expired requests, and schedules a wake-up for the next expiry. */
 export function expireRequests(draft: Draft): void {
   for (const request of requestsIn(draft.state.claims)) {
-    const end = endOf(request.until)
+    const end = requestExpiryOf(request.until)
     if (end === undefined || hasRunningCycle(draft.state, request.id)) continue
     if (!reached(end, draft.now) && !hasOutlivedDuration(draft, request, end)) {
       draft.wakeBy(end)
       continue
     }
     draft.put('claims', request.id, undefined)
-    draft.report('claim-ended', `${describeRequest(request)} has expired.`, targetOf(request))
+    draft.report('claim-ended', `${describeRequest(request)} has expired.`, eventHostOfRequest(request))
   }
 }
 
@@ -104,7 +104,7 @@ function hasRunningCycle(state: State, request: string): boolean {
   return cyclingRequests(state.intents).has(request)
 }
 
-const cyclingRequests = derived((operations: State['intents']) => {
+const cyclingRequests = cachedPerCollection((operations: State['intents']) => {
   const cycles = operationsIn(operations).filter(({ kind }) => kind === 'cycle')
   return new Set(cycles.map(({ claim: request }) => request.id))
 })
@@ -121,6 +121,6 @@ export function startedBy({ by, reason }: PowerRequest): string {
   return reason === 'by hand' ? `started by ${by}` : `started by ${by}, reason: ${reason}`
 }
 
-export function targetOf(request: PowerRequest): { host?: string } {
+export function eventHostOfRequest(request: PowerRequest): { host?: string } {
   return request.target === '*' ? {} : { host: request.target }
 }

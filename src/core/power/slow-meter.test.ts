@@ -2,10 +2,14 @@ import { expect, it } from 'vitest'
 import { ago, MINUTE, NOON, SECOND } from '../../../test/faces/clock.ts'
 import { healthySiteState, hostNow, stripNow } from '../../../test/faces/situation.ts'
 import { decide } from '../decide.ts'
-import type { HostNow, HostRecord } from '../state/types.ts'
+import type { HostRecord, LiveHostState } from '../state/types.ts'
 
 /** Reports whether the mapping becomes suspect when pve2 replies between two readings of 0 W. */
-function isSuspected(record: Partial<HostRecord>, seen: Partial<HostNow> = {}, state: 'on' | 'off' = 'on'): boolean {
+function isSuspected(
+  record: Partial<HostRecord>,
+  seen: Partial<LiveHostState> = {},
+  state: 'on' | 'off' = 'on',
+): boolean {
   const before = healthySiteState({
     hosts: { pve2: { host: 'pve2', cycleTimes: [], ...record } },
     hostsNow: { ...healthySiteState().hostsNow, pve2: { ...hostNow('pve2', 'up'), ...seen } },

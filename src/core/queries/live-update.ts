@@ -1,15 +1,15 @@
-import { derived } from '../state/derived.ts'
+import { cachedPerCollection } from '../state/derived.ts'
 import type { HostUpdate, UpdateRun } from '../state/features/updates.ts'
 import type { State } from '../state/types.ts'
 
 // Returns the update that is in progress. These queries are separate because the update code is loaded only if updates
 // are configured.
 
-export function liveRun(state: State): UpdateRun | undefined {
+export function activeUpdateRun(state: State): UpdateRun | undefined {
   return findActiveRun(state.updateRuns)
 }
 
-const findActiveRun = derived((runs: State['updateRuns']) =>
+const findActiveRun = cachedPerCollection((runs: State['updateRuns']) =>
   Object.values(runs).find(({ ended }) => ended === undefined),
 )
 
@@ -19,8 +19,8 @@ export function currentHost(run: UpdateRun): HostUpdate | undefined {
 }
 
 /** Returns the active update if dpkg may be running on this host. */
-export function installingOn(state: State, host: string): UpdateRun | undefined {
-  const run = liveRun(state)
+export function updateInstallingOnHost(state: State, host: string): UpdateRun | undefined {
+  const run = activeUpdateRun(state)
   return run?.hosts.some((each) => each.host === host && each.upgrade?.state === 'running') ? run : undefined
 }
 

@@ -1,7 +1,7 @@
 import { memoized } from '../state/derived.ts'
 import type { HostProgress, PowerOutage } from '../state/features/ups.ts'
 import type { State } from '../state/types.ts'
-import { liveOutage } from './supply.ts'
+import { activePowerOutage } from './supply.ts'
 
 /** Reports whether a host's shutdown is over: it is off, or its deadline has passed. */
 export function isShutdownOver({ step }: HostProgress): boolean {
@@ -20,7 +20,7 @@ export function runsWatchdog(state: State, { host }: Pick<HostProgress, 'host'>)
 
 /** Returns a message if the power failure plan has shut down part of a cluster and has not restored it yet. */
 export function powerPlanActiveMessage(state: State, cluster: string): string | undefined {
-  const outage = liveOutage(state)
+  const outage = activePowerOutage(state)
   if (outage === undefined || outage.dryRun) return undefined
   const hosts = Object.values(outage.hosts).filter((host) => host.cluster === cluster)
   const guests = Object.values(outage.guests).filter((guest) => guest.cluster === cluster)
@@ -33,26 +33,26 @@ export function powerPlanActiveMessage(state: State, cluster: string): string | 
  * nodes.
  */
 export function planNeedsHaDisarmed(state: State, cluster: string): boolean {
-  const outage = liveOutage(state)
+  const outage = activePowerOutage(state)
   if (outage === undefined || outage.dryRun) return false
   const hosts = Object.values(outage.hosts).filter((host) => host.cluster === cluster)
   if (outage.phase === 'on-battery') return hosts.length > 0
   return outage.toldNotBack !== true && !hosts.every(isIdle)
 }
 
-const DOWN: ReadonlySet<string> = new Set(['shutting-down', 'off', 'not-off', 'starting'])
+const HOST_DOWN_STEPS: ReadonlySet<string> = new Set(['shutting-down', 'off', 'not-off', 'starting'])
 
 /**
  * Returns the hosts that are off, shutting down or starting because of a power failure, or undefined if there are none.
  */
-export function downByPlan(state: State): ReadonlySet<string> | undefined {
-  const outage = liveOutage(state)
+export function hostsShutDownByPlan(state: State): ReadonlySet<string> | undefined {
+  const outage = activePowerOutage(state)
   if (outage === undefined) return undefined
   const down = findDownHosts(outage.hosts)
   return down.size === 0 ? undefined : down
 }
 
 const findDownHosts = memoized((hosts: PowerOutage['hosts']): ReadonlySet<string> => {
-  const down = Object.values(hosts).filter(({ step }) => DOWN.has(step))
+  const down = Object.values(hosts).filter(({ step }) => HOST_DOWN_STEPS.has(step))
   return new Set(down.map(({ host }) => host))
 })

@@ -11,7 +11,7 @@ export type PowerReturn = { readonly at: At; readonly what: string }
 /**
  * Returns the times at which a host may have regained power after a blackout that the power failure plan did not see.
  */
-export function powerReturns(state: State, host: HostPolicy): readonly PowerReturn[] {
+export function possiblePowerReturns(state: State, host: HostPolicy): readonly PowerReturn[] {
   const { rebootedAt } = metaOf(state)
   const returns = rebootedAt === undefined ? [] : [{ at: rebootedAt, what: 'the watchdog’s machine booted' }]
   for (const unit of upsHostOf(state.policy.ups, host.name)?.units ?? []) {
@@ -21,12 +21,12 @@ export function powerReturns(state: State, host: HostPolicy): readonly PowerRetu
     // back.
     const silentSince = state.upsNow[unit]?.silentSince
     if (silentSince === undefined) continue
-    returns.push(...neighbourReturns(state, host).filter(({ at }) => elapsedMs(silentSince, at) > 0))
+    returns.push(...powerReturnsOfNeighbours(state, host).filter(({ at }) => elapsedMs(silentSince, at) > 0))
   }
   return returns
 }
 
-function neighbourReturns(state: State, host: HostPolicy): readonly PowerReturn[] {
+function powerReturnsOfNeighbours(state: State, host: HostPolicy): readonly PowerReturn[] {
   const boots = Object.entries(feedsOf(state).peers[host.cluster]?.boots ?? {})
   const devices = allOutlets(host).flatMap(({ device }) => state.devicesNow[device] ?? [])
   return [

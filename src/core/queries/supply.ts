@@ -1,15 +1,15 @@
-import { derived } from '../state/derived.ts'
-import type { PowerOutage, Supply, UnitNow, UnitRow } from '../state/features/ups.ts'
+import { cachedPerCollection } from '../state/derived.ts'
+import type { LiveUpsState, PowerOutage, StoredUpsState, UpsPowerSource } from '../state/features/ups.ts'
 import type { UpsReading } from '../state/features/ups-site.ts'
 import type { State } from '../state/types.ts'
-import type { UnitPolicy, UpsHostPolicy, UpsPolicy } from '../state/ups-policy.ts'
+import type { UpsHostPolicy, UpsPolicy, UpsUnitPolicy } from '../state/ups-policy.ts'
 import { type At, elapsedMs } from '../time.ts'
 
 /**
  * An unresponsive UPS that was last on mains blocks recovery for this long. A power failure would have become evident
  * by then, and a dead host that runs upsd must not block its own recovery.
  */
-export const NO_REPLY_BLOCKS_MS = 10 * 60_000
+export const UNRESPONSIVE_UPS_BLOCK_MS = 10 * 60_000
 
 /** A battery is assumed to be empty after twice its reported runtime, or after a default time if it reported none. */
 const MIN_EMPTY_AFTER_MS = 30 * 60_000
@@ -21,7 +21,7 @@ const EMPTY_MARGIN_MS = 10 * 60_000
  */
 const UNCONFIRMED_MAINS_WAIT_MS = 30 * 60_000
 
-export function unitOf(policy: UpsPolicy, name: string): UnitPolicy | undefined {
+export function upsPolicyOf(policy: UpsPolicy, name: string): UpsUnitPolicy | undefined {
   return policy.units.find((unit) => unit.name === name)
 }
 
@@ -29,28 +29,28 @@ export function upsHostOf(policy: UpsPolicy | undefined, host: string): UpsHostP
   return policy?.hosts.find((each) => each.host === host)
 }
 
-export function liveOutage(state: State): PowerOutage | undefined {
+export function activePowerOutage(state: State): PowerOutage | undefined {
   return findActiveOutage(state.powerOutages)
 }
 
-const findActiveOutage = derived((outages: State['powerOutages']) =>
+const findActiveOutage = cachedPerCollection((outages: State['powerOutages']) =>
   Object.values(outages).find(({ phase }) => phase !== 'over'),
 )
 
 /** Reports whether the UPS has returned a usable status within its `deadMs`. */
-export function hasFreshStatus(state: State, unit: UnitPolicy, now: At): boolean {
+export function hasFreshStatus(state: State, unit: UpsUnitPolicy, now: At): boolean {
   const heard = state.upsNow[unit.name]?.heard
   return heard !== undefined && elapsedMs(heard.at, now) <= unit.deadMs
 }
 
 /** Returns the latest reading if it contains a status, even an ambiguous one, and undefined otherwise. */
-export function statusReadingOf(now: UnitNow | undefined): UpsReading | undefined {
+export function statusReadingOf(now: LiveUpsState | undefined): UpsReading | undefined {
   const hearing = now?.reading.hearing
   return hearing === 'heard' || hearing === 'unclear' ? now?.reading : undefined
 }
 
 /** Reports whether the UPS says that its output is off, without saying whether mains is present. */
-export function reportsOutputOff(now: UnitNow | undefined): boolean {
+export function reportsOutputOff(now: LiveUpsState | undefined): boolean {
   return now?.reading.hearing === 'unclear' && now.reading.status.includes('OFF')
 }
 
@@ -59,7 +59,7 @@ export function reportsOutputOff(now: UnitNow | undefined): boolean {
  * counts as on battery until the battery has certainly run out. If it stops responding on mains, it is unknown for as
  * long as a power failure may be starting.
  */
-export function supplyOf(state: State, unit: UnitPolicy, now: At): Supply {
+export function powerSourceOf(state: State, unit: UpsUnitPolicy, now: At): UpsPowerSource {
   const row = state.upsUnits[unit.name]
   if (row === undefined) return 'unknown'
   if (hasFreshStatus(state, unit, now)) return row.supply
@@ -67,9 +67,9 @@ export function supplyOf(state: State, unit: UnitPolicy, now: At): Supply {
   const silentSince = state.upsNow[unit.name]?.silentSince ?? row.heardAt
   if (row.supply === 'battery') {
     const noReplyMs = Math.max(elapsedMs(row.heardAt, now), elapsedMs(silentSince, now))
-    return noReplyMs <= emptyAfterMs(row) ? 'battery' : 'unknown'
+    return noReplyMs <= batteryEmptyAfterMs(row) ? 'battery' : 'unknown'
   }
-  return elapsedMs(silentSince, now) <= NO_REPLY_BLOCKS_MS ? 'unknown' : 'mains'
+  return elapsedMs(silentSince, now) <= UNRESPONSIVE_UPS_BLOCK_MS ? 'unknown' : 'mains'
 }
 
 /**
@@ -78,21 +78,21 @@ export function supplyOf(state: State, unit: UnitPolicy, now: At): Supply {
  * otherwise it is assumed after a further delay. The watchdog must also have waited since its own start, because the
  * clock may have jumped.
  */
-export function whyUpsNoLongerBlocks(state: State, unit: UnitPolicy, now: At): string | undefined {
+export function whyUpsNoLongerBlocks(state: State, unit: UpsUnitPolicy, now: At): string | undefined {
   const silentSince = state.upsNow[unit.name]?.silentSince
-  if (silentSince === undefined || supplyOf(state, unit, now) !== 'unknown') return undefined
+  if (silentSince === undefined || powerSourceOf(state, unit, now) !== 'unknown') return undefined
   const row = state.upsUnits[unit.name]
   const ownMs = elapsedMs(silentSince, now)
   const noReplyMs = Math.max(ownMs, row === undefined ? 0 : elapsedMs(row.heardAt, now))
-  const emptyMs = emptyAfterMs(row)
-  if (ownMs <= NO_REPLY_BLOCKS_MS || noReplyMs <= emptyMs) return undefined
+  const emptyMs = batteryEmptyAfterMs(row)
+  if (ownMs <= UNRESPONSIVE_UPS_BLOCK_MS || noReplyMs <= emptyMs) return undefined
   const others = state.policy.ups?.units ?? []
-  const witness = others.find((one) => hasFreshStatus(state, one, now) && supplyOf(state, one, now) === 'mains')
+  const witness = others.find((one) => hasFreshStatus(state, one, now) && powerSourceOf(state, one, now) === 'mains')
   if (witness !== undefined) return `UPS ${witness.name} is on mains`
   return noReplyMs > emptyMs + UNCONFIRMED_MAINS_WAIT_MS ? 'nothing indicates a power failure' : undefined
 }
 
-function emptyAfterMs({ runtimeMs }: Partial<UnitRow> = {}): number {
+function batteryEmptyAfterMs({ runtimeMs }: Partial<StoredUpsState> = {}): number {
   if (runtimeMs === undefined) return DEFAULT_EMPTY_AFTER_MS
   return Math.max(MIN_EMPTY_AFTER_MS, 2 * runtimeMs + EMPTY_MARGIN_MS)
 }
@@ -102,7 +102,7 @@ function emptyAfterMs({ runtimeMs }: Partial<UnitRow> = {}): number {
  * or has not responded within its `deadMs`, does not count.
  */
 function deliversMains(state: State, policy: UpsPolicy, name: string, now: At): boolean {
-  const unit = unitOf(policy, name)
+  const unit = upsPolicyOf(policy, name)
   const known = state.upsNow[name]
   if (unit === undefined || statusReadingOf(known)?.status.includes('OFF') === true) return false
   const supply = state.upsUnits[name]?.supply
@@ -115,35 +115,40 @@ function deliversMains(state: State, policy: UpsPolicy, name: string, now: At): 
  * Returns the host's UPSes that are on battery. The list is empty if the host has `onBatteryWhen: all` and another of
  * its UPSes still delivers mains power.
  */
-export function batteriesOf(state: State, policy: UpsPolicy, host: UpsHostPolicy, now: At): readonly UnitRow[] {
-  const rows: UnitRow[] = []
+export function upsesOnBatteryOf(
+  state: State,
+  policy: UpsPolicy,
+  host: UpsHostPolicy,
+  now: At,
+): readonly StoredUpsState[] {
+  const rows: StoredUpsState[] = []
   for (const name of host.units) {
-    const unit = unitOf(policy, name)
+    const unit = upsPolicyOf(policy, name)
     const row = state.upsUnits[name]
-    if (unit !== undefined && row !== undefined && supplyOf(state, unit, now) === 'battery') rows.push(row)
+    if (unit !== undefined && row !== undefined && powerSourceOf(state, unit, now) === 'battery') rows.push(row)
   }
   const isCarried = host.onBatteryWhen === 'all' && host.units.some((name) => deliversMains(state, policy, name, now))
   return isCarried ? [] : rows
 }
 
 export function onBattery(state: State, policy: UpsPolicy, host: UpsHostPolicy, now: At): boolean {
-  return batteriesOf(state, policy, host, now).length > 0
+  return upsesOnBatteryOf(state, policy, host, now).length > 0
 }
 
 /** Reports whether any UPS is on battery, in which case the power failure plan takes precedence over recovery. */
 export function anyOnBattery(state: State, now: At): boolean {
   const units = state.policy.ups?.units ?? []
-  return units.some((unit) => supplyOf(state, unit, now) === 'battery')
+  return units.some((unit) => powerSourceOf(state, unit, now) === 'battery')
 }
 
 /**
  * Returns the UPSes whose power source is unknown and that still block recovery. A UPS that reports `OFF` without
  * having been on battery is excluded: that has its own alert, and some models report it permanently.
  */
-export function unknownUnits(state: State, now: At): readonly string[] {
+export function upsesInUnknownState(state: State, now: At): readonly string[] {
   const units = state.policy.ups?.units ?? []
   return units
-    .filter((unit) => supplyOf(state, unit, now) === 'unknown' && !reportsOutputOff(state.upsNow[unit.name]))
+    .filter((unit) => powerSourceOf(state, unit, now) === 'unknown' && !reportsOutputOff(state.upsNow[unit.name]))
     .filter((unit) => whyUpsNoLongerBlocks(state, unit, now) === undefined)
     .map(({ name }) => name)
 }

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import { NewestBoots, splitBoots } from './boots.ts'
+import { RecentBootsCollector, splitBoots } from './boots.ts'
 
 const at = (clock: string, says: string) => `Dec 13 ${clock} tower ${says}`
 const BEGIN = 'kernel: [    0.000000] Linux version 6.8.12-4-pve'
 
 function newest(lines: Iterable<string>) {
-  const boots = new NewestBoots()
+  const boots = new RecentBootsCollector()
   for (const line of lines) boots.take(line)
   return boots.boots
 }

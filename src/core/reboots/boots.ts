@@ -1,5 +1,5 @@
 import { cluesIn } from './clues.ts'
-import { betweenMs, firstLine, type JournalLine, parseLine } from './journal-line.ts'
+import { firstJournalLine, type JournalLine, msBetweenLines, parseLine } from './journal-line.ts'
 import { KERNEL } from './patterns.ts'
 
 /**
@@ -8,12 +8,12 @@ import { KERNEL } from './patterns.ts'
 const BOOT_SEPARATOR = /^-- (?:Reboot|Boot [0-9a-f]{32}) --\s*$/
 const KERNEL_BANNER = /^Linux version \S/
 /** A fast filter for lines that may start a boot. Only these lines are parsed. */
-const MAY_BEGIN = /Linux version |^\S*\[ *\d+\.\d{3,9}[\] ]|kernel: \[ *\d/
+const POSSIBLE_BOOT_START = /Linux version |^\S*\[ *\d+\.\d{3,9}[\] ]|kernel: \[ *\d/
 
 /** Lines can be logged slightly out of order, so the uptime must drop by more than this to indicate a new boot. */
-const OUT_OF_ORDER_S = 10
+const REORDER_TOLERANCE_S = 10
 /** After a boot, rsyslog may log messages from programs for up to this long before it logs the first kernel message. */
-const BEFORE_BANNER_MS = 2_000
+const MAX_KERNEL_BANNER_DELAY_MS = 2_000
 /** The minimum gap in the log between two boots. */
 const BOOT_GAP_MS = 3_000
 
@@ -24,7 +24,7 @@ export function splitBoots(lines: readonly string[]): readonly (readonly string[
   for (const text of lines) {
     const border = borders.look(text)
     if (border !== 'none' && boots.at(-1)?.length !== 0) {
-      boots.push(border === 'before-it' ? earlyLines(boots.at(-1) ?? [], text) : [])
+      boots.push(border === 'before-it' ? takeLinesOfNextBoot(boots.at(-1) ?? [], text) : [])
     }
     if (border !== 'it') boots.at(-1)?.push(text)
   }
@@ -41,11 +41,11 @@ class BootBoundaryDetector {
       this.#uptimeS = 0
       return 'it'
     }
-    if (!MAY_BEGIN.test(text)) return 'none'
+    if (!POSSIBLE_BOOT_START.test(text)) return 'none'
     const line = parseLine(text)
     if (line === undefined || (line.identifier === KERNEL && line.pid !== undefined)) return 'none'
     const { uptimeS } = line
-    const wentBack = uptimeS !== undefined && uptimeS + OUT_OF_ORDER_S < this.#uptimeS
+    const wentBack = uptimeS !== undefined && uptimeS + REORDER_TOLERANCE_S < this.#uptimeS
     if (uptimeS !== undefined) this.#uptimeS = uptimeS
     // Some readers print no separators, but every boot starts with the kernel's version line.
     return wentBack || isKernelBanner(line) ? 'before-it' : 'none'
@@ -57,17 +57,17 @@ const isKernelBanner = ({ identifier, message }: JournalLine) => identifier === 
 /**
  * Removes and returns the trailing lines of `boot` that belong to the next boot, whose first kernel line is `first`.
  */
-function earlyLines(boot: string[], first: string): string[] {
+function takeLinesOfNextBoot(boot: string[], first: string): string[] {
   const begin = parseLine(first)
   // Only syslog interleaves boots, and only its lines have both a host and a kernel timestamp.
   if (begin?.uptimeS === undefined || begin.host === undefined) return []
   let early = 0
   for (let index = boot.length - 1; index > 0; index -= 1) {
     const line = parseLine(boot[index] ?? '')
-    const beforeMs = line === undefined ? 0 : betweenMs(line, begin)
-    if (beforeMs > BEFORE_BANNER_MS || line?.identifier === KERNEL) {
+    const beforeMs = line === undefined ? 0 : msBetweenLines(line, begin)
+    if (beforeMs > MAX_KERNEL_BANNER_DELAY_MS || line?.identifier === KERNEL) {
       const next = parseLine(boot[index + 1] ?? '')
-      const isGap = line !== undefined && next !== undefined && betweenMs(line, next) >= BOOT_GAP_MS
+      const isGap = line !== undefined && next !== undefined && msBetweenLines(line, next) >= BOOT_GAP_MS
       return isGap ? boot.splice(boot.length - early) : []
     }
     early += 1
@@ -80,60 +80,60 @@ const MAX_LINES = 4_000
 /**
  * The number of older HA and quorum lines that are kept. A line from days earlier can show that a watchdog was open.
  */
-const MAX_OLD_CLUES = 2_000
-const MAY_BE_OLD_CLUE = /corosync|pmxcfs|pve-cluster|pve-ha-|watchdog-mux/
-const MAX_CHARACTERS = 4_096
+const MAX_OLDER_HA_LINES = 2_000
+const HA_PROGRAM_PATTERN = /corosync|pmxcfs|pve-cluster|pve-ha-|watchdog-mux/
+const MAX_LINE_LENGTH = 4_096
 
 /**
  * Keeps the first lines, last lines and relevant HA lines of the newest boots, because the whole log may not fit in
  * memory.
  */
-export class NewestBoots {
-  readonly #borders = new BootBoundaryDetector()
-  readonly #max: number
-  #boots: KeptBoot[] = []
-  #newest = new KeptBoot([])
+export class RecentBootsCollector {
+  readonly #boundaryDetector = new BootBoundaryDetector()
+  readonly #maxBoots: number
+  #boots: BootLineBuffer[] = []
+  #currentBoot = new BootLineBuffer([])
 
   constructor(max = 2) {
-    this.#max = max
+    this.#maxBoots = max
   }
 
   take(whole: string): void {
-    const text = whole.length > MAX_CHARACTERS ? whole.slice(0, MAX_CHARACTERS) : whole
-    const border = this.#borders.look(text)
+    const text = whole.length > MAX_LINE_LENGTH ? whole.slice(0, MAX_LINE_LENGTH) : whole
+    const border = this.#boundaryDetector.look(text)
     if (border !== 'none') {
-      const early = border === 'before-it' ? earlyLines(this.#newest.end, text) : []
+      const early = border === 'before-it' ? takeLinesOfNextBoot(this.#currentBoot.end, text) : []
       // A login banner before the journal does not count as a boot.
-      if (this.#newest.isReadable) this.#boots = [...this.#boots, this.#newest].slice(1 - this.#max)
-      this.#newest = new KeptBoot(early)
+      if (this.#currentBoot.hasJournalLines) this.#boots = [...this.#boots, this.#currentBoot].slice(1 - this.#maxBoots)
+      this.#currentBoot = new BootLineBuffer(early)
     }
-    if (border !== 'it') this.#newest.take(text)
+    if (border !== 'it') this.#currentBoot.take(text)
   }
 
   /** Returns one non-empty list of lines per boot, oldest first. */
   get boots(): readonly (readonly string[])[] {
-    return [...this.#boots, this.#newest].map(({ lines }) => lines).filter((lines) => lines.length > 0)
+    return [...this.#boots, this.#currentBoot].map(({ lines }) => lines).filter((lines) => lines.length > 0)
   }
 }
 
 /** Copies a string, because a slice would keep its whole parent string in memory. */
-const copyOf = (text: string) => JSON.parse(JSON.stringify(text)) as string
+const detachedCopyOf = (text: string) => JSON.parse(JSON.stringify(text)) as string
 
-class KeptBoot {
-  readonly #begin: string[] = []
-  #clues: string[] = []
+class BootLineBuffer {
+  readonly #firstLines: string[] = []
+  #olderHaLines: string[] = []
   end: string[]
 
   constructor(lines: string[]) {
     this.end = lines
   }
 
-  get isReadable(): boolean {
-    return firstLine(this.end) !== undefined
+  get hasJournalLines(): boolean {
+    return firstJournalLine(this.end) !== undefined
   }
 
   get lines(): readonly string[] {
-    return [...this.#begin, ...this.#clues, ...this.end]
+    return [...this.#firstLines, ...this.#olderHaLines, ...this.end]
   }
 
   take(text: string): void {
@@ -141,11 +141,13 @@ class KeptBoot {
     if (this.end.length < 2 * MAX_LINES) return
     const old = this.end.slice(0, MAX_LINES)
     this.end = this.end.slice(MAX_LINES)
-    if (this.#begin.length === 0) {
-      this.#begin.push(...old)
+    if (this.#firstLines.length === 0) {
+      this.#firstLines.push(...old)
       return
     }
-    const clues = cluesIn(old.filter((line) => MAY_BE_OLD_CLUE.test(line))).map(({ line }) => copyOf(line.text))
-    this.#clues = [...this.#clues, ...clues].slice(-MAX_OLD_CLUES)
+    const clues = cluesIn(old.filter((line) => HA_PROGRAM_PATTERN.test(line))).map(({ line }) =>
+      detachedCopyOf(line.text),
+    )
+    this.#olderHaLines = [...this.#olderHaLines, ...clues].slice(-MAX_OLDER_HA_LINES)
   }
 }

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { splitBoots } from './boots.ts'
 import { classifyReboot } from './classify.ts'
 import { parseLine } from './journal-line.ts'
-import { mergeBootEnd } from './one-record.ts'
+import { mergeBootLogTail } from './one-record.ts'
 import type { BootRecord } from './types.ts'
 
 /** These are all the messages that indicate a cause. They mean nothing if another program logs them. */
@@ -101,7 +101,7 @@ describe('merging the journal and its copy', () => {
         const copy = lines.slice(Math.min(from, to), Math.max(from, to))
         // A copy that starts after the end of the journal leaves a gap that cannot be filled.
         fc.pre(Math.min(from, to) <= disk.length)
-        const end = mergeBootEnd({
+        const end = mergeBootLogTail({
           node: 'pve1',
           previous: { lines: disk, endMissing: false },
           copy: { lines: copy, endMissing: true },

@@ -1,9 +1,9 @@
 import { cluesIn, lastClue } from './clues.ts'
 import { JOURNAL_RULES, watchdogWasOpen } from './journal-rules.ts'
-import { type BootEnd, mergeBootEnd } from './one-record.ts'
+import { type BootLogTail, mergeBootLogTail } from './one-record.ts'
 import {
   type Confidence,
-  type ProofLine,
+  type EvidenceLine,
   REBOOT_CAUSES,
   type RebootCause,
   type RebootDiagnosis,
@@ -11,12 +11,12 @@ import {
   type RebootVerdict,
 } from './types.ts'
 import {
-  corroborated,
-  fencedByPeers,
-  foundByNextBoot,
-  fromNetconsole,
-  fromPstore,
-  hardwareFailed,
+  detectHardwareError,
+  diagnoseFromExternalEvidence,
+  diagnoseFromNetconsole,
+  diagnoseFromPstore,
+  earlyCluesOfNextBoot,
+  findPeerFenceLine,
 } from './witnesses.ts'
 
 /**
@@ -24,87 +24,87 @@ import {
  * journal, the result is `abrupt-undetermined` and lists the evidence that would distinguish them.
  */
 export function classifyReboot(given: RebootEvidence): RebootVerdict {
-  const end = mergeBootEnd(given)
-  const evidence = withHa(given, end)
-  const findings = findingsOf(evidence, end)
+  const end = mergeBootLogTail(given)
+  const evidence = withInferredHaState(given, end)
+  const findings = candidateDiagnoses(evidence, end)
   // Prefer a cause that is certain to one that is only probable, regardless of its source.
   const best = findings.find(({ confidence }) => confidence === 'certain') ?? findings[0]
   const own = evidence.also.ownCycle
   if (own !== undefined) {
-    const line: ProofLine = { source: 'watchdog', text: `${own.reason} (operation ${own.operation})` }
+    const line: EvidenceLine = { source: 'watchdog', text: `${own.reason} (operation ${own.operation})` }
     const finding: RebootDiagnosis = {
       cause: 'own-cycle',
       confidence: 'certain',
       lines: [line, ...(best?.lines ?? [])],
     }
-    return verdict(evidence, finding, best === undefined || isExternalCause(best) ? {} : { before: best.cause })
+    return buildVerdict(evidence, finding, best === undefined || isExternalCause(best) ? {} : { before: best.cause })
   }
-  if (best === undefined) return undetermined(evidence, end)
+  if (best === undefined) return undeterminedVerdict(evidence, end)
   const earlier = isExternalCause(best) ? findings.find((finding) => !isExternalCause(finding)) : undefined
-  if (earlier === undefined) return verdict(evidence, best)
-  return verdict(evidence, { ...best, lines: [...best.lines, ...earlier.lines] }, { before: earlier.cause })
+  if (earlier === undefined) return buildVerdict(evidence, best)
+  return buildVerdict(evidence, { ...best, lines: [...best.lines, ...earlier.lines] }, { before: earlier.cause })
 }
 
 /** Reports whether the cause is an external power cut or reset, which may have followed an earlier problem. */
 const isExternalCause = ({ cause }: RebootDiagnosis) => cause === 'power-loss' || cause === 'hard-reset'
 
-function findingsOf(evidence: RebootEvidence, end: BootEnd | undefined): readonly RebootDiagnosis[] {
+function candidateDiagnoses(evidence: RebootEvidence, end: BootLogTail | undefined): readonly RebootDiagnosis[] {
   const recorded = end === undefined ? [] : JOURNAL_RULES.map((rule) => rule(end, evidence))
-  const heard = fromPstore(evidence) ?? fromNetconsole(evidence)
-  const all = [...recorded, heard, hardwareFailed(evidence), corroborated(evidence)].filter(
+  const heard = diagnoseFromPstore(evidence) ?? diagnoseFromNetconsole(evidence)
+  const all = [...recorded, heard, detectHardwareError(evidence), diagnoseFromExternalEvidence(evidence)].filter(
     (finding) => finding !== undefined,
   )
-  return heard?.cause === 'watchdog-reset' ? all.map((finding) => confirmed(finding, heard)) : all
+  return heard?.cause === 'watchdog-reset' ? all.map((finding) => confirmWithKernelEvidence(finding, heard)) : all
 }
 
 /**
  * Upgrades a diagnosis to certain if the journal shows why the watchdog was not fed and the kernel confirms that it
  * fired.
  */
-function confirmed(finding: RebootDiagnosis, heard: RebootDiagnosis): RebootDiagnosis {
+function confirmWithKernelEvidence(finding: RebootDiagnosis, heard: RebootDiagnosis): RebootDiagnosis {
   const starved = finding.cause === 'quorum-loss-fence' || finding.cause === 'ha-client-expired'
   if (!starved || finding.confidence === 'certain' || heard.confidence !== 'certain') return finding
   return { ...finding, confidence: 'certain', lines: [...finding.lines, ...heard.lines] }
 }
 
 /** Fills in whether HA was active on the node, using its journal or its peers. */
-function withHa(evidence: RebootEvidence, end: BootEnd | undefined): RebootEvidence {
+function withInferredHaState(evidence: RebootEvidence, end: BootLogTail | undefined): RebootEvidence {
   if (evidence.also.haActive !== undefined) return evidence
   const wasOpen = end !== undefined && !end.endMissing && watchdogWasOpen(end)
-  if (!wasOpen && fencedByPeers(evidence) === undefined) return evidence
+  if (!wasOpen && findPeerFenceLine(evidence) === undefined) return evidence
   return { ...evidence, also: { ...evidence.also, haActive: true } }
 }
 
 /** The causes that cannot be told apart from the journal, because its last 30 seconds never reach the disk. */
 const UNLOGGED_CAUSES: readonly RebootCause[] = ['power-loss', 'panic', 'hard-reset', 'watchdog-reset', 'host-stall']
 
-function undetermined(evidence: RebootEvidence, end: BootEnd | undefined): RebootVerdict {
-  const peers = fencedByPeers(evidence)
+function undeterminedVerdict(evidence: RebootEvidence, end: BootLogTail | undefined): RebootVerdict {
+  const peers = findPeerFenceLine(evidence)
   const seen = peers === undefined ? [] : [peers]
   if (end === undefined || end.endMissing) {
-    return verdict(evidence, {
+    return buildVerdict(evidence, {
       cause: 'cannot-tell',
       confidence: 'possible',
-      lines: [...abruptSigns(evidence), ...seen],
+      lines: [...abruptShutdownEvidence(evidence), ...seen],
     })
   }
-  const lines: ProofLine[] = [
+  const lines: EvidenceLine[] = [
     { source: end.sourceOf(end.lines.length - 1), text: end.lines.at(-1) ?? '' },
-    ...abruptSigns(evidence),
+    ...abruptShutdownEvidence(evidence),
     ...seen,
   ]
   const couldBe = UNLOGGED_CAUSES.filter((cause) => cause !== 'watchdog-reset' || evidence.also.haActive !== false)
-  return verdict(evidence, { cause: 'abrupt-undetermined', confidence: 'possible', lines }, { couldBe })
+  return buildVerdict(evidence, { cause: 'abrupt-undetermined', confidence: 'possible', lines }, { couldBe })
 }
 
 /** Returns the lines of the next boot that show that the previous one ended abruptly. */
-function abruptSigns(evidence: RebootEvidence): ProofLine[] {
-  return foundByNextBoot(evidence)
+function abruptShutdownEvidence(evidence: RebootEvidence): EvidenceLine[] {
+  return earlyCluesOfNextBoot(evidence)
     .filter(({ kind }) => kind === 'recovered-disk' || kind === 'journal-unclean' || kind === 'pstore')
     .map(({ line }) => ({ source: 'current', text: line.text }))
 }
 
-function verdict(
+function buildVerdict(
   evidence: RebootEvidence,
   finding: RebootDiagnosis,
   more: { readonly before?: RebootCause; readonly couldBe?: readonly RebootCause[] } = {},
@@ -113,20 +113,20 @@ function verdict(
     ...finding,
     couldBe: [],
     ...more,
-    sentence: sentenceFor(evidence.node, finding, more),
+    sentence: describeDiagnosis(evidence.node, finding, more),
     missing: missingEvidence(evidence, finding),
   }
 }
 
 /** Describes the cause and its certainty for users. */
-function sentenceFor(
+function describeDiagnosis(
   node: string,
   { cause, confidence }: RebootDiagnosis,
   { before, couldBe = [] }: { readonly before?: RebootCause; readonly couldBe?: readonly RebootCause[] },
 ): string {
   const what = `${node}: ${REBOOT_CAUSES[cause]}`
   // The description of an unknown cause already states the uncertainty.
-  const sure = isUnknown(cause) ? '' : CONFIDENCE_NOTES[confidence]
+  const sure = isUnknownCause(cause) ? '' : CONFIDENCE_NOTES[confidence]
   const earlier = before === undefined ? '' : ` Before that: ${REBOOT_CAUSES[before]}`
   const choices = couldBe.length === 0 ? '' : ` Possible causes: ${couldBe.map(formatCause).join(', ')}.`
   return `${what}${sure}${earlier}${choices}`
@@ -138,7 +138,7 @@ const CONFIDENCE_NOTES: Readonly<Record<Confidence, string>> = {
   possible: ' This is only a guess.',
 }
 
-const isUnknown = (cause: RebootCause) => cause === 'abrupt-undetermined' || cause === 'cannot-tell'
+const isUnknownCause = (cause: RebootCause) => cause === 'abrupt-undetermined' || cause === 'cannot-tell'
 
 /** Formats a cause such as `power-loss` as `power loss`. */
 const formatCause = (cause: RebootCause) => cause.replaceAll('-', ' ')
@@ -155,7 +155,7 @@ function missingEvidence(evidence: RebootEvidence, { cause, confidence }: Reboot
   if (also.netconsole === undefined) missing.push('netconsole, which sends the kernel’s last messages off the machine')
   if (lastClue(cluesIn(current?.lines ?? []), 'pstore') !== undefined)
     missing.push('the kernel messages that pstore saved in /var/lib/systemd/pstore on the node')
-  if (!isUnknown(cause)) return missing
+  if (!isUnknownCause(cause)) return missing
   if (current === undefined) missing.push('the start of the current boot’s journal')
   if (also.haActive === undefined) missing.push('whether HA was active on it')
   if (also.upsLost === undefined && also.outletOff === undefined) missing.push('a record of its UPS or outlet')

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import type { Event } from '../state/types.ts'
-import { corroborate } from './corroborate.ts'
+import { evidenceFromEvents } from './corroborate.ts'
 import { REBOOT_CAUSES, type RebootCause } from './types.ts'
-import { isExpected, severityOf } from './weight.ts'
+import { isExpectedReboot, severityOf } from './weight.ts'
 
 const MINUTE = 60_000
 const DIED = 1_000 * MINUTE
@@ -18,18 +18,18 @@ const event = (code: Event['code'], afterMs: number, about: Partial<Event> = {})
 describe('evidence from the event history', () => {
   it('a power cycle by the watchdog counts only for the same host and time window', () => {
     const cycle = event('cycle-begun', 4 * MINUTE, { host: 'pve1', intent: 'plan-7' })
-    expect(corroborate('pve1', window, [cycle])).toEqual({
+    expect(evidenceFromEvents('pve1', window, [cycle])).toEqual({
       ownCycle: { operation: 'plan-7', reason: 'cycle-begun of pve1' },
     })
-    expect(corroborate('pve2', window, [cycle])).toEqual({})
-    expect(corroborate('pve1', window, [event('cycle-begun', -10 * MINUTE, { host: 'pve1' })])).toEqual({})
-    expect(corroborate('pve1', window, [event('cycle-begun', 20 * MINUTE, { host: 'pve1' })])).toEqual({})
-    expect(corroborate('pve1', window, [event('cycle-would-begin', MINUTE, { host: 'pve1' })])).toEqual({})
+    expect(evidenceFromEvents('pve2', window, [cycle])).toEqual({})
+    expect(evidenceFromEvents('pve1', window, [event('cycle-begun', -10 * MINUTE, { host: 'pve1' })])).toEqual({})
+    expect(evidenceFromEvents('pve1', window, [event('cycle-begun', 20 * MINUTE, { host: 'pve1' })])).toEqual({})
+    expect(evidenceFromEvents('pve1', window, [event('cycle-would-begin', MINUTE, { host: 'pve1' })])).toEqual({})
   })
 
   it('a manually switched outlet is found in the event history', () => {
     const off = event('person-switched-off', -MINUTE, { host: 'pve1', outlet: 'strip/1' })
-    expect(corroborate('pve1', window, [off])).toEqual({ outletOff: 'person-switched-off of pve1' })
+    expect(evidenceFromEvents('pve1', window, [off])).toEqual({ outletOff: 'person-switched-off of pve1' })
   })
 
   it('hosts that went down in the same half minute are found in the event history', () => {
@@ -40,8 +40,8 @@ describe('evidence from the event history', () => {
       down('nas', MINUTE + 50_000),
       down('x', 5 * MINUTE),
     ]
-    expect(corroborate('pve1', window, events)).toEqual({ diedTogether: ['pve2', 'nas'] })
-    expect(corroborate('pve1', window, events.slice(0, 1))).toEqual({})
+    expect(evidenceFromEvents('pve1', window, events)).toEqual({ diedTogether: ['pve2', 'nas'] })
+    expect(evidenceFromEvents('pve1', window, events.slice(0, 1))).toEqual({})
   })
 })
 
@@ -51,6 +51,6 @@ describe('the severity of a reboot', () => {
     const of = (severity: string) => causes.filter((cause) => severityOf({ cause }) === severity)
     expect(of('info')).toEqual(['own-cycle', 'clean-reboot', 'clean-shutdown', 'update'])
     expect(of('warning')).toEqual(['power-loss', 'hard-reset', 'cannot-tell'])
-    expect(causes.filter((cause) => isExpected({ cause }))).toEqual(of('info'))
+    expect(causes.filter((cause) => isExpectedReboot({ cause }))).toEqual(of('info'))
   })
 })

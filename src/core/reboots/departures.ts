@@ -1,7 +1,7 @@
 import { parseLine } from './journal-line.ts'
 
 /** The membership changes in one node's corosync log, by node ID. */
-export type Departures = {
+export type MembershipChanges = {
   /** The nodes that sent a leave message, as in a clean stop, and had not rejoined by the next poll. */
   readonly left: readonly number[]
   readonly joined: readonly number[]
@@ -10,37 +10,37 @@ export type Departures = {
 }
 
 /** Matches `A new membership (3.11) was formed. Members joined: 2 left: 1`. */
-const FORMED =
+const MEMBERSHIP_FORMED_PATTERN =
   /^\s*\[TOTEM \] A new membership \([^)]*\) was formed\. Members(?: joined:((?: \d+)+))?(?: left:((?: \d+)+))?/
 /**
  * Matches the corosync message about nodes that disappeared without a leave message, because they died or were cut off.
  */
-const FAILED = /^\s*\[TOTEM \] Failed to receive the leave message\. failed:((?: \d+)+)/
+const MISSING_LEAVE_MESSAGE_PATTERN = /^\s*\[TOTEM \] Failed to receive the leave message\. failed:((?: \d+)+)/
 
 /**
  * Parses the corosync lines since the last poll. A node that stops cleanly sends a leave message, but a dead one does
  * not.
  */
-export function departuresIn(lines: readonly string[], before: readonly number[]): Departures {
+export function parseMembershipChanges(lines: readonly string[], before: readonly number[]): MembershipChanges {
   const gone = new Set<number>()
   const joined = new Set<number>()
   const waiting = new Set(before)
   for (const text of lines) {
     const line = parseLine(text)
     if (line?.identifier !== 'corosync') continue
-    const formed = FORMED.exec(line.message)
+    const formed = MEMBERSHIP_FORMED_PATTERN.exec(line.message)
     if (formed !== null) {
-      for (const id of numbers(formed[1])) {
+      for (const id of parseNodeIds(formed[1])) {
         joined.add(id)
         gone.delete(id)
         waiting.delete(id)
       }
-      for (const id of numbers(formed[2])) {
+      for (const id of parseNodeIds(formed[2])) {
         gone.add(id)
         joined.delete(id)
       }
     }
-    for (const id of numbers(FAILED.exec(line.message)?.[1])) {
+    for (const id of parseNodeIds(MISSING_LEAVE_MESSAGE_PATTERN.exec(line.message)?.[1])) {
       gone.delete(id)
       waiting.delete(id)
     }
@@ -48,6 +48,6 @@ export function departuresIn(lines: readonly string[], before: readonly number[]
   return { left: [...waiting], joined: [...joined], pending: [...gone] }
 }
 
-function numbers(text: string | undefined): number[] {
+function parseNodeIds(text: string | undefined): number[] {
   return (text ?? '').trim().split(' ').filter(Boolean).map(Number)
 }

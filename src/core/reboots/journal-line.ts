@@ -1,4 +1,4 @@
-import { monthOf } from './months.ts'
+import { parseMonthName } from './months.ts'
 
 /**
  * A parsed journal line. `identifier` is the program that logged it, such as `watchdog-mux`. `timeMs` is valid only for
@@ -22,20 +22,21 @@ export type JournalLine = {
  * These patterns match the timestamp formats of journalctl (systemd 257, src/shared/logs-show.c), rsyslog 8 and dmesg
  * (util-linux 2.41, sys-utils/dmesg.c). Named time zones are ignored, because only time differences matter.
  */
-const ISO = /^(\d{4})-(\d\d)-(\d\d)[T ](\d\d):(\d\d):(\d\d)(?:([.,])(\d{1,9}))?(?:Z|([+-]\d\d):?(\d\d)?)? /
+const ISO_TIMESTAMP = /^(\d{4})-(\d\d)-(\d\d)[T ](\d\d):(\d\d):(\d\d)(?:([.,])(\d{1,9}))?(?:Z|([+-]\d\d):?(\d\d)?)? /
 /** Matches `Nov 20 18:58:44.164566 `, as used by syslog and the Proxmox API. Some tools add the year after the day. */
-const SHORT = /^ ?((?:de |Thg )?[^\s\d[<]\S*|\d{1,2}[月월]) +(\d{1,2})(?: \d{4})? (\d\d):(\d\d):(\d\d)(?:\.(\d{1,9}))? /
+const SHORT_TIMESTAMP =
+  /^ ?((?:de |Thg )?[^\s\d[<]\S*|\d{1,2}[月월]) +(\d{1,2})(?: \d{4})? (\d\d):(\d\d):(\d\d)(?:\.(\d{1,9}))? /
 /** Matches `Fri 2026-11-20 19:19:22.498656 UTC `, from the output modes short-full, with-unit and verbose. */
-const FULL = /^\S{1,12} (\d{4})-(\d\d)-(\d\d) (\d\d):(\d\d):(\d\d)(?:\.(\d{1,9}))? [A-Z+-][\w+:-]* /
-const UNIX = /^(\d{9,11})\.(\d{6}) /
+const FULL_TIMESTAMP = /^\S{1,12} (\d{4})-(\d\d)-(\d\d) (\d\d):(\d\d):(\d\d)(?:\.(\d{1,9}))? [A-Z+-][\w+:-]* /
+const UNIX_TIMESTAMP = /^(\d{9,11})\.(\d{6}) /
 /**
  * Matches `[ 5401.123456] `, the short-delta form `[ 5401.123456 < 0.000010 >] `, and dmesg's form with a caller ID.
  */
-const UPTIME = /^\[ *(\d+)\.(\d{3,9})(?: *<[^>]*>)?\](?:\[ *[TC]\d+\])? ?/
+const UPTIME_TIMESTAMP = /^\[ *(\d+)\.(\d{3,9})(?: *<[^>]*>)?\](?:\[ *[TC]\d+\])? ?/
 /** Matches `[Fri Nov 20 19:19:22 2026] `, from `dmesg -T`. */
-const DMESG = /^\[\S+ +(\S+) +(\d{1,2}) (\d\d):(\d\d):(\d\d) (\d{4})\] ?/
+const DMESG_TIMESTAMP = /^\[\S+ +(\S+) +(\d{1,2}) (\d\d):(\d\d):(\d\d) (\d{4})\] ?/
 /** Matches the prefix that dmesg adds with `-r` or `-x`. */
-const LEVEL = /^(?:<\d{1,3}>|[a-z]+\d? *:[a-z]+ *: ?)(?=\[)/
+const LOG_LEVEL_PREFIX = /^(?:<\d{1,3}>|[a-z]+\d? *:[a-z]+ *: ?)(?=\[)/
 
 /** Matches the host and the program. Only `journalctl --no-hostname` omits the host. */
 const HOST_AND_PROGRAM = /^(?:(\S*[^\s:\]]) )?([^\s:[]+)(?:\[(\d+)\])?: ?/
@@ -47,15 +48,20 @@ const STRICT_HOST_AND_PROGRAM = /^(?:(\S*[^\s:\]]) )?(kernel|[^\s:[]+(?=\[\d+\]:
 const KERNEL_TIMESTAMP = /^\[ *(\d+)\.\d+\](?:\[ *[TC]\d+\])? ?/
 
 /** A leap year is assumed, so that every date in the short format is valid. */
-const SOME_YEAR = 2000
+const PLACEHOLDER_YEAR = 2000
 const KERNEL = 'kernel'
 
-type Stamp = { readonly timeMs: number; readonly length: number; readonly uptimeS?: number; readonly ofDmesg?: true }
+type ParsedTimestamp = {
+  readonly timeMs: number
+  readonly length: number
+  readonly uptimeS?: number
+  readonly ofDmesg?: true
+}
 
 /** Parses a journal or syslog line. Returns undefined for other text, such as `-- Boot ... --` or a login banner. */
 export function parseLine(text: string): JournalLine | undefined {
-  const level = LEVEL.exec(text)?.[0].length ?? 0
-  const stamp = stampOf(level === 0 ? text : text.slice(level))
+  const level = LOG_LEVEL_PREFIX.exec(text)?.[0].length ?? 0
+  const stamp = parseTimestamp(level === 0 ? text : text.slice(level))
   if (stamp === undefined) return undefined
   const { timeMs, uptimeS, ofDmesg } = stamp
   const rest = text.slice(level + stamp.length)
@@ -87,64 +93,69 @@ function programNameOf(identifier: string): string {
   return identifier.endsWith('.service') ? identifier.slice(0, -'.service'.length) : identifier
 }
 
-function stampOf(text: string): Stamp | undefined {
+function parseTimestamp(text: string): ParsedTimestamp | undefined {
   const first = text.charCodeAt(0)
-  if (first === 0x5b) return stampInBrackets(text)
+  if (first === 0x5b) return parseBracketedTimestamp(text)
   if (first >= 0x30 && first <= 0x39) {
-    const iso = ISO.exec(text)
+    const iso = ISO_TIMESTAMP.exec(text)
     if (iso !== null) {
       const minutes = Number(iso[10] ?? 0)
       const zone = Number(iso[9] ?? 0) * 60 + (iso[9]?.startsWith('-') === true ? -minutes : minutes)
-      const timeMs = timeOf(numbers(iso, 1), iso[8]) - zone * 60_000
+      const timeMs = dateToEpochMs(numericCaptures(iso, 1), iso[8]) - zone * 60_000
       // Only dmesg uses a comma in ISO timestamps, and it prints no host.
       return { timeMs, length: iso[0].length, ...(iso[7] === ',' ? { ofDmesg: true as const } : {}) }
     }
-    const unix = UNIX.exec(text)
+    const unix = UNIX_TIMESTAMP.exec(text)
     if (unix !== null) return { timeMs: Number(`${unix[1]}.${unix[2]}`) * 1000, length: unix[0].length }
   }
-  const short = SHORT.exec(text)
+  const short = SHORT_TIMESTAMP.exec(text)
   if (short !== null) {
-    const month = monthOf(short[1] ?? '')
+    const month = parseMonthName(short[1] ?? '')
     if (month === undefined) return undefined
-    const [day, hour, minute, second] = numbers(short, 2)
-    return { timeMs: timeOf([SOME_YEAR, month, day, hour, minute, second], short[6]), length: short[0].length }
+    const [day, hour, minute, second] = numericCaptures(short, 2)
+    return {
+      timeMs: dateToEpochMs([PLACEHOLDER_YEAR, month, day, hour, minute, second], short[6]),
+      length: short[0].length,
+    }
   }
-  const full = FULL.exec(text)
-  return full === null ? undefined : { timeMs: timeOf(numbers(full, 1), full[7]), length: full[0].length }
+  const full = FULL_TIMESTAMP.exec(text)
+  return full === null
+    ? undefined
+    : { timeMs: dateToEpochMs(numericCaptures(full, 1), full[7]), length: full[0].length }
 }
 
-function stampInBrackets(text: string): Stamp | undefined {
-  const uptime = UPTIME.exec(text)
+function parseBracketedTimestamp(text: string): ParsedTimestamp | undefined {
+  const uptime = UPTIME_TIMESTAMP.exec(text)
   if (uptime !== null) {
     const uptimeS = Number(`${uptime[1]}.${uptime[2]}`)
     return { timeMs: uptimeS * 1000, length: uptime[0].length, uptimeS }
   }
-  const dmesg = DMESG.exec(text)
-  const month = monthOf(dmesg?.[1] ?? '')
+  const dmesg = DMESG_TIMESTAMP.exec(text)
+  const month = parseMonthName(dmesg?.[1] ?? '')
   if (dmesg === null || month === undefined) return undefined
-  const [day, hour, minute, second, year] = numbers(dmesg, 2)
-  return { timeMs: timeOf([year, month, day, hour, minute, second]), length: dmesg[0].length, ofDmesg: true }
+  const [day, hour, minute, second, year] = numericCaptures(dmesg, 2)
+  return { timeMs: dateToEpochMs([year, month, day, hour, minute, second]), length: dmesg[0].length, ofDmesg: true }
 }
 
-const numbers = (found: RegExpExecArray, from: number) => found.slice(from, from + 6).map(Number)
+const numericCaptures = (found: RegExpExecArray, from: number) => found.slice(from, from + 6).map(Number)
 
 /**
  * Matches terminal escape sequences for colours, links and cursor moves, also as `less`, `cat -v` and rsyslog show
  * them.
  */
 const ESCAPE_SEQUENCES = /(?:\p{Cc}|\^\[|ESC|#033)\[[\d;:?]*[A-Za-z]|\p{Cc}\][^\p{Cc}]*\p{Cc}\\?|\p{Cc}(?:\(B|[=>])/gu
-const CONTROLS = /[\p{Cc}\p{Zl}\p{Zp}\ufeff]+/gu
+const CONTROL_CHARACTERS = /[\p{Cc}\p{Zl}\p{Zp}\ufeff]+/gu
 
 /** Removes escape sequences and control characters, so that a newline in a message cannot forge a separate line. */
-export function plainLine(text: string): string {
+export function stripControlCharacters(text: string): string {
   return text
     .replace(ESCAPE_SEQUENCES, '')
     .replace(/^[\r\ufeff]+/, '')
-    .replace(CONTROLS, ' ')
+    .replace(CONTROL_CHARACTERS, ' ')
 }
 
 /** Returns the first line that parses as a journal line. */
-export function firstLine(lines: readonly string[]): JournalLine | undefined {
+export function firstJournalLine(lines: readonly string[]): JournalLine | undefined {
   for (const text of lines) {
     const line = parseLine(text)
     if (line !== undefined) return line
@@ -152,7 +163,7 @@ export function firstLine(lines: readonly string[]): JournalLine | undefined {
   return undefined
 }
 
-export function lastLine(lines: readonly string[]): JournalLine | undefined {
+export function lastJournalLine(lines: readonly string[]): JournalLine | undefined {
   for (let index = lines.length - 1; index >= 0; index -= 1) {
     const line = parseLine(lines[index] ?? '')
     if (line !== undefined) return line
@@ -165,7 +176,7 @@ const YEAR_MS = 366 * 86_400_000
 const HALF_A_YEAR_MS = YEAR_MS / 2
 
 /** Returns the milliseconds between two lines of a log. The result is negative if the clock went backwards. */
-export function betweenMs(from: JournalLine, to: JournalLine): number {
+export function msBetweenLines(from: JournalLine, to: JournalLine): number {
   const ms = to.timeMs - from.timeMs
   // The short format has no year, so 1 January appears to be long before the preceding 31 December.
   return ms < -HALF_A_YEAR_MS ? ms + YEAR_MS : ms
@@ -174,7 +185,7 @@ export function betweenMs(from: JournalLine, to: JournalLine): number {
 /**
  * Converts a date to milliseconds since 1970 with Howard Hinnant's days_from_civil, because the core cannot use Date.
  */
-function timeOf(date: readonly (number | undefined)[], fraction?: string): number {
+function dateToEpochMs(date: readonly (number | undefined)[], fraction?: string): number {
   const [year = 0, month = 0, day = 0, hour = 0, minute = 0, second = 0] = date
   const shifted = month <= 2 ? year - 1 : year
   const era = Math.floor(shifted / 400)

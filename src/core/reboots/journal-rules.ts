@@ -1,36 +1,36 @@
 import { type Clue, cluesIn, lastClue } from './clues.ts'
 import { parseLine } from './journal-line.ts'
-import { type BootEnd, proof } from './one-record.ts'
+import { type BootLogTail, evidenceLinesOf } from './one-record.ts'
 import { KERNEL } from './patterns.ts'
-import type { Confidence, ProofLine, RebootDiagnosis, RebootEvidence } from './types.ts'
+import type { Confidence, EvidenceLine, RebootDiagnosis, RebootEvidence } from './types.ts'
 
 /**
  * Log lines older than this cannot explain a reset, because the watchdog device fires ten seconds after a watchdog-mux
  * client expires.
  */
-const FENCE_WITHIN_MS = 90_000
+const FENCE_EVIDENCE_WINDOW_MS = 90_000
 /**
  * watchdog-mux warns ten seconds before a client expires. If the log continues for longer than this, the client
  * recovered.
  */
-const WARNED_WITHIN_MS = 15_000
+const EXPIRY_WARNING_WINDOW_MS = 15_000
 /** An active watchdog resets the node at most about 86 s after it loses quorum, and the last 30 s may not be synced. */
-const QUORUM_TO_RESET_MS = 120_000
-const STALL_WITHIN_MS = 300_000
+const QUORUM_LOSS_WINDOW_MS = 120_000
+const STALL_EVIDENCE_WINDOW_MS = 300_000
 /** `Journal stopped` can be followed by a few late lines. */
-const MAX_LAST_LINES = 3
+const MAX_TRAILING_LINES = 3
 
 /** The rules that examine the boot's own log, ordered from conclusive evidence to mere warning signs. */
-export const JOURNAL_RULES: readonly ((end: BootEnd, evidence: RebootEvidence) => RebootDiagnosis | undefined)[] = [
+export const JOURNAL_RULES: readonly ((end: BootLogTail, evidence: RebootEvidence) => RebootDiagnosis | undefined)[] = [
   detectCleanStop,
   detectPanicOrSysrq,
-  fence,
-  unloggedFence,
-  stall,
+  detectSelfFence,
+  inferUnloggedSelfFence,
+  detectStall,
 ]
 
 /** Returns the confidence of circumstantial evidence, which is lower if the end of the log is missing. */
-function circumstantialConfidence({ endMissing }: BootEnd): Confidence {
+function circumstantialConfidence({ endMissing }: BootLogTail): Confidence {
   return endMissing ? 'possible' : 'probable'
 }
 
@@ -38,23 +38,23 @@ function circumstantialConfidence({ endMissing }: BootEnd): Confidence {
  * Detects a clean stop from the last log lines. The kernel logs `watchdog did not stop` in that case too, because
  * systemd takes over the watchdog device.
  */
-function detectCleanStop(end: BootEnd, { current, also }: RebootEvidence): RebootDiagnosis | undefined {
-  const stopped = atTheVeryEnd(end, lastClue(end.clues, 'journal-stopped'))
+function detectCleanStop(end: BootLogTail, { current, also }: RebootEvidence): RebootDiagnosis | undefined {
+  const stopped = clueIfAtEndOfLog(end, lastClue(end.clues, 'journal-stopped'))
   const target = lastClue(end.clues, 'rebooting', 'powering-off')
-  const stands = target !== undefined && (end.beforeEndMs(target) ?? Infinity) < FENCE_WITHIN_MS
+  const stands = target !== undefined && (end.beforeEndMs(target) ?? Infinity) < FENCE_EVIDENCE_WINDOW_MS
   // rsyslog stops long before systemd reaches its target, so a syslog ends with the reboot request and rsyslog's exit.
-  const syslog = atTheVeryEnd(end, lastClue(end.clues, 'syslog-stopped'))
+  const syslog = clueIfAtEndOfLog(end, lastClue(end.clues, 'syslog-stopped'))
   const isInOrder = stands && (target.line.identifier === 'systemd' || syslog !== undefined)
   if (stopped === undefined && !isInOrder) return undefined
-  const lines = proof(end, target, stopped ?? syslog)
+  const lines = evidenceLinesOf(end, target, stopped ?? syslog)
   const confidence = stopped === undefined ? 'probable' : 'certain'
   if (target?.kind === 'powering-off') return { cause: 'clean-shutdown', confidence, lines }
   const booted = current === undefined ? undefined : lastClue(cluesIn(current.lines), 'kernel-version')
-  const before = also.kernels?.before ?? versionOf(lastClue(end.clues, 'kernel-version'))
-  const after = also.kernels?.after ?? versionOf(booted)
+  const before = also.kernels?.before ?? kernelVersionOf(lastClue(end.clues, 'kernel-version'))
+  const after = also.kernels?.after ?? kernelVersionOf(booted)
   if (before === undefined || after === undefined || before === after)
     return { cause: 'clean-reboot', confidence, lines }
-  const shown: ProofLine =
+  const shown: EvidenceLine =
     booted === undefined
       ? { source: 'watchdog', text: `Kernel ${before} before, ${after} now.` }
       : { source: 'current', text: booted.line.text }
@@ -65,70 +65,72 @@ function detectCleanStop(end: BootEnd, { current, also }: RebootEvidence): Reboo
  * Returns the log line only if it is among the last ones, because journald logs the same message when it is merely
  * restarted.
  */
-function atTheVeryEnd({ lines }: BootEnd, clue: Clue | undefined): Clue | undefined {
-  return clue !== undefined && lines.length - clue.index <= MAX_LAST_LINES ? clue : undefined
+function clueIfAtEndOfLog({ lines }: BootLogTail, clue: Clue | undefined): Clue | undefined {
+  return clue !== undefined && lines.length - clue.index <= MAX_TRAILING_LINES ? clue : undefined
 }
 
-const versionOf = (clue: Clue | undefined) => clue?.line.message.split(' ')[2]
+const kernelVersionOf = (clue: Clue | undefined) => clue?.line.message.split(' ')[2]
 
-function detectPanicOrSysrq(end: BootEnd): RebootDiagnosis | undefined {
+function detectPanicOrSysrq(end: BootLogTail): RebootDiagnosis | undefined {
   // The kernel logs nothing after a panic or a SysRq reset, so ignore such messages if the log continues after them.
-  const words = end.clues.filter((clue) => (end.beforeEndMs(clue) ?? 0) < FENCE_WITHIN_MS)
+  const words = end.clues.filter((clue) => (end.beforeEndMs(clue) ?? 0) < FENCE_EVIDENCE_WINDOW_MS)
   const panic = lastClue(words, 'panic')
-  if (panic !== undefined) return { cause: 'panic', confidence: 'certain', lines: proof(end, panic) }
+  if (panic !== undefined) return { cause: 'panic', confidence: 'certain', lines: evidenceLinesOf(end, panic) }
   const reset = lastClue(words, 'sysrq-reset')
-  return reset && { cause: 'hard-reset', confidence: 'certain', lines: proof(end, reset) }
+  return reset && { cause: 'hard-reset', confidence: 'certain', lines: evidenceLinesOf(end, reset) }
 }
 
 /** Detects a self-fence from the last messages of watchdog-mux. */
-function fence(end: BootEnd): RebootDiagnosis | undefined {
+function detectSelfFence(end: BootLogTail): RebootDiagnosis | undefined {
   const { clues } = end
   // Ignore the messages from before the last restart of watchdog-mux.
   const since = lastClue(clues, 'mux-started')?.index ?? -1
-  const recent = clues.filter((clue) => clue.index > since && (end.beforeEndMs(clue) ?? Infinity) < FENCE_WITHIN_MS)
-  const quorum = lostQuorum(end)
+  const recent = clues.filter(
+    (clue) => clue.index > since && (end.beforeEndMs(clue) ?? Infinity) < FENCE_EVIDENCE_WINDOW_MS,
+  )
+  const quorum = findUnrecoveredQuorumLoss(end)
   const cause = quorum === undefined ? 'ha-client-expired' : 'quorum-loss-fence'
   const warned = lastClue(recent, 'mux-warned')
   const expired = lastClue(recent, 'mux-expired')
   if (expired !== undefined) {
-    const lines = proof(end, quorum, lastClue(clues, 'lock-lost'), warned, expired)
+    const lines = evidenceLinesOf(end, quorum, lastClue(clues, 'lock-lost'), warned, expired)
     return { cause, confidence: 'certain', lines }
   }
   const died = lastClue(recent, 'mux-client-died')
-  if (died !== undefined) return { cause: 'ha-client-died', confidence: 'certain', lines: proof(end, died) }
-  const ended = muxEnded(end, recent)
+  if (died !== undefined) return { cause: 'ha-client-died', confidence: 'certain', lines: evidenceLinesOf(end, died) }
+  const ended = detectWatchdogMuxExit(end, recent)
   if (ended !== undefined) return ended
-  if (warned === undefined || (end.beforeEndMs(warned) ?? Infinity) > WARNED_WITHIN_MS) return undefined
-  return { cause, confidence: circumstantialConfidence(end), lines: proof(end, quorum, warned) }
+  if (warned === undefined || (end.beforeEndMs(warned) ?? Infinity) > EXPIRY_WARNING_WINDOW_MS) return undefined
+  return { cause, confidence: circumstantialConfidence(end), lines: evidenceLinesOf(end, quorum, warned) }
 }
 
 /** Detects that watchdog-mux exited without closing the watchdog device, or that the device reset the node. */
-function muxEnded(end: BootEnd, recent: readonly Clue[]): RebootDiagnosis | undefined {
+function detectWatchdogMuxExit(end: BootLogTail, recent: readonly Clue[]): RebootDiagnosis | undefined {
   const exit = lastClue(recent, 'mux-exit-active')
   if (exit !== undefined) {
     const asked = lastClue(recent, 'mux-terminate')
     const confidence = asked === undefined ? 'probable' : 'certain'
-    return { cause: 'watchdog-daemon-stopped', confidence, lines: proof(end, asked, exit) }
+    return { cause: 'watchdog-daemon-stopped', confidence, lines: evidenceLinesOf(end, asked, exit) }
   }
   const open = lastClue(recent, 'device-not-stopped')
   const killed = lastClue(recent, 'mux-killed')
   if (killed !== undefined) {
-    return { cause: 'watchdog-daemon-crashed', confidence: 'certain', lines: proof(end, open, killed) }
+    return { cause: 'watchdog-daemon-crashed', confidence: 'certain', lines: evidenceLinesOf(end, open, killed) }
   }
   const fired = lastClue(recent, 'softdog-fired')
-  if (fired !== undefined) return { cause: 'watchdog-reset', confidence: 'certain', lines: proof(end, fired) }
+  if (fired !== undefined) return { cause: 'watchdog-reset', confidence: 'certain', lines: evidenceLinesOf(end, fired) }
   if (open === undefined || hasOnlyKernelLines(end)) return undefined
-  return { cause: 'watchdog-reset', confidence: circumstantialConfidence(end), lines: proof(end, open) }
+  return { cause: 'watchdog-reset', confidence: circumstantialConfidence(end), lines: evidenceLinesOf(end, open) }
 }
 
 /**
  * Reports whether a log has only kernel lines, as kern.log does. `did not stop` could then also be from a clean stop.
  */
-function hasOnlyKernelLines({ lines }: BootEnd): boolean {
+function hasOnlyKernelLines({ lines }: BootLogTail): boolean {
   return lines.every((text) => (parseLine(text)?.identifier ?? KERNEL) === KERNEL)
 }
 
-function lostQuorum({ clues }: BootEnd): Clue | undefined {
+function findUnrecoveredQuorumLoss({ clues }: BootLogTail): Clue | undefined {
   const lost = lastClue(clues, 'quorum-lost')
   const back = lastClue(clues, 'quorum-back')
   return lost !== undefined && (back === undefined || back.index < lost.index) ? lost : undefined
@@ -138,28 +140,32 @@ function lostQuorum({ clues }: BootEnd): Clue | undefined {
  * Infers a self-fence from a recent quorum loss with HA active. Older versions of watchdog-mux do not sync the expiry
  * message.
  */
-function unloggedFence(end: BootEnd, { also }: RebootEvidence): RebootDiagnosis | undefined {
-  const quorum = lostQuorum(end)
-  if (quorum === undefined || (end.beforeEndMs(quorum) ?? Infinity) > QUORUM_TO_RESET_MS) return undefined
+function inferUnloggedSelfFence(end: BootLogTail, { also }: RebootEvidence): RebootDiagnosis | undefined {
+  const quorum = findUnrecoveredQuorumLoss(end)
+  if (quorum === undefined || (end.beforeEndMs(quorum) ?? Infinity) > QUORUM_LOSS_WINDOW_MS) return undefined
   if (!watchdogWasOpen(end) && also.haActive !== true) return undefined
-  const lines = proof(end, lastClue(end.clues, 'ha-active'), quorum, lastClue(end.clues, 'lock-lost'))
+  const lines = evidenceLinesOf(end, lastClue(end.clues, 'ha-active'), quorum, lastClue(end.clues, 'lock-lost'))
   return { cause: 'quorum-loss-fence', confidence: circumstantialConfidence(end), lines }
 }
 
 /**
  * Reports whether the log shows that the LRM left its watchdog open. The CRM's watchdog does not fire on quorum loss.
  */
-export function watchdogWasOpen({ clues }: BootEnd): boolean {
+export function watchdogWasOpen({ clues }: BootLogTail): boolean {
   const ofLrm = clues.filter(({ line }) => line.identifier === 'pve-ha-lrm')
   const opened = lastClue(ofLrm, 'ha-active')
   const closed = lastClue(ofLrm, 'ha-closed')
   return opened !== undefined && (closed === undefined || closed.index < opened.index)
 }
 
-function stall(end: BootEnd): RebootDiagnosis | undefined {
+function detectStall(end: BootLogTail): RebootDiagnosis | undefined {
   const blocked = end.clues.filter((clue) => {
-    return clue.kind === 'stall' && (end.beforeEndMs(clue) ?? Infinity) < STALL_WITHIN_MS
+    return clue.kind === 'stall' && (end.beforeEndMs(clue) ?? Infinity) < STALL_EVIDENCE_WINDOW_MS
   })
   if (blocked.length === 0) return undefined
-  return { cause: 'host-stall', confidence: circumstantialConfidence(end), lines: proof(end, ...blocked.slice(-3)) }
+  return {
+    cause: 'host-stall',
+    confidence: circumstantialConfidence(end),
+    lines: evidenceLinesOf(end, ...blocked.slice(-3)),
+  }
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { liveSigns } from './live.ts'
+import { scanLiveJournal } from './live.ts'
 
 const at = (who: string, text: string) => `Nov 20 18:58:44.164566 pve3 ${who}: ${text}`
 const WARNED = at('watchdog-mux[134]', 'client (PID 144) watchdog is about to expire')
@@ -8,22 +8,24 @@ const ACTIVE = at('pve-ha-lrm[144]', 'watchdog active')
 
 describe('the journal of a running node', () => {
   it('a fence countdown is detected, with the time that is left', () => {
-    expect(liveSigns('pve3', [LOST]).fence?.sentence).toBe(
+    expect(scanLiveJournal('pve3', [LOST]).fence?.sentence).toBe(
       'pve3: HA has lost its lock. Unless it regains the lock, the node resets itself in about a minute.',
     )
-    expect(liveSigns('pve3', [LOST, WARNED]).fence).toEqual({
+    expect(scanLiveJournal('pve3', [LOST, WARNED]).fence).toEqual({
       line: WARNED,
       sentence: 'pve3: HA has not fed the watchdog for 50 s. Unless it resumes, the node resets itself in about 20 s.',
     })
-    expect(liveSigns('pve3', [LOST]).fence?.ofActiveLrm).toBe(true)
+    expect(scanLiveJournal('pve3', [LOST]).fence?.ofActiveLrm).toBe(true)
     const expired = at('watchdog-mux[134]', 'client (PID 144) watchdog expired - disable watchdog updates')
-    expect(liveSigns('pve3', [WARNED, expired]).fence?.sentence).toContain('within seconds')
+    expect(scanLiveJournal('pve3', [WARNED, expired]).fence?.sentence).toContain('within seconds')
   })
 
   it('a fence countdown ends when HA is healthy again', () => {
-    expect(liveSigns('pve3', [WARNED, ACTIVE])).toEqual({ fenceOver: true })
-    expect(liveSigns('pve3', [ACTIVE, WARNED]).fence).toBeDefined()
-    expect(liveSigns('pve3', [at('sshd[1]', 'Invalid user client (PID 144) watchdog is about to expire')])).toEqual({})
+    expect(scanLiveJournal('pve3', [WARNED, ACTIVE])).toEqual({ fenceOver: true })
+    expect(scanLiveJournal('pve3', [ACTIVE, WARNED]).fence).toBeDefined()
+    expect(
+      scanLiveJournal('pve3', [at('sshd[1]', 'Invalid user client (PID 144) watchdog is about to expire')]),
+    ).toEqual({})
   })
 
   it('an HA manager that loses its lock is no danger, because it closes its watchdog', () => {
@@ -33,44 +35,44 @@ describe('the journal of a running node', () => {
       crm('status change master => lost_manager_lock'),
       crm('status change lost_manager_lock => wait_for_quorum'),
     ]
-    expect(liveSigns('pve1', lost)).toEqual({})
+    expect(scanLiveJournal('pve1', lost)).toEqual({})
     // The manager also cannot save a node whose LRM has lost its lock.
-    expect(liveSigns('pve1', [LOST, ...lost, crm('watchdog closed (disabled)')]).fence?.line).toBe(LOST)
+    expect(scanLiveJournal('pve1', [LOST, ...lost, crm('watchdog closed (disabled)')]).fence?.line).toBe(LOST)
   })
 
   it('a regained lock, or a watchdog that is fed in time, counts as recovery', () => {
     const back = at('pve-ha-lrm[144]', "successfully acquired lock 'ha_agent_pve3_lock'")
-    expect(liveSigns('pve3', [LOST, back])).toEqual({ fenceOver: true })
+    expect(scanLiveJournal('pve3', [LOST, back])).toEqual({ fenceOver: true })
     const away = at('pve-ha-lrm[144]', 'status change active => lost_agent_lock')
-    expect(liveSigns('pve3', [away]).fence?.line).toBe(away)
-    expect(liveSigns('pve3', [away, at('pve-ha-lrm[144]', 'status change lost_agent_lock => active')])).toEqual({
+    expect(scanLiveJournal('pve3', [away]).fence?.line).toBe(away)
+    expect(scanLiveJournal('pve3', [away, at('pve-ha-lrm[144]', 'status change lost_agent_lock => active')])).toEqual({
       fenceOver: true,
     })
     const fed = at('watchdog-mux[134]', 'client (PID 144) watchdog was updated before expiring')
-    expect(liveSigns('pve3', [WARNED, fed])).toEqual({ fenceOver: true })
+    expect(scanLiveJournal('pve3', [WARNED, fed])).toEqual({ fenceOver: true })
   })
 
   it('no HA message ends a countdown after watchdog-mux has stopped feeding the device', () => {
     const expired = at('watchdog-mux[134]', 'client (PID 144) watchdog expired - disable watchdog updates')
-    expect(liveSigns('pve3', [expired, ACTIVE]).fence).toMatchObject({ line: expired, isCertain: true })
+    expect(scanLiveJournal('pve3', [expired, ACTIVE]).fence).toMatchObject({ line: expired, isCertain: true })
     const restart = at('watchdog-mux[900]', "Watchdog driver 'Software Watchdog', version 0")
-    expect(liveSigns('pve3', [expired, restart])).toEqual({ fenceOver: true, muxRestarted: true })
+    expect(scanLiveJournal('pve3', [expired, restart])).toEqual({ fenceOver: true, muxRestarted: true })
   })
 
   it('a reboot is distinguished from a shutdown, and an ambiguous stop counts as a shutdown', () => {
     const asked = at('pve-ha-lrm[144]', "got shutdown request with shutdown policy 'conditional'")
     const stops = at('pve-ha-lrm[144]', 'shutdown LRM, stop all services')
-    expect(liveSigns('pve3', [at('systemd-logind[61]', 'System is rebooting.'), asked, stops]).stop?.kind).toBe(
+    expect(scanLiveJournal('pve3', [at('systemd-logind[61]', 'System is rebooting.'), asked, stops]).stop?.kind).toBe(
       'rebooting',
     )
-    expect(liveSigns('pve3', [at('systemd-logind[61]', 'System is powering down.'), asked]).stop?.kind).toBe(
+    expect(scanLiveJournal('pve3', [at('systemd-logind[61]', 'System is powering down.'), asked]).stop?.kind).toBe(
       'shut-down',
     )
-    expect(liveSigns('pve3', [asked, stops]).stop).toEqual({ kind: 'shut-down', line: stops })
-    expect(liveSigns('pve3', [asked]).stop?.kind).toBe('shut-down')
+    expect(scanLiveJournal('pve3', [asked, stops]).stop).toEqual({ kind: 'shut-down', line: stops })
+    expect(scanLiveJournal('pve3', [asked]).stop?.kind).toBe('shut-down')
     const reboots = at('pve-ha-lrm[144]', 'reboot LRM, stop and freeze all services')
-    expect(liveSigns('pve3', [asked, reboots]).stop?.kind).toBe('rebooting')
-    expect(liveSigns('pve3', [at('systemd[1]', 'Reached target Power-Off.')]).stop?.kind).toBe('shut-down')
-    expect(liveSigns('pve3', [at('pve-ha-lrm[144]', 'restart LRM, freeze all services')]).stop).toBeUndefined()
+    expect(scanLiveJournal('pve3', [asked, reboots]).stop?.kind).toBe('rebooting')
+    expect(scanLiveJournal('pve3', [at('systemd[1]', 'Reached target Power-Off.')]).stop?.kind).toBe('shut-down')
+    expect(scanLiveJournal('pve3', [at('pve-ha-lrm[144]', 'restart LRM, freeze all services')]).stop).toBeUndefined()
   })
 })

@@ -2,9 +2,9 @@ import { type Clue, cluesIn, lastClue } from './clues.ts'
 import type { ClueKind } from './patterns.ts'
 
 /** The signs of an imminent reset or shutdown in the journal of a running node. */
-export type LiveSigns = {
+export type LiveJournalWarnings = {
   /** The warning that the node's watchdog will reset it unless HA resumes feeding the watchdog. */
-  readonly fence?: FenceSign
+  readonly fence?: FenceWarning
   /** True if HA recovered after the last warning of an imminent reset. */
   readonly fenceOver?: true
   /** True if watchdog-mux was restarted, which cancels any countdown of the previous process. */
@@ -13,7 +13,7 @@ export type LiveSigns = {
   readonly stop?: { readonly kind: 'rebooting' | 'shut-down'; readonly line: string }
 }
 
-export type FenceSign = {
+export type FenceWarning = {
   readonly sentence: string
   readonly line: string
   /**
@@ -29,20 +29,20 @@ export type FenceSign = {
  * After these messages, watchdog-mux never feeds the watchdog device again (pve-ha-manager, src/watchdog-mux.c,
  * `update_watchdog`).
  */
-const CERTAIN: readonly ClueKind[] = ['mux-expired', 'mux-client-died', 'mux-exit-active']
-const MUX_RESTART: readonly ClueKind[] = ['mux-started', 'mux-exit-clean']
+const IRREVERSIBLE_RESET_CLUES: readonly ClueKind[] = ['mux-expired', 'mux-client-died', 'mux-exit-active']
+const MUX_RESTART_CLUES: readonly ClueKind[] = ['mux-started', 'mux-exit-clean']
 
 /** Examines the journal lines since the last poll, which was at most a minute ago. */
-export function liveSigns(node: string, lines: readonly string[]): LiveSigns {
+export function scanLiveJournal(node: string, lines: readonly string[]): LiveJournalWarnings {
   const clues = cluesIn(lines)
-  const stop = stopOf(clues)
-  const restart = lastClue(clues, ...MUX_RESTART)
-  const certain = unlessCancelledBy(lastClue(clues, ...CERTAIN), restart)
+  const stop = detectStopInProgress(clues)
+  const restart = lastClue(clues, ...MUX_RESTART_CLUES)
+  const certain = unlessCancelledBy(lastClue(clues, ...IRREVERSIBLE_RESET_CLUES), restart)
   const healthy = lastClue(clues.filter(isNotFromCrm), 'ha-active', 'ha-closed', 'lock-back', 'mux-averted') ?? restart
   const danger =
     certain ?? unlessCancelledBy(unlessCancelledBy(lastClue(clues, 'mux-warned', 'lock-lost'), healthy), restart)
   return {
-    ...(danger === undefined ? {} : { fence: signOf(node, danger) }),
+    ...(danger === undefined ? {} : { fence: fenceWarningOf(node, danger) }),
     ...(danger === undefined && healthy !== undefined ? { fenceOver: true as const } : {}),
     ...(restart === undefined ? {} : { muxRestarted: true as const }),
     stop,
@@ -59,12 +59,12 @@ function isNotFromCrm({ line }: Clue): boolean {
   return line.identifier !== 'pve-ha-crm'
 }
 
-function signOf(node: string, danger: Clue): FenceSign {
+function fenceWarningOf(node: string, danger: Clue): FenceWarning {
   return {
-    sentence: fenceSentence(node, danger),
+    sentence: describeImminentReset(node, danger),
     line: danger.line.text,
     ...(danger.kind === 'lock-lost' ? { ofActiveLrm: true as const } : {}),
-    ...(CERTAIN.includes(danger.kind) ? { isCertain: true as const } : {}),
+    ...(IRREVERSIBLE_RESET_CLUES.includes(danger.kind) ? { isCertain: true as const } : {}),
   }
 }
 
@@ -72,7 +72,7 @@ function signOf(node: string, danger: Clue): FenceSign {
  * Describes the imminent reset. A watchdog-mux client expires after 60 s, with a warning at 50 s, and the device fires
  * 10 s after it was last fed.
  */
-function fenceSentence(node: string, { kind }: Clue): string {
+function describeImminentReset(node: string, { kind }: Clue): string {
   switch (kind) {
     case 'lock-lost':
       return `${node}: HA has lost its lock. Unless it regains the lock, the node resets itself in about a minute.`
@@ -83,7 +83,7 @@ function fenceSentence(node: string, { kind }: Clue): string {
   }
 }
 
-function stopOf(clues: readonly Clue[]): LiveSigns['stop'] {
+function detectStopInProgress(clues: readonly Clue[]): LiveJournalWarnings['stop'] {
   // Prefer systemd's message to the LRM's, because some shutdown policies log a reboot as a shutdown.
   const system = lastClue(clues, 'rebooting', 'powering-off')
   if (system !== undefined) {

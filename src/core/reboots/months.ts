@@ -2,7 +2,7 @@
  * journalctl prints months in the caller's locale, which ssh forwards. These are the abbreviations from glibc 2.36
  * (`abmon` in localedata/locales) for the languages most common among Proxmox VE users, starting with January.
  */
-const NAMES = [
+const LOCALIZED_MONTH_NAMES = [
   'jan january janv jän januar ene gen ian jaan ιαν сту січ янв яну јан sty led xan urt ינו tammi 1月 1월 thg_1 de_gen',
   'feb febr févr fev fév veebr úno lut şub φεβ лют фев феб פבר helmi ots 2月 2월 thg_2 de_febr',
   'mar mär mars márc märts mrt bře μαρ сак бер мар מרץ maalis 3月 3월 thg_3 de_març',
@@ -16,9 +16,11 @@ const NAMES = [
   'nov nóv lis kas νοε ноя ное нов лис ліс נוב marras aza 11月 11월 thg_11 de_nov',
   'dec dez dic déc des dets pro gru ara δεκ дек дец гру сне דצמ joulu abe 12月 12월 thg_12 de_des',
 ]
-const MONTHS = new Map(NAMES.flatMap((names, index) => names.split(' ').map((name) => [name, index + 1] as const)))
+const MONTHS = new Map(
+  LOCALIZED_MONTH_NAMES.flatMap((names, index) => names.split(' ').map((name) => [name, index + 1] as const)),
+)
 
 /** Returns the number of a month, such as 12 for `Dec`, `déc.`, `дек` or `12月`. Returns undefined for unknown names. */
-export function monthOf(word: string): number | undefined {
+export function parseMonthName(word: string): number | undefined {
   return MONTHS.get(word) ?? MONTHS.get(word.normalize('NFC').toLowerCase().replace(/\.$/, '').replace(' ', '_'))
 }

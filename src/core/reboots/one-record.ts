@@ -1,9 +1,9 @@
 import { type Clue, cluesIn } from './clues.ts'
-import { betweenMs, lastLine, parseLine } from './journal-line.ts'
-import type { BootRecord, LineSource, ProofLine, RebootEvidence } from './types.ts'
+import { lastJournalLine, msBetweenLines, parseLine } from './journal-line.ts'
+import type { BootRecord, EvidenceLine, LineSource, RebootEvidence } from './types.ts'
 
 /** All recorded lines from the end of one boot, merged into one list, oldest first. */
-export type BootEnd = {
+export type BootLogTail = {
   readonly lines: readonly string[]
   readonly endMissing: boolean
   readonly clues: readonly Clue[]
@@ -16,19 +16,19 @@ export type BootEnd = {
 }
 
 /** Lines can be logged slightly out of order. */
-const OUT_OF_ORDER_MS = 1_000
+const REORDER_TOLERANCE_MS = 1_000
 
 /**
  * Appends the newer lines of the watchdog's copy to the node's journal, because the last half minute rarely reaches the
  * disk. A copy that ends earlier than the journal is ignored. Returns undefined if there are no lines.
  */
-export function mergeBootEnd({ previous, copy }: RebootEvidence): BootEnd | undefined {
+export function mergeBootLogTail({ previous, copy }: RebootEvidence): BootLogTail | undefined {
   const disk = isEmpty(previous) ? undefined : previous
   const ours = isEmpty(copy) ? undefined : copy
-  if (disk === undefined) return ours && bootEnd(ours.lines, ours.endMissing, 0)
-  const more = ours === undefined ? [] : linesAfterDisk(disk.lines, ours.lines)
+  if (disk === undefined) return ours && buildBootLogTail(ours.lines, ours.endMissing, 0)
+  const more = ours === undefined ? [] : linesMissingFromDisk(disk.lines, ours.lines)
   const endMissing = more.length > 0 && ours !== undefined ? disk.endMissing && ours.endMissing : disk.endMissing
-  return bootEnd([...disk.lines, ...more], endMissing, disk.lines.length)
+  return buildBootLogTail([...disk.lines, ...more], endMissing, disk.lines.length)
 }
 
 function isEmpty(record: BootRecord | undefined): boolean {
@@ -36,35 +36,35 @@ function isEmpty(record: BootRecord | undefined): boolean {
 }
 
 /** Returns the lines of the watchdog's journal copy that come after the last line that the node wrote to disk. */
-function linesAfterDisk(disk: readonly string[], copy: readonly string[]): readonly string[] {
+function linesMissingFromDisk(disk: readonly string[], copy: readonly string[]): readonly string[] {
   const end = disk.at(-1) ?? ''
   const at = copy.lastIndexOf(end)
   if (at >= 0) return copy.slice(at + 1)
-  const diskEnd = lastLine(disk)
+  const diskEnd = lastJournalLine(disk)
   if (diskEnd === undefined || disk.includes(copy.at(-1) ?? '')) return []
   return copy.filter((text) => {
     const line = parseLine(text)
-    const ms = line === undefined ? -1 : betweenMs(diskEnd, line)
+    const ms = line === undefined ? -1 : msBetweenLines(diskEnd, line)
     // With timestamps in whole seconds, several lines can share the last second.
     return ms > 0 || (ms === 0 && !disk.includes(text))
   })
 }
 
-function bootEnd(lines: readonly string[], endMissing: boolean, diskLines: number): BootEnd {
-  const end = lastLine(lines)
+function buildBootLogTail(lines: readonly string[], endMissing: boolean, diskLines: number): BootLogTail {
+  const end = lastJournalLine(lines)
   return {
     lines,
     endMissing,
     clues: cluesIn(lines),
     sourceOf: (index) => (index < diskLines ? 'previous' : 'copy'),
     beforeEndMs: ({ line }) => {
-      const ms = end === undefined ? 0 : betweenMs(line, end)
-      return ms >= -OUT_OF_ORDER_MS ? Math.max(0, ms) : undefined
+      const ms = end === undefined ? 0 : msBetweenLines(line, end)
+      return ms >= -REORDER_TOLERANCE_MS ? Math.max(0, ms) : undefined
     },
   }
 }
 
 /** Returns the text and source of each matched log line, to be quoted as evidence. */
-export function proof({ sourceOf }: BootEnd, ...clues: readonly (Clue | undefined)[]): ProofLine[] {
+export function evidenceLinesOf({ sourceOf }: BootLogTail, ...clues: readonly (Clue | undefined)[]): EvidenceLine[] {
   return clues.flatMap((clue) => (clue === undefined ? [] : [{ source: sourceOf(clue.index), text: clue.line.text }]))
 }

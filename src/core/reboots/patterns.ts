@@ -42,7 +42,7 @@ export type ClueKind =
   | 'pstore-softdog'
   | 'kernel-version'
 
-export type Pattern = { readonly kind: ClueKind; readonly by: RegExp; readonly says: RegExp }
+export type CluePattern = { readonly kind: ClueKind; readonly by: RegExp; readonly says: RegExp }
 
 export const KERNEL = 'kernel'
 
@@ -50,7 +50,7 @@ export const KERNEL = 'kernel'
  * The messages of corosync 3, pmxcfs, pve-ha-manager 3 to 5, watchdog-mux 4 and 5, systemd 247 and later, and the
  * kernel.
  */
-export const PATTERNS: readonly Pattern[] = [
+export const CLUE_PATTERNS: readonly CluePattern[] = [
   { kind: 'quorum-lost', by: /^corosync$/, says: /^\s*\[QUORUM\] This node is within the non-primary component/ },
   { kind: 'quorum-lost', by: /^pmxcfs$/, says: /^\[status\] notice: node lost quorum$/ },
   { kind: 'quorum-back', by: /^corosync$/, says: /^\s*\[QUORUM\] This node is within the primary component/ },

@@ -30,12 +30,12 @@ export type Confidence = 'certain' | 'probable' | 'possible'
 export type LineSource = 'previous' | 'current' | 'copy' | 'netconsole' | 'peers' | 'watchdog'
 
 /** A log line that supports the verdict, quoted verbatim, with its source. */
-export type ProofLine = { readonly source: LineSource; readonly text: string }
+export type EvidenceLine = { readonly source: LineSource; readonly text: string }
 
 export type RebootDiagnosis = {
   readonly cause: RebootCause
   readonly confidence: Confidence
-  readonly lines: readonly ProofLine[]
+  readonly lines: readonly EvidenceLine[]
 }
 
 export type RebootVerdict = {
@@ -43,7 +43,7 @@ export type RebootVerdict = {
   readonly confidence: Confidence
   /** A short explanation for users. */
   readonly sentence: string
-  readonly lines: readonly ProofLine[]
+  readonly lines: readonly EvidenceLine[]
   /** The missing evidence that would have confirmed the cause or ruled out others. */
   readonly missing: readonly string[]
   /** For `abrupt-undetermined`, all causes that fit the logs. */
@@ -60,7 +60,7 @@ export type BootRecord = {
 }
 
 /** Evidence from other sources about the time of the reboot. Sources that are not configured are omitted. */
-export type Corroboration = {
+export type ExternalEvidence = {
   /** The power operation, if the watchdog cut the node's power between its last reply and its return. */
   readonly ownCycle?: { readonly operation: string; readonly reason: string }
   /** The event message, if a person turned the node's outlet off or the power strip lost power. */
@@ -93,5 +93,5 @@ export type RebootEvidence = {
   readonly current?: BootRecord
   /** The watchdog's copy of the end of the previous boot, which may include lines that never reached the disk. */
   readonly copy?: BootRecord
-  readonly also: Corroboration
+  readonly also: ExternalEvidence
 }

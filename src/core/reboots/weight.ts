@@ -6,7 +6,7 @@ const EXPECTED_CAUSES: ReadonlySet<RebootCause> = new Set(['clean-reboot', 'clea
 const WARNING_CAUSES: ReadonlySet<RebootCause> = new Set(['power-loss', 'hard-reset', 'cannot-tell'])
 
 /** Reports whether the reboot was intentional, or was caused and already reported by the watchdog. */
-export function isExpected({ cause }: Pick<RebootVerdict, 'cause'>): boolean {
+export function isExpectedReboot({ cause }: Pick<RebootVerdict, 'cause'>): boolean {
   return EXPECTED_CAUSES.has(cause)
 }
 

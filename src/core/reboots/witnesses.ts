@@ -1,7 +1,7 @@
 import { type Clue, cluesIn, lastClue, netconsoleClues } from './clues.ts'
-import { betweenMs, firstLine } from './journal-line.ts'
+import { firstJournalLine, msBetweenLines } from './journal-line.ts'
 import type { ClueKind } from './patterns.ts'
-import type { Confidence, ProofLine, RebootCause, RebootDiagnosis, RebootEvidence } from './types.ts'
+import type { Confidence, EvidenceLine, RebootCause, RebootDiagnosis, RebootEvidence } from './types.ts'
 
 const NETCONSOLE_CAUSES: readonly (readonly [ClueKind, RebootCause, Confidence])[] = [
   ['panic', 'panic', 'certain'],
@@ -17,7 +17,7 @@ const NETCONSOLE_CAUSES: readonly (readonly [ClueKind, RebootCause, Confidence])
 /**
  * Finds the cause in netconsole, which sends the kernel's last messages by UDP even if they never reach the journal.
  */
-export function fromNetconsole({ also }: RebootEvidence): RebootDiagnosis | undefined {
+export function diagnoseFromNetconsole({ also }: RebootEvidence): RebootDiagnosis | undefined {
   const clues = netconsoleClues(also.netconsole ?? [])
   for (const [kind, cause, confidence] of NETCONSOLE_CAUSES) {
     const found = clues.findLast((clue) => clue.kind === kind)
@@ -27,7 +27,7 @@ export function fromNetconsole({ also }: RebootEvidence): RebootDiagnosis | unde
 }
 
 /** Infers the cause of a reboot from the records of outlets, UPSes, management controllers and other hosts. */
-export function corroborated({ also, previous, copy }: RebootEvidence): RebootDiagnosis | undefined {
+export function diagnoseFromExternalEvidence({ also, previous, copy }: RebootEvidence): RebootDiagnosis | undefined {
   if (previous === undefined && copy === undefined && also.netconsole === undefined) return undefined
   const finding = (cause: RebootCause, confidence: Confidence, text: string): RebootDiagnosis => {
     return { cause, confidence, lines: [{ source: 'watchdog', text }] }
@@ -44,29 +44,29 @@ export function corroborated({ also, previous, copy }: RebootEvidence): RebootDi
  * Only lines from this early in a boot count as evidence about the previous boot. Later ones refer to the current boot
  * or to a mounted snapshot.
  */
-const FOUND_WITHIN_MS = 120_000
+const EARLY_BOOT_WINDOW_MS = 120_000
 
-export function foundByNextBoot({ current }: RebootEvidence): readonly Clue[] {
+export function earlyCluesOfNextBoot({ current }: RebootEvidence): readonly Clue[] {
   const lines = current?.lines ?? []
-  const begin = firstLine(lines)
+  const begin = firstJournalLine(lines)
   if (begin === undefined) return []
   return cluesIn(lines).filter(({ line }) => {
-    const ms = line.uptimeS === undefined ? betweenMs(begin, line) : line.uptimeS * 1000
-    return ms <= FOUND_WITHIN_MS
+    const ms = line.uptimeS === undefined ? msBetweenLines(begin, line) : line.uptimeS * 1000
+    return ms <= EARLY_BOOT_WINDOW_MS
   })
 }
 
 /** Finds the cause in the kernel's last messages, which the node package reads from pstore at the next boot. */
-export function fromPstore(evidence: RebootEvidence): RebootDiagnosis | undefined {
-  const clue = lastClue(foundByNextBoot(evidence), 'pstore-panic', 'pstore-softdog')
+export function diagnoseFromPstore(evidence: RebootEvidence): RebootDiagnosis | undefined {
+  const clue = lastClue(earlyCluesOfNextBoot(evidence), 'pstore-panic', 'pstore-softdog')
   if (clue === undefined) return undefined
   const cause = clue.kind === 'pstore-panic' ? 'panic' : 'watchdog-reset'
   return { cause, confidence: 'certain', lines: [{ source: 'current', text: clue.line.text }] }
 }
 
 /** Detects hardware errors, which survive a reset in the processor (machine checks) and in the firmware (BERT). */
-export function hardwareFailed(evidence: RebootEvidence): RebootDiagnosis | undefined {
-  const clues = foundByNextBoot(evidence)
+export function detectHardwareError(evidence: RebootEvidence): RebootDiagnosis | undefined {
+  const clues = earlyCluesOfNextBoot(evidence)
   const failed = lastClue(clues, 'hardware-failed')
   const logged = lastClue(clues, 'hardware-logged')
   const shown = [logged, failed].flatMap((clue) => {
@@ -78,13 +78,13 @@ export function hardwareFailed(evidence: RebootEvidence): RebootDiagnosis | unde
   return { cause: 'hardware-error', confidence: 'possible', lines: shown }
 }
 
-const FENCED = /fencing: acknowledged - got agent lock for node '/
+const FENCE_ACKNOWLEDGED_PATTERN = /fencing: acknowledged - got agent lock for node '/
 
 /**
  * Returns the line in which the peers took over the node's lock. It shows that HA was active, but not why the node
  * died.
  */
-export function fencedByPeers({ also }: RebootEvidence): ProofLine | undefined {
-  const text = also.peerLines?.find((line) => FENCED.test(line))
+export function findPeerFenceLine({ also }: RebootEvidence): EvidenceLine | undefined {
+  const text = also.peerLines?.find((line) => FENCE_ACKNOWLEDGED_PATTERN.test(line))
   return text === undefined ? undefined : { source: 'peers', text }
 }

@@ -4,10 +4,10 @@ import type { UnresponsiveHosts } from '../guards/guard.ts'
 import { BLOCKED_BECAUSE } from '../guards/reasons.ts'
 import { unresponsiveHosts } from '../guards/storm.ts'
 import { count, durationText, list } from '../phrase.ts'
-import { hostOf, operationOn, outletSubjectPhrase } from '../power/arbiter.ts'
+import { hostOf, operationOnTarget, outletSubjectPhrase } from '../power/arbiter.ts'
 import type { Evidence, Verdict } from '../state/features/evidence.ts'
 import { outletList, type PowerOperation } from '../state/features/power.ts'
-import { recordOf, roundOf } from '../state/initial.ts'
+import { hostRecordOf, roundOf } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 import { type At, elapsedMs, later } from '../time.ts'
@@ -26,7 +26,7 @@ export type Explanation = {
 const unresponsiveCache = new WeakMap<State, UnresponsiveHosts>()
 
 /** Returns the cached unresponsive hosts of a state. Do not use it during a decision. */
-export function unresponsiveIn(state: State): UnresponsiveHosts {
+export function cachedUnresponsiveHosts(state: State): UnresponsiveHosts {
   const unresponsive = unresponsiveCache.get(state) ?? unresponsiveHosts(state)
   unresponsiveCache.set(state, unresponsive)
   return unresponsive
@@ -42,14 +42,21 @@ export function explainHost(state: State, name: string, now: At): Explanation | 
     verdict: seen?.verdict ?? 'unknown',
     sentence: describeVerdict(state, host, now),
     evidence: Object.values(seen?.latest ?? {}),
-    guards: evaluateAllGuards(state, host, 'recovery', now, operationOn(state, name), unresponsiveIn(state)),
-    next: whatNext(state, host, now),
+    guards: evaluateAllGuards(
+      state,
+      host,
+      'recovery',
+      now,
+      operationOnTarget(state, name),
+      cachedUnresponsiveHosts(state),
+    ),
+    next: describeNextAction(state, host, now),
   }
 }
 
 function describeVerdict(state: State, host: HostPolicy, now: At): string {
   const seen = state.hostsNow[host.name]
-  const outage = recordOf(state, host.name).outage
+  const outage = hostRecordOf(state, host.name).outage
   if (seen === undefined) return `${host.name} has not been probed yet.`
   const since = durationText(elapsedMs(seen.verdictSince, now))
   const failing = seen.failures > 0 ? `, no reply in ${count(seen.failures, 'round')}` : ''
@@ -58,16 +65,16 @@ function describeVerdict(state: State, host: HostPolicy, now: At): string {
   return `${host.name} has been ${seen.verdict} for ${since}${failing}${cycles}.`
 }
 
-function whatNext(state: State, host: HostPolicy, now: At): Explanation['next'] {
-  const operation = operationOn(state, host.name)
-  if (operation !== undefined) return nextOfOperation(operation, now)
+function describeNextAction(state: State, host: HostPolicy, now: At): Explanation['next'] {
+  const operation = operationOnTarget(state, host.name)
+  if (operation !== undefined) return describeNextOperationStep(operation, now)
   const seen = state.hostsNow[host.name]
   const { failureThreshold, intervalMs } = state.policy
   const nextRound = later(roundOf(state).at, intervalMs)
   if (seen === undefined || seen.verdict === 'unknown')
     return { sentence: 'The next round probes it again.', at: nextRound }
   if (seen.verdict === 'up' && seen.failures === 0) {
-    const record = recordOf(state, host.name)
+    const record = hostRecordOf(state, host.name)
     if (record.outage === undefined || seen.healthySince === undefined) return { sentence: 'Nothing: it is healthy.' }
     const at = later(seen.healthySince, state.policy.clearAfterHealthyMs)
     return { sentence: 'Its cycle counter is cleared if it stays healthy.', at }
@@ -79,7 +86,7 @@ function whatNext(state: State, host: HostPolicy, now: At): Explanation['next'] 
       at: later(roundOf(state).at, left * intervalMs),
     }
   }
-  const refusals = refusalsFor(state, host, 'recovery', now, undefined, unresponsiveIn(state))
+  const refusals = refusalsFor(state, host, 'recovery', now, undefined, cachedUnresponsiveHosts(state))
   if (refusals.length === 0) return { sentence: 'It is about to be power-cycled.', at: now }
   const reasons = list([...new Set(refusals.map(({ code }) => BLOCKED_BECAUSE[code]))])
   return {
@@ -88,7 +95,7 @@ function whatNext(state: State, host: HostPolicy, now: At): Explanation['next'] 
   }
 }
 
-function nextOfOperation(operation: PowerOperation, now: At): Explanation['next'] {
+function describeNextOperationStep(operation: PowerOperation, now: At): Explanation['next'] {
   const outlets = outletList(operation.legs)
   switch (operation.barrier) {
     case 'checking':

@@ -2,22 +2,22 @@ import type { GuardCode, Hold } from '../codes.ts'
 import { hostNowOf } from '../evidence/observe.ts'
 import { refusalsFor } from '../guards/evaluate.ts'
 import type { UnresponsiveHosts } from '../guards/guard.ts'
-import { cyclesInADay } from '../guards/power.ts'
+import { countCyclesInLastDay } from '../guards/power.ts'
 import { isAlive, unresponsiveHosts } from '../guards/storm.ts'
-import { keepWaking } from '../operations/wake-on-lan.ts'
+import { resendWakeOnLan } from '../operations/wake-on-lan.ts'
 import { count, durationText } from '../phrase.ts'
-import { arbitrateTarget, operationOn } from '../power/arbiter.ts'
-import { offOnPurposeIn } from '../power/outlets.ts'
-import { makeRequest, requestsOn } from '../power/requests.ts'
+import { arbitrateTarget, operationOnTarget } from '../power/arbiter.ts'
+import { offOnPurposePredicate } from '../power/outlets.ts'
+import { makeRequest, requestsForTarget } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
 import { outletList } from '../state/features/power.ts'
-import { recordOf, roundOf } from '../state/initial.ts'
+import { hostRecordOf, roundOf } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import { sinceMs } from '../state/since.ts'
-import type { HostNow, State } from '../state/types.ts'
+import type { LiveHostState, State } from '../state/types.ts'
 import { type At, elapsedMs, reached } from '../time.ts'
 import { watchStorms } from './storms.ts'
-import { proveOutlets, watchVerification } from './verification.ts'
+import { markOutletsProven, watchVerification } from './verification.ts'
 
 /** A recovery request that is not carried out expires after this time, so that it cannot act on old probe results. */
 const REQUEST_TTL_MS = 120_000
@@ -26,34 +26,34 @@ const MAX_WAIT_ROUNDS = 16
 /** Opens and closes outages, and requests a power cycle for each dead host that no guard blocks. */
 export function recover(draft: Draft): void {
   const { state } = draft
-  const hosts = state.policy.hosts.filter(({ name }) => !isUneventful(state, name))
+  const hosts = state.policy.hosts.filter(({ name }) => !isHealthyWithoutRecord(state, name))
   const unresponsive = unresponsiveHosts(state)
   watchStorms(draft, hosts.length, unresponsive)
   if (hosts.length === 0) return
-  const isOffOnPurpose = offOnPurposeIn(draft.state)
+  const isOffOnPurpose = offOnPurposePredicate(draft.state)
   for (const host of hosts) {
     const now = draft.state.hostsNow[host.name]
     if (now === undefined) continue
     watchVerification(draft, host, now)
-    keepWaking(draft, host, now)
+    resendWakeOnLan(draft, host, now)
     if (isOffOnPurpose(host)) continue
-    if (now.verdict === 'down' || now.verdict === 'wedged') considerDead(draft, host, now, unresponsive)
-    else if (now.verdict === 'up') considerAlive(draft, host, now)
+    if (now.verdict === 'down' || now.verdict === 'wedged') handleDeadHost(draft, host, now, unresponsive)
+    else if (now.verdict === 'up') handleRespondingHost(draft, host, now)
   }
 }
 
 /** Reports whether a host is healthy and has no record to update. This is the fast path for most hosts. */
-function isUneventful(state: State, host: string): boolean {
+function isHealthyWithoutRecord(state: State, host: string): boolean {
   const now = state.hostsNow[host]
-  return now !== undefined && isAlive(now) && !wasHeld(now) && state.hosts[host] === undefined
+  return now !== undefined && isAlive(now) && !wasRecoveryBlocked(now) && state.hosts[host] === undefined
 }
 
-function wasHeld({ refusals, refusedSince, abandoned }: HostNow): boolean {
+function wasRecoveryBlocked({ refusals, refusedSince, abandoned }: LiveHostState): boolean {
   return refusals.length > 0 || refusedSince !== undefined || abandoned !== undefined
 }
 
-function considerAlive(draft: Draft, host: HostPolicy, now: HostNow): void {
-  if (wasHeld(now)) {
+function handleRespondingHost(draft: Draft, host: HostPolicy, now: LiveHostState): void {
+  if (wasRecoveryBlocked(now)) {
     draft.put('hostsNow', host.name, {
       ...now,
       refusals: [],
@@ -66,14 +66,14 @@ function considerAlive(draft: Draft, host: HostPolicy, now: HostNow): void {
   if (record === undefined || now.failures > 0) return
   if (
     record.bootGraceUntil !== undefined &&
-    hasRepliedSinceOn(host, record.bootGraceUntil, now) &&
+    hasRepliedSincePowerOn(host, record.bootGraceUntil, now) &&
     record.verifying === undefined &&
-    operationOn(draft.state, host.name) === undefined
+    operationOnTarget(draft.state, host.name) === undefined
   ) {
     draft.putRecord(host.name, { bootGraceUntil: undefined, backAt: draft.now })
     const { mappingSuspect, outage, bootGraceUntil } = record
     if (outage?.cycledBy !== undefined && mappingSuspect === undefined && !reached(bootGraceUntil, draft.now)) {
-      proveOutlets(draft, host.name, outage.cycledBy)
+      markOutletsProven(draft, host.name, outage.cycledBy)
     }
   }
   if (record.outage === undefined && record.lockout === undefined) return
@@ -82,7 +82,7 @@ function considerAlive(draft: Draft, host: HostPolicy, now: HostNow): void {
     const ms = sinceMs(draft.state, record.outage.relapsedAt ?? record.outage.startedAt, draft.now)
     draft.report(
       'host-recovered',
-      `${host.name} answers again after ${durationText(ms)}${cyclesNote(draft.state, host.name)}.`,
+      `${host.name} answers again after ${durationText(ms)}${cycleCountSuffix(draft.state, host.name)}.`,
       { host: host.name },
     )
   }
@@ -93,13 +93,13 @@ function considerAlive(draft: Draft, host: HostPolicy, now: HostNow): void {
  * Returns a suffix such as ` (2 power cycles)`. Zero is omitted, because cycles by an update or an operator are not
  * counted.
  */
-export function cyclesNote(state: State, host: string): string {
+export function cycleCountSuffix(state: State, host: string): string {
   const cycles = state.hosts[host]?.outage?.cycles ?? 0
   return cycles === 0 ? '' : ` (${count(cycles, 'power cycle')})`
 }
 
 /** Reports whether the host has replied since its outlet was turned on. Earlier replies prove nothing. */
-function hasRepliedSinceOn(host: HostPolicy, graceUntil: At, { lastLifeAt }: HostNow): boolean {
+function hasRepliedSincePowerOn(host: HostPolicy, graceUntil: At, { lastLifeAt }: LiveHostState): boolean {
   if (lastLifeAt === undefined) return false
   return lastLifeAt.bootId !== graceUntil.bootId || lastLifeAt.monoMs > graceUntil.monoMs - host.bootGraceMs
 }
@@ -108,12 +108,12 @@ function hasRepliedSinceOn(host: HostPolicy, graceUntil: At, { lastLifeAt }: Hos
  * Closes the outage and clears the lockout once the host has been healthy for long enough. A single reply is not
  * sufficient.
  */
-function closeOutage(draft: Draft, host: HostPolicy, now: HostNow): void {
+function closeOutage(draft: Draft, host: HostPolicy, now: LiveHostState): void {
   const needMs = draft.state.policy.clearAfterHealthyMs
   if (now.healthySince === undefined) return
   const healthyMs = elapsedMs(now.healthySince, draft.now)
   if (healthyMs < needMs) return draft.wakeIn(needMs - healthyMs)
-  const locked = recordOf(draft.state, host.name).lockout !== undefined
+  const locked = hostRecordOf(draft.state, host.name).lockout !== undefined
   draft.putRecord(host.name, { outage: undefined, lockout: undefined })
   draft.report(
     'outage-closed',
@@ -122,9 +122,9 @@ function closeOutage(draft: Draft, host: HostPolicy, now: HostNow): void {
   )
 }
 
-function considerDead(draft: Draft, host: HostPolicy, now: HostNow, unresponsive: UnresponsiveHosts): void {
+function handleDeadHost(draft: Draft, host: HostPolicy, now: LiveHostState, unresponsive: UnresponsiveHosts): void {
   openOutage(draft, host, now)
-  if (operationOn(draft.state, host.name) !== undefined) return
+  if (operationOnTarget(draft.state, host.name) !== undefined) return
   const refusals = lockOutAtLimit(
     draft,
     host,
@@ -132,11 +132,11 @@ function considerDead(draft: Draft, host: HostPolicy, now: HostNow, unresponsive
   )
   recordRefusals(draft, host, hostNowOf(draft, host.name), refusals)
   if (refusals.length === 0) return tryCycle(draft, host, now)
-  if (refusals.length === 1 && refusals[0]?.code === 'dry-run') reportWouldCycle(draft, host)
+  if (refusals.length === 1 && refusals[0]?.code === 'dry-run') reportDryRunCycle(draft, host)
 }
 
-function openOutage(draft: Draft, host: HostPolicy, now: HostNow): void {
-  const { outage } = recordOf(draft.state, host.name)
+function openOutage(draft: Draft, host: HostPolicy, now: LiveHostState): void {
+  const { outage } = hostRecordOf(draft.state, host.name)
   if (outage === undefined) {
     draft.putRecord(host.name, {
       outage: {
@@ -163,21 +163,26 @@ function lockOutAtLimit(
   refusals: readonly Hold<GuardCode>[],
 ): readonly Hold<GuardCode>[] {
   const codes = refusals.map(({ code }) => code)
-  const record = recordOf(draft.state, host.name)
+  const record = hostRecordOf(draft.state, host.name)
   if (!codes.includes('cycle-limit') || codes.includes('boot-grace') || record.lockout !== undefined) return refusals
   const { maxCyclesPerOutage } = draft.state.policy
   const inOutage = record.outage?.cycles ?? 0
   const tried =
     inOutage >= maxCyclesPerOutage
       ? `did not come back after ${count(inOutage, 'power cycle')}`
-      : `is down again after ${count(cyclesInADay(draft.state, record, draft.now), 'power cycle')} within a day`
+      : `is down again after ${count(countCyclesInLastDay(draft.state, record, draft.now), 'power cycle')} within a day`
   const sentence = `${host.name} ${tried}. It will not be power-cycled again until the lockout is cleared.`
   draft.putRecord(host.name, { lockout: { at: draft.now, sentence } })
   draft.report('cycle-limit', sentence, { host: host.name })
   return refusals.map((refusal) => (refusal.code === 'cycle-limit' ? { ...refusal, sentence } : refusal))
 }
 
-function recordRefusals(draft: Draft, host: HostPolicy, now: HostNow, refusals: readonly Hold<GuardCode>[]): void {
+function recordRefusals(
+  draft: Draft,
+  host: HostPolicy,
+  now: LiveHostState,
+  refusals: readonly Hold<GuardCode>[],
+): void {
   const codes = refusals.map(({ code }) => code)
   const changed = codes.length !== now.refusals.length || now.refusals.some(({ code }, at) => code !== codes[at])
   const isExpectedHold = codes.length > 0 && codes.every((code) => code === 'unmapped' || code === 'dry-run')
@@ -206,13 +211,13 @@ function recordRefusals(draft: Draft, host: HostPolicy, now: HostNow, refusals: 
 /**
  * Returns the messages of the blocking guards, or else why the last power cycle was cancelled, or else an empty string.
  */
-export function whyNotCycled(refusals: readonly Hold<GuardCode>[], { abandoned }: HostNow): string {
+export function whyNotCycled(refusals: readonly Hold<GuardCode>[], { abandoned }: LiveHostState): string {
   if (refusals.length > 0) return refusals.map(({ sentence }) => sentence).join(' ')
   return abandoned === undefined ? '' : `The last power cycle was cancelled: ${abandoned.sentence}`
 }
 
 /** Requests a power cycle. After a cancelled one, it backs off exponentially, starting at one round. */
-function tryCycle(draft: Draft, host: HostPolicy, now: HostNow): void {
+function tryCycle(draft: Draft, host: HostPolicy, now: LiveHostState): void {
   if (now.abandoned !== undefined) {
     const rounds = Math.min(2 ** (now.abandoned.times - 1), MAX_WAIT_ROUNDS)
     const leftMs = rounds * draft.state.policy.intervalMs - elapsedMs(now.abandoned.at, draft.now)
@@ -221,8 +226,9 @@ function tryCycle(draft: Draft, host: HostPolicy, now: HostNow): void {
   requestCycle(draft, host, now)
 }
 
-function requestCycle(draft: Draft, host: HostPolicy, now: HostNow): void {
-  if (requestsOn(draft.state, host.name).some(({ purpose, goal }) => purpose === 'recovery' && goal === 'cycle')) return
+function requestCycle(draft: Draft, host: HostPolicy, now: LiveHostState): void {
+  if (requestsForTarget(draft.state, host.name).some(({ purpose, goal }) => purpose === 'recovery' && goal === 'cycle'))
+    return
   const rounds = Math.max(now.failures, now.wedgedRounds)
   const round = roundOf(draft.state)
   const storm = round.storms[host.cluster] !== undefined
@@ -250,8 +256,8 @@ function requestCycle(draft: Draft, host: HostPolicy, now: HostNow): void {
 }
 
 /** Reports a power cycle in dry-run mode, and repeats the report whenever a real cycle would have been retried. */
-function reportWouldCycle(draft: Draft, host: HostPolicy): void {
-  const { outage } = recordOf(draft.state, host.name)
+function reportDryRunCycle(draft: Draft, host: HostPolicy): void {
+  const { outage } = hostRecordOf(draft.state, host.name)
   if (outage === undefined || outage.wouldCycles >= draft.state.policy.maxCyclesPerOutage) return
   const again = host.offHoldMs + host.bootGraceMs
   if (outage.wouldCycleAt !== undefined && sinceMs(draft.state, outage.wouldCycleAt, draft.now) < again) return

@@ -1,18 +1,18 @@
-import { suspectMapping } from '../power/outlets.ts'
+import { markMappingSuspect } from '../power/outlets.ts'
 import type { Draft } from '../state/draft.ts'
 import { outletKey } from '../state/features/power.ts'
-import { feedsOf, metaOf, recordOf } from '../state/initial.ts'
+import { feedsOf, hostRecordOf, metaOf } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
-import type { HostNow, HostRecord } from '../state/types.ts'
+import type { HostRecord, LiveHostState } from '../state/types.ts'
 import { elapsedMs, later, reached } from '../time.ts'
 
-type Verifying = NonNullable<HostRecord['verifying']>
+type MappingVerification = NonNullable<HostRecord['verifying']>
 
 /**
  * Evaluates a supervised cycle. The mapping is proven if the host went down with its outlet and came back, and no other
  * host was affected. Missed probes show that it went down; its uptime does if it came back between two rounds.
  */
-export function watchVerification(draft: Draft, host: HostPolicy, now: HostNow): void {
+export function watchVerification(draft: Draft, host: HostPolicy, now: LiveHostState): void {
   const verifying = draft.state.hosts[host.name]?.verifying
   if (verifying === undefined) return
   const answeredSince = now.lastLifeAt !== undefined && reached(verifying.since, now.lastLifeAt)
@@ -30,8 +30,8 @@ export function watchVerification(draft: Draft, host: HostPolicy, now: HostNow):
 }
 
 /** Records outlets as proven to power a host, which overrides their names on the device. */
-export function proveOutlets(draft: Draft, host: string, outlets: readonly string[]): void {
-  const { provenOutlets = [] } = recordOf(draft.state, host)
+export function markOutletsProven(draft: Draft, host: string, outlets: readonly string[]): void {
+  const { provenOutlets = [] } = hostRecordOf(draft.state, host)
   if (outlets.every((outlet) => provenOutlets.includes(outlet))) return
   draft.putRecord(host, { provenOutlets: [...new Set([...provenOutlets, ...outlets])] })
 }
@@ -44,26 +44,26 @@ export function migrateProvenOutlets(draft: Draft): void {
   if (metaOf(draft.state).notesProofs === true) return
   draft.putMeta({ notesProofs: true })
   for (const { name, levels } of draft.state.policy.hosts) {
-    const { cycleTimes, outage, mappingSuspect, mappingVerifiedAt } = recordOf(draft.state, name)
+    const { cycleTimes, outage, mappingSuspect, mappingVerifiedAt } = hostRecordOf(draft.state, name)
     const cameBack = cycleTimes.length > 0 && (outage === undefined || outage.recoveredAt !== undefined)
     if (mappingSuspect !== undefined || (mappingVerifiedAt === undefined && !cameBack)) continue
-    proveOutlets(draft, name, levels.flat().map(outletKey))
+    markOutletsProven(draft, name, levels.flat().map(outletKey))
   }
 }
 
 /** Reports whether the host has missed a probe that was sent after its outlet was turned back on. */
-function isUnresponsiveSince({ failures, latest }: HostNow, { since }: Verifying): boolean {
+function isUnresponsiveSince({ failures, latest }: LiveHostState, { since }: MappingVerification): boolean {
   return failures > 0 && Object.values(latest).some(({ says, sentAt }) => says === 'silence' && reached(since, sentAt))
 }
 
-function finishVerification(draft: Draft, host: HostPolicy, verifying: Verifying): void {
+function finishVerification(draft: Draft, host: HostPolicy, verifying: MappingVerification): void {
   const about = { host: host.name, intent: verifying.intent }
-  const boot = verifying.sawSilence ? 'new' : bootSince(draft, host, verifying)
+  const boot = verifying.sawSilence ? 'new' : bootStatusSincePowerCut(draft, host, verifying)
   if (boot === 'unknown' && !reached(verifying.until, draft.now)) return draft.wakeBy(verifying.until)
   if (boot === 'new') {
     draft.putRecord(host.name, { verifying: undefined, mappingSuspect: undefined, mappingVerifiedAt: draft.now })
     // Older versions did not store the outlets of a verification, and always used the host's primary outlets.
-    proveOutlets(draft, host.name, verifying.outlets ?? (host.levels[0] ?? []).map(outletKey))
+    markOutletsProven(draft, host.name, verifying.outlets ?? (host.levels[0] ?? []).map(outletKey))
     const how = verifying.sawSilence
       ? 'went down and came back with its outlet'
       : 'booted when its outlet was turned on'
@@ -71,7 +71,7 @@ function finishVerification(draft: Draft, host: HostPolicy, verifying: Verifying
   }
   draft.putRecord(host.name, { verifying: undefined })
   if (boot === 'old') {
-    return suspectMapping(draft, host.name, `${host.name} kept running while its outlet was off.`)
+    return markMappingSuspect(draft, host.name, `${host.name} kept running while its outlet was off.`)
   }
   const sentence = `${host.name} is responding, but was not seen to go down while its outlet was off, so the mapping could not be verified. Try again.`
   draft.report('mapping-unproven', sentence, about)
@@ -84,7 +84,11 @@ const UPTIME_SLACK_MS = 5_000
  * Reports whether the node has rebooted since the OFF. Returns `unknown` until its uptime is read again, and `none` if
  * no uptime is available.
  */
-function bootSince({ state }: Draft, { name, cluster }: HostPolicy, { since, offAt }: Verifying) {
+function bootStatusSincePowerCut(
+  { state }: Draft,
+  { name, cluster }: HostPolicy,
+  { since, offAt }: MappingVerification,
+) {
   const peers = feedsOf(state).peers[cluster]
   if (offAt === undefined || peers?.boots === undefined || !peers.nodes.includes(name)) return 'none'
   const boot = peers.boots[name]

@@ -1,5 +1,12 @@
 import { forgetDerived } from './derived.ts'
-import { type Change, type CollectionName, DURABLE, mapDurable, type Snapshot, type State } from './types.ts'
+import {
+  type Change,
+  type CollectionName,
+  DURABLE_COLLECTION_NAMES,
+  mapDurable,
+  type Snapshot,
+  type State,
+} from './types.ts'
 
 /** Returns a new state with `changes` applied. The given state is not modified. */
 export function apply(state: State, changes: readonly Change[]): State {
@@ -14,18 +21,18 @@ export function apply(state: State, changes: readonly Change[]): State {
  */
 export class Folder {
   state: State
-  readonly #given: State
+  readonly #originalState: State
 
   constructor(state: State) {
     this.state = state
-    this.#given = state
+    this.#originalState = state
   }
 
   put(change: Change): void {
     const { collection, key, value } = change
-    if (this.state === this.#given) this.state = { ...this.#given }
+    if (this.state === this.#originalState) this.state = { ...this.#originalState }
     const own = this.state as { [C in CollectionName]: Record<string, unknown> }
-    if (own[collection] === this.#given[collection]) own[collection] = { ...own[collection] }
+    if (own[collection] === this.#originalState[collection]) own[collection] = { ...own[collection] }
     const rows = own[collection]
     if (value === undefined) delete rows[key]
     else rows[key] = value
@@ -33,10 +40,10 @@ export class Folder {
   }
 }
 
-const durable = new Set<string>(DURABLE)
+const durableCollectionNames = new Set<string>(DURABLE_COLLECTION_NAMES)
 
 export function isDurable(change: Change): boolean {
-  return durable.has(change.collection)
+  return durableCollectionNames.has(change.collection)
 }
 
 /** Returns the durable part of a state, which the journal stores. */

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
 import { ago } from '../../../test/faces/clock.ts'
 import { healthySiteState } from '../../../test/faces/situation.ts'
-import { derived } from './derived.ts'
+import { cachedPerCollection } from './derived.ts'
 import { Draft } from './draft.ts'
 import type { State } from './types.ts'
 
 test('a derived value is computed once, and again after a change in the same decision', () => {
   let works = 0
-  const namesOf = derived((outlets: State['outlets']) => {
+  const namesOf = cachedPerCollection((outlets: State['outlets']) => {
     works += 1
     return Object.keys(outlets)
   })
@@ -21,7 +21,7 @@ test('a derived value is computed once, and again after a change in the same dec
 })
 
 test('a derived value reflects a change even if another state was queried in between', () => {
-  const namesOf = derived(Object.keys)
+  const namesOf = cachedPerCollection(Object.keys)
   const draft = new Draft(healthySiteState(), ago(0))
   draft.put('outlets', 'strip/0', { key: 'strip/0' })
   expect(namesOf(draft.state.outlets)).toEqual(['strip/0'])
@@ -34,7 +34,7 @@ test('a decision copies a collection once, whether or not anything was derived f
   const draft = new Draft(healthySiteState(), ago(0))
   draft.put('outlets', 'strip/0', { key: 'strip/0' })
   const copy = draft.state.outlets
-  derived(Object.keys)(copy)
+  cachedPerCollection(Object.keys)(copy)
   draft.put('outlets', 'strip/1', { key: 'strip/1' })
   expect(draft.state.outlets).toBe(copy)
 })

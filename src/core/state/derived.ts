@@ -1,15 +1,15 @@
 /** The cached results for each collection, by the function that computed them. */
-const results = new WeakMap<object, Map<unknown, unknown>>()
+const derivedValueCache = new WeakMap<object, Map<unknown, unknown>>()
 
 /**
  * Caches what `work` computes from one collection of a state, until that collection changes. This keeps per-host
  * queries from scanning all requests, operations or outlets.
  */
-export function derived<Rows extends object, Result>(work: (rows: Rows) => Result): (rows: Rows) => Result {
+export function cachedPerCollection<Rows extends object, Result>(work: (rows: Rows) => Result): (rows: Rows) => Result {
   return (rows) => {
-    const known = results.get(rows) ?? new Map<unknown, unknown>()
+    const known = derivedValueCache.get(rows) ?? new Map<unknown, unknown>()
     if (!known.has(work)) {
-      results.set(rows, known)
+      derivedValueCache.set(rows, known)
       known.set(work, work(rows))
     }
     return known.get(work) as Result
@@ -18,7 +18,7 @@ export function derived<Rows extends object, Result>(work: (rows: Rows) => Resul
 
 /** Drops the cached results for a collection that was edited in place. */
 export function forgetDerived(rows: object): void {
-  results.delete(rows)
+  derivedValueCache.delete(rows)
 }
 
 /** Caches what `work` computes from an object that never changes, such as a policy or a row. */

@@ -2,7 +2,7 @@ import type { InboxItem } from '../alert-catalog/types.ts'
 import { EVENT_CODES, type EventCode, type Severity } from '../codes.ts'
 import { type At, elapsedMs, reached } from '../time.ts'
 import { Folder } from './apply.ts'
-import { metaOf, recordOf, roundOf } from './initial.ts'
+import { hostRecordOf, metaOf, roundOf } from './initial.ts'
 import type {
   Change,
   CollectionName,
@@ -12,7 +12,7 @@ import type {
   Event,
   HostRecord,
   Meta,
-  RoundNow,
+  ProbeRoundState,
   State,
 } from './types.ts'
 
@@ -48,10 +48,10 @@ export class Draft {
   }
 
   putRecord(host: string, part: Partial<HostRecord>): void {
-    this.put('hosts', host, { ...recordOf(this.state, host), ...part })
+    this.put('hosts', host, { ...hostRecordOf(this.state, host), ...part })
   }
 
-  putRound(part: Partial<RoundNow>): void {
+  putRound(part: Partial<ProbeRoundState>): void {
     this.put('roundNow', 'now', { ...roundOf(this.state), ...part })
   }
 

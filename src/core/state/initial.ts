@@ -1,11 +1,11 @@
 import type { At } from '../time.ts'
 import type { Policy } from './policy.ts'
 import {
-  type Feeds,
+  type ClusterFeeds,
   type HostRecord,
   type Meta,
   mapDurable,
-  type RoundNow,
+  type ProbeRoundState,
   type Snapshot,
   type State,
 } from './types.ts'
@@ -14,7 +14,7 @@ export const EMPTY_SNAPSHOT: Snapshot = mapDurable(() => ({}))
 
 /** Returns the state of a new process, which has the stored rows but no observations. */
 export function initialState(snapshot: Snapshot, policy: Policy, now: At): State {
-  const round: RoundNow = {
+  const round: ProbeRoundState = {
     key: 'now',
     round: 0,
     at: now,
@@ -39,10 +39,10 @@ export function initialState(snapshot: Snapshot, policy: Policy, now: At): State
   }
 }
 
-export const NO_FEEDS: Feeds = { peers: {}, peersConfigured: [] }
+export const NO_FEEDS: ClusterFeeds = { peers: {}, peersConfigured: [] }
 
-export function roundOf(state: State): RoundNow {
-  return state.roundNow.now as RoundNow
+export function roundOf(state: State): ProbeRoundState {
+  return state.roundNow.now as ProbeRoundState
 }
 
 export function metaOf(state: State): Meta {
@@ -54,10 +54,10 @@ export function modeOf(state: State): 'dry-run' | 'act' {
   return metaOf(state).forcedDryRun === undefined ? state.policy.mode : 'dry-run'
 }
 
-export function recordOf(state: State, host: string): HostRecord {
+export function hostRecordOf(state: State, host: string): HostRecord {
   return state.hosts[host] ?? { host, cycleTimes: [] }
 }
 
-export function feedsOf(state: State): Feeds {
+export function feedsOf(state: State): ClusterFeeds {
   return state.feeds.feeds ?? NO_FEEDS
 }

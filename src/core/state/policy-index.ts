@@ -6,7 +6,7 @@ import type { DevicePolicy, HostPolicy, OutletPolicy, Policy } from './policy.ts
 class PolicyIndex {
   readonly #policy: Policy
   #hosts: ReadonlyMap<string, HostPolicy> | undefined
-  #protecting: ReadonlySet<string> | undefined
+  #devicesWithProtectedOutlets: ReadonlySet<string> | undefined
   #devices: ReadonlyMap<string, DevicePolicy> | undefined
   #byCluster: ReadonlyMap<string, readonly HostPolicy[]> | undefined
   #byDevice: ReadonlyMap<string, readonly HostPolicy[]> | undefined
@@ -22,10 +22,10 @@ class PolicyIndex {
   }
 
   hasProtectedOutlet(device: string): boolean {
-    this.#protecting ??= new Set(
+    this.#devicesWithProtectedOutlets ??= new Set(
       this.#policy.devices.filter(({ outlets }) => outlets.some((outlet) => outlet.protected)).map(({ name }) => name),
     )
-    return this.#protecting.has(device)
+    return this.#devicesWithProtectedOutlets.has(device)
   }
 
   device(name: string): DevicePolicy | undefined {
@@ -47,13 +47,13 @@ class PolicyIndex {
   /** Returns the hosts that have an outlet on the device, including those that use it as a fallback. */
   hostsOfDevice(device: string): readonly HostPolicy[] {
     this.#byDevice ??= groupHosts(this.#policy.hosts, (host) => allOutlets(host).map((ref) => ref.device))
-    return this.#byDevice.get(device) ?? NONE
+    return this.#byDevice.get(device) ?? NO_HOSTS
   }
 
   /** Returns the hosts on an outlet, which is given as `DEVICE/OUTLET`. */
   hostsOfOutlet(key: string): readonly HostPolicy[] {
     this.#byOutlet ??= groupHosts(this.#policy.hosts, (host) => allOutlets(host).map(outletKey))
-    return this.#byOutlet.get(key) ?? NONE
+    return this.#byOutlet.get(key) ?? NO_HOSTS
   }
 }
 
@@ -64,7 +64,7 @@ export function allOutlets({ levels }: Pick<HostPolicy, 'levels'>): readonly Dev
 
 const outletsByName = memoized(({ outlets }: DevicePolicy) => indexByName(outlets, ({ outlet }) => outlet))
 
-const NONE: readonly HostPolicy[] = []
+const NO_HOSTS: readonly HostPolicy[] = []
 
 /** Indexes items by name. If several have the same name, the first one wins. */
 export function indexByName<T>(all: readonly T[], nameOf: (one: T) => string): ReadonlyMap<string, T> {

@@ -1,10 +1,10 @@
-import { derived } from './derived.ts'
+import { cachedPerCollection } from './derived.ts'
 import type { State } from './types.ts'
 
 // These lists are cached, because most decisions iterate over them several times without changing them.
 
-export const operationsIn = derived((operations: State['intents']) => rowsOf(operations))
-export const requestsIn = derived((requests: State['claims']) => rowsOf(requests))
-export const alertsIn = derived((alerts: State['alerts']) => rowsOf(alerts))
+export const operationsIn = cachedPerCollection((operations: State['intents']) => rowsOf(operations))
+export const requestsIn = cachedPerCollection((requests: State['claims']) => rowsOf(requests))
+export const alertsIn = cachedPerCollection((alerts: State['alerts']) => rowsOf(alerts))
 
 const rowsOf = <Row>(rows: Readonly<Record<string, Row>>): readonly Row[] => Object.values(rows)

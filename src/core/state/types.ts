@@ -1,5 +1,5 @@
 import type { AlertRecord } from '../alert-catalog/own-types.ts'
-import type { ObservedName } from '../alert-catalog/table.ts'
+import type { ObservedAlertName } from '../alert-catalog/table.ts'
 import type { InboxItem } from '../alert-catalog/types.ts'
 import type { EventCode, GuardCode, Hold, Severity } from '../codes.ts'
 import type { At } from '../time.ts'
@@ -7,12 +7,12 @@ import type { ActionResult, PlanAction } from './features/cluster-actions.ts'
 import type { DisarmRow } from './features/disarm.ts'
 import type { Evidence, Verdict } from './features/evidence.ts'
 import type { GuestRecord } from './features/guests.ts'
-import type { FormerLeaderPendingOn, PairNow } from './features/pair.ts'
+import type { FormerLeaderPendingPowerOn, MultiInstanceStatus } from './features/pair.ts'
 import type { Command, CommandResult, OutletFault, PowerOperation, PowerRequest, Reading } from './features/power.ts'
 import type { UpdateObservation } from './features/update-observation.ts'
 import type { UpdateAction, UpdateOrder, UpdateRun } from './features/updates.ts'
-import type { MeasuredDurations, PowerOutage, UnitNow, UnitRow } from './features/ups.ts'
-import type { PowerSite, UpsReading } from './features/ups-site.ts'
+import type { LiveUpsState, MeasuredDurations, PowerOutage, StoredUpsState } from './features/ups.ts'
+import type { PowerPlanCluster, UpsReading } from './features/ups-site.ts'
 import type { Policy, WakeOnLan } from './policy.ts'
 
 /** The state of a host that must survive a restart. */
@@ -63,7 +63,7 @@ export type Outage = {
 }
 
 /** The identity of a power device, recorded on first use. */
-export type Pin = {
+export type PinnedDeviceIdentity = {
   readonly device: string
   readonly deviceId: string
   readonly model: string
@@ -107,7 +107,7 @@ export type Meta = {
    * The outlets that former leaders may still turn on, and the times of recent takeovers. Both are used only with
    * several instances.
    */
-  readonly inheritedDebts?: Readonly<Record<string, FormerLeaderPendingOn>>
+  readonly inheritedDebts?: Readonly<Record<string, FormerLeaderPendingPowerOn>>
   readonly takeovers?: readonly At[]
 }
 
@@ -119,11 +119,11 @@ const DURABLE_COLLECTIONS = {
   claims: rowsOfType<PowerRequest>(),
   intents: rowsOfType<PowerOperation>(),
   commands: rowsOfType<Command>(),
-  pins: rowsOfType<Pin>(),
+  pins: rowsOfType<PinnedDeviceIdentity>(),
   outlets: rowsOfType<OutletRecord>(),
   /** The watchdog's own alerts, by name and subject. */
   alerts: rowsOfType<AlertRecord>(),
-  upsUnits: rowsOfType<UnitRow>(),
+  upsUnits: rowsOfType<StoredUpsState>(),
   powerOutages: rowsOfType<PowerOutage>(),
   learnedTimes: rowsOfType<MeasuredDurations>(),
   updateRuns: rowsOfType<UpdateRun>(),
@@ -134,20 +134,20 @@ const DURABLE_COLLECTIONS = {
   meta: rowsOfType<Meta>(),
 }
 
-export type Durable = typeof DURABLE_COLLECTIONS
-export type DurableName = keyof Durable
-export const DURABLE = Object.keys(DURABLE_COLLECTIONS) as readonly DurableName[]
+export type DurableCollections = typeof DURABLE_COLLECTIONS
+export type DurableName = keyof DurableCollections
+export const DURABLE_COLLECTION_NAMES = Object.keys(DURABLE_COLLECTIONS) as readonly DurableName[]
 
 /** Returns an object that has `make(name)` under the name of each durable collection. */
 export function mapDurable<T>(make: (name: DurableName) => T): Record<DurableName, T> {
-  return Object.fromEntries(DURABLE.map((name) => [name, make(name)])) as Record<DurableName, T>
+  return Object.fromEntries(DURABLE_COLLECTION_NAMES.map((name) => [name, make(name)])) as Record<DurableName, T>
 }
 
 /** The stored state that a new process reads from its journal. */
-export type Snapshot = { readonly [C in keyof Durable]: Durable[C] }
+export type Snapshot = { readonly [C in keyof DurableCollections]: DurableCollections[C] }
 
 /** The current state of a host. It is deliberately not persisted, because stale probe results are useless. */
-export type HostNow = {
+export type LiveHostState = {
   readonly host: string
   readonly latest: Readonly<Record<string, Evidence>>
   readonly verdict: Verdict
@@ -170,7 +170,7 @@ export type HostNow = {
   readonly abandoned?: { readonly at: At; readonly times: number; readonly sentence: string }
 }
 
-export type DeviceNow = {
+export type LiveDeviceState = {
   readonly device: string
   readonly reachable: boolean | undefined
   readonly since: At
@@ -185,7 +185,7 @@ export type DeviceNow = {
   readonly failures: number
 }
 
-export type RoundNow = {
+export type ProbeRoundState = {
   readonly key: 'now'
   readonly round: number
   readonly at: At
@@ -204,11 +204,11 @@ export type RoundNow = {
   /** Whether some breadcrumb files, which record outlets that an earlier process turned off, have not been read yet. */
   readonly marksUnread?: boolean
   /** The state of the other instances, or undefined if the watchdog runs as a single instance. */
-  readonly pair?: PairNow
+  readonly pair?: MultiInstanceStatus
 }
 
 /** The data that other components supply for the guards. A component that is not configured supplies nothing. */
-export type Feeds = {
+export type ClusterFeeds = {
   /**
    * The view of each Proxmox cluster, by the cluster name of the hosts. A cluster has no entry until one of its nodes
    * has reported.
@@ -284,16 +284,16 @@ export type UnseenVotes = {
   readonly others: Readonly<Record<string, number>>
 }
 
-export type Volatile = {
-  hostsNow: Record<string, HostNow>
-  devicesNow: Record<string, DeviceNow>
-  roundNow: Record<string, RoundNow>
-  feeds: Record<string, Feeds & { readonly key: 'feeds' }>
-  upsNow: Record<string, UnitNow>
-  powerSites: Record<string, PowerSite>
+export type VolatileCollections = {
+  hostsNow: Record<string, LiveHostState>
+  devicesNow: Record<string, LiveDeviceState>
+  roundNow: Record<string, ProbeRoundState>
+  feeds: Record<string, ClusterFeeds & { readonly key: 'feeds' }>
+  upsNow: Record<string, LiveUpsState>
+  powerSites: Record<string, PowerPlanCluster>
 }
 
-export type Collections = Durable & Volatile
+export type Collections = DurableCollections & VolatileCollections
 export type CollectionName = keyof Collections
 
 export type State = Readonly<{ [C in CollectionName]: Readonly<Collections[C]> }> & { readonly policy: Policy }
@@ -364,11 +364,11 @@ export type Input =
   /** Several device polls in one batch, because every decision iterates over all hosts. */
   | { readonly kind: 'devices-looked-at'; readonly looks: readonly DevicePoll[] }
   | { readonly kind: 'command-result'; readonly command: string; readonly result: CommandResult }
-  | { readonly kind: 'operator'; readonly order: Order }
-  | { readonly kind: 'fed'; readonly feeds: Feeds }
+  | { readonly kind: 'operator'; readonly order: OperatorRequest }
+  | { readonly kind: 'fed'; readonly feeds: ClusterFeeds }
   | { readonly kind: 'ups-read'; readonly readings: readonly UpsReading[] }
   /** The state of a Proxmox cluster, for the power failure plan. */
-  | { readonly kind: 'power-site'; readonly site: PowerSite }
+  | { readonly kind: 'power-site'; readonly site: PowerPlanCluster }
   | { readonly kind: 'action-result'; readonly action: string; readonly result: ActionResult }
   | { readonly kind: 'update-order'; readonly order: UpdateOrder }
   /**
@@ -399,7 +399,7 @@ export type Input =
    */
   | {
       readonly kind: 'observed'
-      readonly name: ObservedName
+      readonly name: ObservedAlertName
       /** The subject of the alert, such as a channel. It is empty if the alert has only one instance. */
       readonly subject: string
       readonly holds: boolean
@@ -425,7 +425,7 @@ export type FoundBreadcrumb = {
 }
 
 /** A request from an operator. `by` identifies the operator in the history. */
-export type Order = { readonly by: string } & (
+export type OperatorRequest = { readonly by: string } & (
   | {
       readonly order: 'switch'
       readonly target: string
@@ -487,7 +487,7 @@ export type Takeover = {
 
 export type PairInput = {
   readonly kind: 'pair'
-  readonly pair: Omit<PairNow, 'aloneSince'>
+  readonly pair: Omit<MultiInstanceStatus, 'aloneSince'>
   /** The changes that make the local rows equal to those in etcd. */
   readonly rows?: readonly Change[]
   readonly takeover?: Takeover

@@ -1,6 +1,6 @@
 /** The configuration of the UPSes and the power failure plan, as the core needs it. Times are in milliseconds. */
 export type UpsPolicy = {
-  readonly units: readonly UnitPolicy[]
+  readonly units: readonly UpsUnitPolicy[]
   readonly hosts: readonly UpsHostPolicy[]
   /** The stages, in order. Everything keeps running until the first is due. */
   readonly stages: readonly StagePolicy[]
@@ -30,7 +30,7 @@ export type UpsPolicy = {
   readonly outletHoldMs: number
 }
 
-export type UnitPolicy = {
+export type UpsUnitPolicy = {
   readonly name: string
   /** The UPS counts as not responding after this time without a reply, like DEADTIME in upsmon. */
   readonly deadMs: number

@@ -1,14 +1,14 @@
 import { holdsOn } from '../actions/holds.ts'
 import type { Hold } from '../codes.ts'
 import { list } from '../phrase.ts'
-import { liveRun } from '../queries/live-update.ts'
+import { activeUpdateRun } from '../queries/live-update.ts'
 import type { HostFacts, HostProblem } from '../state/features/update-host.ts'
-import type { UpdateSite } from '../state/features/update-observation.ts'
+import type { UpdateClusterState } from '../state/features/update-observation.ts'
 import type { UpdatesPolicy } from '../state/features/updates.ts'
 import type { State } from '../state/types.ts'
 import type { At } from '../time.ts'
 import type { HostContext, InspectedHostContext } from './host-context.ts'
-import { runningOn, survivorOf } from './site.ts'
+import { otherNodeOfTwoNodeCluster, runningGuestsOnNode } from './site.ts'
 
 function waitIf(holds: boolean, code: string, sentence: string): Hold[] {
   return holds ? [{ code, sentence }] : []
@@ -19,7 +19,7 @@ function stopIf(holds: boolean, code: string, sentence: string): Hold[] {
 }
 
 /** Returns a reason to wait if a power failure is in progress. An update waits for it to end without a deadline. */
-export function powerObjection(state: State, now: At): Hold | undefined {
+export function powerFailureBlocker(state: State, now: At): Hold | undefined {
   return holdsOn(state, 'update', {}, now, ['battery'])[0]
 }
 
@@ -27,13 +27,13 @@ export function powerObjection(state: State, now: At): Hold | undefined {
  * Returns the cluster conditions that block an update. They are rechecked before every action that takes the host
  * further out of service.
  */
-export function clusterObjections(state: State, context: HostContext, now: At): Hold[] {
+export function clusterBlockers(state: State, context: HostContext, now: At): Hold[] {
   const { site, node } = context
   const { doubt, ha, tasks } = site
-  const locked = runningOn(site, node.node).filter((guest) => guest.locked)
+  const locked = runningGuestsOnNode(site, node.node).filter((guest) => guest.locked)
   return [
-    ...nodeObjections(state, context),
-    ...quorumObjections(state, context),
+    ...nodeBlockers(state, context),
+    ...quorumBlockers(state, context),
     ...waitIf(doubt !== undefined, 'split-brain-risk', doubt ?? ''),
     ...waitIf(ha.busy !== undefined, 'ha-transition', ha.busy ?? ''),
     ...waitIf(
@@ -43,12 +43,12 @@ export function clusterObjections(state: State, context: HostContext, now: At): 
     ),
     ...tasks.map((sentence) => ({ code: 'task-running', sentence })),
     ...locked.map(({ name, lock }) => ({ code: 'guest-locked', sentence: `${name} is locked (${lock}).` })),
-    ...cephObjections(site),
+    ...cephBlockers(site),
     ...holdsOn(state, 'update-take-out', {}, now, ['battery']),
   ]
 }
 
-function nodeObjections(state: State, { site, node: own }: HostContext): Hold[] {
+function nodeBlockers(state: State, { site, node: own }: HostContext): Hold[] {
   const switched = Object.values(state.intents).map(({ target }) => target)
   return site.nodes.flatMap(({ node, host = '', online, stopping, inMaintenance }) => {
     if (!online) return [{ code: 'node-offline', sentence: `${node} is offline.` }]
@@ -63,14 +63,14 @@ function nodeObjections(state: State, { site, node: own }: HostContext): Hold[] 
 }
 
 function isDisarmedByUpdate(state: State): boolean {
-  return liveRun(state)?.hosts.some(({ haRelease }) => haRelease?.way === 'disarm') === true
+  return activeUpdateRun(state)?.hosts.some(({ haRelease }) => haRelease?.way === 'disarm') === true
 }
 
 /** Checks that the cluster keeps quorum and stays observable without this node. A single node is exempt. */
-function quorumObjections(state: State, { site, node: { node } }: HostContext): Hold[] {
+function quorumBlockers(state: State, { site, node: { node } }: HostContext): Hold[] {
   const { margin, nodes, ha } = site
   if (nodes.length === 1) return []
-  const isOneOfTwo = survivorOf(site, node) !== undefined
+  const isOneOfTwo = otherNodeOfTwoNodeCluster(site, node) !== undefined
   if (isOneOfTwo && state.policy.updates?.twoNodes === 'disarm-ha') {
     const isNeeded = ha.inUse || ha.holding.length > 0
     return stopIf(
@@ -96,7 +96,7 @@ function quorumObjections(state: State, { site, node: { node } }: HostContext): 
   )
 }
 
-export function cephObjections({ ceph }: UpdateSite): Hold[] {
+export function cephBlockers({ ceph }: UpdateClusterState): Hold[] {
   const troubles = ceph?.troubles ?? []
   return waitIf(troubles.length > 0, 'ceph', `Ceph is not healthy: ${list(troubles)}.`)
 }
@@ -105,7 +105,7 @@ export function cephObjections({ ceph }: UpdateSite): Hold[] {
  * Returns the conditions that are checked only before a host is changed, because its own update raises alerts and
  * delays replication.
  */
-export function startObjections(state: State, policy: UpdatesPolicy, context: HostContext, now: At): Hold[] {
+export function updateStartBlockers(state: State, policy: UpdatesPolicy, context: HostContext, now: At): Hold[] {
   const { site, node, alerts, patching } = context
   // Another watchdog instance may go down with this host, which could cost etcd its majority.
   const isDegraded = state.alerts['WatchdogPairDegraded/']?.raised?.holds === true
@@ -125,11 +125,11 @@ export function startObjections(state: State, policy: UpdatesPolicy, context: Ho
   ]
 }
 
-export function busyObjections({ host, facts }: InspectedHostContext): Hold[] {
+export function packageManagerBlockers({ host, facts }: InspectedHostContext): Hold[] {
   return waitIf(facts.packagesBusy, 'packages-busy', `apt or dpkg is already running on ${host}.`)
 }
 
-export function serviceObjections({ host, facts: { servicesDown } }: InspectedHostContext): Hold[] {
+export function serviceBlockers({ host, facts: { servicesDown } }: InspectedHostContext): Hold[] {
   return waitIf(
     servicesDown.length > 0,
     'services',
@@ -137,7 +137,7 @@ export function serviceObjections({ host, facts: { servicesDown } }: InspectedHo
   )
 }
 
-export function problemObjections(problems: readonly HostProblem[], reboots: boolean): Hold[] {
+export function hostProblemBlockers(problems: readonly HostProblem[], reboots: boolean): Hold[] {
   return problems.flatMap(({ code, sentence, blocks }) =>
     stopIf(blocks === 'upgrade' || (reboots && blocks === 'reboot'), code, sentence),
   )

@@ -3,9 +3,9 @@ import type { Result } from '../result.ts'
 import type { HostFacts } from '../state/features/update-host.ts'
 import type {
   HostObservation,
+  UpdateClusterState,
   UpdateNode,
   UpdateObservation,
-  UpdateSite,
 } from '../state/features/update-observation.ts'
 import type { HostUpdate } from '../state/features/updates.ts'
 import { feedsOf } from '../state/initial.ts'
@@ -14,7 +14,7 @@ import type { State } from '../state/types.ts'
 /** The part of an observation that concerns one host. */
 export type HostContext = HostObservation & {
   readonly host: string
-  readonly site: UpdateSite
+  readonly site: UpdateClusterState
   readonly node: UpdateNode
   readonly alerts: readonly string[]
   readonly patching: boolean
@@ -51,7 +51,7 @@ export function hostContextOf(
       node,
       alerts: observation.alerts,
       patching: observation.patching,
-      runsWatchdog: hostsWatchdog(state, host),
+      runsWatchdog: isWatchdogHost(state, host),
     },
   }
 }
@@ -69,7 +69,7 @@ export function inspectedHostContextOf(
   return { ok: false, code: 'ssh', sentence: inspected.sentence, lasting: host.startedAt === undefined }
 }
 
-export function hostsWatchdog(state: State, name: string): boolean {
+export function isWatchdogHost(state: State, name: string): boolean {
   const host = state.policy.hosts.find((each) => each.name === name)
   return host !== undefined && (host.runsHere || feedsOf(state).peers[host.cluster]?.carriesUs.includes(name) === true)
 }

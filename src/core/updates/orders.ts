@@ -1,15 +1,15 @@
 import { holdsOn } from '../actions/holds.ts'
-import { answer } from '../orders/answer.ts'
+import { respondToOperator } from '../orders/answer.ts'
 import { list } from '../phrase.ts'
 import { hostOf } from '../power/arbiter.ts'
-import { currentHost, hasStopped, liveRun } from '../queries/live-update.ts'
+import { activeUpdateRun, currentHost, hasStopped } from '../queries/live-update.ts'
 import { type CodedFailure, failure, type Result } from '../result.ts'
 import type { Draft } from '../state/draft.ts'
 import type { HostUpdate, RunOptions, UpdateOrder, UpdateRun, UpdatesPolicy } from '../state/features/updates.ts'
 import { roundOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import type { At } from '../time.ts'
-import { hostsWatchdog } from './host-context.ts'
+import { isWatchdogHost } from './host-context.ts'
 import { endRun } from './steps/finish.ts'
 
 type OrderResponse = { readonly ok: boolean; readonly code: string; readonly sentence: string }
@@ -26,16 +26,16 @@ export function handleUpdateOrder(draft: Draft, order: UpdateOrder): void {
       },
     )
   }
-  answer(draft, ok, code, sentence)
+  respondToOperator(draft, ok, code, sentence)
 }
 
 function dispatchOrder(draft: Draft, order: UpdateOrder): OrderResponse {
   if (roundOf(draft.state).stopping) return failure('stopping', 'The watchdog is stopping: it accepts no requests.')
-  if (order.order === 'run') return start(draft, order)
-  const run = liveRun(draft.state)
+  if (order.order === 'run') return startUpdate(draft, order)
+  const run = activeUpdateRun(draft.state)
   if (run === undefined) return failure('no-update', 'No update is in progress.')
-  if (order.order === 'pause') return pause(draft, run, order.by)
-  return order.order === 'resume' ? resume(draft, run, order) : abort(draft, run, order)
+  if (order.order === 'pause') return pauseUpdate(draft, run, order.by)
+  return order.order === 'resume' ? resumeUpdate(draft, run, order) : abortUpdate(draft, run, order)
 }
 
 /**
@@ -49,7 +49,7 @@ export function newRun(
 ): Result<{ run: UpdateRun; policy: UpdatesPolicy }, CodedFailure> {
   const policy = state.policy.updates
   if (policy === undefined) return failure('not-configured', 'Updates are not configured: add `updates: {}`.')
-  if (liveRun(state) !== undefined) {
+  if (activeUpdateRun(state) !== undefined) {
     return failure('update-in-progress', 'An update is already in progress; proxmox-watchdog updates status shows it.')
   }
   const { only = policy.hosts, securityOnly = policy.securityOnly } = options
@@ -58,7 +58,7 @@ export function newRun(
     const wrong = only.length === 0 ? 'No host was specified' : `Updates are not configured for ${list(unknown)}`
     return failure('unknown-host', `${wrong}. Choose from ${list(policy.hosts)}.`)
   }
-  const rank = (host: string) => (hostsWatchdog(state, host) ? 2 : host === policy.canary?.host ? 0 : 1)
+  const rank = (host: string) => (isWatchdogHost(state, host) ? 2 : host === policy.canary?.host ? 0 : 1)
   const hosts = policy.hosts
     .filter((host) => only.includes(host))
     .sort((a, b) => rank(a) - rank(b))
@@ -84,7 +84,7 @@ export function newRun(
   }
 }
 
-function start(draft: Draft, order: UpdateOrder & RunOptions): OrderResponse {
+function startUpdate(draft: Draft, order: UpdateOrder & RunOptions): OrderResponse {
   const made = newRun(draft.state, order, order.by, draft.now)
   if (!made.ok) return made
   const [objection] = holdsOn(draft.state, 'update-order', {}, draft.now)
@@ -96,7 +96,7 @@ function start(draft: Draft, order: UpdateOrder & RunOptions): OrderResponse {
   return { ok: true, code: 'started', sentence }
 }
 
-function pause(draft: Draft, run: UpdateRun, by: string): OrderResponse {
+function pauseUpdate(draft: Draft, run: UpdateRun, by: string): OrderResponse {
   if (run.paused !== undefined) return { ok: true, code: 'paused', sentence: 'The update is already paused.' }
   const paused = { code: 'paused', sentence: `${by} has paused the update.`, at: draft.now, by }
   draft.put('updateRuns', run.id, { ...run, turn: run.turn + 1, paused })
@@ -105,19 +105,23 @@ function pause(draft: Draft, run: UpdateRun, by: string): OrderResponse {
   return { ok: true, code: 'paused', sentence }
 }
 
-function resume(draft: Draft, run: UpdateRun, { by, now = false }: { by: string; now?: boolean }): OrderResponse {
+function resumeUpdate(draft: Draft, run: UpdateRun, { by, now = false }: { by: string; now?: boolean }): OrderResponse {
   if (run.paused === undefined && !now) return { ok: true, code: 'resumed', sentence: 'The update was not paused.' }
-  draft.put('updateRuns', run.id, { ...resumed(run, draft.now), ignoresWindows: run.ignoresWindows || now })
+  draft.put('updateRuns', run.id, { ...resumedRun(run, draft.now), ignoresWindows: run.ignoresWindows || now })
   draft.report('update-resumed', `${by}: The update is resumed.`)
   return { ok: true, code: 'resumed', sentence: 'The update is resumed.' }
 }
 
-function abort(draft: Draft, run: UpdateRun, { by, force = false }: { by: string; force?: boolean }): OrderResponse {
+function abortUpdate(
+  draft: Draft,
+  run: UpdateRun,
+  { by, force = false }: { by: string; force?: boolean },
+): OrderResponse {
   const host = currentHost(run)
   if (force || host?.startedAt === undefined) {
     return { ok: true, code: 'aborted', sentence: endRun(draft, { ...run, abortedBy: by }) }
   }
-  draft.put('updateRuns', run.id, { ...resumed(run, draft.now), abortedBy: by })
+  draft.put('updateRuns', run.id, { ...resumedRun(run, draft.now), abortedBy: by })
   const sentence = `The update ends once ${host.host} is back in service. A migration, upgrade or reboot that has begun will finish.`
   draft.report('update-aborting', `${by}: ${sentence}`)
   return { ok: true, code: 'aborting', sentence }
@@ -127,7 +131,7 @@ function abort(draft: Draft, run: UpdateRun, { by, force = false }: { by: string
  * Returns the resumed run. If it had stopped itself, its deadlines and attempts are reset, and untouched hosts are
  * checked again.
  */
-function resumed(run: UpdateRun, now: At): UpdateRun {
+function resumedRun(run: UpdateRun, now: At): UpdateRun {
   const going = { ...run, turn: run.turn + 1, paused: undefined, waiting: undefined }
   if (!hasStopped(run)) return going
   const hosts = run.hosts.map((host): HostUpdate => {

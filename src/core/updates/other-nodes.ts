@@ -1,5 +1,5 @@
 import { list } from '../phrase.ts'
-import type { UpdateNode, UpdateObservation, UpdateSite } from '../state/features/update-observation.ts'
+import type { UpdateClusterState, UpdateNode, UpdateObservation } from '../state/features/update-observation.ts'
 import { HOST_STEPS } from '../state/features/updates.ts'
 import type { UpdateRunEditor } from './run-edit.ts'
 
@@ -25,13 +25,13 @@ export function watchOtherNodes(edit: UpdateRunEditor, observation: UpdateObserv
   if (gone.length === 0) return
   const sentence = `${list(gone.map(({ node }) => node))} left the cluster during the update of ${host}.`
   if (HOST_STEPS.indexOf(step) < HOST_STEPS.indexOf('booting')) edit.stop('node-offline', sentence)
-  else edit.noteTrouble('node-offline', sentence)
+  else edit.recordDeferredProblem('node-offline', sentence)
 }
 
 /**
  * Reports whether all other nodes appear offline. A node that has just booted may have the QDevice's vote before it
  * sees them.
  */
-export function areOtherNodesOffline({ nodes }: UpdateSite, host: string): boolean {
+export function areOtherNodesOffline({ nodes }: UpdateClusterState, host: string): boolean {
   return nodes.length > 1 && nodes.every((node) => node.host === host || !node.online)
 }

@@ -1,10 +1,15 @@
 import type { Hold } from '../codes.ts'
 import { asClause, list } from '../phrase.ts'
-import type { MigrationConstraints, UpdateGuest, UpdateNode, UpdateSite } from '../state/features/update-observation.ts'
+import type {
+  MigrationConstraints,
+  UpdateClusterState,
+  UpdateGuest,
+  UpdateNode,
+} from '../state/features/update-observation.ts'
 import type { GuestHandling, Placement, UpdatesPolicy } from '../state/features/updates.ts'
 import { groupByShutdownOrder } from '../ups/guests/progress.ts'
 import type { HostContext } from './host-context.ts'
-import { guestsOn, runningOn } from './site.ts'
+import { guestsOn, runningGuestsOnNode } from './site.ts'
 import { volumeRefusal } from './volumes.ts'
 
 export type Placements = { readonly placements: readonly Placement[]; readonly objections: readonly Hold[] }
@@ -15,10 +20,10 @@ export type Placements = { readonly placements: readonly Placement[]; readonly o
  */
 export function placeGuests(policy: UpdatesPolicy, context: HostContext, reboots: boolean): Placements {
   const { site, node } = context
-  const guests = runningOn(site, node.node)
-  const freeBytes = new Map(site.nodes.map((each) => [each, budgetBytes(policy, site, each)]))
+  const guests = runningGuestsOnNode(site, node.node)
+  const freeBytes = new Map(site.nodes.map((each) => [each, availableMemoryBytes(policy, site, each)]))
   const free = (target: UpdateNode) => freeBytes.get(target) ?? 0
-  const haBytes = sumBytes(guests.filter(({ ha }) => ha))
+  const haBytes = totalMemoryBytes(guests.filter(({ ha }) => ha))
   const budgets = new Map(freeBytes)
   const services = new Map(site.nodes.map((each) => [each, guestsOn(site, each.node).filter(({ ha }) => ha).length]))
   const servicesOn = (target: UpdateNode) => services.get(target) ?? 0
@@ -35,7 +40,7 @@ export function placeGuests(policy: UpdatesPolicy, context: HostContext, reboots
       continue
     }
     const others = site.nodes.filter((other) => other.node !== node.node)
-    const refusal = (target: UpdateNode) => whyNotTarget(guest, mobility.value, target, free(target))
+    const refusal = (target: UpdateNode) => whyNotMigrationTarget(guest, mobility.value, target, free(target))
     const [target] = others.filter((other) => refusal(other) === undefined).sort((a, b) => free(b) - free(a))
     const tie = whyUnmovable(policy, guest, mobility.value, context)
     if (tie !== undefined || target === undefined) {
@@ -43,7 +48,7 @@ export function placeGuests(policy: UpdatesPolicy, context: HostContext, reboots
       const placement = unmovablePlacement(policy, context, guest, why, reboots)
       placed.set(guest, placement)
       // An offline node may have room once it is back.
-      const lasting = tie !== undefined || others.every(takesGuests)
+      const lasting = tie !== undefined || others.every(acceptsGuests)
       if (placement.way === 'blocked')
         objections.push({ code: 'guest-unmovable', sentence: placement.sentence, lasting })
       continue
@@ -65,15 +70,19 @@ export function placeGuests(policy: UpdatesPolicy, context: HostContext, reboots
  * Returns the memory that a node can give to more guests, based on the configured memory of its guests rather than
  * their current use.
  */
-function budgetBytes(policy: UpdatesPolicy, site: UpdateSite, node: UpdateNode): number {
-  return (node.memoryBytes * policy.maxMemoryPercent) / 100 - node.ownMemoryBytes - sumBytes(runningOn(site, node.node))
+function availableMemoryBytes(policy: UpdatesPolicy, site: UpdateClusterState, node: UpdateNode): number {
+  return (
+    (node.memoryBytes * policy.maxMemoryPercent) / 100 -
+    node.ownMemoryBytes -
+    totalMemoryBytes(runningGuestsOnNode(site, node.node))
+  )
 }
 
-function sumBytes(guests: readonly UpdateGuest[]): number {
+function totalMemoryBytes(guests: readonly UpdateGuest[]): number {
   return guests.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0)
 }
 
-function takesGuests({ online, inMaintenance, stopping }: UpdateNode): boolean {
+function acceptsGuests({ online, inMaintenance, stopping }: UpdateNode): boolean {
   return online && !inMaintenance && !stopping
 }
 
@@ -104,14 +113,14 @@ function whyUnmovable(
 }
 
 /** Returns why a guest cannot migrate to this node, as text that follows the node's name. */
-function whyNotTarget(
+function whyNotMigrationTarget(
   guest: UpdateGuest,
   mobility: MigrationConstraints,
   target: UpdateNode,
   freeBytes: number,
 ): string | undefined {
   const { replicatedTo, memoryBytes } = guest
-  if (!takesGuests(target)) return 'is not in service'
+  if (!acceptsGuests(target)) return 'is not in service'
   if (guest.ha && mobility.confinedTo?.includes(target.node) === false) return 'is excluded by an HA rule'
   if (replicatedTo.length > 0 && !replicatedTo.includes(target.node)) return 'is not a target of its replication'
   // For a VM, Proxmox also enforces jobs that are disabled or being removed (`prepare` in PVE/QemuMigrate.pm).

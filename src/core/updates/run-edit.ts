@@ -50,7 +50,7 @@ export class UpdateRunEditor {
     return sinceMs(this.draft.state, at, this.draft.now)
   }
 
-  isPast(since: At, deadlineMs: number): boolean {
+  isDeadlineExceeded(since: At, deadlineMs: number): boolean {
     return this.sinceMs(since) >= deadlineMs && sinceStartMs(this.draft.state, this.draft.now) >= START_GRACE_MS
   }
 
@@ -74,13 +74,13 @@ export class UpdateRunEditor {
   }
 
   /** Records a problem that stops the run after the host has been put back into service. */
-  noteTrouble(code: string, sentence: string): void {
+  recordDeferredProblem(code: string, sentence: string): void {
     if (this.host.notes.includes(sentence)) return
     this.note(sentence)
     this.setHost({ trouble: this.host.trouble ?? { code, sentence } })
   }
 
-  go(step: HostStep, part: Partial<HostUpdate> = {}): void {
+  goToStep(step: HostStep, part: Partial<HostUpdate> = {}): void {
     this.setHost({ ...part, step, since: this.draft.now })
     this.set({ turn: this.run.turn + 1, waiting: undefined })
   }
@@ -98,7 +98,7 @@ export class UpdateRunEditor {
   wait(code: string, sentence: string, deadlineMs = this.#deadlineMs()): void {
     const { waiting } = this.run
     const since = waiting?.since ?? this.draft.now
-    if (this.isPast(since, deadlineMs))
+    if (this.isDeadlineExceeded(since, deadlineMs))
       this.stop(code, `${sentence} The update has waited for ${durationText(deadlineMs)}.`)
     else if (waiting?.sentence !== sentence || waiting.since !== since) this.set({ waiting: { code, sentence, since } })
   }
@@ -108,7 +108,7 @@ export class UpdateRunEditor {
     const { waiting } = this.run
     const since = waiting?.since ?? this.draft.now
     const briefSince = waiting?.briefSince ?? this.draft.now
-    if (this.isPast(briefSince, BRIEF_WAIT_MS)) this.stop(code, sentence)
+    if (this.isDeadlineExceeded(briefSince, BRIEF_WAIT_MS)) this.stop(code, sentence)
     else if (waiting?.briefSince === undefined) this.set({ waiting: { code, sentence, since, briefSince } })
   }
 
@@ -123,7 +123,7 @@ export class UpdateRunEditor {
    * Reports whether any condition blocks the update. If so, the update waits, or stops if a condition needs an
    * operator.
    */
-  isHeldBy(objections: readonly Hold[]): boolean {
+  isBlockedBy(objections: readonly Hold[]): boolean {
     const lasting = objections.filter((objection) => objection.lasting)
     const shown = lasting.length > 0 ? lasting : objections
     if (shown[0] === undefined) return false
@@ -134,7 +134,7 @@ export class UpdateRunEditor {
   }
 
   /** Reports whether the given action was the last one sent, and was accepted. */
-  hasDone(work: UpdateWork): boolean {
+  wasActionAccepted(work: UpdateWork): boolean {
     const { lastAction } = this.run
     return lastAction?.what === describeWork(work, this.host) && lastAction.taken === true
   }
@@ -149,7 +149,7 @@ export class UpdateRunEditor {
    * Sends an action, or waits for its last attempt to take effect. `marks` are stored with the action. Returns an error
    * message once the attempts are used up.
    */
-  tryTo(work: UpdateWork, marks: Partial<HostUpdate> = {}): string | undefined {
+  trySendAction(work: UpdateWork, marks: Partial<HostUpdate> = {}): string | undefined {
     const { draft, run } = this
     const { host, cluster } = this.host
     const what = describeWork(work, this.host)
@@ -175,7 +175,7 @@ export class UpdateRunEditor {
 
   /** Sends an action with retries, and stops the update once the attempts are used up. */
   send(work: UpdateWork, marks?: Partial<HostUpdate>): void {
-    const failure = this.tryTo(work, marks)
+    const failure = this.trySendAction(work, marks)
     if (failure !== undefined) this.stop(`${work.do}-failed`, failure)
   }
 

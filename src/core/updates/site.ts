@@ -1,16 +1,16 @@
-import { majorOf } from '../audit/access/features.ts'
-import { missingFor, type Permissions } from '../audit/access/missing.ts'
+import { oldestMajorVersion } from '../audit/access/features.ts'
+import { missingPrivilegesFor, type Permissions } from '../audit/access/missing.ts'
 import { isWatchdogGuest } from '../cluster/feeds.ts'
 import type { ClusterModel, GuestModel, ReplicationModel } from '../cluster/model-types.ts'
 import { endedOk, isRunning } from '../cluster/tasks.ts'
 import type { Section, StorageStatus, Task } from '../cluster/types.ts'
 import { uninterruptibleTasks } from '../cluster/uncut-tasks.ts'
 import { memoized } from '../state/derived.ts'
-import type { UpdateGuest, UpdateNode, UpdateSite } from '../state/features/update-observation.ts'
+import type { UpdateClusterState, UpdateGuest, UpdateNode } from '../state/features/update-observation.ts'
 import { type At, elapsedMs } from '../time.ts'
-import { siteOf } from '../ups/site.ts'
+import { powerPlanClusterOf } from '../ups/site.ts'
 
-export type SiteSources = {
+export type UpdateClusterSources = {
   readonly hostOf: (node: string) => string | undefined
   readonly ownAddresses: readonly string[]
   readonly permissions?: Permissions
@@ -25,20 +25,28 @@ export type SiteSources = {
 const ESSENTIAL_SECTIONS: readonly Section[] = ['status', 'resources', 'ha', 'tasks']
 const QUORUM_SECTIONS: readonly Section[] = ['votes', 'qdevice']
 /** The parts of the cluster's status that are fetched again for each observation. */
-export const SITE_SECTIONS: readonly Section[] = [...ESSENTIAL_SECTIONS, ...QUORUM_SECTIONS, 'replication', 'ceph']
+export const UPDATE_STATUS_SECTIONS: readonly Section[] = [
+  ...ESSENTIAL_SECTIONS,
+  ...QUORUM_SECTIONS,
+  'replication',
+  'ceph',
+]
 const REPLICATION_SLACK_S = 600
 
 /**
  * Returns the cluster's state for an update, or undefined unless a node with quorum has just reported every essential
  * section.
  */
-export function updateSiteOf(model: ClusterModel, sources: SiteSources): UpdateSite | undefined {
+export function updateClusterStateOf(
+  model: ClusterModel,
+  sources: UpdateClusterSources,
+): UpdateClusterState | undefined {
   const { margin, sections } = model
   const maxAgeMs = elapsedMs(sources.readSince, model.at)
   const isNew = (section: Section) => (sections[section]?.ageMs ?? Number.POSITIVE_INFINITY) <= maxAgeMs
   const needed = model.nodes.length === 1 ? ESSENTIAL_SECTIONS : [...ESSENTIAL_SECTIONS, ...QUORUM_SECTIONS]
   if (margin === undefined || !needed.every(isNew)) return undefined
-  const { guests, ha, ceph, cephFlags, cephTroubles } = siteOf(model, sources.hostOf, sources.permissions)
+  const { guests, ha, ceph, cephFlags, cephTroubles } = powerPlanClusterOf(model, sources.hostOf, sources.permissions)
   const judged = new Map(model.guests.map((guest) => [guest.id, guest]))
   const jobs = model.replication.filter(({ idle }) => idle === undefined)
   const jobsOf = Map.groupBy(model.replication, ({ guest }) => guest)
@@ -79,19 +87,24 @@ export function updateSiteOf(model: ClusterModel, sources: SiteSources): UpdateS
   }
 }
 
-const MOVES_OR_STARTS = ['qmigrate', 'vzmigrate', 'qmstart', 'vzstart']
-const FAILURE_RECENT_S = 3_600
+const MIGRATION_AND_START_TASKS = ['qmigrate', 'vzmigrate', 'qmstart', 'vzstart']
+const RECENT_FAILURE_WINDOW_S = 3_600
 
 /** Returns the last migration or start of each HA guest, by VMID, if it failed recently. */
 export function failedHaTasks({ tasks, ha, at }: ClusterModel): ReadonlyMap<number, Task> {
   const managed = new Set(ha?.value.services.map(({ sid }) => sid.split(':')[1]))
-  const ended = tasks.filter((task) => MOVES_OR_STARTS.includes(task.type) && managed.has(task.id) && !isRunning(task))
+  const ended = tasks.filter(
+    (task) => MIGRATION_AND_START_TASKS.includes(task.type) && managed.has(task.id) && !isRunning(task),
+  )
   const last = new Map(ended.sort((a, b) => (a.endS ?? 0) - (b.endS ?? 0)).map((task) => [Number(task.id), task]))
-  const sinceS = at.wallMs / 1_000 - FAILURE_RECENT_S
+  const sinceS = at.wallMs / 1_000 - RECENT_FAILURE_WINDOW_S
   return new Map([...last].filter(([, task]) => !endedOk(task) && (task.endS ?? 0) >= sinceS))
 }
 
-function nodesOf({ nodes, guests, storages, tasks }: ClusterModel, { hostOf, ownStorages }: SiteSources): UpdateNode[] {
+function nodesOf(
+  { nodes, guests, storages, tasks }: ClusterModel,
+  { hostOf, ownStorages }: UpdateClusterSources,
+): UpdateNode[] {
   const guestsByNode = Map.groupBy(guests, ({ node }) => node)
   return nodes.map(({ name, online, standing, inMaintenance, stopping, row }) => {
     const running = (guestsByNode.get(name) ?? []).filter((guest) => guest.running === true)
@@ -123,31 +136,33 @@ function isStale({ failures, lastSyncS, nextSyncS, durationS, fresh }: Replicati
 
 function missingPrivileges({ nodes }: ClusterModel, permissions: Permissions | undefined, hasCeph: boolean): string[] {
   if (permissions === undefined) return []
-  const major = majorOf(nodes.map(({ version }) => version))
+  const major = oldestMajorVersion(nodes.map(({ version }) => version))
   // Without read privileges, the API hides guests, so a host that is full of guests would look empty.
   return (['views', 'host-updates', ...(hasCeph ? (['ceph-flags'] as const) : [])] as const)
-    .flatMap((feature) => missingFor(feature, permissions, major))
+    .flatMap((feature) => missingPrivilegesFor(feature, permissions, major))
     .map(({ privilege, path }) => `${privilege} on ${path}`)
 }
 
 /** Returns the other node if this is a cluster of two without a QDevice, which has no quorum without `node`. */
-export function survivorOf({ nodes, margin }: UpdateSite, node: string): string | undefined {
+export function otherNodeOfTwoNodeCluster({ nodes, margin }: UpdateClusterState, node: string): string | undefined {
   if (nodes.length !== 2 || margin.qdevice !== 'none' || margin.losingCosts[node] !== true) return undefined
   return nodes.find((each) => each.node !== node)?.node
 }
 
-const byNode = memoized((guests: UpdateSite['guests']) => Map.groupBy(guests, ({ node }) => node))
-const byId = memoized((guests: UpdateSite['guests']) => new Map(guests.map((guest) => [guest.guest, guest])))
+const indexGuestsByNode = memoized((guests: UpdateClusterState['guests']) => Map.groupBy(guests, ({ node }) => node))
+const indexGuestsById = memoized(
+  (guests: UpdateClusterState['guests']) => new Map(guests.map((guest) => [guest.guest, guest])),
+)
 
-export function guestsOn(site: UpdateSite, node: string): readonly UpdateGuest[] {
-  return byNode(site.guests).get(node) ?? []
+export function guestsOn(site: UpdateClusterState, node: string): readonly UpdateGuest[] {
+  return indexGuestsByNode(site.guests).get(node) ?? []
 }
 
-export function guestIn(site: UpdateSite, id: string): UpdateGuest | undefined {
-  return byId(site.guests).get(id)
+export function findGuestById(site: UpdateClusterState, id: string): UpdateGuest | undefined {
+  return indexGuestsById(site.guests).get(id)
 }
 
 /** Guests whose state is unknown count as running. */
-export function runningOn(site: UpdateSite, node: string): readonly UpdateGuest[] {
+export function runningGuestsOnNode(site: UpdateClusterState, node: string): readonly UpdateGuest[] {
   return guestsOn(site, node).filter((guest) => guest.running !== false)
 }

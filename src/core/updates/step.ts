@@ -2,20 +2,20 @@ import { isInFlight } from '../actions/attempt.ts'
 import { holdsOn } from '../actions/holds.ts'
 import { holdLease } from '../power/lease.ts'
 import { endRequest } from '../power/requests.ts'
-import { currentHost, hasStopped, liveRun } from '../queries/live-update.ts'
+import { activeUpdateRun, currentHost, hasStopped } from '../queries/live-update.ts'
 import type { Draft } from '../state/draft.ts'
 import type { ActionResult } from '../state/features/cluster-actions.ts'
-import type { UpdateObservation, WantedObservation } from '../state/features/update-observation.ts'
+import type { ObservationRequest, UpdateObservation } from '../state/features/update-observation.ts'
 import type { HostUpdate, UpdateRun } from '../state/features/updates.ts'
 import { metaOf, roundOf } from '../state/initial.ts'
 import type { Input, State } from '../state/types.ts'
 import { type At, elapsedMs } from '../time.ts'
-import { clusterObjections, powerObjection } from './checks.ts'
+import { clusterBlockers, powerFailureBlocker } from './checks.ts'
 import { type HostContext, hostContextOf, type InspectedHostContext, inspectedHostContextOf } from './host-context.ts'
 import { handleUpdateOrder } from './orders.ts'
 import { watchOtherNodes } from './other-nodes.ts'
 import { stopRun, UpdateRunEditor, withResult } from './run-edit.ts'
-import { awaitWindow, check, checkAllHosts, isWindowOpen } from './steps/check.ts'
+import { awaitWindow, checkAllHosts, checkHost, isWindowOpen } from './steps/check.ts'
 import { drain, enterMaintenance } from './steps/drain.ts'
 import { finishHost, observeCanary } from './steps/finish.ts'
 import { awaitBoot, reboot } from './steps/reboot.ts'
@@ -24,9 +24,9 @@ import { upgrade, upgradeUnitName, watchUpgrade } from './steps/upgrade.ts'
 
 /** The cluster data of an older observation is discarded, because the process was stalled or the API is too slow. */
 const MAX_OBSERVATION_AGE_MS = 2 * 60_000
-const CHECK_FRESH_MS = 10 * 60_000
-const LOST: ActionResult = { outcome: 'unclear', code: 'timeout', sentence: 'The action timed out.' }
-const RESTARTED: ActionResult = {
+const MAX_PACKAGE_CHECK_AGE_MS = 10 * 60_000
+const TIMED_OUT_RESULT: ActionResult = { outcome: 'unclear', code: 'timeout', sentence: 'The action timed out.' }
+const RESTARTED_RESULT: ActionResult = {
   outcome: 'unclear',
   code: 'restarted',
   sentence: 'The watchdog was restarted meanwhile.',
@@ -38,9 +38,9 @@ const RESTARTED: ActionResult = {
  */
 export function stepUpdates(draft: Draft, input: Input): void {
   if (input.kind === 'update-order') handleUpdateOrder(draft, input.order)
-  const run = liveRun(draft.state)
+  const run = activeUpdateRun(draft.state)
   if (run !== undefined && !roundOf(draft.state).stopping) stepRun(draft, run, input)
-  keepLease(draft)
+  renewUpdateLease(draft)
 }
 
 function stepRun(draft: Draft, run: UpdateRun, input: Input): void {
@@ -50,17 +50,17 @@ function stepRun(draft: Draft, run: UpdateRun, input: Input): void {
   if (lastAction !== undefined && (lastAction.result === undefined || isInherited)) {
     const isAnswer = input.kind === 'action-result' && input.action === lastAction.id
     if (!isAnswer && !isInherited && isInFlight(draft, lastAction)) return
-    const result = isAnswer ? input.result : (lastAction.result ?? (isInherited ? RESTARTED : LOST))
+    const result = isAnswer ? input.result : (lastAction.result ?? (isInherited ? RESTARTED_RESULT : TIMED_OUT_RESULT))
     draft.put('updateRuns', run.id, { ...run, turn: run.turn + 1, lastAction: withResult(draft, lastAction, result) })
   } else if (policy?.hosts.includes(currentHost(run)?.host ?? '') !== true) {
     const sentence = `${currentHost(run)?.host} is no longer configured for updates. Configure it again, or abort with --force.`
     stopRun(draft, run, 'not-configured', sentence)
-  } else if (isUpAfterStop(draft.state, run)) {
+  } else if (isHostUpAfterUpdateStopped(draft.state, run)) {
     new UpdateRunEditor(draft, policy, run.id).setHost({ upSinceStop: true })
   } else if (input.kind === 'update-observation' && input.run === run.id && input.turn === run.turn) {
     const { at } = input.observation
     const isFresh = Math.max(elapsedMs(at, draft.now), draft.now.wallMs - at.wallMs) < MAX_OBSERVATION_AGE_MS
-    advance(
+    advanceHostUpdate(
       new UpdateRunEditor(draft, policy, run.id),
       isFresh ? input.observation : { ...input.observation, sites: {} },
     )
@@ -71,7 +71,7 @@ function stepRun(draft: Draft, run: UpdateRun, input: Input): void {
  * Reports whether a host has come up after the update gave up waiting for it. It may then run guests for days, so its
  * alerts and recovery must be enabled again.
  */
-function isUpAfterStop(state: State, run: UpdateRun): boolean {
+function isHostUpAfterUpdateStopped(state: State, run: UpdateRun): boolean {
   const host = currentHost(run)
   if (!hasStopped(run) || host?.step !== 'booting' || host.upSinceStop) return false
   const seen = state.hostsNow[host.host]
@@ -79,15 +79,15 @@ function isUpAfterStop(state: State, run: UpdateRun): boolean {
 }
 
 /** Returns what to observe for the next decision, or undefined if no observation could change anything. */
-export function nextObservationRequest(state: State, run: UpdateRun, now: At): WantedObservation | undefined {
+export function nextObservationRequest(state: State, run: UpdateRun, now: At): ObservationRequest | undefined {
   const current = currentHost(run)
   if (current === undefined || (run.lastAction !== undefined && run.lastAction.result === undefined)) return undefined
   const { host, cluster, step, upgrade: unit } = current
   if (unit?.state === 'running') return [{ host, cluster, unit: upgradeUnitName(run, unit.attempt), mobility: false }]
   if (isIdle(run, current)) return undefined
-  if (powerObjection(state, now) !== undefined) return []
+  if (powerFailureBlocker(state, now) !== undefined) return []
   const checked = ({ host, cluster, work }: HostUpdate) => {
-    const isFresh = work?.at.bootId === now.bootId && elapsedMs(work.at, now) < CHECK_FRESH_MS
+    const isFresh = work?.at.bootId === now.bootId && elapsedMs(work.at, now) < MAX_PACKAGE_CHECK_AGE_MS
     return { host, cluster, mobility: true, packages: isFresh ? undefined : { securityOnly: run.securityOnly } }
   }
   if (!run.surveyed) return run.hosts.map(checked)
@@ -105,10 +105,10 @@ function isIdle(run: UpdateRun, { step }: HostUpdate): boolean {
 }
 
 /** Advances the current host by one step. */
-export function advance(edit: UpdateRunEditor, observation: UpdateObservation): void {
+export function advanceHostUpdate(edit: UpdateRunEditor, observation: UpdateObservation): void {
   const { run, host } = edit
   const { state, now } = edit.draft
-  const power = powerObjection(state, now)
+  const power = powerFailureBlocker(state, now)
   if (power === undefined && !isIdle(run, host)) watchOtherNodes(edit, observation)
   else if (host.uptimes !== undefined) edit.setHost({ uptimes: undefined })
   if (host.upgrade?.state === 'running') {
@@ -122,15 +122,15 @@ export function advance(edit: UpdateRunEditor, observation: UpdateObservation): 
     case 'pending':
       return awaitWindow(edit, observation)
     case 'checking':
-      return isWindowOpen(edit, observation) ? withHost(edit, observation, check) : edit.go('pending')
+      return isWindowOpen(edit, observation) ? withHost(edit, observation, checkHost) : edit.goToStep('pending')
     case 'entering-maintenance':
-      return runTakeOutStep(edit, observation, enterMaintenance)
+      return runDisruptiveStep(edit, observation, enterMaintenance)
     case 'draining':
-      return runTakeOutStep(edit, observation, drain)
+      return runDisruptiveStep(edit, observation, drain)
     case 'upgrading':
-      return runTakeOutStep(edit, observation, upgrade)
+      return runDisruptiveStep(edit, observation, upgrade)
     case 'rebooting':
-      return runTakeOutStep(edit, observation, reboot)
+      return runDisruptiveStep(edit, observation, reboot)
     case 'booting':
       return awaitBoot(edit, observation)
     case 'starting-guests':
@@ -151,7 +151,7 @@ export function advance(edit: UpdateRunEditor, observation: UpdateObservation): 
 function mayAct(edit: UpdateRunEditor): boolean {
   const { state, now } = edit.draft
   const purpose = edit.run.abortedBy === undefined ? 'update' : 'update-undo'
-  return !edit.isHeldBy(holdsOn(state, purpose, { host: edit.host.host }, now))
+  return !edit.isBlockedBy(holdsOn(state, purpose, { host: edit.host.host }, now))
 }
 
 function withHost(
@@ -167,14 +167,14 @@ function withHost(
 }
 
 /** Runs a step that takes the host further out of service. */
-function runTakeOutStep(
+function runDisruptiveStep(
   edit: UpdateRunEditor,
   observation: UpdateObservation,
   step: (edit: UpdateRunEditor, context: InspectedHostContext) => void,
 ): void {
-  if (edit.run.abortedBy !== undefined) return edit.go('starting-guests', { keptStopped: undefined })
+  if (edit.run.abortedBy !== undefined) return edit.goToStep('starting-guests', { keptStopped: undefined })
   withHost(edit, observation, (_, context) => {
-    if (!edit.isHeldBy(clusterObjections(edit.draft.state, context, edit.draft.now))) step(edit, context)
+    if (!edit.isBlockedBy(clusterBlockers(edit.draft.state, context, edit.draft.now))) step(edit, context)
   })
 }
 
@@ -195,8 +195,8 @@ function runRestoreStep(
  * Keeps recovery from acting on the host that is being updated. A paused update releases the host, unless dpkg or a
  * reboot is in progress.
  */
-function keepLease(draft: Draft): void {
-  const run = liveRun(draft.state)
+function renewUpdateLease(draft: Draft): void {
+  const run = activeUpdateRun(draft.state)
   const host = run && currentHost(run)
   const isUnderWay = host?.upgrade?.state === 'running' || (host?.step === 'booting' && !host.upSinceStop)
   const isAtWork = host?.startedAt !== undefined && host.step !== 'observing' && run?.paused === undefined

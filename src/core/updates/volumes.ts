@@ -1,8 +1,8 @@
 import type { UpdateGuest, UpdateNode, Volume } from '../state/features/update-observation.ts'
 
-const COPYABLE = ['dir', 'btrfs', 'zfspool', 'lvmthin', 'lvm']
+const COPYABLE_STORAGE_TYPES = ['dir', 'btrfs', 'zfspool', 'lvmthin', 'lvm']
 /** These storage types can send a volume with its snapshots. They are also the only ones that replicate. */
-const SENDS_SNAPSHOTS = ['zfspool', 'btrfs']
+const SNAPSHOT_STORAGE_TYPES = ['zfspool', 'btrfs']
 
 /**
  * Returns why Proxmox would refuse to migrate a running guest with this volume to any node, or undefined if it would not.
@@ -25,9 +25,10 @@ export function volumeRefusal(guest: UpdateGuest, volume: Volume, source: Update
   // On a directory storage, the folder identifies the owning guest. On other storages, the volume name does.
   const owner = /^(?:(?:vm|base|subvol|basevol)-)?(\d+)[-/]/.exec(name)?.[1]
   if (owner !== undefined && owner !== vmid) return `its local disk ${id} belongs to guest ${owner}`
-  if (type !== '' && !COPYABLE.includes(type)) return `Proxmox cannot copy ${id} from a local storage of type ${type}`
+  if (type !== '' && !COPYABLE_STORAGE_TYPES.includes(type))
+    return `Proxmox cannot copy ${id} from a local storage of type ${type}`
   if (!volume.hasSnapshot) return undefined
-  const isSent = SENDS_SNAPSHOTS.includes(type)
+  const isSent = SNAPSHOT_STORAGE_TYPES.includes(type)
   if (kind === 'lxc') {
     return isSent ? undefined : `its local disk ${id} has a snapshot, which Proxmox can move only on ZFS or Btrfs`
   }

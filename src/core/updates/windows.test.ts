@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { UpdateWindow } from '../state/features/updates.ts'
-import { dayOf, isRunDue, opensInMs, parseWindow } from './windows.ts'
+import { dayOf, isRunDue, msUntilNextWindow, parseWindow } from './windows.ts'
 
 const at = (day: string, hour: number, minute = 0) => (dayOf(day) * 24 + hour) * 60 + minute
 const windows = (text: string) => [parseWindow(text) as UpdateWindow]
@@ -15,7 +15,7 @@ test.each([
   ['tue, thu 02:00-03:00', at('wed', 2), 24 * 60],
   ['daily 00:00-24:00', at('wed', 23, 59), 0],
 ])('the window %s, at minute %i of the week, opens in %i minutes', (text, minute, expected) => {
-  expect(opensInMs(windows(text), minute)).toBe(expected * 60_000)
+  expect(msUntilNextWindow(windows(text), minute)).toBe(expected * 60_000)
 })
 
 test.each([

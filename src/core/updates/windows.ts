@@ -46,7 +46,7 @@ function openForMinutes(windows: readonly UpdateWindow[], minuteOfWeek: number):
  * Returns the time until the next window, or 0 if one is open or none is configured. It is off by an hour across a DST
  * change.
  */
-export function opensInMs(windows: readonly UpdateWindow[], minuteOfWeek: number): number {
+export function msUntilNextWindow(windows: readonly UpdateWindow[], minuteOfWeek: number): number {
   if (windows.length === 0 || openForMinutes(windows, minuteOfWeek) !== undefined) return 0
   return Math.min(...windows.flatMap(({ opens }) => opens.map((at) => minutesBetween(minuteOfWeek, at)))) * 60_000
 }

@@ -2,9 +2,9 @@ import { type Backoff, endAttempt } from '../actions/attempt.ts'
 import type { ActionResult } from '../state/features/cluster-actions.ts'
 import type { ClusterProgress, GuestProgress, HostProgress } from '../state/features/ups.ts'
 import { guestKey, recordGuestBlocked } from './guests/progress.ts'
-import { noteStopped } from './guests/stop.ts'
-import { noteCephFlags } from './ha/ceph-flags.ts'
-import { noteArmed, recordHaReleased, recordServicesIgnored } from './ha/release.ts'
+import { recordGuestStopped } from './guests/stop.ts'
+import { recordCephFlagsChanged } from './ha/ceph-flags.ts'
+import { recordHaArmed, recordHaReleased, recordServicesIgnored } from './ha/release.ts'
 import { wokenAt } from './hosts/switching-on.ts'
 import type { OutageEditor } from './outage-edit.ts'
 
@@ -61,13 +61,13 @@ function handleHaResult(
   if (result.outcome !== 'done')
     return edit.setCluster(cluster, { haAsk: endAttempt(edit.draft, haAsk, result, backoff) })
   if (ha === 'quieting') haWay === 'ignore' ? recordServicesIgnored(edit, cluster) : recordHaReleased(edit, cluster)
-  else if (ha === 'arming') noteArmed(edit, cluster)
+  else if (ha === 'arming') recordHaArmed(edit, cluster)
 }
 
 function handleCephResult(edit: OutageEditor, { cluster, cephAsk }: ClusterProgress, result: ActionResult): void {
   if (result.outcome !== 'done')
     return edit.setCluster(cluster, { cephAsk: endAttempt(edit.draft, cephAsk, result, backoff) })
-  noteCephFlags(edit, cluster)
+  recordCephFlagsChanged(edit, cluster)
 }
 
 function handleGuestResult(edit: OutageEditor, guest: GuestProgress, result: ActionResult): void {
@@ -79,7 +79,7 @@ function handleGuestResult(edit: OutageEditor, guest: GuestProgress, result: Act
     if (result.outcome === 'failed') recordGuestBlocked(edit, key, result.sentence)
     return
   }
-  if (guest.step === 'stopping') return noteStopped(edit, guest)
+  if (guest.step === 'stopping') return recordGuestStopped(edit, guest)
   // The guest counts as started only once it is seen running, because HA accepts the command and starts it later.
   edit.setGuest(key, { ...guest, ask })
 }

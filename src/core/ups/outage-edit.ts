@@ -3,7 +3,7 @@ import type { EventCode } from '../codes.ts'
 import { memoized } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
 import type { ClusterProgress, GuestProgress, HostProgress, PowerOutage, StageProgress } from '../state/features/ups.ts'
-import type { PowerSite } from '../state/features/ups-site.ts'
+import type { PowerPlanCluster } from '../state/features/ups-site.ts'
 import type { Event, State } from '../state/types.ts'
 import type { UpsPolicy } from '../state/ups-policy.ts'
 import type { At } from '../time.ts'
@@ -15,13 +15,13 @@ export class OutageEditor {
   readonly draft: Draft
   readonly policy: UpsPolicy
   outage: PowerOutage
-  readonly #given: PowerOutage
+  readonly #originalOutage: PowerOutage
 
   constructor(draft: Draft, policy: UpsPolicy, outage: PowerOutage) {
     this.draft = draft
     this.policy = policy
     this.outage = outage
-    this.#given = outage
+    this.#originalOutage = outage
   }
 
   get state(): State {
@@ -34,7 +34,7 @@ export class OutageEditor {
 
   save(): void {
     const isNew = this.state.powerOutages[this.outage.id] === undefined
-    if (isNew || this.outage !== this.#given) this.draft.put('powerOutages', this.outage.id, this.outage)
+    if (isNew || this.outage !== this.#originalOutage) this.draft.put('powerOutages', this.outage.id, this.outage)
   }
 
   set(part: Partial<PowerOutage>): void {
@@ -61,10 +61,10 @@ export class OutageEditor {
   }
 
   cluster(cluster: string): ClusterProgress {
-    return this.outage.clusters[cluster] ?? freshCluster(cluster)
+    return this.outage.clusters[cluster] ?? newClusterProgress(cluster)
   }
 
-  site(cluster: string): PowerSite | undefined {
+  site(cluster: string): PowerPlanCluster | undefined {
     return this.state.powerSites[cluster]
   }
 
@@ -89,7 +89,7 @@ const guestsByHost = memoized((guests: PowerOutage['guests']) =>
   Map.groupBy(Object.values(guests), (guest) => guest.host),
 )
 
-export function freshCluster(cluster: string): ClusterProgress {
+export function newClusterProgress(cluster: string): ClusterProgress {
   return {
     cluster,
     ha: 'armed',

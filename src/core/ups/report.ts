@@ -2,7 +2,7 @@ import { durationText, list } from '../phrase.ts'
 import type { PowerOutage } from '../state/features/ups.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
-import { flagsOf } from './ha/ceph-flags.ts'
+import { cephFlagsToClear } from './ha/ceph-flags.ts'
 import { mustRearmHa } from './ha/release.ts'
 import { endLeases } from './hosts/leases.ts'
 import type { OutageEditor } from './outage-edit.ts'
@@ -13,13 +13,13 @@ const WATT_MS_PER_WH = 3_600_000
 /** Ends the power failure, reports its summary, and keeps its record. */
 export function endOutage(edit: OutageEditor): void {
   edit.set({ phase: 'over', endedAt: edit.now })
-  const sentence = reportOf(edit.outage)
+  const sentence = summarizeOutage(edit.outage)
   edit.report('power-outage-over', sentence, isFullyRestored(edit.outage) ? { severity: 'info' } : {})
   endLeases(edit.draft)
-  for (const id of oldest(edit.state)) edit.draft.put('powerOutages', id, undefined)
+  for (const id of outageIdsToPrune(edit.state)) edit.draft.put('powerOutages', id, undefined)
 }
 
-function oldest(state: State): readonly string[] {
+function outageIdsToPrune(state: State): readonly string[] {
   const ended = Object.values(state.powerOutages).filter(({ phase }) => phase === 'over')
   const byAge = ended.sort((a, b) => a.startedAt.wallMs - b.startedAt.wallMs)
   return byAge.slice(0, Math.max(0, ended.length - MAX_KEPT_OUTAGES + 1)).map(({ id }) => id)
@@ -27,15 +27,15 @@ function oldest(state: State): readonly string[] {
 
 /** Reports whether everything that ran before the power failure is running again. */
 export function isFullyRestored(outage: PowerOutage): boolean {
-  return missingOf(outage).length === 0
+  return listNotRestored(outage).length === 0
 }
 
 /** Lists the hosts, guests and settings that were not restored. */
-export function missingOf({ hosts, guests, clusters }: PowerOutage): readonly string[] {
+export function listNotRestored({ hosts, guests, clusters }: PowerOutage): readonly string[] {
   return [
     ...Object.values(clusters).flatMap((cluster) => [
       ...(mustRearmHa(cluster) ? [`HA in cluster ${cluster.cluster} (still disarmed)`] : []),
-      ...flagsOf(cluster).map((flag) => `Ceph in cluster ${cluster.cluster} (${flag} is still set)`),
+      ...cephFlagsToClear(cluster).map((flag) => `Ceph in cluster ${cluster.cluster} (${flag} is still set)`),
     ]),
     ...Object.values(hosts)
       .filter(({ step }) => step !== 'on' && step !== 'running')
@@ -53,7 +53,7 @@ export function energyWh({ units }: PowerOutage): number | undefined {
 }
 
 /** Summarizes a power failure: its duration, the energy used, when each host went down, and what did not come back. */
-export function reportOf(outage: PowerOutage): string {
+export function summarizeOutage(outage: PowerOutage): string {
   const { startedAt, endedAt, mainsBackAt, units, hosts } = outage
   const onBattery = Object.values(units).map(({ unit, onBatteryMs, earlierMs = 0, lowestChargePercent }) => {
     const lowest = lowestChargePercent === undefined ? '' : `, down to ${Math.round(lowestChargePercent)} %`
@@ -68,7 +68,7 @@ export function reportOf(outage: PowerOutage): string {
         : ` and was back ${durationText(elapsedMs(mainsBackAt, onAt))} after mains returned`
     return `${host} went down${after}${back}`
   })
-  const missing = missingOf(outage)
+  const missing = listNotRestored(outage)
   const wh = energyWh(outage)
   return [
     `The power failure is over${endedAt === undefined ? '' : ` after ${durationText(elapsedMs(startedAt, endedAt))}`}.`,

@@ -1,5 +1,5 @@
 import type { Attempt } from '../state/features/cluster-actions.ts'
-import type { HostProgress, OutageUnit } from '../state/features/ups.ts'
+import type { HostProgress, UpsOutageUsage } from '../state/features/ups.ts'
 import type { At } from '../time.ts'
 import type { OutageEditor } from './outage-edit.ts'
 
@@ -7,11 +7,11 @@ import type { OutageEditor } from './outage-edit.ts'
  * Resumes a power failure after a restart. Actions that were in flight are resent, because their results are lost.
  * After a reboot, a stored forced shutdown is no longer obeyed, and the watchdog's own host is known to be up.
  */
-export function takeOverOutage(edit: OutageEditor): void {
+export function resumeOutageAfterRestart(edit: OutageEditor): void {
   const { now } = edit
   const isReboot = edit.outage.startedAt.bootId !== now.bootId || hasRowsFromOtherBoot(edit)
-  edit.set(clamped(edit))
-  for (const host of edit.hosts()) edit.setHost(host.host, resumed(edit, host))
+  edit.set(outageWithClampedTimes(edit))
+  for (const host of edit.hosts()) edit.setHost(host.host, hostProgressAfterRestart(edit, host))
   for (const cluster of Object.values(edit.outage.clusters)) {
     edit.setCluster(cluster.cluster, {
       haAsk: resetForRetry(cluster.haAsk),
@@ -34,9 +34,9 @@ function hasRowsFromOtherBoot(edit: OutageEditor): boolean {
   return edit.hosts().some(({ since }) => since.bootId !== edit.now.bootId)
 }
 
-function clamped(edit: OutageEditor): Partial<OutageEditor['outage']> {
+function outageWithClampedTimes(edit: OutageEditor): Partial<OutageEditor['outage']> {
   const { now, outage } = edit
-  const units: Record<string, OutageUnit> = {}
+  const units: Record<string, UpsOutageUsage> = {}
   for (const unit of Object.values(outage.units)) {
     // The watchdog's own downtime counts as time on battery, unless the clock was set back in the meantime.
     const since = unit.since === undefined ? {} : { since: clampToNow(unit.since, now) }
@@ -49,7 +49,7 @@ function clamped(edit: OutageEditor): Partial<OutageEditor['outage']> {
   }
 }
 
-function resumed(edit: OutageEditor, host: HostProgress): Partial<HostProgress> {
+function hostProgressAfterRestart(edit: OutageEditor, host: HostProgress): Partial<HostProgress> {
   const { now, state } = edit
   const part: Partial<HostProgress> = {
     since: clampToNow(host.since, now),

@@ -2,40 +2,40 @@ import { isInFlight, NO_ATTEMPT, sendPlanAction } from '../actions/attempt.ts'
 import { asClause, durationText, list } from '../phrase.ts'
 import { isShutdownOver } from '../queries/plan-progress.ts'
 import { mainsConfirmation, onBattery } from '../queries/supply.ts'
-import type { HostProgress, OutageUnit } from '../state/features/ups.ts'
+import type { HostProgress, UpsOutageUsage } from '../state/features/ups.ts'
 import { elapsedMs } from '../time.ts'
-import { drainingUnits, isUnderForcedShutdown } from './battery/runtime.ts'
+import { dischargingUpses, isUnderForcedShutdown } from './battery/runtime.ts'
 import { startGuests } from './guests/start.ts'
 import { clearCephFlags } from './ha/ceph-flags.ts'
 import { armHa } from './ha/release.ts'
-import { endOwnRequests, hasStartTimedOut, mayStart, restartHosts } from './hosts/bring-back.ts'
+import { endPlanCycleRequests, hasStartTimedOut, mayStart, restartHosts } from './hosts/bring-back.ts'
 import type { OutageEditor } from './outage-edit.ts'
 import { endOutage } from './report.ts'
 
 /**
  * After this time, anything that is still down is left to recovery and to the operators, who were notified long before.
  */
-const MAX_RETURN_MS = 24 * 3_600_000
+const MAX_RESTORE_MS = 24 * 3_600_000
 /** After this multiple of the boot timeout, HA is armed and guests are started even if a node is missing. */
 const BOOT_TIMEOUT_MULTIPLE = 3
 
 const REPLICATE_LIMIT_MS = 20_000
-const CATCH_UP_MS = 30 * 60_000
+const REPLICATION_CATCH_UP_MS = 30 * 60_000
 
 const MAINS_UNCONFIRMED_MESSAGE =
   'No UPS reports that mains is back, but the batteries cannot have lasted this long. The machine that runs upsd may be off.'
 
 /** Switches between the shutdown and restart phases as mains fails and returns. */
-export function followMains(edit: OutageEditor): void {
-  if (edit.outage.phase === 'on-battery') return mayReturn(edit)
-  if (isOnBatteryAgain(edit)) relapse(edit)
+export function trackMainsState(edit: OutageEditor): void {
+  if (edit.outage.phase === 'on-battery') return beginRestoreIfMainsStable(edit)
+  if (isOnBatteryAgain(edit)) handleRepeatedMainsFailure(edit)
 }
 
 function isOnBatteryAgain(edit: OutageEditor): boolean {
   const { policy, state, now } = edit
   return edit.hosts().some(({ fed }) => {
     if (isUnderForcedShutdown(state, fed)) return true
-    const rows = drainingUnits(state, policy, fed, now)
+    const rows = dischargingUpses(state, policy, fed, now)
     return rows.some(({ since, low }) => {
       const leftMs = policy.debounceMs - elapsedMs(since, now)
       if (leftMs > 0) edit.draft.wakeIn(leftMs)
@@ -44,7 +44,7 @@ function isOnBatteryAgain(edit: OutageEditor): boolean {
   })
 }
 
-function mayReturn(edit: OutageEditor): void {
+function beginRestoreIfMainsStable(edit: OutageEditor): void {
   const { policy, outage, state, now } = edit
   // The last known UPS status counts, even from before a restart of the watchdog, so that no host is started until a
   // UPS reports mains.
@@ -73,10 +73,10 @@ function mayReturn(edit: OutageEditor): void {
   const leftMs = policy.stableMs - elapsedMs(outage.mainsBackAt, now)
   if (leftMs > 0) return edit.draft.wakeIn(leftMs)
   if (edit.hosts().some(({ step }) => step === 'stopping-guests' || step === 'shutting-down')) return
-  beginReturn(edit)
+  beginRestore(edit)
 }
 
-function beginReturn(edit: OutageEditor): void {
+function beginRestore(edit: OutageEditor): void {
   edit.set({ phase: 'returning', returningAt: edit.now })
   for (const host of edit.hosts()) {
     if (host.step === 'preparing') edit.setHost(host.host, { step: 'running', since: edit.now })
@@ -92,7 +92,7 @@ function beginReturn(edit: OutageEditor): void {
 }
 
 /** Returns to the shutdown phase. The same power failure continues, so two plans never run at once. */
-function relapse(edit: OutageEditor): void {
+function handleRepeatedMainsFailure(edit: OutageEditor): void {
   edit.report(
     'power-relapsed',
     'Mains failed again before everything was back: the stages start over for whatever is running.',
@@ -103,9 +103,9 @@ function relapse(edit: OutageEditor): void {
     returningAt: undefined,
     relapses: edit.outage.relapses + 1,
     stages: edit.outage.stages.map(({ name, plan }) => ({ name, plan })),
-    units: restartedUnits(edit),
+    units: resetTimeOnBattery(edit),
   })
-  for (const host of edit.hosts()) edit.setHost(host.host, relapsed(edit, host))
+  for (const host of edit.hosts()) edit.setHost(host.host, hostProgressAfterRepeatedFailure(edit, host))
   for (const [key, guest] of Object.entries(edit.outage.guests)) {
     if (guest.step === 'to-start' || guest.step === 'starting') {
       edit.setGuest(key, { ...guest, step: 'stopped', ask: NO_ATTEMPT })
@@ -117,8 +117,8 @@ function relapse(edit: OutageEditor): void {
  * Restarts the time on battery for the stages. The battery has recharged in the meantime, and its remaining runtime is
  * checked separately.
  */
-function restartedUnits({ outage, state, now }: OutageEditor): Record<string, OutageUnit> {
-  const units: Record<string, OutageUnit> = {}
+function resetTimeOnBattery({ outage, state, now }: OutageEditor): Record<string, UpsOutageUsage> {
+  const units: Record<string, UpsOutageUsage> = {}
   for (const unit of Object.values(outage.units)) {
     const since = unit.since === undefined ? {} : { since: state.upsUnits[unit.unit]?.since ?? now }
     units[unit.unit] = { ...unit, ...since, onBatteryMs: 0, earlierMs: (unit.earlierMs ?? 0) + unit.onBatteryMs }
@@ -130,8 +130,8 @@ function restartedUnits({ outage, state, now }: OutageEditor): Record<string, Ou
  * Resets a host after mains fails again. One that is up starts over, and one that was starting counts as off until it
  * replies.
  */
-function relapsed(edit: OutageEditor, host: HostProgress): Partial<HostProgress> {
-  endOwnRequests(edit, host.host)
+function hostProgressAfterRepeatedFailure(edit: OutageEditor, host: HostProgress): Partial<HostProgress> {
+  endPlanCycleRequests(edit, host.host)
   const fresh = { since: edit.now, ask: NO_ATTEMPT, startBegunAt: undefined, way: undefined, wayAt: undefined }
   if (host.step === 'on')
     return { ...fresh, step: 'running', shutdownAt: undefined, offAt: undefined, toldLate: undefined }
@@ -158,7 +158,7 @@ export function stepRestart(edit: OutageEditor): void {
   const isCaughtUp = catchUpReplication(edit)
   const isHealthy = areClustersRestored.every(Boolean) && areGuestsBack && isCaughtUp && missing.length === 0
   if (!isHealthy && !isPatient) reportStuck(edit, missing)
-  if (isHealthy || passedMs >= MAX_RETURN_MS) endOutage(edit)
+  if (isHealthy || passedMs >= MAX_RESTORE_MS) endOutage(edit)
 }
 
 /**
@@ -167,9 +167,9 @@ export function stepRestart(edit: OutageEditor): void {
 function catchUpReplication(edit: OutageEditor): boolean {
   const { outage, now } = edit
   const since = outage.returningAt ?? now
-  if (elapsedMs(since, now) >= CATCH_UP_MS) return true
+  if (elapsedMs(since, now) >= REPLICATION_CATCH_UP_MS) return true
   let isDone = true
-  for (const cluster of clustersOf(edit)) {
+  for (const cluster of clustersWithShutDownNodes(edit)) {
     const site = edit.site(cluster)
     const late = site?.replication.filter(({ lastSyncMs }) => lastSyncMs < outage.startedAt.wallMs) ?? []
     if (late.length === 0) continue
@@ -185,12 +185,12 @@ function catchUpReplication(edit: OutageEditor): boolean {
       replicateAsk: sendPlanAction(edit.draft, NO_ATTEMPT, work, REPLICATE_LIMIT_MS),
     })
   }
-  if (!isDone) edit.draft.wakeIn(Math.max(0, CATCH_UP_MS - elapsedMs(since, now)))
+  if (!isDone) edit.draft.wakeIn(Math.max(0, REPLICATION_CATCH_UP_MS - elapsedMs(since, now)))
   return isDone
 }
 
 /** Returns the clusters in which a node was shut down, because only their replication can be behind. */
-function clustersOf(edit: OutageEditor): readonly string[] {
+function clustersWithShutDownNodes(edit: OutageEditor): readonly string[] {
   const down = edit.hosts().filter(({ shutdownAt }) => shutdownAt !== undefined)
   return [...new Set(down.map(({ cluster }) => cluster))]
 }

@@ -1,11 +1,11 @@
 import { asClause, durationText, list } from '../phrase.ts'
 import { runsWatchdog } from '../queries/plan-progress.ts'
-import type { PowerSite } from '../state/features/ups-site.ts'
+import type { PowerPlanCluster } from '../state/features/ups-site.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 import type { UpsHostPolicy, UpsPolicy } from '../state/ups-policy.ts'
 import { votesWithout } from './ha/quorum.ts'
-import { budgetOf } from './timing/budget.ts'
+import { batteryBudgetOf } from './timing/budget.ts'
 
 /** A part of the power failure plan that would not work as intended, detected in advance. */
 export type PlanRisk = {
@@ -20,7 +20,7 @@ export type PlanRisk = {
 export type PlanRiskCode = 'ha-stays-armed' | 'no-access' | 'no-way-down' | 'no-way-up' | 'carries-us' | 'too-short'
 
 /** The nodes of a cluster, with the facts that decide whether they can be woken by Wake-on-LAN. */
-export type WakingSite = {
+export type WakeOnLanCluster = {
   readonly nodes: readonly {
     readonly node: string
     readonly host?: string
@@ -50,7 +50,7 @@ export function planRisks(state: State, policy: UpsPolicy): readonly PlanRisk[] 
  * Finds a stage that would cost quorum while HA cannot be disarmed, which would make the remaining nodes fence
  * themselves.
  */
-function haRisks(site: PowerSite, policy: UpsPolicy): readonly PlanRisk[] {
+function haRisks(site: PowerPlanCluster, policy: UpsPolicy): readonly PlanRisk[] {
   const { ha, cluster } = site
   if (ha.quiet || ha.way !== 'none') return []
   const gone: string[] = []
@@ -66,16 +66,16 @@ function haRisks(site: PowerSite, policy: UpsPolicy): readonly PlanRisk[] {
   return []
 }
 
-const NEEDED_FOR = {
+const MISSING_PRIVILEGE_EFFECTS = {
   nodes: 'no node can be shut down through the API',
   guests: 'guests cannot be shut down before their node',
   ceph: 'the Ceph flag noout cannot be set',
   ha: 'HA cannot be disarmed',
 } as const
 
-function accessRisks({ cluster, lacks = [] }: PowerSite): readonly PlanRisk[] {
+function accessRisks({ cluster, lacks = [] }: PowerPlanCluster): readonly PlanRisk[] {
   if (lacks.length === 0) return []
-  const sentence = `${cluster}: ${list(lacks.map((each) => `${NEEDED_FOR[each.for]} (${each.sentence})`))}. Run proxmox-watchdog proxmox role for the commands that grant access.`
+  const sentence = `${cluster}: ${list(lacks.map((each) => `${MISSING_PRIVILEGE_EFFECTS[each.for]} (${each.sentence})`))}. Run proxmox-watchdog proxmox role for the commands that grant access.`
   return [{ code: 'no-access', subject: cluster, sentence, grave: lacks.some((each) => each.for !== 'ceph') }]
 }
 
@@ -103,13 +103,13 @@ function hostRisks(
 
 /** Returns a risk if the runtime that the UPS reports is too short for the shutdown. */
 export function budgetRisk(state: State, policy: UpsPolicy, unit: string): PlanRisk | undefined {
-  const { needMs = 0, runtimeMs = 0, marginMs } = budgetOf(state, policy, unit) ?? {}
+  const { needMs = 0, runtimeMs = 0, marginMs } = batteryBudgetOf(state, policy, unit) ?? {}
   if (marginMs === undefined || marginMs >= 0) return undefined
   const sentence = `UPS ${unit} has ${durationText(runtimeMs)} of runtime, but shutting down its hosts takes ${durationText(needMs)} plus a margin of ${durationText(policy.marginMs)}. Shutdown starts as soon as mains fails, and may not finish.`
   return { code: 'too-short', subject: unit, sentence, grave: true }
 }
 
-const REMEDY = 'Give it `mac` in `ups.hosts`, or an outlet (`power`).'
+const NO_START_METHOD_REMEDY = 'Give it `mac` in `ups.hosts`, or an outlet (`power`).'
 
 /**
  * Returns how each staged host would be restarted, going through the stages in reverse. Proxmox can wake a node only
@@ -119,7 +119,7 @@ const REMEDY = 'Give it `mac` in `ups.hosts`, or an outlet (`power`).'
 export function restartMethodsOf(
   policy: UpsPolicy,
   hosts: readonly HostPolicy[],
-  sites: readonly WakingSite[],
+  sites: readonly WakeOnLanCluster[],
 ): ReadonlyMap<string, RestartMethod> {
   const found = new Map<string, RestartMethod>()
   const stageOf = (host: string) => policy.stages.findIndex((stage) => stage.hosts.includes(host))
@@ -133,7 +133,7 @@ export function restartMethodsOf(
   }
   for (let stage = policy.stages.length - 1; stage >= 0; stage -= 1) {
     const own = policy.hosts.filter(({ host }) => stageOf(host) === stage)
-    const alone = own.map((fed) => ({ fed, by: startsAlone(fed, hosts, runsHere(fed.host)) }))
+    const alone = own.map((fed) => ({ fed, by: independentStartMethod(fed, hosts, runsHere(fed.host)) }))
     for (const { fed, by } of alone) {
       if (by === undefined) continue
       found.set(fed.host, { by })
@@ -141,7 +141,7 @@ export function restartMethodsOf(
     }
     const woken = alone
       .filter(({ by }) => by === undefined)
-      .map(({ fed }) => [fed.host, wokenBy(fed, sites, living)] as const)
+      .map(({ fed }) => [fed.host, wakeByPeerMethod(fed, sites, living)] as const)
     for (const [host, comeback] of woken) {
       found.set(host, comeback)
       if (comeback.by === 'node') living.add(host)
@@ -150,7 +150,7 @@ export function restartMethodsOf(
   return found
 }
 
-function startsAlone(
+function independentStartMethod(
   { host, startBy, mac }: UpsHostPolicy,
   hosts: readonly HostPolicy[],
   isOurs: boolean,
@@ -161,12 +161,12 @@ function startsAlone(
   return startBy.includes('outlet') && hasOutlet ? 'outlet' : undefined
 }
 
-function wokenBy(
+function wakeByPeerMethod(
   { host, startBy }: UpsHostPolicy,
-  sites: readonly WakingSite[],
+  sites: readonly WakeOnLanCluster[],
   living: ReadonlySet<string>,
 ): RestartMethod {
-  const nothing = (sentence: string): RestartMethod => ({ by: 'nothing', sentence, remedy: REMEDY })
+  const nothing = (sentence: string): RestartMethod => ({ by: 'nothing', sentence, remedy: NO_START_METHOD_REMEDY })
   if (!startBy.includes('wake')) {
     return nothing(
       `${host} can only be started by its firmware, and only if it loses power, so it stays off if mains returns before the battery is empty.`,

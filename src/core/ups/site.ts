@@ -1,20 +1,20 @@
-import { majorOf } from '../audit/access/features.ts'
-import { missingFor, type Permissions } from '../audit/access/missing.ts'
+import { oldestMajorVersion } from '../audit/access/features.ts'
+import { missingPrivilegesFor, type Permissions } from '../audit/access/missing.ts'
 import { isManagedByHa, whyNotReplicated } from '../cluster/guest-duty.ts'
 import { haTransition } from '../cluster/ha-transition.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import type { Ceph } from '../cluster/types.ts'
 import { nodesHoldingWatchdog } from '../node-watchdog/holding.ts'
-import type { PowerSite, SiteGuest, SiteHa, SiteNode } from '../state/features/ups-site.ts'
+import type { PowerPlanCluster, PowerPlanGuest, PowerPlanHaState, PowerPlanNode } from '../state/features/ups-site.ts'
 
 /**
  * Extracts the data for the power failure plan from a cluster model. `hostOf` maps a node to its configured host name.
  */
-export function siteOf(
+export function powerPlanClusterOf(
   model: ClusterModel,
   hostOf: (node: string) => string | undefined,
   permissions?: Permissions,
-): PowerSite {
+): PowerPlanCluster {
   const { cluster, at, trusted, margin, ceph } = model
   const hasCeph = ceph !== undefined && ceph.value.health !== 'unknown'
   const lacks = permissions === undefined ? undefined : missingPrivilegesOf(permissions, hasCeph, model)
@@ -22,7 +22,7 @@ export function siteOf(
     cluster,
     at,
     trusted,
-    nodes: model.nodes.map((node): SiteNode => {
+    nodes: model.nodes.map((node): PowerPlanNode => {
       const host = hostOf(node.name)
       return {
         node: node.name,
@@ -31,8 +31,8 @@ export function siteOf(
         votes: model.votes?.find((each) => each.node === node.name)?.votes ?? 1,
       }
     }),
-    guests: model.guests.filter(({ template }) => !template).map(siteGuest),
-    ha: siteHa(model, lacks),
+    guests: model.guests.filter(({ template }) => !template).map(powerPlanGuestOf),
+    ha: powerPlanHaStateOf(model, lacks),
     lacks,
     ...(margin === undefined
       ? {}
@@ -44,7 +44,7 @@ export function siteOf(
           },
         }),
     ceph: hasCeph,
-    ...(hasCeph ? { cephFlags: cephFlagsOf(ceph.value), cephTroubles: cephTroublesOf(ceph.value) } : {}),
+    ...(hasCeph ? { cephFlags: cephFlagsOf(ceph.value), cephTroubles: cephProblemsOf(ceph.value) } : {}),
     // Jobs that cannot run are excluded, so that the plan does not wait for them.
     replication: model.replication
       .filter((job) => whyNotReplicated(job, model) === undefined)
@@ -65,17 +65,17 @@ function missingPrivilegesOf(
   permissions: Permissions,
   hasCeph: boolean,
   { nodes }: ClusterModel,
-): NonNullable<PowerSite['lacks']> {
-  const major = majorOf(nodes.map(({ version }) => version))
+): NonNullable<PowerPlanCluster['lacks']> {
+  const major = oldestMajorVersion(nodes.map(({ version }) => version))
   const features = ['power', ...(hasCeph ? (['ceph-flags'] as const) : [])] as const
-  const missing = features.flatMap((feature) => missingFor(feature, permissions, major))
+  const missing = features.flatMap((feature) => missingPrivilegesFor(feature, permissions, major))
   return missing.flatMap(({ path, privilege }) => {
     const what = FEATURE_BY_PRIVILEGE[privilege as keyof typeof FEATURE_BY_PRIVILEGE]
     return what === undefined ? [] : [{ for: what, sentence: `the API token lacks ${privilege} on ${path}` }]
   })
 }
 
-function siteGuest(guest: GuestModel): SiteGuest {
+function powerPlanGuestOf(guest: GuestModel): PowerPlanGuest {
   const { id, name, node, running, tags, onboot, order, upS, downS, lock } = guest
   return {
     guest: id,
@@ -93,7 +93,7 @@ function siteGuest(guest: GuestModel): SiteGuest {
   }
 }
 
-function cephTroublesOf({ checks, muted = [] }: Ceph): readonly string[] {
+function cephProblemsOf({ checks, muted = [] }: Ceph): readonly string[] {
   const harmless = ['OSDMAP_FLAGS: noout flag', ...muted.map((name) => `${name}:`)]
   return checks.filter((check) => !harmless.some((start) => check.startsWith(start)))
 }
@@ -112,7 +112,7 @@ function cephFlagsOf({ checks }: Ceph): readonly string[] {
  * Summarizes the state of HA. It holds no watchdog if it is disarmed, or if it manages nothing and its LRMs are idle. A
  * version that reports its armed state can be disarmed as a whole; on older ones, each service is set to `ignored`.
  */
-function siteHa(model: ClusterModel, lacks: PowerSite['lacks']): SiteHa {
+function powerPlanHaStateOf(model: ClusterModel, lacks: PowerPlanCluster['lacks']): PowerPlanHaState {
   const ha = model.ha?.value
   if (ha === undefined) return { quiet: false, way: 'none', why: 'the HA status could not be read', services: [] }
   const services = ha.services

@@ -5,33 +5,33 @@ import type { HostProgress } from '../state/features/ups.ts'
 import { elapsedMs } from '../time.ts'
 import { batteryOf, isUnderForcedShutdown, urgencyOf } from './battery/runtime.ts'
 import { guestKey } from './guests/progress.ts'
-import { shedGuests, stopGroups } from './guests/stop.ts'
-import { releaseOldFlags } from './ha/ceph-flags.ts'
+import { shedGuests, stopGuestsInOrder } from './guests/stop.ts'
+import { clearLegacyCephFlags } from './ha/ceph-flags.ts'
 import { releaseHaWatchdogs } from './ha/release.ts'
-import { isBatteryInDoubt, shutdownValidityOf, staleBatteryAt } from './hosts/after-blackout.ts'
+import { isBatteryStatusOutdated, lastBatteryReportAt, shutdownValidityOf } from './hosts/after-blackout.ts'
 import { shutHostDown } from './hosts/shut-down.ts'
 import type { OutageEditor } from './outage-edit.ts'
-import { type DueReason, dueFor } from './timing/due.ts'
+import { type DueReason, stageDueReason } from './timing/due.ts'
 import { reviewPostponement } from './timing/postpone.ts'
 
 /** Advances the shutdown stages while on battery, or while a stage that can no longer be cancelled is finishing. */
 export function runStages(edit: OutageEditor): void {
-  noteUrgency(edit)
+  reportUrgentShutdown(edit)
   reviewPostponement(edit)
   edit.outage.stages.forEach((_stage, index) => {
     runStage(edit, index)
   })
   if (edit.outage.dryRun) return
-  releaseOldFlags(edit)
+  clearLegacyCephFlags(edit)
   stopShedGuests(edit)
-  followHa(edit)
+  recheckHaRelease(edit)
   for (const host of edit.hosts()) shutHostDown(edit, host.host)
   finishStages(edit)
   latchCompletedForcedShutdowns(edit)
 }
 
 /** Reports a low battery or a forced shutdown, once per occurrence. */
-function noteUrgency(edit: OutageEditor): void {
+function reportUrgentShutdown(edit: OutageEditor): void {
   const { state, policy, outage, now } = edit
   for (const host of edit.hosts()) {
     if (host.stage < 0 || isShutdownOver(host)) continue
@@ -46,10 +46,10 @@ function noteUrgency(edit: OutageEditor): void {
 
 function runStage(edit: OutageEditor, index: number): void {
   const stage = edit.outage.stages[index]
-  if (stage === undefined || !isTurnOf(edit, index)) return
+  if (stage === undefined || !mayStageBegin(edit, index)) return
   const due = edit
     .hosts()
-    .map((host) => ({ host, due: dueIn(edit, host, index) }))
+    .map((host) => ({ host, due: stageDueReasonForHost(edit, host, index) }))
     .filter((one): one is { host: HostProgress; due: DueReason } => one.due !== undefined)
   const own = due.filter(({ host }) => host.stage === index && host.step === 'running')
   const isShedding = stage.plan.shedTags.length > 0 && due.length > 0 && stage.begunAt === undefined
@@ -58,16 +58,16 @@ function runStage(edit: OutageEditor, index: number): void {
   if (first !== undefined && stage.begunAt === undefined) {
     // A plan that began in dry-run mode still steps through its stages, so that they are reported.
     const holds = edit.outage.dryRun ? [] : holdsOn(edit.state, 'power-stage', {}, edit.now, ['dry-run'])
-    if (holds.length > 0) return holdStage(edit, index, first)
+    if (holds.length > 0) return reportStageBlockedByDryRun(edit, index, first)
     beginStage(edit, index, first, own)
   }
   if (edit.outage.dryRun) return
   if (isShedding) shedGuests(edit, stage.plan.shedTags)
-  for (const { host } of own) prepare(edit, index, host)
+  for (const { host } of own) markHostPreparing(edit, index, host)
 }
 
 /** Reports, once, a stage that dry-run mode blocks. The stage stays due, and begins when the mode changes to `act`. */
-function holdStage(edit: OutageEditor, index: number, due: DueReason): void {
+function reportStageBlockedByDryRun(edit: OutageEditor, index: number, due: DueReason): void {
   const stage = edit.outage.stages[index]
   if (stage === undefined || stage.why !== undefined) return
   edit.setStage(index, { why: due.sentence })
@@ -75,18 +75,18 @@ function holdStage(edit: OutageEditor, index: number, due: DueReason): void {
   edit.report('power-stage-would-begin', sentence)
 }
 
-function dueIn(edit: OutageEditor, host: HostProgress, index: number): DueReason | undefined {
+function stageDueReasonForHost(edit: OutageEditor, host: HostProgress, index: number): DueReason | undefined {
   // A host without a stage stays up, but its tagged guests may be shut down.
   if (host.stage >= 0 && host.stage < index) return undefined
-  if (isBatteryInDoubt(edit, host)) return undefined
-  return dueFor({ state: edit.state, policy: edit.policy, outage: edit.outage, host, now: edit.now }, index)
+  if (isBatteryStatusOutdated(edit, host)) return undefined
+  return stageDueReason({ state: edit.state, policy: edit.policy, outage: edit.outage, host, now: edit.now }, index)
 }
 
 /**
  * Reports whether a stage may begin. Stages run in order, but in an urgent shutdown all prepare at once and only the
  * nodes go in order.
  */
-function isTurnOf(edit: OutageEditor, index: number): boolean {
+function mayStageBegin(edit: OutageEditor, index: number): boolean {
   const { state, policy, outage, now } = edit
   const isInHurry = edit.hosts().some((host) => urgencyOf(state, policy, outage, host.fed, now) !== undefined)
   return (
@@ -108,7 +108,7 @@ function beginStage(edit: OutageEditor, index: number, due: DueReason, own: read
   edit.setStage(index, {
     begunAt: edit.now,
     why: due.sentence,
-    batteryHeardAt: own[0] && staleBatteryAt(edit, own[0].host),
+    batteryHeardAt: own[0] && lastBatteryReportAt(edit, own[0].host),
   })
   const names = own.map(({ host }) => host.host)
   const shed = stage.plan.shedTags
@@ -127,7 +127,7 @@ function beginStage(edit: OutageEditor, index: number, due: DueReason, own: read
   } else edit.report('power-stage-begun', `Stage ${stage.name} begins (${due.sentence}): ${what}.`)
 }
 
-function prepare(edit: OutageEditor, index: number, host: HostProgress): void {
+function markHostPreparing(edit: OutageEditor, index: number, host: HostProgress): void {
   const { ha } = edit.cluster(host.cluster)
   // Disarming HA is tried again, even if it failed in an earlier stage.
   if (ha === 'refused') edit.setCluster(host.cluster, { ha: 'armed', haSince: edit.now })
@@ -138,7 +138,7 @@ function prepare(edit: OutageEditor, index: number, host: HostProgress): void {
 /**
  * Rechecks HA while guests are being stopped, because its state may change and the LRMs release their watchdogs late.
  */
-function followHa(edit: OutageEditor): void {
+function recheckHaRelease(edit: OutageEditor): void {
   const emptied = edit.hosts().filter(({ step }) => step === 'stopping-guests')
   for (const name of new Set(emptied.map(({ cluster }) => cluster))) releaseHaWatchdogs(edit, name)
 }
@@ -156,7 +156,7 @@ function stopShedGuests(edit: OutageEditor): void {
     edit.setGuest(guestKey(guest), { ...guest, step: 'running' })
     return false
   })
-  stopGroups(edit, powered)
+  stopGuestsInOrder(edit, powered)
 }
 
 function finishStages(edit: OutageEditor): void {

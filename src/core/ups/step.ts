@@ -1,39 +1,39 @@
 import { NO_ATTEMPT } from '../actions/attempt.ts'
 import { holdsOn } from '../actions/holds.ts'
 import { durationText, list } from '../phrase.ts'
-import { liveOutage } from '../queries/supply.ts'
+import { activePowerOutage } from '../queries/supply.ts'
 import type { Draft } from '../state/draft.ts'
-import type { HostProgress, PowerOutage, UnitRow } from '../state/features/ups.ts'
+import type { HostProgress, PowerOutage, StoredUpsState } from '../state/features/ups.ts'
 import type { Input, State } from '../state/types.ts'
 import type { UpsHostPolicy, UpsPolicy } from '../state/ups-policy.ts'
 import { elapsedMs, later } from '../time.ts'
 import { handleActionResult } from './action-results.ts'
-import { hostLoadPercent, meterUnits } from './battery/load.ts'
-import { drainingUnits } from './battery/runtime.ts'
-import { watchUnits } from './battery/units.ts'
+import { hostLoadPercent, recordBatteryUsage } from './battery/load.ts'
+import { dischargingUpses } from './battery/runtime.ts'
+import { reportUpsProblems } from './battery/units.ts'
 import { endLeases, renewLeases } from './hosts/leases.ts'
 import { OutageEditor } from './outage-edit.ts'
-import { missingOf } from './report.ts'
-import { takeOverOutage } from './restart.ts'
-import { followMains, stepRestart } from './returning.ts'
+import { listNotRestored } from './report.ts'
+import { resumeOutageAfterRestart } from './restart.ts'
+import { stepRestart, trackMainsState } from './returning.ts'
 import { runStages } from './stages.ts'
 
 /**
  * Runs the power failure plan, which shuts hosts down in stages and restarts them later. It runs before power requests
  * are evaluated, so that it keeps control of its hosts.
  */
-export function stepPower(draft: Draft, input: Input): void {
+export function stepPowerFailurePlan(draft: Draft, input: Input): void {
   const { ups } = draft.state.policy
   if (ups === undefined)
     return input.kind === 'configured' || input.kind === 'started' ? abandonOutage(draft) : undefined
-  watchUnits(draft, ups)
-  const live = liveOutage(draft.state)
+  reportUpsProblems(draft, ups)
+  const live = activePowerOutage(draft.state)
   const edit = live === undefined ? beginOutage(draft, ups) : new OutageEditor(draft, ups, live)
   if (edit === undefined) return
-  if (input.kind === 'started') takeOverOutage(edit)
+  if (input.kind === 'started') resumeOutageAfterRestart(edit)
   if (input.kind === 'action-result') handleActionResult(edit, input.action, input.result)
-  meterUnits(edit)
-  followMains(edit)
+  recordBatteryUsage(edit)
+  trackMainsState(edit)
   if (edit.outage.phase === 'on-battery') runStages(edit)
   else if (edit.outage.phase === 'returning') stepRestart(edit)
   renewLeases(edit)
@@ -42,11 +42,11 @@ export function stepPower(draft: Draft, input: Input): void {
 
 /** Ends the plan because no UPS is configured any more. Hosts that are still off raise their own alerts. */
 function abandonOutage(draft: Draft): void {
-  const live = liveOutage(draft.state)
+  const live = activePowerOutage(draft.state)
   if (live === undefined) return
   draft.put('powerOutages', live.id, { ...live, phase: 'over', endedAt: draft.now })
   endLeases(draft)
-  const missing = missingOf(live)
+  const missing = listNotRestored(live)
   const left = missing.length === 0 ? '' : ` Check ${list(missing)}.`
   draft.report(
     'power-outage-over',
@@ -60,10 +60,10 @@ function abandonOutage(draft: Draft): void {
  * or a low battery.
  */
 function beginOutage(draft: Draft, policy: UpsPolicy): OutageEditor | undefined {
-  const rows = new Map<string, UnitRow>()
+  const rows = new Map<string, StoredUpsState>()
   let isTime = false
   for (const host of policy.hosts) {
-    for (const row of drainingUnits(draft.state, policy, host, draft.now)) {
+    for (const row of dischargingUpses(draft.state, policy, host, draft.now)) {
       rows.set(row.unit, row)
       const leftMs = policy.debounceMs - elapsedMs(row.since, draft.now)
       if (leftMs <= 0 || row.low) isTime = true
@@ -77,12 +77,12 @@ function beginOutage(draft: Draft, policy: UpsPolicy): OutageEditor | undefined 
     }
   }
   if (!isTime) return undefined
-  const edit = new OutageEditor(draft, policy, freshOutage(draft, policy, [...rows.values()]))
+  const edit = new OutageEditor(draft, policy, newPowerOutage(draft, policy, [...rows.values()]))
   edit.report('power-outage-begun', outageStartMessage(edit, [...rows.keys()]))
   return edit
 }
 
-function freshOutage(draft: Draft, policy: UpsPolicy, rows: readonly UnitRow[]): PowerOutage {
+function newPowerOutage(draft: Draft, policy: UpsPolicy, rows: readonly StoredUpsState[]): PowerOutage {
   const { state, now } = draft
   const first = rows.filter(({ supply }) => supply === 'battery').map(({ since }) => since)
   const startedAt = first.sort((a, b) => a.wallMs - b.wallMs)[0] ?? now
@@ -94,14 +94,14 @@ function freshOutage(draft: Draft, policy: UpsPolicy, rows: readonly UnitRow[]):
     relapses: 0,
     units: {},
     stages: policy.stages.map((plan) => ({ name: plan.name, plan })),
-    hosts: Object.fromEntries(policy.hosts.map((fed) => [fed.host, freshHost(state, policy, fed, now)])),
+    hosts: Object.fromEntries(policy.hosts.map((fed) => [fed.host, newHostProgress(state, policy, fed, now)])),
     clusters: {},
     guests: {},
     story: [],
   }
 }
 
-export function freshHost(
+export function newHostProgress(
   state: State,
   policy: UpsPolicy,
   fed: UpsHostPolicy,

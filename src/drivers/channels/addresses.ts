@@ -1,12 +1,12 @@
 import { z } from 'zod'
 
-const SERVER_EXPECTED = 'the address of the server is expected, such as https://push.example.org'
+const INVALID_SERVER_MESSAGE = 'the address of the server is expected, such as https://push.example.org'
 
 /** Returns the schema of a server URL with an optional base path. Trailing slashes are removed. */
-export const serverAddress = () =>
+export const serverUrlSchema = () =>
   z
-    .string({ error: SERVER_EXPECTED })
-    .refine(isServerAddress, SERVER_EXPECTED)
+    .string({ error: INVALID_SERVER_MESSAGE })
+    .refine(isServerAddress, INVALID_SERVER_MESSAGE)
     .transform((text) => trimTrailingSlashes(text))
 
 /** Accepts only URLs like `https://host/path`. Credentials, queries and fragments could contain a secret. */

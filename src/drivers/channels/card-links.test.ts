@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { toPostableAlerts } from './alertmanager/postable.ts'
-import { partsFrom as discord } from './discord/layout.ts'
-import { compose } from './email/compose.ts'
+import { splitIntoPosts as discord } from './discord/layout.ts'
+import { composeMail } from './email/compose.ts'
 import { payloadText } from './payload.ts'
 import { partsFrom as slack } from './slack/layout.ts'
 import { partsFrom as telegram } from './telegram/layout.ts'
@@ -10,7 +10,7 @@ import { sampleAlert, sampleMessage } from './testing/sample-message.ts'
 const CARD = 'https://dog.example.org/#/alerts/7'
 const message = sampleMessage({ alerts: [sampleAlert({ pageUrl: CARD })] })
 const layout = { message, plain: false, mention: [] }
-const mail = async () => String(await compose(message, { from: 'a@example.org', to: ['b@example.org'] }, true))
+const mail = async () => String(await composeMail(message, { from: 'a@example.org', to: ['b@example.org'] }, true))
 
 test.each<[string, () => unknown, string]>([
   ['Discord', () => [...discord(0, layout)], `[Open](${CARD})`],

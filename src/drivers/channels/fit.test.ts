@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { type Escape, escapeAndTruncate, noEscape } from './fit.ts'
+import { type EscapeFunction, escapeAndTruncate, noEscape } from './fit.ts'
 
-const starred: Escape = (character) => (character === '*' ? '\\*' : character)
+const starred: EscapeFunction = (character) => (character === '*' ? '\\*' : character)
 
 describe('escaping and truncating', () => {
   it.each([

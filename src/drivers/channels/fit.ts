@@ -1,5 +1,5 @@
 /** Escapes one character for a channel. `text` and `at` provide the surrounding context. */
-export type Escape = (character: string, at: number, text: string) => string
+export type EscapeFunction = (character: string, at: number, text: string) => string
 
 const ELLIPSIS = '…'
 
@@ -8,7 +8,7 @@ const ELLIPSIS = '…'
  * sequence. `sizeOf` measures escaped text as the channel does. The default counts UTF-16 code units, which is never
  * less than the number of characters.
  */
-export function escapeAndTruncate(text: string, max: number, writtenAs: Escape, sizeOf = lengthOf): string {
+export function escapeAndTruncate(text: string, max: number, writtenAs: EscapeFunction, sizeOf = lengthOf): string {
   const ellipsis = sizeOf(ELLIPSIS)
   let written = ''
   let size = 0
@@ -31,7 +31,7 @@ function lengthOf(piece: string): number {
 }
 
 /** An escape function that leaves every character unchanged. */
-export const noEscape: Escape = (character) => character
+export const noEscape: EscapeFunction = (character) => character
 
 export function startsLine(at: number, text: string): boolean {
   return at === 0 || text[at - 1] === '\n'

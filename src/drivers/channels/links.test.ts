@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { linesWithoutLinks, links, safeWebUrl } from './links.ts'
+import { alertLinks, linesWithoutLinks, safeWebUrl } from './links.ts'
 import { sampleAlert, sampleMessage } from './testing/sample-message.ts'
 
 describe('an address', () => {
@@ -20,7 +20,7 @@ describe('an address', () => {
 
   it('a value that is not a web URL stays text', () => {
     const alert = sampleAlert({ runbookUrl: 'see wiki', link: 'https://example.org/graph' })
-    expect(links(alert)).toEqual([{ word: 'Source', address: 'https://example.org/graph' }])
+    expect(alertLinks(alert)).toEqual([{ word: 'Source', address: 'https://example.org/graph' }])
     const lines = linesWithoutLinks(alert, sampleMessage())
     expect(lines).toContain('Runbook: see wiki')
     expect(lines.join()).not.toContain('graph')

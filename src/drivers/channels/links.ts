@@ -1,10 +1,10 @@
 import type { Message, MessageAlert } from '../../ports/notifier.ts'
 import { alertLines } from './wording.ts'
 
-const MAX_ADDRESS = 400
+const MAX_URL_LENGTH = 400
 
 /** Returns the alert's URLs that can be shown as links, each with a label. */
-export function links(alert: MessageAlert): { readonly word: string; readonly address: string }[] {
+export function alertLinks(alert: MessageAlert): { readonly word: string; readonly address: string }[] {
   const found = [
     { word: 'Open', address: safeWebUrl(alert.pageUrl) },
     { word: 'Runbook', address: safeWebUrl(alert.runbookUrl) },
@@ -32,7 +32,7 @@ export function safeWebUrl(text: string | undefined): string | undefined {
   const url = URL.parse(text ?? '')
   if (url === null || !/^https?:$/.test(url.protocol) || url.username !== '' || url.password !== '') return undefined
   const address = url.href.replace(/[^A-Za-z0-9\-._~:/?#@!$&+,;=%[\]]/g, percentEncode)
-  return address.length <= MAX_ADDRESS ? address : undefined
+  return address.length <= MAX_URL_LENGTH ? address : undefined
 }
 
 /** Percent-encodes one character. A serialized URL contains only ASCII, so one byte is enough. */

@@ -2,7 +2,14 @@ import { describe, expect, it } from 'vitest'
 import { SecretMissing } from '../../config/secret.ts'
 import { parseJsonObject } from '../../core/json.ts'
 import type { HttpResponse } from '../../io/http-client/call.ts'
-import { failureFromStatus, finalIfPlain, noResponse, redactedExcerpt, refused, withSecrets } from './outcome.ts'
+import {
+  catchMissingSecret,
+  failureFromStatus,
+  noResponseFailure,
+  permanentIfAlreadyPlain,
+  redactedExcerpt,
+  sendFailure,
+} from './outcome.ts'
 
 const answer = (status: number, retryAfterMs?: number): HttpResponse => ({
   ok: true,
@@ -56,23 +63,23 @@ describe('unsuccessful responses', () => {
 describe('no response', () => {
   it('a request without a response is retried', () => {
     const failure = { ok: false, code: 'timeout', sentence: 'no whole answer', mayHaveArrived: true } as const
-    expect(noResponse(failure)).toEqual({ ...failure, advice: 'later' })
+    expect(noResponseFailure(failure)).toEqual({ ...failure, advice: 'later' })
   })
 })
 
 describe('the plain form', () => {
   it('a rejection of the plain form is permanent', () => {
-    const refusal = refused('rejected', 'plain', 'no')
-    expect(finalIfPlain(refusal, false).advice).toBe('plain')
-    expect(finalIfPlain(refusal, true).advice).toBe('never')
-    expect(finalIfPlain(refused('timeout', 'later', 'no'), true).advice).toBe('later')
+    const refusal = sendFailure('rejected', 'plain', 'no')
+    expect(permanentIfAlreadyPlain(refusal, false).advice).toBe('plain')
+    expect(permanentIfAlreadyPlain(refusal, true).advice).toBe('never')
+    expect(permanentIfAlreadyPlain(sendFailure('timeout', 'later', 'no'), true).advice).toBe('later')
   })
 })
 
 describe('a secret that is missing', () => {
   it('a missing secret is a failure that names the cause', async () => {
     const send = () => Promise.reject(new SecretMissing('the environment variable X is not set'))
-    expect(await withSecrets(send)).toEqual({
+    expect(await catchMissingSecret(send)).toEqual({
       ok: false,
       code: 'secret-missing',
       advice: 'later',
@@ -82,7 +89,7 @@ describe('a secret that is missing', () => {
   })
 
   it('a missing secret is distinguished from an internal error', async () => {
-    await expect(withSecrets(() => Promise.reject(new TypeError('ours')))).rejects.toThrow('ours')
+    await expect(catchMissingSecret(() => Promise.reject(new TypeError('ours')))).rejects.toThrow('ours')
   })
 })
 

@@ -3,72 +3,72 @@ import type { HttpFailure, HttpResponse } from '../../io/http-client/call.ts'
 import { withoutSecrets } from '../../io/process/last-words.ts'
 import type { NotifyFailure, SendOutcome } from '../../ports/notifier.ts'
 
-type Refused = Extract<SendOutcome, { ok: false }>
+type SendFailure = Extract<SendOutcome, { ok: false }>
 
-export function refused(
+export function sendFailure(
   code: NotifyFailure,
-  advice: Refused['advice'],
+  advice: SendFailure['advice'],
   sentence: string,
-  more: Pick<Refused, 'retryAfterMs' | 'progress'> & { readonly mayHaveArrived?: boolean } = {},
-): Refused {
+  more: Pick<SendFailure, 'retryAfterMs' | 'progress'> & { readonly mayHaveArrived?: boolean } = {},
+): SendFailure {
   const { mayHaveArrived = false, ...rest } = more
   return { ok: false, code, advice, sentence, mayHaveArrived, ...rest }
 }
 
 /** Returns the outcome of a request that got no response. Such a request is always retried. */
-export function noResponse(failure: HttpFailure): Refused {
+export function noResponseFailure(failure: HttpFailure): SendFailure {
   const { code, sentence, mayHaveArrived } = failure
-  return refused(code, 'later', sentence, { mayHaveArrived })
+  return sendFailure(code, 'later', sentence, { mayHaveArrived })
 }
 
 /**
  * Maps an unsuccessful HTTP status to a failure, for statuses that the service does not document specifically. A
  * redirect is not followed, so it counts as a wrong URL.
  */
-export function failureFromStatus(answer: HttpResponse, words = ''): Refused {
+export function failureFromStatus(answer: HttpResponse, words = ''): SendFailure {
   const { status, retryAfterMs, sentBytes } = answer
   const said = words === '' ? `the server returned HTTP ${status}` : `the server returned HTTP ${status}: ${words}`
   const wait = retryAfterMs === undefined ? {} : { retryAfterMs }
-  if (status === 429) return refused('rate-limited', 'later', said, wait)
-  if (status === 408 || status === 425) return refused('timeout', 'later', said, wait)
-  if (status >= 500) return refused('server-error', 'later', said, { ...wait, mayHaveArrived: status === 504 })
-  if (status === 401 || status === 403) return refused('credentials-refused', 'never', said)
-  if (status === 404 || status === 410) return refused('not-found', 'never', said)
+  if (status === 429) return sendFailure('rate-limited', 'later', said, wait)
+  if (status === 408 || status === 425) return sendFailure('timeout', 'later', said, wait)
+  if (status >= 500) return sendFailure('server-error', 'later', said, { ...wait, mayHaveArrived: status === 504 })
+  if (status === 401 || status === 403) return sendFailure('credentials-refused', 'never', said)
+  if (status === 404 || status === 410) return sendFailure('not-found', 'never', said)
   if (status === 413) {
     const size = sentBytes === undefined ? '' : ` of ${sentBytes.toLocaleString('en')} bytes`
-    return refused('too-large', 'plain', `the message${size} is too large: ${said}`)
+    return sendFailure('too-large', 'plain', `the message${size} is too large: ${said}`)
   }
   if (status >= 300 && status < 400) {
-    return refused('rejected', 'never', `${said}, a redirect, which is not followed: give the final address`)
+    return sendFailure('rejected', 'never', `${said}, a redirect, which is not followed: give the final address`)
   }
-  if (status >= 400) return refused('rejected', 'plain', said)
-  return refused('malformed-answer', 'later', said, { mayHaveArrived: true })
+  if (status >= 400) return sendFailure('rejected', 'plain', said)
+  return sendFailure('malformed-answer', 'later', said, { mayHaveArrived: true })
 }
 
 /** Runs `send` and turns an unreadable secret into a retryable failure. */
-export async function withSecrets(send: () => Promise<SendOutcome>): Promise<SendOutcome> {
+export async function catchMissingSecret(send: () => Promise<SendOutcome>): Promise<SendOutcome> {
   try {
     return await send()
   } catch (error) {
-    if (error instanceof SecretMissing) return refused('secret-missing', 'later', error.message)
+    if (error instanceof SecretMissing) return sendFailure('secret-missing', 'later', error.message)
     throw error
   }
 }
 
 /** Makes a failure permanent if it recommends a retry in plain text but the message was already sent as plain text. */
-export function finalIfPlain(refusal: Refused, plain: boolean): Refused {
+export function permanentIfAlreadyPlain(refusal: SendFailure, plain: boolean): SendFailure {
   return plain && refusal.advice === 'plain' ? { ...refusal, advice: 'never' } : refusal
 }
 
 /**
  * If an edit was rejected permanently, recommends sending a new message instead, which the service may still accept.
  */
-export function resendIfFinal<Outcome extends { readonly ok: true }>(
-  outcome: Outcome | Refused,
+export function resendIfEditRejected<Outcome extends { readonly ok: true }>(
+  outcome: Outcome | SendFailure,
   plain: boolean,
-): Outcome | Refused {
+): Outcome | SendFailure {
   if (outcome.ok) return outcome
-  return finalIfPlain(outcome, plain).advice === 'never' ? { ...outcome, advice: 'anew' } : outcome
+  return permanentIfAlreadyPlain(outcome, plain).advice === 'never' ? { ...outcome, advice: 'anew' } : outcome
 }
 
 /**

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { refused } from './outcome.ts'
+import { sendFailure } from './outcome.ts'
 import {
   failureWithProgress,
   isAllSent,
@@ -46,7 +46,7 @@ describe('sending in parts', () => {
       PARTS,
       NO_PROGRESS,
       async (body): Promise<PostResult> => {
-        return body === 'b' ? refused('server-error', 'later', 'no') : { ok: true, id: body }
+        return body === 'b' ? sendFailure('server-error', 'later', 'no') : { ok: true, id: body }
       },
       way(),
     )
@@ -75,7 +75,7 @@ describe('sending in parts', () => {
         yield part
       }
     }
-    await sendParts(parts(), NO_PROGRESS, async () => refused('server-error', 'later', 'no'), way())
+    await sendParts(parts(), NO_PROGRESS, async () => sendFailure('server-error', 'later', 'no'), way())
     expect(made).toBe(1)
   })
 
@@ -119,11 +119,11 @@ describe('progress', () => {
 
   it('progress is written only after a post was sent', () => {
     expect(writeProgress(NO_PROGRESS)).toBeUndefined()
-    const failure = refused('server-error', 'later', 'no')
+    const failure = sendFailure('server-error', 'later', 'no')
     expect(failureWithProgress(failure, NO_PROGRESS)).toEqual(failure)
     const some = { alerts: 1, ids: ['a'] }
     expect(readProgress(failureWithProgress(failure, some).progress)).toEqual(some)
-    expect(failureWithProgress(refused('not-found', 'anew', 'gone'), some).progress).toBeUndefined()
+    expect(failureWithProgress(sendFailure('not-found', 'anew', 'gone'), some).progress).toBeUndefined()
   })
 
   it('a message without alerts is complete after one post', () => {

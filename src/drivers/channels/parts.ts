@@ -2,13 +2,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { isRecord, parseJson } from '../../core/json.ts'
 import { durationText } from '../../core/phrase.ts'
 import type { SendOutcome } from '../../ports/notifier.ts'
-import { refused } from './outcome.ts'
+import { sendFailure } from './outcome.ts'
 
 /**
  * One post of a message that is split into several posts. Each post holds whole alerts in order, so a retry can resume
  * from the number of alerts already sent, with or without formatting.
  */
-export type Part<Body> = { readonly alerts: number; readonly body: Body }
+export type MessagePart<Body> = { readonly alerts: number; readonly body: Body }
 
 /** The number of alerts that have been sent, and the ID of each post in order. */
 export type Progress = { readonly alerts: number; readonly ids: readonly string[] }
@@ -16,8 +16,8 @@ export type Progress = { readonly alerts: number; readonly ids: readonly string[
 export const NO_PROGRESS: Progress = { alerts: 0, ids: [] }
 
 /** The result of one post. `restMs` is how long the service asks the client to wait before the next one. */
-export type PostResult = { readonly ok: true; readonly id: string; readonly restMs?: number } | Refusal
-export type Refusal = Extract<SendOutcome, { ok: false }>
+export type PostResult = { readonly ok: true; readonly id: string; readonly restMs?: number } | PostFailure
+export type PostFailure = Extract<SendOutcome, { ok: false }>
 
 /**
  * The longest rate limit delay to wait for during a delivery. If the delay is longer, the message is rescheduled
@@ -38,11 +38,11 @@ export type SendOptions = {
  * failure, if any.
  */
 export async function sendParts<Body>(
-  parts: Iterable<Part<Body>>,
+  parts: Iterable<MessagePart<Body>>,
   before: Progress,
   post: (body: Body, index: number) => Promise<PostResult>,
   { withinMs, signal, now }: SendOptions,
-): Promise<{ readonly progress: Progress; readonly stopped?: Refusal }> {
+): Promise<{ readonly progress: Progress; readonly stopped?: PostFailure }> {
   const begunAt = now()
   let progress = before
   let restMs = 0
@@ -61,27 +61,32 @@ export async function sendParts<Body>(
 }
 
 /** Waits out a short rate limit. Returns a failure if the wait is too long or is cancelled. */
-export async function waitForRateLimit(restMs: number, signal: AbortSignal): Promise<Refusal | undefined> {
+export async function waitForRateLimit(restMs: number, signal: AbortSignal): Promise<PostFailure | undefined> {
   if (restMs > MAX_INLINE_WAIT_MS) return rateLimitFailure(restMs)
   try {
     if (restMs > 0) await sleep(restMs, undefined, { signal })
     else signal.throwIfAborted()
     return undefined
   } catch {
-    return refused('aborted', 'later', 'sending was cancelled before the next post')
+    return sendFailure('aborted', 'later', 'sending was cancelled before the next post')
   }
 }
 
 /** Returns the failure for a post that is not attempted because the rate limit is exhausted. */
-function rateLimitFailure(restMs: number): Refusal {
+function rateLimitFailure(restMs: number): PostFailure {
   const retryAfterMs = Math.ceil(restMs)
-  return refused('rate-limited', 'later', `rate-limited: the next post is allowed in ${durationText(retryAfterMs)}`, {
-    retryAfterMs,
-  })
+  return sendFailure(
+    'rate-limited',
+    'later',
+    `rate-limited: the next post is allowed in ${durationText(retryAfterMs)}`,
+    {
+      retryAfterMs,
+    },
+  )
 }
 
-function slowServiceFailure(): Refusal {
-  return refused('timeout', 'later', 'the server is slow, so the remaining posts are sent in the next attempt', {
+function slowServiceFailure(): PostFailure {
+  return sendFailure('timeout', 'later', 'the server is slow, so the remaining posts are sent in the next attempt', {
     retryAfterMs: 0,
   })
 }
@@ -134,7 +139,7 @@ export function writeProgress(progress: Progress): string | undefined {
 }
 
 /** Attaches the progress to a failure, unless the message has to be sent again from the start. */
-export function failureWithProgress(refusal: Refusal, progress: Progress): Refusal {
+export function failureWithProgress(refusal: PostFailure, progress: Progress): PostFailure {
   const written = refusal.advice === 'anew' ? undefined : writeProgress(progress)
   return written === undefined ? refusal : { ...refusal, progress: written }
 }

@@ -4,8 +4,8 @@ import { isValidTimestamp, plainText, titleLine, truncate } from './wording.ts'
 /** The payload version. Fields may be added within a version, so consumers should ignore unknown fields. */
 export const PAYLOAD_VERSION = '1'
 
-const SHORT_LINE = 300
-const SHORT_TEXT = 2000
+const SHORT_FORM_LINE_LENGTH = 300
+const SHORT_FORM_TEXT_LENGTH = 2000
 
 /**
  * Serializes a message as the JSON object that the webhook channel posts and the command channel reads.
@@ -40,17 +40,17 @@ function payloadOf(message: Message, short: boolean): object {
     status,
     severity,
     sender,
-    createdAt: timeOf(createdMs),
+    createdAt: toIsoTime(createdMs),
     title: titleLine(message),
-    text: short ? truncate(text, SHORT_TEXT) : text,
+    text: short ? truncate(text, SHORT_FORM_TEXT_LENGTH) : text,
     late,
-    alerts: message.alerts.map((alert) => alertOf(alert, short)),
+    alerts: message.alerts.map((alert) => alertPayload(alert, short)),
   }
 }
 
-function alertOf(alert: MessageAlert, short: boolean): object {
+function alertPayload(alert: MessageAlert, short: boolean): object {
   const { fingerprint, event, status, severity, folded, pageUrl, runbookUrl, link, acknowledgedBy } = alert
-  const line = (text: string) => (short ? truncate(text, SHORT_LINE) : text)
+  const line = (text: string) => (short ? truncate(text, SHORT_FORM_LINE_LENGTH) : text)
   const annotations = Object.fromEntries(
     Object.entries(alert.annotations).map(([name, value]) => [name.toWellFormed(), value]),
   )
@@ -64,17 +64,17 @@ function alertOf(alert: MessageAlert, short: boolean): object {
     description: line(alert.description),
     labels: Object.fromEntries(labels),
     annotations: short ? {} : annotations,
-    startsAt: timeOf(alert.startsMs),
-    endsAt: timeOf(alert.endsMs),
+    startsAt: toIsoTime(alert.startsMs),
+    endsAt: toIsoTime(alert.endsMs),
     runbookUrl,
     link,
     pageUrl,
     acknowledgedBy,
     folded,
-    timeline: short ? [] : alert.timeline.map(({ atMs, sentence }) => ({ at: timeOf(atMs), sentence })),
+    timeline: short ? [] : alert.timeline.map(({ atMs, sentence }) => ({ at: toIsoTime(atMs), sentence })),
   }
 }
 
-function timeOf(ms: number | undefined): string | undefined {
+function toIsoTime(ms: number | undefined): string | undefined {
   return ms !== undefined && isValidTimestamp(ms) ? new Date(ms).toISOString() : undefined
 }

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest'
 import type { SendRequest } from '../../ports/notifier.ts'
-import { refused } from './outcome.ts'
+import { sendFailure } from './outcome.ts'
 import { sendText } from './send-text.ts'
-import { never, refusalOf } from './testing/faults.ts'
+import { expectFailure, neverAborted } from './testing/faults.ts'
 import { sampleAlert, sampleMessage } from './testing/sample-message.ts'
 import type { TextLimits } from './text-parts.ts'
 
 const LIMITS: TextLimits = { maxTitle: 100, maxText: 400, size: (text) => text.length }
-const way = { withinMs: 60_000, signal: never }
+const way = { withinMs: 60_000, signal: neverAborted }
 const alerts = Array.from({ length: 7 }, (_, index) => sampleAlert({ summary: `alert ${index}.` }))
 const request: SendRequest = { message: sampleMessage({ alerts }), plain: false }
 const summariesIn = (texts: readonly string[]) => texts.join('').match(/alert \d\./g)
@@ -21,10 +21,10 @@ describe('sending text', () => {
   })
 
   it('sendText has no progress before the first post and keeps it across failed attempts', async () => {
-    const fail = async () => refused('unreachable', 'later', 'no')
-    expect(refusalOf(await sendText(request, LIMITS, way, fail)).progress).toBeUndefined()
+    const fail = async () => sendFailure('unreachable', 'later', 'no')
+    expect(expectFailure(await sendText(request, LIMITS, way, fail)).progress).toBeUndefined()
     const progress = '{"alerts":2,"ids":["a"]}'
-    expect(refusalOf(await sendText({ ...request, progress }, LIMITS, way, fail)).progress).toBe(progress)
+    expect(expectFailure(await sendText({ ...request, progress }, LIMITS, way, fail)).progress).toBe(progress)
   })
 
   it('sendText sends each alert once, even if a retry splits the rest differently', async () => {
@@ -38,7 +38,7 @@ describe('sending text', () => {
         limits,
         way,
         async (part) => {
-          if (left-- === 0) return refused('rate-limited', 'later', 'slow down')
+          if (left-- === 0) return sendFailure('rate-limited', 'later', 'slow down')
           texts.push(part.text)
           return { ok: true, id: 'x' }
         },

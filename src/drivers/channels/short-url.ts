@@ -1,7 +1,7 @@
 import type { Failure } from '../../core/result.ts'
 
 /** The query parameters of a short URL. */
-export type Options = {
+export type UrlOptions = {
   /** Returns the first non-empty value of the parameter. */
   get(name: string): string | undefined
   all(name: string): readonly string[]
@@ -9,8 +9,8 @@ export type Options = {
   isYes(name: string, usual: boolean): boolean | undefined
 }
 
-const YES = new Set(['yes', 'y', 'true', '1'])
-const NO = new Set(['no', 'n', 'false', '0'])
+const TRUE_VALUES = new Set(['yes', 'y', 'true', '1'])
+const FALSE_VALUES = new Set(['no', 'n', 'false', '0'])
 
 /**
  * Parses the query of a short URL like shoutrrr does: names are case-insensitive, and `names` maps each alias to its
@@ -20,11 +20,11 @@ const NO = new Set(['no', 'n', 'false', '0'])
  * See pkg/format/prop_key_resolver.go and format.go in nicholas-fedor/shoutrrr 0.9.1. The names are the `key` tags of
  * each service's config.
  */
-export function optionsOf(
+export function parseUrlOptions(
   url: URL,
   names: Readonly<Record<string, string>>,
   ignored: readonly string[],
-): Options | undefined {
+): UrlOptions | undefined {
   const given = new Map<string, string[]>()
   for (const [written, value] of url.searchParams) {
     const key = written.toLowerCase()
@@ -42,7 +42,7 @@ export function optionsOf(
 
 export function parseYesNo(text: string): boolean | undefined {
   const word = text.toLowerCase()
-  return YES.has(word) || (NO.has(word) ? false : undefined)
+  return TRUE_VALUES.has(word) || (FALSE_VALUES.has(word) ? false : undefined)
 }
 
 /**

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { hostileMessage, missingIn } from './testing/hostile-message.ts'
+import { hostileMessage, missingAlertIndexes } from './testing/hostile-message.ts'
 import { sampleAlert, sampleMessage } from './testing/sample-message.ts'
 import { type TextLimits, textParts } from './text-parts.ts'
 
@@ -59,7 +59,7 @@ describe('text parts', () => {
     expect(parts.length).toBeLessThanOrEqual(13)
     expect(parts[1]?.title).toMatch(/^🔥 CRITICAL 50 alerts \(\d+–\d+ of 50\)$/)
     expect(
-      missingIn(
+      missingAlertIndexes(
         parts.map(({ text }) => text),
         many(50, long),
       ),
@@ -87,7 +87,7 @@ describe('text parts', () => {
           expect(title.isWellFormed() && text.isWellFormed()).toBe(true)
         }
         expect(
-          missingIn(
+          missingAlertIndexes(
             parts.map(({ text }) => text),
             message,
           ),

@@ -1,6 +1,6 @@
 import type { Message, MessageAlert } from '../../ports/notifier.ts'
 import { escapeAndTruncate, noEscape } from './fit.ts'
-import { alertLines, isAllInTitle, oneLine, severityLabel, titleLine } from './wording.ts'
+import { alertLines, oneLine, severityLabel, titleContainsSummary, titleLine } from './wording.ts'
 
 /**
  * The size limits of one post. `size` measures text as the channel does. It must be monotonic and at least the text's
@@ -22,12 +22,12 @@ export type TextPart = {
 }
 
 /** If the alerts do not fit in one post, they are shortened to fit in about this many posts. */
-const TARGET_MESSAGES = 2
+const TARGET_POST_COUNT = 2
 /** An alert is never shortened below this size, so that its summary stays readable. */
 const MIN_ALERT_SIZE = 200
 /** If truncating a line would leave less than this size, the line is dropped instead. */
 const MIN_LINE_SIZE = 20
-const GAP = '\n\n'
+const PARAGRAPH_SEPARATOR = '\n\n'
 
 /**
  * Splits a message into plain-text posts for channels with a length limit, starting at the alert with index `from`. An
@@ -36,22 +36,22 @@ const GAP = '\n\n'
  */
 export function textParts(message: Message, limits: TextLimits, from = 0): readonly TextPart[] {
   const { size, maxText } = limits
-  const footer = cutTo(oneLine(`— ${message.sender}`), Math.floor(maxText / 8), size)
-  const late = cutTo(oneLine(message.late ?? ''), Math.floor(maxText / 4), size)
-  const room = maxText - size(footer) - size(GAP)
-  const blocks = renderAlertBlocks(message, room - size(late) - size(GAP), size).slice(from)
+  const footer = truncateToSize(oneLine(`— ${message.sender}`), Math.floor(maxText / 8), size)
+  const late = truncateToSize(oneLine(message.late ?? ''), Math.floor(maxText / 4), size)
+  const room = maxText - size(footer) - size(PARAGRAPH_SEPARATOR)
+  const blocks = renderAlertBlocks(message, room - size(late) - size(PARAGRAPH_SEPARATOR), size).slice(from)
   const parts: TextPart[] = []
   let first = from
   let texts = late === '' || from > 0 ? [] : [late]
   const close = (next: number) => {
     const alerts = message.alerts.slice(first, next)
-    const text = [...texts, footer].join(GAP)
+    const text = [...texts, footer].join(PARAGRAPH_SEPARATOR)
     parts.push({ title: titleOf(message, first, next, limits), text, first, next, alerts })
     texts = []
     first = next
   }
   for (const [index, block] of blocks.entries()) {
-    if (first < from + index && size([...texts, block].join(GAP)) > room) close(from + index)
+    if (first < from + index && size([...texts, block].join(PARAGRAPH_SEPARATOR)) > room) close(from + index)
     texts.push(block)
   }
   close(message.alerts.length)
@@ -61,8 +61,8 @@ export function textParts(message: Message, limits: TextLimits, from = 0): reado
 /** Renders each alert as a block of lines that fits in one post. */
 function renderAlertBlocks(message: Message, room: number, size: TextLimits['size']): string[] {
   const blocks = message.alerts.map((alert) => linesOf(alert, message))
-  const total = blocks.reduce((sum, lines) => sum + size(lines.join('\n')) + size(GAP), 0)
-  const share = Math.floor((room * TARGET_MESSAGES) / Math.max(1, blocks.length)) - size(GAP)
+  const total = blocks.reduce((sum, lines) => sum + size(lines.join('\n')) + size(PARAGRAPH_SEPARATOR), 0)
+  const share = Math.floor((room * TARGET_POST_COUNT) / Math.max(1, blocks.length)) - size(PARAGRAPH_SEPARATOR)
   const max = total <= room ? room : Math.min(room, Math.max(MIN_ALERT_SIZE, share))
   return blocks.map((lines) => fitLines(lines, max, size))
 }
@@ -73,7 +73,7 @@ function fitLines(lines: readonly string[], max: number, size: TextLimits['size'
     const whole = text === '' ? line : `${text}\n${line}`
     if (size(whole) > max) {
       const readable = text === '' || max - size(`${text}\n`) >= MIN_LINE_SIZE
-      return readable ? cutTo(whole, max, size) : text
+      return readable ? truncateToSize(whole, max, size) : text
     }
     text = whole
   }
@@ -82,15 +82,15 @@ function fitLines(lines: readonly string[], max: number, size: TextLimits['size'
 
 function linesOf(alert: MessageAlert, message: Message): string[] {
   const lines = alertLines(alert, message)
-  return isAllInTitle(message) ? lines : [oneLine(`${severityLabel(alert)} ${alert.summary}`), ...lines]
+  return titleContainsSummary(message) ? lines : [oneLine(`${severityLabel(alert)} ${alert.summary}`), ...lines]
 }
 
 function titleOf(message: Message, first: number, next: number, { maxTitle, size }: TextLimits): string {
   const all = message.alerts.length
   const which = first === 0 && next === all ? '' : ` (${first + 1}–${next} of ${all})`
-  return `${cutTo(titleLine(message), maxTitle - size(which), size)}${which}`
+  return `${truncateToSize(titleLine(message), maxTitle - size(which), size)}${which}`
 }
 
-function cutTo(text: string, max: number, size: TextLimits['size']): string {
+function truncateToSize(text: string, max: number, size: TextLimits['size']): string {
   return escapeAndTruncate(text, max, noEscape, size)
 }

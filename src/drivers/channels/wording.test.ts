@@ -5,9 +5,9 @@ import {
   alertLines,
   formatAlertTimes,
   formatTime,
-  isAllInTitle,
   oneLine,
   plainText,
+  titleContainsSummary,
   titleLine,
   truncate,
   truncateBytes,
@@ -93,14 +93,14 @@ describe('plain text rendering', () => {
 
   it('each summary appears exactly once', () => {
     const alone = sampleMessage({ late: 'delivered 3 h late' })
-    expect(isAllInTitle(alone)).toBe(true)
+    expect(titleContainsSummary(alone)).toBe(true)
     expect(plainText(alone).split('\n')[0]).toBe('delivered 3 h late')
-    expect(isAllInTitle(sampleMessage({ title: 'something else' }))).toBe(false)
+    expect(titleContainsSummary(sampleMessage({ title: 'something else' }))).toBe(false)
     const long = 'x'.repeat(200)
-    expect(isAllInTitle(sampleMessage({ title: long, alerts: [sampleAlert({ summary: long })] }))).toBe(false)
+    expect(titleContainsSummary(sampleMessage({ title: long, alerts: [sampleAlert({ summary: long })] }))).toBe(false)
     const two = sampleMessage({ alerts: [sampleAlert(), sampleAlert({ summary: 'pve4 is down' })] })
-    expect(isAllInTitle(two)).toBe(false)
+    expect(titleContainsSummary(two)).toBe(false)
     expect(plainText(two)).toContain('🔥 CRITICAL pve4 is down')
-    expect(isAllInTitle(sampleMessage({ alerts: [] }))).toBe(false)
+    expect(titleContainsSummary(sampleMessage({ alerts: [] }))).toBe(false)
   })
 })

@@ -3,7 +3,7 @@ import { durationText } from '../../core/phrase.ts'
 import type { Message, MessageAlert } from '../../ports/notifier.ts'
 
 /** The severity emoji work in every channel. The colours are used only by rich formats. */
-const MARKS: Record<AlertSeverity, string> = { info: 'ℹ️', warning: '⚠️', critical: '🔥', emergency: '🚨' }
+const SEVERITY_EMOJI: Record<AlertSeverity, string> = { info: 'ℹ️', warning: '⚠️', critical: '🔥', emergency: '🚨' }
 export const COLOURS: Record<AlertSeverity | 'resolved', number> = {
   info: 0x3b_82_f6,
   warning: 0xf5_9e_0b,
@@ -21,7 +21,7 @@ export function heading(of: Pick<Message, 'kind' | 'status' | 'severity'>): stri
 }
 
 export function severityLabel({ status, severity }: Pick<MessageAlert, 'status' | 'severity'>): string {
-  return status === 'resolved' ? '✅ RESOLVED' : `${MARKS[severity]} ${severity.toUpperCase()}`
+  return status === 'resolved' ? '✅ RESOLVED' : `${SEVERITY_EMOJI[severity]} ${severity.toUpperCase()}`
 }
 
 /** Returns the title of a message as one line of at most `max` characters. */
@@ -70,7 +70,7 @@ export function plainText(message: Message): string {
  */
 export function formatTime(ms: number, timeZone: string | undefined): string {
   if (!isValidTimestamp(ms)) return 'at an unknown time'
-  const format = timeZone === undefined ? undefined : formatFor(timeZone)
+  const format = timeZone === undefined ? undefined : cachedFormatter(timeZone)
   return format?.format(ms) ?? `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`
 }
 
@@ -83,14 +83,14 @@ export function isValidTimestamp(ms: number): boolean {
  * Formatters are cached because they are slow to create. The cache stays small, because zones come from the
  * configuration.
  */
-const FORMATS = new Map<string, Intl.DateTimeFormat | undefined>()
+const FORMATTER_CACHE = new Map<string, Intl.DateTimeFormat | undefined>()
 
-function formatFor(timeZone: string): Intl.DateTimeFormat | undefined {
-  if (!FORMATS.has(timeZone)) FORMATS.set(timeZone, makeFormat(timeZone))
-  return FORMATS.get(timeZone)
+function cachedFormatter(timeZone: string): Intl.DateTimeFormat | undefined {
+  if (!FORMATTER_CACHE.has(timeZone)) FORMATTER_CACHE.set(timeZone, createFormatter(timeZone))
+  return FORMATTER_CACHE.get(timeZone)
 }
 
-function makeFormat(timeZone: string): Intl.DateTimeFormat | undefined {
+function createFormatter(timeZone: string): Intl.DateTimeFormat | undefined {
   try {
     return new Intl.DateTimeFormat('sv-SE', { dateStyle: 'short', timeStyle: 'short', timeZone })
   } catch {
@@ -113,7 +113,7 @@ export function oneLine(text: string): string {
  * Reports whether the title already contains the full heading of the only alert, even in a channel that truncates
  * titles to 150 characters.
  */
-export function isAllInTitle(message: Message): boolean {
+export function titleContainsSummary(message: Message): boolean {
   const [only, ...others] = message.alerts
   if (only === undefined || others.length > 0) return false
   return oneLine(only.summary) === oneLine(message.title) && titleLine(message).length <= 100

@@ -1,17 +1,17 @@
 import { SecretMissing } from '../../config/secret.ts'
 import { duration } from '../../config/values.ts'
 import type { HttpCall, HttpFailure, HttpResponse } from '../../io/http-client/call.ts'
-import { pinning } from '../../io/tls/pinning.ts'
+import { tlsSchema } from '../../io/tls/pinning.ts'
 import type { HeartbeatOutcome } from '../../ports/heartbeat.ts'
 
 /** Returns the HTTP settings that all heartbeat types share. */
 export const httpSettings = () => ({
   timeout: duration(100, 60_000).prefault('10s').describe('The timeout for one request.'),
-  tls: pinning().optional(),
+  tls: tlsSchema().optional(),
 })
 
 /** Parses an http or https URL from a secret, or returns undefined. The URL is secret and must never be printed. */
-export function addressOf(secret: string): URL | undefined {
+export function parseSecretUrl(secret: string): URL | undefined {
   const url = URL.parse(secret.trim())
   return url !== null && (url.protocol === 'https:' || url.protocol === 'http:') ? url : undefined
 }
@@ -52,42 +52,46 @@ export const HEARTBEAT_FAILURES = [
 ] as const
 export type HeartbeatFailureCode = (typeof HEARTBEAT_FAILURES)[number]
 
-type FailedBeat = Extract<HeartbeatOutcome, { ok: false }>
+type HeartbeatFailure = Extract<HeartbeatOutcome, { ok: false }>
 
-export const BEAT_ACCEPTED: HeartbeatOutcome = { ok: true }
+export const HEARTBEAT_ACCEPTED: HeartbeatOutcome = { ok: true }
 
-export function failedBeat(code: HeartbeatFailureCode, sentence: string, retryAfterMs?: number): FailedBeat {
+export function heartbeatFailure(
+  code: HeartbeatFailureCode,
+  sentence: string,
+  retryAfterMs?: number,
+): HeartbeatFailure {
   return { ok: false, code, sentence, retryAfterMs }
 }
 
 /** Returns the outcome of a request that got no response. */
-export function noResponse({ code, sentence }: HttpFailure): FailedBeat {
-  return failedBeat(code, sentence)
+export function noResponseFailure({ code, sentence }: HttpFailure): HeartbeatFailure {
+  return heartbeatFailure(code, sentence)
 }
 
 /**
  * Maps an HTTP status to an outcome, for statuses that the service does not document specifically. The response body is
  * omitted because it may echo the secret URL. A redirect is not followed, so it counts as a wrong URL.
  */
-export function outcomeOf({ status, retryAfterMs }: HttpResponse): HeartbeatOutcome {
-  if (status >= 200 && status < 300) return BEAT_ACCEPTED
+export function outcomeFromStatus({ status, retryAfterMs }: HttpResponse): HeartbeatOutcome {
+  if (status >= 200 && status < 300) return HEARTBEAT_ACCEPTED
   const said = `the server returned HTTP ${status}`
   if (status >= 300 && status < 400) {
-    return failedBeat('rejected', `${said}, a redirect, which is not followed: give the final address`)
+    return heartbeatFailure('rejected', `${said}, a redirect, which is not followed: give the final address`)
   }
-  if (status === 401 || status === 403) return failedBeat('credentials-refused', `${said}: access was denied`)
-  if (status === 404 || status === 410) return failedBeat('not-found', `${said}: the address was not found`)
-  if (status === 429) return failedBeat('rate-limited', `${said}: too many requests`, retryAfterMs)
-  if (status >= 500) return failedBeat('server-error', said, retryAfterMs)
-  return failedBeat('rejected', said)
+  if (status === 401 || status === 403) return heartbeatFailure('credentials-refused', `${said}: access was denied`)
+  if (status === 404 || status === 410) return heartbeatFailure('not-found', `${said}: the address was not found`)
+  if (status === 429) return heartbeatFailure('rate-limited', `${said}: too many requests`, retryAfterMs)
+  if (status >= 500) return heartbeatFailure('server-error', said, retryAfterMs)
+  return heartbeatFailure('rejected', said)
 }
 
 /** Runs `call` and turns an unreadable secret into a failed outcome whose message does not reveal the secret. */
-export async function withSecrets(call: () => Promise<HeartbeatOutcome>): Promise<HeartbeatOutcome> {
+export async function catchMissingSecret(call: () => Promise<HeartbeatOutcome>): Promise<HeartbeatOutcome> {
   try {
     return await call()
   } catch (error) {
-    if (error instanceof SecretMissing) return failedBeat('secret-missing', error.message)
+    if (error instanceof SecretMissing) return heartbeatFailure('secret-missing', error.message)
     throw error
   }
 }

@@ -13,7 +13,7 @@ let checkIns: LabCheckIn[]
 beforeEach(async () => {
   checkIns = []
   const manners = new DeadMansSnitchEmulator()
-  manners.snitches.set('c2354d53d2', checkIns)
+  manners.checkInsByToken.set('c2354d53d2', checkIns)
   server = await ChannelServer.open(manners)
 })
 afterEach(() => server.stop())

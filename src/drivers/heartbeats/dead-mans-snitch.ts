@@ -3,15 +3,15 @@ import { secret } from '../../config/values.ts'
 import type { HeartbeatDriver, HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../../ports/heartbeat.ts'
 import type { SettingsOf } from '../../ports/settings.ts'
 import {
-  addressOf,
   appendPath,
-  failedBeat,
+  catchMissingSecret,
   type HttpCaller,
+  heartbeatFailure,
   httpSettings,
   loadHttpCall,
-  noResponse,
-  outcomeOf,
-  withSecrets,
+  noResponseFailure,
+  outcomeFromStatus,
+  parseSecretUrl,
 } from './call.ts'
 import { reportLine, truncateUtf8 } from './report-text.ts'
 
@@ -55,10 +55,11 @@ class DeadMansSnitch implements HeartbeatSender {
   }
 
   beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
-    return withSecrets(async () => {
+    return catchMissingSecret(async () => {
       const { base, token, timeout, tls } = this.#settings
-      const server = addressOf(base)
-      if (server === undefined) return failedBeat('bad-address', 'its address does not begin with https:// or http://')
+      const server = parseSecretUrl(base)
+      if (server === undefined)
+        return heartbeatFailure('bad-address', 'its address does not begin with https:// or http://')
       const url = appendPath(server, token.reveal())
       url.searchParams.set('m', truncateUtf8(reportLine(report), MAX_MESSAGE_BYTES))
       url.searchParams.set('s', report.well ? '0' : '1')
@@ -68,11 +69,11 @@ class DeadMansSnitch implements HeartbeatSender {
         signal,
         tls,
       })
-      if (!answer.ok) return noResponse(answer)
+      if (!answer.ok) return noResponseFailure(answer)
       if (answer.status === 404) {
-        return failedBeat('not-found', "Dead Man's Snitch has no snitch with this token (404): copy it again")
+        return heartbeatFailure('not-found', "Dead Man's Snitch has no snitch with this token (404): copy it again")
       }
-      return outcomeOf(answer)
+      return outcomeFromStatus(answer)
     })
   }
 }

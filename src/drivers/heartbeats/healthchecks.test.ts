@@ -30,7 +30,7 @@ async function open(options: Partial<HealthchecksOptions> = {}): Promise<void> {
     nowMs: () => nowMs,
     ...options,
   })
-  check = manners.add(UUID, 'watchdog')
+  check = manners.addCheck(UUID, 'watchdog')
   server = await ChannelServer.open(manners)
 }
 beforeEach(() => open())
@@ -172,7 +172,7 @@ describe('rejected pings', () => {
   )
 
   test('a slug that several checks share is reported as ambiguous', async () => {
-    manners.add(unknown, 'watchdog')
+    manners.addCheck(unknown, 'watchdog')
     const outcome = await (await bySlug('watchdog')).beat(HEALTHY, never)
     expect(outcome).toMatchObject({
       code: 'ambiguous',

@@ -4,17 +4,17 @@ import type { HttpResponse } from '../../io/http-client/call.ts'
 import type { HeartbeatDriver, HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../../ports/heartbeat.ts'
 import type { SettingsOf } from '../../ports/settings.ts'
 import {
-  addressOf,
   appendPath,
-  BEAT_ACCEPTED,
-  failedBeat,
+  catchMissingSecret,
+  HEARTBEAT_ACCEPTED,
   type HttpCaller,
+  heartbeatFailure,
   httpSettings,
   INVALID_URL_MESSAGE,
   loadHttpCall,
-  noResponse,
-  outcomeOf,
-  withSecrets,
+  noResponseFailure,
+  outcomeFromStatus,
+  parseSecretUrl,
 } from './call.ts'
 import { reportText, truncateUtf8 } from './report-text.ts'
 
@@ -94,9 +94,9 @@ export class Healthchecks implements HeartbeatSender {
   }
 
   #ping(action: readonly string[], body: string, signal: AbortSignal): Promise<HeartbeatOutcome> {
-    return withSecrets(async () => {
-      const check = this.#address()
-      if (check === undefined) return failedBeat('bad-address', INVALID_URL_MESSAGE)
+    return catchMissingSecret(async () => {
+      const check = this.#pingUrl()
+      if (check === undefined) return heartbeatFailure('bad-address', INVALID_URL_MESSAGE)
       const url = appendPath(check, ...action)
       const answer = await this.#call({
         url: url.href,
@@ -106,15 +106,15 @@ export class Healthchecks implements HeartbeatSender {
         signal,
         tls: this.#settings.tls,
       })
-      if (!answer.ok) return noResponse(answer)
+      if (!answer.ok) return noResponseFailure(answer)
       this.#updateBodyLimit(answer)
-      return this.#outcome(answer)
+      return this.#classifyResponse(answer)
     })
   }
 
-  #address(): URL | undefined {
+  #pingUrl(): URL | undefined {
     const { url, pingKey, slug = '', base, create } = this.#settings
-    const address = addressOf(url?.reveal() ?? base)
+    const address = parseSecretUrl(url?.reveal() ?? base)
     if (address === undefined) return undefined
     const check = pingKey === undefined ? address : appendPath(address, pingKey.reveal(), slug)
     if (create) check.searchParams.set('create', '1')
@@ -126,34 +126,39 @@ export class Healthchecks implements HeartbeatSender {
     if (Number.isInteger(limit) && limit >= 0) this.#bodyLimit = Math.min(limit, MAX_BODY_LIMIT)
   }
 
-  #outcome(answer: HttpResponse): HeartbeatOutcome {
+  #classifyResponse(answer: HttpResponse): HeartbeatOutcome {
     const { status, text, retryAfterMs } = answer
     // Older servers respond with 200 and `OK (not found)` or `OK (rate limited)`, although the ping did not count.
     const words = status === 200 ? text.slice(0, 100) : ''
-    if (status === 404 || /\(not found\)/i.test(words)) return failedBeat('not-found', this.#notFoundMessage(status))
+    if (status === 404 || /\(not found\)/i.test(words))
+      return heartbeatFailure('not-found', this.#notFoundMessage(status))
     if (status === 429 || /\(rate limited\)/i.test(words)) {
-      return failedBeat('rate-limited', 'Healthchecks accepts at most 5 pings per minute for each check', retryAfterMs)
+      return heartbeatFailure(
+        'rate-limited',
+        'Healthchecks accepts at most 5 pings per minute for each check',
+        retryAfterMs,
+      )
     }
     if (status === 409) {
-      return failedBeat(
+      return heartbeatFailure(
         'ambiguous',
         'several checks of the project have this slug (409), and none was pinged: give one of them another slug, or use the URL with its uuid',
       )
     }
     if (status === 400) {
-      return failedBeat(
+      return heartbeatFailure(
         'rejected',
         'Healthchecks does not recognise the address as a check (400): copy its ping URL again',
       )
     }
     // Healthchecks responds with a word or two of plain text. Anything else is probably a login page or a proxy.
     if (status >= 200 && status < 300 && (text.length > MAX_RESPONSE_LENGTH || text.includes('<'))) {
-      return failedBeat(
+      return heartbeatFailure(
         'malformed-answer',
         `the response (HTTP ${status}) is not from Healthchecks: check the ping URL`,
       )
     }
-    return status === 201 ? BEAT_ACCEPTED : outcomeOf(answer)
+    return status === 201 ? HEARTBEAT_ACCEPTED : outcomeFromStatus(answer)
   }
 
   #notFoundMessage(status: number): string {

@@ -44,7 +44,7 @@ test('the Uptime Kuma message is truncated to fit in a URL', async () => {
 })
 
 test.each([404, 500, 200])('a paused or unknown monitor is reported as not found (status %i)', async (status) => {
-  manners.unknownStatus = status
+  manners.unknownTokenStatus = status
   const sentence = `Uptime Kuma has no active Push monitor with this URL (${status}): check whether it is paused or deleted`
   expect(await (await kuma('/api/push/other')).beat(HEALTHY, never)).toEqual({ ok: false, code: 'not-found', sentence })
   manners.monitors.set('tOkEn', { active: false, pushes })

@@ -5,16 +5,16 @@ import type { HttpResponse } from '../../io/http-client/call.ts'
 import type { HeartbeatDriver, HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../../ports/heartbeat.ts'
 import type { SettingsOf } from '../../ports/settings.ts'
 import {
-  addressOf,
-  BEAT_ACCEPTED,
-  failedBeat,
+  catchMissingSecret,
+  HEARTBEAT_ACCEPTED,
   type HttpCaller,
+  heartbeatFailure,
   httpSettings,
   INVALID_URL_MESSAGE,
   loadHttpCall,
-  noResponse,
-  outcomeOf,
-  withSecrets,
+  noResponseFailure,
+  outcomeFromStatus,
+  parseSecretUrl,
 } from './call.ts'
 import { reportLine, truncateUtf8 } from './report-text.ts'
 
@@ -54,7 +54,7 @@ class UptimeKuma implements HeartbeatSender {
   readonly type = 'uptime-kuma'
   readonly #settings: UptimeKumaSettings
   readonly #call: HttpCaller
-  #lastTookMs: number | undefined
+  #lastDurationMs: number | undefined
 
   constructor(name: string, settings: UptimeKumaSettings, call: HttpCaller) {
     this.name = name
@@ -63,13 +63,13 @@ class UptimeKuma implements HeartbeatSender {
   }
 
   beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
-    return withSecrets(async () => {
-      const url = addressOf(this.#settings.url.reveal())
-      if (url === undefined) return failedBeat('bad-address', INVALID_URL_MESSAGE)
+    return catchMissingSecret(async () => {
+      const url = parseSecretUrl(this.#settings.url.reveal())
+      if (url === undefined) return heartbeatFailure('bad-address', INVALID_URL_MESSAGE)
       // The URL that Kuma displays already contains these parameters, so they are overwritten.
       url.searchParams.set('status', report.well ? 'up' : 'down')
       url.searchParams.set('msg', truncateUtf8(reportLine(report), MAX_MESSAGE_BYTES))
-      url.searchParams.set('ping', this.#lastTookMs === undefined ? '' : String(Math.round(this.#lastTookMs)))
+      url.searchParams.set('ping', this.#lastDurationMs === undefined ? '' : String(Math.round(this.#lastDurationMs)))
       const begunMs = performance.now()
       const answer = await this.#call({
         url: url.href,
@@ -77,29 +77,29 @@ class UptimeKuma implements HeartbeatSender {
         signal,
         tls: this.#settings.tls,
       })
-      if (!answer.ok) return noResponse(answer)
-      this.#lastTookMs = performance.now() - begunMs
-      return outcomeFrom(answer)
+      if (!answer.ok) return noResponseFailure(answer)
+      this.#lastDurationMs = performance.now() - begunMs
+      return classifyPushResponse(answer)
     })
   }
 }
 
-function outcomeFrom(answer: HttpResponse): HeartbeatOutcome {
+function classifyPushResponse(answer: HttpResponse): HeartbeatOutcome {
   const { status, text } = answer
   const said = parsePushResponse(text)
   // Depending on its version, Kuma sends this error with status 404, 500 or 200.
   if (status === 404 || (said?.ok === false && /not found or not active/i.test(said.msg))) {
     const sentence = `Uptime Kuma has no active Push monitor with this URL (${status}): check whether it is paused or deleted`
-    return failedBeat('not-found', sentence)
+    return heartbeatFailure('not-found', sentence)
   }
-  if (status < 200 || status >= 300) return outcomeOf(answer)
+  if (status < 200 || status >= 300) return outcomeFromStatus(answer)
   if (said === undefined) {
-    return failedBeat(
+    return heartbeatFailure(
       'malformed-answer',
       `the response (HTTP ${status}) is not from Uptime Kuma: check that the URL belongs to a Push monitor`,
     )
   }
-  return said.ok ? BEAT_ACCEPTED : failedBeat('rejected', 'Uptime Kuma rejected the heartbeat (ok: false)')
+  return said.ok ? HEARTBEAT_ACCEPTED : heartbeatFailure('rejected', 'Uptime Kuma rejected the heartbeat (ok: false)')
 }
 
 function parsePushResponse(text: string): { readonly ok: boolean; readonly msg: string } | undefined {

@@ -3,15 +3,15 @@ import { secret } from '../../config/values.ts'
 import type { HeartbeatDriver, HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../../ports/heartbeat.ts'
 import type { SettingsOf } from '../../ports/settings.ts'
 import {
-  addressOf,
-  failedBeat,
+  catchMissingSecret,
   type HttpCaller,
+  heartbeatFailure,
   httpSettings,
   INVALID_URL_MESSAGE,
   loadHttpCall,
-  noResponse,
-  outcomeOf,
-  withSecrets,
+  noResponseFailure,
+  outcomeFromStatus,
+  parseSecretUrl,
 } from './call.ts'
 import { reportText, truncateUtf8 } from './report-text.ts'
 
@@ -65,9 +65,9 @@ class UrlHeartbeat implements HeartbeatSender {
     const { url, failUrl, method, token, timeout, tls } = this.#settings
     const secret = report.well ? url : failUrl
     if (secret === undefined) return Promise.resolve({ ok: true, skipped: true })
-    return withSecrets(async () => {
-      const address = addressOf(secret.reveal())
-      if (address === undefined) return failedBeat('bad-address', INVALID_URL_MESSAGE)
+    return catchMissingSecret(async () => {
+      const address = parseSecretUrl(secret.reveal())
+      if (address === undefined) return heartbeatFailure('bad-address', INVALID_URL_MESSAGE)
       const hasBody = method === 'POST' || method === 'PUT'
       const answer = await this.#call({
         url: address.href,
@@ -81,7 +81,7 @@ class UrlHeartbeat implements HeartbeatSender {
         signal,
         tls,
       })
-      return answer.ok ? outcomeOf(answer) : noResponse(answer)
+      return answer.ok ? outcomeFromStatus(answer) : noResponseFailure(answer)
     })
   }
 }

@@ -3,29 +3,29 @@ import { entryName, secret } from '../../config/values.ts'
 import type { HeartbeatDriver, HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../../ports/heartbeat.ts'
 import type { SettingsOf } from '../../ports/settings.ts'
 import {
-  addressOf,
   appendPath,
-  failedBeat,
+  catchMissingSecret,
   type HttpCaller,
+  heartbeatFailure,
   httpSettings,
   loadHttpCall,
-  noResponse,
-  outcomeOf,
-  withSecrets,
+  noResponseFailure,
+  outcomeFromStatus,
+  parseSecretUrl,
 } from './call.ts'
 import { truncateUtf8 } from './report-text.ts'
 
-const ADDRESS_EXPECTED =
+const INVALID_ADDRESS_MESSAGE =
   'the address of the other watchdog is expected, such as https://watch.example.org:8000, without credentials, query or fragment'
 
 /** The configuration of a `watchdog` heartbeat. */
 export const schema = z.strictObject({
   url: z
-    .url({ protocol: /^https?$/, error: ADDRESS_EXPECTED })
+    .url({ protocol: /^https?$/, error: INVALID_ADDRESS_MESSAGE })
     .refine((text) => {
       const url = URL.parse(text)
       return url !== null && url.username === '' && url.password === '' && url.search === '' && url.hash === ''
-    }, ADDRESS_EXPECTED)
+    }, INVALID_ADDRESS_MESSAGE)
     .describe('The HTTP address of the other watchdog. Behind a proxy, include the path.'),
   expectedAs: entryName().describe('The name of this watchdog’s entry in the other watchdog’s `deadman.expect`.'),
   token: secret('token').describe(
@@ -63,10 +63,11 @@ class WatchdogHeartbeat implements HeartbeatSender {
   }
 
   beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
-    return withSecrets(async () => {
+    return catchMissingSecret(async () => {
       const { url, expectedAs, token, timeout, tls } = this.#settings
-      const server = addressOf(url)
-      if (server === undefined) return failedBeat('bad-address', 'its address does not begin with https:// or http://')
+      const server = parseSecretUrl(url)
+      if (server === undefined)
+        return heartbeatFailure('bad-address', 'its address does not begin with https:// or http://')
       const answer = await this.#call({
         url: appendPath(server, 'heartbeats', expectedAs).href,
         body: JSON.stringify({
@@ -79,14 +80,14 @@ class WatchdogHeartbeat implements HeartbeatSender {
         signal,
         tls,
       })
-      if (!answer.ok) return noResponse(answer)
+      if (!answer.ok) return noResponseFailure(answer)
       if (answer.status === 404) {
-        return failedBeat(
+        return heartbeatFailure(
           'not-found',
           `the other watchdog expects no heartbeat named ${expectedAs} (404): add it to its deadman.expect`,
         )
       }
-      return outcomeOf(answer)
+      return outcomeFromStatus(answer)
     })
   }
 }

@@ -24,7 +24,7 @@ export async function httpRequest(request: HttpCall, call: DeviceCall): Promise<
 }
 
 /** Returns the port that a response redirects to, or undefined if it is not a redirect to HTTPS. */
-export function httpsPortOf({ status, headers }: HttpResponse): number | undefined {
+export function httpsRedirectPort({ status, headers }: HttpResponse): number | undefined {
   const target = status >= 300 && status < 400 ? URL.parse(String(headers.location)) : null
   return target?.protocol === 'https:' ? Number(target.port || 443) : undefined
 }
@@ -33,7 +33,7 @@ export function httpsPortOf({ status, headers }: HttpResponse): number | undefin
  * Parses a 2xx response as JSON of the given shape. `loginRefused` is the error text for a 401 or 403. The body of an
  * error response is never quoted, because it may echo a secret from the request.
  */
-export function jsonOf<T>(
+export function parseJsonResponse<T>(
   answer: DeviceOutcome<HttpResponse>,
   shape: z.ZodType<T>,
   call: DeviceCall,
@@ -46,7 +46,7 @@ export function jsonOf<T>(
   if (status >= 502 && status <= 504) return failed('unreachable', `it is unavailable (HTTP ${status})`, switches)
   if (status >= 300) {
     const redirect =
-      httpsPortOf(answer.value) === undefined ? ', a redirect' : ', a redirect to HTTPS: configure that address'
+      httpsRedirectPort(answer.value) === undefined ? ', a redirect' : ', a redirect to HTTPS: configure that address'
     const hint = status === 404 ? '; check the address and the driver' : status < 400 ? redirect : ''
     return failed('refused', `it returned HTTP ${status}${hint}`, switches)
   }

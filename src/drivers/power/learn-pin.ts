@@ -4,7 +4,7 @@ import { connect, type TLSSocket } from 'node:tls'
 import type { DeviceOutcome } from '../../ports/power-device.ts'
 import { failed } from './verified-device.ts'
 
-const CONNECT_WITHIN_MS = 15_000
+const CONNECT_TIMEOUT_MS = 15_000
 
 /**
  * Returns the fingerprint to pin on first use. A certificate from a known authority is not pinned, so that it can be
@@ -17,7 +17,7 @@ export async function fetchCertificatePin(
   let socket: TLSSocket | undefined
   try {
     socket = connect({ host, port, servername: isIP(host) ? undefined : host, rejectUnauthorized: false })
-    await once(socket, 'secureConnect', { signal: AbortSignal.timeout(CONNECT_WITHIN_MS) })
+    await once(socket, 'secureConnect', { signal: AbortSignal.timeout(CONNECT_TIMEOUT_MS) })
     return {
       ok: true,
       value: socket.authorized ? undefined : { fingerprint: socket.getPeerCertificate().fingerprint256 },

@@ -4,7 +4,7 @@ import { hash } from 'node:crypto'
  * The first few logins are not delayed, because a rejection may be a glitch and an outlet may be waiting to be turned
  * on.
  */
-const MAX_QUICK_LOGINS = 3
+const LOGINS_BEFORE_BACKOFF = 3
 const FIRST_PAUSE_MS = 60_000
 const MAX_PAUSE_MS = 900_000
 
@@ -14,7 +14,7 @@ const MAX_PAUSE_MS = 900_000
  */
 export class LoginBackoff {
   readonly #monoMs: () => number
-  #refused: { readonly digest: string; readonly count: number; readonly atMonoMs: number } | undefined
+  #lastRejection: { readonly digest: string; readonly count: number; readonly atMonoMs: number } | undefined
 
   constructor(monoMs: () => number) {
     this.#monoMs = monoMs
@@ -22,9 +22,9 @@ export class LoginBackoff {
 
   /** Returns why these credentials must not be tried now, or undefined if they may be. */
   holds(credentials: string): string | undefined {
-    const refused = this.#refused
-    if (refused?.digest !== hash('sha256', credentials) || refused.count < MAX_QUICK_LOGINS) return undefined
-    const pauseMs = Math.min(MAX_PAUSE_MS, FIRST_PAUSE_MS * 2 ** (refused.count - MAX_QUICK_LOGINS))
+    const refused = this.#lastRejection
+    if (refused?.digest !== hash('sha256', credentials) || refused.count < LOGINS_BEFORE_BACKOFF) return undefined
+    const pauseMs = Math.min(MAX_PAUSE_MS, FIRST_PAUSE_MS * 2 ** (refused.count - LOGINS_BEFORE_BACKOFF))
     const minutes = Math.ceil((refused.atMonoMs + pauseMs - this.#monoMs()) / 60_000)
     if (minutes <= 0) return undefined
     return `it has refused the username and password ${refused.count} times. To avoid a lockout, the next login is in ${minutes} min, or as soon as they change`
@@ -32,11 +32,11 @@ export class LoginBackoff {
 
   refused(credentials: string): void {
     const digest = hash('sha256', credentials)
-    const before = this.#refused?.digest === digest ? this.#refused.count : 0
-    this.#refused = { digest, count: before + 1, atMonoMs: this.#monoMs() }
+    const before = this.#lastRejection?.digest === digest ? this.#lastRejection.count : 0
+    this.#lastRejection = { digest, count: before + 1, atMonoMs: this.#monoMs() }
   }
 
   accepted(): void {
-    this.#refused = undefined
+    this.#lastRejection = undefined
   }
 }

@@ -1,6 +1,6 @@
-import type { DeviceOutcome, FoundDevice, SearchedNetwork } from '../../ports/power-device.ts'
+import type { DeviceOutcome, DiscoveryNetwork, FoundDevice } from '../../ports/power-device.ts'
 import { searchByUdp } from './udp-search.ts'
-import { deviceText } from './verified-device.ts'
+import { sanitizeDeviceText } from './verified-device.ts'
 
 /** One instance of a DNS-SD service. Its strings are sanitized and safe to print. */
 export type Announcement = {
@@ -10,7 +10,7 @@ export type Announcement = {
   readonly txt: ReadonlyMap<string, string>
 }
 
-const TYPE = { a: 1, ptr: 12, txt: 16, srv: 33 }
+const RECORD_TYPES = { a: 1, ptr: 12, txt: 16, srv: 33 }
 const HEADER_BYTES = 12
 const MAX_NAME_PARTS = 128
 
@@ -19,7 +19,7 @@ const MAX_NAME_PARTS = 128
  * is not sent from port 5353, so responders reply by unicast (RFC 6762, 6.7) and a local Avahi does not interfere.
  */
 export function searchMdns(
-  { bindAddress, mdns, waitMs }: SearchedNetwork,
+  { bindAddress, mdns, waitMs }: DiscoveryNetwork,
   service: string,
   recognise: (announcement: Announcement) => Omit<FoundDevice, 'address' | 'port'> | undefined,
 ): Promise<DeviceOutcome<readonly FoundDevice[]>> {
@@ -28,7 +28,7 @@ export function searchMdns(
     bindAddress,
     address: mdns.address,
     waitMs,
-    questions: [{ port: mdns.port, datagram: question(service) }],
+    questions: [{ port: mdns.port, datagram: buildQuery(service) }],
     read: (datagram, from) =>
       readAnnouncements(datagram, service, from.address).flatMap((announcement) => {
         const device = recognise(announcement)
@@ -37,11 +37,11 @@ export function searchMdns(
   })
 }
 
-function question(service: string): Buffer {
+function buildQuery(service: string): Buffer {
   const header = Buffer.alloc(HEADER_BYTES)
   header.writeUInt16BE(1, 4)
   const labels = service.split('.').map((label) => Buffer.from([label.length, ...Buffer.from(label)]))
-  return Buffer.concat([header, ...labels, Buffer.from([0, 0, TYPE.ptr, 0, 1])])
+  return Buffer.concat([header, ...labels, Buffer.from([0, 0, RECORD_TYPES.ptr, 0, 1])])
 }
 
 /** Parses the service instances in a response. A malformed datagram yields none. */
@@ -50,17 +50,17 @@ export function readAnnouncements(datagram: Buffer, service: string, sender: str
     const records = readRecords(datagram)
     const all = (type: number, name: string) =>
       records.filter((one) => one.type === type && one.name === name.toLowerCase())
-    return all(TYPE.ptr, service).map(({ at }) => {
+    return all(RECORD_TYPES.ptr, service).map(({ at }) => {
       const { name } = readName(datagram, at)
-      const [srv] = all(TYPE.srv, name)
-      const own = srv === undefined ? [] : all(TYPE.a, readName(datagram, srv.at + 6).name)
+      const [srv] = all(RECORD_TYPES.srv, name)
+      const own = srv === undefined ? [] : all(RECORD_TYPES.a, readName(datagram, srv.at + 6).name)
       const addresses = own.filter(({ data }) => data.length === 4).map(({ data }) => data.join('.'))
       return {
-        instance: deviceText(name.slice(0, -service.length - 1)) ?? '',
+        instance: sanitizeDeviceText(name.slice(0, -service.length - 1)) ?? '',
         // The announced address is preferred, because behind an mDNS reflector the sender is the router.
         address: addresses.includes(sender) ? sender : (addresses[0] ?? sender),
         port: srv?.data.readUInt16BE(4),
-        txt: new Map(all(TYPE.txt, name).flatMap(({ data }) => readTexts(data))),
+        txt: new Map(all(RECORD_TYPES.txt, name).flatMap(({ data }) => parseTxtRecord(data))),
       }
     })
   } catch (error) {
@@ -108,11 +108,11 @@ function readName(datagram: Buffer, from: number): { readonly name: string; read
   throw new RangeError('a name does not end')
 }
 
-function readTexts(data: Buffer): [string, string][] {
+function parseTxtRecord(data: Buffer): [string, string][] {
   const pairs: [string, string][] = []
   for (let at = 0; at < data.length; at += 1 + data.readUInt8(at)) {
     const [key = '', ...value] = data.toString('utf8', at + 1, at + 1 + data.readUInt8(at)).split('=')
-    pairs.push([key, deviceText(value.join('=')) ?? ''])
+    pairs.push([key, sanitizeDeviceText(value.join('=')) ?? ''])
   }
   return pairs
 }

@@ -4,7 +4,7 @@ import { duration } from '../../config/values.ts'
 export type Timing = { readonly timeout: number; readonly verifyWithin: number }
 
 /** Returns the timing settings that all drivers based on `VerifiedDevice` share, with the given defaults. */
-export const timingKeys = (timeout = '5s', verifyWithin = '5s') => ({
+export const timingSettings = (timeout = '5s', verifyWithin = '5s') => ({
   timeout: duration(100, 120_000).prefault(timeout).describe('The timeout for each response.'),
   verifyWithin: duration(0, 300_000)
     .prefault(verifyWithin)

@@ -6,8 +6,8 @@ import { failed } from './verified-device.ts'
  * Datagrams can be lost, so the queries are sent three times. The send times are given as fractions of the search
  * duration.
  */
-const ROUNDS = [0, 1 / 6, 1 / 3]
-const MAX_FOUND = 1024
+const SEND_TIME_FRACTIONS = [0, 1 / 6, 1 / 3]
+const MAX_DEVICES = 1024
 
 export type UdpSearch<Found> = {
   /** The name of the search target in error messages, such as `Kasa devices`. */
@@ -34,7 +34,7 @@ export async function searchByUdp<Found extends { readonly address: string }>(
   const socket = createSocket('udp4').on('error', over.resolve)
   socket.on('message', (datagram, from) => {
     for (const device of search.read(datagram, from, found.get(from.address))) {
-      if (found.size < MAX_FOUND || found.has(device.address)) found.set(device.address, device)
+      if (found.size < MAX_DEVICES || found.has(device.address)) found.set(device.address, device)
     }
   })
   const ask = () => {
@@ -47,7 +47,7 @@ export async function searchByUdp<Found extends { readonly address: string }>(
   socket.bind({ port: 0, address: bindAddress }, () => {
     socket.setBroadcast(true)
     if (bindAddress !== undefined) socket.setMulticastInterface(bindAddress)
-    timers.push(...ROUNDS.map((part) => setTimeout(ask, part * waitMs)))
+    timers.push(...SEND_TIME_FRACTIONS.map((part) => setTimeout(ask, part * waitMs)))
   })
   const error = await over.promise
   for (const timer of timers) clearTimeout(timer)

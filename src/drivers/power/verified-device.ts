@@ -62,7 +62,7 @@ export type DeviceOptions = {
   readonly switchesSlowly?: boolean
 }
 
-export const DONE: DeviceOutcome<void> = { ok: true, value: undefined }
+export const SUCCESS_OUTCOME: DeviceOutcome<void> = { ok: true, value: undefined }
 
 export function failed(code: DeviceErrorCode, sentence: string, mayHaveLanded = false): DeviceOutcome<never> {
   return deviceFailure({ code, sentence, mayHaveLanded })
@@ -70,10 +70,10 @@ export function failed(code: DeviceErrorCode, sentence: string, mayHaveLanded = 
 
 const MAX_TEXT_CHARACTERS = 128
 const READ_BACK_PAUSE_MS = 400
-const NO_TIMER = failed('not-supported', 'it has no built-in timer')
+const NO_TIMER_FAILURE = failed('not-supported', 'it has no built-in timer')
 
 /** Sanitizes text from a device into one short line. Returns undefined if the value is empty or not a string. */
-export function deviceText(value: unknown): string | undefined {
+export function sanitizeDeviceText(value: unknown): string | undefined {
   if (typeof value !== 'string') return undefined
   return sanitizeLine(value.trim().slice(0, MAX_TEXT_CHARACTERS)) || undefined
 }
@@ -86,9 +86,9 @@ export class VerifiedDevice implements PowerDevice {
   readonly name: string
   readonly driver: string
   readonly listsAll: boolean
-  readonly #facts: DeviceOptions
+  readonly #options: DeviceOptions
   readonly #protocol: DeviceProtocol
-  readonly #calls = new Set<AbortController>()
+  readonly #activeCalls = new Set<AbortController>()
   /** The device ID from the last `identify`, which the caller has compared with the expected ID. */
   #deviceId: string | undefined
 
@@ -96,7 +96,7 @@ export class VerifiedDevice implements PowerDevice {
     this.name = facts.name
     this.driver = facts.driver
     this.listsAll = facts.listsAll ?? true
-    this.#facts = facts
+    this.#options = facts
     this.#protocol = protocol
   }
 
@@ -109,7 +109,7 @@ export class VerifiedDevice implements PowerDevice {
   }
 
   readAll(signal: AbortSignal): Promise<DeviceOutcome<readonly OutletReading[]>> {
-    return this.#call('reading its outlets', signal, (call) => this.#outlets(call))
+    return this.#call('reading its outlets', signal, (call) => this.#readOutlets(call))
   }
 
   read(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
@@ -128,7 +128,7 @@ export class VerifiedDevice implements PowerDevice {
     const mayLeave = () => performance.now() < endMs
     return this.#call(`turning ${outletName(outlet)} off`, signal, async (call) => {
       const send = (within: DeviceCall) => this.#send(command, within, mayLeave)
-      const sent = await (this.#facts.switchesSlowly ? send(call) : this.#withDeadline(withinMs, call.signal, send))
+      const sent = await (this.#options.switchesSlowly ? send(call) : this.#withDeadline(withinMs, call.signal, send))
       return sent.ok ? this.#readBack(command, call) : sent
     })
   }
@@ -143,7 +143,7 @@ export class VerifiedDevice implements PowerDevice {
 
   arm(outlet: string, seconds: number, signal: AbortSignal): Promise<DeviceOutcome<void>> {
     return this.#call(`arming the timer of ${outletName(outlet)}`, signal, async (call) => {
-      if (this.#protocol.arm === undefined) return NO_TIMER
+      if (this.#protocol.arm === undefined) return NO_TIMER_FAILURE
       const found = await this.#read(outlet, call)
       return found.ok ? this.#protocol.arm(outlet, seconds, call) : found
     })
@@ -151,14 +151,14 @@ export class VerifiedDevice implements PowerDevice {
 
   disarm(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<void>> {
     return this.#call(`disarming the timer of ${outletName(outlet)}`, signal, async (call) => {
-      if (this.#protocol.disarm === undefined) return NO_TIMER
+      if (this.#protocol.disarm === undefined) return NO_TIMER_FAILURE
       const found = await this.#read(outlet, call)
       return found.ok ? this.#protocol.disarm(outlet, call) : found
     })
   }
 
   async close(): Promise<void> {
-    for (const call of this.#calls) call.abort()
+    for (const call of this.#activeCalls) call.abort()
     await this.#protocol.close?.()
   }
 
@@ -172,7 +172,7 @@ export class VerifiedDevice implements PowerDevice {
     return isLost ? this.#protocol.look(call, outlet) : seen
   }
 
-  async #outlets(call: DeviceCall, outlet?: string): Promise<DeviceOutcome<readonly OutletReading[]>> {
+  async #readOutlets(call: DeviceCall, outlet?: string): Promise<DeviceOutcome<readonly OutletReading[]>> {
     const seen = await this.#readWithRetry(call, outlet)
     if (!seen.ok) return seen
     const { deviceId, outlets } = seen.value
@@ -182,14 +182,14 @@ export class VerifiedDevice implements PowerDevice {
   }
 
   async #read(outlet: string, call: DeviceCall): Promise<DeviceOutcome<OutletReading>> {
-    const all = await this.#outlets(call, outlet)
+    const all = await this.#readOutlets(call, outlet)
     if (!all.ok) return all
     const reading = all.value.find((each) => each.outlet === outlet)
     return reading === undefined ? failed('no-such-outlet', 'it has no such outlet') : { ok: true, value: reading }
   }
 
   async #send(command: SwitchCommand, call: DeviceCall, mayLeave: () => boolean): Promise<DeviceOutcome<void>> {
-    if (command.state === 'on' || this.#facts.readsSlowly !== true || this.#deviceId === undefined) {
+    if (command.state === 'on' || this.#options.readsSlowly !== true || this.#deviceId === undefined) {
       const before = await this.#read(command.outlet, call)
       if (!before.ok) return before
     }
@@ -198,7 +198,7 @@ export class VerifiedDevice implements PowerDevice {
   }
 
   async #readBack({ outlet, state }: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<OutletReading>> {
-    const endMs = performance.now() + this.#facts.timing.verifyWithin
+    const endMs = performance.now() + this.#options.timing.verifyWithin
     for (;;) {
       // One last reading is taken after the deadline, because a server such as upsd may return cached values until
       // then.
@@ -226,9 +226,9 @@ export class VerifiedDevice implements PowerDevice {
     signal: AbortSignal,
     work: (call: DeviceCall) => Promise<DeviceOutcome<T>>,
   ): Promise<DeviceOutcome<T>> {
-    const outcome = await this.#withDeadline(callBudgetMs(this.#facts.timing), signal, work)
+    const outcome = await this.#withDeadline(callBudgetMs(this.#options.timing), signal, work)
     if (outcome.ok) return outcome
-    const sentence = `${this.name} (${this.driver} at ${this.#facts.address}), ${doing}: ${outcome.error.sentence}`
+    const sentence = `${this.name} (${this.driver} at ${this.#options.address}), ${doing}: ${outcome.error.sentence}`
     return deviceFailure({ ...outcome.error, sentence })
   }
 
@@ -243,7 +243,7 @@ export class VerifiedDevice implements PowerDevice {
     const abort = () => call.abort()
     const timer = setTimeout(() => call.abort('timeout'), ms)
     signal.addEventListener('abort', abort)
-    this.#calls.add(call)
+    this.#activeCalls.add(call)
     try {
       const outcome = await work({ signal: call.signal })
       if (outcome.ok || outcome.error.code !== 'aborted' || call.signal.reason !== 'timeout') return outcome
@@ -255,7 +255,7 @@ export class VerifiedDevice implements PowerDevice {
     } finally {
       clearTimeout(timer)
       signal.removeEventListener('abort', abort)
-      this.#calls.delete(call)
+      this.#activeCalls.delete(call)
     }
   }
 }

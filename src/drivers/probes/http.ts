@@ -2,11 +2,11 @@ import { z } from 'zod'
 import { duration, port } from '../../config/values.ts'
 import type { ProbeDriver } from '../../ports/probe.ts'
 import type { ProbeDeps } from './deps.ts'
-import { httpRequest, path, readStatusLine } from './socket/reading.ts'
+import { httpRequest, readStatusLine, requestPathSchema } from './socket/reading.ts'
 
 const schema = z.strictObject({
   port: port().default(80).describe('The TCP port.'),
-  path: path(),
+  path: requestPathSchema(),
   timeout: duration(100)
     .prefault('5s')
     .describe(

@@ -1,20 +1,20 @@
 import { isIP } from 'node:net'
 import { z } from 'zod'
 import { duration, port } from '../../config/values.ts'
-import { loadPin, type Pin, type Pinning, type PinOutcome, pinning } from '../../io/tls/pinning.ts'
+import { type LoadPinResult, loadPin, type Pin, type TlsSettings, tlsSchema } from '../../io/tls/pinning.ts'
 import type { ProbeDriver } from '../../ports/probe.ts'
 import type { ProbeDeps } from './deps.ts'
-import { httpRequest, path, readStatusLine } from './socket/reading.ts'
+import { httpRequest, readStatusLine, requestPathSchema } from './socket/reading.ts'
 
 const schema = z.strictObject({
   port: port().default(8006).describe('The TCP port. Proxmox VE uses 8006.'),
-  path: path(),
+  path: requestPathSchema(),
   timeout: duration(100)
     .prefault('5s')
     .describe(
       'How long to wait for a response. If the host accepts the connection but does not respond, only its kernel is known to be running.',
     ),
-  tls: pinning().default({ verify: false }),
+  tls: tlsSchema().default({ verify: false }),
 })
 
 export type HttpsSettings = z.output<typeof schema>
@@ -54,7 +54,7 @@ export const https: ProbeDriver<HttpsSettings, ProbeDeps> = {
   },
 }
 
-function cachedPin(pins: Map<string, Pin>, settings: Pinning): PinOutcome {
+function cachedPin(pins: Map<string, Pin>, settings: TlsSettings): LoadPinResult {
   const key = JSON.stringify(settings)
   const known = pins.get(key)
   if (known) return { ok: true, pin: known }

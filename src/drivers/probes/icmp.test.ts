@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { peer } from '../../../test/peers/find-peer.ts'
 import type { ProbeAnswer } from '../../ports/probe.ts'
 import { type IcmpSettings, icmp } from './icmp.ts'
-import type { Resolve } from './resolve.ts'
+import type { Resolver } from './resolve.ts'
 
 let dir: string
 const never = new AbortController().signal
@@ -51,7 +51,7 @@ type RoundOptions = {
   env?: Record<string, string>
   deadlineMs?: number
   signal?: AbortSignal
-  resolve?: Resolve
+  resolve?: Resolver
   settings?: object
 }
 
@@ -105,7 +105,7 @@ describe.skipIf(missing('fping'))('with the real fping', () => {
   })
 
   test('names are resolved, and an unresolvable one is reported as broken with a reason', async () => {
-    const resolve: Resolve = async (name) =>
+    const resolve: Resolver = async (name) =>
       name === 'pve1' ? { ok: true, address: '127.0.0.5' } : { ok: false, sentence: `no ${name}` }
     const answers = await round(['pve1', 'pve2', '127.0.0.5'], { resolve })
     expect(answers.get('pve1')).toMatchObject({ says: 'life', proves: 'kernel' })

@@ -20,7 +20,7 @@ export type IcmpSettings = z.output<typeof schema>
 /**
  * The ICMP probe. It runs one fping per round, plus a second for targets that did not reply, and falls back to `ping`
  * if fping is missing. A reply proves that the kernel is alive. Every round also pings the loopback addresses as a
- * self-test (see `judgeEcho`).
+ * self-test (see `interpretEchoReport`).
  */
 export const icmp: ProbeDriver<IcmpSettings, ProbeDeps> = {
   kind: 'icmp',

@@ -3,10 +3,10 @@ import { isIP } from 'node:net'
 import type { Failure, Result } from '../../core/result.ts'
 
 /** `noSuchName` is true if the resolver reported that the name does not exist, for example because of a typo. */
-export type Resolved = Result<{ address: string }, Failure<{ noSuchName?: boolean }>>
+export type LookupResult = Result<{ address: string }, Failure<{ noSuchName?: boolean }>>
 
 /** Returns the address of a name, or the reason why the lookup failed. It ends within `timeoutMs` and never rejects. */
-export type Resolve = (name: string, timeoutMs: number) => Promise<Resolved>
+export type Resolver = (name: string, timeoutMs: number) => Promise<LookupResult>
 
 /**
  * Creates a resolver that returns the first address of a name from the system resolver, so /etc/hosts applies. At most
@@ -16,12 +16,12 @@ export type Resolve = (name: string, timeoutMs: number) => Promise<Resolved>
  * Results are not cached. An old address may belong to another machine by now, and that machine's failure must not
  * count against this host.
  */
-export function createResolver(look = (name: string) => lookup(name).then(({ address }) => address)): Resolve {
-  const underWay = new Map<string, Promise<Resolved>>()
+export function createResolver(look = (name: string) => lookup(name).then(({ address }) => address)): Resolver {
+  const underWay = new Map<string, Promise<LookupResult>>()
   const waiting: (() => void)[] = []
   let free = 2
 
-  const ask = async (name: string): Promise<Resolved> => {
+  const ask = async (name: string): Promise<LookupResult> => {
     if (free > 0) free -= 1
     else await new Promise<void>((go) => waiting.push(go))
     try {

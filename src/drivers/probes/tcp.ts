@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { duration, port } from '../../config/values.ts'
 import type { ProbeDriver } from '../../ports/probe.ts'
 import type { ProbeDeps } from './deps.ts'
-import { quote, type ResponseCheck } from './socket/reading.ts'
+import { quoteBytes, type ResponseCheck } from './socket/reading.ts'
 
 const schema = z
   .strictObject({
@@ -19,7 +19,7 @@ const schema = z
       .string()
       .min(1)
       .max(256)
-      .refine(isPattern, 'this is not a valid regular expression')
+      .refine(isValidRegExp, 'this is not a valid regular expression')
       .optional()
       .describe('An alternative to `banner`: a regular expression that must match within the first 4096 bytes.'),
     timeout: duration(100)
@@ -42,13 +42,13 @@ export type TcpSettings = z.output<typeof schema>
 export const tcp: ProbeDriver<TcpSettings, ProbeDeps> = {
   kind: 'tcp',
   schema,
-  provesWith: (settings) => (bannerOf(settings) ? 'userland' : 'kernel'),
+  provesWith: (settings) => (bannerReaderFor(settings) ? 'userland' : 'kernel'),
   maxMs: ({ timeout }) => timeout,
   async create(deps) {
     const { socketProbe } = await import('./socket/probe.ts')
     const { exchange } = await import('./socket/exchange.ts')
     return socketProbe<TcpSettings>('tcp', deps, ({ settings }, address, timeoutMs, signal) => {
-      const read = bannerOf(settings)
+      const read = bannerReaderFor(settings)
       return exchange({ address, port: settings.port, timeoutMs, signal, read })
     })
   },
@@ -56,24 +56,25 @@ export const tcp: ProbeDriver<TcpSettings, ProbeDeps> = {
 
 type BannerReader = (bytes: Buffer) => ResponseCheck | undefined
 
-function bannerOf({ banner, bannerPattern }: TcpSettings): BannerReader | undefined {
-  if (banner !== undefined) return readPrefix(Buffer.from(banner))
-  if (bannerPattern !== undefined) return readPattern(new RegExp(bannerPattern))
+function bannerReaderFor({ banner, bannerPattern }: TcpSettings): BannerReader | undefined {
+  if (banner !== undefined) return prefixReader(Buffer.from(banner))
+  if (bannerPattern !== undefined) return patternReader(new RegExp(bannerPattern))
   return undefined
 }
 
-function readPrefix(banner: Buffer): BannerReader {
+function prefixReader(banner: Buffer): BannerReader {
   return (bytes) => {
     const both = Math.min(banner.length, bytes.length)
-    if (bytes.compare(banner, 0, both, 0, both) !== 0) return { ok: false, detail: `unexpected banner ${quote(bytes)}` }
-    return bytes.length >= banner.length ? { ok: true, detail: `banner ${quote(firstLine(bytes))}` } : undefined
+    if (bytes.compare(banner, 0, both, 0, both) !== 0)
+      return { ok: false, detail: `unexpected banner ${quoteBytes(bytes)}` }
+    return bytes.length >= banner.length ? { ok: true, detail: `banner ${quoteBytes(firstLine(bytes))}` } : undefined
   }
 }
 
 /** Waits for more data if the pattern does not match yet, because the bytes may be the start of a longer greeting. */
-function readPattern(pattern: RegExp): BannerReader {
+function patternReader(pattern: RegExp): BannerReader {
   return (bytes) =>
-    pattern.test(bytes.toString('latin1')) ? { ok: true, detail: `banner ${quote(firstLine(bytes))}` } : undefined
+    pattern.test(bytes.toString('latin1')) ? { ok: true, detail: `banner ${quoteBytes(firstLine(bytes))}` } : undefined
 }
 
 function firstLine(bytes: Buffer): Buffer {
@@ -81,7 +82,7 @@ function firstLine(bytes: Buffer): Buffer {
   return end === -1 ? bytes : bytes.subarray(0, end)
 }
 
-function isPattern(text: string): boolean {
+function isValidRegExp(text: string): boolean {
   try {
     new RegExp(text)
     return true

@@ -5,7 +5,7 @@ import { FakeCluster } from '../../../test/faces/fake-cluster.ts'
 import { healthySiteState } from '../../../test/faces/situation.ts'
 import type { ClusterViews, HaStatus } from '../../core/cluster/types.ts'
 import { decide } from '../../core/decide.ts'
-import type { ActionResult, AddressedAction, ClusterAction } from '../../core/state/features/cluster-actions.ts'
+import type { ActionResult, ActionWithCluster, ClusterAction } from '../../core/state/features/cluster-actions.ts'
 import type { State } from '../../core/state/types.ts'
 import { OLD_CEPH_FLAGS } from '../../core/ups/ha/ceph-flags.ts'
 import type { Action } from '../../ports/actions.ts'
@@ -13,7 +13,7 @@ import type { ApiOutcome, ClusterWatch, TaskOutcome } from '../../ports/cluster.
 import type { NodeCommand, NodeShell, ShellFailure } from '../../ports/node-shell.ts'
 import { type LeaderGate, NO_LONGER_LEADER } from '../../ports/pair.ts'
 import { ManualClock } from '../testing/manual-clock.ts'
-import { runnerOn } from '../testing/runner.ts'
+import { createTestRunner } from '../testing/runner.ts'
 
 const DONE = { ok: true, value: undefined } as const
 const ENDED: ApiOutcome<TaskOutcome> = { ok: true, value: { ok: true, exitStatus: 'OK' } as TaskOutcome }
@@ -69,8 +69,8 @@ function bench() {
     return { ok: true }
   }
   const watches = () => [cluster as unknown as ClusterWatch]
-  const runner = runnerOn({ clock, watches, shells: () => [shell], wake })
-  const run = (work: AddressedAction, limitMs = 60_000) => runner.run({ id: 'action-1', limitMs, ...work })
+  const runner = createTestRunner({ clock, watches, shells: () => [shell], wake })
+  const run = (work: ActionWithCluster, limitMs = 60_000) => runner.run({ id: 'action-1', limitMs, ...work })
   return { clock, cluster, shell, sent, run }
 }
 
@@ -95,7 +95,13 @@ function viewsWith(part: { stopped?: string; running?: string; ha?: Partial<HaSt
   return { ...healthy, views: Object.fromEntries(views) }
 }
 
-const stop: AddressedAction = { do: 'stop-guest', cluster: 'home', node: 'pve1', guest: 'qemu/100', timeoutMs: 90_000 }
+const stop: ActionWithCluster = {
+  do: 'stop-guest',
+  cluster: 'home',
+  node: 'pve1',
+  guest: 'qemu/100',
+  timeoutMs: 90_000,
+}
 const services = [{ sid: 'vm:100', request: 'started' }] as const
 
 describe('a guest', () => {
@@ -131,7 +137,7 @@ describe('a guest', () => {
 
   test('starting a guest succeeds once it is seen running', async () => {
     const { cluster, run } = bench()
-    const start: AddressedAction = { do: 'start-guest', cluster: 'home', node: 'pve1', guest: 'qemu/100' }
+    const start: ActionWithCluster = { do: 'start-guest', cluster: 'home', node: 'pve1', guest: 'qemu/100' }
     cluster.answer = () => refused('timeout')
     cluster.next = viewsWith({ running: 'qemu/100' })
     expect((await run(start)).outcome).toBe('done')
@@ -157,7 +163,7 @@ test('the runner waits for the guest to stop if the task only asked HA to stop i
 })
 
 describe('HA', () => {
-  const quiet: AddressedAction = { do: 'quiet-ha', cluster: 'home', way: 'disarm' }
+  const quiet: ActionWithCluster = { do: 'quiet-ha', cluster: 'home', way: 'disarm' }
 
   test('disarming HA succeeds only once it is seen disarmed and every LRM has released its watchdog', async () => {
     const { clock, cluster, run } = bench()
@@ -210,14 +216,14 @@ describe('HA', () => {
     const { cluster, run } = bench()
     cluster.answer = () => refused('forbidden')
     const two = [...services, { sid: 'vm:101', request: 'started' }]
-    const work: AddressedAction = { do: 'quiet-ha', cluster: 'home', way: 'ignore', services: two }
+    const work: ActionWithCluster = { do: 'quiet-ha', cluster: 'home', way: 'ignore', services: two }
     expect((await run(work)).outcome).toBe('failed')
     expect(cluster.acts).toHaveLength(1)
   })
 })
 
 describe('a node', () => {
-  const down = (by: 'api' | 'ssh', node = 'pve2'): AddressedAction => {
+  const down = (by: 'api' | 'ssh', node = 'pve2'): ActionWithCluster => {
     return { do: 'shutdown-node', cluster: 'home', node, host: node, by }
   }
 
@@ -242,7 +248,13 @@ describe('a node', () => {
 
   test('waking a node succeeds if either the watchdog or its cluster sends the packet', async () => {
     const { cluster, sent, run } = bench()
-    const wake: AddressedAction = { do: 'wake', cluster: 'home', node: 'pve2', host: 'pve2', mac: 'bc:24:11:00:00:02' }
+    const wake: ActionWithCluster = {
+      do: 'wake',
+      cluster: 'home',
+      node: 'pve2',
+      host: 'pve2',
+      mac: 'bc:24:11:00:00:02',
+    }
     cluster.answer = () => refused('unreachable')
     expect((await run(wake)).outcome).toBe('done')
     expect(sent).toEqual(['bc:24:11:00:00:02'])
@@ -272,8 +284,8 @@ describe('Ceph', () => {
 describe('any action', () => {
   test('an action on an unconfigured cluster fails with a message', async () => {
     const { run } = bench()
-    const actions: AddressedAction[] = [
-      { ...stop, cluster: 'gone' } as AddressedAction,
+    const actions: ActionWithCluster[] = [
+      { ...stop, cluster: 'gone' } as ActionWithCluster,
       { do: 'ceph-flags', cluster: 'gone', set: true, flags: ['noout'] },
       { do: 'shutdown-node', cluster: 'gone', node: 'pve1', host: 'pve1', by: 'api' },
       { do: 'replicate', cluster: 'gone', node: 'pve1', job: '100-0' },
@@ -322,7 +334,7 @@ describe('the gate', () => {
     }
     const clients = () => [client as never]
     const clock = new ManualClock()
-    const runner = runnerOn({ clock, state, gate, watches: clients, shells: clients, updaters: clients })
+    const runner = createTestRunner({ clock, state, gate, watches: clients, shells: clients, updaters: clients })
     const perform = (purpose: Action['purpose'], work: Action['work']) =>
       runner.perform({ purpose, cluster: 'home', work })
     return { runner, write, perform }

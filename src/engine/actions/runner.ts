@@ -1,8 +1,8 @@
 import { HOLDS, holdsOn } from '../../core/actions/holds.ts'
-import { judgeCluster } from '../../core/cluster/model.ts'
+import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { Hold } from '../../core/codes.ts'
 import { nodesHoldingWatchdog } from '../../core/node-watchdog/holding.ts'
-import { liveRun } from '../../core/queries/live-update.ts'
+import { activeUpdateRun } from '../../core/queries/live-update.ts'
 import type { CodedFailure, Result } from '../../core/result.ts'
 import type { ActionOf, ActionResult, HaRequestedState, PlanAction } from '../../core/state/features/cluster-actions.ts'
 import type { UpdateAction } from '../../core/state/features/updates.ts'
@@ -62,7 +62,7 @@ export class ActionRunner implements Actions {
     if (!('work' in action)) {
       return this.perform({ purpose: 'power-failure', cluster, work: action, target: { stored: true }, limitMs })
     }
-    const purpose = liveRun(this.#parts.state())?.abortedBy === undefined ? 'update' : 'update-undo'
+    const purpose = activeUpdateRun(this.#parts.state())?.abortedBy === undefined ? 'update' : 'update-undo'
     return this.perform({ purpose, cluster, work: action.work, target: { host: action.host, stored: true }, limitMs })
   }
 
@@ -72,11 +72,11 @@ export class ActionRunner implements Actions {
     const signal = AbortSignal.any([ended.signal, caller, closing].filter((each) => each !== undefined))
     try {
       const hold = await this.#holdOf(action)
-      if (hold !== undefined) return failed(hold.code, hold.sentence)
+      if (hold !== undefined) return failedResult(hold.code, hold.sentence)
       const timeout = action.limitMs === undefined ? [] : [clock.sleep(action.limitMs, signal).then(() => TIMED_OUT)]
       return await Promise.race([this.#send(action, signal), ...timeout])
     } catch (error) {
-      return failed('mistake', error instanceof Error ? error.message : String(error))
+      return failedResult('mistake', error instanceof Error ? error.message : String(error))
     } finally {
       ended.abort()
     }
@@ -96,10 +96,10 @@ export class ActionRunner implements Actions {
 
   async #send({ cluster, work, target, limitMs }: Action, signal: AbortSignal): Promise<ActionResult> {
     const watch = this.#parts.watches().find((each) => each.cluster === cluster)
-    const noApi = failed('not-configured', `No Proxmox cluster is configured for ${cluster}.`)
+    const noApi = failedResult('not-configured', `No Proxmox cluster is configured for ${cluster}.`)
     switch (work.do) {
       case 'on-node':
-        return this.#onNode(cluster, work.node, work.act, signal)
+        return this.#runOnNode(cluster, work.node, work.act, signal)
       case 'wake':
         return this.#wake(watch, work, signal)
       case 'maintenance':
@@ -108,7 +108,7 @@ export class ActionRunner implements Actions {
       case 'end-trial':
       case 'reboot': {
         const updater = this.#parts.updaters?.().find((each) => each.cluster === cluster)
-        if (updater === undefined || target?.host === undefined) return noSsh(target?.host ?? cluster)
+        if (updater === undefined || target?.host === undefined) return sshNotConfigured(target?.host ?? cluster)
         return resultOfShell(await updater.act(target.host, work, signal))
       }
       case 'reset-vm':
@@ -125,10 +125,11 @@ export class ActionRunner implements Actions {
         if (watch?.restorePoints === undefined) return noApi
         const outcome = await changeSnapshots(watch.restorePoints(work, signal), work)
         if (!outcome.ok) return resultOfFailure(outcome)
-        return outcome.value.ok ? DONE : failed('task-failed', `${outcome.value.exitStatus}.`)
+        return outcome.value.ok ? DONE : failedResult('task-failed', `${outcome.value.exitStatus}.`)
       }
     }
-    if (work.do === 'shutdown-node' && work.by === 'ssh') return this.#onNode(cluster, work.node, 'shut-down', signal)
+    if (work.do === 'shutdown-node' && work.by === 'ssh')
+      return this.#runOnNode(cluster, work.node, 'shut-down', signal)
     if (watch === undefined) return noApi
     const outcome = await watch.act(work, signal)
     if (signal.aborted) return TIMED_OUT
@@ -139,9 +140,9 @@ export class ActionRunner implements Actions {
     return 'way' in work && limitMs !== undefined ? this.#verifyHa(watch, work, signal) : DONE
   }
 
-  async #onNode(cluster: string, node: string, act: NodeCommand, signal: AbortSignal): Promise<ActionResult> {
+  async #runOnNode(cluster: string, node: string, act: NodeCommand, signal: AbortSignal): Promise<ActionResult> {
     const shell = this.#parts.shells?.().find((each) => each.cluster === cluster && each.reaches(node))
-    return shell === undefined ? noSsh(node) : resultOfShell(await shell.act(node, act, signal))
+    return shell === undefined ? sshNotConfigured(node) : resultOfShell(await shell.act(node, act, signal))
   }
 
   async #wake(
@@ -153,7 +154,7 @@ export class ActionRunner implements Actions {
     const asked = await watch?.act(action, signal)
     if (sent?.ok === true || asked?.ok === true) return DONE
     if (asked !== undefined) return resultOfFailure(asked)
-    return failed('not-configured', sent?.sentence ?? 'Wake-on-LAN needs a MAC address or another running node.')
+    return failedResult('not-configured', sent?.sentence ?? 'Wake-on-LAN needs a MAC address or another running node.')
   }
 
   async #verifyHa(
@@ -227,7 +228,7 @@ function hasHaApplied(watch: ClusterWatch, action: ActionOf<'quiet-ha' | 'arm-ha
   const isQuiet = action.do === 'quiet-ha'
   if (action.way === 'disarm') {
     if (!isQuiet) return newest.armed === 'armed' || newest.armed === 'standby'
-    return newest.armed === 'disarmed' && nodesHoldingWatchdog(judgeCluster(watch.views(), now)).length === 0
+    return newest.armed === 'disarmed' && nodesHoldingWatchdog(buildClusterModel(watch.views(), now)).length === 0
   }
   const isAs = ({ sid, request }: HaRequestedState): boolean => {
     const service = newest.services.find((each) => each.sid === sid)
@@ -249,15 +250,15 @@ function isRunning(watch: ClusterWatch, guest: string): boolean | undefined {
 function resultOfShell(outcome: Result<unknown, ShellFailure>): ActionResult {
   if (outcome.ok) return DONE
   const { code, sentence, mayHaveHappened } = outcome
-  return mayHaveHappened ? { outcome: 'unclear', code, sentence } : failed(code, sentence)
+  return mayHaveHappened ? { outcome: 'unclear', code, sentence } : failedResult(code, sentence)
 }
 
-function failed(code: string, sentence: string): ActionResult {
+function failedResult(code: string, sentence: string): ActionResult {
   return { outcome: 'failed', code, sentence }
 }
 
-function noSsh(node: string): ActionResult {
-  return failed('not-configured', `SSH is not configured for ${node}.`)
+function sshNotConfigured(node: string): ActionResult {
+  return failedResult('not-configured', `SSH is not configured for ${node}.`)
 }
 
 /** Converts a failure to an action result. A request without a response may have arrived, so its outcome is unclear. */
@@ -267,5 +268,5 @@ function resultOfFailure(outcome: CodedFailure): ActionResult {
 }
 
 function taskFailed(code: string, end: TaskOutcome | undefined): ActionResult {
-  return failed(code, `The task ended with: ${end?.exitStatus ?? 'unknown status'}.`)
+  return failedResult(code, `The task ended with: ${end?.exitStatus ?? 'unknown status'}.`)
 }

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { HeartbeatsIn } from '../../ports/alerting.ts'
+import type { HeartbeatReceiver } from '../../ports/alerting.ts'
 import { AlertBench } from '../testing/alert-bench.ts'
 import { refusedWith } from '../testing/alert-channel.ts'
 import { alertUpdate, channelPolicy, HOUR, MINUTE, receiverPolicy } from '../testing/alert-samples.ts'
@@ -185,7 +185,7 @@ describe('queries', () => {
 
 test('a heartbeat alert is recorded as a heartbeat and not forwarded', async () => {
   const beats: string[] = []
-  const heartbeatsIn: HeartbeatsIn = {
+  const heartbeatsIn: HeartbeatReceiver = {
     take: (name) => ({ ok: true, code: 'taken', sentence: name }),
     takesAlert: ({ labels }) => labels.alertname === 'Watchdog' && beats.push('beat') > 0,
     status: () => [],

@@ -7,29 +7,35 @@ import {
   type ChannelStatus,
   type ChannelTestResult,
   type DrillReport,
-  type HeartbeatIn,
   type IncidentDetail,
+  type IncomingHeartbeat,
   REMOVED_CHANNEL_TYPE,
   type SilenceRequest,
 } from '../../ports/alerting.ts'
 import type { CommitOutcome } from '../../ports/journal.ts'
-import type { KeyState } from '../../ports/relay-peer.ts'
+import type { EventDeliveryState } from '../../ports/relay-peer.ts'
 import { FirstChannelBackfill, RemovedChannels } from './delivery/dead-letters.ts'
 import { DirectDelivery } from './delivery/direct.ts'
 import { Relay } from './delivery/relay.ts'
-import { Workers } from './delivery/workers.ts'
+import { ChannelWorkerPool } from './delivery/workers.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { MutingSweep } from './intake/incidents.ts'
 import { Muting } from './intake/muting.ts'
-import { type AlertTransaction, type Effects, STORE_RETRY_MS, StormDetector, TransactionRunner } from './ledger.ts'
+import {
+  type AfterCommitEffects,
+  type AlertTransaction,
+  STORE_RETRY_MS,
+  StormDetector,
+  TransactionRunner,
+} from './ledger.ts'
 import { acknowledge, answerOrStoreFailure, endSilence, replay, silence } from './orders.ts'
 import { type AlertingSetup, type AlertPathParts, type ReloadableAlertParts, setupOf } from './parts.ts'
-import { Observer, Uplink } from './proof/channel-health.ts'
-import { Canaries, Drills } from './proof/drills.ts'
+import { AlertHealthReporter, UplinkMonitor } from './proof/channel-health.ts'
+import { Drills, TestMessageSender } from './proof/drills.ts'
 
 /** The maximum number of alerts per inbox row. A row is always processed as a whole. */
 const MAX_ALERTS_PER_ROW = 50
-const MAX_SHOWN_LINES = 500
+const MAX_SHOWN_TIMELINE_ENTRIES = 500
 const MAX_SHOWN_DELIVERIES = 200
 const MAX_RELAY_KEYS = 2_000
 
@@ -43,20 +49,20 @@ export class AlertPath implements Alerting {
   #setup: AlertingSetup
   readonly #muting = new Muting()
   readonly #closing = new AbortController()
-  readonly #hooks = new HookCounts()
-  readonly #uplink = new Uplink()
-  readonly #sweep = new MutingSweep()
+  readonly #hookCounts = new HookCounts()
+  readonly #uplink = new UplinkMonitor()
+  readonly #mutingSweep = new MutingSweep()
   readonly #removedChannels = new RemovedChannels()
-  readonly #firstChannel = new FirstChannelBackfill()
-  readonly #observer: Observer
-  readonly #ledger: TransactionRunner
+  readonly #firstChannelBackfill = new FirstChannelBackfill()
+  readonly #observer: AlertHealthReporter
+  readonly #transactions: TransactionRunner
   readonly #relay: Relay
-  readonly #direct: DirectDelivery
-  readonly #canaries: Canaries
+  readonly #directDelivery: DirectDelivery
+  readonly #testMessageSender: TestMessageSender
   readonly #drills: Drills
-  readonly #workers: Workers
+  readonly #workers: ChannelWorkerPool
   readonly #dispatcher: Dispatcher
-  readonly #inflow = new StormDetector()
+  readonly #stormDetector = new StormDetector()
   #running: Promise<void> = Promise.resolve()
   #started = false
 
@@ -65,28 +71,28 @@ export class AlertPath implements Alerting {
     this.#setup = setupOf(parts)
     const { clock, store, random, log } = parts
     const setup = () => this.#setup
-    this.#observer = new Observer(clock, (observation) => this.#parts.onObserved(observation))
+    this.#observer = new AlertHealthReporter(clock, (observation) => this.#parts.onObserved(observation))
     const observe = this.#observer.observe
-    this.#ledger = new TransactionRunner({
+    this.#transactions = new TransactionRunner({
       clock,
       store,
       muting: this.#muting,
-      inflow: this.#inflow,
+      inflow: this.#stormDetector,
       setup,
-      effects: this.#effects(),
+      effects: this.#createEffects(),
       log,
     })
-    const ledger = this.#ledger
+    const ledger = this.#transactions
     this.#relay = new Relay(clock, parts.peer, this.#closing.signal)
-    const give: Workers['give'] = (channel, job) => this.#workers.give(channel, job)
-    this.#direct = new DirectDelivery({
+    const give: ChannelWorkerPool['queueJob'] = (channel, job) => this.#workers.queueJob(channel, job)
+    this.#directDelivery = new DirectDelivery({
       clock,
       setup,
       random,
       log,
       give: (channel, job) => give(channel, job) === true,
     })
-    this.#canaries = new Canaries({
+    this.#testMessageSender = new TestMessageSender({
       clock,
       random,
       give,
@@ -95,10 +101,10 @@ export class AlertPath implements Alerting {
     })
     const localMinute = (wallMs: number) => this.#parts.minuteOfDay(wallMs, this.#parts.timeZone)
     this.#drills = new Drills(
-      { clock, ledger, setup, canaries: this.#canaries, random, observe, localMinute },
+      { clock, ledger, setup, canaries: this.#testMessageSender, random, observe, localMinute },
       parts.drill,
     )
-    this.#workers = new Workers({
+    this.#workers = new ChannelWorkerPool({
       clock,
       store,
       setup,
@@ -106,7 +112,7 @@ export class AlertPath implements Alerting {
       random,
       observe,
       log,
-      elsewhere: { relay: this.#relay, sentDirectly: (channel, fact) => this.#direct.wasSent(channel, fact) },
+      elsewhere: { relay: this.#relay, sentDirectly: (channel, fact) => this.#directDelivery.wasSent(channel, fact) },
       onOutcome: (channel, outcome) => {
         const observation = this.#uplink.note(channel, outcome, clock.now().monoMs)
         if (observation !== undefined) observe(observation)
@@ -118,9 +124,9 @@ export class AlertPath implements Alerting {
       clock,
       ledger,
       relay: this.#relay,
-      sweep: this.#sweep,
+      sweep: this.#mutingSweep,
       gone: this.#removedChannels,
-      firstChannel: this.#firstChannel,
+      firstChannel: this.#firstChannelBackfill,
       observe,
       log,
     })
@@ -152,10 +158,10 @@ export class AlertPath implements Alerting {
     this.#uplink.forget(this.#setup.isThere)
     // Nothing is sent before startup has finished, because the deliveries of the previous process have not been
     // recovered yet.
-    if (this.#started) this.#workers.use(this.#setup, new Map())
-    this.#drills.use(this.#parts.drill)
-    this.#sweep.ask('firing')
-    this.#firstChannel.look()
+    if (this.#started) this.#workers.applySetup(this.#setup, new Map())
+    this.#drills.applySettings(this.#parts.drill)
+    this.#mutingSweep.ask('firing')
+    this.#firstChannelBackfill.look()
     this.#dispatcher.wake()
   }
 
@@ -166,19 +172,19 @@ export class AlertPath implements Alerting {
 
   /** Re-evaluates muting after the silences in the store were replaced by those of another instance. */
   silencesChanged(): void {
-    this.#sweep.ask('firing')
+    this.#mutingSweep.ask('firing')
     this.#dispatcher.wake()
   }
 
   /** Sends the watchdog's own alerts from memory, on a best-effort basis, when they could not be stored. */
   notifyDirectly(incoming: readonly InboxItem[]): void {
-    this.#direct.report(incoming)
+    this.#directDelivery.report(incoming)
   }
 
   async accept(incoming: readonly InboxItem[]): Promise<CommitOutcome> {
     const { store, heartbeatsIn } = this.#parts
-    const nowMs = this.#ledger.nowMs()
-    this.#inflow.note(this.#parts.clock.now().monoMs)
+    const nowMs = this.#transactions.nowMs()
+    this.#stormDetector.note(this.#parts.clock.now().monoMs)
     // Alerts that serve as heartbeats are handled at once. Only the others are stored.
     const rest = incoming.filter((each) => each.kind === 'note' || heartbeatsIn?.takesAlert(each, nowMs) !== true)
     const rows: Promise<CommitOutcome>[] = []
@@ -189,14 +195,14 @@ export class AlertPath implements Alerting {
     return outcomes.find(({ ok }) => !ok) ?? { ok: true }
   }
 
-  async heartbeat(name: string, beat: HeartbeatIn): Promise<AlertAnswer> {
-    const taken = this.#parts.heartbeatsIn?.take(name, beat, this.#ledger.nowMs())
+  async heartbeat(name: string, beat: IncomingHeartbeat): Promise<AlertAnswer> {
+    const taken = this.#parts.heartbeatsIn?.take(name, beat, this.#transactions.nowMs())
     return taken ?? { ok: false, code: 'unknown', sentence: `No heartbeat named ${name} is expected.` }
   }
 
   status(): AlertingStatus {
     const { store, heartbeatsIn, heartbeatsOut } = this.#parts
-    const { last, okMs, dueMs } = this.#drills
+    const { last, lastSuccessMs: okMs, dueMs } = this.#drills
     return {
       channels: channelStatuses(this.#setup, this.#workers, store.queues()),
       inbox: store.inboxSize(),
@@ -206,7 +212,7 @@ export class AlertPath implements Alerting {
       drillDueMs: dueMs,
       heartbeatsOut: heartbeatsOut?.() ?? [],
       heartbeatsIn: heartbeatsIn?.status() ?? [],
-      hooks: this.#hooks.all(),
+      hooks: this.#hookCounts.all(),
     }
   }
 
@@ -216,9 +222,15 @@ export class AlertPath implements Alerting {
 
   show(id: number): IncidentDetail | undefined {
     const { store } = this.#parts
-    const done = this.#ledger.run(({ rows }) => {
+    const done = this.#transactions.run(({ rows }) => {
       const [incident] = rows.incidents([id])
-      return incident && { incident, timeline: rows.timeline(id, MAX_SHOWN_LINES), folded: rows.countInhibitedBy(id) }
+      return (
+        incident && {
+          incident,
+          timeline: rows.timeline(id, MAX_SHOWN_TIMELINE_ENTRIES),
+          folded: rows.countInhibitedBy(id),
+        }
+      )
     })
     if (!done.ok || done.value === undefined) return undefined
     return { ...done.value, deliveries: store.listDeliveries({ incident: id, limit: MAX_SHOWN_DELIVERIES }) }
@@ -229,27 +241,27 @@ export class AlertPath implements Alerting {
   }
 
   acknowledge(id: number, by: string, comment: string): AlertAnswer {
-    return answerOrStoreFailure(this.#ledger.run((work) => acknowledge(work, id, by, comment)))
+    return answerOrStoreFailure(this.#transactions.run((work) => acknowledge(work, id, by, comment)))
   }
 
   silences(): readonly Silence[] {
     // This reads the store directly. Otherwise each successful poll from the web page would be mistaken for proof that
     // a full disk is writable again.
-    const done = this.#parts.store.transact((rows) => rows.silences(this.#ledger.nowMs()))
+    const done = this.#parts.store.transact((rows) => rows.silences(this.#transactions.nowMs()))
     return done.ok ? done.value : []
   }
 
   silence(request: SilenceRequest): AlertAnswer & { readonly id?: number } {
-    return answerOrStoreFailure(this.#ledger.run((work) => silence(work, request)))
+    return answerOrStoreFailure(this.#transactions.run((work) => silence(work, request)))
   }
 
   endSilence(id: number, by: string): AlertAnswer {
-    return answerOrStoreFailure(this.#ledger.run((work) => endSilence(work, id, by)))
+    return answerOrStoreFailure(this.#transactions.run((work) => endSilence(work, id, by)))
   }
 
   replay(which: { readonly ids?: readonly number[]; readonly channel?: string }, by: string): AlertAnswer {
     return replay(
-      { store: this.#parts.store, ledger: this.#ledger, setup: this.#setup, observe: this.#observer.observe },
+      { store: this.#parts.store, ledger: this.#transactions, setup: this.#setup, observe: this.#observer.observe },
       which,
       by,
     )
@@ -263,8 +275,8 @@ export class AlertPath implements Alerting {
     return this.#drills.drill(channel)
   }
 
-  relayStates(keys: readonly string[]): Readonly<Record<string, KeyState>> {
-    const done = this.#ledger.run(({ rows }) =>
+  relayStates(keys: readonly string[]): Readonly<Record<string, EventDeliveryState>> {
+    const done = this.#transactions.run(({ rows }) =>
       keys.slice(0, MAX_RELAY_KEYS).map((key) => [key, rows.keyState(key)] as const),
     )
     // If the lookup fails, the keys count as unknown, so the other relay delivers them.
@@ -272,17 +284,17 @@ export class AlertPath implements Alerting {
   }
 
   countHook(hook: string, result: string): void {
-    this.#hooks.count(hook, result)
+    this.#hookCounts.count(hook, result)
   }
 
   async #run(): Promise<void> {
     const { clock } = this.#parts
     for (;;) {
-      const kept = recoverState(this.#ledger, this.#parts.store, this.#removedChannels)
+      const kept = recoverState(this.#transactions, this.#parts.store, this.#removedChannels)
       if (kept !== undefined) {
         this.#started = true
         this.#dispatcher.drainInbox()
-        this.#workers.use(this.#setup, kept.channels)
+        this.#workers.applySetup(this.#setup, kept.channels)
         this.#drills.start(kept.drill)
         this.#resolveStaleChannelAlerts()
         break
@@ -317,15 +329,15 @@ export class AlertPath implements Alerting {
     }
   }
 
-  #effects(): Effects {
+  #createEffects(): AfterCommitEffects {
     return {
       wakeChannel: (channel, urgent) => this.#workers.wake(channel, urgent),
       observe: (observation) => this.#observer.observe(observation),
       lookAgain: (at) => {
-        this.#sweep.ask(at)
+        this.#mutingSweep.ask(at)
         this.#dispatcher.wake()
       },
-      canaryReturned: (update: AlertUpdate) => this.#canaries.returned(update),
+      canaryReturned: (update: AlertUpdate) => this.#testMessageSender.handleReturnedAlert(update),
     }
   }
 }
@@ -370,7 +382,7 @@ function dueTimeLimits({ setup }: AlertTransaction): DueTimeLimits {
 /** Returns the status of every configured channel, and of removed channels that still have messages. */
 function channelStatuses(
   setup: AlertingSetup,
-  workers: Workers,
+  workers: ChannelWorkerPool,
   queues: readonly ChannelQueue[],
 ): AlertingStatus['channels'] {
   const queueOf = new Map(queues.map((queue) => [queue.channel, queue]))

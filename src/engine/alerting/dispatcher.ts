@@ -1,13 +1,13 @@
 import { setImmediate } from 'node:timers/promises'
 import type { Clock } from '../../ports/clock.ts'
 import type { FirstChannelBackfill, RemovedChannels } from './delivery/dead-letters.ts'
-import { expire } from './delivery/dead-letters.ts'
+import { expireDeliveries } from './delivery/dead-letters.ts'
 import type { Relay } from './delivery/relay.ts'
-import { type FlushResult, flushDue } from './grouping/groups.ts'
-import { escalateDue } from './grouping/notifications.ts'
+import { type FlushResult, flushDueGroups } from './grouping/groups.ts'
+import { escalateDueNotifications } from './grouping/notifications.ts'
 import { InboxProcessor } from './intake/inbox.ts'
 import type { MutingSweep } from './intake/incidents.ts'
-import { remind } from './intake/incidents.ts'
+import { sendDueReminders } from './intake/incidents.ts'
 import type { AlertTransaction } from './ledger.ts'
 import { STORE_RETRY_MS, type TransactionRunner } from './ledger.ts'
 import type { AlertObservation, LogLevel } from './parts.ts'
@@ -25,14 +25,14 @@ export type DispatcherParts = {
 }
 
 /** The maximum number of inbox batches to process at startup. Each takes a few milliseconds. */
-const MAX_FIRST_TURNS = 50
+const MAX_STARTUP_BATCHES = 50
 /** The shortest sleep. It prevents spinning when work is due but blocked, for example on the other relay's response. */
 const MIN_SLEEP_MS = 250
 
 /** The longest sleep, which bounds the time until a clock change is noticed. */
 const MAX_SLEEP_MS = 3_600_000
 
-type TurnResult = 'more' | 'done' | 'unwritable'
+type IterationResult = 'more' | 'done' | 'unwritable'
 /** One step of the dispatch loop. It returns true if it has more work. */
 type DispatchStep = (work: AlertTransaction) => boolean
 
@@ -44,7 +44,7 @@ export class Dispatcher {
   readonly #parts: DispatcherParts
   readonly #sleeper: Sleeper
   readonly #inbox: InboxProcessor
-  readonly #slices: readonly (readonly [string, DispatchStep])[]
+  readonly #steps: readonly (readonly [string, DispatchStep])[]
   readonly #internalErrors = new Set<string>()
   #closed = false
 
@@ -52,15 +52,15 @@ export class Dispatcher {
     this.#parts = parts
     this.#sleeper = new Sleeper(parts.clock)
     this.#inbox = new InboxProcessor(parts.clock)
-    this.#slices = [
+    this.#steps = [
       ['silences', (work) => parts.sweep.readSilences(work)],
       ['inbox', (work) => this.#inbox.take(work)],
       ['flush', (work) => this.#flush(work)],
-      ['next-steps', escalateDue],
-      ['expiries', expire],
-      ['reminders', remind],
+      ['next-steps', escalateDueNotifications],
+      ['expiries', expireDeliveries],
+      ['reminders', sendDueReminders],
       ['muted', (work) => parts.sweep.look(work)],
-      ['gone-channels', (work) => parts.gone.clear(work)],
+      ['gone-channels', (work) => parts.gone.deadLetterNextBatch(work)],
       ['first-channel', (work) => parts.firstChannel.report(work)],
     ]
   }
@@ -79,7 +79,7 @@ export class Dispatcher {
    * The work is bounded, so that a full inbox cannot delay delivery.
    */
   drainInbox(): void {
-    for (let turn = 0; turn < MAX_FIRST_TURNS; turn += 1) {
+    for (let turn = 0; turn < MAX_STARTUP_BATCHES; turn += 1) {
       if (this.#runSeparately('inbox', (work) => this.#inbox.take(work)) !== 'more') return
     }
   }
@@ -87,10 +87,10 @@ export class Dispatcher {
   async run(): Promise<void> {
     while (!this.#closed) {
       this.#sleeper.arm()
-      const turn = await this.#turn()
+      const turn = await this.#runAllSteps()
       if (this.#closed) return
       if (turn === 'more') await setImmediate()
-      else await this.#sleeper.sleep(turn === 'done' ? this.#untilDueMs() : STORE_RETRY_MS)
+      else await this.#sleeper.sleep(turn === 'done' ? this.#timeUntilNextDueMs() : STORE_RETRY_MS)
     }
   }
 
@@ -98,52 +98,52 @@ export class Dispatcher {
    * Runs all dispatch steps in one transaction. If one throws, each is rerun separately so that the others make
    * progress.
    */
-  async #turn(): Promise<TurnResult> {
+  async #runAllSteps(): Promise<IterationResult> {
     const { ledger } = this.#parts
     try {
-      const done = await ledger.runBatched((work) => this.#slices.map(([, slice]) => slice(work)))
+      const done = await ledger.runBatched((work) => this.#steps.map(([, slice]) => slice(work)))
       if (!done.ok) return 'unwritable'
       return done.value.includes(true) ? 'more' : 'done'
     } catch {
-      const turns = this.#slices.map(([name, slice]) => this.#runSeparately(name, slice))
+      const turns = this.#steps.map(([name, slice]) => this.#runSeparately(name, slice))
       return turns.find((turn) => turn === 'unwritable') ?? (turns.includes('more') ? 'more' : 'done')
     }
   }
 
-  #runSeparately(name: string, slice: DispatchStep): TurnResult {
+  #runSeparately(name: string, slice: DispatchStep): IterationResult {
     try {
       const done = this.#parts.ledger.run(slice)
       if (!done.ok) return 'unwritable'
       return done.value ? 'more' : 'done'
     } catch (error) {
       const row = name === 'inbox' ? this.#inbox.failed() : undefined
-      if (row !== 'looking') this.#internalError(row === undefined ? name : `inbox row ${row}`, error)
+      if (row !== 'looking') this.#reportInternalError(row === undefined ? name : `inbox row ${row}`, error)
       return row === undefined ? 'done' : 'more'
     }
   }
 
   #flush(work: AlertTransaction): boolean {
     const { relay } = this.#parts
-    const { ask, more }: FlushResult = flushDue(work, relay)
+    const { ask, more }: FlushResult = flushDueGroups(work, relay)
     if (ask.length > 0) work.after(() => void relay.ask(ask).then(() => this.wake()))
     return more
   }
 
-  #untilDueMs(): number {
+  #timeUntilNextDueMs(): number {
     let dueMs: number | undefined
     try {
       const due = this.#parts.ledger.run((work) => work.rows.nextDueMs(work.nowMs))
       if (!due.ok) return STORE_RETRY_MS
       dueMs = due.value
     } catch (error) {
-      this.#internalError('next-due', error)
+      this.#reportInternalError('next-due', error)
     }
     const inMs = dueMs === undefined ? MAX_SLEEP_MS : dueMs - this.#parts.ledger.nowMs()
     return Math.max(MIN_SLEEP_MS, Math.min(MAX_SLEEP_MS, inMs))
   }
 
   /** Reports an internal error only once per dispatch step, because it would recur on every iteration. */
-  #internalError(what: string, error: unknown): void {
+  #reportInternalError(what: string, error: unknown): void {
     const words = error instanceof Error ? (error.stack ?? error.message) : String(error)
     if (this.#internalErrors.has(what)) return
     this.#internalErrors.add(what)

@@ -18,13 +18,13 @@ export type AlertTransaction = {
   readonly setup: AlertingSetup
   readonly muting: Muting
   readonly listDeliveries: (query: DeliveryQuery) => readonly Delivery[]
-  readonly effects: Effects
+  readonly effects: AfterCommitEffects
   /** Registers an effect that runs only if the transaction commits. */
   readonly after: (effect: () => void) => void
 }
 
 /** The side effects that an alert transaction can trigger after it has committed. */
-export type Effects = {
+export type AfterCommitEffects = {
   /**
    * Signals that a channel has something to send. If `urgent` is true, the channel tries at once, even during a retry
    * backoff.
@@ -42,7 +42,7 @@ export type TransactionRunnerParts = {
   readonly muting: Muting
   readonly inflow: StormDetector
   readonly setup: () => AlertingSetup
-  readonly effects: Effects
+  readonly effects: AfterCommitEffects
   readonly log: (level: LogLevel, sentence: string) => void
 }
 
@@ -70,15 +70,15 @@ type PendingTask = {
  */
 export class TransactionRunner {
   readonly #parts: TransactionRunnerParts
-  readonly #wall: ClockJumpDetector
+  readonly #clockJumps: ClockJumpDetector
   #writable = true
-  #waiting: PendingTask[] = []
+  #pendingTasks: PendingTask[] = []
   /** The monotonic time until which ingestion has priority. */
   #pausedUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(parts: TransactionRunnerParts) {
     this.#parts = parts
-    this.#wall = new ClockJumpDetector(parts.clock.now())
+    this.#clockJumps = new ClockJumpDetector(parts.clock.now())
   }
 
   nowMs(): number {
@@ -87,7 +87,7 @@ export class TransactionRunner {
 
   run<T>(task: Task<T>): TransactionResult<T> {
     const { store, muting, setup, effects } = this.#parts
-    const moved = this.#followClock()
+    const moved = this.#handleClockJump()
     if (!moved.ok) return moved
     const nowMs = this.nowMs()
     const afterCommit: (() => void)[] = []
@@ -103,7 +103,7 @@ export class TransactionRunner {
     } finally {
       if (done?.ok !== true) muting.rollBack()
     }
-    this.#note(done)
+    this.#recordWritability(done)
     if (done.ok) for (const effect of afterCommit) effect()
     return done
   }
@@ -127,8 +127,8 @@ export class TransactionRunner {
           reject(error)
         }
       }
-      this.#waiting.push({ task: run, end, run: alone })
-      if (this.#waiting.length === 1) this.#schedule()
+      this.#pendingTasks.push({ task: run, end, run: alone })
+      if (this.#pendingTasks.length === 1) this.#schedule()
     })
   }
 
@@ -136,13 +136,13 @@ export class TransactionRunner {
     const { clock, inflow } = this.#parts
     const { monoMs } = clock.now()
     const waitMs = inflow.isStorm(monoMs) ? this.#pausedUntilMs - monoMs : 0
-    if (waitMs > 0) void clock.sleep(waitMs).then(() => this.#runTogether())
-    else setImmediate(() => this.#runTogether())
+    if (waitMs > 0) void clock.sleep(waitMs).then(() => this.#runPendingBatch())
+    else setImmediate(() => this.#runPendingBatch())
   }
 
-  #runTogether(): void {
-    const waiting = this.#waiting
-    this.#waiting = []
+  #runPendingBatch(): void {
+    const waiting = this.#pendingTasks
+    this.#pendingTasks = []
     const begunMs = this.#parts.clock.now().monoMs
     this.#runAll(waiting)
     const { monoMs } = this.#parts.clock.now()
@@ -165,13 +165,13 @@ export class TransactionRunner {
   }
 
   /** Shifts the stored timestamps after a wall clock jump, before any decision uses the new time. */
-  #followClock(): TransactionResult<void> {
-    const jump = this.#wall.jump(this.#parts.clock.now())
+  #handleClockJump(): TransactionResult<void> {
+    const jump = this.#clockJumps.jump(this.#parts.clock.now())
     if (jump === undefined) return { ok: true, value: undefined }
     const done = this.#parts.store.transact((rows) => rows.shiftTimes(jump.sinceMs, jump.byMs))
-    this.#note(done)
+    this.#recordWritability(done)
     if (!done.ok) return done
-    this.#wall.settle(jump)
+    this.#clockJumps.acknowledgeJump(jump)
     this.#parts.log(
       'warn',
       `The system clock jumped ${jump.byMs < 0 ? 'back' : 'forward'} by ${durationText(Math.abs(jump.byMs))}. Pending alerts were rescheduled.`,
@@ -179,7 +179,7 @@ export class TransactionRunner {
     return done
   }
 
-  #note(done: TransactionResult<unknown>): void {
+  #recordWritability(done: TransactionResult<unknown>): void {
     if (done.ok === this.#writable) return
     this.#writable = done.ok
     if (done.ok) this.#parts.log('info', 'Alerts can be stored again.')
@@ -191,7 +191,7 @@ export class TransactionRunner {
  * The smallest clock change that counts as a jump. It is larger than an ordinary NTP correction, and smaller changes do
  * not delay an alert noticeably.
  */
-const JUMP_MS = 60_000
+const CLOCK_JUMP_THRESHOLD_MS = 60_000
 
 /** Detects wall clock jumps by comparing the wall clock with the monotonic clock. */
 class ClockJumpDetector {
@@ -210,46 +210,46 @@ class ClockJumpDetector {
    */
   jump(now: At): { readonly sinceMs: number; readonly byMs: number } | undefined {
     const byMs = now.wallMs - now.monoMs - this.#offsetMs
-    return Math.abs(byMs) > JUMP_MS ? { sinceMs: this.#startMs, byMs: Math.round(byMs) } : undefined
+    return Math.abs(byMs) > CLOCK_JUMP_THRESHOLD_MS ? { sinceMs: this.#startMs, byMs: Math.round(byMs) } : undefined
   }
 
   /** Records that the stored timestamps have been shifted. */
-  settle({ byMs }: { readonly byMs: number }): void {
+  acknowledgeJump({ byMs }: { readonly byMs: number }): void {
     this.#offsetMs += byMs
     this.#startMs += byMs
   }
 }
 
 /** The window for detecting an alert storm, which is a burst of incoming requests within this time. */
-const WINDOW_MS = 100
-const STORM = 20
+const STORM_WINDOW_MS = 100
+const STORM_THRESHOLD = 20
 
 /**
  * Detects alert storms, during which ingestion takes priority over processing. Accepted alerts are safely stored, and
  * senders must not wait for their processing.
  */
 export class StormDetector {
-  #windowMs = Number.NEGATIVE_INFINITY
-  #now = 0
-  #before = 0
+  #windowStartMs = Number.NEGATIVE_INFINITY
+  #currentCount = 0
+  #previousCount = 0
 
   /** Records the arrival of a payload at a monotonic time. */
   note(monoMs: number): void {
-    this.#turn(monoMs)
-    this.#now += 1
+    this.#advanceWindow(monoMs)
+    this.#currentCount += 1
   }
 
   isStorm(monoMs: number): boolean {
-    this.#turn(monoMs)
-    return Math.max(this.#now, this.#before) >= STORM
+    this.#advanceWindow(monoMs)
+    return Math.max(this.#currentCount, this.#previousCount) >= STORM_THRESHOLD
   }
 
-  #turn(monoMs: number): void {
-    const ageMs = monoMs - this.#windowMs
-    if (ageMs < WINDOW_MS) return
-    this.#before = ageMs < 2 * WINDOW_MS ? this.#now : 0
-    this.#now = 0
-    this.#windowMs = monoMs
+  #advanceWindow(monoMs: number): void {
+    const ageMs = monoMs - this.#windowStartMs
+    if (ageMs < STORM_WINDOW_MS) return
+    this.#previousCount = ageMs < 2 * STORM_WINDOW_MS ? this.#currentCount : 0
+    this.#currentCount = 0
+    this.#windowStartMs = monoMs
   }
 }
 

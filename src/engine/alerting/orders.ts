@@ -1,14 +1,14 @@
 import type { Delivery } from '../../core/alert-catalog/types.ts'
 import { incidentsOf } from '../../core/alerts/delivery/events.ts'
 import { withoutProgress } from '../../core/alerts/delivery/outcome.ts'
-import { acknowledged, summaryOf } from '../../core/alerts/incidents/incident.ts'
+import { acknowledgeIncident, summaryOf } from '../../core/alerts/incidents/incident.ts'
 import { parseMatcher } from '../../core/alerts/routing/matchers.ts'
 import { durationText } from '../../core/phrase.ts'
 import { failure } from '../../core/result.ts'
 import type { AlertStore, TransactionResult } from '../../ports/alert-store.ts'
 import type { AlertAnswer, SilenceRequest } from '../../ports/alerting.ts'
 import { reviewNotificationsOf } from './grouping/notifications.ts'
-import { writeStep } from './intake/incidents.ts'
+import { writeIncidentChange } from './intake/incidents.ts'
 import { type AlertTransaction, addTimelineEntries, type TransactionRunner } from './ledger.ts'
 import type { AlertingSetup, AlertObservation } from './parts.ts'
 
@@ -22,20 +22,20 @@ export function acknowledge(work: AlertTransaction, id: number, by: string, comm
   const what = summaryOf(incident)
   if (incident.status !== 'firing') return failure('not-firing', `The alert is not firing: ${what}.`)
   if (incident.acknowledged !== undefined) {
-    return answer('already-acknowledged', `${incident.acknowledged.by} has already acknowledged it: ${what}.`)
+    return successAnswer('already-acknowledged', `${incident.acknowledged.by} has already acknowledged it: ${what}.`)
   }
-  writeStep(work, acknowledged(incident, by, comment, work.nowMs))
+  writeIncidentChange(work, acknowledgeIncident(incident, by, comment, work.nowMs))
   reviewNotificationsOf(work, id)
-  return answer('acknowledged', `Acknowledged: ${what}.`)
+  return successAnswer('acknowledged', `Acknowledged: ${what}.`)
 }
 
 const MAX_SILENCE_MS = 366 * 86_400_000
 const MAX_MATCHERS = 50
 
-type Silenced = AlertAnswer & { readonly id?: number }
+type SilenceResult = AlertAnswer & { readonly id?: number }
 
 /** Creates a silence. Matching alerts are still recorded, but no notifications are sent. */
-export function silence(work: AlertTransaction, { matchers, forMs, by, comment }: SilenceRequest): Silenced {
+export function silence(work: AlertTransaction, { matchers, forMs, by, comment }: SilenceRequest): SilenceResult {
   if (matchers.length === 0) return failure('invalid-matcher', 'A silence without a matcher would silence everything.')
   if (matchers.length > MAX_MATCHERS)
     return failure('invalid-matcher', `A silence takes at most ${MAX_MATCHERS} matchers, not ${matchers.length}.`)
@@ -51,7 +51,7 @@ export function silence(work: AlertTransaction, { matchers, forMs, by, comment }
   work.after(() => effects.lookAgain('firing'))
   const what = matchers.join(' and ')
   return {
-    ...answer('silenced', `Alerts that match ${what} are silenced for ${durationText(forMs)} (silence ${id}).`),
+    ...successAnswer('silenced', `Alerts that match ${what} are silenced for ${durationText(forMs)} (silence ${id}).`),
     id,
   }
 }
@@ -63,11 +63,11 @@ export function endSilence(work: AlertTransaction, id: number, by: string): Aler
   if (found === undefined) return failure('unknown-silence', `There is no silence ${id}, or it has expired.`)
   rows.updateSilence({ ...found, endsMs: nowMs })
   work.after(() => effects.lookAgain('muted'))
-  return answer('silence-ended', `${by} ended silence ${id}: muted alerts that are still firing will be sent.`)
+  return successAnswer('silence-ended', `${by} ended silence ${id}: muted alerts that are still firing will be sent.`)
 }
 
-const MAX_REPLAYED = 10_000
-const REPLAY_PAGE = 200
+const MAX_DEAD_LETTERS_PER_REPLAY = 10_000
+const REPLAY_PAGE_SIZE = 200
 
 type ReplayParts = {
   readonly store: AlertStore
@@ -87,23 +87,27 @@ export function replay(
   if (channel !== undefined && !setup.isThere(channel)) {
     return failure('unknown-channel', `There is no channel ${channel}.`)
   }
-  const replayed = ids === undefined ? replayAll(parts, channel, by) : replaySome(parts, ids, channel, by)
+  const replayed = ids === undefined ? replayAll(parts, channel, by) : replayByIds(parts, ids, channel, by)
   if (typeof replayed !== 'number') return replayed
   reportClearedDeadLetters(parts)
   if (replayed === 0) return failure('nothing-to-replay', 'There is no matching dead letter on a configured channel.')
-  const rest = replayed < MAX_REPLAYED ? '' : ' That is the limit for one replay: run it again for the rest.'
-  return answer('replayed', `${replayed} dead ${replayed === 1 ? 'letter is' : 'letters are'} being sent again.${rest}`)
+  const rest =
+    replayed < MAX_DEAD_LETTERS_PER_REPLAY ? '' : ' That is the limit for one replay: run it again for the rest.'
+  return successAnswer(
+    'replayed',
+    `${replayed} dead ${replayed === 1 ? 'letter is' : 'letters are'} being sent again.${rest}`,
+  )
 }
 
-function replaySome(
+function replayByIds(
   parts: ReplayParts,
   ids: readonly number[],
   channel: string | undefined,
   by: string,
 ): number | AlertAnswer {
   const done = parts.ledger.run((work) => {
-    const letters = work.rows.deliveries(ids.slice(0, MAX_REPLAYED))
-    return replayLetters(
+    const letters = work.rows.deliveries(ids.slice(0, MAX_DEAD_LETTERS_PER_REPLAY))
+    return requeueDeadLetters(
       work,
       letters.filter((letter) => channel === undefined || letter.channel === channel),
       by,
@@ -116,18 +120,18 @@ function replayAll(parts: ReplayParts, channel: string | undefined, by: string):
   const { ledger, store } = parts
   let replayed = 0
   let beforeId: number | undefined
-  for (let looked = 0; looked < MAX_REPLAYED; looked += REPLAY_PAGE) {
+  for (let looked = 0; looked < MAX_DEAD_LETTERS_PER_REPLAY; looked += REPLAY_PAGE_SIZE) {
     const letters: readonly Delivery[] = store.listDeliveries({
       states: ['dead'],
-      limit: REPLAY_PAGE,
+      limit: REPLAY_PAGE_SIZE,
       channel,
       beforeId,
     })
-    const done = ledger.run((work) => replayLetters(work, letters, by))
+    const done = ledger.run((work) => requeueDeadLetters(work, letters, by))
     if (!done.ok) return answerOrStoreFailure(done)
     replayed += done.value
     beforeId = letters.at(-1)?.id
-    if (letters.length < REPLAY_PAGE) break
+    if (letters.length < REPLAY_PAGE_SIZE) break
   }
   return replayed
 }
@@ -141,7 +145,7 @@ function reportClearedDeadLetters(parts: ReplayParts): void {
 }
 
 /** Requeues dead letters, to be sent in full with the current state of their alerts. Returns the number requeued. */
-function replayLetters(work: AlertTransaction, letters: readonly Delivery[], by: string): number {
+function requeueDeadLetters(work: AlertTransaction, letters: readonly Delivery[], by: string): number {
   const { rows, nowMs, setup } = work
   let count = 0
   for (const { id } of letters) {
@@ -164,7 +168,7 @@ function replayLetters(work: AlertTransaction, letters: readonly Delivery[], by:
   return count
 }
 
-function answer(code: string, sentence: string): AlertAnswer {
+function successAnswer(code: string, sentence: string): AlertAnswer {
   return { ok: true, code, sentence }
 }
 

@@ -1,9 +1,9 @@
 import type { Incident } from '../../core/alert-catalog/types.ts'
 import type { SenderInfo } from '../../core/alerts/delivery/compose.ts'
 import type { AlertPolicy, ChannelPolicy, ReceiverPolicy } from '../../core/alerts/policy.ts'
-import { type Routing, routingOf } from '../../core/alerts/routing/routing.ts'
+import { compileRouting, type Routing } from '../../core/alerts/routing/routing.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
-import type { HeartbeatOutStatus, HeartbeatsIn } from '../../ports/alerting.ts'
+import type { HeartbeatReceiver, OutgoingHeartbeatStatus } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Notifier } from '../../ports/notifier.ts'
 import type { RelayPeer } from '../../ports/relay-peer.ts'
@@ -52,8 +52,8 @@ export type AlertPathParts = {
   readonly timeZone?: string
   /** The client for the other relay. */
   readonly peer?: RelayPeer
-  readonly heartbeatsIn?: HeartbeatsIn
-  readonly heartbeatsOut?: () => readonly HeartbeatOutStatus[]
+  readonly heartbeatsIn?: HeartbeatReceiver
+  readonly heartbeatsOut?: () => readonly OutgoingHeartbeatStatus[]
   readonly drill?: DrillSettings
   /** Returns false if another instance is currently responsible for the incident's reminders. */
   readonly reminds?: (incident: Incident) => boolean
@@ -96,7 +96,7 @@ export function setupOf(
   )
   return {
     policy,
-    routing: routingOf(policy),
+    routing: compileRouting(policy),
     reminds: parts.reminds,
     speaker: {
       sender,

@@ -1,14 +1,14 @@
 import type { Clock } from '../../ports/clock.ts'
 
 /** The longest delay that a Node timer supports, rounded down. */
-const MAX_MS = 2_000_000_000
+const MAX_TIMER_DELAY_MS = 2_000_000_000
 /** An explicit abort reason, because creating Node's default reason costs more than the rest of the wake-up. */
-const AWAKE = 'awake'
+const WAKE_REASON = 'awake'
 
 /** An interruptible sleep. A wake-up between `arm` and `sleep` is not lost. */
 export class Sleeper {
   readonly #clock: Clock
-  #awake = new AbortController()
+  #wakeController = new AbortController()
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -16,14 +16,14 @@ export class Sleeper {
 
   /** Call this before checking for work. Any later wake-up ends the next sleep. */
   arm(): void {
-    if (this.#awake.signal.aborted) this.#awake = new AbortController()
+    if (this.#wakeController.signal.aborted) this.#wakeController = new AbortController()
   }
 
   wake(): void {
-    if (!this.#awake.signal.aborted) this.#awake.abort(AWAKE)
+    if (!this.#wakeController.signal.aborted) this.#wakeController.abort(WAKE_REASON)
   }
 
   sleep(ms: number): Promise<void> {
-    return this.#clock.sleep(Math.min(MAX_MS, Math.max(0, ms)), this.#awake.signal)
+    return this.#clock.sleep(Math.min(MAX_TIMER_DELAY_MS, Math.max(0, ms)), this.#wakeController.signal)
   }
 }

@@ -1,12 +1,21 @@
 import { afterEach, describe, expect, it } from 'vitest'
-import { config, guest, type LabSpec, lab, nodeStatus, read, storage, task } from '../../core/cluster/testing/lab.ts'
+import {
+  buildClusterViews,
+  config,
+  guest,
+  nodeStatus,
+  read,
+  storage,
+  type TestClusterSpec,
+  task,
+} from '../../core/cluster/testing/lab.ts'
 import { EMPTY_SNAPSHOT, feedsOf, initialState } from '../../core/state/initial.ts'
 import type { Event, Input, Snapshot } from '../../core/state/types.ts'
 import { DeviceQueues } from '../device-queues.ts'
 import { Engine } from '../engine.ts'
-import { FakeBreadcrumbs, FakeDevice, FakeJournal, FakeProbing, POLICY } from '../testing/fakes.ts'
+import { FakeBreadcrumbs, FakeDevice, FakeJournal, FakeProber, POLICY } from '../testing/fakes.ts'
 import { ManualClock } from '../testing/manual-clock.ts'
-import { runnerOn } from '../testing/runner.ts'
+import { createTestRunner } from '../testing/runner.ts'
 import { ClusterMonitor } from './cluster-monitor.ts'
 import type { ClusterMonitorParts } from './parts.ts'
 import { ScriptedWatch } from './testing/scripted-watch.ts'
@@ -20,7 +29,7 @@ const [host] = POLICY.hosts
 const policy = { ...POLICY, hosts: host === undefined ? [] : [{ ...host, name: 'pve1', cluster: 'home' }] }
 
 type SetUp = {
-  readonly spec?: LabSpec
+  readonly spec?: TestClusterSpec
   readonly startMissed?: boolean
   readonly snapshot?: Snapshot
   readonly parts?: Partial<ClusterMonitorParts>
@@ -35,12 +44,12 @@ function setUp({ spec = {}, startMissed = false, snapshot = EMPTY_SNAPSHOT, part
     clock,
     journal,
     breadcrumbs: new FakeBreadcrumbs([]),
-    probing: new FakeProbing(clock),
+    probing: new FakeProber(clock),
     queues: new DeviceQueues([new FakeDevice([])], clock),
     state: initialState(snapshot, policy, clock.now()),
     onEvents: (each) => void events.push(each),
   })
-  const watch = new ScriptedWatch(lab({ ...spec, now: clock.now() }))
+  const watch = new ScriptedWatch(buildClusterViews({ ...spec, now: clock.now() }))
   const fed: Input[] = []
   const monitor = new ClusterMonitor(
     {
@@ -54,7 +63,7 @@ function setUp({ spec = {}, startMissed = false, snapshot = EMPTY_SNAPSHOT, part
       hostsOf: () => [{ name: 'pve1', address: '10.0.0.1' }],
       ownAddresses: () => [],
       holdsGuests: () => false,
-      actions: runnerOn({ clock, watches: () => [watch] }),
+      actions: createTestRunner({ clock, watches: () => [watch] }),
       ...parts,
     },
     [{ watch, startMissed }],
@@ -64,9 +73,9 @@ function setUp({ spec = {}, startMissed = false, snapshot = EMPTY_SNAPSHOT, part
     () => monitor.close(),
     () => engine.close(),
   )
-  const report = (next: LabSpec) => watch.report(lab({ ...next, now: clock.now() }))
+  const report = (next: TestClusterSpec) => watch.report(buildClusterViews({ ...next, now: clock.now() }))
   /** Keeps reporting the given cluster state while time passes. */
-  const live = async (next: LabSpec | (() => LabSpec), seconds: number) => {
+  const live = async (next: TestClusterSpec | (() => TestClusterSpec), seconds: number) => {
     for (let passed = 0; passed < seconds; passed += 5) {
       report(typeof next === 'function' ? next() : next)
       await clock.pass(Math.min(5, seconds - passed) * 1000)
@@ -79,8 +88,11 @@ function setUp({ spec = {}, startMissed = false, snapshot = EMPTY_SNAPSHOT, part
 }
 
 const without3 = { sees: ['pve1', 'pve2'] }
-const dead3: LabSpec = { specs: { pve1: without3, pve2: without3, pve3: { noReply: true } } }
-const stopped: LabSpec = { guests: [guest(100, 'pve2', { status: 'stopped' })], configs: { 'qemu/100': config() } }
+const dead3: TestClusterSpec = { specs: { pve1: without3, pve2: without3, pve3: { noReply: true } } }
+const stopped: TestClusterSpec = {
+  guests: [guest(100, 'pve2', { status: 'stopped' })],
+  configs: { 'qemu/100': config() },
+}
 
 describe('the input for the guards', () => {
   it('the guards know from the start that a cluster is configured', () => {
@@ -169,7 +181,7 @@ describe('alerts', () => {
 
   it('a disabled cluster alert is also reported only once', async () => {
     const { monitor, engine, live, fed } = setUp({ spec: stopped })
-    engine.reconfigure({ ...policy, disabledAlerts: ['PveGuestDown'] }, new FakeProbing(new ManualClock()))
+    engine.reconfigure({ ...policy, disabledAlerts: ['PveGuestDown'] }, new FakeProber(new ManualClock()))
     monitor.start()
     await live(stopped, 60)
     expect(fed.filter(({ kind }) => kind === 'observed')).toHaveLength(1)
@@ -222,12 +234,12 @@ describe('alerts', () => {
 const ABORTED = { ok: false, code: 'aborted', sentence: 'Given up.' } as const
 
 describe('guests that did not start at boot', () => {
-  const missed: LabSpec = {
+  const missed: TestClusterSpec = {
     guests: [guest(101, 'pve1', { status: 'stopped' }), guest(102, 'pve1', { status: 'stopped' })],
     configs: { 'qemu/101': config({ order: 2 }), 'qemu/102': config({ order: 1, upS: 20 }) },
     storages: [storage('pve1', 'local')],
   }
-  const booted = (clock: ManualClock) => (): LabSpec => {
+  const booted = (clock: ManualClock) => (): TestClusterSpec => {
     const own = read(nodeStatus({ uptimeS: 400, bootId: 'boot-2' }), 5, clock.now())
     return { ...missed, specs: { pve1: { view: { own } } } }
   }

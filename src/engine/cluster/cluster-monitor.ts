@@ -8,9 +8,9 @@ import { PeersFeed } from './peers-feed.ts'
 import { WatchedCluster } from './watched-cluster.ts'
 
 /** The minimum interval between evaluations of a cluster, however often its state changes. */
-const MIN_MS = 1_000
+const MIN_EVALUATION_INTERVAL_MS = 1_000
 /** The maximum interval between evaluations, because data becomes stale even if nothing changes. */
-const IDLE_MS = 5_000
+const MAX_EVALUATION_INTERVAL_MS = 5_000
 
 /**
  * Evaluates the state that the nodes of each Proxmox cluster report, and feeds the core with the input for its guards
@@ -22,25 +22,25 @@ export class ClusterMonitor {
   readonly #alerts: ObservedAlerts
   readonly #peers: PeersFeed
   readonly #timer: WakeTimer
-  #configured: readonly MonitoredCluster[]
+  #configuredClusters: readonly MonitoredCluster[]
   #clusters: readonly WatchedCluster[] = []
-  #reviewedAt: At | undefined
+  #evaluatedAt: At | undefined
   #running = false
   /** True while an evaluation is scheduled because the cluster's state has changed. */
-  #waiting = false
+  #evaluationScheduled = false
 
   constructor(parts: ClusterMonitorParts, clusters: readonly MonitoredCluster[]) {
     this.#parts = parts
-    this.#configured = clusters
+    this.#configuredClusters = clusters
     this.#alerts = new ObservedAlerts(parts)
     this.#peers = new PeersFeed(parts)
-    this.#timer = new WakeTimer(parts.clock, () => this.#review())
+    this.#timer = new WakeTimer(parts.clock, () => this.#evaluateClusters())
   }
 
   /** Starts monitoring. Call it after the core has started. */
   start(): void {
     this.#running = true
-    this.#setClusters(this.#configured)
+    this.#setClusters(this.#configuredClusters)
   }
 
   /**
@@ -48,7 +48,7 @@ export class ClusterMonitor {
    * must close those of removed clusters.
    */
   async reconfigure(clusters: readonly MonitoredCluster[]): Promise<void> {
-    this.#configured = clusters
+    this.#configuredClusters = clusters
     this.#alerts.forget()
     if (!this.#running) return
     const old = this.#clusters
@@ -71,23 +71,25 @@ export class ClusterMonitor {
     this.#clusters = clusters.map((cluster) => {
       const known = this.#clusters.find((each) => each.usesSameWatch(cluster))
       known?.configure(cluster)
-      return known ?? new WatchedCluster(cluster, this.#parts, () => this.#changed())
+      return known ?? new WatchedCluster(cluster, this.#parts, () => this.#onClusterChange())
     })
     this.#alerts.resolveUnmonitored(clusters.map(({ watch }) => watch.cluster))
-    this.#review()
+    this.#evaluateClusters()
   }
 
-  #changed(): void {
-    if (!this.#running || this.#waiting || this.#reviewedAt === undefined) return
-    this.#waiting = true
-    this.#timer.in(Math.max(0, MIN_MS - elapsedMs(this.#reviewedAt, this.#parts.clock.now())))
+  #onClusterChange(): void {
+    if (!this.#running || this.#evaluationScheduled || this.#evaluatedAt === undefined) return
+    this.#evaluationScheduled = true
+    this.#timer.setAfter(
+      Math.max(0, MIN_EVALUATION_INTERVAL_MS - elapsedMs(this.#evaluatedAt, this.#parts.clock.now())),
+    )
   }
 
-  #review(): void {
+  #evaluateClusters(): void {
     if (!this.#running) return
     const now = this.#parts.clock.now()
-    this.#waiting = false
-    this.#reviewedAt = now
+    this.#evaluationScheduled = false
+    this.#evaluatedAt = now
     const open = this.#alerts.open()
     const reviews = this.#clusters.map((cluster) => ({ name: cluster.name, ...cluster.review(open) }))
     const peers: Record<string, PeersView> = {}
@@ -98,16 +100,16 @@ export class ClusterMonitor {
       reviews.flatMap(({ findings }) => findings),
       open,
     )
-    this.#sleep(
+    this.#scheduleNextEvaluation(
       now,
       reviews.map(({ wakeAt }) => wakeAt),
     )
   }
 
-  #sleep(now: At, wakes: readonly (At | undefined)[]): void {
+  #scheduleNextEvaluation(now: At, wakes: readonly (At | undefined)[]): void {
     // A change during the evaluation has already set the timer.
-    if (this.#waiting) return
-    const idle = later(now, IDLE_MS)
+    if (this.#evaluationScheduled) return
+    const idle = later(now, MAX_EVALUATION_INTERVAL_MS)
     const next = wakes.reduce<At>((soonest, at) => (at !== undefined && reached(at, soonest) ? at : soonest), idle)
     this.#timer.set(next)
   }

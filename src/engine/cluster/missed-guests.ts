@@ -1,12 +1,12 @@
-import type { BootMemory } from '../../core/cluster/boots.ts'
+import type { BootsByNode } from '../../core/cluster/boots.ts'
 import { guestName } from '../../core/cluster/guest-duty.ts'
 import {
-  describeNotStarted,
-  describeStarted,
-  judgeStart,
+  confirmGuestStart,
+  describeLateStart,
+  describeSkippedStart,
   type MissedStart,
-  type MissedStarts,
-  missedStart,
+  nextMissedStart,
+  type StartAttemptsByNode,
 } from '../../core/cluster/missed-starts.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { asClause } from '../../core/phrase.ts'
@@ -15,14 +15,14 @@ import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { ClusterMonitorParts } from './parts.ts'
 
 /** Starts the guests of one cluster that failed to start when their node booted, one at a time. */
-export class MissedGuests {
+export class MissedGuestStarter {
   readonly #feed: ClusterMonitorParts['feed']
   readonly #actions: ClusterMonitorParts['actions']
   readonly #watch: ClusterWatch
-  readonly #isHeld: (node: string) => boolean
+  readonly #isStartBlocked: (node: string) => boolean
   readonly #onEnd: () => void
   readonly #closing = new AbortController()
-  #state: MissedStarts = {}
+  #state: StartAttemptsByNode = {}
   #running: Promise<void> | undefined
 
   constructor(
@@ -33,15 +33,15 @@ export class MissedGuests {
     this.#watch = watch
     this.#feed = parts.feed
     this.#actions = parts.actions
-    this.#isHeld = (node) => parts.holdsGuests(watch.cluster, node)
+    this.#isStartBlocked = (node) => parts.holdsGuests(watch.cluster, node)
     this.#onEnd = onEnd
   }
 
   /** Starts the next guest if one is due. Returns the time at which to call again even if nothing changes. */
-  step(model: ClusterModel, boots: BootMemory): At | undefined {
+  step(model: ClusterModel, boots: BootsByNode): At | undefined {
     if (this.#running !== undefined || this.#closing.signal.aborted) return undefined
     const before = this.#state
-    const { state, start, waitUntil } = missedStart(before, model, boots, this.#isHeld)
+    const { state, start, waitUntil } = nextMissedStart(before, model, boots, this.#isStartBlocked)
     // The start attempt is recorded in advance, so that it counts even if it fails.
     this.#state = state
     if (start !== undefined) this.#running = this.#checkAndStart(start, model, before)
@@ -53,15 +53,15 @@ export class MissedGuests {
     await this.#running
   }
 
-  async #checkAndStart(start: MissedStart, model: ClusterModel, before: MissedStarts): Promise<void> {
+  async #checkAndStart(start: MissedStart, model: ClusterModel, before: StartAttemptsByNode): Promise<void> {
     const { signal } = this.#closing
     const { guest, node, sinceS } = start
     const look = await this.#watch.lookAtGuest(guest.id, node, sinceS, signal)
     if (signal.aborted) return
     const verdict = look.ok
-      ? judgeStart(start, look.value, model)
+      ? confirmGuestStart(start, look.value, model)
       : { is: 'unsure' as const, why: asClause(look.sentence) }
-    if (verdict.is === 'locked' || verdict.is === 'unread' || this.#isHeld(node)) {
+    if (verdict.is === 'locked' || verdict.is === 'unread' || this.#isStartBlocked(node)) {
       // The guest is considered again on the next cluster update.
       this.#state = before
       this.#running = undefined
@@ -69,7 +69,7 @@ export class MissedGuests {
     }
     if (verdict.is === 'missed') await this.#start(start)
     if (verdict.is === 'unsure')
-      this.#feed({ kind: 'noted', code: 'guest-not-started', sentence: describeNotStarted(start, verdict.why) })
+      this.#feed({ kind: 'noted', code: 'guest-not-started', sentence: describeSkippedStart(start, verdict.why) })
     this.#running = undefined
     if (signal.aborted) return
     await this.#watch.refresh(['resources', 'tasks'])
@@ -83,7 +83,7 @@ export class MissedGuests {
     const result = await this.#actions.perform({ purpose: 'missed-start', cluster, work }, this.#closing.signal)
     if (this.#closing.signal.aborted) return
     if (result.outcome === 'done') {
-      this.#feed({ kind: 'noted', code: 'guest-started', sentence: describeStarted(start) })
+      this.#feed({ kind: 'noted', code: 'guest-started', sentence: describeLateStart(start) })
       return
     }
     const failed = `${guestName(guest)} did not start when ${node} booted, and the watchdog failed to start it. ${result.sentence}`

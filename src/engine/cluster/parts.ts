@@ -2,7 +2,7 @@ import type { AlertRecord } from '../../core/alert-catalog/own-types.ts'
 import type { CleanStop } from '../../core/cluster/clean-stops.ts'
 import type { ExternalFacts } from '../../core/cluster/conditions/rule.ts'
 import type { ClusterHost } from '../../core/cluster/matching.ts'
-import type { Feeds, Input } from '../../core/state/types.ts'
+import type { ClusterFeeds, Input } from '../../core/state/types.ts'
 import type { Actions } from '../../ports/actions.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
@@ -23,7 +23,7 @@ export type ClusterMonitorParts = {
   /**
    * Returns the external data that the core last received. The monitor only changes the cluster membership data in it.
    */
-  readonly feeds: () => Feeds
+  readonly feeds: () => ClusterFeeds
   /** Returns the core's alert rows, which show the conditions that were reported as active, even before a restart. */
   readonly alerts: () => Readonly<Record<string, AlertRecord>>
   readonly hostsOf: (cluster: string) => readonly ClusterHost[]

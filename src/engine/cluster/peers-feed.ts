@@ -3,13 +3,13 @@ import { type At, elapsedMs } from '../../core/time.ts'
 import type { ClusterMonitorParts } from './parts.ts'
 
 /** How often unchanged cluster data is sent to the core again, because the safety guards reject stale data. */
-const RENEW_MS = 10_000
+const REFRESH_INTERVAL_MS = 10_000
 
 /** Sends each cluster's view of its nodes to the core when it changes, and periodically to keep it fresh. */
 export class PeersFeed {
   readonly #parts: Pick<ClusterMonitorParts, 'feeds' | 'feed'>
-  #fed: string | undefined
-  #fedAt: Readonly<Record<string, At>> = {}
+  #lastSentContent: string | undefined
+  #lastSentTimestamps: Readonly<Record<string, At>> = {}
 
   constructor(parts: Pick<ClusterMonitorParts, 'feeds' | 'feed'>) {
     this.#parts = parts
@@ -17,30 +17,33 @@ export class PeersFeed {
 
   /** `asked` maps each monitored cluster to its number of endpoints. */
   put(asked: Readonly<Record<string, number>>, peers: Readonly<Record<string, PeersView>>): void {
-    const content = JSON.stringify([asked, Object.entries(peers).map(([cluster, view]) => [cluster, undated(view)])])
-    const readAt = Object.fromEntries(Object.entries(peers).flatMap(([cluster, view]) => datesOf(cluster, view)))
-    if (content === this.#fed && !this.#isRenewed(readAt)) return
-    this.#fed = content
-    this.#fedAt = readAt
+    const content = JSON.stringify([
+      asked,
+      Object.entries(peers).map(([cluster, view]) => [cluster, withoutTimestamps(view)]),
+    ])
+    const readAt = Object.fromEntries(Object.entries(peers).flatMap(([cluster, view]) => timestampsOf(cluster, view)))
+    if (content === this.#lastSentContent && !this.#isRefreshDue(readAt)) return
+    this.#lastSentContent = content
+    this.#lastSentTimestamps = readAt
     const feeds = { ...this.#parts.feeds(), peers, peersConfigured: Object.keys(asked), peersAsked: asked }
     this.#parts.feed({ kind: 'fed', feeds })
   }
 
-  #isRenewed(readAt: Readonly<Record<string, At>>): boolean {
+  #isRefreshDue(readAt: Readonly<Record<string, At>>): boolean {
     return Object.entries(readAt).some(([view, at]) => {
-      const fedAt = this.#fedAt[view]
-      return fedAt === undefined || elapsedMs(fedAt, at) >= RENEW_MS
+      const fedAt = this.#lastSentTimestamps[view]
+      return fedAt === undefined || elapsedMs(fedAt, at) >= REFRESH_INTERVAL_MS
     })
   }
 }
 
 /** Returns the content of a view without its timestamps. */
-function undated({ at: _at, boots: _boots, words = {}, ...view }: PeersView): object {
+function withoutTimestamps({ at: _at, boots: _boots, words = {}, ...view }: PeersView): object {
   const said = Object.entries(words).map(([host, { at, ...word }]) => [host, at !== undefined, word])
   return { ...view, words: said }
 }
 
-function datesOf(cluster: string, { at, words = {}, boots = {} }: PeersView): [string, At][] {
+function timestampsOf(cluster: string, { at, words = {}, boots = {} }: PeersView): [string, At][] {
   const ofHosts = Object.entries(words).flatMap(([host, word]): [string, At][] =>
     word.at === undefined ? [] : [[`${cluster}/${host}`, word.at]],
   )

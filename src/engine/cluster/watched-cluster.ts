@@ -1,22 +1,28 @@
-import type { BootMemory } from '../../core/cluster/boots.ts'
-import { watchBoots } from '../../core/cluster/boots.ts'
-import { allStops, type CleanStop, goneCleanly, type StopSigns, watchStops } from '../../core/cluster/clean-stops.ts'
+import type { BootsByNode } from '../../core/cluster/boots.ts'
+import { updateBootRecords } from '../../core/cluster/boots.ts'
+import {
+  type CleanStop,
+  type CleanStopIndicators,
+  completedCleanStops,
+  mergeCleanStops,
+  updateCleanStopIndicators,
+} from '../../core/cluster/clean-stops.ts'
 import {
   type AlertObservation,
-  type Episodes,
-  judgeConditions,
+  evaluateClusterRules,
+  type OccurrenceIds,
   type OpenAlert,
 } from '../../core/cluster/conditions/judge.ts'
-import { peersOf } from '../../core/cluster/feeds.ts'
-import { nodesOf } from '../../core/cluster/matching.ts'
-import { judgeCluster } from '../../core/cluster/model.ts'
+import { peersViewFromModel } from '../../core/cluster/feeds.ts'
+import { nodesOfHosts } from '../../core/cluster/matching.ts'
+import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import type { PeersView } from '../../core/state/types.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
-import { MissedGuests } from './missed-guests.ts'
+import { MissedGuestStarter } from './missed-guests.ts'
 import type { ClusterMonitorParts, MonitoredCluster } from './parts.ts'
 
-export type Review = {
+export type ClusterEvaluation = {
   readonly peers: PeersView | undefined
   readonly findings: readonly AlertObservation[]
   /** The time at which to evaluate the cluster again even if nothing changes. */
@@ -30,17 +36,17 @@ const MODEL_CACHE_MS = 1_000
 export class WatchedCluster {
   readonly #parts: ClusterMonitorParts
   #cluster: MonitoredCluster
-  readonly #missed: MissedGuests
+  readonly #missedGuestStarter: MissedGuestStarter
   readonly #stopListening: () => void
   #model: ClusterModel | undefined
-  #boots: BootMemory = {}
-  #stops: StopSigns = {}
-  #episodes: Episodes = {}
+  #boots: BootsByNode = {}
+  #shutdownSigns: CleanStopIndicators = {}
+  #episodes: OccurrenceIds = {}
 
   constructor(cluster: MonitoredCluster, parts: ClusterMonitorParts, onChange: () => void) {
     this.#cluster = cluster
     this.#parts = parts
-    this.#missed = new MissedGuests(cluster.watch, parts, onChange)
+    this.#missedGuestStarter = new MissedGuestStarter(cluster.watch, parts, onChange)
     this.#stopListening = cluster.watch.subscribe(onChange)
   }
 
@@ -65,21 +71,21 @@ export class WatchedCluster {
   model(): ClusterModel {
     const known = this.#model
     if (known !== undefined && elapsedMs(known.at, this.#parts.clock.now()) < MODEL_CACHE_MS) return known
-    return this.#judge()
+    return this.#rebuildModel()
   }
 
-  review(open: readonly OpenAlert[]): Review {
-    const model = this.#judge()
+  review(open: readonly OpenAlert[]): ClusterEvaluation {
+    const model = this.#rebuildModel()
     const { name } = this
     const parts = this.#parts
-    this.#boots = watchBoots(this.#boots, model)
-    this.#stops = watchStops(this.#stops, model)
+    this.#boots = updateBootRecords(this.#boots, model)
+    this.#shutdownSigns = updateCleanStopIndicators(this.#shutdownSigns, model)
     const hosts = parts.hostsOf(name)
     const fromJournals = parts.cleanStops?.(name) ?? {}
-    const peers = peersOf(model, hosts, parts.ownAddresses(), {
+    const peers = peersViewFromModel(model, hosts, parts.ownAddresses(), {
       views: this.#cluster.watch.views(),
       outsiders: parts.outsiders?.(),
-      cleanStops: allStops(goneCleanly(this.#stops), fromJournals),
+      cleanStops: mergeCleanStops(completedCleanStops(this.#shutdownSigns), fromJournals),
     })
     const powerFailure = parts.powerFailure?.(name)
     const clues = {
@@ -87,35 +93,40 @@ export class WatchedCluster {
       inHands: this.#nodesExpectedDown(model),
       powerFailure,
     }
-    const context = { model, boots: this.#boots, stops: withJournalStops(this.#stops, fromJournals, model), clues }
-    const { findings, episodes } = judgeConditions(context, open, this.#episodes)
+    const context = {
+      model,
+      boots: this.#boots,
+      stops: withJournalShutdowns(this.#shutdownSigns, fromJournals, model),
+      clues,
+    }
+    const { findings, episodes } = evaluateClusterRules(context, open, this.#episodes)
     this.#episodes = episodes
-    const wakeAt = this.#cluster.startMissed ? this.#missed.step(model, this.#boots) : undefined
+    const wakeAt = this.#cluster.startMissed ? this.#missedGuestStarter.step(model, this.#boots) : undefined
     return { peers, findings, wakeAt }
   }
 
   async close(): Promise<void> {
     this.#stopListening()
-    await this.#missed.close()
+    await this.#missedGuestStarter.close()
   }
 
-  #judge(): ClusterModel {
-    this.#model = judgeCluster(this.#cluster.watch.views(), this.#parts.clock.now(), this.#cluster.pollMs)
+  #rebuildModel(): ClusterModel {
+    this.#model = buildClusterModel(this.#cluster.watch.views(), this.#parts.clock.now(), this.#cluster.pollMs)
     return this.#model
   }
 
   #nodesExpectedDown({ nodes }: ClusterModel): readonly string[] {
-    return nodesOf(this.#parts.hostsInHands?.() ?? [], nodes, this.#parts.hostsOf(this.name))
+    return nodesOfHosts(this.#parts.hostsInHands?.() ?? [], nodes, this.#parts.hostsOf(this.name))
   }
 }
 
 /** Adds the clean shutdowns that journals report. Each one counts until its node is back. */
-function withJournalStops(
-  signs: StopSigns,
+function withJournalShutdowns(
+  signs: CleanStopIndicators,
   fromJournals: Readonly<Record<string, CleanStop>>,
   { nodes }: ClusterModel,
-): StopSigns {
+): CleanStopIndicators {
   const there = new Set(nodes.filter(({ isThere }) => isThere === true).map(({ name }) => name))
   const gone = Object.entries(fromJournals).filter(([node]) => !there.has(node))
-  return allStops(signs, Object.fromEntries(gone.map(([node, stop]) => [node, { ...stop, gone: true }])))
+  return mergeCleanStops(signs, Object.fromEntries(gone.map(([node, stop]) => [node, { ...stop, gone: true }])))
 }

@@ -1,26 +1,26 @@
 import { guestName } from '../../core/cluster/guest-duty.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { diagnose, isSameDevice, restartAdvice } from '../../core/guests/diagnosis.ts'
-import { systemOf } from '../../core/guests/setup.ts'
+import { guestSystemFromOsId } from '../../core/guests/setup.ts'
 import { list } from '../../core/phrase.ts'
 import { type CodedFailure, failure } from '../../core/result.ts'
 import type { WatchdogAction, WatchdogDevice } from '../../core/state/features/guests.ts'
 import type {
+  GuestCommandRequest,
   GuestName,
-  GuestOrder,
   GuestResets,
   GuestWatchdogResult,
   GuestWatchdogStatus,
   GuestWatchdogs,
   GuestWatchdogTest,
 } from '../../ports/guest-watchdog.ts'
-import { readFacts } from './facts.ts'
+import { readWatchdogFacts } from './facts.ts'
 import { HangTest, whyUntestable } from './hang-test.ts'
 import type { GuestMonitor } from './monitor.ts'
 import { guestOnNode } from './tracks.ts'
 
 type Target = { readonly monitor: GuestMonitor; readonly guest: GuestModel }
-type StatusPromise = Promise<GuestWatchdogResult<GuestWatchdogStatus>>
+type WatchdogStatusPromise = Promise<GuestWatchdogResult<GuestWatchdogStatus>>
 
 /** Implements the operator commands for VM watchdogs across all clusters. */
 export class GuestCommands implements GuestWatchdogs {
@@ -33,18 +33,20 @@ export class GuestCommands implements GuestWatchdogs {
 
   resets(): readonly GuestResets[] {
     return this.#monitors()
-      .filter(({ leads }) => leads)
+      .filter(({ isLeader: leads }) => leads)
       .flatMap(({ parts, tracks }) =>
         [...tracks.all].map(([guest, { record }]) => ({ cluster: parts.watch.cluster, guest, counts: record.counts })),
       )
   }
 
-  async status(name: GuestName): StatusPromise {
+  async status(name: GuestName): WatchdogStatusPromise {
     const found = this.#find(name)
     return found.ok ? statusOf(found.value) : found
   }
 
-  async enable(order: GuestOrder & { readonly action?: WatchdogAction; readonly inside: boolean }): StatusPromise {
+  async enable(
+    order: GuestCommandRequest & { readonly action?: WatchdogAction; readonly inside: boolean },
+  ): WatchdogStatusPromise {
     const found = this.#find(order)
     if (!found.ok) return found
     const { monitor, guest } = found.value
@@ -63,12 +65,14 @@ export class GuestCommands implements GuestWatchdogs {
     return statusOf(found.value)
   }
 
-  async disable(order: GuestOrder): StatusPromise {
+  async disable(order: GuestCommandRequest): WatchdogStatusPromise {
     const found = this.#find(order)
     return found.ok ? changeWatchdogDevice(found.value, order.by, () => undefined) : found
   }
 
-  async test(order: GuestOrder & { readonly confirm: string }): Promise<GuestWatchdogResult<GuestWatchdogTest>> {
+  async test(
+    order: GuestCommandRequest & { readonly confirm: string },
+  ): Promise<GuestWatchdogResult<GuestWatchdogTest>> {
     const found = this.#find(order)
     if (!found.ok) return found
     const { monitor, guest } = found.value
@@ -93,7 +97,7 @@ export class GuestCommands implements GuestWatchdogs {
     return failure('no-such-target', `${guestName(guest)} has not been tested since the watchdog started.`)
   }
 
-  async testsEnded(): Promise<void> {
+  async waitForTests(): Promise<void> {
     await Promise.all([...this.#tests.values()].map(({ ended }) => ended))
   }
 
@@ -118,12 +122,12 @@ export class GuestCommands implements GuestWatchdogs {
   }
 }
 
-async function statusOf({ monitor, guest }: Target): StatusPromise {
+async function statusOf({ monitor, guest }: Target): WatchdogStatusPromise {
   const { vms, watch } = monitor.parts
-  const [facts, systemId] = await Promise.all([readFacts(vms, guest, 'inspect'), vms.systemId(guest)])
+  const [facts, systemId] = await Promise.all([readWatchdogFacts(vms, guest, 'inspect'), vms.systemId(guest)])
   if (!facts.ok) return toGuestFailure(facts)
   const { settings, inspection, trouble } = facts.value
-  monitor.noteDevice(guest.id, (settings.current ?? settings.next) !== undefined)
+  monitor.recordWatchdogDevice(guest.id, (settings.current ?? settings.next) !== undefined)
   const restart = restartAdvice(guest, settings)
   const value: GuestWatchdogStatus = {
     cluster: watch.cluster,
@@ -135,7 +139,7 @@ async function statusOf({ monitor, guest }: Target): StatusPromise {
     pending: restart === undefined ? undefined : { device: settings.next, sentence: restart },
     inside: inspection,
     trouble,
-    system: settings.isWindows ? 'windows' : systemOf(systemId.ok ? systemId.value : ''),
+    system: settings.isWindows ? 'windows' : guestSystemFromOsId(systemId.ok ? systemId.value : ''),
     resets: monitor.tracks.of(guest.id).record.counts,
     untestable: whyUntestable(monitor, guest, facts.value),
   }
@@ -147,7 +151,7 @@ async function changeWatchdogDevice(
   target: Target,
   by: string,
   wanted: (before?: WatchdogDevice) => WatchdogDevice | undefined,
-): StatusPromise {
+): WatchdogStatusPromise {
   const { monitor, guest } = target
   const settings = await monitor.parts.vms.settings(guest)
   if (!settings.ok) return toGuestFailure(settings)

@@ -1,11 +1,15 @@
 import type { AuditedGuest } from '../../core/audit/types.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { diagnose, type WatchdogFacts } from '../../core/guests/diagnosis.ts'
-import type { GuestTrack } from '../../core/state/features/guests.ts'
+import type { GuestMonitorState } from '../../core/state/features/guests.ts'
 import type { Vm, VmApi, VmOutcome } from '../../ports/vms.ts'
 
 /** Reads the state of one VM's watchdog, as far as the privileges allow. Only `inspect` runs a command in the guest. */
-export async function readFacts(vms: VmApi, vm: Vm, depth: 'read' | 'inspect'): Promise<VmOutcome<WatchdogFacts>> {
+export async function readWatchdogFacts(
+  vms: VmApi,
+  vm: Vm,
+  depth: 'read' | 'inspect',
+): Promise<VmOutcome<WatchdogFacts>> {
   const [settings, sample] = await Promise.all([vms.settings(vm), vms.sample(vm)])
   if (!settings.ok) return settings
   if (!sample.ok) return sample
@@ -19,7 +23,7 @@ export async function readFacts(vms: VmApi, vm: Vm, depth: 'read' | 'inspect'): 
 }
 
 /** The maximum number of VMs per node that an audit examines. */
-const MAX_AUDITED = 20
+const MAX_AUDITED_VMS_PER_NODE = 20
 
 /**
  * Audits the running VMs that have a watchdog, except those that are known to feed it. VMs with known boot data come
@@ -28,7 +32,7 @@ const MAX_AUDITED = 20
 export async function auditGuests(
   vms: VmApi,
   guests: readonly GuestModel[],
-  tracks?: ReadonlyMap<string, GuestTrack>,
+  tracks?: ReadonlyMap<string, GuestMonitorState>,
 ): Promise<readonly AuditedGuest[]> {
   const bootOf = ({ id }: GuestModel) => tracks?.get(id)?.signs.boot
   const doubtful = guests
@@ -38,7 +42,7 @@ export async function auditGuests(
   const auditNode = async (here: readonly GuestModel[]) => {
     const audited: AuditedGuest[] = []
     for (const guest of here) {
-      const facts = audited.length < MAX_AUDITED ? await readFacts(vms, guest, 'read') : undefined
+      const facts = audited.length < MAX_AUDITED_VMS_PER_NODE ? await readWatchdogFacts(vms, guest, 'read') : undefined
       audited.push({ guest, ...(facts?.ok ? diagnose(facts.value) : { verdict: 'unknown', sentence: '' }) })
     }
     return audited

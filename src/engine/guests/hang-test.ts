@@ -1,6 +1,6 @@
 import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { isRunning, taskOnGuest } from '../../core/cluster/tasks.ts'
-import { type WatchdogFacts, whyNotTest } from '../../core/guests/diagnosis.ts'
+import { type WatchdogFacts, whyHangTestIsUnsafe } from '../../core/guests/diagnosis.ts'
 import { externalHold } from '../../core/guests/recover.ts'
 import { recordGuestBoot } from '../../core/guests/resets.ts'
 import { durationText } from '../../core/phrase.ts'
@@ -8,7 +8,7 @@ import { failure } from '../../core/result.ts'
 import type { GuestBoot } from '../../core/state/features/guests.ts'
 import { elapsedMs } from '../../core/time.ts'
 import type { GuestWatchdogResult, GuestWatchdogTest } from '../../ports/guest-watchdog.ts'
-import { readFacts } from './facts.ts'
+import { readWatchdogFacts } from './facts.ts'
 import type { GuestMonitor } from './monitor.ts'
 import { guestOnNode } from './tracks.ts'
 
@@ -16,8 +16,8 @@ import { guestOnNode } from './tracks.ts'
  * The panicked kernel reboots by itself this long after the watchdog's timeout, so a failed test does not leave the VM
  * hung.
  */
-const FALLBACK_S = 120
-const BOOT_MS = 300_000
+const FALLBACK_REBOOT_DELAY_S = 120
+const BOOT_TIMEOUT_MS = 300_000
 const POLL_MS = 2_000
 /** The failure codes that prove that the command did not run. After any other failure it may have run. */
 const NOT_RUN_CODES: readonly string[] = [
@@ -41,7 +41,7 @@ export function whyUntestable({ parts }: GuestMonitor, { id }: GuestModel, facts
   // Console sessions are ignored, because the operator may be watching the console during the test.
   const running = model.tasks.filter((each) => isRunning(each) && !/^(?:vnc|spice|term)proxy$/.test(each.type))
   const task = taskOnGuest(running, guest.vmid, guest.node)
-  return whyNotTest(facts) ?? externalHold({ ...guest, task }, model, facts.sample.lock)?.sentence
+  return whyHangTestIsUnsafe(facts) ?? externalHold({ ...guest, task }, model, facts.sample.lock)?.sentence
 }
 
 /** Hangs one guest's kernel, and proves that its watchdog brings it back and is fed again. */
@@ -60,28 +60,28 @@ export class HangTest {
     const { parts, tracks } = this.#monitor
     const guest = this.#guest
     await parts.watch.refresh(['resources', 'tasks', 'storage'])
-    const facts = await readFacts(parts.vms, guest, 'inspect')
+    const facts = await readWatchdogFacts(parts.vms, guest, 'inspect')
     if (!facts.ok) return this.#refuse(facts.sentence)
     const { boot, sample } = facts.value
     const why = whyUntestable(this.#monitor, guest, facts.value)
     if (why !== undefined || boot?.timer === undefined) return this.#refuse(why)
-    tracks.sampled(guest, sample)
+    tracks.applySample(guest, sample)
     tracks.update(guest, (track, now) => recordGuestBoot(track, boot, now))
     tracks.save()
     const { timeoutS } = boot.timer
     const sentence = `${by} started a hang test on ${guestOnNode(guest)}. Its watchdog should reset it in ${durationText(timeoutS * 1000)}.`
     tracks.report(guest, { code: 'guest-test-started', sentence })
-    const hung = await parts.act('order', guest, { do: 'hang-vm', fallbackS: timeoutS + FALLBACK_S })
+    const hung = await parts.act('order', guest, { do: 'hang-vm', fallbackS: timeoutS + FALLBACK_REBOOT_DELAY_S })
     if (NOT_RUN_CODES.includes(hung.code)) {
-      this.#end('failed', `could not be made to hang. ${hung.sentence}`)
+      this.#finishTest('failed', `could not be made to hang. ${hung.sentence}`)
       return failure('refused', this.progress.sentence)
     }
     this.progress = { state: 'running', sentence }
-    this.ended = this.#follow(boot, (timeoutS + FALLBACK_S) * 1000 + BOOT_MS)
+    this.ended = this.#waitForReboot(boot, (timeoutS + FALLBACK_REBOOT_DELAY_S) * 1000 + BOOT_TIMEOUT_MS)
     return { ok: true, value: this.progress }
   }
 
-  async #follow(before: GuestBoot, limitMs: number): Promise<void> {
+  async #waitForReboot(before: GuestBoot, limitMs: number): Promise<void> {
     const { clock, vms, signal } = this.#monitor.parts
     const began = clock.now()
     let boot: GuestBoot | undefined
@@ -89,22 +89,23 @@ export class HangTest {
       await clock.sleep(POLL_MS, signal)
       const read = await vms.boot(this.#guest, boot)
       if (signal.aborted)
-        return this.#end(
+        return this.#finishTest(
           'failed',
           'was not monitored until the end of the test, because proxmox-watchdog was stopped or reloaded.',
         )
       boot = read.ok ? read.value : undefined
       if (!read.ok || read.value.id === before.id) continue
       this.#monitor.tracks.update(this.#guest, (track, now) => recordGuestBoot(track, read.value, now))
-      if (boot?.timer?.causedBoot === false) return this.#end('failed', 'is back, but its watchdog did not reset it.')
+      if (boot?.timer?.causedBoot === false)
+        return this.#finishTest('failed', 'is back, but its watchdog did not reset it.')
       if (boot?.timer?.active !== true) continue
       const took = durationText(elapsedMs(began, clock.now()))
-      return this.#end(
+      return this.#finishTest(
         'passed',
         `was reset by its watchdog, was back after ${took}, and is feeding the watchdog again.`,
       )
     }
-    this.#end('failed', describeTimeout(before, boot, limitMs))
+    this.#finishTest('failed', describeTimeout(before, boot, limitMs))
   }
 
   #refuse(why = ''): GuestWatchdogResult<never> {
@@ -112,7 +113,7 @@ export class HangTest {
     return failure('refused', this.progress.sentence)
   }
 
-  #end(state: 'passed' | 'failed', what: string): void {
+  #finishTest(state: 'passed' | 'failed', what: string): void {
     const sentence = `Test ${state}: ${guestOnNode(this.#guest)} ${what}`
     this.progress = { state, sentence }
     this.#monitor.tracks.report(this.#guest, { code: `guest-test-${state}`, sentence })

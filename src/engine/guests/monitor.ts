@@ -1,18 +1,24 @@
-import { majorOf } from '../../core/audit/access/features.ts'
-import { allowsOnGuest } from '../../core/audit/access/missing.ts'
+import { oldestMajorVersion } from '../../core/audit/access/features.ts'
+import { hasPrivilegesOnGuest } from '../../core/audit/access/missing.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
-import { hasSpentBudget } from '../../core/guests/recover.ts'
-import { judgeRestart, qemuEventsIn, recordGuestBoot, recordQemuEvent, SETTLE_MS } from '../../core/guests/resets.ts'
+import { wasResetInLastDay } from '../../core/guests/recover.ts'
+import {
+  classifyUnexplainedRestart,
+  qemuEventsIn,
+  RESET_EVIDENCE_WAIT_MS,
+  recordGuestBoot,
+  recordQemuEvent,
+} from '../../core/guests/resets.ts'
 import { dueAgentCalls } from '../../core/guests/signs.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 import type { GuestParts } from './parts.ts'
 import { GuestRecovery } from './recovery.ts'
-import { GuestTracks } from './tracks.ts'
+import { GuestTracker } from './tracks.ts'
 
 /** The maximum number of guest agents per node that are queried in one poll. */
 const MAX_AGENT_CHECKS = 8
 /** Permissions are reread at this interval, because privileges may be granted later. */
-const PERMISSIONS_MS = 600_000
+const PERMISSIONS_REFRESH_MS = 600_000
 
 /**
  * Monitors the VMs of one cluster. Each poll makes one request per node that has a monitored VM, and queries a few
@@ -20,16 +26,16 @@ const PERMISSIONS_MS = 600_000
  */
 export class GuestMonitor {
   readonly parts: GuestParts
-  readonly tracks: GuestTracks
+  readonly tracks: GuestTracker
   #recovery: GuestRecovery
   /** The VMs in which an operator command found a watchdog device. The cluster model can take an hour to show it. */
-  readonly #withDevice = new Set<string>()
-  readonly #unreadNodes = new Set<string>()
+  readonly #vmsWithWatchdog = new Set<string>()
+  readonly #unreadableNodes = new Set<string>()
   #access: { readonly at: At; readonly mayRead: (vmid: number) => boolean } | undefined
 
   constructor(parts: GuestParts) {
     this.parts = parts
-    this.tracks = new GuestTracks(parts)
+    this.tracks = new GuestTracker(parts)
     this.#recovery = new GuestRecovery(parts, this.tracks)
   }
 
@@ -43,7 +49,7 @@ export class GuestMonitor {
     }
   }
 
-  get leads(): boolean {
+  get isLeader(): boolean {
     return this.parts.gate?.refusal() === undefined
   }
 
@@ -54,9 +60,9 @@ export class GuestMonitor {
   }
 
   async poll(): Promise<void> {
-    if (!this.leads) return
+    if (!this.isLeader) return
     const model = this.parts.model()
-    this.#forgetRemoved(model)
+    this.#pruneRemovedGuests(model)
     const watched = model.guests.filter((guest) => guest.running !== undefined && this.#isWatched(guest))
     if (watched.length > 0) await this.#readPermissions(model)
     const byNode = Map.groupBy(watched, ({ node }) => node)
@@ -65,9 +71,9 @@ export class GuestMonitor {
     this.tracks.save()
   }
 
-  takeJournal(node: string, lines: readonly string[]): void {
+  processJournalLines(node: string, lines: readonly string[]): void {
     const events = qemuEventsIn(lines)
-    if (events.length === 0 || !this.leads) return
+    if (events.length === 0 || !this.isLeader) return
     const { guests } = this.parts.model()
     for (const event of events) {
       const id = `qemu/${event.vmid}`
@@ -77,13 +83,13 @@ export class GuestMonitor {
     this.tracks.save()
   }
 
-  noteDevice(id: string, hasDevice: boolean): void {
-    if (hasDevice) this.#withDevice.add(id)
-    else this.#withDevice.delete(id)
+  recordWatchdogDevice(id: string, hasDevice: boolean): void {
+    if (hasDevice) this.#vmsWithWatchdog.add(id)
+    else this.#vmsWithWatchdog.delete(id)
   }
 
   #hasDevice({ id, watchdog }: GuestModel): boolean {
-    return watchdog !== undefined || this.#withDevice.has(id)
+    return watchdog !== undefined || this.#vmsWithWatchdog.has(id)
   }
 
   #isWatched(guest: GuestModel): boolean {
@@ -92,22 +98,22 @@ export class GuestMonitor {
     return isPaused || this.#hasDevice(guest) || this.parts.recovery() !== undefined
   }
 
-  #forgetRemoved({ guests, trusted, sections, at }: ClusterModel): void {
+  #pruneRemovedGuests({ guests, trusted, sections, at }: ClusterModel): void {
     if (!trusted || sections.resources?.fresh !== true) return
     const listed = new Set(guests.map(({ id }) => id))
     for (const [id, track] of this.tracks.all) {
-      if (listed.has(id) || hasSpentBudget(track, at)) continue
+      if (listed.has(id) || wasResetInLastDay(track, at)) continue
       this.tracks.forget(id)
-      this.noteDevice(id, false)
+      this.recordWatchdogDevice(id, false)
     }
   }
 
   /** Reading files in guests is optional, so it is not attempted without the privilege. */
   async #readPermissions({ nodes, at }: ClusterModel): Promise<void> {
-    if (this.#access !== undefined && elapsedMs(this.#access.at, at) < PERMISSIONS_MS) return
+    if (this.#access !== undefined && elapsedMs(this.#access.at, at) < PERMISSIONS_REFRESH_MS) return
     const read = await this.parts.watch.permissions(this.parts.signal)
-    const major = majorOf(nodes.map(({ version }) => version))
-    if (read.ok) this.#access = { at, mayRead: (vmid) => allowsOnGuest('guest-resets', vmid, read.value, major) }
+    const major = oldestMajorVersion(nodes.map(({ version }) => version))
+    if (read.ok) this.#access = { at, mayRead: (vmid) => hasPrivilegesOnGuest('guest-resets', vmid, read.value, major) }
   }
 
   async #pollNode(node: string, guests: readonly GuestModel[]): Promise<void> {
@@ -128,16 +134,16 @@ export class GuestMonitor {
   async #sample(node: string, guests: readonly GuestModel[]): Promise<readonly GuestModel[]> {
     const outcome = await this.parts.vms.samples(node)
     if (!outcome.ok) {
-      const isNews = !this.#unreadNodes.has(node) && outcome.code !== 'aborted'
+      const isNews = !this.#unreadableNodes.has(node) && outcome.code !== 'aborted'
       if (isNews) this.parts.log('warn', `Cannot watch the VMs of ${node} for hangs and resets: ${outcome.sentence}`)
-      this.#unreadNodes.add(node)
+      this.#unreadableNodes.add(node)
       return []
     }
-    this.#unreadNodes.delete(node)
+    this.#unreadableNodes.delete(node)
     const samples = new Map(outcome.value.map((sample) => [sample.vmid, sample]))
     for (const guest of guests) {
       const sample = samples.get(guest.vmid)
-      if (sample !== undefined) this.tracks.sampled(guest, sample)
+      if (sample !== undefined) this.tracks.applySample(guest, sample)
     }
     return guests.filter(({ vmid }) => samples.has(vmid))
   }
@@ -145,7 +151,7 @@ export class GuestMonitor {
   async #checkGuest(guest: GuestModel): Promise<void> {
     this.tracks.update(guest, ({ record, signs }, now) => ({ record, signs: { ...signs, visitedAt: now } }))
     if (guest.agent === true) {
-      const answered = await this.#recovery.checkLife(guest)
+      const answered = await this.#recovery.checkLiveness(guest)
       if (answered !== false && this.#hasDevice(guest)) await this.#readBoot(guest)
     }
     await this.#classifyRestart(guest)
@@ -162,7 +168,7 @@ export class GuestMonitor {
     if (boot.value.timer?.causedBoot === true && boot.value.id !== record.run.bootId) {
       const sample = await vms.sample(guest)
       if (!sample.ok) return
-      this.tracks.sampled(guest, sample.value)
+      this.tracks.applySample(guest, sample.value)
     }
     this.tracks.update(guest, (track, now) => recordGuestBoot(track, boot.value, now))
   }
@@ -170,17 +176,17 @@ export class GuestMonitor {
   async #classifyRestart(guest: GuestModel): Promise<void> {
     const { clock, vms, watch, signal } = this.parts
     const { restart } = this.tracks.of(guest.id).signs
-    if (restart === undefined || elapsedMs(restart.at, clock.now()) < SETTLE_MS) return
+    if (restart === undefined || elapsedMs(restart.at, clock.now()) < RESET_EVIDENCE_WAIT_MS) return
     const settings = await vms.settings(guest)
     const look = await watch.lookAtGuest(
       guest.id,
       guest.node,
-      Math.floor((restart.from.wallMs - SETTLE_MS) / 1000),
+      Math.floor((restart.from.wallMs - RESET_EVIDENCE_WAIT_MS) / 1000),
       signal,
     )
     const tasks = look.ok ? look.value.tasks : undefined
     if (!settings.ok || tasks === undefined) return
     const device = settings.value.isWindows ? undefined : settings.value.current
-    this.tracks.update(guest, (track, now) => judgeRestart(track, device, tasks, now))
+    this.tracks.update(guest, (track, now) => classifyUnexplainedRestart(track, device, tasks, now))
   }
 }

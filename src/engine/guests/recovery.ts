@@ -1,27 +1,27 @@
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { isRunning, taskOnGuest } from '../../core/cluster/tasks.ts'
 import type { Hold } from '../../core/codes.ts'
-import { pausedAdvice } from '../../core/guests/diagnosis.ts'
-import { decideRecovery, isExcluded, type RecoveryDecision } from '../../core/guests/recover.ts'
-import { inactiveMs, isSuspect, recordAgentPing, recordProbeReplies } from '../../core/guests/signs.ts'
+import { pausedVmAdvice } from '../../core/guests/diagnosis.ts'
+import { decideRecovery, isExcludedFromRecovery, type RecoveryDecision } from '../../core/guests/recover.ts'
+import { inactiveMs, isPossiblyHung, recordAgentPing, recordProbeReplies } from '../../core/guests/signs.ts'
 import { count, durationText } from '../../core/phrase.ts'
-import type { GuestTrack } from '../../core/state/features/guests.ts'
+import type { GuestMonitorState } from '../../core/state/features/guests.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 import type { GuestParts } from './parts.ts'
-import { type GuestTracks, guestOnNode } from './tracks.ts'
+import { type GuestTracker, guestOnNode } from './tracks.ts'
 
 /** If the final check takes longer than this, its result is considered stale. */
 const FINAL_CHECK_LIMIT_MS = 30_000
-const TASKS_SINCE_S = 3_600
+const TASK_LOOKBACK_S = 3_600
 
 /** Resets hung VMs when the core decides to, and raises an alert for those that stay hung. */
 export class GuestRecovery {
   readonly #parts: GuestParts
-  readonly #tracks: GuestTracks
+  readonly #tracks: GuestTracker
   /** The last reported reason why each hung VM was not reset. */
   readonly #reported = new Map<string, { readonly code: string; readonly at: At }>()
 
-  constructor(parts: GuestParts, tracks: GuestTracks) {
+  constructor(parts: GuestParts, tracks: GuestTracker) {
     this.#parts = parts
     this.#tracks = tracks
   }
@@ -29,7 +29,7 @@ export class GuestRecovery {
   /**
    * Pings the agent and probes the guest. Returns whether the agent responded, or undefined if it could not be queried.
    */
-  async checkLife(guest: GuestModel): Promise<boolean | undefined> {
+  async checkLiveness(guest: GuestModel): Promise<boolean | undefined> {
     const { vms, probe, recovery } = this.#parts
     const policy = recovery()
     if (policy === undefined) return undefined
@@ -47,14 +47,14 @@ export class GuestRecovery {
     for (const guest of model.guests) {
       const track = this.#tracks.of(guest.id)
       if (track.record.run.paused === true) {
-        this.#raise(guest, 'watchdog', `${guestOnNode(guest)} hangs. ${pausedAdvice(guest.vmid)}`)
-      } else if (isSuspect(track, model.at)) {
+        this.#raiseHungAlert(guest, 'watchdog', `${guestOnNode(guest)} hangs. ${pausedVmAdvice(guest.vmid)}`)
+      } else if (isPossiblyHung(track, model.at)) {
         const decision = this.#decide(guest, model)
         if (decision.do === 'reset') await this.#resetAfterFinalCheck(guest)
         else this.#skipReset(guest, decision)
       }
     }
-    this.#resolve(model)
+    this.#resolveRecoveredAlerts(model)
   }
 
   #decide(guest: GuestModel, model: ClusterModel): RecoveryDecision {
@@ -66,17 +66,22 @@ export class GuestRecovery {
 
   #skipReset(guest: GuestModel, decision: RecoveryDecision): void {
     this.#tracks.update(guest, () => decision.track)
-    if (decision.do === 'hold') this.#hold(guest, decision.hold)
+    if (decision.do === 'hold') this.#reportBlockedReset(guest, decision.hold)
   }
 
   /** Rereads all state and repeats the decision immediately before a reset. */
   async #resetAfterFinalCheck(guest: GuestModel): Promise<void> {
     const { watch, vms, clock, signal } = this.#parts
-    const unsure = (sentence: string) => this.#hold(guest, { code: 'last-look', sentence })
+    const unsure = (sentence: string) => this.#reportBlockedReset(guest, { code: 'last-look', sentence })
     await watch.refresh(['status', 'resources', 'tasks', 'storage', 'ha'])
     const began = clock.now()
-    await this.checkLife(guest)
-    const look = await watch.lookAtGuest(guest.id, guest.node, Math.floor(began.wallMs / 1000) - TASKS_SINCE_S, signal)
+    await this.checkLiveness(guest)
+    const look = await watch.lookAtGuest(
+      guest.id,
+      guest.node,
+      Math.floor(began.wallMs / 1000) - TASK_LOOKBACK_S,
+      signal,
+    )
     const sample = await vms.sample(guest)
     if (signal.aborted) return
     if (!look.ok) return unsure(look.sentence)
@@ -84,7 +89,7 @@ export class GuestRecovery {
     const { config, tasks } = look.value
     if (tasks === undefined) return unsure(`The tasks of ${guest.node} cannot be read.`)
     if (elapsedMs(began, clock.now()) > FINAL_CHECK_LIMIT_MS) return unsure(`${guest.node} is responding too slowly.`)
-    this.#tracks.sampled(guest, sample.value)
+    this.#tracks.applySample(guest, sample.value)
     const model = this.#parts.model()
     const listed = model.guests.find(({ id, node }) => id === guest.id && node === guest.node)
     if (listed === undefined) return
@@ -97,11 +102,14 @@ export class GuestRecovery {
    * Sends the reset exactly once. A reset that fails or times out may still have taken effect, so it counts against the
    * daily limit.
    */
-  async #reset(guest: GuestModel, charged: GuestTrack): Promise<void> {
+  async #reset(guest: GuestModel, charged: GuestMonitorState): Promise<void> {
     const before = this.#tracks.of(guest.id)
     const signs = this.#describeHang(guest)
-    if (!this.#store(guest, before, charged)) {
-      return this.#hold(guest, { code: 'store-unavailable', sentence: 'The reset could not be recorded on disk.' })
+    if (!this.#saveResetAttempt(guest, before, charged)) {
+      return this.#reportBlockedReset(guest, {
+        code: 'store-unavailable',
+        sentence: 'The reset could not be recorded on disk.',
+      })
     }
     const today = `That makes ${count(charged.record.resets.length, 'reset')} in 24 hours.`
     const sentence = `${guestOnNode(guest)} hangs and is being reset: ${signs}, and it no longer answers probes. ${today}`
@@ -118,7 +126,7 @@ export class GuestRecovery {
     this.#tracks.report(guest, { code: 'guest-recovery-failed', sentence: failed })
   }
 
-  #store(guest: GuestModel, before: GuestTrack, charged: GuestTrack): boolean {
+  #saveResetAttempt(guest: GuestModel, before: GuestMonitorState, charged: GuestMonitorState): boolean {
     if (!this.#tracks.save()) return false
     this.#tracks.update(guest, () => charged)
     if (this.#tracks.save()) return true
@@ -131,48 +139,49 @@ export class GuestRecovery {
     return `its agent is not responding, it has had no disk or network activity for ${still}`
   }
 
-  #hold(guest: GuestModel, { code, sentence }: Hold): void {
-    this.#raise(
+  #reportBlockedReset(guest: GuestModel, { code, sentence }: Hold): void {
+    this.#raiseHungAlert(
       guest,
       code,
       `${guestOnNode(guest)} hangs: ${this.#describeHang(guest)}. It will not be reset. ${sentence} (Reason code: ${code})`,
     )
   }
 
-  #raise(guest: GuestModel, code: string, sentence: string): void {
+  #raiseHungAlert(guest: GuestModel, code: string, sentence: string): void {
     if (this.#reported.get(guest.id)?.code === code) return
     this.#reported.set(guest.id, { code, at: this.#parts.clock.now() })
     this.#tracks.report(guest, { code: 'guest-hung', sentence })
-    this.#observe(guest.id, true, sentence)
+    this.#setHungAlert(guest.id, true, sentence)
   }
 
   /**
    * Resolves the alerts of VMs that are no longer hung. Alerts from a previous process stay open until there is
    * evidence of recovery.
    */
-  #resolve(model: ClusterModel): void {
+  #resolveRecoveredAlerts(model: ClusterModel): void {
     const prefix = this.#tracks.keyOf('')
     const open = Object.values(this.#parts.alerts())
       .filter(({ name, subject, raised }) => name === 'ProxmoxGuestHung' && raised?.holds && subject.startsWith(prefix))
       .map(({ subject }) => subject.slice(prefix.length))
     for (const id of new Set([...open, ...this.#reported.keys()])) {
-      if (!this.#isOver(id, model)) continue
+      if (!this.#isNoLongerHung(id, model)) continue
       this.#reported.delete(id)
-      this.#observe(id, false, '')
+      this.#setHungAlert(id, false, '')
     }
   }
 
-  #isOver(id: string, { guests, sections }: ClusterModel): boolean {
+  #isNoLongerHung(id: string, { guests, sections }: ClusterModel): boolean {
     const guest = guests.find((each) => each.id === id)
     if (guest === undefined) return sections.resources?.fresh === true
     const { record, signs } = this.#tracks.of(id)
     if (record.run.paused === true) return false
-    if (this.#parts.recovery() === undefined || isExcluded(guest) || signs.sample?.state === 'stopped') return true
+    if (this.#parts.recovery() === undefined || isExcludedFromRecovery(guest) || signs.sample?.state === 'stopped')
+      return true
     const since = this.#reported.get(id)?.at
     return signs.aliveAt !== undefined && (since === undefined || elapsedMs(since, signs.aliveAt) > 0)
   }
 
-  #observe(id: string, holds: boolean, sentence: string): void {
+  #setHungAlert(id: string, holds: boolean, sentence: string): void {
     this.#parts.feed({ kind: 'observed', name: 'ProxmoxGuestHung', subject: this.#tracks.keyOf(id), holds, sentence })
   }
 }

@@ -4,8 +4,8 @@ import { expiryEvent, type TrackUpdate } from '../../core/guests/resets.ts'
 import { recordSample } from '../../core/guests/signs.ts'
 import {
   type GuestEvent,
-  type GuestTrack,
-  NEW_TRACK,
+  type GuestMonitorState,
+  INITIAL_GUEST_MONITOR_STATE,
   parseWatchdogSetting,
   type VmSample,
 } from '../../core/state/features/guests.ts'
@@ -17,36 +17,36 @@ export type NamedGuest = Pick<GuestModel, 'id' | 'name' | 'node' | 'watchdog'>
 
 /** The number of polls that may be missed before a VM's earlier samples are discarded. */
 const MAX_MISSED_POLLS = 4
-const MIN_GAP_MS = 120_000
+const MIN_ALLOWED_SAMPLE_GAP_MS = 120_000
 
 /**
  * Tracks the state of each VM in one cluster. Records are written when they change, and before any event is reported.
  */
-export class GuestTracks {
+export class GuestTracker {
   readonly #parts: GuestParts
-  readonly #tracks = new Map<string, GuestTrack>()
-  readonly #unsaved = new Set<string>()
+  readonly #tracks = new Map<string, GuestMonitorState>()
+  readonly #unsavedIds = new Set<string>()
 
   constructor(parts: GuestParts) {
     this.#parts = parts
     this.#load()
   }
 
-  get all(): ReadonlyMap<string, GuestTrack> {
+  get all(): ReadonlyMap<string, GuestMonitorState> {
     return this.#tracks
   }
 
-  of(id: string): GuestTrack {
-    return this.#tracks.get(id) ?? NEW_TRACK
+  of(id: string): GuestMonitorState {
+    return this.#tracks.get(id) ?? INITIAL_GUEST_MONITOR_STATE
   }
 
   /** Updates the tracked state of a VM, and reports an event if its watchdog has expired. */
-  update(guest: NamedGuest, take: (track: GuestTrack, now: At) => TrackUpdate): void {
+  update(guest: NamedGuest, take: (track: GuestMonitorState, now: At) => TrackUpdate): void {
     const before = this.of(guest.id)
     const { witness, ...track } = take(before, this.#parts.clock.now())
     this.#tracks.set(guest.id, track)
     if (track.record !== before.record && JSON.stringify(track.record) !== JSON.stringify(before.record)) {
-      this.#unsaved.add(guest.id)
+      this.#unsavedIds.add(guest.id)
     }
     if (witness === undefined) return
     this.save()
@@ -56,8 +56,8 @@ export class GuestTracks {
     )
   }
 
-  sampled(guest: NamedGuest, sample: VmSample): void {
-    const maxGapMs = Math.max(MIN_GAP_MS, MAX_MISSED_POLLS * this.#parts.intervalMs)
+  applySample(guest: NamedGuest, sample: VmSample): void {
+    const maxGapMs = Math.max(MIN_ALLOWED_SAMPLE_GAP_MS, MAX_MISSED_POLLS * this.#parts.intervalMs)
     this.update(guest, (track, now) => recordSample(track, sample, now, maxGapMs))
   }
 
@@ -67,25 +67,25 @@ export class GuestTracks {
 
   forget(id: string): void {
     this.#tracks.delete(id)
-    this.#unsaved.add(id)
+    this.#unsavedIds.add(id)
   }
 
   /** Writes the records that have changed. Returns whether all records are on disk now. */
   save(): boolean {
     if (this.#parts.gate?.refusal() !== undefined) return false
-    if (this.#unsaved.size === 0) return true
-    const changes = [...this.#unsaved].map(
+    if (this.#unsavedIds.size === 0) return true
+    const changes = [...this.#unsavedIds].map(
       (id): ServiceChange => ({ collection: 'guestRecords', key: this.keyOf(id), value: this.#tracks.get(id)?.record }),
     )
     const isWritten = this.#parts.journal.write(changes)
-    if (isWritten) this.#unsaved.clear()
+    if (isWritten) this.#unsavedIds.clear()
     return isWritten
   }
 
   /** Discards the in-memory state of all VMs and reloads their stored records. */
   reload(): void {
     this.#tracks.clear()
-    this.#unsaved.clear()
+    this.#unsavedIds.clear()
     this.#load()
   }
 

@@ -3,11 +3,11 @@ import { afterEach, describe, expect, test } from 'vitest'
 import type { DisarmRow } from '../../core/state/features/disarm.ts'
 import type { DisarmRequest } from '../../ports/node-watchdog.ts'
 import { ManualClock } from '../testing/manual-clock.ts'
-import { runnerOn } from '../testing/runner.ts'
+import { createTestRunner } from '../testing/runner.ts'
 import { MemoryServiceJournal } from '../testing/service-journal.ts'
-import { DisarmService, journalDisarms } from './disarm-service.ts'
+import { createDisarmStore, DisarmService } from './disarm-service.ts'
 import { HaCluster } from './testing/ha-cluster.ts'
-import { MuxShell } from './testing/mux-shell.ts'
+import { FakeWatchdogMuxShell } from './testing/mux-shell.ts'
 
 const HOUR = 3_600_000
 const TWO_HOURS: DisarmRequest = {
@@ -30,8 +30,8 @@ function site() {
   const clock = new ManualClock()
   const ha = new HaCluster(clock)
   const kept = new MemoryServiceJournal()
-  const store = journalDisarms(kept)
-  const shell = new MuxShell()
+  const store = createDisarmStore(kept)
+  const shell = new FakeWatchdogMuxShell()
   const reported: string[] = []
   const late = new Map<string, string | undefined>()
   const power = { hasFailed: false }
@@ -39,7 +39,7 @@ function site() {
     const service = new DisarmService({
       clock,
       store,
-      actions: runnerOn({ clock, watches: () => [ha], shells: () => [shell] }),
+      actions: createTestRunner({ clock, watches: () => [ha], shells: () => [shell] }),
       watches: () => [ha],
       state: () => ({ ...kept.state(), powerOutages: power.hasFailed ? ON_BATTERY : {} }),
       shells: () => [shell],
@@ -62,7 +62,7 @@ describe('a temporary disarm', () => {
     const { clock, ha, reported, open, store } = site()
     const service = open()
     let atAsking: readonly DisarmRow[] = []
-    ha.onAsk = (what) => {
+    ha.onRequest = (what) => {
       if (what !== 'arm') atAsking = store.load()
     }
     expect(await service.disarm(TWO_HOURS)).toMatchObject({ ok: true, code: 'disarming' })
@@ -131,13 +131,13 @@ describe('a temporary disarm', () => {
   test('a disarm request is repeated if its response is lost, and rolled back if it is refused', async () => {
     const { clock, ha, open, store, reported } = site()
     const service = open()
-    ha.fails = [{ ok: false, code: 'timeout', sentence: 'pve1 gave no whole answer.' }]
+    ha.queuedFailures = [{ ok: false, code: 'timeout', sentence: 'pve1 gave no whole answer.' }]
     await service.disarm(TWO_HOURS)
     await pass(clock, 50_000)
     expect(ha).toMatchObject({ armed: 'disarmed', asked: ['disarm freeze', 'disarm freeze'] })
     await service.arm({ node: 'pve1', by: 'x' })
     await pass(clock, 10_000)
-    ha.fails = [{ ok: false, code: 'forbidden', sentence: 'It needs Sys.Console on /.' }]
+    ha.queuedFailures = [{ ok: false, code: 'forbidden', sentence: 'It needs Sys.Console on /.' }]
     await service.disarm(TWO_HOURS)
     await pass(clock, 4_000)
     expect(store.load()).toEqual([])
@@ -205,7 +205,7 @@ describe('a temporary disarm', () => {
     const service = open()
     await service.disarm({ ...TWO_HOURS, forMs: 60_000 })
     await pass(clock, 20_000)
-    ha.fails = [{ ok: false, code: 'timeout', sentence: 'pve1 gave no whole answer.' }]
+    ha.queuedFailures = [{ ok: false, code: 'timeout', sentence: 'pve1 gave no whole answer.' }]
     await pass(clock, 50_000)
     expect(await service.disarm({ ...TWO_HOURS, node: 'pve2' })).toMatchObject({ ok: false, code: 'ha-transition' })
   })
@@ -215,7 +215,7 @@ describe('a temporary disarm', () => {
     const service = open()
     await service.disarm({ ...TWO_HOURS, forMs: 60_000 })
     await pass(clock, 20_000)
-    ha.fails = Array(20).fill({ ok: false, code: 'no-quorum', sentence: 'pve1 has no quorum.' })
+    ha.queuedFailures = Array(20).fill({ ok: false, code: 'no-quorum', sentence: 'pve1 has no quorum.' })
     await pass(clock, 400_000)
     expect(late.get('pve1')).toContain('pve1 should have been armed again by now, but is not')
     await pass(clock, 600_000)
@@ -229,7 +229,7 @@ describe('refusals', () => {
     [
       'ha-transition',
       (ha: HaCluster) => {
-        ha.moving = 'fence'
+        ha.serviceState = 'fence'
       },
     ],
     [
@@ -261,7 +261,7 @@ describe('refusals', () => {
     kept.writable = true
     ha.specs = { pve1: { sees: ['pve1', 'pve2'] }, pve2: { sees: ['pve1', 'pve2'] }, pve3: { noReply: true } }
     expect(await service.disarm(FOR_GOOD)).toMatchObject({ code: 'quorum-cost' })
-    expect([ha.asked, shell.acts]).toEqual([[], []])
+    expect([ha.asked, shell.commandsRun]).toEqual([[], []])
   })
 
   test('a disarm succeeds without action if there is nothing to disarm', async () => {
@@ -282,11 +282,11 @@ describe('a permanent disarm', () => {
     expect(await service.disarm(FOR_GOOD)).toMatchObject({ ok: true })
     await pass(clock, 30_000)
     expect(ha).toMatchObject({ armed: 'disarmed', asked: ['disarm ignore'] })
-    expect(shell.acts).toEqual(['mask-mux', 'stop-mux', 'unload-softdog'])
+    expect(shell.commandsRun).toEqual(['mask-mux', 'stop-mux', 'unload-softdog'])
     expect(service.work({ node: 'pve1' })?.steps.at(-1)?.sentence).toContain('closed and gone')
     await service.arm({ node: 'pve1', by: 'cli:anna' })
     await pass(clock, 10_000)
-    expect(shell.acts.slice(3)).toEqual(['unmask-mux', 'start-mux'])
+    expect(shell.commandsRun.slice(3)).toEqual(['unmask-mux', 'start-mux'])
     expect(ha.armed).toBe('armed')
     expect(service.rows()).toEqual([])
   })
@@ -297,9 +297,9 @@ describe('a permanent disarm', () => {
     const service = open()
     await service.disarm(FOR_GOOD)
     await pass(clock, 60_000)
-    expect(shell.acts).toEqual([])
+    expect(shell.commandsRun).toEqual([])
     await pass(clock, 1_900_000, 20_000)
-    expect(shell.acts).toEqual([])
+    expect(shell.commandsRun).toEqual([])
     expect(ha.armed).toBe('armed')
     expect(service.rows()).toEqual([])
   })
@@ -310,7 +310,7 @@ describe('a permanent disarm', () => {
     const service = open()
     await service.disarm(FOR_GOOD)
     await pass(clock, 60_000)
-    expect(new Set(shell.acts)).toEqual(new Set(['mask-mux', 'stop-mux']))
+    expect(new Set(shell.commandsRun)).toEqual(new Set(['mask-mux', 'stop-mux']))
     shell.refuses = undefined
     await pass(clock, 10_000)
     expect(shell.running).toBe(false)
@@ -328,7 +328,7 @@ describe('a crash', () => {
       left -= 1
       return left < 0 ? true : does()
     }
-    const watch = ha.through(() => left > 0)
+    const watch = ha.clientForProcess(() => left > 0)
     const service = new DisarmService({
       clock,
       store: {
@@ -336,7 +336,7 @@ describe('a crash', () => {
         put: (row) => write(() => store.put(row)),
         remove: (row) => write(() => store.remove(row)),
       },
-      actions: runnerOn({ clock, watches: () => [watch], shells: () => [shell] }),
+      actions: createTestRunner({ clock, watches: () => [watch], shells: () => [shell] }),
       watches: () => [watch],
       state: () => kept.state(),
       shells: () => [shell],

@@ -1,10 +1,10 @@
-import { decideRelease, ownersOf, type SettingOwner } from '../../core/actions/shared-settings.ts'
+import { decideSettingRelease, type SettingOwner, settingOwnersOf } from '../../core/actions/shared-settings.ts'
 import { nodeFindings } from '../../core/audit/node-findings.ts'
 import { quorumFindings } from '../../core/audit/quorum-findings.ts'
-import { judgeCluster } from '../../core/cluster/model.ts'
-import { staysDisarmed } from '../../core/node-watchdog/next-step.ts'
+import { buildClusterModel } from '../../core/cluster/model.ts'
+import { staysDisarmedMessage } from '../../core/node-watchdog/next-step.ts'
 import { observeForDisarm } from '../../core/node-watchdog/observation.ts'
-import { isMasked, muxRuns } from '../../core/node-watchdog/permanent-disarm.ts'
+import { isWatchdogMuxMasked, isWatchdogMuxRunning } from '../../core/node-watchdog/permanent-disarm.ts'
 import { checkDisarm } from '../../core/node-watchdog/refuse.ts'
 import { adoptDisarmRow } from '../../core/node-watchdog/restart.ts'
 import type { NodeInspection } from '../../core/node-watchdog/types.ts'
@@ -12,7 +12,7 @@ import { DISARM_REFUSALS } from '../../core/node-watchdog/types.ts'
 import { durationText } from '../../core/phrase.ts'
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 import type { DisarmRow } from '../../core/state/features/disarm.ts'
-import { keyOf } from '../../core/state/features/disarm.ts'
+import { disarmKeyOf } from '../../core/state/features/disarm.ts'
 import type { State } from '../../core/state/types.ts'
 import { later } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -74,7 +74,7 @@ export class DisarmService implements NodeWatchdogs {
   work(name: NodeName): NodeWatchdogProgress | undefined {
     const found = this.#find(name)
     if (!found.ok) return undefined
-    return this.#runs.get(keyOf({ cluster: found.watch.cluster, node: name.node }))?.work() ?? IDLE
+    return this.#runs.get(disarmKeyOf({ cluster: found.watch.cluster, node: name.node }))?.work() ?? IDLE_PROGRESS
   }
 
   async status(name: NodeName): Promise<NodeWatchdogStatus | undefined> {
@@ -83,7 +83,7 @@ export class DisarmService implements NodeWatchdogs {
     const { watch } = found
     await watch.refresh(['status', 'votes', 'qdevice', 'ha', 'node'])
     const now = this.#clock.now()
-    const model = judgeCluster(watch.views(), now)
+    const model = buildClusterModel(watch.views(), now)
     const shell = this.#shellOf(watch.cluster)
     const facts = await nodeFacts(name.node, {
       watch,
@@ -95,7 +95,7 @@ export class DisarmService implements NodeWatchdogs {
     const endpoints = watch.endpoints().map(({ endpoint }) => ({ url: endpoint, trust: 'system' as const }))
     const audited = { cluster: watch.cluster, model, nodes: [facts], endpoints, features: [], disarmed }
     return {
-      ...(this.work(name) ?? IDLE),
+      ...(this.work(name) ?? IDLE_PROGRESS),
       cluster: watch.cluster,
       facts,
       armed: model.ha?.value.armed ?? 'unknown',
@@ -125,12 +125,12 @@ export class DisarmService implements NodeWatchdogs {
     const found = this.#find(request)
     if (!found.ok) return found
     const { watch } = found
-    const key = keyOf({ cluster: watch.cluster, node: request.node })
+    const key = disarmKeyOf({ cluster: watch.cluster, node: request.node })
     await watch.refresh(['version', 'status', 'votes', 'qdevice', 'ha'])
     const wanted = this.#rowFor(request, watch.cluster, this.#runs.get(key)?.row)
     const inside = wanted.forGood ? await this.#inspectNode(watch.cluster, request.node) : undefined
     if (inside?.ok === false) return failure('no-inside', inside.sentence)
-    const refused = this.#refused(wanted, watch, inside)
+    const refused = this.#refusalReason(wanted, watch, inside)
     if (refused !== undefined) return { ok: refused.code === 'nothing-to-disarm', ...refused }
     return { wanted, inside }
   }
@@ -140,33 +140,39 @@ export class DisarmService implements NodeWatchdogs {
     if (!found.ok) return found
     const { cluster } = found.watch
     const known =
-      this.#runs.get(keyOf({ cluster, node: name.node }))?.row ??
-      (await this.#disarmedByOthers(name.node, by, found.watch))
+      this.#runs.get(disarmKeyOf({ cluster, node: name.node }))?.row ??
+      (await this.#recordForExternalDisarm(name.node, by, found.watch))
     if ('code' in known) return known
     const now = this.#clock.now()
     const { settledAt: _, askedAt: __, ...rest } = known
     // An explicit request from an operator also arms HA if it was disarmed outside this program.
-    const isDisarmed = judgeCluster(found.watch.views(), now).ha?.value.armed === 'disarmed'
+    const isDisarmed = buildClusterModel(found.watch.views(), now).ha?.value.armed === 'disarmed'
     const haAsked = rest.haAsked || isDisarmed
     const row = { ...rest, haAsked, goal: 'armed' as const, by, since: now, note: 'It is being armed again.' }
     // Arming proceeds even if the write fails, because armed is the safe state.
     this.#store.put(row)
     this.#run(row)
-    const next = decideRelease(haAsked ? this.#owners(cluster, name.node) : [])
+    const next = decideSettingRelease(haAsked ? this.#haDisarmOwners(cluster, name.node) : [])
     const sentence =
-      next.do === 'undo' ? `The watchdog of ${name.node} is being armed again.` : staysDisarmed(cluster, next.reason)
+      next.do === 'undo'
+        ? `The watchdog of ${name.node} is being armed again.`
+        : staysDisarmedMessage(cluster, next.reason)
     return { ok: true, code: 'arming', sentence }
   }
 
   /**
    * Builds a disarm record for a node that was disarmed outside this program, or reports that there is nothing to arm.
    */
-  async #disarmedByOthers(node: string, by: string, watch: ClusterWatch): Promise<DisarmRow | NodeWatchdogAnswer> {
+  async #recordForExternalDisarm(
+    node: string,
+    by: string,
+    watch: ClusterWatch,
+  ): Promise<DisarmRow | NodeWatchdogAnswer> {
     const { cluster } = watch
     await watch.refresh(['status', 'ha'])
     const inside = await this.#inspectNode(cluster, node)
     const now = this.#clock.now()
-    const { trusted, armed } = observeForDisarm(judgeCluster(watch.views(), now), {
+    const { trusted, armed } = observeForDisarm(buildClusterModel(watch.views(), now), {
       node,
       now,
       reached: false,
@@ -178,7 +184,7 @@ export class DisarmService implements NodeWatchdogs {
         `Cannot arm: no node with quorum has recently reported the status of cluster ${cluster}. Try again.`,
       )
     const haAsked = armed === 'disarmed' || armed === 'disarming'
-    const muxTouched = inside?.ok === true && (isMasked(inside.facts) || !muxRuns(inside.facts))
+    const muxTouched = inside?.ok === true && (isWatchdogMuxMasked(inside.facts) || !isWatchdogMuxRunning(inside.facts))
     if (!haAsked && !muxTouched) {
       return {
         ok: true,
@@ -212,13 +218,13 @@ export class DisarmService implements NodeWatchdogs {
     }
   }
 
-  #refused(wanted: DisarmRow, watch: ClusterWatch, inside: NodeInspection | undefined) {
+  #refusalReason(wanted: DisarmRow, watch: ClusterWatch, inside: NodeInspection | undefined) {
     const now = this.#clock.now()
-    const observation = observeForDisarm(judgeCluster(watch.views(), now), {
+    const observation = observeForDisarm(buildClusterModel(watch.views(), now), {
       node: wanted.node,
       now,
       reached: this.#shellOf(watch.cluster)?.reaches(wanted.node) === true,
-      owners: this.#owners(watch.cluster),
+      owners: this.#haDisarmOwners(watch.cluster),
       inside,
     })
     return checkDisarm(wanted, observation)
@@ -233,7 +239,7 @@ export class DisarmService implements NodeWatchdogs {
   }
 
   #run(row: DisarmRow, inside?: NodeInspection): void {
-    const key = keyOf(row)
+    const key = disarmKeyOf(row)
     const known = this.#runs.get(key)
     if (known !== undefined) return known.replace(row)
     const { cluster } = row
@@ -243,7 +249,7 @@ export class DisarmService implements NodeWatchdogs {
         ...this.#parts,
         watch: () => this.#parts.watches().find((watch) => watch.cluster === cluster),
         shell: () => this.#shellOf(cluster),
-        owners: () => this.#owners(cluster, row.node),
+        owners: () => this.#haDisarmOwners(cluster, row.node),
       },
       inside,
     )
@@ -251,8 +257,8 @@ export class DisarmService implements NodeWatchdogs {
     run.start()
   }
 
-  #owners(cluster: string, exceptNode?: string): readonly SettingOwner[] {
-    return ownersOf(this.#parts.state(), cluster, 'ha-disarmed', exceptNode && `disarm/${exceptNode}`)
+  #haDisarmOwners(cluster: string, exceptNode?: string): readonly SettingOwner[] {
+    return settingOwnersOf(this.#parts.state(), cluster, 'ha-disarmed', exceptNode && `disarm/${exceptNode}`)
   }
 
   #shellOf(cluster: string): NodeShell | undefined {
@@ -281,19 +287,19 @@ export class DisarmService implements NodeWatchdogs {
    * responding.
    */
   #clustersWithRecord(among: readonly ClusterWatch[], node: string): readonly ClusterWatch[] {
-    return among.filter(({ cluster }) => this.#runs.get(keyOf({ cluster, node }))?.row !== undefined)
+    return among.filter(({ cluster }) => this.#runs.get(disarmKeyOf({ cluster, node }))?.row !== undefined)
   }
 }
 
 type ClusterLookup = Result<{ watch: ClusterWatch }, CodedFailure<'no-such-node'>>
 
-const IDLE: NodeWatchdogProgress = { working: false, steps: [] }
+const IDLE_PROGRESS: NodeWatchdogProgress = { working: false, steps: [] }
 
 /** Returns a store that is backed by the journal's `disarms` collection. */
-export function journalDisarms(journal: ServiceJournal): DisarmStore {
+export function createDisarmStore(journal: ServiceJournal): DisarmStore {
   return {
     load: () => Object.values(journal.state().disarms),
-    put: (row) => journal.write([{ collection: 'disarms', key: keyOf(row), value: row }]),
-    remove: (row) => journal.write([{ collection: 'disarms', key: keyOf(row), value: undefined }]),
+    put: (row) => journal.write([{ collection: 'disarms', key: disarmKeyOf(row), value: row }]),
+    remove: (row) => journal.write([{ collection: 'disarms', key: disarmKeyOf(row), value: undefined }]),
   }
 }

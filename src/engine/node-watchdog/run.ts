@@ -1,4 +1,4 @@
-import { judgeCluster } from '../../core/cluster/model.ts'
+import { buildClusterModel } from '../../core/cluster/model.ts'
 import { nextStep, rearmIfExpired, withGoalArmed } from '../../core/node-watchdog/next-step.ts'
 import { observeForDisarm } from '../../core/node-watchdog/observation.ts'
 import type { DisarmObservation, DisarmStep, NodeInspection } from '../../core/node-watchdog/types.ts'
@@ -26,10 +26,10 @@ export type DisarmRunParts = {
 }
 
 const POLL_MS = 2_000
-const LATE_MS = 300_000
+const REARM_OVERDUE_MS = 300_000
 const MAX_STEPS = 100
 const MAX_SLEEP_MS = 3_600_000
-const SECTIONS = ['status', 'votes', 'qdevice', 'ha'] as const
+const REFRESHED_SECTIONS = ['status', 'votes', 'qdevice', 'ha'] as const
 /** The failure codes that a retry cannot fix. */
 const PERMANENT_FAILURES: ReadonlySet<string> = new Set([
   'not-supported',
@@ -44,17 +44,17 @@ export class DisarmRun {
   readonly #parts: DisarmRunParts
   readonly #closing = new AbortController()
   #row: DisarmRow | undefined
-  #inside: NodeInspection | undefined
+  #nodeInspection: NodeInspection | undefined
   #steps: NodeWatchdogProgress['steps'] = []
-  #lastId = 0
+  #lastStepId = 0
   #sleepAbort = new AbortController()
-  #late = false
+  #rearmOverdue = false
   #loop: Promise<void> = Promise.resolve()
 
   constructor(row: DisarmRow, parts: DisarmRunParts, inside?: NodeInspection) {
     this.#row = row
     this.#parts = parts
-    this.#inside = inside
+    this.#nodeInspection = inside
   }
 
   start(): void {
@@ -110,15 +110,15 @@ export class DisarmRun {
     const { clock, owners, shell } = this.#parts
     const watch = this.#parts.watch()
     const resting = row.settledAt !== undefined && row.goal === 'disarmed'
-    if (watch !== undefined && !resting) await watch.refresh(SECTIONS)
+    if (watch !== undefined && !resting) await watch.refresh(REFRESHED_SECTIONS)
     const now = clock.now()
     const views = watch?.views()
-    return observeForDisarm(views === undefined ? undefined : judgeCluster(views, now), {
+    return observeForDisarm(views === undefined ? undefined : buildClusterModel(views, now), {
       node: row.node,
       now,
       reached: shell()?.reaches(row.node) === true,
       owners: owners(),
-      inside: this.#inside,
+      inside: this.#nodeInspection,
     })
   }
 
@@ -126,18 +126,18 @@ export class DisarmRun {
     const { clock } = this.#parts
     switch (step.do) {
       case 'look':
-        this.#inside = await this.#inspectNode(row.node)
+        this.#nodeInspection = await this.#inspectNode(row.node)
         return
       case 'wait':
         this.#addProgress(step.sentence)
-        this.#watchLateness(row, step.sentence, observation.now)
+        this.#reportIfOverdue(row, step.sentence, observation.now)
         return this.#sleep(row)
       case 'disarm-ha':
         return this.#disarmHa(row, observation)
       case 'arm-ha':
         return this.#armHa(row)
       case 'act':
-        return this.#act(step, row)
+        return this.#runNodeCommand(step, row)
       case 'settle':
         this.#saveRow({ ...row, settledAt: clock.now(), note: step.sentence })
         this.#addProgress(step.sentence)
@@ -147,7 +147,7 @@ export class DisarmRun {
         this.#cancelDisarm(row, step.sentence)
         return
       case 'forget':
-        return this.#forget(row, step.sentence)
+        return this.#removeRecord(row, step.sentence)
     }
   }
 
@@ -181,7 +181,7 @@ export class DisarmRun {
     if (result.outcome !== 'done') this.#addProgress(result.sentence)
   }
 
-  async #act(step: Extract<DisarmStep, { readonly do: 'act' }>, row: DisarmRow): Promise<void> {
+  async #runNodeCommand(step: Extract<DisarmStep, { readonly do: 'act' }>, row: DisarmRow): Promise<void> {
     const kept = this.#saveRow({ ...row, muxTouched: true, note: step.sentence })
     if (!kept && row.goal === 'disarmed')
       return this.#cancelDisarm(row, 'Disarming was cancelled: the state database cannot be written.')
@@ -189,7 +189,7 @@ export class DisarmRun {
     const purpose = row.goal === 'disarmed' ? 'disarm' : 'order'
     const result = await this.#perform(purpose, row, { do: 'on-node', node: row.node, act: step.act })
     // Force a new inspection of the node, whatever the command returned.
-    this.#inside = undefined
+    this.#nodeInspection = undefined
     if (result.outcome === 'done') return
     this.#addProgress(result.sentence)
     await this.#sleep(row)
@@ -206,15 +206,15 @@ export class DisarmRun {
     this.#parts.report(back, sentence, 'trouble')
   }
 
-  async #forget(row: DisarmRow, sentence: string): Promise<void> {
+  async #removeRecord(row: DisarmRow, sentence: string): Promise<void> {
     if (!this.#parts.store.remove(row)) {
       this.#addProgress(`${sentence} Saving this to the state database failed; retrying.`)
       return this.#sleep(row)
     }
     this.#row = undefined
     this.#addProgress(sentence)
-    if (this.#late) this.#parts.late(row, undefined)
-    this.#late = false
+    if (this.#rearmOverdue) this.#parts.late(row, undefined)
+    this.#rearmOverdue = false
     this.#parts.report(row, sentence, 'armed')
   }
 
@@ -234,14 +234,14 @@ export class DisarmRun {
   /** Appends a progress step, unless it repeats the previous one. */
   #addProgress(sentence: string): void {
     if (this.#steps.at(-1)?.sentence === sentence) return
-    this.#lastId += 1
-    const step = { id: this.#lastId, at: this.#parts.clock.now(), sentence }
+    this.#lastStepId += 1
+    const step = { id: this.#lastStepId, at: this.#parts.clock.now(), sentence }
     this.#steps = [...this.#steps, step].slice(-MAX_STEPS)
   }
 
-  #watchLateness(row: DisarmRow, sentence: string, now: At): void {
-    if (row.goal !== 'armed' || elapsedMs(row.since, now) < LATE_MS) return
-    this.#late = true
+  #reportIfOverdue(row: DisarmRow, sentence: string, now: At): void {
+    if (row.goal !== 'armed' || elapsedMs(row.since, now) < REARM_OVERDUE_MS) return
+    this.#rearmOverdue = true
     this.#parts.late(row, `The watchdog of ${row.node} should have been armed again by now, but is not. ${sentence}`)
   }
 

@@ -1,6 +1,6 @@
 import { backoffMs } from '../../core/operations/command.ts'
 import { decideOwnBreadcrumb } from '../../core/pair/debts.ts'
-import { legsPossiblyOff } from '../../core/pair/takeover.ts'
+import { outletsPossiblyOff } from '../../core/pair/takeover.ts'
 import { count } from '../../core/phrase.ts'
 import { deviceOf } from '../../core/power/outlets.ts'
 import { type CommandResult, OFF_SEND_DEADLINE_MS, outletKey } from '../../core/state/features/power.ts'
@@ -11,7 +11,12 @@ import type { PairParts } from './parts.ts'
 const MAX_BACKOFF_MS = 60_000
 const REPORT_AFTER_FAILURES = 3
 
-type PendingOn = { readonly breadcrumb: FoundBreadcrumb; failures: number; notBeforeMs: number; paying?: Promise<void> }
+type PendingPowerOn = {
+  readonly breadcrumb: FoundBreadcrumb
+  failures: number
+  notBeforeMs: number
+  paying?: Promise<void>
+}
 
 export type ElectionView = {
   /** Reports whether etcd names a leader whose rows this instance has replicated. */
@@ -24,37 +29,37 @@ export type ElectionView = {
  * Tracks the outlets that this instance switched off as leader and must still switch on. It switches each one on,
  * unless the current leader takes care of it.
  */
-export class PendingOns {
+export class PendingPowerOns {
   /**
    * The operations whose power-off may still take effect, because etcd did not confirm its end during the leadership
    * term.
    */
   readonly mayBeLate = new Set<string>()
   readonly #parts: PairParts
-  readonly #standing: ElectionView
-  #debts = new Set<PendingOn>()
+  readonly #election: ElectionView
+  #pending = new Set<PendingPowerOn>()
   #isStopping = false
   /**
    * Records whether the power-off command may have been sent, for each operation of this leadership term that has a
    * breadcrumb.
    */
-  readonly #hasCut = new Map<string, boolean>()
+  readonly #powerOffSent = new Map<string, boolean>()
 
   constructor(parts: PairParts, standing: ElectionView) {
     this.#parts = parts
-    this.#standing = standing
+    this.#election = standing
   }
 
   /** Records that the leader has decided to switch an outlet off. */
-  issued(operation: string): void {
+  recordPowerOffIssued(operation: string): void {
     const { intents } = this.#parts.state()
-    for (const id of this.#hasCut.keys()) if (intents[id] === undefined) this.#hasCut.delete(id)
-    if (!this.#hasCut.has(operation)) this.#hasCut.set(operation, false)
+    for (const id of this.#powerOffSent.keys()) if (intents[id] === undefined) this.#powerOffSent.delete(id)
+    if (!this.#powerOffSent.has(operation)) this.#powerOffSent.set(operation, false)
   }
 
   /** Records that etcd has confirmed the leadership, so the power-off command may be sent. */
-  permitted(operation: string): void {
-    this.#hasCut.set(operation, true)
+  recordPowerOffPermitted(operation: string): void {
+    this.#powerOffSent.set(operation, true)
     this.mayBeLate.add(operation)
   }
 
@@ -62,15 +67,15 @@ export class PendingOns {
   load(): void {
     // Discard power-offs that were never sent. The next leader may not know of them, and switching the outlet on could
     // cut its own power cycle short.
-    for (const [operation, hasCut] of this.#hasCut) if (!hasCut) this.#parts.breadcrumbs.remove(operation)
-    this.#hasCut.clear()
-    this.#debts = new Set(this.#read().map((breadcrumb) => ({ breadcrumb, failures: 0, notBeforeMs: 0 })))
+    for (const [operation, hasCut] of this.#powerOffSent) if (!hasCut) this.#parts.breadcrumbs.remove(operation)
+    this.#powerOffSent.clear()
+    this.#pending = new Set(this.#readBreadcrumbs().map((breadcrumb) => ({ breadcrumb, failures: 0, notBeforeMs: 0 })))
   }
 
   /** Returns the pending breadcrumbs to the engine when this instance becomes the leader. */
   release(): FoundBreadcrumb[] {
-    const open = [...this.#debts].map(({ breadcrumb }) => breadcrumb)
-    this.#debts = new Set()
+    const open = [...this.#pending].map(({ breadcrumb }) => breadcrumb)
+    this.#pending = new Set()
     this.mayBeLate.clear()
     return open
   }
@@ -79,12 +84,12 @@ export class PendingOns {
    * Writes breadcrumbs for the operations of the previous leader, so that this instance restores power even if it loses
    * etcd or its own state.
    */
-  assume(): void {
+  adoptInheritedOperations(): void {
     const { state, breadcrumbs, clock } = this.#parts
-    for (const { operation, leg } of legsPossiblyOff(state())) {
+    for (const { operation, leg } of outletsPossiblyOff(state())) {
       const { id: intent, target, reason, holdMs } = operation
       const { wallMs: offAtWallMs, bootId, monoMs: offAtMonoMs } = leg.offCommittedAt ?? clock.now()
-      this.#hasCut.set(intent, true)
+      this.#powerOffSent.set(intent, true)
       const deviceId = state().pins[leg.ref.device]?.deviceId
       breadcrumbs.put({ ...leg.ref, intent, target, reason, holdMs, deviceId, offAtWallMs, bootId, offAtMonoMs })
     }
@@ -92,10 +97,10 @@ export class PendingOns {
 
   /** Starts switching on the outlets that are due. */
   step(): void {
-    for (const debt of this.#debts) {
+    for (const debt of this.#pending) {
       if (debt.paying !== undefined || this.#parts.clock.now().monoMs < debt.notBeforeMs) continue
-      const verdict = this.#judge(debt)
-      if (verdict === 'forget') this.#settle(debt)
+      const verdict = this.#decideNextAction(debt)
+      if (verdict === 'forget') this.#complete(debt)
       if (verdict !== 'pay') continue
       debt.paying = this.#switchOn(debt).finally(() => {
         debt.paying = undefined
@@ -109,55 +114,55 @@ export class PendingOns {
    */
   expedite(): boolean {
     this.#isStopping = true
-    return [...this.#debts].some((debt) => this.#judge(debt) === 'pay')
+    return [...this.#pending].some((debt) => this.#decideNextAction(debt) === 'pay')
   }
 
-  #judge(debt: PendingOn): ReturnType<typeof decideOwnBreadcrumb> {
-    if (!this.#debts.has(debt)) return 'wait'
+  #decideNextAction(debt: PendingPowerOn): ReturnType<typeof decideOwnBreadcrumb> {
+    if (!this.#pending.has(debt)) return 'wait'
     const { state, clock } = this.#parts
     const breadcrumb = this.#isStopping ? { ...debt.breadcrumb, holdMs: 0 } : debt.breadcrumb
-    const known = { isInformed: this.#standing.isInformed(), mayBeLate: this.mayBeLate.has(breadcrumb.intent) }
+    const known = { isInformed: this.#election.isInformed(), mayBeLate: this.mayBeLate.has(breadcrumb.intent) }
     return decideOwnBreadcrumb(state(), breadcrumb, known, clock.now())
   }
 
-  async #switchOn(debt: PendingOn): Promise<void> {
+  async #switchOn(debt: PendingPowerOn): Promise<void> {
     const { breadcrumb } = debt
     const { device, deviceId, target } = breadcrumb
     const found = await this.#send(debt, 'identify')
-    if (found.outcome !== 'ok') return this.#fail(debt, found.sentence)
+    if (found.outcome !== 'ok') return this.#recordFailure(debt, found.sentence)
     if (deviceId !== undefined && found.identity?.deviceId !== deviceId) {
-      return this.#fail(debt, `${device} is not the device that was pinned.`)
+      return this.#recordFailure(debt, `${device} is not the device that was pinned.`)
     }
-    if (found.reading?.state === 'on') return this.#settleUnlessOffInFlight(debt)
+    if (found.reading?.state === 'on') return this.#completeUnlessPowerOffInFlight(debt)
     // Read etcd again, because another leader records a power-off there before sending it.
-    await this.#standing.refresh()
-    if (this.#judge(debt) !== 'pay') return
+    await this.#election.refresh()
+    if (this.#decideNextAction(debt) !== 'pay') return
     const turned = await this.#send(debt, 'on')
-    if (turned.outcome !== 'ok') return this.#fail(debt, turned.sentence)
-    if (turned.reading?.state !== 'on') return this.#fail(debt, 'The device still reports it as off.')
-    this.#settle(debt)
+    if (turned.outcome !== 'ok') return this.#recordFailure(debt, turned.sentence)
+    if (turned.reading?.state !== 'on') return this.#recordFailure(debt, 'The device still reports it as off.')
+    this.#complete(debt)
     const sentence = `Outlet ${outletKey(breadcrumb)} of ${target} is on again. This instance had switched it off while it was the leader.`
     this.#parts.feed({ kind: 'noted', code: 'pair-debt-paid', host: target, sentence })
   }
 
-  #settleUnlessOffInFlight(debt: PendingOn): void {
+  #completeUnlessPowerOffInFlight(debt: PendingPowerOn): void {
     const { state, clock } = this.#parts
     const { device, offAt } = debt.breadcrumb
     const landsMs = OFF_SEND_DEADLINE_MS * clock.pace + (deviceOf(state(), device)?.slowestCommandMs ?? 0)
     const leftMs = landsMs - sinceMs(state(), offAt, clock.now())
     if (leftMs > 0) debt.notBeforeMs = clock.now().monoMs + leftMs
-    else this.#settle(debt)
+    else this.#complete(debt)
   }
 
-  #settle(debt: PendingOn): void {
-    if (!this.#debts.delete(debt)) return
+  #complete(debt: PendingPowerOn): void {
+    if (!this.#pending.delete(debt)) return
     const { intent } = debt.breadcrumb
-    if ([...this.#debts].some(({ breadcrumb }) => breadcrumb.intent === intent)) return
+    if ([...this.#pending].some(({ breadcrumb }) => breadcrumb.intent === intent)) return
     this.mayBeLate.delete(intent)
     this.#parts.breadcrumbs.remove(intent)
   }
 
-  #fail(debt: PendingOn, why: string): void {
+  #recordFailure(debt: PendingPowerOn, why: string): void {
     const { breadcrumb } = debt
     debt.failures += 1
     debt.notBeforeMs = this.#parts.clock.now().monoMs + backoffMs(debt.failures, MAX_BACKOFF_MS)
@@ -166,7 +171,7 @@ export class PendingOns {
     this.#parts.feed({ kind: 'noted', code: 'on-failed', host: breadcrumb.target, sentence })
   }
 
-  #send({ breadcrumb, failures }: PendingOn, op: 'identify' | 'on'): Promise<CommandResult> {
+  #send({ breadcrumb, failures }: PendingPowerOn, op: 'identify' | 'on'): Promise<CommandResult> {
     const { intent, device, outlet } = breadcrumb
     const sendBefore = this.#parts.clock.now()
     const command = {
@@ -182,7 +187,7 @@ export class PendingOns {
     return this.#parts.queues.run(command, () => true)
   }
 
-  #read(): FoundBreadcrumb[] {
+  #readBreadcrumbs(): FoundBreadcrumb[] {
     const { marks, unreadable } = this.#parts.breadcrumbs.list()
     if (unreadable.length > 0) {
       const sentence = `The breadcrumb ${unreadable[0]} cannot be read (${count(unreadable.length, 'unreadable file')} in total). Check that no outlet was left off, then remove the file.`

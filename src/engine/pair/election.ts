@@ -1,28 +1,28 @@
 import { findHealthierMember } from '../../core/pair/members.ts'
 import {
-  type Entries,
-  HEAD,
+  type EtcdEntries,
+  HEAD_KEY,
   type HeadRecord,
-  LEADER,
+  LEADER_KEY,
   type Leader,
-  LIVE,
+  LIVE_KEY_PREFIX,
   parseHead,
   parseLeader,
-  ROWS,
-  whyUnusable,
+  ROWS_KEY_PREFIX,
+  whyEtcdPrefixUnusable,
 } from '../../core/pair/records.ts'
 import { isSharedKey, sharedRows } from '../../core/pair/rows.ts'
 import { durationText } from '../../core/phrase.ts'
 import { failure } from '../../core/result.ts'
-import type { PairNow, Role } from '../../core/state/features/pair.ts'
+import type { MultiInstanceStatus, Role } from '../../core/state/features/pair.ts'
 import { metaOf, roundOf } from '../../core/state/initial.ts'
 import type { PairInput } from '../../core/state/types.ts'
-import type { SharedResult } from '../../ports/pair.ts'
-import { PendingOns } from './debts.ts'
+import type { SharedStoreResult } from '../../ports/pair.ts'
+import { PendingPowerOns } from './debts.ts'
 import type { PairParts } from './parts.ts'
 import { Replica } from './replica.ts'
 import { Roster } from './roster.ts'
-import { Term } from './term.ts'
+import { LeadershipTerm } from './term.ts'
 
 const DONE = { ok: true } as const
 
@@ -32,41 +32,41 @@ const DONE = { ok: true } as const
  */
 export class Election {
   role: Role = 'follower'
-  term: Term | undefined
+  term: LeadershipTerm | undefined
   leader: Leader | undefined
   head: HeadRecord | undefined
-  hasAsked = false
+  hasContactedEtcd = false
   readonly roster: Roster
   readonly replica: Replica
-  readonly debts: PendingOns
+  readonly pendingPowerOns: PendingPowerOns
   readonly #parts: PairParts
   #lease: string | undefined
   /** The etcd lease of a leadership term that has ended. No other instance can become leader until it is revoked. */
-  #spentLease: string | undefined
-  #trouble: string | undefined
-  #storeLost: string | undefined
+  #leaseToRevoke: string | undefined
+  #etcdError: string | undefined
+  #stateLossReason: string | undefined
   /** The last time at which etcd showed a leader to follow, or confirmed this instance as leader. */
   #leaderSeenMs: number
   /** The last time at which no other instance was better suited to lead. */
-  #bestCandidateMs: number
-  #isInformed = false
-  #awaitingTick: (() => void)[] = []
+  #lastHealthiestMs: number
+  #isSyncedWithLeader = false
+  #tickWaiters: (() => void)[] = []
 
   constructor(parts: PairParts) {
     this.#parts = parts
     this.roster = new Roster(parts)
     this.replica = new Replica(parts)
-    this.debts = new PendingOns(parts, {
-      isInformed: () => this.#isInformed,
-      refresh: () => new Promise((resolve) => this.#awaitingTick.push(resolve)),
+    this.pendingPowerOns = new PendingPowerOns(parts, {
+      isInformed: () => this.#isSyncedWithLeader,
+      refresh: () => new Promise((resolve) => this.#tickWaiters.push(resolve)),
     })
     this.#leaderSeenMs = this.#nowMs()
-    this.#bestCandidateMs = this.#leaderSeenMs
+    this.#lastHealthiestMs = this.#leaderSeenMs
   }
 
   /** The reason why etcd cannot be used. */
   get trouble(): string | undefined {
-    return this.#trouble ?? this.term?.trouble
+    return this.#etcdError ?? this.term?.trouble
   }
 
   /** Returns the reason why this instance must not cut power now, if any. */
@@ -81,10 +81,10 @@ export class Election {
   }
 
   begin(storeLost: string | undefined): void {
-    this.#storeLost = storeLost
+    this.#stateLossReason = storeLost
     this.#leaderSeenMs = this.#nowMs()
-    this.#feed()
-    this.debts.load()
+    this.#reportState()
+    this.pendingPowerOns.load()
   }
 
   async leave(): Promise<void> {
@@ -95,25 +95,25 @@ export class Election {
 
   /** Runs one election cycle: renews the lease, reads etcd, and then leads or follows. */
   async tick(): Promise<void> {
-    const awaiting = this.#awaitingTick.splice(0)
-    const done = await this.#exchange()
-    this.hasAsked = true
-    this.#trouble = done.ok ? undefined : done.sentence
-    if (!done.ok) this.#isInformed = false
+    const awaiting = this.#tickWaiters.splice(0)
+    const done = await this.#syncWithEtcd()
+    this.hasContactedEtcd = true
+    this.#etcdError = done.ok ? undefined : done.sentence
+    if (!done.ok) this.#isSyncedWithLeader = false
     if (this.term !== undefined && this.trouble === undefined) this.#leaderSeenMs = this.#nowMs()
-    this.#feedChanges()
+    this.#reportStateIfChanged()
     for (const resolve of awaiting) resolve()
   }
 
   /**
    * Switches to running without a leader if this instance has seen none, including itself, for a whole lease period.
    */
-  watchLease(): void {
+  checkLeaderTimeout(): void {
     const { leaseMs, name } = this.#parts.settings
     if (this.role === 'detached' || this.#nowMs() - this.#leaderSeenMs < leaseMs) return
     // If the last etcd request succeeded, the process must have been suspended. It queries etcd again before it raises
     // an alert.
-    const wasSuspended = this.trouble === undefined && (this.term !== undefined || this.#isInformed)
+    const wasSuspended = this.trouble === undefined && (this.term !== undefined || this.#isSyncedWithLeader)
     this.#stepDown(`etcd has not confirmed its leadership for ${durationText(leaseMs)}.`)
     if (wasSuspended) {
       this.#leaderSeenMs = this.#nowMs()
@@ -121,72 +121,72 @@ export class Election {
     }
     this.leader = undefined
     this.replica.discard()
-    this.#become('detached')
+    this.#setRole('detached')
     const sentence = `${name} has not seen a leader for ${durationText(leaseMs)}. It keeps monitoring and alerting on its own, but will not switch anything off.`
     this.#parts.feed({ kind: 'noted', code: 'pair-detached', sentence })
   }
 
-  async #exchange(): Promise<SharedResult> {
-    const held = await this.#holdLease()
+  async #syncWithEtcd(): Promise<SharedStoreResult> {
+    const held = await this.#renewOrGrantLease()
     if (!held.ok) return held
     const { lease } = held
     const askedAt = this.#parts.clock.now()
-    const live = await this.#read([LIVE])
+    const live = await this.#read([LIVE_KEY_PREFIX])
     // The term and its lease may have ended in the meantime.
     if (!live.ok || this.#lease !== lease) return live
     const { entries } = live
-    this.leader = parseLeader(entries.get(LEADER))
-    this.head = parseHead(entries.get(HEAD))
+    this.leader = parseLeader(entries.get(LEADER_KEY))
+    this.head = parseHead(entries.get(HEAD_KEY))
     const hasJoined = this.roster.take(entries, lease)
     if (this.term === undefined) this.replica.syncClock(this.head, askedAt)
-    this.roster.ahead = this.term === undefined ? this.replica.ahead(this.head) : undefined
+    this.roster.countAheadOfEtcd = this.term === undefined ? this.replica.countIfAheadOfEtcd(this.head) : undefined
     const done = await (this.term === undefined ? this.#follow(lease) : this.#lead(this.term, entries, hasJoined))
     return done.ok && this.#lease === lease ? this.roster.publish(entries, lease) : done
   }
 
-  async #read(folders: readonly string[]): Promise<SharedResult<{ entries: Entries }>> {
+  async #read(folders: readonly string[]): Promise<SharedStoreResult<{ entries: EtcdEntries }>> {
     const read = await this.#parts.store.read(folders)
-    const unusable = read.ok ? whyUnusable(read.entries) : undefined
+    const unusable = read.ok ? whyEtcdPrefixUnusable(read.entries) : undefined
     return unusable === undefined ? read : failure('unusable', unusable)
   }
 
-  async #holdLease(): Promise<SharedResult<{ lease: string }>> {
+  async #renewOrGrantLease(): Promise<SharedStoreResult<{ lease: string }>> {
     const { store } = this.#parts
     const lease = this.#lease
     if (lease !== undefined) {
       const renewed = await store.renew(lease)
       if (!renewed.ok) return renewed
       if (renewed.isAlive) return { ok: true, lease }
-      this.#lose('Its lease has expired.')
+      this.#handleLostLease('Its lease has expired.')
       this.#lease = undefined
     }
-    if (this.#spentLease !== undefined) {
-      const revoked = await store.revoke(this.#spentLease)
+    if (this.#leaseToRevoke !== undefined) {
+      const revoked = await store.revoke(this.#leaseToRevoke)
       if (!revoked.ok) return revoked
-      this.#spentLease = undefined
+      this.#leaseToRevoke = undefined
     }
     const granted = await store.grant()
     if (granted.ok) this.#lease = granted.lease
     return granted
   }
 
-  async #follow(lease: string): Promise<SharedResult> {
+  async #follow(lease: string): Promise<SharedStoreResult> {
     const { replica, leader, head } = this
     // This instance may already hold the leader key, for example if it won an election but the response was lost.
     if (leader?.lease === lease) return this.#takeOver(lease)
-    if (leader === undefined || !replica.trusts(head)) {
-      this.#isInformed = false
+    if (leader === undefined || !replica.canAdopt(head)) {
+      this.#isSyncedWithLeader = false
       return leader === undefined && this.#mayCampaign() ? this.#campaign(lease) : DONE
     }
     if (!replica.isCurrent(head)) {
-      const all = await this.#read([LIVE, ROWS])
+      const all = await this.#read([LIVE_KEY_PREFIX, ROWS_KEY_PREFIX])
       if (!all.ok) return all
-      const newest = parseHead(all.entries.get(HEAD))
-      if (!replica.trusts(newest)) return DONE
-      this.#become('follower', { rows: replica.adopt(all.entries, newest).changes })
+      const newest = parseHead(all.entries.get(HEAD_KEY))
+      if (!replica.canAdopt(newest)) return DONE
+      this.#setRole('follower', { rows: replica.adopt(all.entries, newest).changes })
     }
     replica.advanceTo(head.count)
-    this.#isInformed = true
+    this.#isSyncedWithLeader = true
     this.#leaderSeenMs = this.#nowMs()
     return DONE
   }
@@ -204,61 +204,70 @@ export class Election {
     )
   }
 
-  async #campaign(lease: string): Promise<SharedResult> {
+  async #campaign(lease: string): Promise<SharedStoreResult> {
     const { settings, about, store } = this.#parts
     const own: Leader = { name: settings.name, lease, url: about().url }
-    const done = await store.write({ expect: { [LEADER]: undefined }, put: [[LEADER, JSON.stringify(own)]], lease })
+    const done = await store.write({
+      expect: { [LEADER_KEY]: undefined },
+      put: [[LEADER_KEY, JSON.stringify(own)]],
+      lease,
+    })
     return done.ok && done.isWritten ? this.#takeOver(lease) : done
   }
 
-  async #takeOver(lease: string): Promise<SharedResult> {
+  async #takeOver(lease: string): Promise<SharedStoreResult> {
     const { settings, state } = this.#parts
-    const all = await this.#read([LIVE, ROWS])
+    const all = await this.#read([LIVE_KEY_PREFIX, ROWS_KEY_PREFIX])
     if (!all.ok) {
-      this.#spendLease()
+      this.#retireLease()
       return all
     }
     const { entries } = all
-    this.leader = parseLeader(entries.get(LEADER))
+    this.leader = parseLeader(entries.get(LEADER_KEY))
     if (this.leader?.lease !== lease || roundOf(state()).stopping) return DONE
-    const { rows, doubt, ...position } = this.replica.inherit(entries, this.#storeLost)
-    const term = new Term(this.#parts, {
+    const { rows, doubt, ...position } = this.replica.inherit(entries, this.#stateLossReason)
+    const term = new LeadershipTerm(this.#parts, {
       ...position,
       entries,
       whole: rows !== undefined,
-      onLost: (sentence) => this.#lose(sentence),
-      onTrouble: () => this.#feedChanges(),
+      onLost: (sentence) => this.#handleLostLease(sentence),
+      onTrouble: () => this.#reportStateIfChanged(),
     })
     if (rows === undefined) {
       for (const path of entries.keys()) if (isSharedKey(path)) term.put(path, undefined)
       for (const [path, row] of sharedRows(state())) term.put(path, row)
     }
     this.term = term
-    this.#trouble = undefined
-    this.#storeLost = undefined
-    this.#isInformed = false
-    this.roster.ahead = undefined
+    this.#etcdError = undefined
+    this.#stateLossReason = undefined
+    this.#isSyncedWithLeader = false
+    this.roster.countAheadOfEtcd = undefined
     this.#leaderSeenMs = this.#nowMs()
-    this.#bestCandidateMs = this.#leaderSeenMs
+    this.#lastHealthiestMs = this.#leaderSeenMs
     const { name, leaseMs } = settings
-    const takeover = { name, leaseMs, from: parseHead(entries.get(HEAD))?.by, breadcrumbs: this.debts.release() }
-    this.#become('leader', { rows, doubt, takeover })
-    this.debts.assume()
+    const takeover = {
+      name,
+      leaseMs,
+      from: parseHead(entries.get(HEAD_KEY))?.by,
+      breadcrumbs: this.pendingPowerOns.release(),
+    }
+    this.#setRole('leader', { rows, doubt, takeover })
+    this.pendingPowerOns.adoptInheritedOperations()
     term.replicatePending()
     return DONE
   }
 
-  async #lead(term: Term, entries: Entries, hasJoined: boolean): Promise<SharedResult> {
-    if (entries.get(LEADER) !== term.key) {
-      this.#lose('Its leader key is no longer in etcd.')
+  async #lead(term: LeadershipTerm, entries: EtcdEntries, hasJoined: boolean): Promise<SharedStoreResult> {
+    if (entries.get(LEADER_KEY) !== term.key) {
+      this.#handleLostLease('Its leader key is no longer in etcd.')
       return DONE
     }
     this.replica.advanceTo(term.count)
-    this.#catchUp(term)
+    this.#detectRestoredEtcd(term)
     // Write to etcd when an instance joins, because it needs a fresh timestamp to synchronize its clock.
     if (hasJoined) void term.permit()
     else term.replicatePending()
-    await this.#yieldIfUnfit(term)
+    await this.#stepDownIfUnhealthy(term)
     return DONE
   }
 
@@ -266,71 +275,72 @@ export class Election {
    * Handles the case that etcd was restored from a backup before this instance became leader, which only another
    * instance can detect.
    */
-  #catchUp(term: Term): void {
+  #detectRestoredEtcd(term: LeadershipTerm): void {
     const witness = this.roster.others().find(({ ahead = 0 }) => ahead > term.count)
     if (witness === undefined) return
     term.skipTo(witness.ahead ?? 0)
     const doubt = `etcd was emptied or restored from a backup: ${witness.name} has seen changes that are now missing from it.`
-    if (metaOf(this.#parts.state()).forcedDryRun === undefined) this.#feed({ doubt })
+    if (metaOf(this.#parts.state()).forcedDryRun === undefined) this.#reportState({ doubt })
   }
 
   /**
    * Steps down if this leader cannot do its work, after giving the other instances time to run into the same problem.
    */
-  async #yieldIfUnfit(term: Term): Promise<void> {
+  async #stepDownIfUnhealthy(term: LeadershipTerm): Promise<void> {
     const { intervalMs, deviceCheckMs } = this.#parts.state().policy
     const own = this.roster.own()
     const fitter = findHealthierMember(own, this.roster.others())
-    if (fitter === undefined) this.#bestCandidateMs = this.#nowMs()
+    if (fitter === undefined) this.#lastHealthiestMs = this.#nowMs()
     const patienceMs = 2 * Math.max(intervalMs, deviceCheckMs) + this.#parts.settings.leaseMs
-    if (fitter === undefined || this.#nowMs() - this.#bestCandidateMs < patienceMs) return
+    if (fitter === undefined || this.#nowMs() - this.#lastHealthiestMs < patienceMs) return
     const problem = own.problems.find((each) => !fitter.problems.includes(each))
     if ((await term.permit()).ok) this.#stepDown(`It ${problem}, unlike ${fitter.name}.`)
   }
 
   /** Handles a lost lease. If there was no sign of trouble before, this machine was frozen, including its clocks. */
-  #lose(sentence: string): void {
+  #handleLostLease(sentence: string): void {
     const stoodStill = this.trouble === undefined
     this.#stepDown(sentence)
-    if (stoodStill) this.#feed({ stoodStill })
+    if (stoodStill) this.#reportState({ stoodStill })
   }
 
   #stepDown(why: string): void {
     const { term } = this
     if (term === undefined) return
     const sentence = `${this.#parts.settings.name} is no longer the leader. ${why}`
-    this.#trouble = this.trouble
+    this.#etcdError = this.trouble
     this.term = undefined
     this.leader = undefined
     this.#leaderSeenMs = this.#nowMs()
-    this.#spendLease()
+    this.#retireLease()
     term.end(sentence)
     this.replica.advanceTo(term.count)
-    this.#become('follower')
-    this.debts.load()
+    this.#setRole('follower')
+    this.pendingPowerOns.load()
     this.#parts.feed({ kind: 'noted', code: 'pair-stepped-down', sentence })
   }
 
-  #spendLease(): void {
-    this.#spentLease = this.#lease
+  #retireLease(): void {
+    this.#leaseToRevoke = this.#lease
     this.#lease = undefined
   }
 
-  #become(role: Role, more: Partial<PairInput> = {}): void {
+  #setRole(role: Role, more: Partial<PairInput> = {}): void {
     const isNew = role !== this.role
     this.role = role
-    this.#feed(more)
+    this.#reportState(more)
     if (isNew) this.#parts.onChange('role')
     if (more.rows !== undefined) this.#parts.onChange('rows')
   }
 
   /** Sends the election state to the core only if it has changed, because each decision iterates over all hosts. */
-  #feedChanges(): void {
+  #reportStateIfChanged(): void {
     const fed = roundOf(this.#parts.state()).pair
-    if (fed?.refusal !== this.refusal() || !isSame(fed?.vantages ?? {}, this.roster.vantages())) this.#feed()
+    if (fed?.refusal !== this.refusal() || !areObservationsEqual(fed?.vantages ?? {}, this.roster.vantages()))
+      this.#reportState()
   }
 
-  #feed(more: Partial<PairInput> = {}): void {
+  #reportState(more: Partial<PairInput> = {}): void {
     const { witnesses, aloneForMs, whenAlone } = this.#parts.settings
     const policy = { witnesses, aloneForMs, whenAlone }
     const pair = { role: this.role, policy, refusal: this.refusal(), vantages: this.roster.vantages() }
@@ -342,6 +352,6 @@ export class Election {
   }
 }
 
-function isSame(one: PairNow['vantages'], other: PairNow['vantages']): boolean {
+function areObservationsEqual(one: MultiInstanceStatus['vantages'], other: MultiInstanceStatus['vantages']): boolean {
   return [...Object.keys(one), ...Object.keys(other)].every((name) => one[name] === other[name])
 }

@@ -23,12 +23,12 @@ test('an operation counts as possibly late until etcd confirms the term after th
   pair.refusal()
   const election = asked.mock.contexts[0] as Election
   Object.assign(election, { term: { permit: async () => ({ ok: true }), put: () => {} } })
-  election.debts.permitted('cycle')
+  election.pendingPowerOns.recordPowerOffPermitted('cycle')
   const isLateAfter = async (command: string, stillOut: object) => {
     pair.decide(state, { kind: 'command-result', command, result: { ok: true } } as unknown as Input, clock.now())
     state = withOut(stillOut)
     await clock.settle()
-    return election.debts.mayBeLate.has('cycle')
+    return election.pendingPowerOns.mayBeLate.has('cycle')
   }
   expect(await isLateAfter('first', { second: off })).toBe(true)
   expect(await isLateAfter('second', {})).toBe(false)

@@ -1,18 +1,24 @@
-import type { ObservedName } from '../../core/alert-catalog/table.ts'
+import type { ObservedAlertName } from '../../core/alert-catalog/table.ts'
 import type { DecisionStep } from '../../core/decide.ts'
-import { decidePaired } from '../../core/pair/decide.ts'
+import { decideWithMultipleInstances } from '../../core/pair/decide.ts'
 import { localInstant } from '../../core/pair/pair-time.ts'
-import { isShared, rowKey } from '../../core/pair/rows.ts'
+import { isReplicatedChange, rowKey } from '../../core/pair/rows.ts'
 import { FLAPPING_TAKEOVERS, FLAPPING_WINDOW_MS, isFlapping } from '../../core/pair/takeover.ts'
 import { durationText } from '../../core/phrase.ts'
 import { failure } from '../../core/result.ts'
 import type { Command } from '../../core/state/features/power.ts'
 import type { Decision, Input, State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
-import { type Leadership, NO_LONGER_LEADER, type PairControl, type PairStatus, type Permit } from '../../ports/pair.ts'
+import {
+  type LeaderPermit,
+  type Leadership,
+  NO_LONGER_LEADER,
+  type PairControl,
+  type PairStatus,
+} from '../../ports/pair.ts'
 import { Election } from './election.ts'
-import { type PairParts, tickMsOf } from './parts.ts'
-import type { Term } from './term.ts'
+import { etcdPollIntervalMs, type PairParts } from './parts.ts'
+import type { LeadershipTerm } from './term.ts'
 
 /** Exposes the leader election of one instance to the engine and the user interfaces. */
 export class Pair implements Leadership, PairControl {
@@ -26,7 +32,7 @@ export class Pair implements Leadership, PairControl {
     this.#election = new Election(parts)
   }
 
-  get term(): Term | undefined {
+  get term(): LeadershipTerm | undefined {
     return this.#election.term
   }
 
@@ -34,13 +40,17 @@ export class Pair implements Leadership, PairControl {
   start(storeLost: string | undefined): void {
     this.#election.begin(storeLost)
     // The loops run separately, so that an unresponsive etcd delays neither stepping down nor switching an outlet on.
-    this.#running = Promise.all([this.#repeat(() => this.#election.tick()), this.#repeat(() => this.#watch())])
+    this.#running = Promise.all([
+      this.#runEveryTick(() => this.#election.tick()),
+      this.#runEveryTick(() => this.#checkHealth()),
+    ])
   }
 
   async stop(signal: AbortSignal): Promise<void> {
     const { clock, settings, store } = this.#parts
     await this.term?.permit()
-    while (this.#election.debts.expedite() && !signal.aborted) await clock.sleep(tickMsOf(settings), signal)
+    while (this.#election.pendingPowerOns.expedite() && !signal.aborted)
+      await clock.sleep(etcdPollIntervalMs(settings), signal)
     this.#closing.abort()
     await this.#running
     await this.#election.leave()
@@ -48,21 +58,22 @@ export class Pair implements Leadership, PairControl {
   }
 
   decide(state: State, input: Input, now: At, slice?: DecisionStep): Decision {
-    const decision = decidePaired(state, input, now, slice)
+    const decision = decideWithMultipleInstances(state, input, now, slice)
     const { term } = this
     if (term === undefined) return decision
     // Rows that were just adopted from etcd do not need to be written back.
     const adopted =
       input.kind === 'pair' ? new Set<unknown>(input.rows?.flatMap<unknown>(({ value }) => value ?? [])) : undefined
     for (const change of decision.changes) {
-      if (isShared(change) && adopted?.has(change.value) !== true)
+      if (isReplicatedChange(change) && adopted?.has(change.value) !== true)
         term.put(rowKey(change.collection, change.key), change.value)
     }
     for (const effect of decision.effects) {
-      if (effect.kind === 'command' && effect.command.op === 'off') this.#election.debts.issued(effect.command.intent)
+      if (effect.kind === 'command' && effect.command.op === 'off')
+        this.#election.pendingPowerOns.recordPowerOffIssued(effect.command.intent)
     }
     const ended = input.kind === 'command-result' ? state.commands[input.command] : undefined
-    if (ended?.op === 'off') void this.#confirmOff(term, ended)
+    if (ended?.op === 'off') void this.#confirmPowerOff(term, ended)
     return decision
   }
 
@@ -70,15 +81,15 @@ export class Pair implements Leadership, PairControl {
     return this.term === undefined ? this.#election.refusal() : undefined
   }
 
-  async permit(): Promise<Permit> {
+  async permit(): Promise<LeaderPermit> {
     return this.term?.permit() ?? failure('not-leader', this.#election.refusal() ?? '')
   }
 
-  async permitCommand({ op, intent }: Command): Promise<Permit> {
+  async permitCommand({ op, intent }: Command): Promise<LeaderPermit> {
     if (op === 'identify' || op === 'read') return { ok: true }
-    if (op === 'on' || op === 'disarm') return this.#permitOn()
+    if (op === 'on' || op === 'disarm') return this.#permitPowerOn()
     const permit = await this.permit()
-    if (op === 'off' && permit.ok) this.#election.debts.permitted(intent)
+    if (op === 'off' && permit.ok) this.#election.pendingPowerOns.recordPowerOffPermitted(intent)
     return permit
   }
 
@@ -95,7 +106,7 @@ export class Pair implements Leadership, PairControl {
       trouble,
       degradation: trouble === undefined ? roster.degradation() : undefined,
       mismatch: trouble === undefined ? roster.mismatch() : undefined,
-      uncopiedRows: term?.uncopied ?? 0,
+      uncopiedRows: term?.unreplicatedRowCount ?? 0,
       transactionMs: term?.tookMs,
       instances: roster.instances(role, leader?.name, trouble === undefined),
     }
@@ -105,7 +116,7 @@ export class Pair implements Leadership, PairControl {
    * Allows a power-on even if etcd is unreachable. It is only refused if etcd reports promptly that this instance is no
    * longer the leader.
    */
-  async #permitOn(): Promise<Permit> {
+  async #permitPowerOn(): Promise<LeaderPermit> {
     const { clock, settings } = this.#parts
     const { term } = this
     if (this.#election.trouble === undefined) {
@@ -116,29 +127,29 @@ export class Pair implements Leadership, PairControl {
     return term !== undefined && term === this.term ? { ok: true } : NO_LONGER_LEADER
   }
 
-  async #confirmOff(term: Term, { intent }: Command): Promise<void> {
+  async #confirmPowerOff(term: LeadershipTerm, { intent }: Command): Promise<void> {
     const permit = await term.permit()
     const isCutting = Object.values(this.#parts.state().commands).some(
       (each) => each.intent === intent && each.op === 'off',
     )
-    if (permit.ok && !isCutting) this.#election.debts.mayBeLate.delete(intent)
+    if (permit.ok && !isCutting) this.#election.pendingPowerOns.mayBeLate.delete(intent)
   }
 
-  async #repeat(work: () => void | Promise<void>): Promise<void> {
+  async #runEveryTick(work: () => void | Promise<void>): Promise<void> {
     const { clock, settings } = this.#parts
     const { signal } = this.#closing
     while (!signal.aborted) {
       await work()
-      await clock.sleep(tickMsOf(settings), signal)
+      await clock.sleep(etcdPollIntervalMs(settings), signal)
     }
   }
 
-  #watch(): void {
+  #checkHealth(): void {
     const { state, clock, settings } = this.#parts
     const election = this.#election
-    election.watchLease()
-    election.debts.step()
-    if (!election.hasAsked) return
+    election.checkLeaderTimeout()
+    election.pendingPowerOns.step()
+    if (!election.hasContactedEtcd) return
     const { trouble, role, roster } = election
     const leaderless =
       role === 'detached'
@@ -148,16 +159,16 @@ export class Pair implements Leadership, PairControl {
       trouble === undefined
         ? leaderless
         : `${settings.name} cannot use etcd, so it will not switch anything off. ${trouble}`
-    this.#observe('WatchdogEtcdUnavailable', settings.name, unavailable)
+    this.#setAlert('WatchdogEtcdUnavailable', settings.name, unavailable)
     if (role !== 'leader' || trouble !== undefined) return
     const flapping = `The leader has changed ${FLAPPING_TAKEOVERS} times within ${durationText(FLAPPING_WINDOW_MS)}.`
-    this.#observe('WatchdogPairFlapping', '', isFlapping(state(), clock.now()) ? flapping : undefined)
-    this.#observe('WatchdogPairDegraded', '', roster.degradation())
-    this.#observe('WatchdogPairMismatch', '', roster.mismatch())
+    this.#setAlert('WatchdogPairFlapping', '', isFlapping(state(), clock.now()) ? flapping : undefined)
+    this.#setAlert('WatchdogPairDegraded', '', roster.degradation())
+    this.#setAlert('WatchdogPairMismatch', '', roster.mismatch())
   }
 
   /** Raises an alert with `sentence` as its text, or resolves it if `sentence` is undefined. */
-  #observe(name: ObservedName, subject: string, sentence: string | undefined): void {
+  #setAlert(name: ObservedAlertName, subject: string, sentence: string | undefined): void {
     const { alerts, policy } = this.#parts.state()
     const row = alerts[`${name}/${subject}`]
     const holds = sentence !== undefined

@@ -1,5 +1,5 @@
 import type { TimeAnchor } from '../../core/pair/pair-time.ts'
-import type { RowCheck, Rows } from '../../core/pair/rows.ts'
+import type { RowCheck, RowsByEtcdKey } from '../../core/pair/rows.ts'
 import type { SharedVerdict, WitnessPolicy } from '../../core/state/features/pair.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -14,14 +14,14 @@ export type PairSettings = WitnessPolicy & {
 }
 
 /** This instance's replication position, which survives a restart. */
-export type Position = { readonly count: number; readonly anchor: TimeAnchor }
+export type ReplicationPosition = { readonly count: number; readonly anchor: TimeAnchor }
 
 /** The rows that every instance needs but that are not part of the core's state, namely the silences. */
-export interface SideRows {
+export interface ExtraReplicatedRows {
   owns(path: string): boolean
   /** Returns the rows, or undefined if they cannot be read. */
-  read(): Rows | undefined
-  replace(rows: Rows): void
+  read(): RowsByEtcdKey | undefined
+  replace(rows: RowsByEtcdKey): void
 }
 
 export type PairParts = {
@@ -33,8 +33,8 @@ export type PairParts = {
   readonly state: () => State
   readonly feed: (input: Input) => void
   readonly troubleWith: RowCheck
-  readonly sideRows: SideRows
-  readonly position: { load(): Position | undefined; save(position: Position): void }
+  readonly sideRows: ExtraReplicatedRows
+  readonly position: { load(): ReplicationPosition | undefined; save(position: ReplicationPosition): void }
   /** Describes this instance. `settings` holds a digest of each section of the current configuration. */
   readonly about: () => { version: string; url?: string; settings: Readonly<Record<string, string>> }
   readonly measure: (host: string) => Omit<SharedVerdict, 'verdict'>
@@ -43,6 +43,6 @@ export type PairParts = {
 }
 
 /** Returns the interval for polling etcd, which is one second with the default lease. */
-export function tickMsOf({ leaseMs }: PairSettings): number {
+export function etcdPollIntervalMs({ leaseMs }: PairSettings): number {
   return Math.ceil(leaseMs / 15)
 }

@@ -1,21 +1,27 @@
-import { degradationOf, differencesOf, mismatchOf, problemsOf, sharedVerdictsOf } from '../../core/pair/members.ts'
 import {
-  type Entries,
-  MEMBERS,
+  describeDegradedInstances,
+  describeInstanceMismatch,
+  differingConfigSections,
+  instanceProblemsOf,
+  sharedVerdictsOf,
+} from '../../core/pair/members.ts'
+import {
+  type EtcdEntries,
+  MEMBERS_KEY_PREFIX,
   type Member,
   type ProbeReportRecord,
   parseMember,
   parseReport,
-  REPORTS,
+  REPORTS_KEY_PREFIX,
 } from '../../core/pair/records.ts'
-import type { PairNow, Role, SharedVerdicts } from '../../core/state/features/pair.ts'
+import type { MultiInstanceStatus, Role, SharedVerdicts } from '../../core/state/features/pair.ts'
 import { roundOf } from '../../core/state/initial.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
-import type { InstanceStatus, SharedResult } from '../../ports/pair.ts'
-import { type PairParts, tickMsOf } from './parts.ts'
+import type { InstanceStatus, SharedStoreResult } from '../../ports/pair.ts'
+import { etcdPollIntervalMs, type PairParts } from './parts.ts'
 
 /** The number of remembered instances is limited, because containers may get a new name at each start. */
-const MAX_KNOWN = 32
+const MAX_KNOWN_INSTANCES = 32
 
 type OtherInstance = {
   readonly member: Member
@@ -29,12 +35,12 @@ type OtherInstance = {
 /** Tracks the other instances and their observations, and publishes this instance's own records. */
 export class Roster {
   /** The highest transaction count that this instance has seen, if etcd is behind it. */
-  ahead: number | undefined
+  countAheadOfEtcd: number | undefined
   readonly #parts: PairParts
   /** The running instances, keyed by lease. A restarted instance appears twice until its old lease expires. */
-  #present = new Map<string, OtherInstance>()
+  #runningInstances = new Map<string, OtherInstance>()
   /** The newest record of each instance, keyed by name, including instances that have left. */
-  readonly #known = new Map<string, OtherInstance>()
+  readonly #knownInstances = new Map<string, OtherInstance>()
   #report:
     | { readonly round: number; readonly graceFrom: At; readonly text: string; readonly hosts: SharedVerdicts }
     | undefined
@@ -47,42 +53,51 @@ export class Roster {
     const { settings, about, state } = this.#parts
     const { name, observer } = settings
     const { intervalMs } = state().policy
-    return { name, observer, ...about(), intervalMs, problems: problemsOf(state()), ahead: this.ahead }
+    return {
+      name,
+      observer,
+      ...about(),
+      intervalMs,
+      problems: instanceProblemsOf(state()),
+      ahead: this.countAheadOfEtcd,
+    }
   }
 
   others(): Member[] {
-    const names = new Set([...this.#present.values()].map(({ member }) => member.name))
-    return [...this.#known.values()].map(({ member }) => member).filter(({ name }) => names.has(name))
+    const names = new Set([...this.#runningInstances.values()].map(({ member }) => member.name))
+    return [...this.#knownInstances.values()].map(({ member }) => member).filter(({ name }) => names.has(name))
   }
 
   /** Updates the roster from etcd. Returns true if an instance has joined. */
-  take(entries: Entries, ownLease: string | undefined): boolean {
+  take(entries: EtcdEntries, ownLease: string | undefined): boolean {
     const now = this.#parts.clock.now()
-    const before = this.#present
-    this.#present = new Map()
+    const before = this.#runningInstances
+    this.#runningInstances = new Map()
     for (const [path, text] of entries) {
-      const lease = path.slice(MEMBERS.length)
-      const member = path.startsWith(MEMBERS) && lease !== ownLease ? parseMember(text) : undefined
+      const lease = path.slice(MEMBERS_KEY_PREFIX.length)
+      const member = path.startsWith(MEMBERS_KEY_PREFIX) && lease !== ownLease ? parseMember(text) : undefined
       if (member === undefined) continue
       const was = before.get(lease)
-      const report = entries.get(`${REPORTS}${lease}`)
+      const report = entries.get(`${REPORTS_KEY_PREFIX}${lease}`)
       const seen =
         was !== undefined && was.report === report ? was : { reportedAt: now, sightings: parseReport(report) }
-      this.#present.set(lease, { ...seen, member, report, firstAt: was?.firstAt ?? now, heardAt: now })
+      this.#runningInstances.set(lease, { ...seen, member, report, firstAt: was?.firstAt ?? now, heardAt: now })
     }
-    for (const other of [...this.#present.values()].sort((a, b) => a.reportedAt.monoMs - b.reportedAt.monoMs)) {
-      if (other.member.name !== this.#parts.settings.name) this.#known.set(other.member.name, other)
+    for (const other of [...this.#runningInstances.values()].sort(
+      (a, b) => a.reportedAt.monoMs - b.reportedAt.monoMs,
+    )) {
+      if (other.member.name !== this.#parts.settings.name) this.#knownInstances.set(other.member.name, other)
     }
-    for (const [name, { heardAt }] of this.#known)
-      if (this.#known.size > MAX_KNOWN && heardAt !== now) this.#known.delete(name)
-    return [...this.#present.keys()].some((lease) => !before.has(lease))
+    for (const [name, { heardAt }] of this.#knownInstances)
+      if (this.#knownInstances.size > MAX_KNOWN_INSTANCES && heardAt !== now) this.#knownInstances.delete(name)
+    return [...this.#runningInstances.keys()].some((lease) => !before.has(lease))
   }
 
   /** Writes this instance's records if they differ from `entries`, which is usually once per round. */
-  async publish(entries: Entries, lease: string): Promise<SharedResult> {
+  async publish(entries: EtcdEntries, lease: string): Promise<SharedStoreResult> {
     const records = [
-      [`${MEMBERS}${lease}`, JSON.stringify(this.own())],
-      [`${REPORTS}${lease}`, this.#ownReport().text],
+      [`${MEMBERS_KEY_PREFIX}${lease}`, JSON.stringify(this.own())],
+      [`${REPORTS_KEY_PREFIX}${lease}`, this.#ownReport().text],
     ] as const
     const put = records.filter(([path, text]) => entries.get(path) !== text)
     return put.length === 0 ? { ok: true } : this.#parts.store.write({ expect: {}, put, lease })
@@ -92,26 +107,26 @@ export class Roster {
    * Returns the fresh observations of the other instances. A report is valid for two of its sender's rounds, measured
    * on the local clock.
    */
-  vantages(): PairNow['vantages'] {
+  vantages(): MultiInstanceStatus['vantages'] {
     const { clock, settings } = this.#parts
-    const fresh = [...this.#known].filter(
+    const fresh = [...this.#knownInstances].filter(
       ([, { member, reportedAt }]) =>
-        elapsedMs(reportedAt, clock.now()) <= 2 * (member.intervalMs + tickMsOf(settings)),
+        elapsedMs(reportedAt, clock.now()) <= 2 * (member.intervalMs + etcdPollIntervalMs(settings)),
     )
     return Object.fromEntries(fresh.map(([name, { sightings }]) => [name, sightings]))
   }
 
   degradation(): string | undefined {
     const others = this.others()
-    const gone = [...this.#known.keys()].filter((name) => !others.some((other) => other.name === name))
-    return degradationOf(this.own(), others, gone, this.#parts.settings.witnesses)
+    const gone = [...this.#knownInstances.keys()].filter((name) => !others.some((other) => other.name === name))
+    return describeDegradedInstances(this.own(), others, gone, this.#parts.settings.witnesses)
   }
 
   mismatch(): string | undefined {
     const { clock, settings } = this.#parts
-    const present = [...this.#present.values()]
+    const present = [...this.#runningInstances.values()]
     const isSettled = present.every(({ firstAt }) => elapsedMs(firstAt, clock.now()) > 2 * settings.leaseMs)
-    return mismatchOf(this.own(), isSettled ? present.map(({ member }) => member) : this.others())
+    return describeInstanceMismatch(this.own(), isSettled ? present.map(({ member }) => member) : this.others())
   }
 
   /**
@@ -129,7 +144,7 @@ export class Roster {
       if (member.observer) return 'observer'
       return member.name === leader ? 'leader' : 'follower'
     }
-    return [{ member: own, heardAt: this.#parts.clock.now() }, ...this.#known.values()]
+    return [{ member: own, heardAt: this.#parts.clock.now() }, ...this.#knownInstances.values()]
       .map(({ member, heardAt }) => {
         const { name, version, url, problems } = member
         const sightings = member === own ? this.#ownReport().hosts : (vantages[name] ?? {})
@@ -139,7 +154,7 @@ export class Roster {
           url,
           problems,
           role: roleOf(member),
-          differences: differencesOf(own, member),
+          differences: differingConfigSections(own, member),
           heardAt,
           sightings,
         }

@@ -1,15 +1,15 @@
 import { expect, test, vi } from 'vitest'
-import { HEAD, LEADER } from '../../core/pair/records.ts'
+import { HEAD_KEY, LEADER_KEY } from '../../core/pair/records.ts'
 import { MAX_BATCH_ROWS } from '../../core/pair/rows.ts'
-import type { SharedStore, SharedWrite } from '../../ports/pair.ts'
+import type { SharedStore, SharedStoreWrite } from '../../ports/pair.ts'
 import { ManualClock } from '../testing/manual-clock.ts'
 import type { PairParts } from './parts.ts'
-import { Term } from './term.ts'
+import { LeadershipTerm } from './term.ts'
 
 /** Returns a term whose transactions wait until the test completes them. */
 function openTerm() {
   const clock = new ManualClock()
-  const writes: SharedWrite[] = []
+  const writes: SharedStoreWrite[] = []
   const waiting: ((outcome: Awaited<ReturnType<SharedStore['write']>>) => void)[] = []
   const write: SharedStore['write'] = (asked) => {
     writes.push(asked)
@@ -17,8 +17,8 @@ function openTerm() {
   }
   const parts = { clock, store: { write }, settings: { name: 'a' }, sideRows: { owns: () => false, read: () => {} } }
   const onLost = vi.fn()
-  const term = new Term(parts as unknown as PairParts, {
-    entries: new Map([[LEADER, 'a']]),
+  const term = new LeadershipTerm(parts as unknown as PairParts, {
+    entries: new Map([[LEADER_KEY, 'a']]),
     anchor: { pairMs: 0, at: clock.now(), isGuess: false },
     count: 0,
     whole: true,
@@ -56,8 +56,8 @@ test('a row that changes while it is being copied is copied again', async () => 
 test('a term ends once a successor has written, and sends no more requests to etcd', async () => {
   const { term, writes, answer, onLost } = openTerm()
   const permit = term.permit()
-  const head = new Map(writes[0]?.put).get(HEAD) ?? ''
-  await answer(new Map(Object.entries({ [LEADER]: 'b', [HEAD]: head })))
+  const head = new Map(writes[0]?.put).get(HEAD_KEY) ?? ''
+  await answer(new Map(Object.entries({ [LEADER_KEY]: 'b', [HEAD_KEY]: head })))
   expect(onLost).toHaveBeenCalledWith('Its lease has expired.')
   const again = term.permit()
   expect(writes).toHaveLength(1)

@@ -1,13 +1,20 @@
-import { encodeRow, pairMsAt, type TimeAnchor } from '../../core/pair/pair-time.ts'
-import { type Entries, FORMAT, HEAD, type HeadRecord, LEADER, parseHead } from '../../core/pair/records.ts'
+import { encodeRow, sharedClockMsAt, type TimeAnchor } from '../../core/pair/pair-time.ts'
+import {
+  ETCD_FORMAT_VERSION,
+  type EtcdEntries,
+  HEAD_KEY,
+  type HeadRecord,
+  LEADER_KEY,
+  parseHead,
+} from '../../core/pair/records.ts'
 import { nextBatch } from '../../core/pair/rows.ts'
 import { failure } from '../../core/result.ts'
-import type { Permit } from '../../ports/pair.ts'
+import type { LeaderPermit } from '../../ports/pair.ts'
 import type { PairParts } from './parts.ts'
 
 export type TermStart = {
   /** The contents of etcd right after the election was won. */
-  readonly entries: Entries
+  readonly entries: EtcdEntries
   readonly anchor: TimeAnchor
   /** The transaction count from which the term continues. */
   readonly count: number
@@ -23,7 +30,7 @@ export type TermStart = {
  * that the leader key still belongs to this term and that no other write came first, so an abandoned transaction cannot
  * be applied after a later one.
  */
-export class Term {
+export class LeadershipTerm {
   readonly anchor: TimeAnchor
   /** The value of the leader key. */
   readonly key: string | undefined
@@ -35,44 +42,46 @@ export class Term {
   readonly sinceMs: number
   readonly #parts: PairParts
   readonly #start: Omit<TermStart, 'entries'>
-  readonly #waiting = new Map<string, string | undefined>()
+  readonly #queuedRows = new Map<string, string | undefined>()
   /** The silences as they were last queued for replication. */
-  #side: Map<string, string>
-  #permitWaiters: ((permit: Permit) => void)[] = []
+  #lastQueuedExtraRows: Map<string, string>
+  #permitWaiters: ((permit: LeaderPermit) => void)[] = []
   #head: string | undefined
-  #tried: number
-  #rowsAt: number
-  #whole: boolean
-  #writtenMs = Number.NEGATIVE_INFINITY
-  #isCopying = false
-  #ended: Permit | undefined
+  #lastAttemptedCount: number
+  #lastRowChangeCount: number
+  #isFullyReplicated: boolean
+  #lastWriteMs = Number.NEGATIVE_INFINITY
+  #isReplicating = false
+  #endFailure: LeaderPermit | undefined
 
   constructor(parts: PairParts, { entries, ...start }: TermStart) {
     this.#parts = parts
     this.#start = start
     this.anchor = start.anchor
-    this.key = entries.get(LEADER)
-    this.#head = entries.get(HEAD)
+    this.key = entries.get(LEADER_KEY)
+    this.#head = entries.get(HEAD_KEY)
     this.count = start.count
-    this.#tried = start.count
-    this.#rowsAt = start.count
-    this.#whole = start.whole
-    this.sinceMs = pairMsAt(start.anchor, parts.clock.now())
-    this.#side = new Map([...entries.keys()].filter((path) => parts.sideRows.owns(path)).map((path) => [path, '']))
+    this.#lastAttemptedCount = start.count
+    this.#lastRowChangeCount = start.count
+    this.#isFullyReplicated = start.whole
+    this.sinceMs = sharedClockMsAt(start.anchor, parts.clock.now())
+    this.#lastQueuedExtraRows = new Map(
+      [...entries.keys()].filter((path) => parts.sideRows.owns(path)).map((path) => [path, '']),
+    )
   }
 
-  get uncopied(): number {
-    return this.#waiting.size
+  get unreplicatedRowCount(): number {
+    return this.#queuedRows.size
   }
 
   /** Queues a row for replication. An undefined row is deleted. */
   put(path: string, row: unknown): void {
-    this.#waiting.set(path, row === undefined ? undefined : encodeRow(row, this.anchor, this.#parts.clock.now()))
+    this.#queuedRows.set(path, row === undefined ? undefined : encodeRow(row, this.anchor, this.#parts.clock.now()))
   }
 
   /** Advances the transaction count past what another instance has seen, so that it follows this leader again. */
   skipTo(count: number): void {
-    this.#tried = Math.max(this.#tried, count)
+    this.#lastAttemptedCount = Math.max(this.#lastAttemptedCount, count)
   }
 
   /**
@@ -80,114 +89,115 @@ export class Term {
    * and reveals a full etcd.
    */
   replicatePending(): void {
-    this.#queueSideRows()
-    const isDue = this.#parts.clock.now().monoMs - this.#writtenMs >= this.#parts.settings.leaseMs
-    if (!this.#isCopying && (isDue || this.uncopied > 0 || this.trouble !== undefined)) void this.permit()
+    this.#queueExtraRows()
+    const isDue = this.#parts.clock.now().monoMs - this.#lastWriteMs >= this.#parts.settings.leaseMs
+    if (!this.#isReplicating && (isDue || this.unreplicatedRowCount > 0 || this.trouble !== undefined))
+      void this.permit()
   }
 
   /**
    * Confirms the leadership. Resolves once a new etcd transaction has replicated everything that was queued before this
    * call.
    */
-  permit(): Promise<Permit> {
-    if (this.#ended !== undefined) return Promise.resolve(this.#ended)
-    this.#queueSideRows()
+  permit(): Promise<LeaderPermit> {
+    if (this.#endFailure !== undefined) return Promise.resolve(this.#endFailure)
+    this.#queueExtraRows()
     return new Promise((resolve) => {
       this.#permitWaiters.push(resolve)
-      if (!this.#isCopying) void this.#copy()
+      if (!this.#isReplicating) void this.#replicate()
     })
   }
 
   end(sentence: string): void {
-    this.#ended ??= failure('not-leader', sentence)
-    this.#answer(this.#permitWaiters.length, this.#ended)
+    this.#endFailure ??= failure('not-leader', sentence)
+    this.#resolveWaiters(this.#permitWaiters.length, this.#endFailure)
   }
 
-  #queueSideRows(): void {
+  #queueExtraRows(): void {
     const rows = this.#parts.sideRows.read()
     if (rows === undefined) return
     const texts = new Map([...rows].map(([path, row]) => [path, JSON.stringify(row)]))
-    for (const path of new Set([...this.#side.keys(), ...texts.keys()])) {
-      if (this.#side.get(path) !== texts.get(path)) this.put(path, rows.get(path))
+    for (const path of new Set([...this.#lastQueuedExtraRows.keys(), ...texts.keys()])) {
+      if (this.#lastQueuedExtraRows.get(path) !== texts.get(path)) this.put(path, rows.get(path))
     }
-    this.#side = texts
+    this.#lastQueuedExtraRows = texts
   }
 
-  async #copy(): Promise<void> {
-    this.#isCopying = true
+  async #replicate(): Promise<void> {
+    this.#isReplicating = true
     while (this.#permitWaiters.length > 0) await this.#transact()
-    this.#isCopying = false
+    this.#isReplicating = false
   }
 
   async #transact(): Promise<void> {
     const { store, clock } = this.#parts
-    const batch = nextBatch(this.#waiting)
-    const isAll = batch.length === this.#waiting.size
+    const batch = nextBatch(this.#queuedRows)
+    const isAll = batch.length === this.#queuedRows.size
     const served = isAll ? this.#permitWaiters.length : 0
     const head = this.#nextHead(batch.length > 0, isAll)
     const text = JSON.stringify(head)
     const begunMs = clock.now().monoMs
     const done = await store.write({
-      expect: { [LEADER]: this.key, [HEAD]: this.#head },
-      put: [...batch, [HEAD, text]],
+      expect: { [LEADER_KEY]: this.key, [HEAD_KEY]: this.#head },
+      put: [...batch, [HEAD_KEY, text]],
     })
-    if (this.#ended !== undefined) return
+    if (this.#endFailure !== undefined) return
     if (!done.ok) {
-      this.#answer(
+      this.#resolveWaiters(
         this.#permitWaiters.length,
         failure('not-leader', `etcd has not confirmed that this instance is the leader. ${done.sentence}`),
       )
-      return this.#setTrouble(done.sentence)
+      return this.#setError(done.sentence)
     }
     if (!done.isWritten) return this.#handleConflict(done.found)
     this.#head = text
     this.count = head.count
-    this.#whole = head.whole
-    this.#writtenMs = begunMs
+    this.#isFullyReplicated = head.whole
+    this.#lastWriteMs = begunMs
     this.tookMs = clock.now().monoMs - begunMs
-    for (const [path, row] of batch) if (this.#waiting.get(path) === row) this.#waiting.delete(path)
-    this.#answer(served, { ok: true })
-    this.#setTrouble(undefined)
+    for (const [path, row] of batch) if (this.#queuedRows.get(path) === row) this.#queuedRows.delete(path)
+    this.#resolveWaiters(served, { ok: true })
+    this.#setError(undefined)
   }
 
   #nextHead(hasRows: boolean, isAll: boolean): HeadRecord {
     const now = this.#parts.clock.now()
-    this.#tried += 1
-    if (hasRows) this.#rowsAt = this.#tried
+    this.#lastAttemptedCount += 1
+    if (hasRows) this.#lastRowChangeCount = this.#lastAttemptedCount
     return {
-      format: FORMAT,
-      count: this.#tried,
-      rowsAt: this.#rowsAt,
-      whole: this.#whole || isAll,
+      format: ETCD_FORMAT_VERSION,
+      count: this.#lastAttemptedCount,
+      rowsAt: this.#lastRowChangeCount,
+      whole: this.#isFullyReplicated || isAll,
       by: this.#parts.settings.name,
       sinceMs: this.sinceMs,
-      pairMs: pairMsAt(this.anchor, now),
+      pairMs: sharedClockMsAt(this.anchor, now),
       wallMs: now.wallMs,
     }
   }
 
-  #handleConflict(found: Entries): void {
-    const count = parseHead(found.get(HEAD))?.count ?? 0
-    if (found.get(LEADER) !== this.key) return this.#lose('Its lease has expired.')
-    if (count <= this.count) return this.#lose('etcd has lost changes that it had confirmed.')
+  #handleConflict(found: EtcdEntries): void {
+    const count = parseHead(found.get(HEAD_KEY))?.count ?? 0
+    if (found.get(LEADER_KEY) !== this.key) return this.#loseLeadership('Its lease has expired.')
+    if (count <= this.count) return this.#loseLeadership('etcd has lost changes that it had confirmed.')
     // An earlier transaction was applied although its response was lost. Its rows are still queued and will be written
     // again.
-    this.#head = found.get(HEAD)
+    this.#head = found.get(HEAD_KEY)
     this.count = count
   }
 
-  #lose(sentence: string): void {
+  #loseLeadership(sentence: string): void {
     this.#start.onLost(sentence)
     this.end(sentence)
   }
 
-  #setTrouble(trouble: string | undefined): void {
+  #setError(trouble: string | undefined): void {
     if (trouble === this.trouble) return
     this.trouble = trouble
     this.#start.onTrouble()
   }
 
-  #answer(count: number, permit: Permit): void {
+  #resolveWaiters(count: number, permit: LeaderPermit): void {
     for (const resolve of this.#permitWaiters.splice(0, count)) resolve(permit)
   }
 }

@@ -1,9 +1,9 @@
 import { holdsOn } from '../../core/actions/holds.ts'
-import { judgeCluster } from '../../core/cluster/model.ts'
+import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { hasTag, inventoryOf, runsWatchdog } from '../../core/patching/inventory.ts'
 import {
-  ownSnapshots,
+  patchingSnapshotNames,
   restoreCommand,
   rollbackCommand,
   SNAPSHOT_DESCRIPTION,
@@ -78,7 +78,7 @@ export class PatchingService implements Patching {
     if (lock !== undefined) return refuse(`${name} is locked (${lock}): wait until that task has ended.`)
     switch (request.action) {
       case 'protect':
-        return this.#protect(found, request.maxBackupAgeMs)
+        return this.#ensureRestorePoint(found, request.maxBackupAgeMs)
       case 'roll-back':
         return this.#rollBack(found, request.snapshot)
       case 'release':
@@ -92,7 +92,7 @@ export class PatchingService implements Patching {
   }
 
   #modelOf(watch: ClusterWatch) {
-    return judgeCluster(watch.views(), this.#parts.clock.now(), watch.pollMs)
+    return buildClusterModel(watch.views(), this.#parts.clock.now(), watch.pollMs)
   }
 
   /** Finds a guest with a fresh poll, because it may have been migrated or locked since the inventory was read. */
@@ -113,17 +113,23 @@ export class PatchingService implements Patching {
     if (matches.length > 1)
       return refuse(`Several clusters have a guest ${vmid}: set proxmox_cluster in the inventory.`)
     const snapshots = await match.points.snapshots()
-    return snapshots.ok ? { ok: true, ...match, own: ownSnapshots(snapshots.value) } : refuse(snapshots.sentence)
+    return snapshots.ok
+      ? { ok: true, ...match, own: patchingSnapshotNames(snapshots.value) }
+      : refuse(snapshots.sentence)
   }
 
-  async #protect(found: FoundGuest, maxBackupAgeMs: number): Promise<PatchGuestResult> {
+  async #ensureRestorePoint(found: FoundGuest, maxBackupAgeMs: number): Promise<PatchGuestResult> {
     const { guest, points, own } = found
     const { clock, ownAddresses } = this.#parts
     if (guest.running !== true)
       return refuse(`${guest.name} is not running. If its address responds, another machine is using it.`)
     const isSelf = runsWatchdog(guest, ownAddresses())
     const snapshot = snapshotName(new Date(clock.now().wallMs).toISOString())
-    const taken = await this.#change(found, { do: 'take-snapshot', snapshot, description: SNAPSHOT_DESCRIPTION })
+    const taken = await this.#runSnapshotAction(found, {
+      do: 'take-snapshot',
+      snapshot,
+      description: SNAPSHOT_DESCRIPTION,
+    })
     if (taken.outcome === 'done') {
       // Failed runs must not accumulate snapshots. The oldest is kept, because it predates the first failed run.
       await this.#remove(found, own.slice(1))
@@ -165,19 +171,22 @@ export class PatchingService implements Patching {
     if (own.at(-1) !== snapshot) return refuse(`${snapshot} is not the last snapshot taken before patching ${name}.`)
     const sentence = `${name} (${guest.id}) is being rolled back to snapshot ${snapshot}, because patching it failed.`
     this.#parts.feed({ kind: 'noted', code: 'patching-rollback', sentence })
-    const result = await this.#change(found, { do: 'roll-back', snapshot })
+    const result = await this.#runSnapshotAction(found, { do: 'roll-back', snapshot })
     return result.outcome === 'done' ? { ok: true, sentence: `${name} was rolled back.` } : refuse(result.sentence)
   }
 
   async #remove(found: FoundGuest, snapshots: readonly string[]): Promise<PatchGuestResult> {
     for (const snapshot of snapshots) {
-      const { outcome, sentence } = await this.#change(found, { do: 'remove-snapshot', snapshot })
+      const { outcome, sentence } = await this.#runSnapshotAction(found, { do: 'remove-snapshot', snapshot })
       if (outcome !== 'done') return refuse(`Snapshot ${snapshot} could not be removed: ${sentence}`)
     }
     return { ok: true, sentence: `${count(snapshots.length, 'snapshot')} removed.` }
   }
 
-  #change({ cluster, guest: { type, vmid, node } }: FoundGuest, change: SnapshotActionRequest): Promise<ActionResult> {
+  #runSnapshotAction(
+    { cluster, guest: { type, vmid, node } }: FoundGuest,
+    change: SnapshotActionRequest,
+  ): Promise<ActionResult> {
     const work = { ...change, type, vmid, node }
     return this.#parts.actions.perform({ purpose: 'patching', cluster, work }, this.#closed.signal)
   }

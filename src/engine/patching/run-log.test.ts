@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { Input } from '../../core/state/types.ts'
 import { MemoryAlertStore } from '../testing/alert-store.ts'
 import { ManualClock } from '../testing/manual-clock.ts'
-import { MAX_PATCH_RUNS, MAX_PATCHED_GUESTS, MAX_QUIET_MS, RunLog } from './run-log.ts'
+import { MAX_PATCH_RUNS, MAX_PATCHED_GUESTS, REPORT_TIMEOUT_MS, RunLog } from './run-log.ts'
 
 function bench() {
   const fed: Input[] = []
@@ -13,13 +13,13 @@ function bench() {
 test('a run that stops reporting times out with one summary, even after a restart', async () => {
   const { fed, parts, log } = bench()
   log.report({ run: 'a', guests: [{ name: 'web', state: 'running', wayBack: 'Run this.' }] })
-  await parts.clock.pass(MAX_QUIET_MS - 1)
+  await parts.clock.pass(REPORT_TIMEOUT_MS - 1)
   log.close()
   const restarted = new RunLog(parts)
   expect(fed).toEqual([])
   await parts.clock.pass(1)
   expect(restarted.runs).toMatchObject([{ state: 'failed', guests: [{ state: 'unknown' }] }])
-  await parts.clock.pass(MAX_QUIET_MS)
+  await parts.clock.pass(REPORT_TIMEOUT_MS)
   expect(fed).toMatchObject([{ code: 'patching-failed', sentence: expect.stringContaining('unknown. Run this.') }])
 })
 

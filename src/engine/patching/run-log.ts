@@ -1,4 +1,4 @@
-import { type PatchReport, type PatchRun, summaryOf, withReport } from '../../core/patching/run.ts'
+import { applyPatchReport, type PatchReport, type PatchRun, summaryOf } from '../../core/patching/run.ts'
 import { durationText } from '../../core/phrase.ts'
 import type { Result } from '../../core/result.ts'
 import type { Input } from '../../core/state/types.ts'
@@ -10,7 +10,7 @@ import type { PatchRuns } from '../../ports/patching.ts'
 export const MAX_PATCH_RUNS = 10
 export const MAX_PATCHED_GUESTS = 1_000
 /** A run times out after this long without a report, which is longer than any single playbook task may take. */
-export const MAX_QUIET_MS = 3 * 3_600_000
+export const REPORT_TIMEOUT_MS = 3 * 3_600_000
 
 export type RunLogParts = {
   readonly clock: Clock
@@ -29,7 +29,7 @@ export class RunLog {
     const kept = parts.store.transact((rows) => rows.kept('patching'))
     const runs = kept.ok ? kept.value.map(([, run]) => run as PatchRun) : []
     this.#runs = runs.sort((a, b) => b.startedAt.wallMs - a.startedAt.wallMs)
-    void this.#watch()
+    void this.#scheduleTimeout()
   }
 
   get runs(): PatchRuns {
@@ -40,7 +40,7 @@ export class RunLog {
     const { clock, store, feed } = this.#parts
     const before = this.#runs.find(({ id }) => id === report.run)
     if (before !== undefined && before.state !== 'running') return { ok: true, sentence: summaryOf(before) }
-    const run = withReport(before, report, clock.now())
+    const run = applyPatchReport(before, report, clock.now())
     if (run.guests.length > MAX_PATCHED_GUESTS) {
       return { ok: false, sentence: `A run can have at most ${MAX_PATCHED_GUESTS} guests: split it with --limit.` }
     }
@@ -54,7 +54,7 @@ export class RunLog {
       rows.keep('patching', run.id, run)
       for (const { id } of runs.slice(MAX_PATCH_RUNS)) rows.forget('patching', id)
     })
-    void this.#watch()
+    void this.#scheduleTimeout()
     return { ok: true, sentence }
   }
 
@@ -62,17 +62,17 @@ export class RunLog {
     this.#timer.abort()
   }
 
-  async #watch(): Promise<void> {
+  async #scheduleTimeout(): Promise<void> {
     const { clock } = this.#parts
     this.#timer.abort()
     this.#timer = new AbortController()
     const { signal } = this.#timer
-    const leftMs = ({ reportedAt }: PatchRun) => MAX_QUIET_MS - elapsedMs(reportedAt, clock.now())
+    const leftMs = ({ reportedAt }: PatchRun) => REPORT_TIMEOUT_MS - elapsedMs(reportedAt, clock.now())
     const [next] = this.#runs.filter(({ state }) => state === 'running').sort((a, b) => leftMs(a) - leftMs(b))
     if (next === undefined) return
     await clock.sleep(Math.max(0, leftMs(next)), signal)
     if (signal.aborted) return
-    const error = `Ansible has reported nothing for ${durationText(MAX_QUIET_MS)}. It may be stuck or may have been killed.`
+    const error = `Ansible has reported nothing for ${durationText(REPORT_TIMEOUT_MS)}. It may be stuck or may have been killed.`
     this.report({ run: next.id, guests: [], ended: true, error })
   }
 }

@@ -1,9 +1,9 @@
-import { corroborate, historyWindow, type RebootWindow } from '../../core/reboots/corroborate.ts'
-import { betweenMs, firstLine, lastLine, parseLine } from '../../core/reboots/journal-line.ts'
-import type { BootRecord, Corroboration, RebootEvidence } from '../../core/reboots/types.ts'
+import { evidenceFromEvents, historyWindow, type RebootWindow } from '../../core/reboots/corroborate.ts'
+import { firstJournalLine, lastJournalLine, msBetweenLines, parseLine } from '../../core/reboots/journal-line.ts'
+import type { BootRecord, ExternalEvidence, RebootEvidence } from '../../core/reboots/types.ts'
 import type { JournalTails, NodeKey, NodeObservation } from '../../ports/journal-tails.ts'
 import type { RebootWatchParts } from './parts.ts'
-import type { Boots } from './read-boots.ts'
+import type { BootLogs } from './read-boots.ts'
 
 /** A newly detected boot, with the available data about the previous one. */
 export type DetectedBoot = NodeKey & {
@@ -27,9 +27,9 @@ export type RebootCase = {
 }
 
 /** The longest expected gap between the last journal line of an idle node and its reboot. */
-const QUIET_MS = 2 * 3_600_000
-const SLACK_MS = 30_000
-const UNKNOWN_GAP_MS = 900_000
+const MAX_JOURNAL_IDLE_MS = 2 * 3_600_000
+const LAST_SEEN_TOLERANCE_MS = 30_000
+const DEFAULT_DOWNTIME_MS = 900_000
 const NETCONSOLE_BEFORE_MS = 60_000
 const NETCONSOLE_AFTER_MS = 2_000
 
@@ -37,35 +37,44 @@ const NETCONSOLE_AFTER_MS = 2_000
  * Collects the evidence for each reboot since the node was last seen, oldest first. Journal timestamps use the node's
  * clock, so they are measured relative to the first line of the current boot, whose time follows from the uptime.
  */
-export function casesOf(parts: RebootWatchParts, begun: DetectedBoot, boots: Boots | undefined): readonly RebootCase[] {
+export function collectRebootCases(
+  parts: RebootWatchParts,
+  begun: DetectedBoot,
+  boots: BootLogs | undefined,
+): readonly RebootCase[] {
   const { before, bootedMs } = begun
-  const origin = firstLine(boots?.current ?? [])
-  const absolute = (lines: readonly string[], find: typeof lastLine): number | undefined => {
+  const origin = firstJournalLine(boots?.current ?? [])
+  const absolute = (lines: readonly string[], find: typeof lastJournalLine): number | undefined => {
     const line = find(lines)
-    return line === undefined || origin === undefined ? undefined : bootedMs - betweenMs(line, origin)
+    return line === undefined || origin === undefined ? undefined : bootedMs - msBetweenLines(line, origin)
   }
   const earlier = boots?.earlier ?? []
   const reboots = earlier.map((lines, index) => {
     const next = earlier[index + 1]
-    const endMs = absolute(lines, lastLine)
+    const endMs = absolute(lines, lastJournalLine)
     return {
       lines,
       endMs,
-      atMs: next === undefined ? bootedMs : (absolute(next, firstLine) ?? bootedMs),
+      atMs: next === undefined ? bootedMs : (absolute(next, firstJournalLine) ?? bootedMs),
       next: next ?? boots?.current ?? [],
     }
   })
-  const since = before === undefined ? undefined : before.seenMs - SLACK_MS
+  const since = before === undefined ? undefined : before.seenMs - LAST_SEEN_TOLERANCE_MS
   const wanted = reboots.filter(({ atMs }, index) => {
     return index === reboots.length - 1 || (since !== undefined && atMs > since)
   })
   if (wanted.length === 0) {
     return [
-      caseOf(parts, begun, { lines: [], atMs: bootedMs, next: boots?.current ?? [] }, { first: true, last: true }),
+      buildRebootCase(
+        parts,
+        begun,
+        { lines: [], atMs: bootedMs, next: boots?.current ?? [] },
+        { first: true, last: true },
+      ),
     ]
   }
   return wanted.map((reboot, index) => {
-    return caseOf(parts, begun, reboot, { first: index === 0, last: index === wanted.length - 1 })
+    return buildRebootCase(parts, begun, reboot, { first: index === 0, last: index === wanted.length - 1 })
   })
 }
 
@@ -80,7 +89,7 @@ type Reboot = {
  * Builds the evidence for one reboot. `first` means that it ended the boot in which the node was last seen, and `last`
  * that it started the current boot.
  */
-function caseOf(
+function buildRebootCase(
   parts: RebootWatchParts,
   begun: DetectedBoot,
   { lines, endMs, atMs, next }: Reboot,
@@ -90,13 +99,13 @@ function caseOf(
   const seenMs = first ? before?.seenMs : undefined
   // A journal that ends long before the node was last seen belongs to an older boot. The boot in between is missing
   // from the journal.
-  const isOther = endMs !== undefined && seenMs !== undefined && endMs < seenMs - QUIET_MS
+  const isOther = endMs !== undefined && seenMs !== undefined && endMs < seenMs - MAX_JOURNAL_IDLE_MS
   const previous: BootRecord | undefined = isOther || lines.length === 0 ? undefined : { lines, endMissing: false }
   const lives = [seenMs, isOther ? undefined : endMs].filter((ms) => ms !== undefined)
   const lastLifeMs = lives.length === 0 ? undefined : Math.min(atMs, Math.max(...lives))
-  const window = { fromMs: lastLifeMs ?? atMs - UNKNOWN_GAP_MS, untilMs: atMs }
+  const window = { fromMs: lastLifeMs ?? atMs - DEFAULT_DOWNTIME_MS, untilMs: atMs }
   const copied = first && before?.bootId !== undefined ? parts.tails.tail(begun, before.bootId) : []
-  const kernels = releases(first && last ? before?.kernel : undefined, kernel)
+  const kernels = kernelReleases(first && last ? before?.kernel : undefined, kernel)
   return {
     atMs,
     lastLifeMs,
@@ -115,17 +124,17 @@ function caseOf(
   }
 }
 
-function externalEvidence(parts: RebootWatchParts, begun: DetectedBoot, window: RebootWindow): Corroboration {
+function externalEvidence(parts: RebootWatchParts, begun: DetectedBoot, window: RebootWindow): ExternalEvidence {
   const { tails, history, clock, also } = parts
   const { host } = begun
-  const peers = peerLines(tails, begun, window, clock.now().wallMs)
+  const peers = peerHaLogLines(tails, begun, window, clock.now().wallMs)
   const ofCluster = peers.length === 0 ? {} : { peerLines: peers }
   if (host === undefined) return ofCluster
   const heard = tails
     .kernelLines(host, window.fromMs - NETCONSOLE_BEFORE_MS)
     ?.filter(({ atMs }) => atMs <= window.untilMs + NETCONSOLE_AFTER_MS)
   return {
-    ...corroborate(host, window, history(historyWindow(window))),
+    ...evidenceFromEvents(host, window, history(historyWindow(window))),
     ...also?.(host, window),
     ...ofCluster,
     ...(heard === undefined ? {} : { netconsole: heard.map(({ text }) => text) }),
@@ -133,11 +142,11 @@ function externalEvidence(parts: RebootWatchParts, begun: DetectedBoot, window: 
 }
 
 /** Matches the release in a kernel string from the API, such as `Linux 6.14.8-2-pve #1 SMP ...`. */
-const RELEASE = /\d+\.\d+\.\S+/
+const KERNEL_RELEASE_PATTERN = /\d+\.\d+\.\S+/
 
-function releases(before: string | undefined, after: string | undefined): Corroboration['kernels'] {
-  const was = RELEASE.exec(before ?? '')?.[0]
-  const is = RELEASE.exec(after ?? '')?.[0]
+function kernelReleases(before: string | undefined, after: string | undefined): ExternalEvidence['kernels'] {
+  const was = KERNEL_RELEASE_PATTERN.exec(before ?? '')?.[0]
+  const is = KERNEL_RELEASE_PATTERN.exec(after ?? '')?.[0]
   return was === undefined || is === undefined ? undefined : { before: was, after: is }
 }
 
@@ -145,19 +154,19 @@ function releases(before: string | undefined, after: string | undefined): Corrob
  * How long after a reboot the other nodes' journals are searched. The HA manager only acts a minute or two after a node
  * disappears.
  */
-const PEER_AFTER_MS = 600_000
+const PEER_LOG_WINDOW_MS = 600_000
 /**
  * The tolerance for timestamps in another node's journal, whose last line may be older than assumed if that node is
  * idle.
  */
-const PEER_SLACK_MS = 600_000
+const PEER_LOG_TOLERANCE_MS = 600_000
 const MAX_PEER_LINES = 20
 
 /**
  * Returns the lines that the HA managers of other nodes logged about this node in the window, from the local copies of
  * their journals.
  */
-function peerLines(
+function peerHaLogLines(
   tails: JournalTails,
   { cluster, node, peers }: NodeKey & { readonly peers: readonly string[] },
   { fromMs, untilMs }: RebootWindow,
@@ -168,14 +177,14 @@ function peerLines(
       const seen = tails.seen({ cluster, node: peer })
       if (seen?.bootId === undefined) return []
       const lines = tails.tail({ cluster, node: peer }, seen.bootId)
-      const newest = lastLine(lines)
+      const newest = lastJournalLine(lines)
       if (newest === undefined) return []
       return lines.filter((text) => {
         if (!text.includes(`'${node}'`)) return false
         const line = parseLine(text)
         if (line?.identifier !== 'pve-ha-crm') return false
-        const atMs = nowMs - betweenMs(line, newest)
-        return atMs >= fromMs - PEER_SLACK_MS && atMs <= untilMs + PEER_AFTER_MS + PEER_SLACK_MS
+        const atMs = nowMs - msBetweenLines(line, newest)
+        return atMs >= fromMs - PEER_LOG_TOLERANCE_MS && atMs <= untilMs + PEER_LOG_WINDOW_MS + PEER_LOG_TOLERANCE_MS
       })
     })
     .slice(-MAX_PEER_LINES)

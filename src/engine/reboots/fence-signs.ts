@@ -1,4 +1,4 @@
-import type { FenceSign, LiveSigns } from '../../core/reboots/live.ts'
+import type { FenceWarning, LiveJournalWarnings } from '../../core/reboots/live.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { NodeKey } from '../../ports/journal-tails.ts'
@@ -16,10 +16,10 @@ export class FenceDetector {
   readonly #clock: Clock
   readonly #reporting: RebootReporting
   readonly #host: () => string | undefined
-  #since: At | undefined
+  #warningSince: At | undefined
   #isCertain = false
-  #sentence = ''
-  #stop: string | undefined
+  #warningText = ''
+  #shutdownKind: string | undefined
 
   constructor(node: NodeKey, clock: Clock, reporting: RebootReporting, host: () => string | undefined) {
     this.#node = node
@@ -36,12 +36,13 @@ export class FenceDetector {
    * Processes the signs of fencing or shutdown found in new journal lines. `lrmHolds` says whether the node's local
    * resource manager has its watchdog open, if that is known.
    */
-  take({ fence, fenceOver, muxRestarted, stop }: LiveSigns, lrmHolds?: boolean): void {
+  take({ fence, fenceOver, muxRestarted, stop }: LiveJournalWarnings, lrmHolds?: boolean): void {
     if (muxRestarted === true) this.#isCertain = false
-    if (fence !== undefined && !(fence.ofActiveLrm === true && lrmHolds === false)) this.#begin(fence)
-    else if (fenceOver === true && !this.#isCertain) this.#end(`${this.#node.node}: HA is feeding its watchdog again.`)
-    if (stop === undefined || stop.kind === this.#stop) return
-    this.#stop = stop.kind
+    if (fence !== undefined && !(fence.ofActiveLrm === true && lrmHolds === false)) this.#raiseWarning(fence)
+    else if (fenceOver === true && !this.#isCertain)
+      this.#clearWarning(`${this.#node.node}: HA is feeding its watchdog again.`)
+    if (stop === undefined || stop.kind === this.#shutdownKind) return
+    this.#shutdownKind = stop.kind
     this.#reporting.cleanStop(this.#node, this.#host(), stop.kind, this.#clock.now())
   }
 
@@ -49,45 +50,46 @@ export class FenceDetector {
    * Records that the peers saw the node leave cleanly. Its own journal may not have had time to report the shutdown.
    */
   left(): void {
-    if (this.#reporting.stopOver === undefined || this.#stop !== undefined) return
-    this.#stop = 'left'
+    if (this.#reporting.stopOver === undefined || this.#shutdownKind !== undefined) return
+    this.#shutdownKind = 'left'
     this.#reporting.cleanStop(this.#node, this.#host(), 'shut-down', this.#clock.now(), true)
   }
 
   /** Records that the node has rejoined the cluster. */
   joined(): void {
-    if (this.#stop !== 'left') return
-    this.#stop = undefined
+    if (this.#shutdownKind !== 'left') return
+    this.#shutdownKind = undefined
     this.#reporting.stopOver?.(this.#node, this.#host())
   }
 
   /** Clears the fencing warning once it has timed out. */
   tick(): void {
-    if (this.#since === undefined || elapsedMs(this.#since, this.#clock.now()) <= WARNING_TIMEOUT_MS) return
-    this.#end(`${this.#node.node}: its watchdog did not reset it.`)
+    if (this.#warningSince === undefined || elapsedMs(this.#warningSince, this.#clock.now()) <= WARNING_TIMEOUT_MS)
+      return
+    this.#clearWarning(`${this.#node.node}: its watchdog did not reset it.`)
   }
 
   /** Records that the node has rebooted, which ends any pending warning. */
   noteReboot(): void {
-    this.#stop = undefined
-    this.#end(`${this.#node.node} was reset.`)
+    this.#shutdownKind = undefined
+    this.#clearWarning(`${this.#node.node} was reset.`)
   }
 
-  #begin({ sentence, isCertain }: FenceSign): void {
+  #raiseWarning({ sentence, isCertain }: FenceWarning): void {
     // Once fencing is certain, later HA messages do not change the warning.
     if (this.#isCertain && isCertain !== true) return
     this.#isCertain = isCertain === true
-    this.#since = this.#clock.now()
-    if (sentence === this.#sentence) return
-    this.#sentence = sentence
+    this.#warningSince = this.#clock.now()
+    if (sentence === this.#warningText) return
+    this.#warningText = sentence
     this.#reporting.fence(this.#node, this.#host(), true, sentence)
   }
 
-  #end(sentence: string): void {
-    if (this.#since === undefined) return
-    this.#since = undefined
+  #clearWarning(sentence: string): void {
+    if (this.#warningSince === undefined) return
+    this.#warningSince = undefined
     this.#isCertain = false
-    this.#sentence = ''
+    this.#warningText = ''
     this.#reporting.fence(this.#node, this.#host(), false, sentence)
   }
 }

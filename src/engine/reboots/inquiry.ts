@@ -2,16 +2,16 @@ import { classifyReboot } from '../../core/reboots/classify.ts'
 import { elapsedMs } from '../../core/time.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
-import { casesOf, type DetectedBoot } from './evidence.ts'
+import { collectRebootCases, type DetectedBoot } from './evidence.ts'
 import type { RebootWatchParts } from './parts.ts'
-import { type Boots, readBoots } from './read-boots.ts'
+import { type BootLogs, readBootLogs } from './read-boots.ts'
 
 /**
  * The delay before retrying to read the journal. A node that has just booted may accept API requests before it can
  * serve them all.
  */
 const RETRY_MS = 15_000
-const UNKNOWN_GAP_S = 900
+const DEFAULT_DOWNTIME_S = 900
 
 export type RebootInvestigation = {
   /** Returns the boot data. It is called before each attempt, because more may be known by then. */
@@ -33,31 +33,32 @@ export async function investigateReboots(
   inquiry: RebootInvestigation,
   signal: AbortSignal,
 ): Promise<readonly RebootRecord[] | undefined> {
-  const boots = inquiry.watch === undefined ? undefined : await boundariesOf(parts, inquiry, inquiry.watch, signal)
+  const boots =
+    inquiry.watch === undefined ? undefined : await readBootLogsWithRetry(parts, inquiry, inquiry.watch, signal)
   if (signal.aborted) return undefined
   const begun = inquiry.begun()
   const { cluster, node } = begun
-  return casesOf(parts, begun, boots).map(({ evidence, ...about }) => {
+  return collectRebootCases(parts, begun, boots).map(({ evidence, ...about }) => {
     return { cluster, node, ...about, verdict: classifyReboot(evidence) }
   })
 }
 
-async function boundariesOf(
+async function readBootLogsWithRetry(
   { clock, log }: RebootWatchParts,
   { begun, skewS, patienceMs }: RebootInvestigation,
   watch: ClusterWatch,
   signal: AbortSignal,
-): Promise<Boots | undefined> {
+): Promise<BootLogs | undefined> {
   const since = clock.now()
   for (;;) {
     const { node, bootedMs, bootId, before } = begun()
     const query = {
       bootedS: Math.floor(bootedMs / 1000 + skewS),
-      gapS: gapS(bootedMs, before),
+      gapS: downtimeS(bootedMs, before),
       bootId,
       cursor: before?.cursor,
     }
-    const outcome = await readBoots(watch, node, query, signal)
+    const outcome = await readBootLogs(watch, node, query, signal)
     if (signal.aborted) return undefined
     if (outcome.ok) return outcome.value
     const isFinal = outcome.code === 'forbidden' || outcome.code === 'not-supported'
@@ -70,6 +71,6 @@ async function boundariesOf(
   }
 }
 
-function gapS(bootedMs: number, before: NodeObservation | undefined): number {
-  return before === undefined ? UNKNOWN_GAP_S : Math.max(0, Math.ceil((bootedMs - before.seenMs) / 1000))
+function downtimeS(bootedMs: number, before: NodeObservation | undefined): number {
+  return before === undefined ? DEFAULT_DOWNTIME_S : Math.max(0, Math.ceil((bootedMs - before.seenMs) / 1000))
 }

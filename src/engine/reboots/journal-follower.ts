@@ -1,8 +1,8 @@
 import { splitBoots } from '../../core/reboots/boots.ts'
-import { plainLine } from '../../core/reboots/journal-line.ts'
+import { stripControlCharacters } from '../../core/reboots/journal-line.ts'
 import type { At } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { ClusterWatch, JournalPart, JournalQuery } from '../../ports/cluster.ts'
+import type { ClusterWatch, JournalExcerpt, JournalQuery } from '../../ports/cluster.ts'
 import type { JournalTails, NodeKey } from '../../ports/journal-tails.ts'
 
 export type FollowerParts = {
@@ -27,12 +27,12 @@ export type FollowerParts = {
 }
 
 /** The number of most recent lines to read when there is no cursor. */
-const FIRST_LINES = 300
+const INITIAL_LINE_COUNT = 300
 const MAX_BYTES = 512 * 1024
 /** The retry delay if the privilege is missing, since it may be granted later. */
 const FORBIDDEN_RETRY_MS = 600_000
 /** Lines older than this are not treated as current. */
-const LIVE_MS = 60_000
+const MAX_LIVE_LINE_AGE_MS = 60_000
 /** After this many failed requests, the journal cursor is assumed to be invalid. */
 const MAX_FAILURES = 3
 
@@ -44,7 +44,7 @@ export class JournalFollower {
   #cursor: string | undefined
   #readAt: At | undefined
   #failures = 0
-  #logged: string | undefined
+  #lastLoggedCode: string | undefined
   #running: Promise<void> = Promise.resolve()
 
   constructor(node: NodeKey, parts: FollowerParts) {
@@ -75,40 +75,40 @@ export class JournalFollower {
     const { watch, followMs } = this.#parts
     const query: JournalQuery =
       this.#cursor === undefined
-        ? { lastEntries: FIRST_LINES, maxBytes: MAX_BYTES }
+        ? { lastEntries: INITIAL_LINE_COUNT, maxBytes: MAX_BYTES }
         : { startCursor: this.#cursor, maxBytes: MAX_BYTES }
     const outcome = await watch.journal(this.#node.node, query, this.#closing.signal)
     if (this.#closing.signal.aborted) return 0
     if (outcome.ok) {
       this.#failures = 0
-      this.#logged = undefined
+      this.#lastLoggedCode = undefined
       this.#processLines(outcome.value)
       return followMs
     }
     this.#logOnce(outcome.code, outcome.sentence)
     if (outcome.code === 'forbidden' || outcome.code === 'not-supported') return FORBIDDEN_RETRY_MS
     this.#failures += 1
-    if (this.#failures >= MAX_FAILURES && isAboutTheQuery(outcome.code)) this.#cursor = undefined
+    if (this.#failures >= MAX_FAILURES && maySignalInvalidCursor(outcome.code)) this.#cursor = undefined
     return followMs
   }
 
   #logOnce(code: string, sentence: string): void {
-    if (code === this.#logged) return
-    this.#logged = code
+    if (code === this.#lastLoggedCode) return
+    this.#lastLoggedCode = code
     this.#parts.log?.('warn', `Cannot copy the journal of ${this.#node.node}: ${sentence}`)
   }
 
-  #processLines(part: JournalPart): void {
+  #processLines(part: JournalExcerpt): void {
     const { tails, clock, live, followed } = this.#parts
-    const boots = splitBoots(part.lines.map(plainLine))
+    const boots = splitBoots(part.lines.map(stripControlCharacters))
     const newest = boots.at(-1) ?? []
     if (this.#cursor !== undefined) this.#parts.newLines?.(boots.flat())
-    const boot = part.bootId ?? (boots.length === 1 ? bootOf(this.#cursor) : undefined)
+    const boot = part.bootId ?? (boots.length === 1 ? bootIdOf(this.#cursor) : undefined)
     // Only the newest boot is copied. For a finished boot, the API only returns lines that are safe on the node's disk
     // anyway.
     if (boot !== undefined && newest.length > 0) tails.add(this.#node, boot, newest)
     const now = clock.now()
-    const isLive = this.#readAt !== undefined && now.monoMs - this.#readAt.monoMs <= LIVE_MS
+    const isLive = this.#readAt !== undefined && now.monoMs - this.#readAt.monoMs <= MAX_LIVE_LINE_AGE_MS
     // Check the new lines for fencing and shutdowns. After a reboot, only the lines of the new boot are checked.
     if (isLive) live(newest)
     this.#readAt = now
@@ -119,11 +119,11 @@ export class JournalFollower {
   }
 }
 
-function isAboutTheQuery(code: string): boolean {
+function maySignalInvalidCursor(code: string): boolean {
   return code === 'rejected' || code === 'server-error' || code === 'not-found'
 }
 
 /** Extracts the boot ID from a cursor of the form `s=...;i=...;b=571e...;m=...`. */
-function bootOf(cursor: string | undefined): string | undefined {
+function bootIdOf(cursor: string | undefined): string | undefined {
   return /(?:^|;)b=([0-9a-f]+)(?:;|$)/.exec(cursor ?? '')?.[1]
 }

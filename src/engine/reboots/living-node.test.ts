@@ -1,18 +1,18 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { MemoryTails } from '../../store/tails/memory-tails.ts'
+import { MemoryJournalTails } from '../../store/tails/memory-tails.ts'
 import { FakeWatch } from '../testing/fake-watch.ts'
 import { MINUTE, RebootBench } from '../testing/reboot-bench.ts'
 
 let bench: RebootBench
 beforeEach(() => {
-  bench = new RebootBench(new MemoryTails())
+  bench = new RebootBench(new MemoryJournalTails())
 })
 afterEach(() => bench.stop())
 
 describe('a running node', () => {
   it('imminent fencing is reported once, and cleared if no reset follows', async () => {
     bench.pve1.haActive = true
-    bench.watching()
+    bench.startWatch()
     await bench.pass(2 * MINUTE)
     bench.pve1.say('pve-ha-lrm[144]', "lost lock 'ha_agent_pve1_lock - cfs lock update failed - Permission denied")
     await bench.pass(20_000)
@@ -23,7 +23,7 @@ describe('a running node', () => {
   })
 
   it('no fencing warning is raised if the LRM holds no watchdog or only the manager lost its lock', async () => {
-    bench.watching()
+    bench.startWatch()
     await bench.pass(2 * MINUTE)
     bench.pve1.say('pve-ha-lrm[144]', "lost lock 'ha_agent_pve1_lock - can't get cfs lock")
     bench.pve1.haActive = true
@@ -35,7 +35,7 @@ describe('a running node', () => {
 
   it('the fencing warning stays if HA logs again after its watchdog has expired', async () => {
     bench.pve1.haActive = true
-    bench.watching()
+    bench.startWatch()
     await bench.pass(2 * MINUTE)
     bench.pve1.say('watchdog-mux[134]', 'client (PID 144) watchdog expired - disable watchdog updates')
     await bench.pass(20_000)
@@ -49,13 +49,13 @@ describe('a running node', () => {
 
   it('old journal lines raise no fencing warning', async () => {
     bench.pve1.say('watchdog-mux[134]', 'client (PID 144) watchdog is about to expire')
-    bench.watching()
+    bench.startWatch()
     await bench.pass(2 * MINUTE)
     expect(bench.said.filter((line) => line.includes('true'))).toEqual([])
   })
 
   it('a clean shutdown of a node is reported once', async () => {
-    bench.watching()
+    bench.startWatch()
     await bench.pass(2 * MINUTE)
     bench.pve1.say('systemd-logind[61]', 'System is rebooting.')
     await bench.pass(20_000)
@@ -69,7 +69,7 @@ describe('a running node', () => {
 describe('a clean departure that peers observed', () => {
   const formed = (words: string) => `  [TOTEM ] A new membership (1.15) was formed. Members ${words}`
   const listening = () =>
-    bench.watching({
+    bench.startWatch({
       reporting: {
         rebooted: (reboot) => bench.rebooted.push(reboot),
         fence: () => {},
@@ -81,12 +81,12 @@ describe('a clean departure that peers observed', () => {
   it('a departure that peers observed counts as a clean stop until the node rejoins', async () => {
     listening()
     await bench.pass(2 * MINUTE)
-    bench.cluster.away.add('pve1')
+    bench.cluster.unreachableNodes.add('pve1')
     bench.pve2.say('corosync[70]', formed('left: 1'))
     await bench.pass(MINUTE)
     expect(bench.said).toEqual(['stop pve1 shut-down'])
     bench.pve2.say('corosync[70]', formed('joined: 1'))
-    bench.cluster.away.delete('pve1')
+    bench.cluster.unreachableNodes.delete('pve1')
     await bench.pass(MINUTE)
     expect(bench.said).toEqual(['stop pve1 shut-down', 'over pve1'])
     expect(bench.rebooted).toEqual([])
@@ -110,7 +110,7 @@ describe('a clean departure that peers observed', () => {
   })
 
   it('a departure only counts as a clean stop if there is a listener for the rejoin', async () => {
-    bench.watching()
+    bench.startWatch()
     await bench.pass(2 * MINUTE)
     bench.pve2.say('corosync[70]', formed('left: 1'))
     await bench.pass(MINUTE)
@@ -125,7 +125,7 @@ describe('a query', () => {
     bench.pve1.boot()
     await bench.clock.pass(MINUTE)
     bench.cluster.poll()
-    const watch = bench.watching()
+    const watch = bench.startWatch()
     const answer = await watch.reboots('home/pve1', -1)
     expect(answer).toMatchObject({ ok: true, reboots: [{ boot: -1, verdict: { cause: 'panic' } }] })
     expect(bench.rebooted).toEqual([])
@@ -133,7 +133,7 @@ describe('a query', () => {
   })
 
   it('querying an unknown or ambiguous node returns the valid names', async () => {
-    const watch = bench.watching()
+    const watch = bench.startWatch()
     expect(await watch.reboots('pve1')).toMatchObject({ ok: false, sentence: expect.stringContaining('has been seen') })
     bench.cluster.poll()
     expect(await watch.reboots('pve9')).toEqual({
@@ -143,7 +143,7 @@ describe('a query', () => {
     })
     const other = new FakeWatch('away', [bench.pve1])
     other.poll()
-    const both = bench.watching({
+    const both = bench.startWatch({
       clusters: [bench.cluster, other].map((watch) => ({ watch, journals: true, hostOf: () => undefined })),
     })
     expect(await both.reboots('pve1')).toMatchObject({

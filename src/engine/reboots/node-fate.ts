@@ -1,7 +1,7 @@
 import type { ClusterViews, Lrm, NodeView } from '../../core/cluster/types.ts'
-import { isAnotherBoot } from '../../core/reboots/boot-change.ts'
-import { departuresIn } from '../../core/reboots/departures.ts'
-import { liveSigns } from '../../core/reboots/live.ts'
+import { hasRebootedSince } from '../../core/reboots/boot-change.ts'
+import { parseMembershipChanges } from '../../core/reboots/departures.ts'
+import { scanLiveJournal } from '../../core/reboots/live.ts'
 import { severityOf } from '../../core/reboots/weight.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 import type { NodeKey, NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
@@ -9,7 +9,7 @@ import type { DetectedBoot } from './evidence.ts'
 import { FenceDetector } from './fence-signs.ts'
 import { investigateReboots } from './inquiry.ts'
 import { JournalFollower } from './journal-follower.ts'
-import { FOLLOW_MS, type RebootWatchCluster, type RebootWatchParts } from './parts.ts'
+import { JOURNAL_POLL_INTERVAL_MS, type RebootWatchCluster, type RebootWatchParts } from './parts.ts'
 
 /** A node that has not responded for this long counts as unreachable, and its journal is not polled. */
 const UNREACHABLE_AFTER_MS = 60_000
@@ -28,28 +28,28 @@ export class NodeRebootTracker {
   readonly #cluster: RebootWatchCluster
   readonly #parts: RebootWatchParts
   readonly #closing = new AbortController()
-  readonly #fence: FenceDetector
+  readonly #fenceDetector: FenceDetector
   readonly #follower: JournalFollower
   /** Called with the IDs of the members that this node's corosync saw leave and join. */
-  readonly #moved: MembershipListener
-  #leaving: readonly number[] = []
+  readonly #onMembershipChange: MembershipListener
+  #leavingNodeIds: readonly number[] = []
   /** The node's last known status. It is not updated after a reboot until the cause has been recorded. */
-  #seen: NodeObservation | undefined
-  #seenAt: At | undefined
-  #skewS = 0
+  #lastObservation: NodeObservation | undefined
+  #lastSeenAt: At | undefined
+  #clockSkewS = 0
   #unexplainedBoot: UnexplainedBoot | undefined
-  #inquiring: Promise<void> | undefined
-  #asked: Promise<void> | undefined
+  #runningAnalysis: Promise<void> | undefined
+  #requestedAnalysis: Promise<void> | undefined
 
   constructor(key: NodeKey, cluster: RebootWatchCluster, parts: RebootWatchParts, moved: MembershipListener) {
-    const { clock, tails, reporting, followMs = FOLLOW_MS } = parts
+    const { clock, tails, reporting, followMs = JOURNAL_POLL_INTERVAL_MS } = parts
     this.key = key
     this.#cluster = cluster
     this.#parts = parts
-    this.#moved = moved
-    this.#seen = tails.seen(key)
-    this.#fence = new FenceDetector(key, clock, reporting, () => this.host)
-    const cursor = this.#seen?.cursor
+    this.#onMembershipChange = moved
+    this.#lastObservation = tails.seen(key)
+    this.#fenceDetector = new FenceDetector(key, clock, reporting, () => this.host)
+    const cursor = this.#lastObservation?.cursor
     this.#follower = new JournalFollower(key, {
       clock,
       watch: cluster.watch,
@@ -57,7 +57,7 @@ export class NodeRebootTracker {
       followMs,
       cursor,
       answers: () => this.answers,
-      followed: (reached, bootId) => this.#followed(reached, bootId),
+      followed: (reached, bootId) => this.#saveCursor(reached, bootId),
       live: (lines) => this.#onLiveLines(lines),
       newLines: (lines) => parts.newLines?.(key, lines),
       log: parts.log,
@@ -70,11 +70,13 @@ export class NodeRebootTracker {
 
   /** True if the node has responded recently. */
   get answers(): boolean {
-    return this.#seenAt !== undefined && elapsedMs(this.#seenAt, this.#parts.clock.now()) <= UNREACHABLE_AFTER_MS
+    return (
+      this.#lastSeenAt !== undefined && elapsedMs(this.#lastSeenAt, this.#parts.clock.now()) <= UNREACHABLE_AFTER_MS
+    )
   }
 
   start(): void {
-    this.#fence.start()
+    this.#fenceDetector.start()
     const [newest] = this.#parts.tails.judged(this.key, 1)
     if (newest !== undefined)
       this.#parts.reporting.remembered?.({ ...this.key, verdict: newest.verdict, atMs: newest.atMs })
@@ -83,43 +85,43 @@ export class NodeRebootTracker {
 
   async close(): Promise<void> {
     this.#closing.abort()
-    await Promise.all([this.#follower.close(), this.#inquiring, this.#asked])
+    await Promise.all([this.#follower.close(), this.#runningAnalysis, this.#requestedAnalysis])
   }
 
   /** Checks whether the node has rebooted. Call it whenever the cluster's state changes. */
   look(views: ClusterViews): void {
     const own = views.views[this.key.node]?.own
     const seen = observationOf(this.key, views.views[this.key.node])
-    if (own === undefined || seen === undefined || own.at === this.#seenAt) return
+    if (own === undefined || seen === undefined || own.at === this.#lastSeenAt) return
     const { clockS, clockOursS } = own.value
-    if (clockS !== undefined && clockOursS !== undefined) this.#skewS = clockS - clockOursS
-    const before = this.#unexplainedBoot?.seen ?? this.#seen
+    if (clockS !== undefined && clockOursS !== undefined) this.#clockSkewS = clockS - clockOursS
+    const before = this.#unexplainedBoot?.seen ?? this.#lastObservation
     const passedMs =
-      this.#seenAt === undefined
+      this.#lastSeenAt === undefined
         ? Math.max(0, seen.seenMs - (before?.seenMs ?? seen.seenMs))
-        : elapsedMs(this.#seenAt, own.at)
-    this.#seenAt = own.at
-    if (before === undefined || !isAnotherBoot(before, seen, passedMs)) return this.#updateSameBoot(seen, before)
+        : elapsedMs(this.#lastSeenAt, own.at)
+    this.#lastSeenAt = own.at
+    if (before === undefined || !hasRebootedSince(before, seen, passedMs)) return this.#updateSameBoot(seen, before)
     const peers = Object.keys(views.views).filter((node) => node !== this.key.node)
-    this.#fence.noteReboot()
+    this.#fenceDetector.noteReboot()
     this.#unexplainedBoot = { seen, peers }
-    this.#inquiring ??= this.#inquireUntilDone().finally(() => {
-      this.#inquiring = undefined
+    this.#runningAnalysis ??= this.#analyzeUntilDone().finally(() => {
+      this.#runningAnalysis = undefined
     })
   }
 
   /** Records that the peers saw this node leave the cluster cleanly. */
   left(): void {
-    this.#fence.left()
+    this.#fenceDetector.left()
   }
 
   joined(): void {
-    this.#fence.joined()
+    this.#fenceDetector.joined()
   }
 
   /** Expires warnings that have timed out. */
   tick(): void {
-    this.#fence.tick()
+    this.#fenceDetector.tick()
   }
 
   /**
@@ -127,25 +129,26 @@ export class NodeRebootTracker {
    * before, and reports no event.
    */
   analyzeLatestReboot(): Promise<void> {
-    if (this.#inquiring !== undefined) return this.#inquiring
-    const seen = this.#seen
+    if (this.#runningAnalysis !== undefined) return this.#runningAnalysis
+    const seen = this.#lastObservation
     const newest = this.#parts.tails.judged(this.key, 1)[0]
-    if (seen === undefined || !this.answers || (newest !== undefined && ledTo(newest, seen))) return Promise.resolve()
-    this.#asked ??= this.#inquire(() => this.#detectedBoot({ seen, peers: [] }), 0)
+    if (seen === undefined || !this.answers || (newest !== undefined && startedObservedBoot(newest, seen)))
+      return Promise.resolve()
+    this.#requestedAnalysis ??= this.#analyzeReboots(() => this.#detectedBoot({ seen, peers: [] }), 0)
       .then((reboots) => {
-        for (const reboot of reboots) this.#parts.tails.judge(reboot)
+        for (const reboot of reboots) this.#parts.tails.addReboot(reboot)
       })
       .finally(() => {
-        this.#asked = undefined
+        this.#requestedAnalysis = undefined
       })
-    return this.#asked
+    return this.#requestedAnalysis
   }
 
   #onLiveLines(lines: readonly string[]): void {
-    this.#fence.take(liveSigns(this.key.node, lines), this.#seen?.haActive)
-    const { left, joined, pending } = departuresIn(lines, this.#leaving)
-    this.#leaving = pending
-    if (left.length + joined.length > 0) this.#moved(left, joined)
+    this.#fenceDetector.take(scanLiveJournal(this.key.node, lines), this.#lastObservation?.haActive)
+    const { left, joined, pending } = parseMembershipChanges(lines, this.#leavingNodeIds)
+    this.#leavingNodeIds = pending
+    if (left.length + joined.length > 0) this.#onMembershipChange(left, joined)
   }
 
   #updateSameBoot(seen: NodeObservation, before: NodeObservation | undefined): void {
@@ -157,47 +160,47 @@ export class NodeRebootTracker {
       return
     }
     const cursor = before?.cursor
-    this.#keep({ ...known, ...(cursor === undefined ? {} : { cursor }) })
+    this.#saveObservation({ ...known, ...(cursor === undefined ? {} : { cursor }) })
   }
 
-  #keep(seen: NodeObservation): void {
-    this.#seen = seen
+  #saveObservation(seen: NodeObservation): void {
+    this.#lastObservation = seen
     this.#parts.tails.see(seen)
   }
 
-  #followed(cursor: string, bootId: string | undefined): void {
-    const seen = this.#seen
+  #saveCursor(cursor: string, bootId: string | undefined): void {
+    const seen = this.#lastObservation
     // The cursor does not advance into a boot whose cause is not recorded yet, because a restarted watchdog must still
     // find the end of the previous boot.
     if (seen === undefined || (bootId !== undefined && seen.bootId !== undefined && bootId !== seen.bootId)) return
     if (this.#unexplainedBoot !== undefined) return
-    this.#keep({ ...seen, cursor, ...(bootId === undefined ? {} : { bootId }) })
+    this.#saveObservation({ ...seen, cursor, ...(bootId === undefined ? {} : { bootId }) })
   }
 
   /**
    * Determines the cause of the latest reboot. If the node reboots again in the meantime, the analysis is repeated,
    * because the journal contains both reboots.
    */
-  async #inquireUntilDone(): Promise<void> {
+  async #analyzeUntilDone(): Promise<void> {
     while (this.#unexplainedBoot !== undefined && !this.#closing.signal.aborted) {
       const { bootedMs } = this.#unexplainedBoot.seen
       const current = () => this.#unexplainedBoot?.seen.bootedMs === bootedMs
       const begun = this.#detectedBoot(this.#unexplainedBoot)
-      const reboots = await this.#inquire(
+      const reboots = await this.#analyzeReboots(
         () => (current() ? this.#detectedBoot(this.#unexplainedBoot as UnexplainedBoot) : begun),
         JOURNAL_WAIT_MS,
       )
       if (this.#closing.signal.aborted || !current()) continue
-      this.#settle(reboots)
+      this.#recordReboots(reboots)
     }
   }
 
-  #settle(reboots: readonly RebootRecord[]): void {
+  #recordReboots(reboots: readonly RebootRecord[]): void {
     const { seen } = this.#unexplainedBoot as UnexplainedBoot
     this.#unexplainedBoot = undefined
-    for (const reboot of reboots) this.#parts.tails.judge(reboot)
+    for (const reboot of reboots) this.#parts.tails.addReboot(reboot)
     // The node's status is stored in the same transaction as the reboot causes, so that each reboot is reported once.
-    this.#keep(seen)
+    this.#saveObservation(seen)
     this.#parts.tails.flush()
     const { host } = this
     for (const { verdict, atMs } of reboots) {
@@ -206,14 +209,14 @@ export class NodeRebootTracker {
     }
   }
 
-  async #inquire(begun: () => DetectedBoot, patienceMs: number): Promise<readonly RebootRecord[]> {
+  async #analyzeReboots(begun: () => DetectedBoot, patienceMs: number): Promise<readonly RebootRecord[]> {
     const { watch, journals } = this.#cluster
-    const inquiry = { begun, watch: journals ? watch : undefined, skewS: this.#skewS, patienceMs }
+    const inquiry = { begun, watch: journals ? watch : undefined, skewS: this.#clockSkewS, patienceMs }
     return (await investigateReboots(this.#parts, inquiry, this.#closing.signal)) ?? []
   }
 
   #detectedBoot({ seen, peers }: UnexplainedBoot): DetectedBoot {
-    const before = this.#unexplainedBoot === undefined ? undefined : this.#seen
+    const before = this.#unexplainedBoot === undefined ? undefined : this.#lastObservation
     const { host } = this
     return {
       ...this.key,
@@ -244,7 +247,7 @@ function observationOf(key: NodeKey, view: NodeView | undefined): NodeObservatio
     uptimeS,
     kernel,
     bootId,
-    ...(lrm === undefined || lrm.dead ? {} : { haActive: isActive(lrm) }),
+    ...(lrm === undefined || lrm.dead ? {} : { haActive: isLrmWatchdogActive(lrm) }),
   }
 }
 
@@ -252,16 +255,16 @@ function observationOf(key: NodeKey, view: NodeView | undefined): NodeObservatio
  * Reports whether a node's local resource manager (LRM) has its watchdog open. An idle LRM has closed it and does not
  * fence itself. An LRM in maintenance keeps it open until its services have moved, which only some versions report.
  */
-function isActive({ state, watchdog }: Lrm): boolean {
+function isLrmWatchdogActive({ state, watchdog }: Lrm): boolean {
   if (watchdog === 'unknown' && state.startsWith('maintenance')) return true
   return watchdog === 'active' || state === 'active' || state === 'lost_agent_lock'
 }
 
 /** The tolerance for comparing boot times. Uptime is reported in whole seconds, and requests take time. */
-const SAME_BOOT_MS = 60_000
+const BOOT_TIME_TOLERANCE_MS = 60_000
 
 /** Reports whether the node's observed boot is the one that followed this reboot. */
-function ledTo(reboot: RebootRecord, seen: NodeObservation): boolean {
+function startedObservedBoot(reboot: RebootRecord, seen: NodeObservation): boolean {
   if (reboot.bootId !== undefined && seen.bootId !== undefined) return reboot.bootId === seen.bootId
-  return Math.abs(reboot.atMs - seen.bootedMs) <= SAME_BOOT_MS
+  return Math.abs(reboot.atMs - seen.bootedMs) <= BOOT_TIME_TOLERANCE_MS
 }

@@ -1,6 +1,6 @@
 import type { Severity } from '../../core/codes.ts'
 import type { RebootWindow } from '../../core/reboots/corroborate.ts'
-import type { Corroboration, RebootVerdict } from '../../core/reboots/types.ts'
+import type { ExternalEvidence, RebootVerdict } from '../../core/reboots/types.ts'
 import type { Event } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -24,7 +24,7 @@ export type RebootWatchParts = {
   /** Returns all events in a window of the watchdog's wall clock, oldest first. */
   readonly history: (window: RebootWindow) => readonly Event[]
   /** Returns what a host's UPS and management controller recorded in the window, if they are configured. */
-  readonly also?: (host: string, window: RebootWindow) => Pick<Corroboration, 'upsLost' | 'controller'>
+  readonly also?: (host: string, window: RebootWindow) => Pick<ExternalEvidence, 'upsLost' | 'controller'>
   /**
    * Called with the lines that a node has logged since the last read. Some lines may be repeated after the watchdog
    * restarts.
@@ -70,4 +70,4 @@ export type RebootReporting = {
   readonly stopOver?: (node: NodeKey, host: string | undefined) => void
 }
 
-export const FOLLOW_MS = 15_000
+export const JOURNAL_POLL_INTERVAL_MS = 15_000

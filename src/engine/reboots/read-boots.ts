@@ -1,9 +1,9 @@
 import { splitBoots } from '../../core/reboots/boots.ts'
-import { plainLine } from '../../core/reboots/journal-line.ts'
-import type { ApiOutcome, ClusterWatch, JournalPart, JournalQuery } from '../../ports/cluster.ts'
+import { stripControlCharacters } from '../../core/reboots/journal-line.ts'
+import type { ApiOutcome, ClusterWatch, JournalExcerpt, JournalQuery } from '../../ports/cluster.ts'
 
 /** The last journal lines of each earlier boot, oldest first, and the first lines of the current boot. */
-export type Boots = { readonly earlier: readonly (readonly string[])[]; readonly current: readonly string[] }
+export type BootLogs = { readonly earlier: readonly (readonly string[])[]; readonly current: readonly string[] }
 
 export type BootsQuery = {
   /** The start of the current boot on the node's clock. */
@@ -22,33 +22,33 @@ const DAY_S = 86_400
  * The number of seconds to read from the start of the current boot, because those lines show whether the disks needed
  * recovery.
  */
-const AFTER_S = 45
+const READ_AFTER_BOOT_S = 45
 const MAX_LINES = 6_000
 const MAX_BYTES = 2 * 1024 * 1024
 /** A read from a cursor has an unknown size and consists mostly of the current boot, so it needs a higher limit. */
 const MAX_BYTES_FROM_CURSOR = 8 * 1024 * 1024
 /** The maximum number of lines to keep per boot. */
-const KEPT_LINES = 2_000
+const MAX_LINES_PER_BOOT = 2_000
 
 /**
  * Reads the end of the earlier boots and the start of the current one. The API cannot list boots, so this queries a
  * time range around the boot and widens it step by step. If the node's clock was wrong, it falls back to reading from
  * the cursor. If no earlier boot is found, the journal has none.
  */
-export async function readBoots(
+export async function readBootLogs(
   watch: ClusterWatch,
   node: string,
   query: BootsQuery,
   signal: AbortSignal,
-): Promise<ApiOutcome<Boots>> {
+): Promise<ApiOutcome<BootLogs>> {
   const { bootedS, gapS, bootId, cursor } = query
   const ask = async (part: JournalQuery) => {
     const outcome = await watch.journal(node, part, signal)
-    return outcome.ok ? ({ ok: true, value: bootsOf(outcome.value, bootId) } as const) : outcome
+    return outcome.ok ? ({ ok: true, value: bootLogsOf(outcome.value, bootId) } as const) : outcome
   }
   let begin: readonly string[] = []
   for (const backS of [gapS + 15 * MINUTE_S, Math.max(gapS, DAY_S) * 2, Math.max(gapS, 7 * DAY_S) * 4]) {
-    const around = { sinceS: bootedS - backS, untilS: bootedS + AFTER_S }
+    const around = { sinceS: bootedS - backS, untilS: bootedS + READ_AFTER_BOOT_S }
     const found = await ask({ ...around, lastEntries: MAX_LINES, maxBytes: MAX_BYTES })
     if (!found.ok) return found
     if (found.value.earlier.length > 0) return found
@@ -61,11 +61,14 @@ export async function readBoots(
   return { ok: true, value: { earlier: [], current: begin } }
 }
 
-function bootsOf({ lines, bootId }: JournalPart, present: string | undefined): Boots {
-  const boots = splitBoots(lines.map(plainLine))
+function bootLogsOf({ lines, bootId }: JournalExcerpt, present: string | undefined): BootLogs {
+  const boots = splitBoots(lines.map(stripControlCharacters))
   // If the node's clock was wrong at boot, all the lines belong to earlier boots.
   const endsBefore = present !== undefined && bootId !== undefined && bootId !== present
   const earlier = endsBefore ? boots : boots.slice(0, -1)
   const current = endsBefore ? [] : (boots.at(-1) ?? [])
-  return { earlier: earlier.map((each) => each.slice(-KEPT_LINES)), current: current.slice(0, KEPT_LINES) }
+  return {
+    earlier: earlier.map((each) => each.slice(-MAX_LINES_PER_BOOT)),
+    current: current.slice(0, MAX_LINES_PER_BOOT),
+  }
 }

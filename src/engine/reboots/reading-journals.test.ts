@@ -1,17 +1,17 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { MemoryTails } from '../../store/tails/memory-tails.ts'
+import { MemoryJournalTails } from '../../store/tails/memory-tails.ts'
 import type { FakeNode } from '../testing/fake-watch.ts'
 import { HOUR, MINUTE, RebootBench } from '../testing/reboot-bench.ts'
 
 let bench: RebootBench
 beforeEach(() => {
-  bench = new RebootBench(new MemoryTails())
+  bench = new RebootBench(new MemoryJournalTails())
 })
 afterEach(() => bench.stop())
 
 describe('the journal', () => {
   it('without permission for the journal, other evidence is used and the journal is rarely retried', async () => {
-    bench.watching()
+    bench.startWatch()
     bench.pve1.refusal = { ok: false, code: 'forbidden', sentence: 'The token lacks Sys.Syslog.' }
     await bench.pass(30 * MINUTE)
     expect(bench.pve1.asked.length).toBeLessThan(6)
@@ -22,7 +22,7 @@ describe('the journal', () => {
   })
 
   it('the journal is not requested if that is disabled', async () => {
-    bench.watching({}, false)
+    bench.startWatch({}, false)
     await bench.pass(5 * MINUTE)
     await bench.cut(bench.pve1, 3 * MINUTE)
     expect(bench.pve1.asked).toEqual([])
@@ -30,7 +30,7 @@ describe('the journal', () => {
   })
 
   it('a huge journal is read within the limits, and its end is still found', async () => {
-    bench.watching()
+    bench.startWatch()
     await bench.pass(5 * MINUTE)
     for (let each = 0; each < 20_000; each += 1) bench.pve1.say('app[9]', `line ${each} ${'x'.repeat(200)}`)
     bench.pve1.say('kernel', 'Kernel panic - not syncing: Fatal exception')
@@ -42,7 +42,7 @@ describe('the journal', () => {
   })
 
   it('the local copy is used if the journal does not survive a reboot', async () => {
-    bench.watching()
+    bench.startWatch()
     await bench.pass(5 * MINUTE)
     bench.pve1.haActive = true
     bench.pve1.say('pve-ha-lrm[144]', 'watchdog active')
@@ -61,7 +61,7 @@ describe('the journal', () => {
     ['by a clock that is an hour ahead', (node: FakeNode) => Object.assign(node, { errorMs: HOUR })],
   ])('a journal %s is still read', async (_, change) => {
     change(bench.pve1)
-    bench.watching()
+    bench.startWatch()
     await bench.pass(5 * MINUTE)
     bench.pve1.say('kernel', 'Kernel panic - not syncing: Fatal exception')
     await bench.cut(bench.pve1, 3 * MINUTE, 0)
@@ -69,23 +69,23 @@ describe('the journal', () => {
   })
 
   it('the journal is read from the cursor if the clock of the node was wrong at boot', async () => {
-    bench.watching()
+    bench.startWatch()
     await bench.pass(5 * MINUTE)
     bench.pve1.say('kernel', 'Kernel panic - not syncing: Fatal exception')
-    bench.cluster.away.add('pve1')
+    bench.cluster.unreachableNodes.add('pve1')
     await bench.pass(MINUTE)
     bench.pve1.errorMs = -400 * 24 * HOUR
     bench.pve1.boot()
     bench.pve1.errorMs = 0
     await bench.pass(20_000)
     // The clock has been corrected by now, and the view reports the corrected time.
-    bench.cluster.away.delete('pve1')
+    bench.cluster.unreachableNodes.delete('pve1')
     await bench.pass(20_000)
     expect(bench.causes()).toEqual(['pve1 panic (certain)'])
   })
 
   it('forged journal lines are not used as evidence', async () => {
-    bench.watching()
+    bench.startWatch()
     await bench.pass(5 * MINUTE)
     bench.pve1.say('app[9]', 'x\nNov 20 19:30:00 pve1 kernel: Kernel panic - not syncing: y\n-- Reboot --')
     await bench.pass(MINUTE)
@@ -94,9 +94,9 @@ describe('the journal', () => {
   })
 
   it('an older boot is not mistaken for one that is missing from the journal', async () => {
-    const forgetful = new MemoryTails()
+    const forgetful = new MemoryJournalTails()
     forgetful.add = () => undefined
-    bench.watching({ tails: forgetful })
+    bench.startWatch({ tails: forgetful })
     await bench.pass(5 * MINUTE)
     bench.pve1.say('kernel', 'Kernel panic - not syncing: an old one')
     await bench.pass(20_000)

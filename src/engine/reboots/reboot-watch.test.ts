@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { MemoryTails } from '../../store/tails/memory-tails.ts'
+import { MemoryJournalTails } from '../../store/tails/memory-tails.ts'
 import { MINUTE, RebootBench } from '../testing/reboot-bench.ts'
 
 let bench: RebootBench
 beforeEach(() => {
-  bench = new RebootBench(new MemoryTails())
+  bench = new RebootBench(new MemoryJournalTails())
 })
 afterEach(() => bench.stop())
 
@@ -12,7 +12,7 @@ const QUORUM = '  [QUORUM] This node is within the non-primary component and wil
 
 describe('a reboot', () => {
   it('a reboot is detected, explained, reported once and remembered', async () => {
-    const watch = bench.watching()
+    const watch = bench.startWatch()
     await bench.pass(5 * MINUTE)
     expect(bench.rebooted).toEqual([])
     await bench.cut(bench.pve1, 3 * MINUTE)
@@ -35,7 +35,7 @@ describe('a reboot', () => {
   })
 
   it('the last lines before a reboot are kept even if they never reached the disk of the node', async () => {
-    bench.watching()
+    bench.startWatch()
     await bench.pass(5 * MINUTE)
     bench.pve1.haActive = true
     bench.pve1.say('pve-ha-lrm[144]', 'watchdog active')
@@ -53,7 +53,7 @@ describe('a reboot', () => {
   })
 
   it('with an older watchdog-mux, a reboot after quorum loss with active HA is classified as fencing', async () => {
-    bench.watching()
+    bench.startWatch()
     bench.pve1.haActive = true
     await bench.pass(5 * MINUTE)
     bench.pve1.say('pmxcfs[74]', '[status] notice: node lost quorum')
@@ -63,7 +63,7 @@ describe('a reboot', () => {
   })
 
   it('a reboot is detected by uptime without a boot ID, and a late ID does not count as another reboot', async () => {
-    bench.watching()
+    bench.startWatch()
     bench.pve1.reportsBootId = false
     await bench.pass(5 * MINUTE)
     await bench.cut(bench.pve1, 3 * MINUTE)
@@ -74,7 +74,7 @@ describe('a reboot', () => {
   })
 
   it('a reboot is detected by its boot ID if the uptime does not reveal it', async () => {
-    bench.watching()
+    bench.startWatch()
     await bench.pass(MINUTE)
     const { startMs } = bench.pve1.present
     bench.pve1.say('systemd[1]', 'Reached target reboot.target - System Reboot.')
@@ -87,7 +87,7 @@ describe('a reboot', () => {
   })
 
   it('a reboot is still explained if the node returns after 20 minutes', async () => {
-    bench.watching()
+    bench.startWatch()
     await bench.pass(5 * MINUTE)
     bench.pve1.say('kernel', 'Kernel panic - not syncing: Fatal exception')
     await bench.cut(bench.pve1, 20 * MINUTE, 0)
@@ -95,10 +95,10 @@ describe('a reboot', () => {
   })
 
   it('two consecutive reboots are both reported', async () => {
-    const watch = bench.watching()
+    const watch = bench.startWatch()
     await bench.pass(5 * MINUTE)
     bench.pve1.say('kernel', 'Kernel panic - not syncing: Fatal exception')
-    bench.cluster.away.add('pve1')
+    bench.cluster.unreachableNodes.add('pve1')
     await bench.pass(MINUTE)
     bench.pve1.boot()
     await bench.pass(2 * MINUTE)
@@ -107,7 +107,7 @@ describe('a reboot', () => {
     await bench.pass(MINUTE)
     bench.pve1.boot()
     await bench.pass(MINUTE)
-    bench.cluster.away.delete('pve1')
+    bench.cluster.unreachableNodes.delete('pve1')
     await bench.pass(MINUTE)
     expect(bench.causes()).toEqual(['pve1 panic (certain)', 'pve1 clean-reboot (certain)'])
     expect(bench.rebooted[0]?.atMs).toBe(bench.pve1.boots[1]?.startMs)
@@ -123,7 +123,7 @@ describe('a reboot', () => {
   })
 
   it('a reboot during the analysis of another one is also reported', async () => {
-    bench.watching()
+    bench.startWatch()
     await bench.pass(5 * MINUTE)
     const refusal = { ok: false, code: 'server-error', sentence: 'Not yet.' } as const
     bench.pve1.refusal = refusal
@@ -138,26 +138,26 @@ describe('a reboot', () => {
   })
 
   it('a reboot that the watchdog caused is attributed to it, with the preceding events', async () => {
-    bench.watching()
+    bench.startWatch()
     await bench.pass(5 * MINUTE)
     bench.pve1.say('kernel', 'INFO: task kworker/0:1:12 blocked for more than 122 seconds.')
-    bench.pve1.die(0)
-    bench.cluster.away.add('pve1')
+    bench.pve1.cutPower(0)
+    bench.cluster.unreachableNodes.add('pve1')
     await bench.pass(4 * MINUTE)
     bench.report('cycle-begun', { host: 'pve1', intent: 'plan-7' })
     await bench.pass(MINUTE)
     bench.pve1.boot()
     await bench.pass(20_000)
-    bench.cluster.away.delete('pve1')
+    bench.cluster.unreachableNodes.delete('pve1')
     await bench.pass(20_000)
     expect(bench.rebooted[0]).toMatchObject({ severity: 'info', verdict: { cause: 'own-cycle', before: 'host-stall' } })
   })
 
   it('the cause of a reboot is narrowed down by which hosts failed with it', async () => {
-    bench.watching()
+    bench.startWatch()
     await bench.pass(5 * MINUTE)
-    bench.pve1.die()
-    bench.cluster.away.add('pve1')
+    bench.pve1.cutPower()
+    bench.cluster.unreachableNodes.add('pve1')
     await bench.pass(MINUTE)
     bench.report('host-down', { host: 'nas' })
     bench.report('host-down', { host: 'pve1' })
@@ -166,7 +166,7 @@ describe('a reboot', () => {
   })
 
   it('a reboot is explained only by netconsole lines from its own time window', async () => {
-    bench.watching()
+    bench.startWatch()
     bench.tails.addKernelLine('pve1', {
       atMs: bench.clock.now().wallMs,
       text: '[ 1.0] Kernel panic - not syncing: long ago',
@@ -185,10 +185,10 @@ describe('a reboot', () => {
   })
 
   it('the journals of the peers show that HA was active on a rebooted node', async () => {
-    bench.watching()
+    bench.startWatch()
     await bench.pass(5 * MINUTE)
-    bench.pve1.die()
-    bench.cluster.away.add('pve1')
+    bench.pve1.cutPower()
+    bench.cluster.unreachableNodes.add('pve1')
     await bench.pass(MINUTE)
     bench.pve2.say('pve-ha-crm[143]', "fencing: acknowledged - got agent lock for node 'pve1'")
     await bench.cut(bench.pve1, MINUTE)
@@ -196,7 +196,7 @@ describe('a reboot', () => {
   })
 
   it('a reboot into another kernel is classified as an update', async () => {
-    bench.watching()
+    bench.startWatch()
     await bench.pass(5 * MINUTE)
     bench.pve1.say('systemd[1]', 'Reached target reboot.target - System Reboot.')
     bench.pve1.say('systemd-journald[52]', 'Journal stopped')
@@ -208,27 +208,27 @@ describe('a reboot', () => {
 
 describe('a restart of the watchdog', () => {
   it('a restart of the watchdog neither misses nor repeats a reboot', async () => {
-    const first = bench.watching()
+    const first = bench.startWatch()
     await bench.pass(5 * MINUTE)
     await first.stop()
     bench.pve1.say('kernel', 'Kernel panic - not syncing: Fatal exception')
     await bench.cut(bench.pve1, 3 * MINUTE, 0)
-    const second = bench.watching()
+    const second = bench.startWatch()
     await bench.pass(MINUTE)
     expect(bench.causes()).toEqual(['pve1 panic (certain)'])
     await second.stop()
-    bench.watching()
+    bench.startWatch()
     await bench.pass(MINUTE)
     expect(bench.rebooted).toHaveLength(1)
   })
 
   it('the last reboot that a previous process recorded is announced once after startup', async () => {
-    const first = bench.watching()
+    const first = bench.startWatch()
     await bench.pass(MINUTE)
     await bench.cut(bench.pve1, MINUTE)
     expect(bench.said.filter((line) => line.startsWith('remembered'))).toEqual([])
     await first.stop()
-    bench.watching()
+    bench.startWatch()
     await bench.pass(MINUTE)
     expect(bench.said.filter((line) => line.startsWith('remembered'))).toEqual([
       expect.stringMatching(/^remembered pve1: pve1: It went down abruptly/),

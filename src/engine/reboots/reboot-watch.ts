@@ -5,7 +5,7 @@ import type { RebootWatchCluster, RebootWatchParts } from './parts.ts'
 const FLUSH_MS = 10_000
 const TICK_MS = 10_000
 /** The longest time that a user's request waits for the analysis. */
-const ANSWER_MS = 12_000
+const ANALYSIS_TIMEOUT_MS = 12_000
 const MAX_REBOOTS = 50
 
 /**
@@ -58,7 +58,7 @@ export class RebootWatch {
   async #waitWithTimeout(knowing: Promise<void>): Promise<void> {
     const answered = new AbortController()
     const signal = AbortSignal.any([answered.signal, this.#closing.signal])
-    await Promise.race([knowing, this.#parts.clock.sleep(ANSWER_MS, signal)])
+    await Promise.race([knowing, this.#parts.clock.sleep(ANALYSIS_TIMEOUT_MS, signal)])
     answered.abort()
   }
 
@@ -84,7 +84,10 @@ export class RebootWatch {
       const id = JSON.stringify([key.cluster, key.node])
       const known = this.#trackers.get(id)
       const fate =
-        known ?? new NodeRebootTracker(key, cluster, this.#parts, (left, joined) => this.#moved(cluster, left, joined))
+        known ??
+        new NodeRebootTracker(key, cluster, this.#parts, (left, joined) =>
+          this.#onMembershipChange(cluster, left, joined),
+        )
       this.#trackers.set(id, fate)
       fate.look(views)
       if (known === undefined) fate.start()
@@ -92,7 +95,7 @@ export class RebootWatch {
   }
 
   /** Maps corosync node IDs to node names, and notifies the trackers of the nodes that left or joined. */
-  #moved({ watch }: RebootWatchCluster, left: readonly number[], joined: readonly number[]): void {
+  #onMembershipChange({ watch }: RebootWatchCluster, left: readonly number[], joined: readonly number[]): void {
     const { cluster, views } = watch.views()
     const members = Object.values(views).flatMap(({ status }) => status?.value.members ?? [])
     const fatesOf = (ids: readonly number[]) => {

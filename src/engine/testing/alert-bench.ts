@@ -8,7 +8,7 @@ import { alertPolicy } from './alert-samples.ts'
 import { MemoryAlertStore } from './alert-store.ts'
 import { ManualClock } from './manual-clock.ts'
 
-const SETTLING_TURNS = 60
+const EVENT_LOOP_ITERATIONS = 60
 
 export type BenchOptions = Partial<Omit<AlertPathParts, 'policy' | 'store' | 'clock'>> & {
   readonly policy?: Partial<AlertPolicy>
@@ -28,7 +28,7 @@ export class BenchClock extends ManualClock {
 
   /** Lets work that takes many event loop turns finish before time advances. */
   override async settle(): Promise<void> {
-    for (let turn = 0; turn < SETTLING_TURNS; turn += 1) await setImmediate()
+    for (let turn = 0; turn < EVENT_LOOP_ITERATIONS; turn += 1) await setImmediate()
   }
 }
 

@@ -1,5 +1,5 @@
 import type { Message, MessageAlert } from '../../core/alerts/message.ts'
-import type { Notifier, ReadBack, SendOutcome, SendRequest } from '../../ports/notifier.ts'
+import type { Notifier, ReadBackResult, SendOutcome, SendRequest } from '../../ports/notifier.ts'
 
 type Refused = Extract<SendOutcome, { ok: false }>
 
@@ -19,7 +19,7 @@ export class FakeChannel implements Notifier {
   /** Decides the result of each call, and may be asynchronous. Undefined means success. */
   answer: (request: SendRequest, signal: AbortSignal) => SendOutcome | undefined | Promise<SendOutcome | undefined> =
     () => undefined
-  readBack?: (ref: string) => Promise<ReadBack>
+  readBack?: (ref: string) => Promise<ReadBackResult>
   #calls = 0
 
   constructor(name: string) {

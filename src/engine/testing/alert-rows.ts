@@ -9,13 +9,13 @@ import type {
 } from '../../core/alert-catalog/types.ts'
 import { ALERT_SEVERITIES } from '../../core/alert-catalog/types.ts'
 import type { AlertRows, DueTimeLimits, InboxRow, PostedMessage, RecordKind } from '../../ports/alert-store.ts'
-import { find, first, least, MemoryTable, UndoLog, where } from './alert-tables.ts'
-import { shifted } from './alert-times.ts'
+import { find, first, MemoryTable, minimumOf, UndoLog, where } from './alert-tables.ts'
+import { withShiftedTimestamps } from './alert-times.ts'
 
 type StoredAlertEvent = AlertEvent & { readonly id: number; readonly of: number }
 type ReceiverEventRow = StoredAlertEvent & { readonly receiver: string }
 type ChannelEventRow = StoredAlertEvent & { readonly channel: string; readonly sentBy?: number }
-type Line = TimelineEntry & { readonly id: number }
+type TimelineRow = TimelineEntry & { readonly id: number }
 type MessageRow = PostedMessage & { readonly id: number; readonly channel: string }
 type KeyValueRow = { readonly id: number; readonly kind: RecordKind; readonly key: string; readonly value: string }
 
@@ -27,11 +27,11 @@ export class MemoryAlertRows implements AlertRows {
   readonly log = new UndoLog()
   readonly inboxRows = new MemoryTable<InboxRow>(this.log)
   readonly incidentRows = new MemoryTable<Incident>(this.log)
-  readonly lines = new MemoryTable<Line>(this.log)
+  readonly lines = new MemoryTable<TimelineRow>(this.log)
   readonly silenceRows = new MemoryTable<Silence>(this.log)
   readonly held = new MemoryTable<HeldEvent>(this.log)
   readonly notifications = new MemoryTable<Notification>(this.log)
-  readonly notified = new MemoryTable<ReceiverEventRow>(this.log)
+  readonly notificationEventRows = new MemoryTable<ReceiverEventRow>(this.log)
   readonly deliveryRows = new MemoryTable<Delivery>(this.log)
   readonly delivered = new MemoryTable<ChannelEventRow>(this.log)
   readonly messages = new MemoryTable<MessageRow>(this.log)
@@ -78,7 +78,7 @@ export class MemoryAlertRows implements AlertRows {
   }
 
   remindersDue(nowMs: number, limit: number) {
-    return where(this.incidentRows.all(), (row) => isReminded(row) && (row.remindAtMs ?? nowMs) <= nowMs)
+    return where(this.incidentRows.all(), (row) => needsReminder(row) && (row.remindAtMs ?? nowMs) <= nowMs)
       .sort((a, b) => (a.remindAtMs ?? 0) - (b.remindAtMs ?? 0) || a.id - b.id)
       .slice(0, limit)
   }
@@ -130,8 +130,8 @@ export class MemoryAlertRows implements AlertRows {
       const key = JSON.stringify([event.receiver, event.group])
       groups.set(key, [...(groups.get(key) ?? []), event])
     }
-    const due = [...groups.values()].filter((events) => dueOf(events) <= nowMs)
-    due.sort((a, b) => urgency(a) - urgency(b) || dueOf(a) - dueOf(b) || firstId(a) - firstId(b))
+    const due = [...groups.values()].filter((events) => earliestDueMs(events) <= nowMs)
+    due.sort((a, b) => urgency(a) - urgency(b) || earliestDueMs(a) - earliestDueMs(b) || firstId(a) - firstId(b))
     const found: HeldEvent[] = []
     for (const events of due) {
       if (found.length > 0 && found.length + events.length > limit) break
@@ -147,12 +147,12 @@ export class MemoryAlertRows implements AlertRows {
   knowsEvent(receiver: string, key: string) {
     const known = (event: { readonly receiver: string; readonly key: string }) =>
       event.key === key && event.receiver === receiver
-    return find(this.held.all(), known) !== undefined || find(this.notified.all(), known) !== undefined
+    return find(this.held.all(), known) !== undefined || find(this.notificationEventRows.all(), known) !== undefined
   }
 
   insertNotification(notification: Omit<Notification, 'id'>, events: readonly AlertEvent[]) {
     const made = this.notifications.insert(notification)
-    for (const event of events) this.notified.insert({ ...event, of: made.id, receiver: made.receiver })
+    for (const event of events) this.notificationEventRows.insert({ ...event, of: made.id, receiver: made.receiver })
     return made
   }
 
@@ -165,7 +165,7 @@ export class MemoryAlertRows implements AlertRows {
   }
 
   notificationEvents(id: number) {
-    return where(this.notified.all(), ({ of }) => of === id).map(eventOf)
+    return where(this.notificationEventRows.all(), ({ of }) => of === id).map(eventOf)
   }
 
   dueNotifications(nowMs: number, limit: number) {
@@ -178,7 +178,9 @@ export class MemoryAlertRows implements AlertRows {
   }
 
   openNotificationsOf(incident: number) {
-    const about = new Set(where(this.notified.all(), (event) => event.incident === incident).map(({ of }) => of))
+    const about = new Set(
+      where(this.notificationEventRows.all(), (event) => event.incident === incident).map(({ of }) => of),
+    )
     return where(this.notifications.all(), ({ id, state }) => state === 'open' && about.has(id))
   }
 
@@ -219,7 +221,7 @@ export class MemoryAlertRows implements AlertRows {
   }
 
   nextDeliveryMs(channel: string) {
-    return least(this.#queued(channel).map(({ dueMs }) => dueMs))
+    return minimumOf(this.#queued(channel).map(({ dueMs }) => dueMs))
   }
 
   requeueSending(nowMs: number) {
@@ -267,8 +269,10 @@ export class MemoryAlertRows implements AlertRows {
     if (states.includes('queued') || states.includes('sending')) return 'held'
     const waits =
       find(this.held.all(), (event) => event.key === key) !== undefined ||
-      find(this.notified.all(), (event) => event.key === key && this.notifications.get(event.of)?.state === 'open') !==
-        undefined
+      find(
+        this.notificationEventRows.all(),
+        (event) => event.key === key && this.notifications.get(event.of)?.state === 'open',
+      ) !== undefined
     return waits ? 'held' : 'unknown'
   }
 
@@ -308,10 +312,10 @@ export class MemoryAlertRows implements AlertRows {
   }
 
   nextDueMs(nowMs: number) {
-    return least([
+    return minimumOf([
       ...where(this.held.all()).map(({ dueMs }) => dueMs),
       ...where(this.notifications.all(), ({ state }) => state === 'open').flatMap(({ nextStepMs }) => nextStepMs ?? []),
-      ...where(this.incidentRows.all(), isReminded).flatMap(({ remindAtMs }) => remindAtMs ?? []),
+      ...where(this.incidentRows.all(), needsReminder).flatMap(({ remindAtMs }) => remindAtMs ?? []),
       ...where(this.silenceRows.all()).flatMap(({ startsMs, endsMs }) => [startsMs, endsMs].filter((at) => at > nowMs)),
       ...where(this.deliveryRows.all(), ({ state }) => state === 'queued').map(({ expiresMs }) => expiresMs),
     ])
@@ -322,7 +326,7 @@ export class MemoryAlertRows implements AlertRows {
    */
   shiftTimes(sinceMs: number, byMs: number) {
     const shift = <Row extends { readonly id: number }>(table: MemoryTable<Row>) => {
-      for (const row of where(table.all())) table.put(shifted(row, sinceMs, byMs))
+      for (const row of where(table.all())) table.put(withShiftedTimestamps(row, sinceMs, byMs))
     }
     shift(this.inboxRows)
     shift(this.incidentRows)
@@ -330,7 +334,7 @@ export class MemoryAlertRows implements AlertRows {
     shift(this.silenceRows)
     shift(this.held)
     shift(this.notifications)
-    shift(this.notified)
+    shift(this.notificationEventRows)
     shift(this.deliveryRows)
     shift(this.delivered)
   }
@@ -356,7 +360,7 @@ export class MemoryAlertRows implements AlertRows {
   }
 }
 
-function isReminded({ status, told, acknowledged, muted, remindAtMs }: Incident): boolean {
+function needsReminder({ status, told, acknowledged, muted, remindAtMs }: Incident): boolean {
   return status === 'firing' && told && acknowledged === undefined && muted === undefined && remindAtMs !== undefined
 }
 
@@ -368,7 +372,7 @@ function urgency(events: readonly HeldEvent[]): number {
   return Math.min(...events.map(({ severity }) => -ALERT_SEVERITIES.indexOf(severity)))
 }
 
-function dueOf(events: readonly HeldEvent[]): number {
+function earliestDueMs(events: readonly HeldEvent[]): number {
   return Math.min(...events.map(({ dueMs }) => dueMs))
 }
 

@@ -5,13 +5,13 @@ import type {
   ChannelQueue,
   DeliveryQuery,
   IncidentQuery,
-  OldestWaiting,
+  OldestPendingTimes,
   TransactionResult,
 } from '../../ports/alert-store.ts'
 import type { CommitOutcome } from '../../ports/journal.ts'
 import { MemoryAlertRows } from './alert-rows.ts'
 
-const FULL = { ok: false, code: 'full', sentence: 'The disk is full.' } as const
+const DISK_FULL = { ok: false, code: 'full', sentence: 'The disk is full.' } as const
 
 /** An in-memory alert store. Its contents outlive the alert path that uses it, as a file would. */
 export class MemoryAlertStore implements AlertStore {
@@ -19,7 +19,7 @@ export class MemoryAlertStore implements AlertStore {
   /** While this is true, every write fails. */
   full = false
   commits = 0
-  #within = false
+  #inTransaction = false
 
   async accept(incoming: readonly InboxItem[], receivedMs: number): Promise<CommitOutcome> {
     await Promise.resolve()
@@ -29,13 +29,13 @@ export class MemoryAlertStore implements AlertStore {
   }
 
   transact<T>(work: (rows: AlertRows) => T): TransactionResult<T> {
-    if (this.#within) throw new TypeError('a transaction within a transaction')
-    this.#within = true
+    if (this.#inTransaction) throw new TypeError('a transaction within a transaction')
+    this.#inTransaction = true
     try {
       const value = work(this.rows)
       if (this.full) {
         this.rows.log.rollBack()
-        return FULL
+        return DISK_FULL
       }
       this.rows.log.forget()
       this.commits += 1
@@ -44,7 +44,7 @@ export class MemoryAlertStore implements AlertStore {
       this.rows.log.rollBack()
       throw error
     } finally {
-      this.#within = false
+      this.#inTransaction = false
     }
   }
 
@@ -88,7 +88,7 @@ export class MemoryAlertStore implements AlertStore {
     return [...this.rows.inboxRows.all()].length
   }
 
-  oldestWaiting(): OldestWaiting {
+  oldestWaiting(): OldestPendingTimes {
     const deliveries = [...this.rows.deliveryRows.all()]
     const taken = new Set(
       deliveries

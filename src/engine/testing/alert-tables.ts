@@ -66,7 +66,7 @@ export class MemoryTable<Row extends { readonly id: number }> {
   }
 }
 
-export function least(numbers: readonly number[]): number | undefined {
+export function minimumOf(numbers: readonly number[]): number | undefined {
   return numbers.length === 0 ? undefined : numbers.reduce((a, b) => Math.min(a, b))
 }
 

@@ -2,12 +2,12 @@
  * Returns a row with its timestamps shifted after a wall clock jump. Timestamps that came from an external alert source
  * are left unchanged.
  */
-export function shifted<Row extends object>(row: Row, sinceMs: number, byMs: number): Row {
+export function withShiftedTimestamps<Row extends object>(row: Row, sinceMs: number, byMs: number): Row {
   const foreign = 'source' in row && !['own', 'deadman', 'drill', 'test'].includes(String(row.source))
   const moved = Object.fromEntries(
     Object.entries(row).map(([name, value]) => {
       if (typeof value === 'object' && value !== null && (name === 'muted' || name === 'acknowledged')) {
-        return [name, shifted(value, sinceMs, byMs)]
+        return [name, withShiftedTimestamps(value, sinceMs, byMs)]
       }
       const ours = name.endsWith('Ms') && !(foreign && (name === 'startsMs' || name === 'endsMs'))
       return [name, ours && typeof value === 'number' && value >= sinceMs ? value + byMs : value]

@@ -1,12 +1,12 @@
 import type { ClusterViews, HaStatus, NodeView } from '../../core/cluster/types.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { ApiOutcome, ClusterWatch, JournalPart, JournalQuery } from '../../ports/cluster.ts'
+import type { ApiOutcome, ClusterWatch, JournalExcerpt, JournalQuery } from '../../ports/cluster.ts'
 
 type Line = { readonly atMs: number; readonly text: string }
 type Boot = { readonly id: string; readonly startMs: number; lines: Line[] }
 
 const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec']
-const two = (value: number) => String(value).padStart(2, '0')
+const twoDigits = (value: number) => String(value).padStart(2, '0')
 
 /** A fake node with a journal that spans several boots and loses unsynced lines in a crash. */
 export class FakeNode {
@@ -49,17 +49,17 @@ export class FakeNode {
   say(who: string, text: string): void {
     const at = new Date(this.#nowMs + this.errorMs)
     const day = `${MONTHS[at.getUTCMonth()]} ${String(at.getUTCDate()).padStart(2, ' ')}`
-    const time = `${two(at.getUTCHours())}:${two(at.getUTCMinutes())}:${two(at.getUTCSeconds())}`
+    const time = `${twoDigits(at.getUTCHours())}:${twoDigits(at.getUTCMinutes())}:${twoDigits(at.getUTCSeconds())}`
     this.present.lines.push({ atMs: at.getTime(), text: `${day} ${time} ${this.name} ${who}: ${text}` })
   }
 
   /** Simulates a power cut, in which the last half minute of the journal never reaches the disk. */
-  die(unsyncedMs = 30_000): void {
+  cutPower(unsyncedMs = 30_000): void {
     const kept = this.#nowMs + this.errorMs - unsyncedMs
     this.present.lines = this.present.lines.filter(({ atMs }) => atMs <= kept)
   }
 
-  journal(query: JournalQuery): ApiOutcome<JournalPart> {
+  journal(query: JournalQuery): ApiOutcome<JournalExcerpt> {
     this.asked.push(query)
     if (this.refusal !== undefined) return this.refusal
     const all = this.boots.flatMap((boot) => boot.lines.map((line, index) => ({ ...line, boot, index })))
@@ -145,13 +145,13 @@ function cursorOf({ boot, index }: { readonly boot: Boot; readonly index: number
   return `s=0;i=${index.toString(16)};b=${boot.id};m=${index.toString(16)}`
 }
 
-const NOT_HERE = { ok: false, code: 'not-supported', sentence: 'Not in this fake.' } as const
+const NOT_SUPPORTED = { ok: false, code: 'not-supported', sentence: 'Not in this fake.' } as const
 
 /** A cluster of fake nodes. An unreachable node keeps its last view, as it does in the real poller. */
 export class FakeWatch implements ClusterWatch {
   readonly cluster: string
   readonly nodes: readonly FakeNode[]
-  readonly away = new Set<string>()
+  readonly unreachableNodes = new Set<string>()
   readonly #listeners = new Set<() => void>()
   #views: ClusterViews
 
@@ -167,7 +167,7 @@ export class FakeWatch implements ClusterWatch {
 
   /** Simulates one poll. */
   poll(): void {
-    const there = this.nodes.filter(({ name }) => !this.away.has(name))
+    const there = this.nodes.filter(({ name }) => !this.unreachableNodes.has(name))
     const fresh = Object.fromEntries(there.map((node) => [node.name, node.view(this.nodes)]))
     this.#views = { ...this.#views, views: { ...this.#views.views, ...fresh } }
     for (const listener of this.#listeners) listener()
@@ -182,9 +182,9 @@ export class FakeWatch implements ClusterWatch {
     return () => this.#listeners.delete(listener)
   }
 
-  async journal(node: string, query: JournalQuery): Promise<ApiOutcome<JournalPart>> {
+  async journal(node: string, query: JournalQuery): Promise<ApiOutcome<JournalExcerpt>> {
     const found = this.nodes.find(({ name }) => name === node)
-    if (found === undefined || this.away.has(node)) {
+    if (found === undefined || this.unreachableNodes.has(node)) {
       return { ok: false, code: 'unreachable', sentence: `${node} does not answer.` }
     }
     return found.journal(query)
@@ -193,10 +193,10 @@ export class FakeWatch implements ClusterWatch {
   stats = () => []
   endpoints = () => []
   refresh = async () => undefined
-  history = async () => NOT_HERE
-  permissions = async () => NOT_HERE
-  wakeAddress = async () => NOT_HERE
-  mobility = async () => NOT_HERE
-  lookAtGuest = async () => NOT_HERE
+  history = async () => NOT_SUPPORTED
+  permissions = async () => NOT_SUPPORTED
+  wakeAddress = async () => NOT_SUPPORTED
+  mobility = async () => NOT_SUPPORTED
+  lookAtGuest = async () => NOT_SUPPORTED
   close = async () => undefined
 }

@@ -12,10 +12,10 @@ import type { ManualClock } from './manual-clock.ts'
 /** An ordered log of the calls to all fakes of a test. */
 export type CallLog = string[]
 
-const FULL: CommitOutcome = { ok: false, code: 'full', sentence: 'the disk is full' }
+const DISK_FULL: CommitOutcome = { ok: false, code: 'full', sentence: 'the disk is full' }
 
 export class FakeJournal implements Journal {
-  readonly #diary: CallLog
+  readonly #callLog: CallLog
   /** Decides whether a commit of these changes fails. */
   refuses: (changes: readonly Change[], events: readonly Event[]) => boolean = () => false
   readonly commits: { readonly changes: readonly Change[]; readonly events: readonly Event[] }[] = []
@@ -25,7 +25,7 @@ export class FakeJournal implements Journal {
   readonly announced: (readonly InboxItem[])[] = []
 
   constructor(diary: CallLog) {
-    this.#diary = diary
+    this.#callLog = diary
   }
 
   load() {
@@ -34,14 +34,14 @@ export class FakeJournal implements Journal {
 
   commit(changes: readonly Change[], events: readonly Event[], incoming: readonly InboxItem[] = []): CommitOutcome {
     if (this.refuses(changes, events)) {
-      this.#diary.push('commit failed')
-      return FULL
+      this.#callLog.push('commit failed')
+      return DISK_FULL
     }
     this.commits.push({ changes, events: events })
     this.inbox.push(...incoming)
     this.announced.push(incoming)
     for (const { collection, value } of changes) {
-      if (collection === 'commands' && value !== undefined) this.#diary.push(`committed ${value.op}`)
+      if (collection === 'commands' && value !== undefined) this.#callLog.push(`committed ${value.op}`)
     }
     return { ok: true }
   }
@@ -51,8 +51,8 @@ export class FakeJournal implements Journal {
 
 export class FakeBreadcrumbs implements Breadcrumbs {
   readonly #diary: CallLog
-  puts: () => CommitOutcome = () => ({ ok: true })
-  removes: () => CommitOutcome = () => ({ ok: true })
+  putResult: () => CommitOutcome = () => ({ ok: true })
+  removeResult: () => CommitOutcome = () => ({ ok: true })
   readonly files = new Map<string, Breadcrumb>()
 
   constructor(diary: CallLog) {
@@ -60,14 +60,14 @@ export class FakeBreadcrumbs implements Breadcrumbs {
   }
 
   put(breadcrumb: Breadcrumb): CommitOutcome {
-    const outcome = this.puts()
+    const outcome = this.putResult()
     this.#diary.push(outcome.ok ? 'breadcrumb put' : 'breadcrumb failed')
     if (outcome.ok) this.files.set(breadcrumb.intent, breadcrumb)
     return outcome
   }
 
   remove(operation: string): CommitOutcome {
-    const outcome = this.removes()
+    const outcome = this.removeResult()
     if (outcome.ok && this.files.delete(operation)) this.#diary.push('breadcrumb removed')
     return outcome
   }
@@ -84,7 +84,7 @@ export class FakeDevice implements PowerDevice {
   readonly #diary: CallLog
   state: 'on' | 'off' = 'on'
   /** The send deadline that was passed with the last power-off command. */
-  offWithinMs: number | undefined
+  lastPowerOffDeadlineMs: number | undefined
   /** A hook that runs before each call. It may wait, throw, or return a result in place of the device. */
   before: (call: string, signal: AbortSignal) => Promise<DeviceOutcome<never> | undefined> = async () => undefined
 
@@ -105,12 +105,12 @@ export class FakeDevice implements PowerDevice {
   }
 
   turnOff(_outlet: string, signal: AbortSignal, withinMs?: number): Promise<DeviceOutcome<OutletReading>> {
-    this.offWithinMs = withinMs
-    return this.#turn('off', signal)
+    this.lastPowerOffDeadlineMs = withinMs
+    return this.#switchTo('off', signal)
   }
 
   turnOn(_outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
-    return this.#turn('on', signal)
+    return this.#switchTo('on', signal)
   }
 
   arm(_outlet: string, _seconds: number, signal: AbortSignal): Promise<DeviceOutcome<void>> {
@@ -129,7 +129,7 @@ export class FakeDevice implements PowerDevice {
     return { outlet: '0', state: this.state, watts: this.state === 'on' ? 60 : 0 }
   }
 
-  #turn(state: 'on' | 'off', signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
+  #switchTo(state: 'on' | 'off', signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
     return this.#call(state, signal, () => {
       this.state = state
       return this.#reading()
@@ -177,7 +177,7 @@ export const POLICY: Policy = {
 }
 
 /** A fake prober. The host replies if `alive` is true, and the reference always replies. */
-export class FakeProbing implements HostProber {
+export class FakeProber implements HostProber {
   readonly #clock: ManualClock
   alive = true
   asked = 0

@@ -47,7 +47,7 @@ export class ManualClock implements Clock {
   }
 
   /** Simulates a stall of the machine: the clock jumps by `ms`, and no sleeper wakes before the end. */
-  async standStill(ms: number): Promise<void> {
+  async simulateStall(ms: number): Promise<void> {
     this.#monoMs += ms
     await this.pass(0)
   }

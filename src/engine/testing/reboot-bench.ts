@@ -26,7 +26,7 @@ export class RebootBench {
     this.tails = tails
   }
 
-  watching(more: Partial<RebootWatchParts> = {}, journals = true): RebootWatch {
+  startWatch(more: Partial<RebootWatchParts> = {}, journals = true): RebootWatch {
     const watch = new RebootWatch({
       clock: this.clock,
       clusters: [{ watch: this.cluster, journals, hostOf: (node) => node }],
@@ -55,7 +55,7 @@ export class RebootBench {
     for (let left = ms; left > 0; left -= 10_000) {
       await this.clock.pass(Math.min(left, 10_000))
       for (const node of this.cluster.nodes) {
-        if (!this.cluster.away.has(node.name)) node.say('pvestatd[128]', 'auth key pair generated')
+        if (!this.cluster.unreachableNodes.has(node.name)) node.say('pvestatd[128]', 'auth key pair generated')
       }
       this.cluster.poll()
       await this.clock.settle()
@@ -64,12 +64,12 @@ export class RebootBench {
 
   /** Cuts the power of a node for `ms`, then boots it again. */
   async cut(node: FakeNode, ms: number, unsyncedMs?: number): Promise<void> {
-    node.die(unsyncedMs)
-    this.cluster.away.add(node.name)
+    node.cutPower(unsyncedMs)
+    this.cluster.unreachableNodes.add(node.name)
     await this.pass(ms)
     node.boot(['EXT4-fs (dm-1): recovery complete'])
     await this.pass(20_000)
-    this.cluster.away.delete(node.name)
+    this.cluster.unreachableNodes.delete(node.name)
     await this.pass(20_000)
   }
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { readResources } from '../../clients/proxmox/reading/resources.ts'
-import { lab, NOW, NOW_S, read, task } from '../../core/cluster/testing/lab.ts'
+import { buildClusterViews, NOW, NOW_S, read, task } from '../../core/cluster/testing/lab.ts'
 import type { Section } from '../../core/cluster/types.ts'
 import { failure } from '../../core/result.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
@@ -16,7 +16,7 @@ function setUp() {
     { type: 'qemu', vmid: 100, node: 'pve1', status: 'running' },
     ...NODES.map((node) => ({ type: 'storage', node, storage: 'nas', status: 'available' })),
   ])
-  const views = lab({
+  const views = buildClusterViews({
     ...rows,
     nodes: NODES,
     specs: Object.fromEntries(NODES.map((node) => [node, { ageS: 0 }])),

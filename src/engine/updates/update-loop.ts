@@ -1,4 +1,4 @@
-import { liveRun } from '../../core/queries/live-update.ts'
+import { activeUpdateRun } from '../../core/queries/live-update.ts'
 import { failure } from '../../core/result.ts'
 import type { RunOptions, UpdateOrder } from '../../core/state/features/updates.ts'
 import { sinceStartMs } from '../../core/state/since.ts'
@@ -6,9 +6,9 @@ import type { Input, State } from '../../core/state/types.ts'
 import { forecastUpdate, type UpdateForecastInput } from '../../core/updates/forecast/forecast.ts'
 import { newRun } from '../../core/updates/orders.ts'
 import { nextObservationRequest, stepUpdates } from '../../core/updates/step.ts'
-import { isRunDue, opensInMs } from '../../core/updates/windows.ts'
+import { isRunDue, msUntilNextWindow } from '../../core/updates/windows.ts'
 import type { LeaderGate } from '../../ports/pair.ts'
-import type { OrderAnswer, PlanAnswer, UpdatesControl, UpdatesPart } from '../../ports/updates.ts'
+import type { OrderAnswer, PlanAnswer, UpdatesControl, UpdatesModule } from '../../ports/updates.ts'
 import { UpdateObserver, type UpdateObserverParts } from './observer.ts'
 
 export type UpdateLoopParts = UpdateObserverParts & {
@@ -25,18 +25,18 @@ export type UpdateLoopParts = UpdateObserverParts & {
 
 const POLL_INTERVAL_MS = 5_000
 /** The poll interval while no update is running, and during the pause after the first (canary) host. */
-const IDLE_MS = 30_000
-const SCHEDULE_AFTER_MS = 2 * 60_000
+const IDLE_POLL_INTERVAL_MS = 30_000
+const FIRST_RUN_DELAY_MS = 2 * 60_000
 
 /** Feeds observations to the active update run, and starts automatic runs. */
-export class UpdateLoop implements UpdatesPart, UpdatesControl {
+export class UpdateLoop implements UpdatesModule, UpdatesControl {
   readonly step = stepUpdates
   readonly #parts: UpdateLoopParts
   readonly #observer: UpdateObserver
   readonly #closing = new AbortController()
   #sleepAbort = new AbortController()
-  #looping: Promise<void> | undefined
-  #planning: Promise<PlanAnswer> | undefined
+  #loopPromise: Promise<void> | undefined
+  #planInProgress: Promise<PlanAnswer> | undefined
   /** The time of the last automatic start. It ensures that a refused run is reported only once per window. */
   #scheduledWallMs = 0
 
@@ -46,13 +46,13 @@ export class UpdateLoop implements UpdatesPart, UpdatesControl {
   }
 
   start(): void {
-    this.#looping ??= this.#loop()
+    this.#loopPromise ??= this.#loop()
   }
 
   async close(): Promise<void> {
     this.#closing.abort()
     this.#sleepAbort.abort()
-    await this.#looping
+    await this.#loopPromise
   }
 
   async order(order: UpdateOrder): Promise<OrderAnswer> {
@@ -63,18 +63,18 @@ export class UpdateLoop implements UpdatesPart, UpdatesControl {
   }
 
   windowOpensInMs(): number {
-    return opensInMs(this.#parts.state().policy.updates?.windows ?? [], this.#parts.minuteOfWeek())
+    return msUntilNextWindow(this.#parts.state().policy.updates?.windows ?? [], this.#parts.minuteOfWeek())
   }
 
   /** Computes an update plan. Only one plan runs at a time, because apt locks its package lists. */
   async plan(options: RunOptions): Promise<PlanAnswer> {
-    if (this.#planning !== undefined) {
+    if (this.#planInProgress !== undefined) {
       return failure('update-in-progress', 'Another update plan is being computed. Try again in a minute.')
     }
-    this.#planning = this.#plan(options).finally(() => {
-      this.#planning = undefined
+    this.#planInProgress = this.#plan(options).finally(() => {
+      this.#planInProgress = undefined
     })
-    return this.#planning
+    return this.#planInProgress
   }
 
   async #plan(options: RunOptions): Promise<PlanAnswer> {
@@ -98,20 +98,20 @@ export class UpdateLoop implements UpdatesPart, UpdatesControl {
     feed({ kind: 'wake' })
     while (!signal.aborted) {
       this.#sleepAbort = new AbortController()
-      await Promise.allSettled([this.#planning])
+      await Promise.allSettled([this.#planInProgress])
       // Only the leader polls the hosts, because doing so runs apt on them.
       const leads = this.#parts.gate?.refusal() === undefined
       if (leads) await this.#startIfDue()
-      const run = liveRun(state())
+      const run = activeUpdateRun(state())
       const wanted = run && leads ? nextObservationRequest(state(), run, clock.now()) : undefined
       if (run !== undefined && wanted !== undefined) {
         const observation = await this.#observer.look(wanted, signal)
         if (signal.aborted) return
         feed({ kind: 'update-observation', run: run.id, turn: run.turn, observation })
-        if (liveRun(state())?.turn !== run.turn) continue
+        if (activeUpdateRun(state())?.turn !== run.turn) continue
       }
       const isIdle = run === undefined || run.waiting?.code === 'canary'
-      await clock.sleep(isIdle ? IDLE_MS : POLL_INTERVAL_MS, this.#sleepAbort.signal)
+      await clock.sleep(isIdle ? IDLE_POLL_INTERVAL_MS : POLL_INTERVAL_MS, this.#sleepAbort.signal)
     }
   }
 
@@ -120,7 +120,7 @@ export class UpdateLoop implements UpdatesPart, UpdatesControl {
     const state = this.#parts.state()
     const policy = state.policy.updates
     // The first automatic run is delayed, because the watchdog's own host is only known once the cluster has been read.
-    if (policy?.automatic !== true || sinceStartMs(state, clock.now()) < SCHEDULE_AFTER_MS) return
+    if (policy?.automatic !== true || sinceStartMs(state, clock.now()) < FIRST_RUN_DELAY_MS) return
     const { wallMs } = clock.now()
     const ends = Object.values(state.updateRuns).map(({ ended }) => ended?.at.wallMs ?? wallMs)
     if (!isRunDue(policy.windows, minuteOfWeek(), wallMs - Math.max(this.#scheduledWallMs, ...ends))) return

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { PowerNight } from '../../../test/sim/power/power-night.ts'
 import { night } from '../../../test/sim/power/story.ts'
-import type { PowerSite } from '../../core/state/features/ups-site.ts'
+import type { PowerPlanCluster } from '../../core/state/features/ups-site.ts'
 import type { UpsHostPolicy } from '../../core/state/ups-policy.ts'
 import type { RehearsalResult } from '../../ports/ups.ts'
 import { rehearse } from './rehearsal.ts'
@@ -18,7 +18,7 @@ async function rehearsed(site: PowerNight): Promise<readonly RehearsalResult[]> 
 /** Returns the rehearsal results for starting each host. `wakeable` says whether Proxmox knows the MAC address. */
 async function waysBack(fed: Readonly<Record<string, Partial<UpsHostPolicy>>>, wakeable?: boolean): Promise<string[]> {
   const site = night({ fed })
-  const main = site.state.powerSites.main as PowerSite
+  const main = site.state.powerSites.main as PowerPlanCluster
   const nodes = main.nodes.map((node) => (wakeable === undefined ? node : { ...node, wakeable }))
   site.deliver({ kind: 'power-site', site: { ...main, nodes } })
   const parts = await rehearsed(site)

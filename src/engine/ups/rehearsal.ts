@@ -1,9 +1,9 @@
 import { durationText, list } from '../../core/phrase.ts'
-import { hasFreshStatus, statusReadingOf, unitOf } from '../../core/queries/supply.ts'
-import type { PowerSite } from '../../core/state/features/ups-site.ts'
+import { hasFreshStatus, statusReadingOf, upsPolicyOf } from '../../core/queries/supply.ts'
+import type { PowerPlanCluster } from '../../core/state/features/ups-site.ts'
 import type { State } from '../../core/state/types.ts'
 import type { UpsHostPolicy, UpsPolicy } from '../../core/state/ups-policy.ts'
-import { UNIT_TROUBLES } from '../../core/ups/battery/units.ts'
+import { UPS_PROBLEMS } from '../../core/ups/battery/units.ts'
 import { runningGuestsOfHost } from '../../core/ups/guests/progress.ts'
 import { type PlanRisk, planRisks, type RestartMethod, restartMethodsOf } from '../../core/ups/risks.ts'
 import { shutdownEstimateOf } from '../../core/ups/timing/budget.ts'
@@ -38,7 +38,7 @@ export async function rehearse(parts: RehearsalParts): Promise<readonly Rehearsa
 }
 
 function checkUps({ state, clock, ups }: RehearsalParts, policy: UpsPolicy, name: string): RehearsalResult[] {
-  const unit = unitOf(policy, name)
+  const unit = upsPolicyOf(policy, name)
   const known = state().upsNow[name]
   const parts: RehearsalResult[] = []
   if (unit === undefined || !hasFreshStatus(state(), unit, clock.now())) {
@@ -55,7 +55,7 @@ function checkUps({ state, clock, ups }: RehearsalParts, policy: UpsPolicy, name
     }
   }
   const words = statusReadingOf(known)
-  for (const { holds, say } of [UNIT_TROUBLES.bypass, UNIT_TROUBLES.off]) {
+  for (const { holds, say } of [UPS_PROBLEMS.bypass, UPS_PROBLEMS.off]) {
     if (words !== undefined && holds(words)) parts.push(failed(name, `It ${say(words)}.`))
   }
   const logins = Object.entries(ups()?.logins(name) ?? {})
@@ -92,13 +92,13 @@ function checkCluster(state: State, policy: UpsPolicy, watch: ClusterWatch): Reh
   ]
 }
 
-function checkPrivileges({ cluster, lacks }: PowerSite): RehearsalResult[] {
+function checkPrivileges({ cluster, lacks }: PowerPlanCluster): RehearsalResult[] {
   if (lacks === undefined) return [failed(cluster, 'The privileges of the API token could not be read.')]
   if (lacks.length === 0) return [ok(cluster, 'The API token is allowed to shut down guests and nodes.')]
   return lacks.map(({ for: what, sentence }) => (what === 'ceph' ? hint : failed)(cluster, `For ${what}: ${sentence}.`))
 }
 
-function checkHa({ cluster, ha }: PowerSite): RehearsalResult[] {
+function checkHa({ cluster, ha }: PowerPlanCluster): RehearsalResult[] {
   if (ha.quiet) return [ok(cluster, 'HA manages no resources, so no node will fence itself.')]
   const managed = ha.services.length === 0 ? 'no resources' : list(ha.services.map(({ sid }) => sid))
   if (ha.way === 'none') return [hint(cluster, `HA (${managed}) stays armed: ${ha.why ?? 'it cannot be disarmed'}.`)]

@@ -8,14 +8,14 @@ import { alertingWithProblems } from '../../../test/faces/alert-situation.ts'
 import { Caller, FORWARDED, PASSWORD } from '../../../test/faces/caller.ts'
 import { startTestServer, type TestServer } from '../../../test/faces/serving.ts'
 import { FAILURES_BEFORE_DELAY } from '../../accounts/throttle.ts'
-import { PORT_RULES, type SocketRoute } from '../../api/access.ts'
+import { HTTP_ACCESS_RULES, type SocketRoute } from '../../api/access.ts'
 import type { Route } from '../../api/route.ts'
 import { ROUTES } from '../../api/routes.ts'
 import { session } from '../../api/session.ts'
 import { addToken, addUser, removeAccount, setPassword } from '../../app/access/manage.ts'
 import { Secret } from '../../config/secret.ts'
 import type { Role } from '../../ports/access.ts'
-import { isThisMachine, sourceOf } from './visitor.ts'
+import { clientAddressOf, isFromThisMachine } from './visitor.ts'
 
 let served: TestServer
 beforeEach(async () => {
@@ -78,7 +78,7 @@ describe('reading', () => {
     async (url) => {
       served.configure({ url })
       const refusal = { status: 401, text: expect.stringContaining('proxmox-watchdog users add NAME') }
-      const inspecting = Object.entries(PORT_RULES).filter(([, { needs }]) => needs === 'viewer')
+      const inspecting = Object.entries(HTTP_ACCESS_RULES).filter(([, { needs }]) => needs === 'viewer')
       const closed = pathsOf((route) => inspecting.some(([name]) => ROUTES[name as SocketRoute] === route))
       for (const path of [PAGE, ...closed]) expect(await local().call(path), path).toMatchObject(refusal)
       expect((await local().session()).mayRead).toBe(false)
@@ -104,12 +104,12 @@ describe('reading', () => {
     const from = (remoteAddress: string, headers = {}, httpVersion = '1.1') =>
       ({ socket: { remoteAddress }, httpVersion, headers: { host: 'localhost', ...headers } }) as IncomingMessage
     const peers = ['::1', '::ffff:127.0.0.1', '10.0.0.5', '::10']
-    expect(peers.map((peer) => isThisMachine(from(peer)))).toEqual([true, true, false, false])
-    expect(isThisMachine(from('::1', {}, '1.0'))).toBe(false)
+    expect(peers.map((peer) => isFromThisMachine(from(peer)))).toEqual([true, true, false, false])
+    expect(isFromThisMachine(from('::1', {}, '1.0'))).toBe(false)
     const chain = { 'x-forwarded-for': '192.0.2.1, 192.0.2.2' }
-    expect(sourceOf(from('10.0.0.5', chain), false)).toBe('10.0.0.5')
-    expect(sourceOf(from('10.0.0.5', chain), true)).toBe('192.0.2.2')
-    expect(sourceOf(from('::1', { 'x-forwarded-for': 'any words' }), true)).toBe('::1')
+    expect(clientAddressOf(from('10.0.0.5', chain), false)).toBe('10.0.0.5')
+    expect(clientAddressOf(from('10.0.0.5', chain), true)).toBe('192.0.2.2')
+    expect(clientAddressOf(from('::1', { 'x-forwarded-for': 'any words' }), true)).toBe('::1')
   })
 
   it('`read: everybody` opens the page, but not the routes that contact nodes', async () => {
@@ -176,7 +176,7 @@ describe('acting', () => {
   })
 
   it('every change records its caller, either in `by` or in a separate event', () => {
-    for (const [name, { needs, asks }] of Object.entries(PORT_RULES)) {
+    for (const [name, { needs, asks }] of Object.entries(HTTP_ACCESS_RULES)) {
       const { body }: Route = ROUTES[name as SocketRoute]
       const takesBy = JSON.stringify(body?.toJSONSchema({ io: 'input' }) ?? {}).includes('"by"')
       if (needs === 'operator') expect(asks === undefined, name).toBe(takesBy)

@@ -13,7 +13,7 @@ type CookieKind = keyof typeof SAME_SITE
  */
 export class Cookies {
   readonly #context: Context
-  readonly #instance: string
+  readonly #instanceHash: string
   readonly #isSecure: boolean
 
   /**
@@ -23,7 +23,7 @@ export class Cookies {
     const { url, port } = access.settings()
     this.#context = context
     // Browsers share cookies between all ports of a host, and a second watchdog may run on another port.
-    this.#instance = hash('sha256', `${port} ${url}`).slice(0, 8)
+    this.#instanceHash = hash('sha256', `${port} ${url}`).slice(0, 8)
     this.#isSecure = (pageUrl ?? context.req.header('x-forwarded-proto') ?? context.req.url).startsWith('https')
   }
 
@@ -33,7 +33,7 @@ export class Cookies {
 
   set(purpose: CookieKind, value: string, forMs: number, secure = this.#isSecure): void {
     const options = { path: '/', httpOnly: true, secure, sameSite: SAME_SITE[purpose], maxAge: forMs / 1000 }
-    setCookie(this.#context, this.#name(purpose, secure), value, options)
+    setCookie(this.#context, this.#cookieName(purpose, secure), value, options)
   }
 
   /** Returns the value of a cookie and tells the browser to delete it. */
@@ -43,10 +43,10 @@ export class Cookies {
   }
 
   #read(purpose: CookieKind, secure: boolean): string | undefined {
-    return getCookie(this.#context, this.#name(purpose, secure))
+    return getCookie(this.#context, this.#cookieName(purpose, secure))
   }
 
-  #name(purpose: CookieKind, secure: boolean): string {
-    return `${secure ? '__Host-' : ''}watchdog-${purpose}-${this.#instance}`
+  #cookieName(purpose: CookieKind, secure: boolean): string {
+    return `${secure ? '__Host-' : ''}watchdog-${purpose}-${this.#instanceHash}`
   }
 }

@@ -2,12 +2,12 @@ import type { Context, Hono } from 'hono'
 import type { Access } from '../../ports/access.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { errorResponse } from '../answers.ts'
-import { baseApp, limitBody, onDemand, readablePaths } from '../base-app.ts'
-import { addSession } from './session.ts'
+import { baseApp, lazyApp, limitBody, readablePaths } from '../base-app.ts'
+import { addSessionRoutes } from './session.ts'
 import { addSocketRoutes } from './socket-calls.ts'
-import { identifyVisitor, isFromOtherSite, loginNeeded } from './visitor.ts'
+import { identifyVisitor, isFromOtherSite, loginRequiredResponse } from './visitor.ts'
 
-export type GuardedAppOptions = {
+export type AuthenticatedAppOptions = {
   readonly daemon: Daemon
   readonly access: Access
   /** The app that serves the Unix socket. */
@@ -21,7 +21,7 @@ export type GuardedAppOptions = {
  * Builds the app for the HTTP routes that depend on the caller's identity. If reading requires a login, requests for
  * the read-only API also pass through it.
  */
-export async function guardedApp(parts: GuardedAppOptions, reading: Hono): Promise<Hono> {
+export async function createAuthenticatedApp(parts: AuthenticatedAppOptions, reading: Hono): Promise<Hono> {
   const { daemon, access, control, onFault } = parts
   const gate = { access, logins: await access.logins() }
   const app = baseApp(onFault)
@@ -30,18 +30,18 @@ export async function guardedApp(parts: GuardedAppOptions, reading: Hono): Promi
       ? errorResponse(context, 'forbidden', 'Requests from other sites are not accepted.')
       : next(),
   )
-  addSession(app, gate)
+  addSessionRoutes(app, gate)
   addSocketRoutes(app, control, gate)
   app.on('GET', readablePaths(reading), (context) => {
     const visitor = identifyVisitor(context, gate)
     if (visitor.mayRead) return reading.fetch(context.req.raw, context.env)
     const { path } = context.req
-    if (path !== '/healthz' && path !== '/readyz') return loginNeeded(context, visitor)
+    if (path !== '/healthz' && path !== '/readyz') return loginRequiredResponse(context, visitor)
     // A kubelet or a load balancer has no login, and would treat a 401 as a dead watchdog.
     const { live, ready } = daemon.health()
     return context.json({ live, ready }, live && (ready || path === '/healthz') ? 200 : 503)
   })
-  const pageApi = onDemand(async () => {
+  const pageApi = lazyApp(async () => {
     const page = baseApp(onFault)
     const { addPageApi } = await import('../page/routes.ts')
     addPageApi(page, parts)
@@ -49,10 +49,12 @@ export async function guardedApp(parts: GuardedAppOptions, reading: Hono): Promi
   })
   app.on(['GET', 'POST'], '/api/v1/page/*', (context: Context) => {
     const visitor = identifyVisitor(context, gate)
-    return visitor.mayRead ? pageApi(context.req.raw, { ...context.env, visitor }) : loginNeeded(context, visitor)
+    return visitor.mayRead
+      ? pageApi(context.req.raw, { ...context.env, visitor })
+      : loginRequiredResponse(context, visitor)
   })
   // The page's static files need no login, because they contain no data and include the login screen.
-  const assets = onDemand(async () => {
+  const assets = lazyApp(async () => {
     const files = baseApp(onFault)
     const { addPageAssets } = await import('../page/assets.ts')
     addPageAssets(files)

@@ -9,7 +9,7 @@ import {
 import type { OpenIdFailure } from '../../ports/access.ts'
 import { bodyOf, errorResponse } from '../answers.ts'
 import { Cookies } from './cookies.ts'
-import { type AuthContext, checkCsrfToken, credentialsOf, identifyVisitor, sourceOf } from './visitor.ts'
+import { type AuthContext, checkCsrfToken, clientAddressOf, credentialsOf, identifyVisitor } from './visitor.ts'
 
 type LoginProblem = OpenIdFailure['code'] | 'expired'
 
@@ -17,24 +17,26 @@ type LoginProblem = OpenIdFailure['code'] | 'expired'
  * The messages for failed logins. Only the code passes through the browser, so that an attacker cannot put text on the
  * login screen.
  */
-const PROBLEMS: Readonly<Record<LoginProblem, string>> = {
+const LOGIN_PROBLEM_MESSAGES: Readonly<Record<LoginProblem, string>> = {
   'not-configured': 'No identity provider is configured. Log in with a password.',
   unreachable: 'The identity provider is not available. Log in with a password; that works without it.',
   refused: 'The identity provider did not confirm the login. Try again; the watchdog’s log has the details.',
   'no-role': 'You are not in any group that may use this watchdog (http.openId.operators, http.openId.viewers).',
   expired: 'The login took too long, or was started in another browser. Try again.',
 }
-const ATTEMPT_MS = 10 * 60_000
+const LOGIN_ATTEMPT_TIMEOUT_MS = 10 * 60_000
 
 /** Adds the routes for logging in and out. */
-export function addSession(app: Hono, gate: AuthContext): void {
+export function addSessionRoutes(app: Hono, gate: AuthContext): void {
   const { access, logins } = gate
   app.get(SESSION_ROUTES.session.path, (context) => {
     const cookies = new Cookies(context, access)
     const code = cookies.take('problem') ?? ''
     const session = sessionOf(context, gate, cookies.get('session'))
     return context.json(
-      Object.hasOwn(PROBLEMS, code) ? { ...session, problem: PROBLEMS[code as LoginProblem] } : session,
+      Object.hasOwn(LOGIN_PROBLEM_MESSAGES, code)
+        ? { ...session, problem: LOGIN_PROBLEM_MESSAGES[code as LoginProblem] }
+        : session,
     )
   })
   app.post(SESSION_ROUTES.login.path, async (context: Context) => {
@@ -42,7 +44,7 @@ export function addSession(app: Hono, gate: AuthContext): void {
     if (!/^application\/json\s*(?:;|$)/i.test(context.req.header('content-type') ?? '')) {
       return errorResponse(context, 'bad-request', 'Send the login with Content-Type: application/json.')
     }
-    const source = sourceOf(context.env.incoming, logins.isFromProxy(credentialsOf(context, gate)))
+    const source = clientAddressOf(context.env.incoming, logins.isFromProxy(credentialsOf(context, gate)))
     const body = await bodyOf(context, loginRequest)
     if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
     const login = await logins.logIn(body.value.name, body.value.password, source)
@@ -66,7 +68,7 @@ export function addSession(app: Hono, gate: AuthContext): void {
       `This browser is logged out, but its session remains. ${ended.sentence}`,
     )
   })
-  addOpenId(app, gate)
+  addOpenIdRoutes(app, gate)
 }
 
 function sessionOf(context: Context, gate: AuthContext, session: string | undefined): Session {
@@ -75,9 +77,9 @@ function sessionOf(context: Context, gate: AuthContext, session: string | undefi
   return { user: identity, mayRead, mayAct, csrf, logins: gate.logins.ways(), problem }
 }
 
-function addOpenId(app: Hono, { access, logins }: AuthContext): void {
+function addOpenIdRoutes(app: Hono, { access, logins }: AuthContext): void {
   const backToLogin = (context: Context, problem: LoginProblem) => {
-    new Cookies(context, access).set('problem', problem, ATTEMPT_MS)
+    new Cookies(context, access).set('problem', problem, LOGIN_ATTEMPT_TIMEOUT_MS)
     // The redirect is relative, because the address in http.url may be down along with the identity provider.
     return context.redirect(`${'../'.repeat(context.req.path.split('/').length - 2)}#/login`)
   }
@@ -91,7 +93,7 @@ function addOpenId(app: Hono, { access, logins }: AuthContext): void {
     if (context.req.header('host') !== new URL(url).host && context.req.query('moved') === undefined) {
       return context.redirect(`${url}${OPENID_START_PATH}?${new URLSearchParams({ to, moved: '1' })}`)
     }
-    new Cookies(context, access, url).set('attempt', `${started.attempt} ${to}`, ATTEMPT_MS)
+    new Cookies(context, access, url).set('attempt', `${started.attempt} ${to}`, LOGIN_ATTEMPT_TIMEOUT_MS)
     return context.redirect(started.url)
   })
   app.get(OPENID_CALLBACK_PATH, async (context) => {

@@ -1,10 +1,10 @@
 import type { Context, Hono } from 'hono'
-import { PORT_RULES, type SocketRoute } from '../../api/access.ts'
+import { HTTP_ACCESS_RULES, type SocketRoute } from '../../api/access.ts'
 import type { Route } from '../../api/route.ts'
 import { ROUTES } from '../../api/routes.ts'
 import { isRecord, parseJson } from '../../core/json.ts'
 import { errorResponse, parse } from '../answers.ts'
-import { type AuthContext, checkCsrfToken, identifyVisitor, loginNeeded } from './visitor.ts'
+import { type AuthContext, checkCsrfToken, identifyVisitor, loginRequiredResponse } from './visitor.ts'
 
 /**
  * Exposes the Unix socket's routes on the HTTP port to authorized callers. Requests are forwarded to the socket's app,
@@ -13,7 +13,7 @@ import { type AuthContext, checkCsrfToken, identifyVisitor, loginNeeded } from '
 export function addSocketRoutes(app: Hono, control: Hono, gate: AuthContext): void {
   const inspect = (context: Context) => {
     const visitor = identifyVisitor(context, gate)
-    return visitor.mayInspect ? control.fetch(context.req.raw, context.env) : loginNeeded(context, visitor)
+    return visitor.mayInspect ? control.fetch(context.req.raw, context.env) : loginRequiredResponse(context, visitor)
   }
   const act = async (context: Context, route: Route, asks: string | undefined) => {
     // Read the body before checking the login, so that a session that ends during a slow upload is rejected. A
@@ -21,7 +21,7 @@ export function addSocketRoutes(app: Hono, control: Hono, gate: AuthContext): vo
     const text = await context.req.text().catch(() => undefined)
     const visitor = identifyVisitor(context, gate)
     const { identity, by } = visitor
-    if (identity === undefined) return loginNeeded(context, visitor)
+    if (identity === undefined) return loginRequiredResponse(context, visitor)
     if (!visitor.mayAct)
       return errorResponse(context, 'forbidden', `${identity.name} is a viewer; only operators can make changes.`)
     const refusal = checkCsrfToken(context, visitor)
@@ -31,12 +31,12 @@ export function addSocketRoutes(app: Hono, control: Hono, gate: AuthContext): vo
     if (asks !== undefined) {
       const checked = route.body && parse(route.body, given)
       if (checked?.ok === false) return errorResponse(context, 'bad-request', checked.sentence)
-      gate.access.record(`${by} asked for ${asks}${detailsOf(checked?.value)}.`)
+      gate.access.record(`${by} asked for ${asks}${formatAuditDetails(checked?.value)}.`)
     }
     const body = JSON.stringify(asks === undefined ? { ...given, by } : given)
     return control.fetch(new Request(context.req.url, { method: 'POST', body }), context.env)
   }
-  for (const [name, { needs, asks }] of Object.entries(PORT_RULES)) {
+  for (const [name, { needs, asks }] of Object.entries(HTTP_ACCESS_RULES)) {
     const route = ROUTES[name as SocketRoute]
     if (needs === 'viewer') app.get(route.path, inspect)
     if (needs === 'operator') app.post(route.path, (context) => act(context, route, asks))
@@ -44,7 +44,7 @@ export function addSocketRoutes(app: Hono, control: Hono, gate: AuthContext): vo
 }
 
 /** Formats the fields of a body for an audit event, such as ` (ups rack, command beeper.mute)`. */
-function detailsOf(body: unknown): string {
+function formatAuditDetails(body: unknown): string {
   const details = Object.entries(body ?? {}).map(([key, value]) => `${key} ${value}`)
   return details.length === 0 ? '' : ` (${details.join(', ')})`
 }

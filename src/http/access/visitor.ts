@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { isIP } from 'node:net'
 import type { Context } from 'hono'
-import type { Access, AuthenticationResult, Credentials, Identity, Logins } from '../../ports/access.ts'
+import type { Access, AuthenticationResult, Credentials, Identity, LoginManager } from '../../ports/access.ts'
 import { errorResponse } from '../answers.ts'
 import { Cookies } from './cookies.ts'
 
@@ -18,7 +18,7 @@ export type Visitor = AuthenticationResult & {
   mayStillRead(): boolean
 }
 
-export type AuthContext = { readonly access: Access; readonly logins: Logins }
+export type AuthContext = { readonly access: Access; readonly logins: LoginManager }
 
 /**
  * Returns the client that the authentication middleware attached to a request for the page's API. The client is known
@@ -33,7 +33,7 @@ export function credentialsOf(context: Context, { access }: AuthContext): Creden
 }
 
 export function identifyVisitor(context: Context, gate: AuthContext, shown = credentialsOf(context, gate)): Visitor {
-  const looksLocal = isThisMachine(context.env.incoming) && !isFromOtherSite(context)
+  const looksLocal = isFromThisMachine(context.env.incoming) && !isFromOtherSite(context)
   const isLocal = () => looksLocal && !isNonLocalUrl(gate.access.settings().url)
   const isOpen = () => {
     const { read } = gate.access.settings()
@@ -71,7 +71,7 @@ const PROXY_HEADER = /^(?:forwarded$|via$|x-forwarded-|x-original-|x-real-ip$|x-
  * point its name at 127.0.0.1 (DNS rebinding). HTTP/1.0 counts as forwarded, because no browser uses it but proxies
  * that add no header often do.
  */
-export function isThisMachine({ socket, headers, httpVersion }: IncomingMessage): boolean {
+export function isFromThisMachine({ socket, headers, httpVersion }: IncomingMessage): boolean {
   const isForwarded = httpVersion === '1.0' || Object.keys(headers).some((name) => PROXY_HEADER.test(name))
   return !isForwarded && LOOPBACK_ADDRESS.test(socket.remoteAddress ?? '') && LOOPBACK_HOST.test(headers.host ?? '')
 }
@@ -96,7 +96,7 @@ export function isFromOtherSite(context: Context): boolean {
  * Returns the client's address. X-Forwarded-For is trusted only from a proxy that is local or has the secret, and only
  * its last entry is used.
  */
-export function sourceOf({ socket, headers }: IncomingMessage, isOurProxy: boolean): string {
+export function clientAddressOf({ socket, headers }: IncomingMessage, isOurProxy: boolean): string {
   const peer = socket.remoteAddress ?? 'an unknown address'
   const last = String(headers['x-forwarded-for']).split(',').at(-1)?.trim() ?? ''
   return isIP(last) !== 0 && (isOurProxy || LOOPBACK_ADDRESS.test(peer)) ? last : peer
@@ -105,7 +105,7 @@ export function sourceOf({ socket, headers }: IncomingMessage, isOurProxy: boole
 const LOGIN_NEEDED =
   'This needs a login, or an API token for scripts. Add one on the watchdog’s machine: `proxmox-watchdog users add NAME` or `proxmox-watchdog tokens add NAME`.'
 
-export function loginNeeded(context: Context, { problem }: Visitor): Response {
+export function loginRequiredResponse(context: Context, { problem }: Visitor): Response {
   context.header('www-authenticate', 'Bearer realm="proxmox-watchdog"')
   return errorResponse(context, 'unauthorized', problem ?? LOGIN_NEEDED)
 }

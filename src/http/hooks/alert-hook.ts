@@ -1,42 +1,46 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { isRecord } from '../../core/json.ts'
 import type { CommitOutcome } from '../../ports/journal.ts'
-import { type BatchPosition, type Converted, rejectedWhole } from './converted.ts'
+import { type BatchPosition, type ConvertedPayload, rejectPayload } from './converted.ts'
 import {
-  accepted,
+  acceptedReply,
+  errorReply,
   type Hook,
   type HookContext,
   type HookReply,
   type OversizedBody,
-  refusal,
-  unavailable,
+  unavailableReply,
 } from './hook.ts'
 import { parseBody } from './parse-body.ts'
 import {
   describeOversizedBody,
-  isLossy,
   oversizedBodyAlert,
   type UnreadableRequest,
   unreadableRequestAlert,
+  wereAlertsDropped,
 } from './unread.ts'
 
-type Source = UnreadableRequest['hook']
+type AlertHookName = UnreadableRequest['hook']
 
 const MAX_REASONS = 6
 /** The maximum number of unreadable alerts kept from one payload. This is more than a notification shows. */
-const MAX_UNREAD = 100
+const MAX_UNPARSED_ALERTS = 100
 
 /**
  * Returns a hook that accepts alerts in the format that `convert` parses, and forwards anything else as text.
  * `comesAgain` is true if the sender retries rejected requests.
  */
-export function alertHook(source: Source, convert: Convert, { comesAgain }: { readonly comesAgain: boolean }): Hook {
+export function alertHook(
+  source: AlertHookName,
+  convert: PayloadConverter,
+  { comesAgain }: { readonly comesAgain: boolean },
+): Hook {
   return {
     label: source,
     methods: comesAgain ? ['POST'] : ['POST', 'PUT'],
     closed: 'Hooks are not configured. To enable them, set a token under `hooks`.',
     admits: (gate, { authorization, token }) => gate.check?.(authorization, token),
-    take: (taking) => takeAlerts(source, convert, comesAgain, taking),
+    take: (taking) => receiveAlerts(source, convert, comesAgain, taking),
     async lost({ alerting, call, nowMs, bytes }, why, isWhole) {
       // A truncated request is not reported if its sender will retry it.
       if (!isWhole && comesAgain) return
@@ -53,9 +57,9 @@ export function alertHook(source: Source, convert: Convert, { comesAgain }: { re
 type BodyTotals = { accepted: number; rejected: number; readonly reasons: string[]; readonly unread: unknown[] }
 
 /** Converts and stores the alerts of a request. It responds only after they are on disk. */
-async function takeAlerts(
-  hook: Source,
-  convert: Convert,
+async function receiveAlerts(
+  hook: AlertHookName,
+  convert: PayloadConverter,
   comesAgain: boolean,
   taking: HookContext,
 ): Promise<HookReply> {
@@ -70,7 +74,7 @@ async function takeAlerts(
       if (!outcome.ok) break
     }
   } else {
-    addToTotals(taken, rejectedWhole(parsed.sentence.replace(/\.$/, '')))
+    addToTotals(taken, rejectPayload(parsed.sentence.replace(/\.$/, '')))
   }
   const ours = excess === undefined ? [] : [oversizedBodyAlert({ hook, comesAgain }, excess, taken.accepted, taking)]
   if (taken.rejected > 0) {
@@ -78,33 +82,42 @@ async function takeAlerts(
     ours.push(unreadableRequestAlert({ hook, why: taken.reasons.join('; '), text, comesAgain }, call, nowMs))
   }
   if (outcome.ok && ours.length > 0) outcome = await alerting.accept(ours)
-  return outcome.ok ? replyTo(taken, excess) : unavailable(`The alerts could not be stored: ${outcome.sentence}`)
+  return outcome.ok
+    ? buildHookReply(taken, excess)
+    : unavailableReply(`The alerts could not be stored: ${outcome.sentence}`)
 }
 
-function addToTotals(taken: BodyTotals, { incoming, rejected, reasons, unread = [] }: Converted): void {
+function addToTotals(taken: BodyTotals, { incoming, rejected, reasons, unread = [] }: ConvertedPayload): void {
   taken.accepted += incoming.length
   taken.rejected += rejected
   taken.reasons.push(...reasons.slice(0, MAX_REASONS - taken.reasons.length))
-  taken.unread.push(...unread.slice(0, MAX_UNREAD - taken.unread.length))
+  taken.unread.push(...unread.slice(0, MAX_UNPARSED_ALERTS - taken.unread.length))
 }
 
-function replyTo({ accepted: count, rejected, reasons }: BodyTotals, excess: OversizedBody | undefined): HookReply {
-  if (excess !== undefined && isLossy(excess, count)) {
-    return refusal('too-large', describeOversizedBody(excess, count), 'too-large', { connection: 'close' })
+function buildHookReply(
+  { accepted: count, rejected, reasons }: BodyTotals,
+  excess: OversizedBody | undefined,
+): HookReply {
+  if (excess !== undefined && wereAlertsDropped(excess, count)) {
+    return errorReply('too-large', describeOversizedBody(excess, count), 'too-large', { connection: 'close' })
   }
-  if (count === 0) return refusal('bad-request', `${reasons.join('; ')}. It was forwarded as text.`, 'invalid')
+  if (count === 0) return errorReply('bad-request', `${reasons.join('; ')}. It was forwarded as text.`, 'invalid')
   const long = excess === undefined ? [] : [describeOversizedBody(excess, count)]
   const body = { accepted: count, rejected, reasons: [...long, ...reasons] }
-  return accepted(body, ...(rejected === 0 ? [] : (['invalid'] as const)))
+  return acceptedReply(body, ...(rejected === 0 ? [] : (['invalid'] as const)))
 }
 
 /** The maximum number of alerts converted in one turn of the event loop, so that probe rounds stay on time. */
 const BATCH_SIZE = 500
 
-type Convert = (payload: unknown, nowMs: number, part?: BatchPosition) => Converted
+type PayloadConverter = (payload: unknown, nowMs: number, part?: BatchPosition) => ConvertedPayload
 
 /** Converts the alerts of a payload in batches. */
-async function* convertInBatches(convert: Convert, payload: unknown, nowMs: number): AsyncGenerator<Converted> {
+async function* convertInBatches(
+  convert: PayloadConverter,
+  payload: unknown,
+  nowMs: number,
+): AsyncGenerator<ConvertedPayload> {
   const around = isRecord(payload) ? payload : undefined
   const alerts = around === undefined ? payload : around.alerts
   if (!Array.isArray(alerts) || alerts.length <= BATCH_SIZE) {

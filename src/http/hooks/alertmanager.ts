@@ -4,13 +4,13 @@ import { isRecord } from '../../core/json.ts'
 import type { Result } from '../../core/result.ts'
 import {
   type BatchPosition,
-  boundedExtra,
-  type Converted,
+  type ConvertedPayload,
   coerceToString,
   type Fields,
-  instantOf,
+  limitExtraFields,
   linkOf,
-  rejectedWhole,
+  parsePayloadTime,
+  rejectPayload,
   severityOf,
   TIME_EXPECTED,
   toStringMap,
@@ -37,7 +37,7 @@ const ALERT_FIELDS = new Set(['status', 'labels', 'annotations', 'startsAt', 'en
 const FINGERPRINT = /^[0-9a-f]{16}$/
 const MAX_REASONS = 5
 /** The total size limit for the payload-wide fields, which are copied into each of its alerts. */
-const MAX_SHARED_LENGTH = 1024 * 1024
+const MAX_SHARED_FIELDS_LENGTH = 1024 * 1024
 
 /** The result of converting one alert. `notes` lists the defects that did not cause it to be rejected. */
 type AlertConversion = Result<{ update: AlertUpdate; notes: readonly string[] }>
@@ -46,13 +46,13 @@ type AlertConversion = Result<{ update: AlertUpdate; notes: readonly string[] }>
  * Converts an Alertmanager webhook payload. Each alert is converted separately, so an invalid one does not block the
  * others.
  */
-export function fromAlertmanager(payload: unknown, nowMs: number, part?: BatchPosition): Converted {
-  if (!isRecord(payload)) return rejectedWhole('an object is expected')
+export function fromAlertmanager(payload: unknown, nowMs: number, part?: BatchPosition): ConvertedPayload {
+  if (!isRecord(payload)) return rejectPayload('an object is expected')
   const { alerts, truncatedAlerts } = payload
-  if (!Array.isArray(alerts)) return rejectedWhole('alerts: a list is expected')
+  if (!Array.isArray(alerts)) return rejectPayload('alerts: a list is expected')
   const { first, of } = part ?? { first: 0, of: alerts.length }
   const unknown = unknownFields(payload, PAYLOAD_FIELDS)
-  const shared = unknown && boundedExtra(unknown, MAX_SHARED_LENGTH / of)
+  const shared = unknown && limitExtraFields(unknown, MAX_SHARED_FIELDS_LENGTH / of)
   const incoming: AlertUpdate[] = []
   const reasons: string[] = []
   const unread: unknown[] = []
@@ -72,9 +72,9 @@ export function fromAlertmanager(payload: unknown, nowMs: number, part?: BatchPo
     }
   }
   if (typeof truncatedAlerts === 'number' && truncatedAlerts > 0) {
-    incoming.push(truncationOf(payload, truncatedAlerts, incoming, nowMs))
+    incoming.push(truncationNotice(payload, truncatedAlerts, incoming, nowMs))
   }
-  if (incoming.length + unread.length === 0) return rejectedWhole('alerts: the list is empty')
+  if (incoming.length + unread.length === 0) return rejectPayload('alerts: the list is empty')
   return { incoming, rejected: unread.length, reasons, ...(unread.length === 0 ? {} : { unread }) }
 }
 
@@ -84,11 +84,11 @@ function alertOf(alert: Fields, groupStatus: unknown, shared: Fields | undefined
   if (Object.keys(labels).length === 0) return invalidAlert('.labels: at least one is expected')
   const annotations = toStringMap(alert.annotations)
   const status = statusOf(alert.status ?? groupStatus)
-  const [starts, ends] = [instantOf(alert.startsAt), instantOf(alert.endsAt)]
+  const [starts, ends] = [parsePayloadTime(alert.startsAt), parsePayloadTime(alert.endsAt)]
   const startsMs = typeof starts === 'number' ? starts : nowMs
   const { fingerprint } = alert
   const link = linkOf(alert.generatorURL)
-  const extra = extraOf(alert, shared, link)
+  const extra = extraFieldsOf(alert, shared, link)
   return {
     ok: true,
     notes: [
@@ -127,12 +127,12 @@ function withDefaultName(labels: Labels): Labels {
   return labels.alertname ? labels : { ...labels, alertname: 'unnamed' }
 }
 
-function extraOf(alert: Fields, shared: Fields | undefined, link: string | undefined): Fields | undefined {
+function extraFieldsOf(alert: Fields, shared: Fields | undefined, link: string | undefined): Fields | undefined {
   const own = unknownFields(alert, ALERT_FIELDS)
   const { generatorURL } = alert
   const odd = link === undefined && generatorURL !== undefined && generatorURL !== '' ? { generatorURL } : undefined
   if (own === undefined && shared === undefined && odd === undefined) return undefined
-  return boundedExtra({ ...shared, ...own, ...odd })
+  return limitExtraFields({ ...shared, ...own, ...odd })
 }
 
 function unknownFields(fields: Fields, known: ReadonlySet<string>): Fields | undefined {
@@ -147,7 +147,7 @@ function unknownFields(fields: Fields, known: ReadonlySet<string>): Fields | und
  * Returns a notice that the receiver's `max_alerts` truncated the payload. It takes the time of the newest remaining
  * alert, so that a repeated payload yields the same notice, both here and at the other relay.
  */
-function truncationOf(payload: Fields, count: number, taken: readonly AlertUpdate[], nowMs: number): AlertUpdate {
+function truncationNotice(payload: Fields, count: number, taken: readonly AlertUpdate[], nowMs: number): AlertUpdate {
   const group = toStringMap(payload.groupLabels) ?? {}
   const labels = {
     ...group,

@@ -6,7 +6,7 @@ import { formatThousands } from '../answers.ts'
  * The result of converting one payload. `reasons` names each invalid field without quoting its value, even if the alert
  * was accepted anyway. `unread` holds the rejected parts, and is missing if the whole payload was rejected.
  */
-export type Converted = {
+export type ConvertedPayload = {
   readonly incoming: readonly InboxItem[]
   readonly rejected: number
   readonly reasons: readonly string[]
@@ -16,7 +16,7 @@ export type Converted = {
 /** The position of a batch in a long list: the index of its first item, and the length of the list. */
 export type BatchPosition = { readonly first: number; readonly of: number }
 
-export function rejectedWhole(...reasons: string[]): Converted {
+export function rejectPayload(...reasons: string[]): ConvertedPayload {
   return { incoming: [], rejected: 1, reasons }
 }
 
@@ -92,33 +92,33 @@ export function severityOf(word: unknown): AlertSeverity {
 }
 
 /** Matches RFC 3339 times as Go writes them. A time without a zone is ambiguous, so it does not match. */
-const INSTANT = /^\d{4}-\d\d-\d\d[Tt ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:[Zz]|[+-]\d\d:?\d\d)$/
+const RFC3339_PATTERN = /^\d{4}-\d\d-\d\d[Tt ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:[Zz]|[+-]\d\d:?\d\d)$/
 
 export const TIME_EXPECTED = 'a time such as 2025-03-01T12:00:00Z is expected'
 
 /** Numeric timestamps above this value are milliseconds, and smaller ones are seconds. */
-const MAX_SECONDS = 1e11
+const MAX_UNIX_SECONDS = 1e11
 
 /**
  * Parses a time in a payload into Unix milliseconds. Returns `none` for a missing value or for Go's zero time
  * (`0001-01-01T00:00:00Z`), which Alertmanager sends as the end of a firing alert. Returns `wrong` if the value is not
  * a time.
  */
-export function instantOf(value: unknown): number | 'none' | 'wrong' {
+export function parsePayloadTime(value: unknown): number | 'none' | 'wrong' {
   if (value === undefined || value === null || value === '') return 'none'
   if (typeof value === 'number' && value >= 1 && value < 1e14) {
-    return Math.round(value > MAX_SECONDS ? value : value * 1000)
+    return Math.round(value > MAX_UNIX_SECONDS ? value : value * 1000)
   }
-  if (typeof value !== 'string' || !INSTANT.test(value)) return 'wrong'
+  if (typeof value !== 'string' || !RFC3339_PATTERN.test(value)) return 'wrong'
   const ms = Date.parse(value)
   if (Number.isNaN(ms)) return 'wrong'
   return ms <= 0 ? 'none' : ms
 }
 
-type Bounds = { readonly max: number; readonly nameLength: number; readonly valueLength: number }
+type MapSizeLimits = { readonly max: number; readonly nameLength: number; readonly valueLength: number }
 
-const OF_LABELS: Bounds = { max: 64, nameLength: 128, valueLength: 1024 }
-const OF_ANNOTATIONS: Bounds = { max: 32, nameLength: 128, valueLength: 8192 }
+const LABEL_LIMITS: MapSizeLimits = { max: 64, nameLength: 128, valueLength: 1024 }
+const ANNOTATION_LIMITS: MapSizeLimits = { max: 32, nameLength: 128, valueLength: 8192 }
 const MAX_EXTRA_LENGTH = 16 * 1024
 
 /**
@@ -145,11 +145,11 @@ export function truncateAlert(
   labels: Labels,
   annotations: Labels,
 ): { readonly labels: Labels; readonly annotations: Labels } {
-  const keptLabels = truncateMap(labels, OF_LABELS)
-  const keptAnnotations = truncateMap(annotations, OF_ANNOTATIONS)
+  const keptLabels = truncateMap(labels, LABEL_LIMITS)
+  const keptAnnotations = truncateMap(annotations, ANNOTATION_LIMITS)
   const notes = [
-    ...truncationNotes(keptLabels, 'labels', OF_LABELS),
-    ...truncationNotes(keptAnnotations, 'annotations', OF_ANNOTATIONS),
+    ...truncationNotes(keptLabels, 'labels', LABEL_LIMITS),
+    ...truncationNotes(keptAnnotations, 'annotations', ANNOTATION_LIMITS),
   ]
   if (notes.length === 0) return { labels, annotations }
   return {
@@ -159,7 +159,7 @@ export function truncateAlert(
 }
 
 /** Returns the unknown fields of a payload, or a note in their place if they are too large to keep. */
-export function boundedExtra(
+export function limitExtraFields(
   extra: Readonly<Record<string, unknown>>,
   room = MAX_EXTRA_LENGTH,
 ): Readonly<Record<string, unknown>> {
@@ -171,7 +171,7 @@ export function boundedExtra(
 }
 
 /** Truncates text to at most `max` characters, ending in an ellipsis. It never splits a surrogate pair. */
-export function shortened(text: string, max: number): string {
+export function truncateWithEllipsis(text: string, max: number): string {
   if (text.length <= max) return text
   const end = /[\uD800-\uDBFF]$/.test(text.slice(0, max - 1)) ? max - 2 : max - 1
   return `${text.slice(0, end)}…`
@@ -179,7 +179,7 @@ export function shortened(text: string, max: number): string {
 
 type TruncatedMap = { readonly map: Labels; readonly left: number; readonly cut: number }
 
-function truncateMap(map: Labels, { max, nameLength, valueLength }: Bounds): TruncatedMap {
+function truncateMap(map: Labels, { max, nameLength, valueLength }: MapSizeLimits): TruncatedMap {
   const names = Object.keys(map)
   const fits =
     names.length <= max &&
@@ -193,12 +193,12 @@ function truncateMap(map: Labels, { max, nameLength, valueLength }: Bounds): Tru
   const kept = inOrder.slice(0, max).map((name) => {
     const value = map[name] as string
     if (name.length > nameLength || value.length > valueLength) cut += 1
-    return [shortened(name, nameLength), shortened(value, valueLength)] as const
+    return [truncateWithEllipsis(name, nameLength), truncateWithEllipsis(value, valueLength)] as const
   })
   return { map: Object.fromEntries(kept), left: names.length - kept.length, cut }
 }
 
-function truncationNotes({ left, cut }: TruncatedMap, what: string, { max, valueLength }: Bounds): string[] {
+function truncationNotes({ left, cut }: TruncatedMap, what: string, { max, valueLength }: MapSizeLimits): string[] {
   return [
     ...(left === 0 ? [] : [`${what} left out: ${left} (${max} are kept)`]),
     ...(cut === 0 ? [] : [`${what} shortened: ${cut} (to ${formatThousands(valueLength)} characters)`]),

@@ -5,26 +5,26 @@ import { parse } from '../answers.ts'
 import { fromAlertmanager } from './alertmanager.ts'
 import {
   type BatchPosition,
-  type Converted,
+  type ConvertedPayload,
   coerceToString,
   type Fields,
-  instantOf,
   knownSeverity,
   linkOf,
-  rejectedWhole,
-  shortened,
+  parsePayloadTime,
+  rejectPayload,
   toStringMap,
   truncateAlert,
+  truncateWithEllipsis,
 } from './converted.ts'
 
-const MAX_TITLE = 255
+const MAX_TITLE_LENGTH = 255
 
 /** Converts one generic alert or a list of them. Each is validated separately. */
 export function fromGeneric(
   payload: unknown,
   nowMs: number,
   { first }: Pick<BatchPosition, 'first'> = { first: 0 },
-): Converted {
+): ConvertedPayload {
   // Grafana and other programs send Alertmanager's format to whatever URL they are given.
   if (isRecord(payload) && payload.title === undefined && Array.isArray(payload.alerts)) {
     return fromAlertmanager(payload, nowMs)
@@ -44,11 +44,11 @@ export function fromGeneric(
  * Converts one alert in the watchdog's own format. Invalid fields are reported, because a misspelled one could go
  * unnoticed for years, but the alert is still accepted.
  */
-function convertAlert(payload: unknown, nowMs: number): Converted {
+function convertAlert(payload: unknown, nowMs: number): ConvertedPayload {
   const strict = parse(genericAlert, payload)
   const given = strict.ok ? strict.value : parseLeniently(payload)
   const reasons = strict.ok ? [] : [strict.sentence.replace(/\.$/, '')]
-  if (given === undefined) return rejectedWhole(...reasons)
+  if (given === undefined) return rejectPayload(...reasons)
   const { status, title, summary, description, runbookUrl, link, startsAt, endsAt } = given
   const word = given.severity ?? 'warning'
   const severity = knownSeverity(word)
@@ -60,8 +60,8 @@ function convertAlert(payload: unknown, nowMs: number): Converted {
     ...(runbookUrl === undefined ? {} : { runbook_url: runbookUrl }),
     ...(severity === undefined ? { severity: word } : {}),
   }
-  const starts = instantOf(startsAt)
-  const ends = instantOf(endsAt)
+  const starts = parsePayloadTime(startsAt)
+  const ends = parsePayloadTime(endsAt)
   const startsMs = typeof starts === 'number' ? starts : nowMs
   const update = {
     kind: 'alert' as const,
@@ -114,7 +114,7 @@ function parseLeniently(written: unknown): GenericAlert | undefined {
   }
   return {
     status: status ?? 'notice',
-    ...(title === undefined ? {} : { title: shortened(title, MAX_TITLE) }),
+    ...(title === undefined ? {} : { title: truncateWithEllipsis(title, MAX_TITLE_LENGTH) }),
     labels: labels ?? {},
     severity: text('severity'),
     summary: text('summary'),

@@ -1,15 +1,15 @@
 import { heartbeatBody } from '../../api/hooks.ts'
 import { isRecord } from '../../core/json.ts'
-import type { HeartbeatIn } from '../../ports/alerting.ts'
+import type { IncomingHeartbeat } from '../../ports/alerting.ts'
 import { bodyTooLarge, parse } from '../answers.ts'
-import { coerceToString, shortened } from './converted.ts'
+import { coerceToString, truncateWithEllipsis } from './converted.ts'
 import type { Hook, HookContext } from './hook.ts'
-import { accepted, type HookReply, refusal, unavailable } from './hook.ts'
+import { acceptedReply, errorReply, type HookReply, unavailableReply } from './hook.ts'
 import { parseBody } from './parse-body.ts'
 
 const MAX_BODY_BYTES = 64 * 1024
 const MAX_REASONS = 100
-const MAX_REASON = 2000
+const MAX_REASON_LENGTH = 2000
 const UNHEALTHY_STATUS = /^(?:ill|fail\w*|down|err\w*|bad|critical|not ok|false)$/i
 
 /**
@@ -34,16 +34,17 @@ async function handleHeartbeat({ alerting, call, bytes, excess }: HookContext): 
   const { beat } = read
   const wrong = excess === undefined ? read.wrong : `${bodyTooLarge(excess.size, excess.maxBytes)}.`
   const answer = await alerting.heartbeat(call.name, beat)
-  if (answer.ok) return accepted(wrong === undefined ? answer : { ...answer, sentence: `${answer.sentence} ${wrong}` })
-  if (answer.code === 'unknown') return refusal('not-found', answer.sentence, 'invalid')
-  return unavailable(answer.sentence)
+  if (answer.ok)
+    return acceptedReply(wrong === undefined ? answer : { ...answer, sentence: `${answer.sentence} ${wrong}` })
+  if (answer.code === 'unknown') return errorReply('not-found', answer.sentence, 'invalid')
+  return unavailableReply(answer.sentence)
 }
 
 /** Reads a heartbeat from any body, even an invalid one. The sender counts as unhealthy only if it says so. */
 function parseHeartbeat(
   bytes: Buffer,
   { form }: HookContext['call'],
-): { readonly beat: HeartbeatIn; readonly wrong?: string } {
+): { readonly beat: IncomingHeartbeat; readonly wrong?: string } {
   if (bytes.length === 0) return { beat: { well: true, reasons: [] } }
   const said = parseBody(bytes, form)
   const strict = parse(heartbeatBody, said.ok ? said.value : undefined)
@@ -56,7 +57,7 @@ function parseHeartbeat(
   // A truncated body may still contain the status.
   const status = coerceToString(fields.status) || (/status["']?\s*[:=]\s*["']?([\w ]+)/i.exec(said.text)?.[1] ?? '')
   const reasons = (Array.isArray(fields.reasons) ? fields.reasons : [fields.reasons])
-    .map((reason) => shortened(coerceToString(reason), MAX_REASON))
+    .map((reason) => truncateWithEllipsis(coerceToString(reason), MAX_REASON_LENGTH))
     .filter((reason) => reason !== '')
   return { wrong, beat: { well: !UNHEALTHY_STATUS.test(status.trim()), reasons: reasons.slice(0, MAX_REASONS) } }
 }

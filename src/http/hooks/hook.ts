@@ -63,11 +63,11 @@ export type HookReply = {
   readonly refusesCaller?: string
 }
 
-export function accepted(body: unknown, ...more: HookResult[]): HookReply {
+export function acceptedReply(body: unknown, ...more: HookResult[]): HookReply {
   return { status: 200, body, counts: ['accepted', ...more] }
 }
 
-export function refusal(
+export function errorReply(
   code: ApiErrorCode,
   sentence: string,
   count?: HookResult,
@@ -82,8 +82,8 @@ export function refusal(
 }
 
 /** Returns a 503 with Retry-After, because a write that failed now may succeed in a few seconds. */
-export function unavailable(sentence: string): HookReply {
-  return refusal('unavailable', sentence, 'unavailable', { 'retry-after': '5' })
+export function unavailableReply(sentence: string): HookReply {
+  return errorReply('unavailable', sentence, 'unavailable', { 'retry-after': '5' })
 }
 
 /** Writes a reply as JSON. For a HEAD request, `ServerResponse` omits the body. */

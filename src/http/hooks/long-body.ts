@@ -1,17 +1,17 @@
 const KIBIBYTE = 1024
 /** The maximum size of one JSON string. It is higher than the label and annotation limits that are applied later. */
-const MAX_TEXT_BYTES = 64 * KIBIBYTE
+const MAX_STRING_BYTES = 64 * KIBIBYTE
 /** The space reserved for the fields after a list, such as the labels that all its alerts share. */
-const MAX_REST_BYTES = 64 * KIBIBYTE
+const TRAILING_FIELDS_BYTES = 64 * KIBIBYTE
 
 const QUOTE = 0x22
 const BACKSLASH = 0x5c
 const COMMA = 0x2c
 const LETTER_U = 0x75
-const LIST = 0x5b
-const LIST_END = 0x5d
-const OBJECT = 0x7b
-const OBJECT_END = 0x7d
+const OPEN_BRACKET = 0x5b
+const CLOSE_BRACKET = 0x5d
+const OPEN_BRACE = 0x7b
+const CLOSE_BRACE = 0x7d
 const ELLIPSIS = Buffer.from('…')
 
 /**
@@ -21,9 +21,9 @@ const ELLIPSIS = Buffer.from('…')
  */
 export class JsonTruncator {
   readonly #maxBytes: number
-  readonly #kept: Buffer
+  readonly #output: Buffer
   #offset = 0
-  #skipped = 0
+  #skippedCount = 0
 
   #depth = 0
   /**
@@ -31,33 +31,33 @@ export class JsonTruncator {
    * direct child of it.
    */
   #listDepth = 0
-  #elementAt = 0
+  #elementStartOffset = 0
   #hasElements = false
   #isSkipping = false
 
-  #quoted = false
-  #textBytes = 0
-  #textIsCut = false
+  #isInString = false
+  #stringBytes = 0
+  #isStringTruncated = false
   /**
    * The number of bytes left in the current escape sequence, which must not be split. It is -1 right after the
    * backslash.
    */
-  #escape = 0
+  #escapeBytesLeft = 0
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes
-    this.#kept = Buffer.allocUnsafe(maxBytes)
+    this.#output = Buffer.allocUnsafe(maxBytes)
   }
 
   /** The number of list elements that were dropped. */
   get skipped(): number {
-    return this.#skipped
+    return this.#skippedCount
   }
 
   add(chunk: Buffer): void {
     for (let index = 0; index < chunk.length; index += 1) {
       const byte = chunk[index] as number
-      if (this.#quoted) this.#scanStringByte(byte)
+      if (this.#isInString) this.#scanStringByte(byte)
       else this.#scanByte(byte)
     }
   }
@@ -68,28 +68,28 @@ export class JsonTruncator {
    */
   end(): Buffer {
     if (this.#listDepth > 0) {
-      this.#offset = this.#elementAt
+      this.#offset = this.#elementStartOffset
       this.#isSkipping = false
       const isWithin = this.#listDepth > 1
       this.#listDepth = 0
-      this.#put(LIST_END)
-      if (isWithin) this.#put(OBJECT_END)
+      this.#writeByte(CLOSE_BRACKET)
+      if (isWithin) this.#writeByte(CLOSE_BRACE)
     }
-    return this.#kept.subarray(0, this.#offset)
+    return this.#output.subarray(0, this.#offset)
   }
 
   #scanByte(byte: number): void {
     if (byte === QUOTE) {
-      this.#quoted = true
-      this.#textBytes = 0
-      this.#textIsCut = false
-      this.#escape = 0
-    } else if (byte === LIST || byte === OBJECT) {
+      this.#isInString = true
+      this.#stringBytes = 0
+      this.#isStringTruncated = false
+      this.#escapeBytesLeft = 0
+    } else if (byte === OPEN_BRACKET || byte === OPEN_BRACE) {
       this.#depth += 1
-      this.#put(byte)
-      if (byte === LIST && this.#listDepth === 0 && this.#depth <= 2) this.#beginList()
+      this.#writeByte(byte)
+      if (byte === OPEN_BRACKET && this.#listDepth === 0 && this.#depth <= 2) this.#beginList()
       return
-    } else if (byte === LIST_END || byte === OBJECT_END) {
+    } else if (byte === CLOSE_BRACKET || byte === CLOSE_BRACE) {
       if (this.#depth === this.#listDepth) {
         this.#endElement()
         this.#listDepth = 0
@@ -97,31 +97,31 @@ export class JsonTruncator {
       this.#depth -= 1
     } else if (byte === COMMA && this.#depth === this.#listDepth && this.#depth > 0) {
       this.#endElement()
-      this.#elementAt = this.#offset
+      this.#elementStartOffset = this.#offset
       if (!this.#hasElements) return
     }
-    this.#put(byte)
+    this.#writeByte(byte)
   }
 
   #scanStringByte(byte: number): void {
-    const mayCut = this.#escape === 0 && (byte & 0xc0) !== 0x80
-    if (this.#escape === 0 && byte === QUOTE) {
-      this.#quoted = false
-      if (this.#textIsCut) for (const each of ELLIPSIS) this.#put(each)
-      this.#put(byte)
+    const mayCut = this.#escapeBytesLeft === 0 && (byte & 0xc0) !== 0x80
+    if (this.#escapeBytesLeft === 0 && byte === QUOTE) {
+      this.#isInString = false
+      if (this.#isStringTruncated) for (const each of ELLIPSIS) this.#writeByte(each)
+      this.#writeByte(byte)
       return
     }
-    if (this.#escape === -1) this.#escape = byte === LETTER_U ? 4 : 0
-    else if (this.#escape > 0) this.#escape -= 1
-    else if (byte === BACKSLASH) this.#escape = -1
-    this.#textBytes += 1
-    if (mayCut && this.#textBytes > Math.min(MAX_TEXT_BYTES, this.#maxBytes / 8)) this.#textIsCut = true
-    if (!this.#textIsCut) this.#put(byte)
+    if (this.#escapeBytesLeft === -1) this.#escapeBytesLeft = byte === LETTER_U ? 4 : 0
+    else if (this.#escapeBytesLeft > 0) this.#escapeBytesLeft -= 1
+    else if (byte === BACKSLASH) this.#escapeBytesLeft = -1
+    this.#stringBytes += 1
+    if (mayCut && this.#stringBytes > Math.min(MAX_STRING_BYTES, this.#maxBytes / 8)) this.#isStringTruncated = true
+    if (!this.#isStringTruncated) this.#writeByte(byte)
   }
 
   #beginList(): void {
     this.#listDepth = this.#depth
-    this.#elementAt = this.#offset
+    this.#elementStartOffset = this.#offset
     this.#hasElements = false
   }
 
@@ -130,17 +130,17 @@ export class JsonTruncator {
     this.#isSkipping = false
   }
 
-  #put(byte: number): void {
+  #writeByte(byte: number): void {
     if (this.#isSkipping) return
     const isInList = this.#listDepth > 0
-    const reserved = isInList ? Math.min(MAX_REST_BYTES, this.#maxBytes / 8) : 0
+    const reserved = isInList ? Math.min(TRAILING_FIELDS_BYTES, this.#maxBytes / 8) : 0
     if (this.#offset < this.#maxBytes - reserved) {
-      this.#kept[this.#offset] = byte
+      this.#output[this.#offset] = byte
       this.#offset += 1
     } else if (isInList) {
       this.#isSkipping = true
-      this.#skipped += 1
-      this.#offset = this.#elementAt
+      this.#skippedCount += 1
+      this.#offset = this.#elementStartOffset
     }
   }
 }

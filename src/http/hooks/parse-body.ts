@@ -24,7 +24,7 @@ const SYNTAX_REPAIRED_NOTE =
  * of arrays. Error messages never quote the body.
  */
 export function parseBody(bytes: Buffer, form: BodyEncoding = {}): ParsedBody {
-  const text = textOfBody(bytes, form)
+  const text = decodeBodyText(bytes, form)
   const parseFailure = (sentence: string) => ({ ok: false, sentence, text }) as const
   if (text.trim() === '') {
     return parseFailure('The body is empty. A redirect can drop the body of a POST, so send it to the final URL.')
@@ -122,14 +122,14 @@ function parseMultipart(text: string, type = ''): Readonly<Record<string, unknow
   return fields.length === 0 ? undefined : nestFormFields(fields)
 }
 
-const FIELD = /^([\w.-]{1,60})(?:\[([\w.-]{1,60})\])?=/
+const FORM_FIELD_PATTERN = /^([\w.-]{1,60})(?:\[([\w.-]{1,60})\])?=/
 
 /**
  * Parses a URL-encoded form, such as `title=Disk+full&labels[host]=nas`, or one whose only field is a JSON `payload`.
  */
 function parseUrlEncoded(text: string): Readonly<Record<string, unknown>> | undefined {
   const parts = text.trim().split('&')
-  if (!parts.every((part) => FIELD.test(part.replace(/%5B/i, '[').replace(/%5D/i, ']')))) return undefined
+  if (!parts.every((part) => FORM_FIELD_PATTERN.test(part.replace(/%5B/i, '[').replace(/%5D/i, ']')))) return undefined
   return nestFormFields(new URLSearchParams(text.trim()))
 }
 
@@ -137,7 +137,7 @@ function parseUrlEncoded(text: string): Readonly<Record<string, unknown>> | unde
 function nestFormFields(given: Iterable<readonly [string, string]>): Readonly<Record<string, unknown>> {
   const fields = new Map<string, string | Map<string, string>>()
   for (const [name, value] of given) {
-    const [, outer = name, inner] = FIELD.exec(`${name}=`) ?? []
+    const [, outer = name, inner] = FORM_FIELD_PATTERN.exec(`${name}=`) ?? []
     const within = fields.get(outer)
     if (inner === undefined) fields.set(outer, value)
     else if (within instanceof Map) within.set(inner, value)
@@ -162,13 +162,13 @@ const MAX_UNPACKED_BYTES = 16 * 1024 * 1024
  * declaring it. A declared charset is therefore used only if the bytes are valid in it. Invalid UTF-8 is read as
  * Windows-1252, in which every byte is a character.
  */
-function textOfBody(packed: Buffer, { type = '', encoding = '' }: BodyEncoding): string {
+function decodeBodyText(packed: Buffer, { type = '', encoding = '' }: BodyEncoding): string {
   const bytes = /gzip|deflate/i.test(encoding) ? decompress(packed) : packed
   const declared = /charset\s*=\s*"?([\w:.-]+)/i.exec(type)?.[1]
   const charset = detectUtf16(bytes) ?? (declared === undefined || /^utf-?8$/i.test(declared) ? undefined : declared)
-  const read = charset === undefined ? undefined : decoded(bytes, charset)
+  const read = charset === undefined ? undefined : tryDecode(bytes, charset)
   if (read !== undefined) return read
-  return isUtf8(bytes) ? bytes.toString('utf8').replace(/^\uFEFF/, '') : (decoded(bytes, 'windows-1252') ?? '')
+  return isUtf8(bytes) ? bytes.toString('utf8').replace(/^\uFEFF/, '') : (tryDecode(bytes, 'windows-1252') ?? '')
 }
 
 /** Detects UTF-16 by its byte order mark, or by the zero byte next to each ASCII character. */
@@ -180,7 +180,7 @@ function detectUtf16(bytes: Buffer): string | undefined {
 }
 
 /** Decodes the bytes. Returns undefined if the charset is unknown or the bytes are invalid in it. */
-function decoded(bytes: Buffer, charset: string): string | undefined {
+function tryDecode(bytes: Buffer, charset: string): string | undefined {
   try {
     return new TextDecoder(charset, { fatal: true }).decode(bytes)
   } catch {

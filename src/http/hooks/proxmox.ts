@@ -2,14 +2,14 @@ import type { AlertUpdate } from '../../core/alert-catalog/types.ts'
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
 import { isRecord } from '../../core/json.ts'
 import {
-  boundedExtra,
-  type Converted,
+  type ConvertedPayload,
   coerceToString,
   type Fields,
-  rejectedWhole,
+  limitExtraFields,
+  rejectPayload,
   severityOf,
-  shortened,
   truncateAlert,
+  truncateWithEllipsis,
 } from './converted.ts'
 
 const KNOWN_FIELDS = new Set(['title', 'message', 'severity', 'timestamp', 'fields'])
@@ -30,14 +30,14 @@ const ALERT_NAMES = new Map<string, readonly [string, string]>([
  * and `fields`, usually `type`, `hostname` and `job-id`. The result is a notice, because Proxmox never reports that
  * something is resolved.
  */
-export function fromProxmox(payload: unknown, nowMs: number): Converted {
+export function fromProxmox(payload: unknown, nowMs: number): ConvertedPayload {
   if (!isRecord(payload))
-    return rejectedWhole('an object is expected: paste the template of docs/hooks.md into the target')
+    return rejectPayload('an object is expected: paste the template of docs/hooks.md into the target')
   const text = coerceToString(payload.message).trim()
   const title = titleOf(payload.title, text)
-  if (title === '') return rejectedWhole('title and message are both missing: use the template in docs/hooks.md')
+  if (title === '') return rejectPayload('title and message are both missing: use the template in docs/hooks.md')
   const fields = fieldLabels(payload.fields)
-  const startsMs = timeOf(payload.timestamp, nowMs)
+  const startsMs = parseTimestampMs(payload.timestamp, nowMs)
   const reasons = [
     ...(fields === undefined ? ['fields: an object is expected; use {{ json fields }}'] : []),
     ...(startsMs === undefined ? ['timestamp: seconds since 1970 are expected'] : []),
@@ -55,11 +55,11 @@ function noticeOf(
   const word = coerceToString(payload.severity) || 'unknown'
   const labels = {
     ...fields,
-    alertname: nameOf(fields.type, word),
+    alertname: alertNameOf(fields.type, word),
     severity: word,
     ...(fields.hostname === undefined ? {} : { host: fields.hostname }),
     // The title is a label, because two mails sent in the same second may differ in nothing else.
-    title: shortened(title, MAX_TITLE_LENGTH),
+    title: truncateWithEllipsis(title, MAX_TITLE_LENGTH),
   }
   const unknown = Object.fromEntries(
     Object.entries(payload).filter(
@@ -74,7 +74,7 @@ function noticeOf(
     ...truncateAlert(labels, { summary: title, ...(message === '' ? {} : { description: message }) }),
     severity: severityOf(word),
     startsMs,
-    ...(Object.keys(unknown).length === 0 ? {} : { extra: boundedExtra(unknown) }),
+    ...(Object.keys(unknown).length === 0 ? {} : { extra: limitExtraFields(unknown) }),
   }
 }
 
@@ -83,7 +83,7 @@ function titleOf(title: unknown, message: string): string {
   return given === '' ? (message.split('\n')[0] ?? '').trim() : given
 }
 
-function nameOf(type: string | undefined, severity: string): string {
+function alertNameOf(type: string | undefined, severity: string): string {
   if (type === undefined || type === '') return 'ProxmoxNotification'
   const failed = severity.trim().toLowerCase() === 'error'
   const known = ALERT_NAMES.get(type)
@@ -102,7 +102,7 @@ function fieldLabels(fields: unknown): Record<string, string> | undefined {
   return Object.fromEntries(entries.filter(([name]) => name !== ''))
 }
 
-function timeOf(timestamp: unknown, nowMs: number): number | undefined {
+function parseTimestampMs(timestamp: unknown, nowMs: number): number | undefined {
   if (timestamp === undefined || timestamp === null || timestamp === '') return nowMs
   const seconds = typeof timestamp === 'string' && /^\d+(?:\.\d+)?$/.test(timestamp) ? Number(timestamp) : timestamp
   if (typeof seconds !== 'number' || !(seconds >= 1) || seconds > 1e11) return undefined

@@ -47,7 +47,7 @@ function receiveBody(incoming: IncomingMessage, maxBytes: number): Promise<Body>
     }
     incoming.on('data', (chunk: Buffer) => {
       if (!ended) room.add(chunk)
-      if (room.isOver) end(false)
+      if (room.exceedsReadLimit) end(false)
     })
     incoming.on('end', () => end(false))
     incoming.on('error', () => end(true))
@@ -63,7 +63,7 @@ async function decompressBody(packed: Body, maxBytes: number): Promise<Body> {
   try {
     for await (const chunk of unzip) {
       room.add(chunk as Buffer)
-      if (room.isOver) break
+      if (room.exceedsReadLimit) break
     }
   } catch {
     if (room.size === 0) return packed
@@ -76,13 +76,13 @@ class BodyBuffer {
   size = 0
   readonly #maxBytes: number
   readonly #chunks: Buffer[] = []
-  #long: JsonTruncator | undefined
+  #truncator: JsonTruncator | undefined
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes
   }
 
-  get isOver(): boolean {
+  get exceedsReadLimit(): boolean {
     return this.size > MAX_READ_BYTES
   }
 
@@ -90,15 +90,15 @@ class BodyBuffer {
     this.size += chunk.length
     this.#chunks.push(chunk)
     if (this.size <= this.#maxBytes) return
-    this.#long ??= new JsonTruncator(this.#maxBytes)
-    for (const each of this.#chunks.splice(0)) this.#long.add(each)
+    this.#truncator ??= new JsonTruncator(this.#maxBytes)
+    for (const each of this.#chunks.splice(0)) this.#truncator.add(each)
   }
 
   body(): Body {
     const { size } = this
-    if (this.#long !== undefined) {
-      const bytes = this.#long.end()
-      return { kind: 'too-large', bytes, size, skipped: this.#long.skipped + (this.isOver ? 1 : 0) }
+    if (this.#truncator !== undefined) {
+      const bytes = this.#truncator.end()
+      return { kind: 'too-large', bytes, size, skipped: this.#truncator.skipped + (this.exceedsReadLimit ? 1 : 0) }
     }
     const bytes = this.#chunks.length === 1 ? (this.#chunks[0] as Buffer) : Buffer.concat(this.#chunks)
     return { kind: 'whole', bytes, size }

@@ -1,7 +1,7 @@
 import { relayRequest } from '../../api/hooks.ts'
 import { bodyTooLarge, parse } from '../answers.ts'
 import type { Hook } from './hook.ts'
-import { accepted, refusal } from './hook.ts'
+import { acceptedReply, errorReply } from './hook.ts'
 import { parseBody } from './parse-body.ts'
 
 const MAX_BODY_BYTES = 1024 * 1024
@@ -19,12 +19,12 @@ export const relayHook: Hook = {
   take: ({ alerting, bytes, excess }) => {
     if (excess !== undefined) {
       const sentence = `${bodyTooLarge(excess.size, excess.maxBytes)}.`
-      return refusal('too-large', sentence, 'too-large', { connection: 'close' })
+      return errorReply('too-large', sentence, 'too-large', { connection: 'close' })
     }
     const said = parseBody(bytes)
-    if (!said.ok) return refusal('bad-request', said.sentence, 'invalid')
+    if (!said.ok) return errorReply('bad-request', said.sentence, 'invalid')
     const parsed = parse(relayRequest, said.value)
-    if (!parsed.ok) return refusal('bad-request', parsed.sentence, 'invalid')
-    return accepted({ states: alerting.relayStates(parsed.value.keys) })
+    if (!parsed.ok) return errorReply('bad-request', parsed.sentence, 'invalid')
+    return acceptedReply({ states: alerting.relayStates(parsed.value.keys) })
   },
 }

@@ -7,13 +7,13 @@ import { fromAlertmanager } from './alertmanager.ts'
 import { fromGeneric } from './generic.ts'
 import { heartbeatHook } from './heartbeat-hook.ts'
 import {
+  errorReply,
   type Hook,
   type HookCall,
   type HookReply,
   type OversizedBody,
-  refusal,
   sendReply,
-  unavailable,
+  unavailableReply,
 } from './hook.ts'
 import { fromProxmox } from './proxmox.ts'
 import { readBody } from './read-body.ts'
@@ -31,8 +31,8 @@ export type HookServerOptions = {
   readonly onNotice?: ((sentence: string) => void) | undefined
 }
 
-const HEARTBEATS = '/heartbeats/'
-const HOOK_PATH_PREFIXES = ['/hooks/', HEARTBEATS, '/relay/']
+const HEARTBEAT_PATH_PREFIX = '/heartbeats/'
+const HOOK_PATH_PREFIXES = ['/hooks/', HEARTBEAT_PATH_PREFIX, '/relay/']
 const HOOKS = new Map<string, Hook>([
   ['/hooks/alertmanager', alertHook('alertmanager', fromAlertmanager, { comesAgain: true })],
   ['/hooks/proxmox', alertHook('proxmox', fromProxmox, { comesAgain: false })],
@@ -41,7 +41,7 @@ const HOOKS = new Map<string, Hook>([
 ])
 /** These HTTP methods never carry a payload. */
 const BODYLESS_METHODS = ['HEAD', 'OPTIONS']
-const CHALLENGE = 'Bearer realm="proxmox-watchdog", Basic realm="proxmox-watchdog"'
+const AUTH_CHALLENGE = 'Bearer realm="proxmox-watchdog", Basic realm="proxmox-watchdog"'
 
 /**
  * Serves the hooks directly on Node's HTTP server. Alertmanager can send thousands of requests per second, and a web
@@ -49,43 +49,43 @@ const CHALLENGE = 'Bearer realm="proxmox-watchdog", Basic realm="proxmox-watchdo
  * sender is authenticated.
  */
 export function serveHooks(parts: HookServerOptions): RawHandler {
-  const refused = new RefusedCallers(parts.onNotice)
+  const refused = new RejectedClientLog(parts.onNotice)
   return (incoming, outgoing) => {
-    if (!isForHooks(incoming)) return false
+    if (!isHookRequest(incoming)) return false
     void serve(parts, refused, incoming, outgoing)
     return true
   }
 }
 
-export function isForHooks({ url = '' }: IncomingMessage): boolean {
+export function isHookRequest({ url = '' }: IncomingMessage): boolean {
   return HOOK_PATH_PREFIXES.some((prefix) => url.startsWith(prefix))
 }
 
 async function serve(
   parts: HookServerOptions,
-  refused: RefusedCallers,
+  refused: RejectedClientLog,
   incoming: IncomingMessage,
   outgoing: ServerResponse,
 ): Promise<void> {
   let reply: HookReply | undefined
   try {
     const { hook, call } = routeHookRequest(incoming.url ?? '', incoming)
-    if (hook === undefined) reply = refusal('not-found', 'There is no such hook; see docs/hooks.md for the list.')
+    if (hook === undefined) reply = errorReply('not-found', 'There is no such hook; see docs/hooks.md for the list.')
     else {
-      reply = await replyOf(parts, hook, call, incoming)
+      reply = await handleHookRequest(parts, hook, call, incoming)
       for (const result of reply?.counts ?? []) parts.daemon.alerting?.countHook(hook.label, result)
       const why = reply?.refusesCaller
       if (why !== undefined) refused.note(hook.label, call, why, parts.daemon.now().monoMs)
     }
   } catch (error) {
     parts.onFault?.(error)
-    reply = refusal('internal', 'Internal error; the watchdog’s log has the details.')
+    reply = errorReply('internal', 'Internal error; the watchdog’s log has the details.')
   }
   if (reply !== undefined) sendReply(outgoing, reply)
 }
 
 /** Handles a hook request and returns its reply, or undefined if the client disconnected. */
-async function replyOf(
+async function handleHookRequest(
   { daemon, gate }: HookServerOptions,
   hook: Hook,
   call: HookCall,
@@ -93,7 +93,7 @@ async function replyOf(
 ): Promise<HookReply | undefined> {
   const currentGate = gate()
   const admitted = hook.admits(currentGate, call)
-  if (admitted === undefined) return { ...refusal('not-found', hook.closed), refusesCaller: hook.closed }
+  if (admitted === undefined) return { ...errorReply('not-found', hook.closed), refusesCaller: hook.closed }
   const { alerting } = daemon
   const taking = (bytes: Buffer, excess?: OversizedBody) => {
     return { alerting: alerting as Alerting, nowMs: daemon.now().wallMs, call, bytes, excess }
@@ -105,14 +105,14 @@ async function replyOf(
       await hook.lost?.(taking(Buffer.alloc(0)), why, true)
     }
     const allow = hook.methods.join(', ')
-    return refusal('method-not-allowed', `Only ${allow} is allowed here.`, 'invalid', { allow })
+    return errorReply('method-not-allowed', `Only ${allow} is allowed here.`, 'invalid', { allow })
   }
   if (!admitted) {
     const sentence = 'The token or the password is missing or wrong.'
-    const reply = refusal('unauthorized', sentence, 'unauthorized', { 'www-authenticate': CHALLENGE })
+    const reply = errorReply('unauthorized', sentence, 'unauthorized', { 'www-authenticate': AUTH_CHALLENGE })
     return { ...reply, refusesCaller: sentence }
   }
-  if (alerting === undefined) return unavailable('Alerting is not running in this watchdog.')
+  if (alerting === undefined) return unavailableReply('Alerting is not running in this watchdog.')
   const maxBytes = hook.maxBodyBytes ?? currentGate.maxBodyBytes
   const { kind, bytes, size, skipped } = await readBody(incoming, maxBytes)
   if (kind === 'gone') {
@@ -130,7 +130,9 @@ function routeHookRequest(
   const whole = mark < 0 ? url : url.slice(0, mark)
   // A trailing slash is ignored, because a redirect to the canonical path would lose the body.
   const path = whole.endsWith('/') ? whole.slice(0, -1) : whole
-  const name = path.startsWith(HEARTBEATS) ? decodeSegment(path.slice(HEARTBEATS.length)) : undefined
+  const name = path.startsWith(HEARTBEAT_PATH_PREFIX)
+    ? decodeSegment(path.slice(HEARTBEAT_PATH_PREFIX.length))
+    : undefined
   const token = mark < 0 ? undefined : (new URLSearchParams(url.slice(mark + 1)).get('token') ?? undefined)
   return {
     hook: name === undefined ? HOOKS.get(path) : heartbeatHook,
@@ -163,23 +165,23 @@ const MAX_LOGS_PER_HOUR = 50
  * Logs each rejected hook client once an hour. The rejected payload is lost, and most senders never show the response
  * to a person.
  */
-class RefusedCallers {
+class RejectedClientLog {
   readonly #onNotice: ((sentence: string) => void) | undefined
-  #known = new Set<string>()
-  #sinceMs = Number.NEGATIVE_INFINITY
+  #loggedClients = new Set<string>()
+  #windowStartMs = Number.NEGATIVE_INFINITY
 
   constructor(onNotice: ((sentence: string) => void) | undefined) {
     this.#onNotice = onNotice
   }
 
   note(hook: string, { from = 'an unknown client' }: HookCall, why: string, nowMs: number): void {
-    if (nowMs - this.#sinceMs >= HOUR_MS) {
-      this.#known = new Set()
-      this.#sinceMs = nowMs
+    if (nowMs - this.#windowStartMs >= HOUR_MS) {
+      this.#loggedClients = new Set()
+      this.#windowStartMs = nowMs
     }
     const caller = `${hook} ${from} ${why}`
-    if (this.#known.has(caller) || this.#known.size >= MAX_LOGS_PER_HOUR) return
-    this.#known.add(caller)
+    if (this.#loggedClients.has(caller) || this.#loggedClients.size >= MAX_LOGS_PER_HOUR) return
+    this.#loggedClients.add(caller)
     this.#onNotice?.(`Rejected a request from ${from} to the ${hook} hook: ${why}`)
   }
 }

@@ -2,24 +2,25 @@ import type { AlertSeverity, AlertUpdate } from '../../core/alert-catalog/types.
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
 import { withoutSecrets } from '../../io/process/last-words.ts'
 import { bodyTooLarge } from '../answers.ts'
-import { severityOf, shortened } from './converted.ts'
+import { severityOf, truncateWithEllipsis } from './converted.ts'
 import type { HookCall, HookContext, OversizedBody } from './hook.ts'
 
-const MAX_TEXT = 2000
-const MAX_TITLE = 200
+const MAX_TEXT_LENGTH = 2000
+const MAX_TITLE_LENGTH = 200
 const HOUR_MS = 3_600_000
 
-const SECRET = '(?:pass(?:word|wd|phrase)?|secret|token|api[-_]?key|private[-_]?key|credentials?|authorization|cookie)'
+const SECRET_NAME_PATTERN =
+  '(?:pass(?:word|wd|phrase)?|secret|token|api[-_]?key|private[-_]?key|credentials?|authorization|cookie)'
 /**
  * Matches common names for secrets together with their values, such as `"password": "..."`, `token=...` or `--password
  * ...`.
  */
 const NAMED_SECRET = new RegExp(
-  `(${SECRET}["']?\\s*[:=]\\s*|--?${SECRET}\\s+)` +
+  `(${SECRET_NAME_PATTERN}["']?\\s*[:=]\\s*|--?${SECRET_NAME_PATTERN}\\s+)` +
     `(?:"(?:[^"\\\\\\n]|\\\\.)*"?|'[^'\\n]*'?|(?:(?:bearer|basic)\\s+)?[^\\s"'&,;}]+)`,
   'gi',
 )
-const KEY_BLOCK = /-----BEGIN [^-]*KEY-----[^-]*(?:-----END[^-]*-----)?/g
+const PEM_KEY_PATTERN = /-----BEGIN [^-]*KEY-----[^-]*(?:-----END[^-]*-----)?/g
 const URL_PASSWORD = /(:\/\/[^\s/:@]*:)[^\s/@]+@/g
 
 /**
@@ -54,15 +55,15 @@ export function unreadableRequestAlert(
     labels,
     annotations: {
       summary: title === '' ? what : `${what} (from a request to the ${hook} hook that could not be fully read)`,
-      description: shortened([`${why}.`, clean].filter((part) => part !== '').join('\n'), MAX_TEXT),
+      description: truncateWithEllipsis([`${why}.`, clean].filter((part) => part !== '').join('\n'), MAX_TEXT_LENGTH),
     },
     severity: extractSeverity(clean),
-    startsMs: comesAgain ? hourOf(nowMs) : nowMs,
+    startsMs: comesAgain ? startOfHour(nowMs) : nowMs,
   }
 }
 
 /** Rounds a time down to the hour. Notices with the same start time are deduplicated, so this reports one per hour. */
-function hourOf(nowMs: number): number {
+function startOfHour(nowMs: number): number {
   return Math.floor(nowMs / HOUR_MS) * HOUR_MS || nowMs
 }
 
@@ -72,8 +73,8 @@ function redactSecrets(text: string, { authorization = '', token = '' }: HookCal
   const secrets = [shown, token, pair, pair.slice(pair.indexOf(':') + 1)].filter((secret) => secret !== '')
   // Only the start of the text is scanned. It is long enough for the excerpt that is shown, and short enough not to
   // block the event loop.
-  return withoutSecrets(text.slice(0, 8 * MAX_TEXT), secrets)
-    .replace(KEY_BLOCK, '***')
+  return withoutSecrets(text.slice(0, 8 * MAX_TEXT_LENGTH), secrets)
+    .replace(PEM_KEY_PATTERN, '***')
     .replace(NAMED_SECRET, '$1***')
     .replace(URL_PASSWORD, '$1***@')
     .toWellFormed()
@@ -85,7 +86,7 @@ function redactSecrets(text: string, { authorization = '', token = '' }: HookCal
 function extractTitle(text: string): string {
   const given = /["']?(?:title|subject|summary)["']?\s*[:=]\s*["']([^"\n]+)/i.exec(text)?.[1]
   const line = text.split('\n').find((one) => /\p{L}/u.test(one)) ?? ''
-  return shortened((given ?? line).trim(), MAX_TITLE)
+  return truncateWithEllipsis((given ?? line).trim(), MAX_TITLE_LENGTH)
 }
 
 /**
@@ -97,7 +98,7 @@ function extractSeverity(text: string): AlertSeverity {
   return severity === 'info' ? 'warning' : severity
 }
 
-const REMEDIES: Readonly<Record<UnreadableRequest['hook'], string>> = {
+const OVERSIZED_BODY_ADVICE: Readonly<Record<UnreadableRequest['hook'], string>> = {
   alertmanager:
     'Raise hooks.maxBodyBytes in the watchdog’s configuration, or make Alertmanager’s groups smaller (group_by). ' +
     'You can also limit the number of alerts per group with max_alerts in its webhook_configs.',
@@ -106,7 +107,7 @@ const REMEDIES: Readonly<Record<UnreadableRequest['hook'], string>> = {
 }
 
 /** Reports whether whole alerts were lost, as opposed to only the ends of long strings. */
-export function isLossy({ skipped = 1 }: OversizedBody, accepted: number): boolean {
+export function wereAlertsDropped({ skipped = 1 }: OversizedBody, accepted: number): boolean {
   return skipped > 0 || accepted === 0
 }
 
@@ -114,7 +115,7 @@ export function isLossy({ skipped = 1 }: OversizedBody, accepted: number): boole
 export function describeOversizedBody(excess: OversizedBody, accepted: number): string {
   const size = bodyTooLarge(excess.size, excess.maxBytes)
   if (accepted === 0) return `${size}: no alert could be read from the truncated body.`
-  const left = isLossy(excess, accepted)
+  const left = wereAlertsDropped(excess, accepted)
     ? `${excess.skipped ?? 'others'} ${excess.skipped === 1 ? 'was' : 'were'} left out`
     : 'long values were truncated'
   return `${size}: ${accepted} of its alerts ${accepted === 1 ? 'was' : 'were'} accepted, and ${left}.`
@@ -133,7 +134,7 @@ export function oversizedBodyAlert(
   const { from = 'unknown', agent } = call
   const labels = { alertname: 'HookCallUnreadable', hook, title: 'The body is too large', sender: from }
   const sender = agent === undefined ? from : `${from} (${agent})`
-  const isLost = isLossy(excess, accepted)
+  const isLost = wereAlertsDropped(excess, accepted)
   const later = comesAgain
     ? 'The group will be sent again, and will stay too large until this is changed.'
     : 'The missing alerts will not be sent again.'
@@ -149,10 +150,10 @@ export function oversizedBodyAlert(
         `Sent by ${sender}.`,
         describeOversizedBody(excess, accepted),
         ...(isLost ? [later] : []),
-        REMEDIES[hook],
+        OVERSIZED_BODY_ADVICE[hook],
       ].join(' '),
     },
     severity: isLost ? 'critical' : 'warning',
-    startsMs: comesAgain ? hourOf(nowMs) : nowMs,
+    startsMs: comesAgain ? startOfHour(nowMs) : nowMs,
   }
 }

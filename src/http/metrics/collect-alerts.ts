@@ -1,23 +1,28 @@
 import { ALERT_SEVERITIES } from '../../core/alert-catalog/types.ts'
 import type { At } from '../../core/time.ts'
-import type { AlertingStatus, ChannelStatus, HeartbeatInStatus, HeartbeatOutStatus } from '../../ports/alerting.ts'
+import type {
+  AlertingStatus,
+  ChannelStatus,
+  IncomingHeartbeatStatus,
+  OutgoingHeartbeatStatus,
+} from '../../ports/alerting.ts'
 import { NOTIFY_FAILURES } from '../../ports/notifier.ts'
 import { lastGoodDrillMs } from '../views/alerts.ts'
-import { asNumber, type PutSample } from './table.ts'
+import { asNumber, type SampleRecorder } from './table.ts'
 
-const STATES: readonly HeartbeatInStatus['state'][] = ['waiting', 'well', 'ill', 'missing']
+const HEARTBEAT_STATES: readonly IncomingHeartbeatStatus['state'][] = ['waiting', 'well', 'ill', 'missing']
 const HOOKS = ['alertmanager', 'proxmox', 'generic', 'heartbeats', 'relay']
 const HOOK_RESULTS = ['accepted', 'invalid', 'unauthorized', 'too-large', 'unavailable']
 
-export function collectAlerts(status: AlertingStatus, now: At, put: PutSample): void {
+export function collectAlerts(status: AlertingStatus, now: At, put: SampleRecorder): void {
   for (const severity of ALERT_SEVERITIES) {
     put('proxmox_watchdog_alerts_firing', { severity }, status.firing[severity] ?? 0)
   }
   put('proxmox_watchdog_alert_inbox_size', {}, status.inbox)
   for (const channel of status.channels) collectChannel(channel, now, put)
   collectDrill(status, now, put)
-  for (const heartbeat of status.heartbeatsOut) collectHeartbeatOut(heartbeat, put)
-  for (const heartbeat of status.heartbeatsIn) collectHeartbeatIn(heartbeat, put)
+  for (const heartbeat of status.heartbeatsOut) collectOutgoingHeartbeat(heartbeat, put)
+  for (const heartbeat of status.heartbeatsIn) collectIncomingHeartbeat(heartbeat, put)
   // Every series starts at 0, so that `increase()` sees the first request of each kind.
   for (const hook of HOOKS) {
     for (const result of HOOK_RESULTS) {
@@ -26,7 +31,7 @@ export function collectAlerts(status: AlertingStatus, now: At, put: PutSample): 
   }
 }
 
-function collectChannel(status: ChannelStatus, now: At, put: PutSample): void {
+function collectChannel(status: ChannelStatus, now: At, put: SampleRecorder): void {
   const { channel, type, queued, dead, oldestMs, lastDeliveredMs, delivered, failures } = status
   const labels = { channel, type }
   put('proxmox_watchdog_channel_up', labels, asNumber(status.failingSinceMs === undefined))
@@ -43,7 +48,7 @@ function collectChannel(status: ChannelStatus, now: At, put: PutSample): void {
   }
 }
 
-function collectDrill(status: AlertingStatus, now: At, put: PutSample): void {
+function collectDrill(status: AlertingStatus, now: At, put: SampleRecorder): void {
   const { drill, drillDueMs } = status
   if (drill !== undefined) {
     put('proxmox_watchdog_drill_success', {}, asNumber(drill.ok))
@@ -61,7 +66,10 @@ function collectDrill(status: AlertingStatus, now: At, put: PutSample): void {
   if (drillDueMs !== undefined) put('proxmox_watchdog_drill_due_timestamp_seconds', {}, drillDueMs / 1000)
 }
 
-function collectHeartbeatOut({ name, type, lastSentMs, lastOk }: HeartbeatOutStatus, put: PutSample): void {
+function collectOutgoingHeartbeat(
+  { name, type, lastSentMs, lastOk }: OutgoingHeartbeatStatus,
+  put: SampleRecorder,
+): void {
   const labels = { heartbeat: name, type }
   if (lastOk !== undefined) put('proxmox_watchdog_heartbeat_out_up', labels, asNumber(lastOk))
   if (lastSentMs !== undefined) {
@@ -69,8 +77,8 @@ function collectHeartbeatOut({ name, type, lastSentMs, lastOk }: HeartbeatOutSta
   }
 }
 
-function collectHeartbeatIn({ name, state, lastMs }: HeartbeatInStatus, put: PutSample): void {
-  for (const each of STATES) {
+function collectIncomingHeartbeat({ name, state, lastMs }: IncomingHeartbeatStatus, put: SampleRecorder): void {
+  for (const each of HEARTBEAT_STATES) {
     put('proxmox_watchdog_heartbeat_in_state', { heartbeat: name, state: each }, asNumber(each === state))
   }
   if (lastMs !== undefined) {

@@ -1,15 +1,15 @@
 import { CLUSTER_ALERTS, clusterLabels } from '../../core/alert-catalog/cluster-table.ts'
 import { whyNotReplicated } from '../../core/cluster/guest-duty.ts'
-import { reportedMargin } from '../../core/cluster/margin.ts'
-import { matchedHosts, nodesOf } from '../../core/cluster/matching.ts'
+import { clusterWideMargin } from '../../core/cluster/margin.ts'
+import { matchedHosts, nodesOfHosts } from '../../core/cluster/matching.ts'
 import type { ClusterModel, NodeModel } from '../../core/cluster/model-types.ts'
 import { isManagedElsewhere } from '../../core/power/managed-elsewhere.ts'
 import type { State } from '../../core/state/types.ts'
-import type { CallStat } from '../../ports/cluster.ts'
+import type { ApiCallStats } from '../../ports/cluster.ts'
 import type { GuestResets } from '../../ports/guest-watchdog.ts'
 import { updatesPending, viewsAgree } from '../views/cluster.ts'
 import type { WatchedClusterModel } from '../views/cluster-models.ts'
-import { asNumber, type PutSample } from './table.ts'
+import { asNumber, type SampleRecorder } from './table.ts'
 
 /**
  * The service states of the HA manager (PVE::HA::Manager). If a service is in another state, that one is exported as
@@ -21,19 +21,19 @@ const SERVICE_STATES = [
 ]
 
 /** Collects the metrics of one cluster. Values that could not be read are omitted. */
-export function collectCluster({ watch, model }: WatchedClusterModel, state: State, put: PutSample): void {
+export function collectCluster({ watch, model }: WatchedClusterModel, state: State, put: SampleRecorder): void {
   collectQuorum(model, put)
   for (const node of model.nodes) collectNode(node, model, put)
   collectHa(model, put)
   collectGuests(model, put)
   collectStorages(model, put)
-  collectReplication(model, handsOffNodes(model, state), put)
-  for (const stat of watch.stats()) collectCalls(stat, model.cluster, put)
+  collectReplication(model, nodesInMaintenance(model, state), put)
+  for (const stat of watch.stats()) collectApiCallStats(stat, model.cluster, put)
 }
 
-function collectQuorum(model: ClusterModel, put: PutSample): void {
+function collectQuorum(model: ClusterModel, put: SampleRecorder): void {
   const { cluster, qdevice, agreement } = model
-  const margin = reportedMargin(model)
+  const margin = clusterWideMargin(model)
   const labels = { cluster }
   const lately = Object.values(agreement.views).filter(({ standing }) => standing === 'no-quorum')
   if (margin !== undefined) put('proxmox_watchdog_cluster_quorate', labels, asNumber(margin.quorate))
@@ -51,7 +51,7 @@ function collectQuorum(model: ClusterModel, put: PutSample): void {
   if (agree !== undefined) put('proxmox_watchdog_cluster_views_agree', labels, asNumber(agree))
 }
 
-function collectNode(node: NodeModel, { cluster }: ClusterModel, put: PutSample): void {
+function collectNode(node: NodeModel, { cluster }: ClusterModel, put: SampleRecorder): void {
   const labels = { cluster, node: node.name }
   if (node.viewAgeMs !== undefined) put('proxmox_watchdog_cluster_view_age_seconds', labels, node.viewAgeMs / 1000)
   if (node.online !== undefined) put('proxmox_watchdog_cluster_node_online', labels, asNumber(node.online))
@@ -70,7 +70,7 @@ function collectNode(node: NodeModel, { cluster }: ClusterModel, put: PutSample)
   }
 }
 
-function collectHa({ cluster, ha }: ClusterModel, put: PutSample): void {
+function collectHa({ cluster, ha }: ClusterModel, put: SampleRecorder): void {
   if (ha?.fresh !== true) return
   const { armed, services } = ha.value
   if (armed !== 'unknown') put('proxmox_watchdog_cluster_ha_armed', { cluster }, asNumber(armed === 'armed'))
@@ -82,7 +82,7 @@ function collectHa({ cluster, ha }: ClusterModel, put: PutSample): void {
   }
 }
 
-function collectGuests({ cluster, guests, backups, at }: ClusterModel, put: PutSample): void {
+function collectGuests({ cluster, guests, backups, at }: ClusterModel, put: SampleRecorder): void {
   for (const { id, name, node, running, template, lastGoodBackupS, backedUp, backupJob } of guests) {
     const labels = { cluster, guest: id }
     if (running !== undefined && !template) {
@@ -98,7 +98,7 @@ function collectGuests({ cluster, guests, backups, at }: ClusterModel, put: PutS
   }
 }
 
-function collectStorages({ cluster, storages }: ClusterModel, put: PutSample): void {
+function collectStorages({ cluster, storages }: ClusterModel, put: SampleRecorder): void {
   for (const { node, storage, active, usedBytes, totalBytes } of storages) {
     if (active === undefined) continue
     const labels = { cluster, node, storage }
@@ -107,13 +107,13 @@ function collectStorages({ cluster, storages }: ClusterModel, put: PutSample): v
   }
 }
 
-function handsOffNodes({ cluster, nodes }: ClusterModel, state: State): readonly string[] {
+function nodesInMaintenance({ cluster, nodes }: ClusterModel, state: State): readonly string[] {
   const hosts = state.policy.hosts.filter((host) => host.cluster === cluster)
   const names = hosts.filter((host) => isManagedElsewhere(state, host)).map(({ name }) => name)
-  return nodesOf(names, nodes, matchedHosts(state, cluster))
+  return nodesOfHosts(names, nodes, matchedHosts(state, cluster))
 }
 
-function collectReplication(model: ClusterModel, inHands: readonly string[], put: PutSample): void {
+function collectReplication(model: ClusterModel, inHands: readonly string[], put: SampleRecorder): void {
   const { cluster, replication, at } = model
   for (const job of replication) {
     const { id, fresh, failures, lastSyncS, idle } = job
@@ -130,10 +130,10 @@ function collectReplication(model: ClusterModel, inHands: readonly string[], put
   }
 }
 
-function collectCalls(
-  { endpoint, section, calls, errors, lastDurationMs }: CallStat,
+function collectApiCallStats(
+  { endpoint, section, calls, errors, lastDurationMs }: ApiCallStats,
   cluster: string,
-  put: PutSample,
+  put: SampleRecorder,
 ): void {
   const labels = { cluster, endpoint, section }
   put('proxmox_watchdog_cluster_api_calls_total', labels, calls)
@@ -153,7 +153,7 @@ const NODE_ALERT_METRICS = {
   PveNodeRebooted: 'proxmox_watchdog_node_rebooted_unexpectedly',
 } as const
 
-export function collectNodeAlerts(state: State, put: PutSample): void {
+export function collectNodeAlerts(state: State, put: SampleRecorder): void {
   for (const { name, subject, raised } of Object.values(state.alerts)) {
     if (!hasNodeAlertMetric(name)) continue
     const { cluster = '', node = '' } = clusterLabels(CLUSTER_ALERTS[name].about, subject)
@@ -165,7 +165,7 @@ function hasNodeAlertMetric(name: string): name is keyof typeof NODE_ALERT_METRI
   return Object.hasOwn(NODE_ALERT_METRICS, name)
 }
 
-export function collectGuestResets(resets: readonly GuestResets[], put: PutSample): void {
+export function collectGuestResets(resets: readonly GuestResets[], put: SampleRecorder): void {
   for (const { cluster, guest, counts } of resets) {
     for (const [cause, count] of Object.entries(counts)) {
       put('proxmox_watchdog_guest_resets_total', { cluster, guest, cause }, count)

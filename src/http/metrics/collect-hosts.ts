@@ -2,22 +2,22 @@ import type { Device, Outlet } from '../../api/power.ts'
 import { largest } from '../../core/long-lists.ts'
 import { isManagedElsewhere } from '../../core/power/managed-elsewhere.ts'
 import type { Verdict } from '../../core/state/features/evidence.ts'
-import type { LegStep, OperationPhase, PowerOperation } from '../../core/state/features/power.ts'
+import type { OperationPhase, OutletStep, PowerOperation } from '../../core/state/features/power.ts'
 import type { HostPolicy } from '../../core/state/policy.ts'
 import type { State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
 import type { ProbeStat } from '../../ports/daemon.ts'
-import { leftMs } from '../views/moments.ts'
+import { msUntilDue } from '../views/moments.ts'
 import { devicesOf, outletsOf } from '../views/power.ts'
-import { asNumber, type PutSample } from './table.ts'
+import { asNumber, type SampleRecorder } from './table.ts'
 
 const VERDICTS: readonly Verdict[] = ['up', 'wedged', 'down', 'unknown']
 
-export function collectHosts(state: State, put: PutSample): void {
+export function collectHosts(state: State, put: SampleRecorder): void {
   for (const host of state.policy.hosts) collectHost(host, state, put)
 }
 
-function collectHost(host: HostPolicy, state: State, put: PutSample): void {
+function collectHost(host: HostPolicy, state: State, put: SampleRecorder): void {
   const labels = { host: host.name, cluster: host.cluster }
   const known = state.hostsNow[host.name]
   const record = state.hosts[host.name]
@@ -40,7 +40,7 @@ function collectHost(host: HostPolicy, state: State, put: PutSample): void {
   }
 }
 
-export function collectProbes(state: State, stats: readonly ProbeStat[], put: PutSample): void {
+export function collectProbes(state: State, stats: readonly ProbeStat[], put: SampleRecorder): void {
   const clusters = new Map(state.policy.hosts.map((host) => [host.name, host.cluster]))
   for (const stat of stats) {
     const cluster = clusters.get(stat.target)
@@ -63,7 +63,7 @@ export function collectProbes(state: State, stats: readonly ProbeStat[], put: Pu
   }
 }
 
-function collectProbe(stat: ProbeStat, cluster: string, put: PutSample): void {
+function collectProbe(stat: ProbeStat, cluster: string, put: SampleRecorder): void {
   const labels = { host: stat.target, cluster, channel: stat.channel, kind: stat.kind }
   if (stat.last !== undefined) {
     put('proxmox_watchdog_probe_success', labels, asNumber(stat.last.says === 'life'))
@@ -74,17 +74,17 @@ function collectProbe(stat: ProbeStat, cluster: string, put: PutSample): void {
   put('proxmox_watchdog_probe_broken_total', labels, stat.broken)
 }
 
-const KINDS: readonly PowerOperation['kind'][] = ['cycle', 'off', 'on']
-const BARRIERS: readonly OperationPhase[] = ['checking', 'all-off', 'holding', 'all-on', 'stuck']
-const STEPS: readonly LegStep[] = ['planned', 'arming', 'turning-off', 'off', 'turning-on', 'settling', 'on']
+const OPERATION_KINDS: readonly PowerOperation['kind'][] = ['cycle', 'off', 'on']
+const OPERATION_PHASES: readonly OperationPhase[] = ['checking', 'all-off', 'holding', 'all-on', 'stuck']
+const OUTLET_STEPS: readonly OutletStep[] = ['planned', 'arming', 'turning-off', 'off', 'turning-on', 'settling', 'on']
 
-export function collectPower(state: State, now: At, put: PutSample): void {
+export function collectPower(state: State, now: At, put: SampleRecorder): void {
   for (const outlet of outletsOf(state, now)) collectOutlet(outlet, put)
   for (const device of devicesOf(state, now)) collectDevice(device, put)
   collectOperations(Object.values(state.intents), now, put)
 }
 
-function collectOutlet(outlet: Outlet, put: PutSample): void {
+function collectOutlet(outlet: Outlet, put: SampleRecorder): void {
   const labels = {
     device: outlet.device,
     outlet: outlet.outlet,
@@ -98,7 +98,7 @@ function collectOutlet(outlet: Outlet, put: PutSample): void {
   put('proxmox_watchdog_outlet_owed_on', labels, asNumber(outlet.offByUs))
 }
 
-function collectDevice(device: Device, put: PutSample): void {
+function collectDevice(device: Device, put: SampleRecorder): void {
   const labels = { device: device.name, driver: device.driver }
   if (device.reachable !== null) put('proxmox_watchdog_power_device_up', labels, asNumber(device.reachable))
   put('proxmox_watchdog_power_device_consecutive_failures', labels, device.failures)
@@ -110,19 +110,19 @@ function collectDevice(device: Device, put: PutSample): void {
   }
 }
 
-function collectOperations(operations: readonly PowerOperation[], now: At, put: PutSample): void {
-  for (const kind of KINDS) {
-    for (const barrier of BARRIERS) {
+function collectOperations(operations: readonly PowerOperation[], now: At, put: SampleRecorder): void {
+  for (const kind of OPERATION_KINDS) {
+    for (const barrier of OPERATION_PHASES) {
       const count = operations.filter((operation) => operation.kind === kind && operation.barrier === barrier).length
       put('proxmox_watchdog_power_operations', { kind, barrier }, count)
     }
   }
   const legs = operations.flatMap((operation) => operation.legs)
-  for (const step of STEPS) {
+  for (const step of OUTLET_STEPS) {
     put('proxmox_watchdog_power_operation_outlets', { step }, legs.filter((leg) => leg.step === step).length)
   }
   const overdueMs = operations.map((operation) =>
-    operation.mustBeOnBy === undefined ? 0 : -leftMs(operation.mustBeOnBy, now),
+    operation.mustBeOnBy === undefined ? 0 : -msUntilDue(operation.mustBeOnBy, now),
   )
   put('proxmox_watchdog_power_operation_on_overdue_seconds', {}, largest(overdueMs) / 1000)
 }

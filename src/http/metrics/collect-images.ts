@@ -1,7 +1,7 @@
 import { hasUpdate, IMAGE_STATES, type ImageCheck } from '../../core/images/types.ts'
-import { asNumber, type PutSample } from './table.ts'
+import { asNumber, type SampleRecorder } from './table.ts'
 
-export function collectImages(check: ImageCheck | undefined, put: PutSample): void {
+export function collectImages(check: ImageCheck | undefined, put: SampleRecorder): void {
   if (check === undefined) return
   put('proxmox_watchdog_image_check_timestamp_seconds', {}, check.checkedMs / 1_000)
   put('proxmox_watchdog_image_check_unread', {}, check.report.unread.length)

@@ -4,9 +4,9 @@ import { PATCH_STATES } from '../../core/patching/run.ts'
 import type { State } from '../../core/state/types.ts'
 import type { PatchRuns } from '../../ports/patching.ts'
 import { newestRuns, runStateOf } from '../views/updates.ts'
-import { asNumber, type PutSample } from './table.ts'
+import { asNumber, type SampleRecorder } from './table.ts'
 
-export function collectUpdates(state: State, put: PutSample): void {
+export function collectUpdates(state: State, put: SampleRecorder): void {
   const runs = newestRuns(state)
   const [run] = runs
   if (run === undefined) return
@@ -22,7 +22,7 @@ export function collectUpdates(state: State, put: PutSample): void {
   }
 }
 
-export function collectPatching(runs: PatchRuns, put: PutSample): void {
+export function collectPatching(runs: PatchRuns, put: SampleRecorder): void {
   const [run] = runs
   if (run === undefined) return
   for (const state of PATCH_STATES) {

@@ -5,12 +5,12 @@ import { onBattery, outageOf, UPS } from '../../../test/faces/ups-situation.ts'
 import type { State } from '../../core/state/types.ts'
 import type { UpsControl } from '../../ports/ups.ts'
 import { labelText } from '../metric-text.ts'
-import { collectUps, nutText } from './collect-ups.ts'
-import type { PutSample } from './table.ts'
+import { collectUps, renderNutMetrics } from './collect-ups.ts'
+import type { SampleRecorder } from './table.ts'
 
 function samples(state: State): Record<string, number> {
   const found: Record<string, number> = {}
-  const put: PutSample = (name, labels, value) => {
+  const put: SampleRecorder = (name, labels, value) => {
     found[`${name.replace('proxmox_watchdog_', '')}${labelText(labels)}`] = value
   }
   collectUps(state, NOON, put)
@@ -101,7 +101,7 @@ describe('the metrics of nut_exporter', () => {
   }
   const control = { variables: () => variables } as unknown as UpsControl
   const lines = (state: State) =>
-    nutText(state, NOON, control)
+    renderNutMetrics(state, NOON, control)
       .split('\n')
       .filter((line) => line !== '' && !line.startsWith('#'))
 
@@ -126,9 +126,9 @@ describe('the metrics of nut_exporter', () => {
   })
 
   it('the nut_exporter metrics omit a UPS that is not responding, and are empty without a UPS', () => {
-    expect(nutText(unresponsive(onBattery(healthySiteState())), NOON, control)).toBe('')
-    expect(nutText(healthySiteState(), NOON, control)).toBe('')
-    expect(nutText(onBattery(healthySiteState()), NOON, undefined)).toBe('')
+    expect(renderNutMetrics(unresponsive(onBattery(healthySiteState())), NOON, control)).toBe('')
+    expect(renderNutMetrics(healthySiteState(), NOON, control)).toBe('')
+    expect(renderNutMetrics(onBattery(healthySiteState()), NOON, undefined)).toBe('')
     expect(UPS.units).toHaveLength(1)
   })
 })

@@ -1,16 +1,22 @@
-import { hasFreshStatus, liveOutage, reportsOutputOff, statusReadingOf, supplyOf } from '../../core/queries/supply.ts'
+import {
+  activePowerOutage,
+  hasFreshStatus,
+  powerSourceOf,
+  reportsOutputOff,
+  statusReadingOf,
+} from '../../core/queries/supply.ts'
 import type { OutageHostStep, PowerOutage } from '../../core/state/features/ups.ts'
 import type { State } from '../../core/state/types.ts'
 import type { UpsPolicy } from '../../core/state/ups-policy.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 import { planRisks } from '../../core/ups/risks.ts'
-import { budgetOf } from '../../core/ups/timing/budget.ts'
+import { batteryBudgetOf } from '../../core/ups/timing/budget.ts'
 import type { UpsControl } from '../../ports/ups.ts'
 import { labelText, MetricText } from '../metric-text.ts'
-import { asNumber, type PutSample } from './table.ts'
+import { asNumber, type SampleRecorder } from './table.ts'
 
 const OUTAGE_STAGES: readonly PowerOutage['phase'][] = ['on-battery', 'returning']
-const STEPS: readonly OutageHostStep[] = [
+const OUTAGE_HOST_STEPS: readonly OutageHostStep[] = [
   'running',
   'preparing',
   'stopping-guests',
@@ -21,12 +27,12 @@ const STEPS: readonly OutageHostStep[] = [
   'on',
 ]
 
-export function collectUps(state: State, now: At, put: PutSample): void {
+export function collectUps(state: State, now: At, put: SampleRecorder): void {
   const { ups } = state.policy
   if (ups === undefined) return
-  for (const { name } of ups.units) collectUnit(state, ups, name, now, put)
+  for (const { name } of ups.units) collectUpsUnit(state, ups, name, now, put)
   put('proxmox_watchdog_power_plan_obstacles', {}, planRisks(state, ups).filter(({ grave }) => grave).length)
-  const live = liveOutage(state)
+  const live = activePowerOutage(state)
   for (const phase of OUTAGE_STAGES) put('proxmox_watchdog_power_failure', { phase }, asNumber(live?.phase === phase))
   const lastedMs = live === undefined ? 0 : elapsedMs(live.startedAt, now)
   put('proxmox_watchdog_power_failure_seconds', {}, lastedMs / 1_000)
@@ -39,7 +45,7 @@ export function collectUps(state: State, now: At, put: PutSample): void {
   for (const { host } of ups.hosts) collectHost(state, live, host, put)
 }
 
-function collectUnit(state: State, policy: UpsPolicy, name: string, now: At, put: PutSample): void {
+function collectUpsUnit(state: State, policy: UpsPolicy, name: string, now: At, put: SampleRecorder): void {
   const labels = { ups: name }
   const unit = policy.units.find((each) => each.name === name)
   const row = state.upsUnits[name]
@@ -49,7 +55,7 @@ function collectUnit(state: State, policy: UpsPolicy, name: string, now: At, put
   if (known?.heard !== undefined) {
     put('proxmox_watchdog_ups_heard_age_seconds', labels, elapsedMs(known.heard.at, now) / 1_000)
   }
-  const supply = supplyOf(state, unit, now)
+  const supply = powerSourceOf(state, unit, now)
   if (supply !== 'unknown') {
     const isOn = supply === 'battery'
     put('proxmox_watchdog_ups_on_battery', labels, asNumber(isOn))
@@ -63,27 +69,27 @@ function collectUnit(state: State, policy: UpsPolicy, name: string, now: At, put
   const words = statusReadingOf(known)
   if (words !== undefined) put('proxmox_watchdog_ups_test_failed', labels, asNumber(words.testFailed !== undefined))
   put('proxmox_watchdog_ups_login_refused', labels, asNumber(known?.reading.loginRefused !== undefined))
-  const budget = budgetOf(state, policy, name)
+  const budget = batteryBudgetOf(state, policy, name)
   if (budget !== undefined) put('proxmox_watchdog_ups_budget_need_seconds', labels, budget.needMs / 1_000)
   if (budget?.marginMs !== undefined) {
     put('proxmox_watchdog_ups_budget_margin_seconds', labels, budget.marginMs / 1_000)
   }
 }
 
-function collectHost(state: State, live: PowerOutage | undefined, host: string, put: PutSample): void {
+function collectHost(state: State, live: PowerOutage | undefined, host: string, put: SampleRecorder): void {
   const cluster = state.policy.hosts.find(({ name }) => name === host)?.cluster ?? ''
   const part = live?.hosts[host]
   const step = part?.step ?? 'running'
-  for (const each of STEPS) {
+  for (const each of OUTAGE_HOST_STEPS) {
     put('proxmox_watchdog_power_failure_host_step', { host, cluster, step: each }, asNumber(each === step))
   }
   const isMissing = part?.toldLate === true && step === 'starting'
   put('proxmox_watchdog_power_failure_host_not_back', { host, cluster }, asNumber(isMissing))
 }
 
-const PREFIX = 'network_ups_tools_'
+const NUT_METRIC_PREFIX = 'network_ups_tools_'
 /** The status flags that nut_exporter reports as 0 when they are not set. */
-const FLAGS = 'OL OB LB HB RB CHRG DISCHRG BYPASS CAL OFF OVER TRIM BOOST FSD SD'.split(' ')
+const UPS_STATUS_FLAGS = 'OL OB LB HB RB CHRG DISCHRG BYPASS CAL OFF OVER TRIM BOOST FSD SD'.split(' ')
 /** The labels of `device_info`. The serial number and the MAC address are left empty for privacy. */
 const DEVICE_LABELS = [
   'model',
@@ -104,7 +110,7 @@ const IDENTIFIER_VARIABLE = /\.(?:serial|id|macaddr|firmware|date|part|productid
  * Renders UPS readings under the names and labels of DRuggeri's nut_exporter, so that its dashboards work. It writes
  * each numeric NUT variable, `ups_status` by flag, and `device_info`. A UPS that is not responding is omitted.
  */
-export function nutText(state: State, now: At, control: UpsControl | undefined): string {
+export function renderNutMetrics(state: State, now: At, control: UpsControl | undefined): string {
   if (control === undefined) return ''
   const families = new Map<string, { readonly help: string; readonly samples: [string, number][] }>()
   const put = (name: string, help: string, labels: Readonly<Record<string, string>>, value: number) => {
@@ -118,7 +124,7 @@ export function nutText(state: State, now: At, control: UpsControl | undefined):
     if (words === undefined ? !hasFreshStatus(state, unit, now) : elapsedMs(words.at, now) > unit.deadMs) continue
     const variables = control.variables(unit.name)
     const status = (words ?? known?.heard)?.status ?? []
-    for (const flag of new Set([...FLAGS, ...status])) {
+    for (const flag of new Set([...UPS_STATUS_FLAGS, ...status])) {
       put(
         'ups_status',
         'Status of the UPS, by flag (ups.status).',
@@ -126,7 +132,7 @@ export function nutText(state: State, now: At, control: UpsControl | undefined):
         status.includes(flag) ? 1 : 0,
       )
     }
-    putDevice(unit.name, variables, put)
+    addDeviceInfoSample(unit.name, variables, put)
     const seen = new Set<string>()
     for (const [name, text] of Object.entries(variables)) {
       const value = IDENTIFIER_VARIABLE.test(name) || text.trim() === '' ? Number.NaN : Number(text)
@@ -138,12 +144,12 @@ export function nutText(state: State, now: At, control: UpsControl | undefined):
       put(safe, `Value of the NUT variable ${name}.`, { ups: unit.name }, value)
     }
   }
-  return rendered(families)
+  return renderMetricFamilies(families)
 }
 
-type PutInfo = (name: string, help: string, labels: Readonly<Record<string, string>>, value: number) => void
+type AddNutSample = (name: string, help: string, labels: Readonly<Record<string, string>>, value: number) => void
 
-function putDevice(ups: string, variables: Readonly<Record<string, string>>, put: PutInfo): void {
+function addDeviceInfoSample(ups: string, variables: Readonly<Record<string, string>>, put: AddNutSample): void {
   const labels = Object.fromEntries(
     DEVICE_LABELS.map((label) => {
       const value =
@@ -154,11 +160,13 @@ function putDevice(ups: string, variables: Readonly<Record<string, string>>, put
   put('device_info', 'Information about the UPS, as labels.', { ups, ...labels }, 1)
 }
 
-function rendered(families: ReadonlyMap<string, { help: string; samples: readonly [string, number][] }>): string {
+function renderMetricFamilies(
+  families: ReadonlyMap<string, { help: string; samples: readonly [string, number][] }>,
+): string {
   const text = new MetricText()
   for (const [name, { help, samples }] of [...families].sort(([a], [b]) => (a < b ? -1 : 1))) {
-    text.family(`${PREFIX}${name}`, 'gauge', help)
-    for (const [labels, value] of samples) text.sample(`${PREFIX}${name}`, labels, value)
+    text.family(`${NUT_METRIC_PREFIX}${name}`, 'gauge', help)
+    for (const [labels, value] of samples) text.sample(`${NUT_METRIC_PREFIX}${name}`, labels, value)
   }
   return text.toString()
 }

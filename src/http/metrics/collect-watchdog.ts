@@ -4,9 +4,9 @@ import type { Event, State } from '../../core/state/types.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { PairStatus } from '../../ports/pair.ts'
 import { storeWritable } from '../views/status.ts'
-import { asNumber, type PutSample } from './table.ts'
+import { asNumber, type SampleRecorder } from './table.ts'
 
-export function collectWatchdog(daemon: Daemon, put: PutSample): void {
+export function collectWatchdog(daemon: Daemon, put: SampleRecorder): void {
   const health = daemon.health()
   put('proxmox_watchdog_loop_lag_seconds', {}, health.loopLagMs / 1000)
   put('proxmox_watchdog_last_round_timestamp_seconds', {}, (health.lastRoundAt?.wallMs ?? 0) / 1000)
@@ -28,7 +28,7 @@ export function collectWatchdog(daemon: Daemon, put: PutSample): void {
 
 function collectInstances(
   { role, leader, trouble, uncopiedRows, transactionMs, instances }: PairStatus,
-  put: PutSample,
+  put: SampleRecorder,
 ): void {
   put('proxmox_watchdog_pair_leader', {}, asNumber(role === 'leader'))
   put('proxmox_watchdog_pair_etcd_up', {}, asNumber(trouble === undefined))
@@ -51,38 +51,38 @@ function collectInstances(
 
 /** Counts events from the time it is created. These counters are the only state that the metrics keep. */
 export class EventCounters {
-  readonly #events = new Map<string, number>()
-  readonly #cycles = new Map<string, number>()
-  readonly #wouldCycles = new Map<string, number>()
-  readonly #refusals = new Map<string, Map<string, number>>()
+  readonly #eventsByCode = new Map<string, number>()
+  readonly #cyclesByHost = new Map<string, number>()
+  readonly #dryRunCyclesByHost = new Map<string, number>()
+  readonly #refusalsByHost = new Map<string, Map<string, number>>()
   readonly #unsubscribe: () => void
 
   constructor(daemon: Daemon) {
-    this.#unsubscribe = daemon.subscribe((event) => this.#count(event))
+    this.#unsubscribe = daemon.subscribe((event) => this.#countEvent(event))
   }
 
-  #count(event: Event): void {
-    increment(this.#events, event.code)
+  #countEvent(event: Event): void {
+    increment(this.#eventsByCode, event.code)
     if (event.host === undefined) return
-    if (event.code === 'cycle-begun') increment(this.#cycles, event.host)
-    if (event.code === 'cycle-would-begin') increment(this.#wouldCycles, event.host)
+    if (event.code === 'cycle-begun') increment(this.#cyclesByHost, event.host)
+    if (event.code === 'cycle-would-begin') increment(this.#dryRunCyclesByHost, event.host)
     if (event.code === 'refused') {
-      const refusals = this.#refusals.get(event.host) ?? new Map<string, number>()
-      this.#refusals.set(event.host, refusals)
+      const refusals = this.#refusalsByHost.get(event.host) ?? new Map<string, number>()
+      this.#refusalsByHost.set(event.host, refusals)
       for (const guard of event.guards ?? []) increment(refusals, guard)
     }
   }
 
   /** Every host and every code starts at 0, so that `increase()` sees the first event. */
-  collect(state: State, put: PutSample): void {
+  collect(state: State, put: SampleRecorder): void {
     for (const [code, [severity]] of Object.entries(EVENT_CODES)) {
-      put('proxmox_watchdog_events_total', { code, severity }, this.#events.get(code) ?? 0)
+      put('proxmox_watchdog_events_total', { code, severity }, this.#eventsByCode.get(code) ?? 0)
     }
     for (const { name, cluster } of state.policy.hosts) {
       const labels = { host: name, cluster }
-      put('proxmox_watchdog_host_power_cycles_total', labels, this.#cycles.get(name) ?? 0)
-      put('proxmox_watchdog_host_would_power_cycles_total', labels, this.#wouldCycles.get(name) ?? 0)
-      for (const [guard, count] of this.#refusals.get(name) ?? []) {
+      put('proxmox_watchdog_host_power_cycles_total', labels, this.#cyclesByHost.get(name) ?? 0)
+      put('proxmox_watchdog_host_would_power_cycles_total', labels, this.#dryRunCyclesByHost.get(name) ?? 0)
+      for (const [guard, count] of this.#refusalsByHost.get(name) ?? []) {
         put('proxmox_watchdog_guard_refusals_total', { ...labels, guard }, count)
       }
     }

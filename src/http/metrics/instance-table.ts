@@ -1,4 +1,4 @@
-const vantage = ['vantage', 'host'] as const
+const instanceHostLabels = ['vantage', 'host'] as const
 
 /** The metrics about redundant instances. They have no samples if the instance runs alone. */
 export const INSTANCE_METRICS = {
@@ -35,16 +35,16 @@ export const INSTANCE_METRICS = {
   proxmox_watchdog_vantage_host_up: {
     type: 'gauge',
     help: 'Whether a host is up as seen from an instance.',
-    labels: vantage,
+    labels: instanceHostLabels,
   },
   proxmox_watchdog_vantage_latency_seconds: {
     type: 'gauge',
     help: 'Response time of the host’s fastest reply in the instance’s last round.',
-    labels: vantage,
+    labels: instanceHostLabels,
   },
   proxmox_watchdog_vantage_loss_ratio: {
     type: 'gauge',
     help: 'The share of the last 20 rounds in which a host did not reply to an instance.',
-    labels: vantage,
+    labels: instanceHostLabels,
   },
 } as const

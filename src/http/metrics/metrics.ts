@@ -6,10 +6,10 @@ import { collectCluster, collectGuestResets, collectNodeAlerts } from './collect
 import { collectHosts, collectPower, collectProbes } from './collect-hosts.ts'
 import { collectImages } from './collect-images.ts'
 import { collectPatching, collectUpdates } from './collect-updates.ts'
-import { collectUps, nutText } from './collect-ups.ts'
+import { collectUps, renderNutMetrics } from './collect-ups.ts'
 import { collectWatchdog, EventCounters } from './collect-watchdog.ts'
 import { cacheSlowRender } from './spared.ts'
-import { METRICS, type Metric, type PutSample } from './table.ts'
+import { METRICS, type Metric, type SampleRecorder } from './table.ts'
 
 export type Metrics = {
   readonly contentType: string
@@ -21,7 +21,7 @@ export type Metrics = {
 export function createMetrics(daemon: Daemon): Metrics {
   const counters = new EventCounters(daemon)
   const text = cacheSlowRender(
-    () => textOf(daemon, counters),
+    () => renderAllMetrics(daemon, counters),
     () => daemon.now().monoMs,
   )
   return {
@@ -32,8 +32,8 @@ export function createMetrics(daemon: Daemon): Metrics {
 }
 
 /** Renders all metrics from one snapshot of the state, so a removed host leaves no series behind. */
-function textOf(daemon: Daemon, counters: EventCounters): string {
-  const families = new Families()
+function renderAllMetrics(daemon: Daemon, counters: EventCounters): string {
+  const families = new MetricFamilies()
   const { put } = families
   const state = daemon.state()
   const now = daemon.now()
@@ -50,26 +50,26 @@ function textOf(daemon: Daemon, counters: EventCounters): string {
   collectImages(daemon.images?.(), put)
   counters.collect(state, put)
   for (const seen of currentClusters(daemon)) collectCluster(seen, state, put)
-  return `${families}${nutText(state, now, daemon.upsControl?.())}`
+  return `${families}${renderNutMetrics(state, now, daemon.upsControl?.())}`
 }
 
 /**
  * Collects the samples of one scrape directly as text. A registry would create and look up an object for each of the
  * many thousand series of a large site at every scrape.
  */
-class Families {
+class MetricFamilies {
   readonly #samples = new Map<string, MetricText>()
   /** Caches the most recent label text, because consecutive samples often share their labels. */
-  #last: { readonly labels: object; readonly text: string } | undefined
+  #lastLabels: { readonly labels: object; readonly text: string } | undefined
 
-  readonly put: PutSample = (name, labels, value) => {
+  readonly put: SampleRecorder = (name, labels, value) => {
     let samples = this.#samples.get(name)
     if (samples === undefined) {
       samples = new MetricText()
       this.#samples.set(name, samples)
     }
-    if (this.#last?.labels !== labels) this.#last = { labels, text: labelText(labels) }
-    samples.sample(name, this.#last.text, value)
+    if (this.#lastLabels?.labels !== labels) this.#lastLabels = { labels, text: labelText(labels) }
+    samples.sample(name, this.#lastLabels.text, value)
   }
 
   /**

@@ -13,65 +13,69 @@ export type Metric = {
   readonly formerly?: string
 }
 
-const cluster = ['cluster'] as const
-const node = ['cluster', 'node'] as const
-const storage = ['cluster', 'node', 'storage'] as const
-const guest = ['cluster', 'guest'] as const
-const job = ['cluster', 'job'] as const
-const call = ['cluster', 'endpoint', 'section'] as const
+const CLUSTER_LABELS = ['cluster'] as const
+const NODE_LABELS = ['cluster', 'node'] as const
+const STORAGE_LABELS = ['cluster', 'node', 'storage'] as const
+const GUEST_LABELS = ['cluster', 'guest'] as const
+const JOB_LABELS = ['cluster', 'job'] as const
+const API_CALL_LABELS = ['cluster', 'endpoint', 'section'] as const
 
 /** The metrics of Proxmox clusters. A value is missing if it could not be read recently. */
 const CLUSTER_METRICS = {
   proxmox_watchdog_cluster_quorate: {
     type: 'gauge',
     help: 'Whether the cluster has quorum; 0 if no responding node has quorum.',
-    labels: cluster,
+    labels: CLUSTER_LABELS,
   },
   proxmox_watchdog_cluster_quorum_margin: {
     type: 'gauge',
     help: 'Number of further nodes that can fail in the worst case without the cluster losing quorum.',
-    labels: cluster,
+    labels: CLUSTER_LABELS,
   },
   proxmox_watchdog_cluster_votes_present: {
     type: 'gauge',
     help: 'Number of votes present in the cluster.',
-    labels: cluster,
+    labels: CLUSTER_LABELS,
   },
-  proxmox_watchdog_cluster_votes_needed: { type: 'gauge', help: 'Number of votes needed for quorum.', labels: cluster },
+  proxmox_watchdog_cluster_votes_needed: {
+    type: 'gauge',
+    help: 'Number of votes needed for quorum.',
+    labels: CLUSTER_LABELS,
+  },
   proxmox_watchdog_cluster_votes_expected: {
     type: 'gauge',
     help: 'Number of votes configured in the cluster.',
-    labels: cluster,
+    labels: CLUSTER_LABELS,
   },
   proxmox_watchdog_cluster_qdevice_up: {
     type: 'gauge',
     help: 'Whether the QDevice is connected on every node that reports it; missing if there is no QDevice.',
-    labels: cluster,
+    labels: CLUSTER_LABELS,
   },
   proxmox_watchdog_cluster_views_agree: {
     type: 'gauge',
     help: 'Whether the recently polled nodes agree on membership and quorum; missing if fewer than two responded.',
-    labels: cluster,
+    labels: CLUSTER_LABELS,
   },
   proxmox_watchdog_cluster_view_age_seconds: {
     type: 'gauge',
     help: 'Time since the cluster status was last read from the node; missing if it was never read.',
-    labels: node,
+    labels: NODE_LABELS,
   },
   proxmox_watchdog_cluster_node_online: {
     type: 'gauge',
     help: 'Whether the node is a cluster member according to a node with quorum.',
-    labels: node,
+    labels: NODE_LABELS,
   },
   proxmox_watchdog_cluster_losing_costs_quorum: {
     type: 'gauge',
     help: 'Whether losing this node would cost quorum; missing for an offline node.',
-    labels: node,
+    labels: NODE_LABELS,
   },
   proxmox_watchdog_cluster_ha_armed: {
     type: 'gauge',
     help: 'Whether HA is armed; missing before Proxmox VE 9.2, which first reports it.',
-    labels: cluster,
+    labels: CLUSTER_LABELS,
   },
   proxmox_watchdog_cluster_ha_service_state: {
     type: 'gauge',
@@ -91,125 +95,125 @@ const CLUSTER_METRICS = {
   proxmox_watchdog_cluster_storage_active: {
     type: 'gauge',
     help: 'Whether the storage can be used on the node; missing if unknown.',
-    labels: storage,
+    labels: STORAGE_LABELS,
   },
   proxmox_watchdog_cluster_storage_used_ratio: {
     type: 'gauge',
     help: 'Used fraction of the storage, from 0 to 1.',
-    labels: storage,
+    labels: STORAGE_LABELS,
   },
   proxmox_watchdog_cluster_backup_age_seconds: {
     type: 'gauge',
     help: 'Time since the last successful backup of the guest; missing if the task lists show none or its jobs are disabled.',
-    labels: guest,
+    labels: GUEST_LABELS,
   },
   proxmox_watchdog_cluster_guest_backed_up: {
     type: 'gauge',
     help: 'Whether an enabled backup job covers the guest.',
-    labels: guest,
+    labels: GUEST_LABELS,
   },
   proxmox_watchdog_cluster_replication_failures: {
     type: 'gauge',
     help: 'Consecutive failed runs of the replication job; missing while it is disabled.',
-    labels: job,
+    labels: JOB_LABELS,
   },
   proxmox_watchdog_cluster_replication_on_hold: {
     type: 'gauge',
     help: 'Whether the replication job may fail without an alert, since one of its nodes is in maintenance; missing while the job is disabled.',
-    labels: job,
+    labels: JOB_LABELS,
   },
   proxmox_watchdog_cluster_replication_age_seconds: {
     type: 'gauge',
     help: 'How long ago the replication job last succeeded; missing before the first time, and while it is disabled.',
-    labels: job,
+    labels: JOB_LABELS,
   },
   proxmox_watchdog_cluster_updates_pending: {
     type: 'gauge',
     help: 'Number of packages with pending updates; missing without the privilege to read the list.',
-    labels: node,
+    labels: NODE_LABELS,
   },
   node_reboot_required: {
     type: 'gauge',
     help: 'Whether a newer kernel than the running one is installed.',
-    labels: node,
+    labels: NODE_LABELS,
   },
   proxmox_watchdog_cluster_time_skew_seconds: {
     type: 'gauge',
     help: 'Offset of the node’s clock from the watchdog’s clock; positive if the node is ahead.',
-    labels: node,
+    labels: NODE_LABELS,
   },
   proxmox_watchdog_cluster_certificate_expiry_timestamp_seconds: {
     type: 'gauge',
     help: 'When the certificate of the node expires.',
-    labels: [...node, 'file'],
+    labels: [...NODE_LABELS, 'file'],
   },
   proxmox_watchdog_cluster_api_calls_total: {
     type: 'counter',
     help: 'Requests to the Proxmox API, by section.',
-    labels: call,
+    labels: API_CALL_LABELS,
   },
   proxmox_watchdog_cluster_api_errors_total: {
     type: 'counter',
     help: 'Failed requests to the Proxmox API, by error code; a series appears at its first failure.',
-    labels: [...call, 'code'],
+    labels: [...API_CALL_LABELS, 'code'],
   },
   proxmox_watchdog_cluster_api_call_duration_seconds: {
     type: 'gauge',
     help: 'Duration of the last request to the Proxmox API.',
-    labels: call,
+    labels: API_CALL_LABELS,
   },
 } as const satisfies Record<string, Metric>
 
-const ups = ['ups'] as const
-const host = ['host', 'cluster'] as const
+const UPS_LABELS = ['ups'] as const
+const HOST_LABELS = ['host', 'cluster'] as const
 
 /** The metrics of UPSes and of the power failure plan. They are missing if no UPS is configured. */
 const UPS_METRICS = {
-  proxmox_watchdog_ups_heard: { type: 'gauge', help: 'Whether the UPS responded recently.', labels: ups },
+  proxmox_watchdog_ups_heard: { type: 'gauge', help: 'Whether the UPS responded recently.', labels: UPS_LABELS },
   proxmox_watchdog_ups_heard_age_seconds: {
     type: 'gauge',
     help: 'Time since the UPS last responded; missing if it has not responded since the process started.',
-    labels: ups,
+    labels: UPS_LABELS,
   },
   proxmox_watchdog_ups_on_battery: {
     type: 'gauge',
     help: 'Whether the UPS is on battery; missing if unknown. A UPS that stops responding on battery still counts as on battery.',
-    labels: ups,
+    labels: UPS_LABELS,
   },
   proxmox_watchdog_ups_on_battery_seconds: {
     type: 'gauge',
     help: 'How long the UPS has been on battery; 0 on mains.',
-    labels: ups,
+    labels: UPS_LABELS,
   },
   proxmox_watchdog_ups_low_battery: {
     type: 'gauge',
     help: 'Whether the battery of the UPS is low.',
-    labels: ups,
+    labels: UPS_LABELS,
   },
   proxmox_watchdog_ups_forced_shutdown: {
     type: 'gauge',
     help: 'Whether a forced shutdown was ordered while the watchdog was running and has not been carried out yet.',
-    labels: ups,
+    labels: UPS_LABELS,
   },
   proxmox_watchdog_ups_test_failed: {
     type: 'gauge',
     help: 'Whether the last self-test of the UPS failed; missing while it is not responding.',
-    labels: ups,
+    labels: UPS_LABELS,
   },
   proxmox_watchdog_ups_login_refused: {
     type: 'gauge',
     help: 'Whether upsd rejects the watchdog’s login, in which case the primary upsmon does not wait for its hosts to shut down.',
-    labels: ups,
+    labels: UPS_LABELS,
   },
   proxmox_watchdog_ups_budget_need_seconds: {
     type: 'gauge',
     help: 'Time needed to shut down everything on the UPS, based on measured times; missing if the plan shuts down nothing on it.',
-    labels: ups,
+    labels: UPS_LABELS,
   },
   proxmox_watchdog_ups_budget_margin_seconds: {
     type: 'gauge',
     help: 'Battery runtime left after the shutdown time and the safety margin; negative if the battery is too small.',
-    labels: ups,
+    labels: UPS_LABELS,
   },
   proxmox_watchdog_power_failure: {
     type: 'gauge',
@@ -229,12 +233,12 @@ const UPS_METRICS = {
   proxmox_watchdog_power_failure_host_step: {
     type: 'gauge',
     help: 'Step of the host in the current power failure: 1 for the current step, 0 for the others.',
-    labels: [...host, 'step'],
+    labels: [...HOST_LABELS, 'step'],
   },
   proxmox_watchdog_power_failure_host_not_back: {
     type: 'gauge',
     help: 'Whether every method of starting the host after a power failure has failed.',
-    labels: host,
+    labels: HOST_LABELS,
   },
   proxmox_watchdog_power_failure_return_stuck: {
     type: 'gauge',
@@ -248,11 +252,11 @@ const UPS_METRICS = {
   },
 } as const satisfies Record<string, Metric>
 
-const probe = ['host', 'cluster', 'channel', 'kind'] as const
-const outlet = ['device', 'outlet', 'label', 'host', 'cluster'] as const
-const device = ['device', 'driver'] as const
-const channelLabels = ['channel', 'type'] as const
-const none = [] as const
+const PROBE_LABELS = ['host', 'cluster', 'channel', 'kind'] as const
+const OUTLET_LABELS = ['device', 'outlet', 'label', 'host', 'cluster'] as const
+const POWER_DEVICE_LABELS = ['device', 'driver'] as const
+const CHANNEL_LABELS = ['channel', 'type'] as const
+const NO_LABELS = [] as const
 
 /**
  * All metrics. Counters start at 0 with the process, and everything else is read from the state at each scrape. Names
@@ -262,88 +266,88 @@ export const METRICS = {
   proxmox_watchdog_host_up: {
     type: 'gauge',
     help: 'Whether the host is up; 0 if it is wedged, down or unknown.',
-    labels: host,
+    labels: HOST_LABELS,
   },
   proxmox_watchdog_host_verdict: {
     type: 'gauge',
     help: 'State of the host: 1 for the current verdict, 0 for the others.',
-    labels: [...host, 'verdict'],
+    labels: [...HOST_LABELS, 'verdict'],
   },
   proxmox_watchdog_host_consecutive_failures: {
     type: 'gauge',
     help: 'Consecutive probe rounds in which the host did not respond.',
-    labels: host,
+    labels: HOST_LABELS,
   },
   proxmox_watchdog_host_last_life_timestamp_seconds: {
     type: 'gauge',
     help: 'When the host last responded; missing if it has not responded since the process started.',
-    labels: host,
+    labels: HOST_LABELS,
   },
   proxmox_watchdog_host_hands_off: {
     type: 'gauge',
     help: 'Whether the host is in maintenance, or was turned off on purpose by an operator or a plan.',
-    labels: host,
+    labels: HOST_LABELS,
   },
   proxmox_watchdog_host_power_cycles_total: {
     type: 'counter',
     help: 'Power cycles of the host in which power was actually cut, for any reason.',
-    labels: host,
+    labels: HOST_LABELS,
   },
   proxmox_watchdog_host_outage_power_cycles: {
     type: 'gauge',
     help: 'Power cycles of the host in its current outage; the count survives a restart of the watchdog.',
-    labels: host,
+    labels: HOST_LABELS,
   },
   proxmox_watchdog_host_power_cycle_limit: {
     type: 'gauge',
     help: 'Maximum number of power cycles in one outage.',
-    labels: host,
+    labels: HOST_LABELS,
   },
   proxmox_watchdog_host_would_power_cycles_total: {
     type: 'counter',
     help: 'Power cycles that were only reported because of dry-run mode.',
-    labels: host,
+    labels: HOST_LABELS,
   },
   proxmox_watchdog_host_lockout: {
     type: 'gauge',
     help: 'Whether the host has reached its power cycle limit and needs an operator.',
-    labels: host,
+    labels: HOST_LABELS,
   },
   proxmox_watchdog_host_mapping_suspect: {
     type: 'gauge',
     help: 'Whether observations contradict the configured outlet of the host.',
-    labels: host,
+    labels: HOST_LABELS,
   },
   proxmox_watchdog_guard_refusals_total: {
     type: 'counter',
     help: 'Number of times a guard refused a power cycle of the host.',
-    labels: [...host, 'guard'],
+    labels: [...HOST_LABELS, 'guard'],
   },
   proxmox_watchdog_guard_holding: {
     type: 'gauge',
     help: 'Set to 1 for each guard that currently blocks a power cycle of the host.',
-    labels: [...host, 'guard'],
+    labels: [...HOST_LABELS, 'guard'],
   },
   proxmox_watchdog_probe_success: {
     type: 'gauge',
     help: 'Whether the last run of the probe got a reply.',
-    labels: probe,
+    labels: PROBE_LABELS,
   },
   proxmox_watchdog_probe_duration_seconds: {
     type: 'gauge',
     help: 'Duration of the last run of the probe.',
-    labels: probe,
+    labels: PROBE_LABELS,
   },
-  proxmox_watchdog_probe_attempts_total: { type: 'counter', help: 'Number of probe runs.', labels: probe },
+  proxmox_watchdog_probe_attempts_total: { type: 'counter', help: 'Number of probe runs.', labels: PROBE_LABELS },
   proxmox_watchdog_probe_failures_total: {
     type: 'counter',
     help: 'Number of probe runs that got no reply.',
-    labels: probe,
+    labels: PROBE_LABELS,
   },
   proxmox_watchdog_probe_broken_total: {
     type: 'counter',
     help: 'Number of times the probe itself failed to run, which says nothing about the host.',
-    labels: probe,
+    labels: PROBE_LABELS,
   },
   proxmox_watchdog_reference_up: {
     type: 'gauge',
@@ -353,7 +357,7 @@ export const METRICS = {
   proxmox_watchdog_self_isolated: {
     type: 'gauge',
     help: 'Whether all reference targets are unreachable, which suggests that the watchdog itself is cut off.',
-    labels: none,
+    labels: NO_LABELS,
   },
   proxmox_watchdog_storm: {
     type: 'gauge',
@@ -363,38 +367,38 @@ export const METRICS = {
   proxmox_watchdog_outlet_on: {
     type: 'gauge',
     help: 'Whether the outlet is on; missing if unknown.',
-    labels: outlet,
+    labels: OUTLET_LABELS,
   },
-  proxmox_watchdog_outlet_power_watts: { type: 'gauge', help: 'Power that the outlet draws.', labels: outlet },
+  proxmox_watchdog_outlet_power_watts: { type: 'gauge', help: 'Power that the outlet draws.', labels: OUTLET_LABELS },
   proxmox_watchdog_outlet_power_limit_watts: {
     type: 'gauge',
     help: 'Configured power limit of the outlet.',
-    labels: outlet,
+    labels: OUTLET_LABELS,
   },
   proxmox_watchdog_outlet_owed_on: {
     type: 'gauge',
     help: 'Whether the watchdog turned the outlet off and has yet to turn it on.',
-    labels: outlet,
+    labels: OUTLET_LABELS,
   },
   proxmox_watchdog_power_device_up: {
     type: 'gauge',
     help: 'Whether the power device responds; missing until the first check.',
-    labels: device,
+    labels: POWER_DEVICE_LABELS,
   },
   proxmox_watchdog_power_device_consecutive_failures: {
     type: 'gauge',
     help: 'Consecutive failed checks of the power device.',
-    labels: device,
+    labels: POWER_DEVICE_LABELS,
   },
   proxmox_watchdog_power_device_error: {
     type: 'gauge',
     help: 'Set to 1 with the error code while the power device is not responding.',
-    labels: [...device, 'code'],
+    labels: [...POWER_DEVICE_LABELS, 'code'],
   },
   proxmox_watchdog_power_device_identity_ok: {
     type: 'gauge',
     help: 'Whether the identity of the power device matches the one recorded on first use; missing until the first check.',
-    labels: device,
+    labels: POWER_DEVICE_LABELS,
   },
   proxmox_watchdog_power_operations: {
     formerly: 'proxmox_watchdog_plans',
@@ -412,30 +416,38 @@ export const METRICS = {
     formerly: 'proxmox_watchdog_plan_on_overdue_seconds',
     type: 'gauge',
     help: 'Seconds by which the most overdue power-on is late, or 0 if none is overdue.',
-    labels: none,
+    labels: NO_LABELS,
   },
   proxmox_watchdog_events_total: {
     type: 'counter',
     help: 'Events since the process started, by code.',
     labels: ['code', 'severity'],
   },
-  proxmox_watchdog_loop_lag_seconds: { type: 'gauge', help: 'How late the last probe round started.', labels: none },
+  proxmox_watchdog_loop_lag_seconds: {
+    type: 'gauge',
+    help: 'How late the last probe round started.',
+    labels: NO_LABELS,
+  },
   proxmox_watchdog_last_round_timestamp_seconds: {
     type: 'gauge',
     help: 'When the last probe round started; 0 before the first.',
-    labels: none,
+    labels: NO_LABELS,
   },
-  proxmox_watchdog_rounds_total: { type: 'counter', help: 'Probe rounds since the process started.', labels: none },
+  proxmox_watchdog_rounds_total: {
+    type: 'counter',
+    help: 'Probe rounds since the process started.',
+    labels: NO_LABELS,
+  },
   proxmox_watchdog_rounds_late_total: {
     type: 'counter',
     help: 'Probe rounds that started late or were skipped.',
-    labels: none,
+    labels: NO_LABELS,
   },
-  proxmox_watchdog_store_writable: { type: 'gauge', help: 'Whether the state can be written.', labels: none },
+  proxmox_watchdog_store_writable: { type: 'gauge', help: 'Whether the state can be written.', labels: NO_LABELS },
   proxmox_watchdog_live: {
     type: 'gauge',
     help: 'Whether the watchdog is live: 1 if /healthz returns 200, 0 if it returns 503.',
-    labels: none,
+    labels: NO_LABELS,
   },
   proxmox_watchdog_mode_info: {
     type: 'gauge',
@@ -455,62 +467,62 @@ export const METRICS = {
   proxmox_watchdog_alert_inbox_size: {
     type: 'gauge',
     help: 'Number of received alerts and events that are waiting to be processed.',
-    labels: none,
+    labels: NO_LABELS,
   },
   proxmox_watchdog_channel_up: {
     type: 'gauge',
     help: 'Whether the channel accepted its last message.',
-    labels: channelLabels,
+    labels: CHANNEL_LABELS,
   },
   proxmox_watchdog_channel_queue_length: {
     type: 'gauge',
     help: 'Number of messages queued for the channel.',
-    labels: channelLabels,
+    labels: CHANNEL_LABELS,
   },
   proxmox_watchdog_channel_oldest_queued_age_seconds: {
     type: 'gauge',
     help: 'Age of the oldest message queued for the channel, or 0 if the queue is empty.',
-    labels: channelLabels,
+    labels: CHANNEL_LABELS,
   },
   proxmox_watchdog_channel_dead_letters: {
     type: 'gauge',
     help: 'Messages for the channel that were rejected permanently or have expired.',
-    labels: channelLabels,
+    labels: CHANNEL_LABELS,
   },
   proxmox_watchdog_channel_last_delivered_timestamp_seconds: {
     type: 'gauge',
     help: 'When the channel last accepted a message; missing if it never has.',
-    labels: channelLabels,
+    labels: CHANNEL_LABELS,
   },
   proxmox_watchdog_channel_deliveries_total: {
     type: 'counter',
     help: 'Delivery attempts to the channel, by result: delivered, or the error code.',
-    labels: [...channelLabels, 'result'],
+    labels: [...CHANNEL_LABELS, 'result'],
   },
   proxmox_watchdog_drill_success: {
     type: 'gauge',
     help: 'Whether the last notification drill succeeded on every channel; missing if none has run.',
-    labels: none,
+    labels: NO_LABELS,
   },
   proxmox_watchdog_drill_last_run_timestamp_seconds: {
     type: 'gauge',
     help: 'When the last notification drill started; missing if none has run.',
-    labels: none,
+    labels: NO_LABELS,
   },
   proxmox_watchdog_drill_last_success_timestamp_seconds: {
     type: 'gauge',
     help: 'When the last fully successful drill started; missing if there was none.',
-    labels: none,
+    labels: NO_LABELS,
   },
   proxmox_watchdog_drill_last_success_age_seconds: {
     type: 'gauge',
     help: 'Time since the last fully successful drill.',
-    labels: none,
+    labels: NO_LABELS,
   },
   proxmox_watchdog_drill_due_timestamp_seconds: {
     type: 'gauge',
     help: 'When the next drill is due; missing if none is scheduled.',
-    labels: none,
+    labels: NO_LABELS,
   },
   proxmox_watchdog_drill_leg_success: {
     type: 'gauge',
@@ -565,7 +577,7 @@ export const METRICS = {
   proxmox_watchdog_patching_last_success_timestamp_seconds: {
     type: 'gauge',
     help: 'When guest patching last succeeded; 0 if no stored run succeeded.',
-    labels: none,
+    labels: NO_LABELS,
   },
   proxmox_watchdog_image_state: {
     type: 'gauge',
@@ -580,12 +592,12 @@ export const METRICS = {
   proxmox_watchdog_image_check_unread: {
     type: 'gauge',
     help: 'Number of files, folders and repositories that the last image check could not read.',
-    labels: none,
+    labels: NO_LABELS,
   },
   proxmox_watchdog_image_check_timestamp_seconds: {
     type: 'gauge',
     help: 'When images were last checked.',
-    labels: none,
+    labels: NO_LABELS,
   },
   proxmox_watchdog_hook_requests_total: {
     type: 'counter',
@@ -595,30 +607,30 @@ export const METRICS = {
   proxmox_watchdog_node_guests_not_started: {
     type: 'gauge',
     help: 'Whether guests that should start at boot have not run since the node booted; missing if that never happened.',
-    labels: node,
+    labels: NODE_LABELS,
   },
   proxmox_watchdog_node_fence_countdown: {
     type: 'gauge',
     help: 'Whether the node’s journal shows that its watchdog is about to reset it; missing if that never happened.',
-    labels: node,
+    labels: NODE_LABELS,
   },
   proxmox_watchdog_node_rebooted_unexpectedly: {
     type: 'gauge',
     help: 'Whether the node has rebooted unexpectedly within the last hour; missing if it never has.',
-    labels: node,
+    labels: NODE_LABELS,
   },
   ...CLUSTER_METRICS,
   ...UPS_METRICS,
   ...INSTANCE_METRICS,
-  process_start_time_seconds: { type: 'gauge', help: 'When the process started.', labels: none },
-  process_cpu_seconds_total: { type: 'counter', help: 'CPU time of the process, user and system.', labels: none },
-  process_resident_memory_bytes: { type: 'gauge', help: 'Resident memory size of the process.', labels: none },
+  process_start_time_seconds: { type: 'gauge', help: 'When the process started.', labels: NO_LABELS },
+  process_cpu_seconds_total: { type: 'counter', help: 'CPU time of the process, user and system.', labels: NO_LABELS },
+  process_resident_memory_bytes: { type: 'gauge', help: 'Resident memory size of the process.', labels: NO_LABELS },
 } as const satisfies Record<string, Metric>
 
 type MetricName = keyof typeof METRICS
 type LabelsOf<Name extends MetricName> = Readonly<Record<(typeof METRICS)[Name]['labels'][number], string>>
 
 /** Records one sample of a metric. The compiler checks the labels against the table. */
-export type PutSample = <Name extends MetricName>(name: Name, labels: LabelsOf<Name>, value: number) => void
+export type SampleRecorder = <Name extends MetricName>(name: Name, labels: LabelsOf<Name>, value: number) => void
 
 export const asNumber = (yes: boolean): number => (yes ? 1 : 0)

@@ -1,15 +1,15 @@
 import { randomUUID } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import type { Overview, OverviewUpdate, Row, Tables, TableUpdate } from '../../api/page.ts'
+import type { Overview, OverviewTables, OverviewUpdate, Row, TableUpdate } from '../../api/page.ts'
 
-type Stamped<T> = { readonly value: T; readonly changed: number }
+type Versioned<T> = { readonly value: T; readonly changed: number }
 type Table = {
   readonly source: readonly Row[]
-  readonly rows: ReadonlyMap<Row['id'], Stamped<Row>>
-  readonly order: Stamped<readonly Row['id'][]>
+  readonly rows: ReadonlyMap<Row['id'], Versioned<Row>>
+  readonly order: Versioned<readonly Row['id'][]>
 }
 
-const TABLES: Record<keyof Tables, true> = {
+const TABLES: Record<keyof OverviewTables, true> = {
   hosts: true,
   devices: true,
   clusters: true,
@@ -23,19 +23,19 @@ const TABLES: Record<keyof Tables, true> = {
  */
 export class OverviewTracker {
   readonly #epoch = randomUUID().slice(0, 8)
-  readonly #sections = new Map<string, Stamped<unknown>>()
+  readonly #sections = new Map<string, Versioned<unknown>>()
   readonly #tables = new Map<string, Table>()
-  #count = 0
+  #revision = 0
 
   get version(): string {
-    return `${this.#epoch}-${this.#count}`
+    return `${this.#epoch}-${this.#revision}`
   }
 
   take(overview: Overview): void {
-    const next = this.#count + 1
-    const stamp = <T>(before: Stamped<T> | undefined, value: T): Stamped<T> => {
+    const next = this.#revision + 1
+    const stamp = <T>(before: Versioned<T> | undefined, value: T): Versioned<T> => {
       if (before !== undefined && isDeepStrictEqual(before.value, value)) return { value, changed: before.changed }
-      this.#count = next
+      this.#revision = next
       return { value, changed: next }
     }
     for (const [name, value] of Object.entries(overview)) {
@@ -53,8 +53,8 @@ export class OverviewTracker {
   since(version: string | undefined): Omit<OverviewUpdate, 'now'> {
     if (version === this.version) return { version }
     const [epoch, count] = version?.split('-') ?? []
-    const known = epoch === this.#epoch && Number(count) < this.#count ? Number(count) : 0
-    const isNew = ({ changed }: Stamped<unknown>) => changed > known
+    const known = epoch === this.#epoch && Number(count) < this.#revision ? Number(count) : 0
+    const isNew = ({ changed }: Versioned<unknown>) => changed > known
     const sections = [...this.#sections].filter(([, part]) => isNew(part)).map(([name, { value }]) => [name, value])
     const tables = [...this.#tables].flatMap(([name, table]): [string, TableUpdate<Row>][] => {
       const rows = [...table.rows.values()].filter(isNew).map(({ value }) => value)

@@ -5,7 +5,7 @@ import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
 import { powerCyclingState } from '../../../test/faces/situation.ts'
 import { applyUpdate, HEARTBEAT_MS, type Overview, type OverviewUpdate } from '../../api/page.ts'
 import { OverviewTracker } from './changes.ts'
-import { Feed, MAX_STALL_MS } from './feed.ts'
+import { MAX_STALL_MS, OverviewFeed } from './feed.ts'
 import { createOverviewBuilder } from './overview.ts'
 
 beforeEach(() => void vi.useFakeTimers())
@@ -16,7 +16,7 @@ function site() {
   const daemon = new FakeDaemon()
   const overview = vi.fn(createOverviewBuilder(daemon))
   const onFault = vi.fn()
-  const feed = new Feed({ overview, wallMs: Date.now, onFault })
+  const feed = new OverviewFeed({ overview, wallMs: Date.now, onFault })
   const open = (stalls = false) => {
     const updates: OverviewUpdate[] = []
     const out = new Writable({

@@ -19,51 +19,51 @@ export type FeedOptions = {
   readonly onFault?: (error: unknown) => void
 }
 
-type Reader = { readonly out: Writable; readonly mayRead: () => boolean; version?: string; sentMs: number }
+type FeedSubscriber = { readonly out: Writable; readonly mayRead: () => boolean; version?: string; sentMs: number }
 
 /** Keeps every open page up to date from one shared overview. It is idle while no page is open. */
-export class Feed {
-  readonly #parts: FeedOptions
-  readonly #changes = new OverviewTracker()
-  readonly #readers = new Set<Reader>()
+export class OverviewFeed {
+  readonly #options: FeedOptions
+  readonly #tracker = new OverviewTracker()
+  readonly #subscribers = new Set<FeedSubscriber>()
   #timer: NodeJS.Timeout | undefined
   #lastRefresh: Promise<void> = Promise.resolve()
   #nextRefreshMs = 0
 
   constructor(parts: FeedOptions) {
-    this.#parts = parts
+    this.#options = parts
   }
 
   get isFull(): boolean {
-    return this.#readers.size >= MAX_PAGE_STREAMS
+    return this.#subscribers.size >= MAX_PAGE_STREAMS
   }
 
   async poll(version: string | undefined): Promise<OverviewUpdate> {
     await this.#refresh()
-    return this.#update(version)
+    return this.#buildUpdate(version)
   }
 
   /** Writes server-sent events to `out` until the client disconnects, stalls or loses read access. */
   follow(out: Writable, version: string | undefined, mayRead: () => boolean): void {
     const reader = { out, mayRead, version, sentMs: performance.now() - HEARTBEAT_MS }
-    this.#readers.add(reader)
-    out.once('close', () => this.#readers.delete(reader))
+    this.#subscribers.add(reader)
+    out.once('close', () => this.#subscribers.delete(reader))
     void this.#tick()
   }
 
   /** Ends all open streams. */
   hangUp(): void {
     clearTimeout(this.#timer)
-    for (const reader of this.#readers) this.#drop(reader)
+    for (const reader of this.#subscribers) this.#disconnect(reader)
   }
 
   #refresh(): Promise<void> {
     const startedMs = performance.now()
     if (startedMs < this.#nextRefreshMs) return this.#lastRefresh
     this.#nextRefreshMs = Number.POSITIVE_INFINITY
-    this.#lastRefresh = this.#parts
+    this.#lastRefresh = this.#options
       .overview()
-      .then((overview) => this.#changes.take(overview))
+      .then((overview) => this.#tracker.take(overview))
       .finally(() => {
         this.#nextRefreshMs =
           startedMs + Math.max(REFRESH_INTERVAL_MS, (1 + IDLE_FACTOR) * (performance.now() - startedMs))
@@ -71,18 +71,18 @@ export class Feed {
     return this.#lastRefresh
   }
 
-  #update(version: string | undefined): OverviewUpdate {
-    return { ...this.#changes.since(version), now: this.#parts.wallMs() }
+  #buildUpdate(version: string | undefined): OverviewUpdate {
+    return { ...this.#tracker.since(version), now: this.#options.wallMs() }
   }
 
   async #tick(): Promise<void> {
-    if (this.#readers.size === 0) return
+    if (this.#subscribers.size === 0) return
     try {
       await this.#refresh()
       this.#send()
     } catch (error) {
       // End the streams, because heartbeats would suggest that the overview is still current.
-      this.#parts.onFault?.(error)
+      this.#options.onFault?.(error)
       return this.hangUp()
     }
     clearTimeout(this.#timer)
@@ -92,15 +92,15 @@ export class Feed {
 
   #send(): void {
     const nowMs = performance.now()
-    const { version } = this.#changes
+    const { version } = this.#tracker
     const frames = new Map<string | undefined, Buffer>()
-    for (const reader of this.#readers) {
+    for (const reader of this.#subscribers) {
       const quietMs = nowMs - reader.sentMs
       if (reader.version === version && quietMs < HEARTBEAT_MS - REFRESH_INTERVAL_MS) continue
       const isStalled = reader.out.writableNeedDrain
-      if (reader.out.destroyed || !reader.mayRead() || (isStalled && quietMs > MAX_STALL_MS)) this.#drop(reader)
+      if (reader.out.destroyed || !reader.mayRead() || (isStalled && quietMs > MAX_STALL_MS)) this.#disconnect(reader)
       else if (!isStalled) {
-        const frame = frames.get(reader.version) ?? Buffer.from(eventFrame(this.#update(reader.version)))
+        const frame = frames.get(reader.version) ?? Buffer.from(eventFrame(this.#buildUpdate(reader.version)))
         frames.set(reader.version, frame)
         reader.out.write(frame)
         reader.version = version
@@ -109,8 +109,8 @@ export class Feed {
     }
   }
 
-  #drop(reader: Reader): void {
-    this.#readers.delete(reader)
+  #disconnect(reader: FeedSubscriber): void {
+    this.#subscribers.delete(reader)
     if (reader.out.writableNeedDrain) reader.out.destroy()
     else reader.out.end()
   }

@@ -19,7 +19,7 @@ export type PageFiles = ReadonlyMap<string, PageFile>
 /** The output of the bundler, keyed by path. Each text file also has `PATH.gz` and `PATH.br` variants. */
 type Bundle = ReadonlyMap<string, Bytes>
 
-const TYPES: Readonly<Record<string, string>> = {
+const CONTENT_TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
   '.js': 'text/javascript; charset=utf-8',
   '.css': 'text/css; charset=utf-8',
@@ -37,10 +37,10 @@ const BUNDLE_OUTPUT_BYTES = 16 * 1024 * 1024
  */
 export async function loadPageFiles(): Promise<PageFiles> {
   const isClone = import.meta.filename.endsWith('.ts')
-  const bundle = await (isClone ? bundleFromSource() : readBuilt(join(import.meta.dirname, 'page')))
+  const bundle = await (isClone ? bundleFromSource() : readPrebuiltBundle(join(import.meta.dirname, 'page')))
   const files = new Map<string, PageFile>()
   for (const [path, body] of bundle) {
-    const type = TYPES[extname(path)]
+    const type = CONTENT_TYPES[extname(path)]
     if (type === undefined) continue
     const [gzip, br] = [bundle.get(`${path}.gz`), bundle.get(`${path}.br`)]
     files.set(path, { type, hash: hash('sha256', body, 'base64url'), body, gzip, br })
@@ -48,7 +48,7 @@ export async function loadPageFiles(): Promise<PageFiles> {
   return files
 }
 
-async function readBuilt(folder: string): Promise<Bundle> {
+async function readPrebuiltBundle(folder: string): Promise<Bundle> {
   const bundle = new Map<string, Bytes>()
   for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
     const path = join(entry.parentPath, entry.name)

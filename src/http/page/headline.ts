@@ -1,32 +1,32 @@
-import type { AlertingBrief } from '../../api/alerts.ts'
-import type { AlertRow, DeviceRow, Sections, Sentence, StatusMessage, Tone } from '../../api/page.ts'
+import type { AlertingSummary } from '../../api/alerts.ts'
+import type { AlertRow, DeviceRow, OverviewSections, StatusMessage, TimedSentence, Tone } from '../../api/page.ts'
 import type { Host, Status } from '../../api/status.ts'
 import { operationTitle, outletName } from '../../api/words/power.ts'
 import { deliveryProblems, healthySentence, isolationNotice, monitoringProblems } from '../../api/words/status.ts'
 import { asClause, count } from '../../core/phrase.ts'
 import type { At } from '../../core/time.ts'
 import { abbreviateNames } from '../views/cluster.ts'
-import { byTone, nextOf } from './rows.ts'
+import { compareByTone, nextStepOf } from './rows.ts'
 
-export type Headline = Sections['headline']
+export type Headline = OverviewSections['headline']
 
 /** The maximum number of problems listed under the headline. The tables further down show the rest. */
-const MAX_TROUBLES = 8
+const MAX_LISTED_PROBLEMS = 8
 
 /** Returns all candidates for the headline, with the most important first. The list is never empty. */
 export function siteHeadlines(
   status: Status,
   devices: readonly DeviceRow[],
-  power: Sections['powerFailure'],
+  power: OverviewSections['powerFailure'],
   now: At,
 ): Headline[] {
   const { health, hosts, troubles = [] } = status
   const toned = (tone: Tone, sentences: readonly string[]) => sentences.map((sentence) => ({ tone, sentence }))
   const site = troubles.map(({ severity, sentence }): Headline => ({ tone: severity, sentence }))
   // If a host is down or wedged, the first problem in the list is about that host.
-  const lost = mostUrgent(status)
+  const lost = mostUrgentHost(status)
   if (site[0] !== undefined && lost !== undefined) {
-    site[0] = { ...site[0], host: lost.name, doing: describeResponse(lost, status, now) }
+    site[0] = { ...site[0], host: lost.name, doing: describeRecoveryAction(lost, status, now) }
   }
   const missing = hosts.filter(({ verdict, failures }) => verdict === 'up' && failures > 0)
   const locked = hosts.filter(({ verdict, lockout }) => verdict === 'up' && lockout !== undefined)
@@ -59,7 +59,7 @@ export function siteHeadlines(
 }
 
 /** Returns the most urgent host that is down or wedged, preferring one with a power operation in progress. */
-function mostUrgent({ hosts, operations }: Status): Host | undefined {
+function mostUrgentHost({ hosts, operations }: Status): Host | undefined {
   const down = hosts.filter(({ verdict }) => verdict === 'down')
   const lost = down.length > 0 ? down : hosts.filter(({ verdict }) => verdict === 'wedged')
   const switched = new Set(operations.map(({ target }) => target))
@@ -70,7 +70,7 @@ function hostHeadlines(hosts: readonly Host[], what: string, status: Status, now
   const [first] = hosts
   if (first === undefined) return []
   const sentence = `${abbreviateNames(hosts.map(({ name }) => name))} ${hosts.length === 1 ? 'is' : 'are'} ${what}.`
-  const doing = hosts.length === 1 ? describeResponse(first, status, now) : undefined
+  const doing = hosts.length === 1 ? describeRecoveryAction(first, status, now) : undefined
   return [{ tone: 'warning', sentence, host: first.name, doing }]
 }
 
@@ -78,7 +78,7 @@ function hostHeadlines(hosts: readonly Host[], what: string, status: Status, now
  * The guards that do not clear on their own. They are shown in preference to temporary ones, because they need a person
  * to act.
  */
-const LASTING_GUARDS = [
+const PERSISTENT_GUARDS = [
   'unmapped',
   'maintenance',
   'paused',
@@ -88,8 +88,8 @@ const LASTING_GUARDS = [
   'protected-outlet',
 ]
 
-function describeResponse(host: Host, { operations, requests }: Status, now: At): Sentence | undefined {
-  const next = nextOf(host, now)
+function describeRecoveryAction(host: Host, { operations, requests }: Status, now: At): TimedSentence | undefined {
+  const next = nextStepOf(host, now)
   const operation = operations.find(({ target }) => target === host.name)
   if (operation?.kind === 'cycle') {
     const isOff = operation.barrier === 'holding'
@@ -102,7 +102,7 @@ function describeResponse(host: Host, { operations, requests }: Status, now: At)
         'The power failure plan controls this host, and will restart everything it shut down once mains power is stable.',
     }
   }
-  const hold = host.holds.find(({ code }) => LASTING_GUARDS.includes(code)) ?? host.holds[0]
+  const hold = host.holds.find(({ code }) => PERSISTENT_GUARDS.includes(code)) ?? host.holds[0]
   if (operation !== undefined || host.verdict === 'up' || hold === undefined) return next
   return { sentence: `No power cycle for now. ${hold.sentence}` }
 }
@@ -115,15 +115,18 @@ export function headlineOf(
   site: readonly Headline[],
   alerts: readonly AlertRow[],
   firing: number,
-): Pick<Sections, 'headline' | 'troubles'> {
+): Pick<OverviewSections, 'headline' | 'troubles'> {
   const loud = alerts.filter(({ severity, muted }) => severity !== 'info' && muted === undefined).map(alertHeadline)
   const unlisted: Headline[] =
     firing > alerts.length ? [{ tone: 'warning', sentence: `${count(firing, 'alert is', 'alerts are')} firing.` }] : []
-  const headline = [...site, ...loud, ...unlisted].reduce((worst, each) => (byTone(each, worst) < 0 ? each : worst))
-  const others = site.filter((each) => each !== headline && each.tone !== 'ok').sort(byTone)
-  const troubles = others.slice(0, MAX_TROUBLES).map(({ tone, sentence }) => ({ tone, sentence }))
-  const hidden = others[MAX_TROUBLES]
-  if (hidden !== undefined) troubles.push({ tone: hidden.tone, sentence: `And ${others.length - MAX_TROUBLES} more.` })
+  const headline = [...site, ...loud, ...unlisted].reduce((worst, each) =>
+    compareByTone(each, worst) < 0 ? each : worst,
+  )
+  const others = site.filter((each) => each !== headline && each.tone !== 'ok').sort(compareByTone)
+  const troubles = others.slice(0, MAX_LISTED_PROBLEMS).map(({ tone, sentence }) => ({ tone, sentence }))
+  const hidden = others[MAX_LISTED_PROBLEMS]
+  if (hidden !== undefined)
+    troubles.push({ tone: hidden.tone, sentence: `And ${others.length - MAX_LISTED_PROBLEMS} more.` })
   return { headline, troubles }
 }
 
@@ -141,7 +144,7 @@ function alertHeadline({ name, severity, summary, acknowledgedBy }: AlertRow): H
 }
 
 /** Lists the problems with delivering notifications. They are critical if all configured channels are failing. */
-export function undeliveredOf(brief: AlertingBrief): StatusMessage[] {
+export function deliveryWarnings(brief: AlertingSummary): StatusMessage[] {
   const tone = brief.channels > 0 && brief.failing.length >= brief.channels ? 'critical' : 'warning'
   // Only known first words are capitalized, so that a server name keeps its spelling.
   const capital = (words: string) =>

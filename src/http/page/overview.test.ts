@@ -10,9 +10,9 @@ import { night } from '../../../test/sim/power/story.ts'
 import { silenceRequest } from '../../api/alerts.ts'
 import type { Incident } from '../../core/alert-catalog/types.ts'
 import { matches, parseMatcher } from '../../core/alerts/routing/matchers.ts'
-import { judgeCluster } from '../../core/cluster/model.ts'
+import { buildClusterModel } from '../../core/cluster/model.ts'
 import { decide } from '../../core/decide.ts'
-import type { HostNow } from '../../core/state/types.ts'
+import type { LiveHostState } from '../../core/state/types.ts'
 import { later } from '../../core/time.ts'
 import { createOverviewBuilder, MAX_PAGE_ALERTS } from './overview.ts'
 import { guestRows } from './rows.ts'
@@ -21,7 +21,7 @@ const look = (over: Partial<FakeDaemon> = {}) => createOverviewBuilder(Object.as
 const firing = (...incidents: Incident[]) => ({
   alerting: Object.assign(new FakeAlerting(), { incidents, known: { firing: { info: incidents.length } } }),
 })
-const pve2 = (now: HostNow) => ({
+const pve2 = (now: LiveHostState) => ({
   current: healthySiteState({ hostsNow: { ...healthySiteState().hostsNow, pve2: now } }),
 })
 
@@ -140,7 +140,7 @@ test('a cluster shows its quorum margin, and its hosts name their nodes', async 
 })
 
 test('only stopped guests that should be running are listed as down', () => {
-  const model = judgeCluster(healthyViews(), NOON)
+  const model = buildClusterModel(healthyViews(), NOON)
   const guests = model.guests.map((guest) => ({ ...guest, running: false, ha: undefined, onboot: guest.vmid === 100 }))
   expect(guestRows({ ...model, guests })).toMatchObject([{ id: 'home/qemu/100', node: 'pve1' }])
 })

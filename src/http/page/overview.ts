@@ -1,4 +1,4 @@
-import type { Action, Overview, Sections } from '../../api/page.ts'
+import type { Action, Overview, OverviewSections } from '../../api/page.ts'
 import type { PowerRequest } from '../../api/power.ts'
 import type { Status } from '../../api/status.ts'
 import { durationText } from '../../api/words/format.ts'
@@ -9,15 +9,15 @@ import type { DisarmRow } from '../../core/state/features/disarm.ts'
 import type { At } from '../../core/time.ts'
 import { configuredChannels } from '../../ports/alerting.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { briefOf } from '../views/alerts.ts'
+import { alertingSummaryOf } from '../views/alerts.ts'
 import { currentClusters } from '../views/cluster-models.ts'
 import { eventsOf } from '../views/events.ts'
-import { leftMs, mapDefined } from '../views/moments.ts'
+import { mapDefined, msUntilDue } from '../views/moments.ts'
 import { outletsOf } from '../views/power.ts'
-import { STATUS_EVENTS, statusOf } from '../views/status.ts'
-import { headlineOf, siteHeadlines, undeliveredOf } from './headline.ts'
+import { STATUS_EVENT_COUNT, statusOf } from '../views/status.ts'
+import { deliveryWarnings, headlineOf, siteHeadlines } from './headline.ts'
 import { powerFailureOf, upsSection } from './power-failure.ts'
-import { alertRows, byTone, clusterRow, deviceRows, guestRows, hostRows, momentOf } from './rows.ts'
+import { alertRows, clusterRow, compareByTone, deviceRows, guestRows, hostRows, toStableTimestamp } from './rows.ts'
 import { patchingSection, updatesSection } from './updates.ts'
 
 /** The page lists at most this many of the newest alerts. The others are only counted. */
@@ -26,20 +26,20 @@ export const MAX_PAGE_ALERTS = 200
  * How long the overview is cached while the state is unchanged. Displayed ages and the stale flag can lag by this much.
  */
 const SITE_CACHE_MS = 5_000
-const STALE_INTERVALS = 3
+const STALE_AFTER_INTERVALS = 3
 
 /** Returns a function that builds the overview. The part that grows with the site is cached until its inputs change. */
 export function createOverviewBuilder(daemon: Daemon): () => Promise<Overview> {
   let last:
-    | { readonly sources: readonly unknown[]; readonly at: At; readonly site: ReturnType<typeof siteOf> }
+    | { readonly sources: readonly unknown[]; readonly at: At; readonly site: ReturnType<typeof buildSiteOverview> }
     | undefined
   return async () => {
-    const { events } = eventsOf(await daemon.events({ limit: STATUS_EVENTS }))
+    const { events } = eventsOf(await daemon.events({ limit: STATUS_EVENT_COUNT }))
     const now = daemon.now()
     const sources = [daemon.state(), daemon.health().live, ...(daemon.clusters?.() ?? []).map((watch) => watch.views())]
     const isSame = sources.every((source, index) => source === last?.sources[index])
     if (last === undefined || !isSame || Math.abs(now.wallMs - last.at.wallMs) >= SITE_CACHE_MS) {
-      last = { sources, at: now, site: siteOf(daemon, now) }
+      last = { sources, at: now, site: buildSiteOverview(daemon, now) }
     }
     const { headlines, watchdog, requests, ...site } = last.site
     const { channels, ...alerting } = alertingOf(daemon, now)
@@ -50,13 +50,13 @@ export function createOverviewBuilder(daemon: Daemon): () => Promise<Overview> {
       patching: patchingSection(daemon, now),
       ...headlineOf(headlines, alerting.alerts, alerting.firing),
       watchdog: { ...watchdog, channels },
-      requests: [...requests, ...disarmed.map((row) => disarmRequest(row, now))],
+      requests: [...requests, ...disarmed.map((row) => disarmRequestRow(row, now))],
       events: events.toReversed(),
     }
   }
 }
 
-function siteOf(daemon: Daemon, now: At) {
+function buildSiteOverview(daemon: Daemon, now: At) {
   const state = daemon.state()
   const status = statusOf(daemon, [])
   const { version, started, round, health } = status
@@ -68,10 +68,10 @@ function siteOf(daemon: Daemon, now: At) {
     mode: modeOf(status),
     watchdog: {
       version,
-      started: momentOf(started, now),
+      started: toStableTimestamp(started, now),
       intervalMs: round.intervalMs,
-      lastRound: mapDefined(health.lastRound, (at) => momentOf(at, now)),
-      stale: (health.lastRound ?? started).agoMs > STALE_INTERVALS * round.intervalMs,
+      lastRound: mapDefined(health.lastRound, (at) => toStableTimestamp(at, now)),
+      stale: (health.lastRound ?? started).agoMs > STALE_AFTER_INTERVALS * round.intervalMs,
     },
     powerFailure,
     ups: upsSection(state, now),
@@ -81,16 +81,16 @@ function siteOf(daemon: Daemon, now: At) {
     requests: status.requests
       .filter(({ purpose }) => purpose !== 'ups' && purpose !== 'update')
       .flatMap((request) =>
-        requestLines([request]).map((sentence) => ({ id: request.id, sentence, end: endOf(request) })),
+        requestLines([request]).map((sentence) => ({ id: request.id, sentence, end: actionToEndRequest(request) })),
       ),
     hosts: hostRows(daemon, status, models, now),
     devices,
-    clusters: models.map(clusterRow).sort(byTone),
+    clusters: models.map(clusterRow).sort(compareByTone),
     guestsDown: models.flatMap(guestRows),
   }
 }
 
-function pairSection({ pair }: Status): Sections['pair'] {
+function pairSection({ pair }: Status): OverviewSections['pair'] {
   if (pair === undefined) return null
   const url = pair.role === 'leader' ? undefined : pair.leader?.url
   return {
@@ -100,7 +100,7 @@ function pairSection({ pair }: Status): Sections['pair'] {
   }
 }
 
-function modeOf(status: Status): Sections['mode'] {
+function modeOf(status: Status): OverviewSections['mode'] {
   const holds = status.requests.filter(({ target, goal }) => target === '*' && goal === 'hands-off')
   const resumable = holds.some(({ purpose }) => purpose === 'operator') || status.dryRunForced !== undefined
   const [dry] = dryRunNotice(status)
@@ -109,7 +109,7 @@ function modeOf(status: Status): Sections['mode'] {
   return { state: 'armed', sentence: 'A host that goes down is power-cycled, unless a guard blocks it.', resumable }
 }
 
-function endOf({ purpose, goal, target }: PowerRequest): Action | undefined {
+function actionToEndRequest({ purpose, goal, target }: PowerRequest): Action | undefined {
   if (purpose === 'maintenance') return { order: 'maintenance-end', host: target }
   if (purpose !== 'operator') return undefined
   if (goal === 'hands-off') return { order: 'resume', target }
@@ -117,10 +117,13 @@ function endOf({ purpose, goal, target }: PowerRequest): Action | undefined {
   return { order: 'switch', target: target.replace(/^outlet:/, ''), goal: 'on', reason: 'released' }
 }
 
-function disarmRequest({ cluster, node, goal, by, rearmAt, note }: DisarmRow, now: At): Sections['requests'][number] {
+function disarmRequestRow(
+  { cluster, node, goal, by, rearmAt, note }: DisarmRow,
+  now: At,
+): OverviewSections['requests'][number] {
   const id = `node-watchdog ${cluster}/${node}`
   if (goal === 'armed') return { id, sentence: `Watchdog of ${node}: ${note}` }
-  const long = rearmAt === undefined ? 'permanently' : `for another ${durationText(leftMs(rearmAt, now))}`
+  const long = rearmAt === undefined ? 'permanently' : `for another ${durationText(msUntilDue(rearmAt, now))}`
   return {
     id,
     sentence: `Watchdog of ${node}: disarmed by ${by} ${long}. ${note}`,
@@ -128,9 +131,11 @@ function disarmRequest({ cluster, node, goal, by, rearmAt, note }: DisarmRow, no
   }
 }
 
-type AlertParts = Pick<Overview, 'undelivered' | 'alerts' | 'firing' | 'silences'> & { readonly channels: string[] }
+type AlertingSections = Pick<Overview, 'undelivered' | 'alerts' | 'firing' | 'silences'> & {
+  readonly channels: string[]
+}
 
-const NO_ALERTING: AlertParts = {
+const NO_ALERTING: AlertingSections = {
   undelivered: [
     { tone: 'critical', sentence: 'Alerts cannot be read, and notifications may not be sent. See the log.' },
   ],
@@ -143,7 +148,7 @@ const NO_ALERTING: AlertParts = {
 /**
  * Returns the alerting part of the overview. It never throws, so that the page still works while alerting is broken.
  */
-function alertingOf(daemon: Daemon, now: At): AlertParts {
+function alertingOf(daemon: Daemon, now: At): AlertingSections {
   try {
     const { alerting } = daemon
     if (alerting === undefined) return NO_ALERTING
@@ -151,7 +156,7 @@ function alertingOf(daemon: Daemon, now: At): AlertParts {
     const alerts = alertRows(alerting.list({ status: 'firing', limit: MAX_PAGE_ALERTS }))
     const counted = Object.values(status.firing).reduce((sum, each) => sum + each, 0)
     return {
-      undelivered: undeliveredOf(briefOf(status, now)),
+      undelivered: deliveryWarnings(alertingSummaryOf(status, now)),
       alerts,
       firing: alerts.length < MAX_PAGE_ALERTS ? alerts.length : Math.max(counted, alerts.length),
       silences: alerting

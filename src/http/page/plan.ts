@@ -1,5 +1,5 @@
 import type { PowerPlan } from '../../api/page.ts'
-import { liveOutage } from '../../core/queries/supply.ts'
+import { activePowerOutage } from '../../core/queries/supply.ts'
 import type { Result } from '../../core/result.ts'
 import type { State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
@@ -9,7 +9,7 @@ import type { Daemon } from '../../ports/daemon.ts'
 export type ForecastInput = { readonly state: State; readonly at: At }
 type ForecastResult = Result<{ plan: PowerPlan }>
 
-const PROGRAM = new URL('./forecasting.ts', import.meta.url)
+const FORECAST_SCRIPT_URL = new URL('./forecasting.ts', import.meta.url)
 export const MAX_FORECAST_MS = 60_000
 const MAX_HEAP_MIB = 256
 const CACHE_MS = 10_000
@@ -27,7 +27,7 @@ export function createForecaster(
     last?.endedMs !== undefined &&
     (performance.now() - last.endedMs > CACHE_MS ||
       state.policy !== last.state.policy ||
-      liveOutage(state)?.phase !== liveOutage(last.state)?.phase)
+      activePowerOutage(state)?.phase !== activePowerOutage(last.state)?.phase)
   return async () => {
     const state = daemon.state()
     if (last === undefined || isOutdated(state))
@@ -43,7 +43,7 @@ export function createForecaster(
  * Computes a forecast in a child process. It simulates hours of decisions, which would otherwise delay probe rounds.
  */
 async function forecastInChildProcess(question: ForecastInput, signal: AbortSignal): Promise<ForecastResult> {
-  const asked = await runInSubprocess<PowerPlan>(PROGRAM, question, {
+  const asked = await runInSubprocess<PowerPlan>(FORECAST_SCRIPT_URL, question, {
     timeoutMs: MAX_FORECAST_MS,
     heapMib: MAX_HEAP_MIB,
     signal,

@@ -1,31 +1,31 @@
-import type { Sections, Sentence } from '../../api/page.ts'
+import type { OverviewSections, TimedSentence } from '../../api/page.ts'
 import { describeStageShutdowns, stageSentence } from '../../api/words/ups-plan.ts'
-import { anyOnBattery, liveOutage } from '../../core/queries/supply.ts'
+import { activePowerOutage, anyOnBattery } from '../../core/queries/supply.ts'
 import type { PowerOutage } from '../../core/state/features/ups.ts'
 import type { State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
-import { stagesAhead } from '../../core/ups/timing/due.ts'
-import { mapDefined, pastOf } from '../views/moments.ts'
+import { upcomingStages } from '../../core/ups/timing/due.ts'
+import { mapDefined, toPastTime } from '../views/moments.ts'
 import { upsOf } from '../views/ups.ts'
-import { momentOf } from './rows.ts'
+import { toStableTimestamp } from './rows.ts'
 
 const SUPPLY_TONES = { mains: 'ok', battery: 'critical', unknown: 'warning' } as const
 
-export function upsSection(state: State, now: At): Sections['ups'] {
+export function upsSection(state: State, now: At): OverviewSections['ups'] {
   const { ups } = state.policy
   if (ups === undefined) return null
   const units = upsOf(state, now).units.map((unit) => ({
     ...unit,
     tone: SUPPLY_TONES[unit.supply === 'mains' && !unit.heard ? 'unknown' : unit.supply],
-    since: mapDefined(unit.since, (since) => momentOf(since, now)),
+    since: mapDefined(unit.since, (since) => toStableTimestamp(since, now)),
   }))
   return { units, plan: ups.stages.map(stageSentence) }
 }
 
-export function powerFailureOf(state: State, now: At): Sections['powerFailure'] {
-  const outage = liveOutage(state)
+export function powerFailureOf(state: State, now: At): OverviewSections['powerFailure'] {
+  const outage = activePowerOutage(state)
   if (outage === undefined) return null
-  const since = momentOf(pastOf(outage.startedAt, now), now)
+  const since = toStableTimestamp(toPastTime(outage.startedAt, now), now)
   const dry = outage.dryRun ? ' Dry-run: nothing is done.' : ''
   const latest = mapDefined(outage.story.at(-1), ({ sentence }) => ({ sentence }))
   if (outage.phase === 'returning') return { tone: 'warning', sentence: `Mains is back.${dry}`, since, next: latest }
@@ -40,8 +40,8 @@ export function powerFailureOf(state: State, now: At): Sections['powerFailure'] 
 }
 
 /** Describes the stage that is due first, which need not be the first one in the plan. */
-function nextStage(state: State, outage: PowerOutage, now: At): Sentence | undefined {
-  const [next] = stagesAhead(state, outage, now).toSorted((one, other) => one.inMs - other.inMs)
+function nextStage(state: State, outage: PowerOutage, now: At): TimedSentence | undefined {
+  const [next] = upcomingStages(state, outage, now).toSorted((one, other) => one.inMs - other.inMs)
   if (next === undefined) return undefined
   const { stage, inMs } = next
   const postponed = stage.postponedToMs === undefined ? '' : ' (postponed)'

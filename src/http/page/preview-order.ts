@@ -3,17 +3,17 @@ import { describePoweredHost, describeSwitchedOutlets, switchSentence } from '..
 import { requestLines } from '../../api/words/power.ts'
 import type { GuardCode, Hold } from '../../core/codes.ts'
 import { refusalsFor } from '../../core/guards/evaluate.ts'
-import { notStoppedByPause } from '../../core/orders/postpone-order.ts'
-import { handleOrder } from '../../core/orders/take-order.ts'
+import { pauseDuringOutageWarning } from '../../core/orders/postpone-order.ts'
+import { handleOperatorRequest } from '../../core/orders/take-order.ts'
 import { durationText } from '../../core/phrase.ts'
 import { hostOf as policyOf } from '../../core/power/arbiter.ts'
-import { hostsOn } from '../../core/power/outlets.ts'
-import { unresponsiveIn } from '../../core/recovery/explain.ts'
+import { hostsOnOutlet } from '../../core/power/outlets.ts'
+import { cachedUnresponsiveHosts } from '../../core/recovery/explain.ts'
 import { Draft } from '../../core/state/draft.ts'
 import { outletKey } from '../../core/state/features/power.ts'
 import { modeOf } from '../../core/state/initial.ts'
 import type { HostPolicy } from '../../core/state/policy.ts'
-import type { Order, State } from '../../core/state/types.ts'
+import type { OperatorRequest, State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { abbreviateNames } from '../views/cluster.ts'
@@ -30,15 +30,15 @@ export type PreviewDetails = Pick<Preview, 'will' | 'refused' | 'typeToConfirm'>
   readonly facts?: unknown
 }
 
-type Switch = Extract<Order, { order: 'switch' }>
+type SwitchOrderRequest = Extract<OperatorRequest, { order: 'switch' }>
 
 /** Previews an order by applying it to a throwaway copy of the state, so that the preview matches the real decision. */
-export function previewOrder(daemon: Daemon, order: Order): PreviewDetails {
+export function previewOrder(daemon: Daemon, order: OperatorRequest): PreviewDetails {
   const sentence = daemon.pair?.refusal()
   if (sentence !== undefined) return { will: [], refused: { code: 'not-leader', sentence } }
   const look = createViewContext(daemon)
   const draft = new Draft(look.state, look.now)
-  handleOrder(draft, order)
+  handleOperatorRequest(draft, order)
   const answer = draft.effects.find((effect) => effect.kind === 'answer')
   if (answer === undefined) throw new TypeError('every order is answered')
   const refused = answer.ok ? undefined : { code: answer.code, sentence: answer.sentence }
@@ -54,7 +54,7 @@ export function previewOrder(daemon: Daemon, order: Order): PreviewDetails {
     ],
     against: [
       ...liftedSafeguards(order, look.state),
-      ...(order.order === 'pause' ? notStoppedByPause(look.state) : []),
+      ...(order.order === 'pause' ? pauseDuringOutageWarning(look.state) : []),
       ...(freed.length === 0
         ? []
         : [`This removes the last guard for ${abbreviateNames(freed)}, so a power cycle will start immediately.`]),
@@ -68,7 +68,7 @@ export function previewOrder(daemon: Daemon, order: Order): PreviewDetails {
  * Describes an order in the future tense. The real response is in the past tense, which would be misleading before the
  * user confirms.
  */
-function describeEffect(order: Exclude<Order, Switch>): string | undefined {
+function describeEffect(order: Exclude<OperatorRequest, SwitchOrderRequest>): string | undefined {
   const whom = (target: string) => (target === '*' ? 'all hosts' : target)
   switch (order.order) {
     case 'pause': {
@@ -90,7 +90,7 @@ function describeEffect(order: Exclude<Order, Switch>): string | undefined {
 }
 
 /** Returns the reasons for the lockout, mapping warning or forced dry-run that the order would clear. */
-function liftedSafeguards(order: Order, state: State): string[] {
+function liftedSafeguards(order: OperatorRequest, state: State): string[] {
   if (order.order === 'resume' && order.target === '*')
     return mapDefined(state.meta.meta?.forcedDryRun, (why) => [why]) ?? []
   const record = order.order === 'clear-lockout' ? state.hosts[order.host] : undefined
@@ -103,7 +103,7 @@ function liftedSafeguards(order: Order, state: State): string[] {
  */
 function hostsLosingLastGuard(before: State, after: State, now: At): string[] {
   const isHeld = (state: State, host: HostPolicy) =>
-    refusalsFor(state, host, 'recovery', now, undefined, unresponsiveIn(state)).length > 0
+    refusalsFor(state, host, 'recovery', now, undefined, cachedUnresponsiveHosts(state)).length > 0
   const isLost = ({ name }: HostPolicy) => ['down', 'wedged'].includes(before.hostsNow[name]?.verdict ?? '')
   return before.policy.hosts
     .filter((host) => isLost(host) && !isHeld(after, host) && isHeld(before, host))
@@ -114,16 +114,16 @@ function hostsLosingLastGuard(before: State, after: State, now: At): string[] {
  * The guards that restrict only automatic actions. Showing them for a manual order would promise protection that does
  * not apply.
  */
-const ONLY_AUTOMATIC: ReadonlySet<GuardCode> = new Set(['dry-run', 'startup-grace', 'protected-outlet'])
+const AUTOMATIC_ONLY_GUARDS: ReadonlySet<GuardCode> = new Set(['dry-run', 'startup-grace', 'protected-outlet'])
 
-function previewSwitch(order: Switch, look: ViewContext, refusal: string): PreviewDetails {
+function previewSwitch(order: SwitchOrderRequest, look: ViewContext, refusal: string): PreviewDetails {
   const { state, now } = look
   const own = policyOf(state, order.target)
   const keys = own === undefined ? [order.target] : (own.levels[0] ?? []).map(outletKey)
   const outlets = look.outlets.filter((outlet) => keys.includes(outletKey(outlet)))
   if (outlets.length === 0) return { will: [] }
   const fed = [
-    ...new Set([...(own === undefined ? [] : [own]), ...outlets.flatMap((outlet) => hostsOn(state, outlet))]),
+    ...new Set([...(own === undefined ? [] : [own]), ...outlets.flatMap((outlet) => hostsOnOutlet(state, outlet))]),
   ]
   const hosts = fed.map((host) => hostOf(host, undefined, look))
   const wanted = order.verify === true ? 'verify' : order.goal
@@ -146,8 +146,8 @@ function previewSwitch(order: Switch, look: ViewContext, refusal: string): Previ
     }
   }
   const guards: Hold<GuardCode>[] = fed
-    .flatMap((host) => refusalsFor(state, host, 'recovery', now, undefined, unresponsiveIn(state)))
-    .filter(({ code, sentence }) => !ONLY_AUTOMATIC.has(code) && !refusal.includes(sentence))
+    .flatMap((host) => refusalsFor(state, host, 'recovery', now, undefined, cachedUnresponsiveHosts(state)))
+    .filter(({ code, sentence }) => !AUTOMATIC_ONLY_GUARDS.has(code) && !refusal.includes(sentence))
   // For a host that responds, the guard about too few failed rounds is redundant.
   const isAlive = guards.some(({ code }) => code === 'host-alive')
   const objections = guards.filter(({ code }) => !isAlive || code !== 'evidence-missing')

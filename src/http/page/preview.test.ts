@@ -8,14 +8,14 @@ import { night } from '../../../test/sim/power/story.ts'
 import type { Action } from '../../api/page.ts'
 import type { Route } from '../../api/route.ts'
 import { ROUTES, type RouteName } from '../../api/routes.ts'
-import { handleOrder } from '../../core/orders/take-order.ts'
+import { handleOperatorRequest } from '../../core/orders/take-order.ts'
 import { Draft } from '../../core/state/draft.ts'
-import type { Order, State } from '../../core/state/types.ts'
+import type { OperatorRequest, State } from '../../core/state/types.ts'
 import { later } from '../../core/time.ts'
-import { DisarmService, journalDisarms } from '../../engine/node-watchdog/disarm-service.ts'
+import { createDisarmStore, DisarmService } from '../../engine/node-watchdog/disarm-service.ts'
 import { HaCluster } from '../../engine/node-watchdog/testing/ha-cluster.ts'
 import { ManualClock } from '../../engine/testing/manual-clock.ts'
-import { runnerOn } from '../../engine/testing/runner.ts'
+import { createTestRunner } from '../../engine/testing/runner.ts'
 import { MemoryServiceJournal } from '../../engine/testing/service-journal.ts'
 import { previewOf } from './preview.ts'
 
@@ -28,9 +28,9 @@ async function preview(action: Action, current = healthySiteState(), over: Parti
   return found.value
 }
 
-function ordered(state: State, order: Order): State {
+function ordered(state: State, order: OperatorRequest): State {
   const draft = new Draft(state, NOON)
-  handleOrder(draft, order)
+  handleOperatorRequest(draft, order)
   return draft.state
 }
 
@@ -105,11 +105,11 @@ function everything() {
   const clock = new ManualClock()
   const ha = new HaCluster(clock)
   const journal = new MemoryServiceJournal()
-  const store = journalDisarms(journal)
+  const store = createDisarmStore(journal)
   const watchdogs = new DisarmService({
     clock,
     store,
-    actions: runnerOn({ clock, watches: () => [ha] }),
+    actions: createTestRunner({ clock, watches: () => [ha] }),
     watches: () => [ha],
     shells: () => [],
     state: () => journal.state(),

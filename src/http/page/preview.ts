@@ -1,16 +1,22 @@
 import { createHash } from 'node:crypto'
 import { z } from 'zod'
-import { acknowledgement, channelTestRequest, endSilenceRequest, MAX_ALERTS, silenceRequest } from '../../api/alerts.ts'
+import {
+  acknowledgeRequest,
+  channelTestRequest,
+  endSilenceRequest,
+  MAX_ALERTS,
+  silenceRequest,
+} from '../../api/alerts.ts'
 import { armRequest, disarmRequest } from '../../api/audit.ts'
 import type { Preview } from '../../api/page.ts'
-import { order } from '../../api/power.ts'
+import { orderRequestSchema } from '../../api/power.ts'
 import { ROUTES, type RouteName } from '../../api/routes.ts'
 import { UPDATE_REQUESTS } from '../../api/updates.ts'
 import { upsForceRequest } from '../../api/ups.ts'
-import { line } from '../../api/values.ts'
+import { singleLineString } from '../../api/values.ts'
 import { disarmWarning, forcedShutdownWarning } from '../../api/words/actions.ts'
 import { summaryOf } from '../../core/alerts/incidents/incident.ts'
-import { matchedLabels, matchesAll, parseMatcher } from '../../core/alerts/routing/matchers.ts'
+import { labelsForMatching, matchesAll, parseMatcher } from '../../core/alerts/routing/matchers.ts'
 import { asClause, count, durationText, list } from '../../core/phrase.ts'
 import { modeOf } from '../../core/state/initial.ts'
 import { planRisks } from '../../core/ups/risks.ts'
@@ -22,44 +28,44 @@ import { abbreviateNames } from '../views/cluster.ts'
 import { type PreviewDetails, previewOrder } from './preview-order.ts'
 import { previewUpdate } from './updates.ts'
 
-const id = z.int().min(1)
-const node = line(255)
-const by = z.string()
+const rowIdSchema = z.int().min(1)
+const nodeNameSchema = singleLineString(255)
+const callerSchema = z.string()
 
 /**
  * Actions are validated with the schemas of the real routes, so that a previewed action is not rejected as malformed
  * later.
  */
-const action = z.discriminatedUnion('order', [
-  ...order.options,
+const actionSchema = z.discriminatedUnion('order', [
+  ...orderRequestSchema.options,
   UPDATE_REQUESTS.run.extend({ order: z.literal('plan-update') }),
   UPDATE_REQUESTS.run.extend({ order: z.literal('run-update') }),
   UPDATE_REQUESTS.pause.extend({ order: z.literal('pause-update') }),
   UPDATE_REQUESTS.resume.extend({ order: z.literal('resume-update') }),
   UPDATE_REQUESTS.abort.extend({ order: z.literal('abort-update') }),
-  acknowledgement.extend({ order: z.literal('acknowledge'), id }),
+  acknowledgeRequest.extend({ order: z.literal('acknowledge'), id: rowIdSchema }),
   silenceRequest.extend({ order: z.literal('silence') }),
-  endSilenceRequest.extend({ order: z.literal('end-silence'), id }),
-  channelTestRequest.extend({ order: z.literal('drill'), by }),
-  disarmRequest.extend({ order: z.literal('disarm'), node }),
-  armRequest.extend({ order: z.literal('arm'), node }),
-  z.strictObject({ order: z.literal('rehearse'), by }),
-  upsForceRequest.extend({ order: z.literal('force-shutdown'), by }),
+  endSilenceRequest.extend({ order: z.literal('end-silence'), id: rowIdSchema }),
+  channelTestRequest.extend({ order: z.literal('drill'), by: callerSchema }),
+  disarmRequest.extend({ order: z.literal('disarm'), node: nodeNameSchema }),
+  armRequest.extend({ order: z.literal('arm'), node: nodeNameSchema }),
+  z.strictObject({ order: z.literal('rehearse'), by: callerSchema }),
+  upsForceRequest.extend({ order: z.literal('force-shutdown'), by: callerSchema }),
 ])
-type ParsedAction = z.output<typeof action>
+type ParsedAction = z.output<typeof actionSchema>
 
 /** Returns the effects and warnings of an `Action`, or a validation error. It changes nothing. */
 export async function previewOf(daemon: Daemon, given: object): Promise<Parsed<Preview>> {
-  const asked = parse(action, { ...given, by: 'preview' })
+  const asked = parse(actionSchema, { ...given, by: 'preview' })
   if (!asked.ok) return asked
   const [route, { facts, against = [], ...foreseen }] = await previewAction(daemon, asked.value)
   const basis = createHash('sha256')
     .update(JSON.stringify([facts, foreseen.refused?.code]))
     .digest('base64url')
-  return { ok: true, value: { ...foreseen, against, basis, call: callOf(route, asked.value) } }
+  return { ok: true, value: { ...foreseen, against, basis, call: apiRequestFor(route, asked.value) } }
 }
 
-function callOf(route: RouteName, asked: Readonly<Record<string, unknown>>): Preview['call'] {
+function apiRequestFor(route: RouteName, asked: Readonly<Record<string, unknown>>): Preview['call'] {
   const path = ROUTES[route].path.replace(/:(\w+)/, (_, name: string) => encodeURIComponent(String(asked[name])))
   const elsewhere = route === 'orders' ? ['by'] : ['by', 'order', 'id', 'node']
   return { path, body: Object.fromEntries(Object.entries(asked).filter(([name]) => !elsewhere.includes(name))) }
@@ -68,17 +74,17 @@ function callOf(route: RouteName, asked: Readonly<Record<string, unknown>>): Pre
 async function previewAction(daemon: Daemon, asked: ParsedAction): Promise<[RouteName, PreviewDetails]> {
   switch (asked.order) {
     case 'acknowledge':
-      return ['acknowledge', acknowledge(daemon, asked.id)]
+      return ['acknowledge', previewAcknowledge(daemon, asked.id)]
     case 'silence':
-      return ['silence', silence(daemon, asked.matchers, asked.forMs)]
+      return ['silence', previewSilence(daemon, asked.matchers, asked.forMs)]
     case 'end-silence':
-      return ['endSilence', endSilence(daemon, asked.id)]
+      return ['endSilence', previewEndSilence(daemon, asked.id)]
     case 'drill':
-      return ['drill', drill(daemon, asked.channel)]
+      return ['drill', previewDrill(daemon, asked.channel)]
     case 'disarm':
-      return ['disarmNodeWatchdog', await disarm(daemon, asked)]
+      return ['disarmNodeWatchdog', await previewDisarm(daemon, asked)]
     case 'arm':
-      return ['armNodeWatchdog', arm(daemon, asked)]
+      return ['armNodeWatchdog', previewArm(daemon, asked)]
     case 'plan-update':
       return ['planUpdate', previewUpdate(daemon, asked)]
     case 'run-update':
@@ -90,36 +96,36 @@ async function previewAction(daemon: Daemon, asked: ParsedAction): Promise<[Rout
     case 'abort-update':
       return ['abortUpdate', previewUpdate(daemon, asked)]
     case 'rehearse':
-      return ['rehearseUps', rehearse(daemon)]
+      return ['rehearseUps', previewRehearsal(daemon)]
     case 'force-shutdown':
-      return ['upsForce', forceShutdown(daemon, asked.ups)]
+      return ['upsForce', previewForcedShutdown(daemon, asked.ups)]
     default:
       return ['orders', previewOrder(daemon, asked)]
   }
 }
 
-function refuse(code: string, sentence: string): PreviewDetails {
+function refusedPreview(code: string, sentence: string): PreviewDetails {
   return { will: [], refused: { code, sentence } }
 }
 
-function acknowledge({ alerting }: Daemon, alert: number): PreviewDetails {
+function previewAcknowledge({ alerting }: Daemon, alert: number): PreviewDetails {
   const incident = alerting?.show(alert)?.incident
-  if (incident === undefined) return refuse('unknown-alert', `There is no alert ${alert}.`)
+  if (incident === undefined) return refusedPreview('unknown-alert', `There is no alert ${alert}.`)
   const what = asClause(summaryOf(incident))
-  if (incident.status !== 'firing') return refuse('not-firing', `The alert is not firing: ${what}.`)
+  if (incident.status !== 'firing') return refusedPreview('not-firing', `The alert is not firing: ${what}.`)
   if (incident.acknowledged !== undefined) {
-    return refuse('already-acknowledged', `${incident.acknowledged.by} has already acknowledged it: ${what}.`)
+    return refusedPreview('already-acknowledged', `${incident.acknowledged.by} has already acknowledged it: ${what}.`)
   }
   return { will: [`Reminders and escalation will stop for: ${what}.`, 'It keeps firing until it is resolved.'] }
 }
 
-function silence({ alerting }: Daemon, texts: readonly string[], forMs: number): PreviewDetails {
+function previewSilence({ alerting }: Daemon, texts: readonly string[], forMs: number): PreviewDetails {
   const parsed = texts.map(parseMatcher)
   const wrong = parsed.find((each) => !each.ok)
-  if (wrong !== undefined) return refuse('invalid-matcher', wrong.sentence)
+  if (wrong !== undefined) return refusedPreview('invalid-matcher', wrong.sentence)
   const matchers = parsed.flatMap((each) => (each.ok ? [each.matcher] : []))
   const firing = alerting?.list({ status: 'firing', limit: MAX_ALERTS }) ?? []
-  const muted = firing.filter((incident) => matchesAll(matchers, matchedLabels(incident)))
+  const muted = firing.filter((incident) => matchesAll(matchers, labelsForMatching(incident)))
   const atLeast = firing.length === MAX_ALERTS ? 'at least ' : ''
   const which = muted.length === 0 ? '' : `: ${abbreviateNames(muted.map((incident) => asClause(summaryOf(incident))))}`
   return {
@@ -132,18 +138,18 @@ function silence({ alerting }: Daemon, texts: readonly string[], forMs: number):
   }
 }
 
-function endSilence({ alerting }: Daemon, number: number): PreviewDetails {
+function previewEndSilence({ alerting }: Daemon, number: number): PreviewDetails {
   const found = alerting?.silences().find((each) => each.id === number)
-  if (found === undefined) return refuse('unknown-silence', `There is no silence ${number}, or it has expired.`)
+  if (found === undefined) return refusedPreview('unknown-silence', `There is no silence ${number}, or it has expired.`)
   const which = `The silence of ${found.matchers.join(' and ')} by ${found.by}`
   return { will: [`${which} will end: muted alerts that are still firing will be sent.`] }
 }
 
-function drill({ alerting }: Daemon, only: string | undefined): PreviewDetails {
+function previewDrill({ alerting }: Daemon, only: string | undefined): PreviewDetails {
   const all = alerting === undefined ? [] : configuredChannels(alerting.status()).map(({ channel }) => channel)
-  if (all.length === 0) return refuse('no-channel', 'No channel is configured.')
+  if (all.length === 0) return refusedPreview('no-channel', 'No channel is configured.')
   if (only !== undefined && !all.includes(only)) {
-    return refuse('no-channel', `No channel is called ${only}. Configured: ${list(all)}.`)
+    return refusedPreview('no-channel', `No channel is called ${only}. Configured: ${list(all)}.`)
   }
   return {
     will: [
@@ -153,9 +159,9 @@ function drill({ alerting }: Daemon, only: string | undefined): PreviewDetails {
   }
 }
 
-async function disarm(daemon: Daemon, request: DisarmRequest): Promise<PreviewDetails> {
+async function previewDisarm(daemon: Daemon, request: DisarmRequest): Promise<PreviewDetails> {
   const watchdogs = daemon.nodeWatchdogs?.()
-  if (watchdogs === undefined) return refuse('no-such-node', 'No Proxmox cluster is configured.')
+  if (watchdogs === undefined) return refusedPreview('no-such-node', 'No Proxmox cluster is configured.')
   const { forMs } = request
   const why = await watchdogs.whyNotDisarm(request)
   return {
@@ -168,10 +174,10 @@ async function disarm(daemon: Daemon, request: DisarmRequest): Promise<PreviewDe
   }
 }
 
-function arm(daemon: Daemon, name: NodeName): PreviewDetails {
+function previewArm(daemon: Daemon, name: NodeName): PreviewDetails {
   const work = daemon.nodeWatchdogs?.()?.work(name)
   if (work === undefined)
-    return refuse('no-such-node', `The name ${name.node} does not match exactly one Proxmox node.`)
+    return refusedPreview('no-such-node', `The name ${name.node} does not match exactly one Proxmox node.`)
   const { row } = work
   return {
     will: [
@@ -183,8 +189,8 @@ function arm(daemon: Daemon, name: NodeName): PreviewDetails {
   }
 }
 
-function rehearse(daemon: Daemon): PreviewDetails {
-  if (daemon.state().policy.ups === undefined) return refuse('not-found', 'No UPS is configured.')
+function previewRehearsal(daemon: Daemon): PreviewDetails {
+  if (daemon.state().policy.ups === undefined) return refusedPreview('not-found', 'No UPS is configured.')
   return {
     will: [
       'Access to every UPS, API, shell and power device that the plan needs will be checked. Nothing will be shut down.',
@@ -192,10 +198,11 @@ function rehearse(daemon: Daemon): PreviewDetails {
   }
 }
 
-function forceShutdown(daemon: Daemon, unit: string): PreviewDetails {
+function previewForcedShutdown(daemon: Daemon, unit: string): PreviewDetails {
   const state = daemon.state()
   const { ups } = state.policy
-  if (ups?.units.some(({ name }) => name === unit) !== true) return refuse('not-found', `No UPS is called ${unit}.`)
+  if (ups?.units.some(({ name }) => name === unit) !== true)
+    return refusedPreview('not-found', `No UPS is called ${unit}.`)
   const hosts = ups.hosts.filter(({ units }) => units.includes(unit)).map(({ host }) => host)
   const mode = modeOf(state)
   return {

@@ -9,7 +9,7 @@ import type { Daemon } from '../../ports/daemon.ts'
 import { visitorOf } from '../access/visitor.ts'
 import { bodyOf, errorResponse } from '../answers.ts'
 import { streamEvents } from '../server-sent-events.ts'
-import { Feed, MAX_PAGE_STREAMS } from './feed.ts'
+import { MAX_PAGE_STREAMS, OverviewFeed } from './feed.ts'
 import { createOverviewBuilder } from './overview.ts'
 import { createForecaster } from './plan.ts'
 
@@ -20,18 +20,20 @@ export type PageApiOptions = {
   readonly closing: AbortSignal
 }
 
-const COMPRESS_FROM_BYTES = 4_096
+const MIN_COMPRESS_BYTES = 4_096
 
 /**
  * Adds the private routes of the page. The caller has already checked read access, and none of these routes changes
  * anything.
  */
 export function addPageApi(app: Hono, { daemon, onFault, closing }: PageApiOptions): void {
-  const feed = new Feed({ overview: createOverviewBuilder(daemon), wallMs: () => daemon.now().wallMs, onFault })
+  const feed = new OverviewFeed({ overview: createOverviewBuilder(daemon), wallMs: () => daemon.now().wallMs, onFault })
   const forecast = createForecaster(daemon, closing)
   closing.addEventListener('abort', () => feed.hangUp(), { once: true })
 
-  app.get(PAGE_PATHS.overview, async (context) => compressed(context, await feed.poll(context.req.query('after'))))
+  app.get(PAGE_PATHS.overview, async (context) =>
+    compressedJsonResponse(context, await feed.poll(context.req.query('after'))),
+  )
 
   app.get(PAGE_PATHS.stream, (context) => {
     if (closing.aborted) return errorResponse(context, 'unavailable', 'The watchdog is stopping.')
@@ -47,13 +49,15 @@ export function addPageApi(app: Hono, { daemon, onFault, closing }: PageApiOptio
     const host = context.req.param('host')
     if (hostOf(daemon.state(), host) === undefined)
       return errorResponse(context, 'no-such-host', `There is no host ${host}.`)
-    return compressed(context, historyOf(daemon, host))
+    return compressedJsonResponse(context, historyOf(daemon, host))
   })
 
   app.get(PAGE_PATHS.plan, async (context) => {
     if (daemon.state().policy.ups === undefined) return errorResponse(context, 'not-found', 'No UPS is configured.')
     const planned = await forecast()
-    return planned.ok ? compressed(context, planned.plan) : errorResponse(context, 'unavailable', planned.sentence)
+    return planned.ok
+      ? compressedJsonResponse(context, planned.plan)
+      : errorResponse(context, 'unavailable', planned.sentence)
   })
 
   app.post(PAGE_PATHS.preview, async (context) => {
@@ -90,10 +94,10 @@ function historyOf(daemon: Daemon, host: string): HostHistory {
  * Returns a JSON response, compressed if it is large. Uncompressed, a thousand hosts would take a slow phone more than
  * a second to fetch.
  */
-async function compressed(context: Context, value: object): Promise<Response> {
+async function compressedJsonResponse(context: Context, value: object): Promise<Response> {
   const text = JSON.stringify(value)
   const headers = { 'content-type': 'application/json', 'cache-control': 'no-store' }
   const takesGzip = /\bgzip\s*(?:,|$)/.test(context.req.header('accept-encoding') ?? '')
-  if (!takesGzip || text.length < COMPRESS_FROM_BYTES) return context.body(text, 200, headers)
+  if (!takesGzip || text.length < MIN_COMPRESS_BYTES) return context.body(text, 200, headers)
   return context.body(new Uint8Array(await promisify(gzip)(text)), 200, { ...headers, 'content-encoding': 'gzip' })
 }

@@ -1,34 +1,34 @@
 import type { Cluster, ClusterStorage } from '../../api/cluster.ts'
 import {
   type AlertRow,
-  BAR_ROUNDS,
   type ClusterRow,
   type DeviceRow,
   type GuestRow,
+  HISTORY_BAR_ROUNDS,
   type HostRow,
-  type Moment,
   matchersOf,
   type OutletRow,
   ROUND_SYMBOLS,
-  type Sentence,
+  type ServerTimeMs,
   type StatusMessage,
+  type TimedSentence,
   type Tone,
 } from '../../api/page.ts'
 import type { Outlet } from '../../api/power.ts'
 import type { Host, Status } from '../../api/status.ts'
-import type { Future, Past } from '../../api/values.ts'
+import type { FutureTime, PastTime } from '../../api/values.ts'
 import {
+  type Colorizer,
   describeCeph,
   describeClusterState,
   describeHa,
+  describeQdeviceFailure,
   guestsLine,
   isHaUnused,
-  type Paint,
-  qdeviceWords,
 } from '../../api/words/cluster.ts'
 import { formatUsage } from '../../api/words/format.ts'
 import { deviceState, outletRemarks } from '../../api/words/power.ts'
-import { hostRemarks, rankOf } from '../../api/words/status.ts'
+import { hostRemarks, hostSortRank } from '../../api/words/status.ts'
 import { ALERT_SEVERITIES, type Incident } from '../../core/alert-catalog/types.ts'
 import { summaryOf } from '../../core/alerts/incidents/incident.ts'
 import { hostsByNode, matchedHosts } from '../../core/cluster/matching.ts'
@@ -38,7 +38,7 @@ import { hostWatts } from '../../core/queries/host-watts.ts'
 import type { State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { clusterOf, FULL_RATIO, guestsBriefOf } from '../views/cluster.ts'
+import { clusterOf, guestCountSummaryOf, STORAGE_FULL_RATIO } from '../views/cluster.ts'
 import { mapDefined } from '../views/moments.ts'
 
 const CLOCK_STEP_MS = 2_000
@@ -47,16 +47,16 @@ const CLOCK_STEP_MS = 2_000
  * Converts a time to a timestamp that is stable between refreshes, but still gives the true age after the wall clock
  * was changed.
  */
-export function momentOf(time: Past | Future, now: At): Moment {
+export function toStableTimestamp(time: PastTime | FutureTime, now: At): ServerTimeMs {
   const measured = now.wallMs + ('inMs' in time ? time.inMs : -time.agoMs)
   const recorded = Date.parse(time.at)
   return recorded + Math.round((measured - recorded) / CLOCK_STEP_MS) * CLOCK_STEP_MS
 }
 
-const WORST_FIRST: readonly Tone[] = ['critical', 'warning', 'unknown', 'ok']
+const TONES_BY_SEVERITY: readonly Tone[] = ['critical', 'warning', 'unknown', 'ok']
 
-export function byTone(one: { readonly tone: Tone }, other: { readonly tone: Tone }): number {
-  return WORST_FIRST.indexOf(one.tone) - WORST_FIRST.indexOf(other.tone)
+export function compareByTone(one: { readonly tone: Tone }, other: { readonly tone: Tone }): number {
+  return TONES_BY_SEVERITY.indexOf(one.tone) - TONES_BY_SEVERITY.indexOf(other.tone)
 }
 
 export function hostRows(daemon: Daemon, status: Status, models: readonly ClusterModel[], now: At): HostRow[] {
@@ -66,15 +66,15 @@ export function hostRows(daemon: Daemon, status: Status, models: readonly Cluste
   const held = new Set(handsOff.map(({ purpose, target }) => `${purpose} ${target}`))
   return status.hosts
     .map((host) => ({ host, remarks: hostRemarks(host) }))
-    .sort((one, other) => rankOf(one.host, one.remarks) - rankOf(other.host, other.remarks))
+    .sort((one, other) => hostSortRank(one.host, one.remarks) - hostSortRank(other.host, other.remarks))
     .map(({ host, remarks }) => ({
       id: host.name,
       address: host.address,
       cluster: host.cluster,
       verdict: host.verdict,
       tone: toneOf(host),
-      since: mapDefined(host.since, (since) => momentOf(since, now)),
-      answers: (daemon.histories?.replies(host.name, BAR_ROUNDS) ?? [])
+      since: mapDefined(host.since, (since) => toStableTimestamp(since, now)),
+      answers: (daemon.histories?.replies(host.name, HISTORY_BAR_ROUNDS) ?? [])
         .map((replies) => ROUND_SYMBOLS[replies])
         .join(''),
       watts: mapDefined(hostOf(state, host.name), (policy) => hostWatts(state, policy)),
@@ -85,13 +85,16 @@ export function hostRows(daemon: Daemon, status: Status, models: readonly Cluste
       paused: held.has(`operator ${host.name}`),
       inMaintenance: held.has(`maintenance ${host.name}`),
       remarks,
-      next: nextOf(host, now),
+      next: nextStepOf(host, now),
       node: nodes.get(host.name),
     }))
 }
 
-export function nextOf({ next }: Host, now: At): Sentence | undefined {
-  return mapDefined(next, ({ sentence, due }) => ({ sentence, due: mapDefined(due, (at) => momentOf(at, now)) }))
+export function nextStepOf({ next }: Host, now: At): TimedSentence | undefined {
+  return mapDefined(next, ({ sentence, due }) => ({
+    sentence,
+    due: mapDefined(due, (at) => toStableTimestamp(at, now)),
+  }))
 }
 
 function toneOf({ verdict, failures, lockout, mapping }: Host): Tone {
@@ -122,7 +125,7 @@ export function deviceRows({ devices }: Status, outlets: readonly Outlet[]): Dev
       outlets: (ofDevice.get(device.name) ?? []).map(outletRow),
     }
   })
-  return rows.sort(byTone)
+  return rows.sort(compareByTone)
 }
 
 function outletRow(of: Outlet): OutletRow {
@@ -151,7 +154,7 @@ export function clusterRow(model: ClusterModel): ClusterRow {
 }
 
 /** Renders a command-line sentence as plain text, with the tone of the most severe colour in it. */
-function renderWithTone(words: (paint: Paint) => string): StatusMessage {
+function renderWithTone(words: (paint: Colorizer) => string): StatusMessage {
   const colours = new Set<string>()
   const sentence = words((colour, text) => {
     colours.add(colour)
@@ -169,7 +172,9 @@ function quorumOf(cluster: Cluster): StatusMessage {
 
 function qdeviceOf({ quorum }: Cluster): StatusMessage | undefined {
   if (quorum === undefined || quorum.qdevice === 'none') return undefined
-  return renderWithTone((paint) => (quorum.qdevice === 'connected' ? quorum.qdevice : qdeviceWords(quorum, paint)))
+  return renderWithTone((paint) =>
+    quorum.qdevice === 'connected' ? quorum.qdevice : describeQdeviceFailure(quorum, paint),
+  )
 }
 
 function storagesOf(all: readonly ClusterStorage[]): ClusterRow['storages'] {
@@ -180,14 +185,19 @@ function storagesOf(all: readonly ClusterStorage[]): ClusterRow['storages'] {
     if (known === undefined) return { name, tone: 'unknown', sentence: 'unknown' }
     const ratio = known.usedBytes / known.totalBytes
     const sentence = formatUsage(known.usedBytes, known.totalBytes)
-    return { name, tone: ratio > FULL_RATIO ? 'warning' : 'ok', sentence, usedRatio: Math.floor(ratio * 100) / 100 }
+    return {
+      name,
+      tone: ratio > STORAGE_FULL_RATIO ? 'warning' : 'ok',
+      sentence,
+      usedRatio: Math.floor(ratio * 100) / 100,
+    }
   })
-  return rows.sort(byTone)
+  return rows.sort(compareByTone)
 }
 
 export function guestRows(model: ClusterModel): GuestRow[] {
   const { cluster, guests } = model
-  const down = new Set(guestsBriefOf(model).down)
+  const down = new Set(guestCountSummaryOf(model).down)
   return guests
     .filter(({ id }) => down.has(id))
     .map(({ id, vmid, name, node }) => ({ id: `${cluster}/${id}`, cluster, vmid, name, node }))

@@ -1,28 +1,28 @@
-import type { Sections, UpdateAction } from '../../api/page.ts'
+import type { OverviewSections, UpdateAction } from '../../api/page.ts'
 import { patchDetailOf } from '../../api/words/patching.ts'
 import {
-  abortSentence,
+  describeChangesToUndo,
+  describeUpdateAbort,
+  describeUpdateStart,
   hostDetails,
   hostState,
   isBeingUpdated,
   isDone,
-  leftoverLines,
   NOT_CONFIGURED,
   progressOf,
   scheduleSentence,
-  startSentence,
 } from '../../api/words/updates.ts'
 import { holdsOn } from '../../core/actions/holds.ts'
 import { summaryOf } from '../../core/patching/run.ts'
 import type { At } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { abbreviateNames } from '../views/cluster.ts'
-import { pastOf } from '../views/moments.ts'
+import { toPastTime } from '../views/moments.ts'
 import { updatesOf } from '../views/updates.ts'
 import type { PreviewDetails } from './preview-order.ts'
-import { momentOf } from './rows.ts'
+import { toStableTimestamp } from './rows.ts'
 
-export function updatesSection(daemon: Daemon, now: At): Sections['updates'] {
+export function updatesSection(daemon: Daemon, now: At): OverviewSections['updates'] {
   const { schedule, run } = updatesOf(daemon, now)
   const isLive = run !== undefined && run.ended === undefined
   if (schedule === undefined && !isLive) return null
@@ -33,32 +33,35 @@ export function updatesSection(daemon: Daemon, now: At): Sections['updates'] {
     windowClosed: schedule?.opens !== undefined,
     run: run && {
       state: run.state,
-      since: momentOf(run.ended ?? run.started, now),
+      since: toStableTimestamp(run.ended ?? run.started, now),
       progress: progressOf(run),
       doneRatio: run.hosts.filter(isDone).length / run.hosts.length,
-      sentences: [run.sentence, ...(run.state === 'paused' || run.state === 'stopped' ? leftoverLines(run) : [])],
+      sentences: [
+        run.sentence,
+        ...(run.state === 'paused' || run.state === 'stopped' ? describeChangesToUndo(run) : []),
+      ],
       hosts: (isLive ? run.hosts : []).map((host) => ({
         name: host.host,
         ...hostState(host, run),
-        since: isBeingUpdated(host, run) ? momentOf(host.since, now) : undefined,
+        since: isBeingUpdated(host, run) ? toStableTimestamp(host.since, now) : undefined,
         details: hostDetails(host),
       })),
     },
   }
 }
 
-export function patchingSection(daemon: Daemon, now: At): Sections['patching'] {
+export function patchingSection(daemon: Daemon, now: At): OverviewSections['patching'] {
   const [run] = daemon.patchRuns?.() ?? []
   if (run === undefined) return null
   const current = run.guests.find(({ state }) => state === 'running')
   return {
     state: run.state,
-    started: momentOf(pastOf(run.startedAt, now), now),
+    started: toStableTimestamp(toPastTime(run.startedAt, now), now),
     sentences: [summaryOf(run), ...(current === undefined ? [] : [`${current.name}: ${patchDetailOf(current)}`])],
   }
 }
 
-const refuse = (code: string, sentence: string): PreviewDetails => ({ will: [], refused: { code, sentence } })
+const refusedPreview = (code: string, sentence: string): PreviewDetails => ({ will: [], refused: { code, sentence } })
 
 /**
  * Previews an update action from the state alone, because previews are frequent and must not run apt. The separate plan
@@ -70,14 +73,14 @@ export function previewUpdate(daemon: Daemon, action: UpdateAction): PreviewDeta
   if (action.order === 'plan-update' || action.order === 'run-update') {
     return run === undefined
       ? previewStart(daemon, action)
-      : refuse('update-in-progress', 'An update is already in progress.')
+      : refusedPreview('update-in-progress', 'An update is already in progress.')
   }
-  if (run === undefined) return refuse('no-update', 'No update is in progress.')
+  if (run === undefined) return refusedPreview('no-update', 'No update is in progress.')
   switch (action.order) {
     case 'pause-update':
       return {
         will: ['The update will not start any new steps. A migration, upgrade or reboot that has begun will finish.'],
-        against: leftoverLines(run),
+        against: describeChangesToUndo(run),
         facts: run.id,
       }
     case 'resume-update':
@@ -89,10 +92,10 @@ export function previewUpdate(daemon: Daemon, action: UpdateAction): PreviewDeta
         facts: [run.id, run.state, run.code],
       }
     case 'abort-update':
-      if (action.force !== true) return { will: [abortSentence(false)], facts: run.id }
+      if (action.force !== true) return { will: [describeUpdateAbort(false)], facts: run.id }
       return {
-        will: [abortSentence(true)],
-        against: leftoverLines(run),
+        will: [describeUpdateAbort(true)],
+        against: describeChangesToUndo(run),
         typeToConfirm: 'abort',
         facts: [run.id, run.leftovers],
       }
@@ -102,17 +105,17 @@ export function previewUpdate(daemon: Daemon, action: UpdateAction): PreviewDeta
 function previewStart(daemon: Daemon, action: UpdateAction & { order: 'plan-update' | 'run-update' }): PreviewDetails {
   const state = daemon.state()
   const policy = state.policy.updates
-  if (policy === undefined) return refuse('not-configured', NOT_CONFIGURED)
+  if (policy === undefined) return refusedPreview('not-configured', NOT_CONFIGURED)
   const { only = policy.hosts, securityOnly = policy.securityOnly } = action
   if (action.order === 'plan-update') {
     return { will: [`\`apt-get update\` and the checks will run on ${abbreviateNames(only)}. Nothing is installed.`] }
   }
   const [hold] = holdsOn(state, 'update-order', {}, daemon.now())
-  if (hold !== undefined) return refuse(hold.code, hold.sentence)
+  if (hold !== undefined) return refusedPreview(hold.code, hold.sentence)
   const waits = action.now !== true && (daemon.updates?.()?.windowOpensInMs() ?? 0) > 0
   return {
     will: [
-      startSentence(abbreviateNames(only)),
+      describeUpdateStart(abbreviateNames(only)),
       `It will install ${securityOnly ? 'security updates only' : 'all updates'}, starting ${waits ? 'when the next window opens' : 'now'}.`,
       'All hosts are checked before any is changed. Use Plan to see the results of those checks first.',
     ],

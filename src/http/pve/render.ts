@@ -2,17 +2,17 @@ import type {
   Backups,
   ClusterStatus,
   NodeView,
-  Read,
   ReadError,
   Replication,
   Section,
+  TimedReading,
 } from '../../core/cluster/types.ts'
 import { SECTIONS } from '../../core/cluster/types.ts'
 import type { QDevice } from '../../core/state/features/update-observation.ts'
 import { elapsedMs } from '../../core/time.ts'
 import { labelText, MetricText } from '../metric-text.ts'
-import { type Rows, rowsOf, writeResources } from './resources.ts'
-import type { NodePart, Scope } from './target.ts'
+import { type ResourceRows, rowsOf, writeResources } from './resources.ts'
+import type { NodeLocalData, ScrapeData } from './target.ts'
 
 export type MetricGroups = { readonly cluster: boolean; readonly node: boolean }
 
@@ -20,19 +20,19 @@ export type MetricGroups = { readonly cluster: boolean; readonly node: boolean }
  * Renders one scrape with the names and labels of prometheus-pve-exporter 3.10
  * (https://github.com/prometheus-pve/prometheus-pve-exporter), so that its dashboards and rules keep working.
  */
-export function renderPve(scope: Scope, parts: MetricGroups): string {
+export function renderPve(scope: ScrapeData, parts: MetricGroups): string {
   const text = new MetricText()
   const { resources, status } = scope
   if (parts.cluster) {
     const rows = resources === undefined ? undefined : rowsOf(resources)
-    if (status !== undefined || rows !== undefined) writeUp(status, rows, text)
+    if (status !== undefined || rows !== undefined) writeUpMetric(status, rows, text)
     if (rows !== undefined) writeResources(rows, text)
     writeCluster(scope, text)
   }
   if (parts.node) {
     writeNodes(scope.nodes, new Map(resources?.guests.map(({ vmid, type }) => [vmid, type])), text)
   }
-  writeScrape(scope, text)
+  writeScrapeMetrics(scope, text)
   return text.toString()
 }
 
@@ -40,7 +40,7 @@ export function renderPve(scope: Scope, parts: MetricGroups): string {
  * Writes `pve_up` for the cluster, nodes, guests and storages. Anything on an offline node counts as down, whatever its
  * last reported state.
  */
-function writeUp(status: ClusterStatus | undefined, rows: Rows | undefined, text: MetricText): void {
+function writeUpMetric(status: ClusterStatus | undefined, rows: ResourceRows | undefined, text: MetricText): void {
   text.family(
     'pve_up',
     'gauge',
@@ -53,7 +53,7 @@ function writeUp(status: ClusterStatus | undefined, rows: Rows | undefined, text
 }
 
 /** Writes the metrics that exist once per cluster. */
-function writeCluster({ status, resources, version, backups, qdevice }: Scope, text: MetricText): void {
+function writeCluster({ status, resources, version, backups, qdevice }: ScrapeData, text: MetricText): void {
   if (status !== undefined) {
     const levels = new Map(resources?.nodes.map(({ node, level }) => [node, level]))
     text.family('pve_node_info', 'gauge', 'Information about the node, as labels.')
@@ -115,7 +115,7 @@ function writeQDevice(qdevice: QDevice, id: string, text: MetricText): void {
 }
 
 /** Writes the metrics that each node reports only for itself: the settings of its guests, and its replication jobs. */
-function writeNodes(nodes: readonly NodePart[], guestTypes: ReadonlyMap<number, string>, text: MetricText): void {
+function writeNodes(nodes: readonly NodeLocalData[], guestTypes: ReadonlyMap<number, string>, text: MetricText): void {
   text.family('pve_onboot_status', 'gauge', 'Whether a guest starts with its node.')
   for (const { node, guests = {} } of nodes) {
     for (const [id, { onboot }] of Object.entries(guests)) {
@@ -164,11 +164,11 @@ function writeReplication(
  * Writes the age of each section of data, and which sections could not be read. prometheus-pve-exporter does not have
  * these metrics.
  */
-function writeScrape({ views, now }: Scope, text: MetricText): void {
+function writeScrapeMetrics({ views, now }: ScrapeData, text: MetricText): void {
   text.family('pve_scrape_section_age_seconds', 'gauge', 'Time since the section was last read from the node.')
   for (const view of views) {
     for (const section of SECTIONS) {
-      const read = readOf(view, section)
+      const read = sectionReadingOf(view, section)
       if (read === undefined) continue
       const ageS = Math.max(0, elapsedMs(read.at, now)) / 1000
       text.sample('pve_scrape_section_age_seconds', labelText({ node: view.node, section }), ageS)
@@ -182,6 +182,6 @@ function writeScrape({ views, now }: Scope, text: MetricText): void {
   }
 }
 
-function readOf(view: NodeView, section: Section): Read<unknown> | undefined {
+function sectionReadingOf(view: NodeView, section: Section): TimedReading<unknown> | undefined {
   return view[section === 'node' ? 'own' : section]
 }

@@ -2,7 +2,7 @@ import type { GuestRow, NodeRow, Resources, StorageRow } from '../../core/cluste
 import { labelText, type MetricText } from '../metric-text.ts'
 
 /** The resource rows with their label text, which is computed once because many metric families use it. */
-export type Rows = {
+export type ResourceRows = {
   readonly guests: readonly (GuestRow & { readonly labels: string; readonly alive: boolean })[]
   readonly nodes: readonly (NodeRow & { readonly id: string; readonly labels: string })[]
   readonly storages: readonly (StorageRow & { readonly labels: string; readonly alive: boolean })[]
@@ -12,7 +12,7 @@ export type Rows = {
  * Prepares the rows for rendering. `alive` is false if the row's node is offline, because Proxmox then keeps reporting
  * the last known values.
  */
-export function rowsOf({ guests, nodes, storages }: Resources): Rows {
+export function rowsOf({ guests, nodes, storages }: Resources): ResourceRows {
   const away = new Set(nodes.filter(({ online }) => !online).map(({ node }) => node))
   const labelled = <T extends { readonly id: string; readonly node: string }>(row: T) => ({
     ...row,
@@ -27,7 +27,7 @@ export function rowsOf({ guests, nodes, storages }: Resources): Rows {
 }
 
 /** Writes the size, usage, traffic and state of guests, nodes and storages. */
-export function writeResources(rows: Rows, text: MetricText): void {
+export function writeResources(rows: ResourceRows, text: MetricText): void {
   writeSizes(rows, text)
   writeTraffic(rows, text)
   writeLoad(rows, text)
@@ -35,7 +35,7 @@ export function writeResources(rows: Rows, text: MetricText): void {
   writeInfo(rows, text)
 }
 
-function writeSizes({ guests, nodes, storages }: Rows, text: MetricText): void {
+function writeSizes({ guests, nodes, storages }: ResourceRows, text: MetricText): void {
   text.family('pve_disk_size_bytes', 'gauge', 'Size of a storage, of the root disk of a node, or of a guest.')
   // An inactive storage has no size.
   const sized = storages.filter(({ totalBytes, status }) => totalBytes > 0 || status === 'available')
@@ -59,7 +59,7 @@ function writeSizes({ guests, nodes, storages }: Rows, text: MetricText): void {
 }
 
 /** The traffic metrics. Each is exported as a gauge under its old name, and as a counter. */
-const TRAFFIC = [
+const TRAFFIC_METRICS = [
   [
     'pve_network_transmit_bytes',
     'pve_network_transmit_bytes_total',
@@ -81,18 +81,18 @@ const TRAFFIC = [
   ['pve_disk_read_bytes', 'pve_disk_read_bytes_total', 'diskReadBytes', 'Bytes read by the guest since it started.'],
 ] as const
 
-function writeTraffic({ guests }: Rows, text: MetricText): void {
-  for (const [gauge, counter, field, help] of TRAFFIC) {
+function writeTraffic({ guests }: ResourceRows, text: MetricText): void {
+  for (const [gauge, counter, field, help] of TRAFFIC_METRICS) {
     text.family(gauge, 'gauge', `${help} Old name of ${counter}.`)
     for (const row of guests) if (row.alive) text.sample(gauge, row.labels, row[field])
   }
-  for (const [, counter, field, help] of TRAFFIC) {
+  for (const [, counter, field, help] of TRAFFIC_METRICS) {
     text.family(counter, 'counter', help)
     for (const row of guests) if (row.alive) text.sample(counter, row.labels, row[field])
   }
 }
 
-function writeLoad({ guests, nodes, storages }: Rows, text: MetricText): void {
+function writeLoad({ guests, nodes, storages }: ResourceRows, text: MetricText): void {
   text.family('pve_cpu_usage_ratio', 'gauge', 'CPU usage of a node or a guest, from 0 to 1.')
   for (const row of guests) if (row.alive) text.sample('pve_cpu_usage_ratio', row.labels, row.cpuRatio)
   for (const row of nodes) if (row.online) text.sample('pve_cpu_usage_ratio', row.labels, row.cpuRatio)
@@ -106,15 +106,15 @@ function writeLoad({ guests, nodes, storages }: Rows, text: MetricText): void {
   for (const row of storages) text.sample('pve_storage_shared', row.labels, row.shared)
 }
 
-function writeStates({ guests, nodes }: Rows, text: MetricText): void {
+function writeStates({ guests, nodes }: ResourceRows, text: MetricText): void {
   text.family('pve_ha_state', 'gauge', 'HA state: 1 for the current state; all 0 for a guest that HA does not manage.')
   for (const { labels, haState } of guests) text.lines(stateLines('pve_ha_state', labels, GUEST_STATES, haState))
   for (const { labels, haState } of nodes) text.lines(stateLines('pve_ha_state', labels, NODE_STATES, haState))
   text.family('pve_lock_state', 'gauge', 'Lock state of a guest: 1 for the current lock, 0 for the others.')
-  for (const { labels, lock } of guests) text.lines(stateLines('pve_lock_state', labels, LOCKS, lock))
+  for (const { labels, lock } of guests) text.lines(stateLines('pve_lock_state', labels, GUEST_LOCK_TYPES, lock))
 }
 
-function writeInfo({ guests, storages }: Rows, text: MetricText): void {
+function writeInfo({ guests, storages }: ResourceRows, text: MetricText): void {
   text.family('pve_guest_info', 'gauge', 'Information about the guest, as labels.')
   for (const { id, name, node, tags, template, type } of guests) {
     const labels = { id, name, node, tags: tags.join(';'), template: template ? '1' : '0', type }
@@ -133,7 +133,7 @@ const GUEST_STATES = [
   ...['migrate', 'relocate', 'freeze', 'error'],
 ]
 const NODE_STATES = ['online', 'maintenance', 'unknown', 'fence', 'gone']
-const LOCKS = [
+const GUEST_LOCK_TYPES = [
   ...['backup', 'clone', 'create', 'migrate', 'rollback', 'snapshot', 'snapshot-delete', 'suspended', 'suspending'],
 ]
 

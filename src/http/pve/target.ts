@@ -16,34 +16,37 @@ import type { QDevice } from '../../core/state/features/update-observation.ts'
 import type { At } from '../../core/time.ts'
 import type { WatchedClusterModel } from '../views/cluster-models.ts'
 
-export type FoundScope = Result<{ scope: Scope }, Failure<{ status: 400 | 404 }>>
+export type ScrapeDataResult = Result<{ scope: ScrapeData }, Failure<{ status: 400 | 404 }>>
 
 /**
  * Resolves the target of a scrape. It is a cluster (by its configured or its own name) or a node (by name, address or
  * API endpoint). A missing target selects the only cluster, and so does `localhost`, the default of
  * prometheus-pve-exporter.
  */
-export function scopeOf(seen: readonly WatchedClusterModel[], target: string | undefined): FoundScope {
+export function resolveScrapeTarget(
+  seen: readonly WatchedClusterModel[],
+  target: string | undefined,
+): ScrapeDataResult {
   if (seen.length === 0) return { ok: false, status: 404, sentence: 'No Proxmox cluster is configured.' }
-  if (target === undefined || target === '' || target === 'localhost') return soleClusterScope(seen)
+  if (target === undefined || target === '' || target === 'localhost') return onlyClusterScrapeData(seen)
   for (const { watch, model } of seen) {
     if (model.cluster === target || model.ownName === target) {
-      return { ok: true, scope: clusterScope(snapshotOf({ watch, model })) }
+      return { ok: true, scope: clusterScrapeData(snapshotOf({ watch, model })) }
     }
   }
-  const bare = bareHost(target)
+  const bare = hostnameOf(target)
   for (const { watch, model } of seen) {
     const views = watch.views()
-    const asked = Object.values(views.views).find(({ endpoint }) => bareHost(endpoint) === bare)
+    const asked = Object.values(views.views).find(({ endpoint }) => hostnameOf(endpoint) === bare)
     const node = asked ?? model.nodes.find(({ name, ip }) => name === bare || ip === bare)
     if (node === undefined) continue
     const name = 'node' in node ? node.node : node.name
-    return { ok: true, scope: nodeScope(snapshotOf({ watch, model }), views.views[name]) }
+    return { ok: true, scope: nodeScrapeData(snapshotOf({ watch, model }), views.views[name]) }
   }
   return { ok: false, status: 404, sentence: `No cluster or node is called ${target}. ${listKnownTargets(seen)}` }
 }
 
-function soleClusterScope(seen: readonly WatchedClusterModel[]): FoundScope {
+function onlyClusterScrapeData(seen: readonly WatchedClusterModel[]): ScrapeDataResult {
   const [first, second] = seen
   if (first === undefined || second !== undefined) {
     return {
@@ -52,7 +55,7 @@ function soleClusterScope(seen: readonly WatchedClusterModel[]): FoundScope {
       sentence: `Several clusters are configured: choose one with ?target=. ${listKnownTargets(seen)}`,
     }
   }
-  return { ok: true, scope: clusterScope(snapshotOf(first)) }
+  return { ok: true, scope: clusterScrapeData(snapshotOf(first)) }
 }
 
 function snapshotOf({ watch, model }: WatchedClusterModel): ClusterSnapshot {
@@ -65,26 +68,26 @@ function listKnownTargets(seen: readonly WatchedClusterModel[]): string {
 }
 
 /** Extracts the host from an address such as `https://10.0.0.1:8006`, `10.0.0.1:8006` or `[fd00::1]:8006`. */
-function bareHost(text: string): string {
+function hostnameOf(text: string): string {
   const host = text.replace(/^https?:\/\//, '').replace(/\/.*$/, '')
   const bracketed = /^\[([^\]]*)\]/.exec(host)?.[1]
   return bracketed ?? (host.split(':').length === 2 ? host.replace(/:\d+$/, '') : host)
 }
 
 /** The recently polled data for one scrape. A field is missing if it could not be read. */
-export type Scope = {
+export type ScrapeData = {
   readonly status?: ClusterStatus
   readonly resources?: Resources
   readonly version?: ApiVersion
   readonly backups?: Backups
   readonly qdevice?: QDevice
   /** The data that each requested node reports only for itself. */
-  readonly nodes: readonly NodePart[]
+  readonly nodes: readonly NodeLocalData[]
   /** The per-node poll results from which this data was built. */
   readonly views: readonly NodeView[]
   readonly now: At
 }
-export type NodePart = {
+export type NodeLocalData = {
   readonly node: string
   readonly guests?: Readonly<Record<string, GuestConfig>>
   readonly replication?: readonly Replication[]
@@ -97,11 +100,11 @@ type ClusterSnapshot = {
 }
 
 /** Returns the scrape data for a whole cluster: the cluster-wide data, plus the local data of every node. */
-function clusterScope(snapshot: ClusterSnapshot): Scope {
+function clusterScrapeData(snapshot: ClusterSnapshot): ScrapeData {
   const views = Object.values(snapshot.views.views)
   return {
     ...clusterWideData(snapshot, views),
-    nodes: views.map((view) => nodePart(snapshot, view)),
+    nodes: views.map((view) => nodeLocalData(snapshot, view)),
     views,
     now: snapshot.model.at,
   }
@@ -111,21 +114,21 @@ function clusterScope(snapshot: ClusterSnapshot): Scope {
  * Returns the scrape data for one node. Data that it did not report is taken from the other nodes, so that scraping a
  * dead node reports it as down.
  */
-function nodeScope(snapshot: ClusterSnapshot, view: NodeView | undefined): Scope {
+function nodeScrapeData(snapshot: ClusterSnapshot, view: NodeView | undefined): ScrapeData {
   const all = Object.values(snapshot.views.views)
   const others = clusterWideData(snapshot, all)
   if (view === undefined) return { ...others, nodes: [], views: [], now: snapshot.model.at }
   const own = clusterWideData(snapshot, [view])
-  return { ...others, ...own, nodes: [nodePart(snapshot, view)], views: [view], now: snapshot.model.at }
+  return { ...others, ...own, nodes: [nodeLocalData(snapshot, view)], views: [view], now: snapshot.model.at }
 }
 
-function clusterWideData(snapshot: ClusterSnapshot, views: readonly NodeView[]): Partial<Scope> {
+function clusterWideData(snapshot: ClusterSnapshot, views: readonly NodeView[]): Partial<ScrapeData> {
   const quorate = views.filter(({ node }) => snapshot.model.agreement.views[node]?.standing === 'fresh')
   // A node without quorum still reliably reports that fact, and the state of its own guests.
-  const status = newest(snapshot, quorate, 'status') ?? newest(snapshot, views, 'status')
-  const resources = newest(snapshot, quorate, 'resources') ?? ownRows(snapshot, views)
-  const version = newest(snapshot, views, 'version')
-  const backups = newest(snapshot, quorate, 'backups')
+  const status = newestSection(snapshot, quorate, 'status') ?? newestSection(snapshot, views, 'status')
+  const resources = newestSection(snapshot, quorate, 'resources') ?? nodeLocalResources(snapshot, views)
+  const version = newestSection(snapshot, views, 'version')
+  const backups = newestSection(snapshot, quorate, 'backups')
   const qdevice = qdeviceOf(snapshot, quorate)
   return {
     ...(status === undefined ? {} : { status }),
@@ -136,15 +139,15 @@ function clusterWideData(snapshot: ClusterSnapshot, views: readonly NodeView[]):
   }
 }
 
-type Field = 'status' | 'resources' | 'version' | 'backups' | 'qdevice' | 'guests' | 'replication'
+type ViewSectionName = 'status' | 'resources' | 'version' | 'backups' | 'qdevice' | 'guests' | 'replication'
 
-function freshSection<F extends Field>({ views, model, pollMs }: ClusterSnapshot, view: NodeView, field: F) {
+function freshSection<F extends ViewSectionName>({ views, model, pollMs }: ClusterSnapshot, view: NodeView, field: F) {
   const asked = { views, agreement: model.agreement, now: model.at }
   const read = readingOfNode(pollMs === undefined ? asked : { ...asked, pollMs }, view, field)
   return read?.fresh === true ? (read as TrustedReading<NonNullable<NodeView[F]>['value']>) : undefined
 }
 
-function newest<F extends Field>(snapshot: ClusterSnapshot, views: readonly NodeView[], field: F) {
+function newestSection<F extends ViewSectionName>(snapshot: ClusterSnapshot, views: readonly NodeView[], field: F) {
   let best: TrustedReading<NonNullable<NodeView[F]>['value']> | undefined
   for (const view of views) {
     const read = freshSection(snapshot, view, field)
@@ -168,7 +171,7 @@ function qdeviceOf(snapshot: ClusterSnapshot, views: readonly NodeView[]): QDevi
  * Returns only each node's own resources. A node without quorum reports other nodes' guests as `running` long after
  * they stopped.
  */
-function ownRows(snapshot: ClusterSnapshot, views: readonly NodeView[]): Resources | undefined {
+function nodeLocalResources(snapshot: ClusterSnapshot, views: readonly NodeView[]): Resources | undefined {
   const read = views.flatMap((view) => {
     const rows = freshSection(snapshot, view, 'resources')?.value
     if (rows === undefined) return []
@@ -183,7 +186,7 @@ function ownRows(snapshot: ClusterSnapshot, views: readonly NodeView[]): Resourc
   }
 }
 
-function nodePart(snapshot: ClusterSnapshot, view: NodeView): NodePart {
+function nodeLocalData(snapshot: ClusterSnapshot, view: NodeView): NodeLocalData {
   const guests = freshSection(snapshot, view, 'guests')?.value
   const replication = freshSection(snapshot, view, 'replication')?.value
   return {

@@ -6,7 +6,7 @@ import { call, startTestServer, type TestServer } from '../../../test/faces/serv
 import {
   alert,
   alertChangeResponse,
-  alerting as alertingSchema,
+  alertingReportSchema as alertingSchema,
   alertReport,
   alerts,
   channelTestResponse,

@@ -1,7 +1,7 @@
 import type { Context, Hono } from 'hono'
 import type { z } from 'zod'
 import {
-  acknowledgement,
+  acknowledgeRequest,
   alertsQuery,
   channelTestRequest,
   deliveriesQuery,
@@ -13,7 +13,15 @@ import { ROUTES } from '../../api/routes.ts'
 import { type AlertAnswer, type Alerting, configuredChannels } from '../../ports/alerting.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { bodyOf, errorResponse, parse, routeResponse } from '../answers.ts'
-import { alertingOf, alertOf, alertReportOf, deliveryOf, drillOf, legOf, silenceOf } from '../views/alerts.ts'
+import {
+  alertingOf,
+  alertOf,
+  alertReportOf,
+  deliveryOf,
+  drillChannelResultOf,
+  drillOf,
+  silenceOf,
+} from '../views/alerts.ts'
 
 /** Adds the read-only alert routes. Each of them returns an error if alerting is not running. */
 export function addAlertReadRoutes(app: Hono, daemon: Daemon): void {
@@ -58,7 +66,7 @@ function withAlerting<Answer extends Response | Promise<Response>>(
 }
 
 /** Parses a row ID, or returns undefined if the text is not one. */
-function idOf(text: string | undefined): number | undefined {
+function parseRowId(text: string | undefined): number | undefined {
   return text !== undefined && /^[1-9]\d{0,14}$/.test(text) ? Number(text) : undefined
 }
 
@@ -67,15 +75,15 @@ function noSuchAlert(context: Context): Response {
 }
 
 function findAlert(alerting: Alerting, text: string) {
-  const id = idOf(text)
+  const id = parseRowId(text)
   return id === undefined ? undefined : alerting.show(id)
 }
 
-type Change<Body> = (alerting: Alerting, body: Body, context: Context) => Response | Promise<Response>
+type AlertChangeHandler<Body> = (alerting: Alerting, body: Body, context: Context) => Response | Promise<Response>
 
 /** Adds the socket routes that change alerts, silences and deliveries. */
 export function addAlertWriteRoutes(app: Hono, daemon: Daemon): void {
-  const post = <Body>(path: string, schema: z.ZodType<Body>, change: Change<Body>) => {
+  const post = <Body>(path: string, schema: z.ZodType<Body>, change: AlertChangeHandler<Body>) => {
     app.post(path, (context) =>
       withAlerting(context, daemon, async (alerting) => {
         const body = await bodyOf(context, schema)
@@ -84,15 +92,15 @@ export function addAlertWriteRoutes(app: Hono, daemon: Daemon): void {
       }),
     )
   }
-  post(ROUTES.acknowledge.path, acknowledgement, (alerting, { by, comment }, context) => {
-    const id = idOf(context.req.param('id'))
+  post(ROUTES.acknowledge.path, acknowledgeRequest, (alerting, { by, comment }, context) => {
+    const id = parseRowId(context.req.param('id'))
     return id === undefined ? noSuchAlert(context) : changeResponse(context, alerting.acknowledge(id, by, comment))
   })
   post(ROUTES.silence.path, silenceRequest, (alerting, request, context) =>
     changeResponse(context, alerting.silence(request)),
   )
   post(ROUTES.endSilence.path, endSilenceRequest, (alerting, { by }, context) => {
-    const id = idOf(context.req.param('id'))
+    const id = parseRowId(context.req.param('id'))
     if (id !== undefined) return changeResponse(context, alerting.endSilence(id, by))
     return errorResponse(context, 'not-found', `There is no silence ${context.req.param('id')}.`)
   })
@@ -103,7 +111,7 @@ export function addAlertWriteRoutes(app: Hono, daemon: Daemon): void {
     const why = missingChannelError(alerting, channel)
     if (why !== undefined) return errorResponse(context, 'refused', why)
     const legs = await alerting.test(channel)
-    return context.json({ ok: legs.every(({ ok }) => ok), legs: legs.map(legOf) })
+    return context.json({ ok: legs.every(({ ok }) => ok), legs: legs.map(drillChannelResultOf) })
   })
   post(ROUTES.drill.path, channelTestRequest, async (alerting, { channel }, context) => {
     const why = missingChannelError(alerting, channel)

@@ -5,7 +5,7 @@ import { ROUTES } from '../../api/routes.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { errorResponse, parse } from '../answers.ts'
 import { renderPve } from '../pve/render.ts'
-import { scopeOf } from '../pve/target.ts'
+import { resolveScrapeTarget } from '../pve/target.ts'
 import { clusterOf, guestsOf } from '../views/cluster.ts'
 import { clusterNamed, currentClusters, type WatchedClusterModel } from '../views/cluster-models.ts'
 import { fetchHistory, HistoryQueue } from '../views/history.ts'
@@ -73,9 +73,9 @@ const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
  * metrics. `module` is ignored, because the credentials come from the configuration. The route serves the last poll and
  * never queries Proxmox.
  */
-export function addPve(app: Hono, daemon: Daemon): void {
+export function addPveExporterRoute(app: Hono, daemon: Daemon): void {
   app.get('/pve', (context) => {
-    const found = scopeOf(currentClusters(daemon), context.req.query('target'))
+    const found = resolveScrapeTarget(currentClusters(daemon), context.req.query('target'))
     if (!found.ok) return context.text(`${found.sentence}\n`, found.status)
     const parts = { cluster: isEnabled(context.req.query('cluster')), node: isEnabled(context.req.query('node')) }
     return context.body(renderPve(found.scope, parts), 200, { 'content-type': CONTENT_TYPE })

@@ -12,7 +12,7 @@ type RouteWithInput<T> = { readonly method: string; readonly path: string } & (
 type HandlerResult = GuestWatchdogResult<object> | Promise<GuestWatchdogResult<object>>
 
 /** Adds the socket routes for the watchdogs of VMs. */
-export function addGuestWatchdogs(app: Hono, daemon: Daemon): void {
+export function addGuestWatchdogRoutes(app: Hono, daemon: Daemon): void {
   const add = <T>(route: RouteWithInput<T>, answer: (watchdogs: GuestWatchdogs, asked: T) => HandlerResult) =>
     app.on(route.method, route.path, async (context) => {
       const asked = 'body' in route ? await bodyOf(context, route.body) : parse(route.query, context.req.query())

@@ -2,8 +2,8 @@ import type { Context, Hono } from 'hono'
 import {
   armRequest,
   disarmRequest,
+  type NodeWatchdogProgressResponse,
   type NodeWatchdogStatusResponse,
-  type NodeWatchdogWorkResponse,
   nodeWatchdogQuery,
 } from '../../api/audit.ts'
 import { ROUTES } from '../../api/routes.ts'
@@ -11,10 +11,10 @@ import type { At } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { NodeName, NodeWatchdogProgress, NodeWatchdogStatus, NodeWatchdogs } from '../../ports/node-watchdog.ts'
 import { bodyOf, errorResponse, parse, routeResponse } from '../answers.ts'
-import { futureOf, mapDefined, pastOf } from '../views/moments.ts'
+import { mapDefined, toFutureTime, toPastTime } from '../views/moments.ts'
 
 /** Adds the socket routes for the audit and for node watchdogs. */
-export function addNodeWatchdogs(app: Hono, daemon: Daemon): void {
+export function addNodeWatchdogRoutes(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.audit.path, async (context) => {
     if (daemon.audit === undefined)
       return errorResponse(context, 'unavailable', 'The audit is not available in this watchdog.')
@@ -33,12 +33,12 @@ export function addNodeWatchdogs(app: Hono, daemon: Daemon): void {
       const work = watchdogs.work(name)
       return work === undefined
         ? noSuchNode(context, name)
-        : routeResponse(context, 'nodeWatchdogWork', nodeWatchdogWorkOf(work, daemon.now()))
+        : routeResponse(context, 'nodeWatchdogWork', nodeWatchdogProgressOf(work, daemon.now()))
     }),
   )
   app.post(ROUTES.disarmNodeWatchdog.path, async (context) => {
     const watchdogs = daemon.nodeWatchdogs?.()
-    if (watchdogs === undefined) return noCluster(context)
+    if (watchdogs === undefined) return noClusterResponse(context)
     const body = await bodyOf(context, disarmRequest)
     if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
     const answer = await watchdogs.disarm({
@@ -49,7 +49,7 @@ export function addNodeWatchdogs(app: Hono, daemon: Daemon): void {
   })
   app.post(ROUTES.armNodeWatchdog.path, async (context) => {
     const watchdogs = daemon.nodeWatchdogs?.()
-    if (watchdogs === undefined) return noCluster(context)
+    if (watchdogs === undefined) return noClusterResponse(context)
     const body = await bodyOf(context, armRequest)
     if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
     const { by, cluster } = body.value
@@ -65,7 +65,7 @@ async function withNode(
   answer: (watchdogs: NodeWatchdogs, name: NodeName) => Promise<Response>,
 ): Promise<Response> {
   const watchdogs = daemon.nodeWatchdogs?.()
-  if (watchdogs === undefined) return noCluster(context)
+  if (watchdogs === undefined) return noClusterResponse(context)
   const query = parse(nodeWatchdogQuery, context.req.query())
   if (!query.ok) return errorResponse(context, 'bad-request', query.sentence)
   const { cluster } = query.value
@@ -73,7 +73,7 @@ async function withNode(
   return answer(watchdogs, { node, cluster })
 }
 
-function noCluster(context: Context): Response {
+function noClusterResponse(context: Context): Response {
   return errorResponse(context, 'no-such-cluster', 'No Proxmox cluster is configured: there are no nodes to disarm.')
 }
 
@@ -81,17 +81,17 @@ function noSuchNode(context: Context, { node }: NodeName): Response {
   return errorResponse(context, 'no-such-node', `The name ${node} does not match exactly one Proxmox node.`)
 }
 
-function nodeWatchdogWorkOf({ row, working, steps }: NodeWatchdogProgress, now: At): NodeWatchdogWorkResponse {
+function nodeWatchdogProgressOf({ row, working, steps }: NodeWatchdogProgress, now: At): NodeWatchdogProgressResponse {
   return {
     working,
-    steps: steps.map(({ id, at, sentence }) => ({ id, at: pastOf(at, now), sentence })),
+    steps: steps.map(({ id, at, sentence }) => ({ id, at: toPastTime(at, now), sentence })),
     request: row && {
       goal: row.goal,
       forGood: row.forGood,
       by: row.by,
       reason: row.reason,
-      since: pastOf(row.since, now),
-      rearm: row.goal === 'armed' ? undefined : mapDefined(row.rearmAt, (at) => futureOf(at, now)),
+      since: toPastTime(row.since, now),
+      rearm: row.goal === 'armed' ? undefined : mapDefined(row.rearmAt, (at) => toFutureTime(at, now)),
       settled: row.settledAt !== undefined,
       note: row.note,
     },
@@ -102,7 +102,7 @@ function nodeWatchdogStatusOf(status: NodeWatchdogStatus, now: At): NodeWatchdog
   const { cluster, armed, facts, findings } = status
   const { node, online, lrm, journal, inside } = facts
   return {
-    ...nodeWatchdogWorkOf(status, now),
+    ...nodeWatchdogProgressOf(status, now),
     cluster,
     node,
     armed,

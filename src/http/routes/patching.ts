@@ -13,7 +13,7 @@ export function addPatchingReadRoutes(app: Hono, daemon: Daemon): void {
 }
 
 /** Adds the routes that Ansible's inventory script and plugins call. */
-export function addPatching(app: Hono, daemon: Daemon): void {
+export function addPatchingControlRoutes(app: Hono, daemon: Daemon): void {
   const serve = (answer: (context: Context, patching: Patching) => Promise<Response>) => async (context: Context) => {
     const patching = await daemon.patching?.()
     return patching === undefined

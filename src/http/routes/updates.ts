@@ -7,7 +7,7 @@ import type { Daemon } from '../../ports/daemon.ts'
 import { bodyOf, errorResponse } from '../answers.ts'
 import { newestRuns, updateRunOf, updatesOf } from '../views/updates.ts'
 
-const NO_UPDATES = failure('not-configured', NOT_CONFIGURED)
+const UPDATES_NOT_CONFIGURED = failure('not-configured', NOT_CONFIGURED)
 
 export function addUpdateReadRoutes(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.updates.path, (context) => context.json(updatesOf(daemon, daemon.now())))
@@ -17,11 +17,11 @@ export function addUpdateReadRoutes(app: Hono, daemon: Daemon): void {
   })
 }
 
-export function addUpdateOrders(app: Hono, daemon: Daemon): void {
+export function addUpdateControlRoutes(app: Hono, daemon: Daemon): void {
   app.post(ROUTES.planUpdate.path, async (context) => {
     const body = await bodyOf(context, updateOptions)
     if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
-    const answer = (await daemon.updates?.()?.plan(body.value)) ?? NO_UPDATES
+    const answer = (await daemon.updates?.()?.plan(body.value)) ?? UPDATES_NOT_CONFIGURED
     return answer.ok
       ? context.json(answer.forecast satisfies UpdatePlan)
       : errorResponse(context, 'refused', answer.sentence)
@@ -31,7 +31,8 @@ export function addUpdateOrders(app: Hono, daemon: Daemon): void {
     app.post(route.path, async (context) => {
       const body = await bodyOf<{ by: string }>(context, UPDATE_REQUESTS[order])
       if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
-      const { ok, code, sentence } = (await daemon.updates?.()?.order({ ...body.value, order })) ?? NO_UPDATES
+      const { ok, code, sentence } =
+        (await daemon.updates?.()?.order({ ...body.value, order })) ?? UPDATES_NOT_CONFIGURED
       return context.json({ ok, code, sentence }, ok ? 200 : route.noWith)
     })
   }

@@ -7,7 +7,7 @@ import type { UpsAnswer, UpsControl } from '../../ports/ups.ts'
 import { bodyOf, errorResponse, parse, routeResponse } from '../answers.ts'
 import { upsOf } from '../views/ups.ts'
 
-export function addUps(app: Hono, daemon: Daemon): void {
+export function addUpsReadRoutes(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.ups.path, (context) => routeResponse(context, 'ups', upsOf(daemon.state(), daemon.now())))
 }
 

@@ -1,11 +1,11 @@
 import type {
   Alert,
-  AlertingBrief,
   AlertingReport,
+  AlertingSummary,
   AlertReport,
   Delivery as DeliveryView,
   Drill,
-  DrillLeg,
+  DrillChannelResult,
   NotificationChannel,
   Silence as SilenceView,
 } from '../../api/alerts.ts'
@@ -17,12 +17,12 @@ import {
   type ChannelTestResult,
   configuredChannels,
   type DrillReport,
-  type HeartbeatInStatus,
-  type HeartbeatOutStatus,
   type IncidentDetail,
+  type IncomingHeartbeatStatus,
+  type OutgoingHeartbeatStatus,
   type ServerStatus,
 } from '../../ports/alerting.ts'
-import { isoOf, mapDefined, wallFuture, wallPast } from './moments.ts'
+import { futureTimeFromWallMs, mapDefined, pastTimeFromWallMs, toIsoTimestamp } from './moments.ts'
 
 export function alertOf(incident: Incident, now: At): Alert {
   const { id, status, severity, source, fingerprint, labels, annotations, link, remindAtMs } = incident
@@ -39,20 +39,24 @@ export function alertOf(incident: Incident, now: At): Alert {
     labels: { ...labels },
     annotations: { ...annotations },
     link,
-    started: wallPast(incident.startsMs, now),
-    ended: mapDefined(incident.endsMs, (ms) => wallPast(ms, now)),
-    updated: wallPast(incident.updatedMs, now),
+    started: pastTimeFromWallMs(incident.startsMs, now),
+    ended: mapDefined(incident.endsMs, (ms) => pastTimeFromWallMs(ms, now)),
+    updated: pastTimeFromWallMs(incident.updatedMs, now),
     notified: incident.told,
-    acknowledged: mapDefined(acknowledged, ({ by, atMs, comment }) => ({ by, since: wallPast(atMs, now), comment })),
-    muted: mapDefined(muted, ({ by, id, sinceMs }) => ({ by, id, since: wallPast(sinceMs, now) })),
-    reminder: mapDefined(remindAtMs, (ms) => wallFuture(ms, now)),
+    acknowledged: mapDefined(acknowledged, ({ by, atMs, comment }) => ({
+      by,
+      since: pastTimeFromWallMs(atMs, now),
+      comment,
+    })),
+    muted: mapDefined(muted, ({ by, id, sinceMs }) => ({ by, id, since: pastTimeFromWallMs(sinceMs, now) })),
+    reminder: mapDefined(remindAtMs, (ms) => futureTimeFromWallMs(ms, now)),
   }
 }
 
 export function alertReportOf({ incident, timeline, deliveries, folded }: IncidentDetail, now: At): AlertReport {
   return {
     alert: alertOf(incident, now),
-    timeline: timeline.map(({ atMs, kind, sentence }) => ({ at: isoOf(atMs), kind, sentence })),
+    timeline: timeline.map(({ atMs, kind, sentence }) => ({ at: toIsoTimestamp(atMs), kind, sentence })),
     deliveries: deliveries.map((delivery) => deliveryOf(delivery, now)),
     inhibits: folded,
     extra: mapDefined(incident.extra, (extra) => ({ ...extra })),
@@ -60,8 +64,8 @@ export function alertReportOf({ incident, timeline, deliveries, folded }: Incide
 }
 
 export function silenceOf({ id, matchers, startsMs, endsMs, by, comment }: Silence, now: At): SilenceView {
-  const started = wallPast(startsMs, now)
-  return { id, matchers: [...matchers], started, ends: wallFuture(endsMs, now), by, comment }
+  const started = pastTimeFromWallMs(startsMs, now)
+  return { id, matchers: [...matchers], started, ends: futureTimeFromWallMs(endsMs, now), by, comment }
 }
 
 /**
@@ -78,13 +82,13 @@ export function deliveryOf(delivery: Delivery, now: At): DeliveryView {
     step,
     severity,
     state,
-    created: wallPast(delivery.createdMs, now),
-    due: waits ? wallFuture(delivery.dueMs, now) : undefined,
-    expires: waits ? wallFuture(delivery.expiresMs, now) : undefined,
+    created: pastTimeFromWallMs(delivery.createdMs, now),
+    due: waits ? futureTimeFromWallMs(delivery.dueMs, now) : undefined,
+    expires: waits ? futureTimeFromWallMs(delivery.expiresMs, now) : undefined,
     attempts,
     plain,
     digest,
-    delivered: mapDefined(delivery.deliveredMs, (ms) => wallPast(ms, now)),
+    delivered: mapDefined(delivery.deliveredMs, (ms) => pastTimeFromWallMs(ms, now)),
     lastError: mapDefined(lastError, ({ code, sentence }) => ({ code, sentence })),
   }
 }
@@ -95,20 +99,20 @@ export function alertingOf(status: AlertingStatus, now: At): AlertingReport {
     inbox: status.inbox,
     channels: status.channels.map((channel) => channelOf(channel, now)),
     drill: mapDefined(status.drill, (drill) => drillOf(drill, now)),
-    drillWorked: mapDefined(lastGoodDrillMs(status), (ms) => wallPast(ms, now)),
-    drillDue: mapDefined(status.drillDueMs, (ms) => wallFuture(ms, now)),
-    heartbeatsOut: status.heartbeatsOut.map((heartbeat) => heartbeatOutOf(heartbeat, now)),
-    heartbeatsIn: status.heartbeatsIn.map((heartbeat) => heartbeatInOf(heartbeat, now)),
+    drillWorked: mapDefined(lastGoodDrillMs(status), (ms) => pastTimeFromWallMs(ms, now)),
+    drillDue: mapDefined(status.drillDueMs, (ms) => futureTimeFromWallMs(ms, now)),
+    heartbeatsOut: status.heartbeatsOut.map((heartbeat) => outgoingHeartbeatOf(heartbeat, now)),
+    heartbeatsIn: status.heartbeatsIn.map((heartbeat) => incomingHeartbeatOf(heartbeat, now)),
     hooks: Object.fromEntries(Object.entries(status.hooks).map(([hook, results]) => [hook, { ...results }])),
   }
 }
 
-export function briefOf(status: AlertingStatus, now: At): AlertingBrief {
+export function alertingSummaryOf(status: AlertingStatus, now: At): AlertingSummary {
   const away = status.channels.flatMap(({ channel, failingSinceMs, servers = [] }) =>
     servers.flatMap(({ name, awaySinceMs }) =>
       awaySinceMs === undefined || failingSinceMs !== undefined
         ? []
-        : [{ channel, server: name, since: wallPast(awaySinceMs, now) }],
+        : [{ channel, server: name, since: pastTimeFromWallMs(awaySinceMs, now) }],
     ),
   )
   const sum = (of: (channel: ChannelStatus) => number) => status.channels.reduce((total, each) => total + of(each), 0)
@@ -119,10 +123,10 @@ export function briefOf(status: AlertingStatus, now: At): AlertingBrief {
     dead: sum(({ dead }) => dead),
     channels: configuredChannels(status).length,
     failing: status.channels.flatMap(({ channel, failingSinceMs }) =>
-      failingSinceMs === undefined ? [] : [{ channel, since: wallPast(failingSinceMs, now) }],
+      failingSinceMs === undefined ? [] : [{ channel, since: pastTimeFromWallMs(failingSinceMs, now) }],
     ),
     away: away.length === 0 ? undefined : away,
-    drill: mapDefined(status.drill, ({ startedMs, ok }) => ({ started: wallPast(startedMs, now), ok })),
+    drill: mapDefined(status.drill, ({ startedMs, ok }) => ({ started: pastTimeFromWallMs(startedMs, now), ok })),
   }
 }
 
@@ -132,10 +136,16 @@ export function lastGoodDrillMs({ drill, drillOkMs }: AlertingStatus): number | 
 }
 
 export function drillOf({ startedMs, ok, legs }: DrillReport, now: At): Drill {
-  return { started: wallPast(startedMs, now), ok, legs: legs.map(legOf) }
+  return { started: pastTimeFromWallMs(startedMs, now), ok, legs: legs.map(drillChannelResultOf) }
 }
 
-export function legOf({ channel, ok, proof, latencyMs, sentence }: ChannelTestResult): DrillLeg {
+export function drillChannelResultOf({
+  channel,
+  ok,
+  proof,
+  latencyMs,
+  sentence,
+}: ChannelTestResult): DrillChannelResult {
   return { channel, ok, proof, latencyMs, sentence }
 }
 
@@ -146,11 +156,11 @@ function channelOf(channel: ChannelStatus, now: At): NotificationChannel {
     name: channel.channel,
     type: channel.type,
     local: channel.local,
-    failing: mapDefined(failingSinceMs, (ms) => ({ since: wallPast(ms, now), error })),
+    failing: mapDefined(failingSinceMs, (ms) => ({ since: pastTimeFromWallMs(ms, now), error })),
     queued: channel.queued,
-    oldestQueued: mapDefined(channel.oldestMs, (ms) => wallPast(ms, now)),
+    oldestQueued: mapDefined(channel.oldestMs, (ms) => pastTimeFromWallMs(ms, now)),
     dead: channel.dead,
-    lastDelivered: mapDefined(channel.lastDeliveredMs, (ms) => wallPast(ms, now)),
+    lastDelivered: mapDefined(channel.lastDeliveredMs, (ms) => pastTimeFromWallMs(ms, now)),
     delivered: channel.delivered,
     failures: { ...channel.failures },
     servers: mapDefined(channel.servers, (servers) => servers.map((server) => serverOf(server, now))),
@@ -160,15 +170,15 @@ function channelOf(channel: ChannelStatus, now: At): NotificationChannel {
 function serverOf({ name, awaySinceMs, trouble }: ServerStatus, now: At) {
   return {
     name,
-    away: mapDefined(awaySinceMs, (ms) => ({ since: wallPast(ms, now), error: trouble && { ...trouble } })),
+    away: mapDefined(awaySinceMs, (ms) => ({ since: pastTimeFromWallMs(ms, now), error: trouble && { ...trouble } })),
   }
 }
 
-function heartbeatOutOf({ name, type, lastSentMs, lastOk, sentence }: HeartbeatOutStatus, now: At) {
-  return { name, type, last: mapDefined(lastSentMs, (ms) => wallPast(ms, now)), ok: lastOk, sentence }
+function outgoingHeartbeatOf({ name, type, lastSentMs, lastOk, sentence }: OutgoingHeartbeatStatus, now: At) {
+  return { name, type, last: mapDefined(lastSentMs, (ms) => pastTimeFromWallMs(ms, now)), ok: lastOk, sentence }
 }
 
-function heartbeatInOf({ name, state, sentence, lastMs, periodMs, dueMs }: HeartbeatInStatus, now: At) {
-  const last = mapDefined(lastMs, (ms) => wallPast(ms, now))
-  return { name, state, sentence, last, periodMs, due: mapDefined(dueMs, (ms) => wallFuture(ms, now)) }
+function incomingHeartbeatOf({ name, state, sentence, lastMs, periodMs, dueMs }: IncomingHeartbeatStatus, now: At) {
+  const last = mapDefined(lastMs, (ms) => pastTimeFromWallMs(ms, now))
+  return { name, state, sentence, last, periodMs, due: mapDefined(dueMs, (ms) => futureTimeFromWallMs(ms, now)) }
 }

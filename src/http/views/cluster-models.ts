@@ -1,4 +1,4 @@
-import { judgeCluster } from '../../core/cluster/model.ts'
+import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
@@ -33,7 +33,7 @@ function modelOf(watch: ClusterWatch, now: At): ClusterModel {
     const passedMs = elapsedMs(known.at, now)
     if (passedMs >= 0 && passedMs <= CACHE_MS) return known
   }
-  const model = judgeCluster(views, now, watch.pollMs)
+  const model = buildClusterModel(views, now, watch.pollMs)
   modelCache.set(views, model)
   return model
 }

@@ -1,18 +1,26 @@
-import type { Cluster, ClusterNode, ClusterReadFailure, Guest, Guests, GuestsBrief, Quorum } from '../../api/cluster.ts'
-import type { Trouble } from '../../api/values.ts'
-import { reportedMargin } from '../../core/cluster/margin.ts'
+import type {
+  Cluster,
+  ClusterNode,
+  ClusterReadFailure,
+  Guest,
+  GuestCountSummary,
+  Guests,
+  Quorum,
+} from '../../api/cluster.ts'
+import type { SiteProblem } from '../../api/values.ts'
+import { clusterWideMargin } from '../../core/cluster/margin.ts'
 import type { ClusterModel, GuestModel, NodeModel } from '../../core/cluster/model-types.ts'
 import type { ReadError, Section } from '../../core/cluster/types.ts'
 import { asClause, list } from '../../core/phrase.ts'
-import { mapDefined, wallPast } from './moments.ts'
+import { mapDefined, pastTimeFromWallMs } from './moments.ts'
 
 /** Converts a cluster model for the API. Data that could not be read is omitted, and listed in `notRead`. */
 export function clusterOf(model: ClusterModel): Cluster {
-  const cluster = factsOf(model)
-  return { ...cluster, troubles: clusterTroubles(cluster, model) }
+  const cluster = clusterDetailsOf(model)
+  return { ...cluster, troubles: findClusterProblems(cluster, model) }
 }
 
-function factsOf(model: ClusterModel): Omit<Cluster, 'troubles'> {
+function clusterDetailsOf(model: ClusterModel): Omit<Cluster, 'troubles'> {
   const { agreement, at } = model
   return {
     name: model.cluster,
@@ -24,19 +32,25 @@ function factsOf(model: ClusterModel): Omit<Cluster, 'troubles'> {
     quorum: quorumOf(model),
     nodes: model.nodes.map((node) => nodeOf(node, model)),
     ha: haOf(model),
-    guests: guestsBriefOf(model),
+    guests: guestCountSummaryOf(model),
     storages: model.storages.map(({ active, ageMs: _, ...storage }) => ({ ...storage, active: active ?? null })),
     replication: model.replication.map(
       ({ id, guest, source, target, lastSyncS, failures, durationS, error, idle }) => ({
         ...{ id, guest, source, target, failures, durationS, error, idle },
-        lastSync: lastSyncS > 0 ? wallPast(lastSyncS * 1000, at) : undefined,
+        lastSync: lastSyncS > 0 ? pastTimeFromWallMs(lastSyncS * 1000, at) : undefined,
       }),
     ),
     tasks: model.tasks
       .filter(({ endS }) => endS === undefined)
-      .map(({ node, type, id, user, startS }) => ({ node, type, id, user, started: wallPast(startS * 1000, at) })),
+      .map(({ node, type, id, user, startS }) => ({
+        node,
+        type,
+        id,
+        user,
+        started: pastTimeFromWallMs(startS * 1000, at),
+      })),
     ceph: mapDefined(model.ceph, ({ value }) => ({ health: value.health, checks: [...value.checks] })),
-    notRead: notReadOf(model),
+    notRead: readFailuresOf(model),
   }
 }
 
@@ -55,7 +69,7 @@ function differencesOf({ agreement }: ClusterModel): string[] {
 
 function quorumOf(model: ClusterModel): Quorum | undefined {
   const { qdevice } = model
-  const margin = reportedMargin(model)
+  const margin = clusterWideMargin(model)
   if (margin === undefined) return undefined
   return {
     quorate: margin.quorate,
@@ -122,7 +136,7 @@ function haOf({ ha }: ClusterModel): Cluster['ha'] {
   }))
 }
 
-function notReadOf({ nodes, unreached }: ClusterModel): ClusterReadFailure[] {
+function readFailuresOf({ nodes, unreached }: ClusterModel): ClusterReadFailure[] {
   const endpoints = Object.entries(unreached).map(([endpoint, { code, sentence }]) => ({
     ...{ node: endpoint, code, sentence },
   }))
@@ -166,7 +180,7 @@ function guestOf(guest: GuestModel, { at }: ClusterModel): Guest {
     memoryBytes: row.memoryBytes,
     memoryMaxBytes: row.memoryMaxBytes,
     backedUp: guest.backedUp,
-    lastBackup: mapDefined(guest.lastGoodBackupS, (endS) => wallPast(endS * 1000, at)),
+    lastBackup: mapDefined(guest.lastGoodBackupS, (endS) => pastTimeFromWallMs(endS * 1000, at)),
     ageMs: guest.ageMs,
   }
 }
@@ -181,7 +195,7 @@ function shouldRun({ template, ha, onboot }: GuestModel): boolean | undefined {
   return onboot
 }
 
-export function guestsBriefOf({ guests, backups }: ClusterModel): GuestsBrief {
+export function guestCountSummaryOf({ guests, backups }: ClusterModel): GuestCountSummary {
   const machines = guests.filter(({ template }) => !template)
   const count = (running: boolean | undefined) => machines.filter((guest) => guest.running === running).length
   const ids = (matching: readonly GuestModel[]) => matching.map(({ id }) => id)
@@ -197,43 +211,48 @@ export function guestsBriefOf({ guests, backups }: ClusterModel): GuestsBrief {
   }
 }
 
-const critical = (sentence: string): Trouble => ({ severity: 'critical', sentence })
-const warning = (sentence: string): Trouble => ({ severity: 'warning', sentence })
+const criticalProblem = (sentence: string): SiteProblem => ({ severity: 'critical', sentence })
+const warningProblem = (sentence: string): SiteProblem => ({ severity: 'warning', sentence })
 
-export const FULL_RATIO = 0.9
+export const STORAGE_FULL_RATIO = 0.9
 /** The maximum number of names listed in a message. The rest are only counted. */
-const MAX_NAMED = 4
+const MAX_LISTED_NAMES = 4
 
 /** Lists the problems of a cluster, with the most severe first. */
-function clusterTroubles(cluster: Omit<Cluster, 'troubles'>, model: ClusterModel): Trouble[] {
+function findClusterProblems(cluster: Omit<Cluster, 'troubles'>, model: ClusterModel): SiteProblem[] {
   const all = [
-    ...quorumTroubles(cluster, model),
-    ...nodeTroubles(cluster),
-    ...viewTroubles(model),
-    ...serviceTroubles(cluster),
-    ...guestTroubles(model),
-    ...storageTroubles(cluster),
-    ...cephTroubles(cluster),
-    ...replicationTroubles(cluster),
+    ...quorumProblems(cluster, model),
+    ...offlineNodeProblems(cluster),
+    ...disagreementProblems(model),
+    ...haServiceProblems(cluster),
+    ...stoppedGuestProblems(model),
+    ...storageProblems(cluster),
+    ...cephProblems(cluster),
+    ...replicationProblems(cluster),
   ]
-  return worstFirst(all)
+  return sortMostSevereFirst(all)
 }
 
-export function worstFirst(all: readonly Trouble[]): Trouble[] {
+export function sortMostSevereFirst(all: readonly SiteProblem[]): SiteProblem[] {
   return [
     ...all.filter(({ severity }) => severity === 'critical'),
     ...all.filter(({ severity }) => severity === 'warning'),
   ]
 }
 
-function quorumTroubles({ name, trusted, nodes, quorum }: Omit<Cluster, 'troubles'>, model: ClusterModel): Trouble[] {
-  if (nodes.length === 0) return [warning(`Cluster ${name} has not responded yet.`)]
+function quorumProblems(
+  { name, trusted, nodes, quorum }: Omit<Cluster, 'troubles'>,
+  model: ClusterModel,
+): SiteProblem[] {
+  if (nodes.length === 0) return [warningProblem(`Cluster ${name} has not responded yet.`)]
   if (!trusted) {
     const without = nodes.filter(({ standing }) => standing === 'no-quorum').map((node) => node.name)
     if (without.length === 0)
-      return [critical(`No node of cluster ${name} is responding. This is its last known state.`)]
+      return [criticalProblem(`No node of cluster ${name} is responding. This is its last known state.`)]
     return [
-      critical(`Cluster ${name} has no quorum according to ${abbreviateNames(without)}. This is its last known state.`),
+      criticalProblem(
+        `Cluster ${name} has no quorum according to ${abbreviateNames(without)}. This is its last known state.`,
+      ),
     ]
   }
   if (quorum === undefined) return []
@@ -243,18 +262,18 @@ function quorumTroubles({ name, trusted, nodes, quorum }: Omit<Cluster, 'trouble
   return [
     // A single node can never survive a failure, so that is not worth a warning.
     ...(survivesFailures === 0 && nodes.length > 1
-      ? [warning(`Cluster ${name} cannot survive another failure${whose}.`)]
+      ? [warningProblem(`Cluster ${name} cannot survive another failure${whose}.`)]
       : []),
     ...(qdevice === 'connected' && model.qdevice?.value.state === 'failed'
       ? [
-          warning(
+          warningProblem(
             `${model.qdevice.node} has no connection to the QDevice, and would lose quorum before the other nodes.`,
           ),
         ]
       : []),
     ...(qdevice === 'failed'
       ? [
-          warning(
+          warningProblem(
             `The QDevice of cluster ${name} is not connected: its ${qdeviceVotes === 1 ? 'vote is' : 'votes are'} missing.`,
           ),
         ]
@@ -262,12 +281,12 @@ function quorumTroubles({ name, trusted, nodes, quorum }: Omit<Cluster, 'trouble
   ]
 }
 
-function nodeTroubles({ name, trusted, nodes }: Omit<Cluster, 'troubles'>): Trouble[] {
+function offlineNodeProblems({ name, trusted, nodes }: Omit<Cluster, 'troubles'>): SiteProblem[] {
   if (!trusted) return []
   return nodes.flatMap(({ name: node, online, lrm }) => [
-    ...(online === false ? [critical(`${node} is offline in cluster ${name}.`)] : []),
+    ...(online === false ? [criticalProblem(`${node} is offline in cluster ${name}.`)] : []),
     ...(online === true && lrm?.dead === true
-      ? [warning(`${node}: its HA resource manager (LRM) has stopped reporting.`)]
+      ? [warningProblem(`${node}: its HA resource manager (LRM) has stopped reporting.`)]
       : []),
   ])
 }
@@ -276,29 +295,31 @@ function nodeTroubles({ name, trusted, nodes }: Omit<Cluster, 'troubles'>): Trou
  * Lists disagreements between the nodes about the cluster state. An isolated node disagrees about every other member,
  * so only its loss of quorum is reported.
  */
-function viewTroubles({ agreement: { splitBrain, differences } }: ClusterModel): Trouble[] {
+function disagreementProblems({ agreement: { splitBrain, differences } }: ClusterModel): SiteProblem[] {
   const isCutOff = differences.some(({ about }) => about === 'quorum')
   const shown = differences.filter(({ about }) => !isCutOff || about !== 'membership')
-  return [...(splitBrain === undefined ? [] : [splitBrain]), ...shown.map(({ sentence }) => sentence)].map(critical)
+  return [...(splitBrain === undefined ? [] : [splitBrain]), ...shown.map(({ sentence }) => sentence)].map(
+    criticalProblem,
+  )
 }
 
-function serviceTroubles({ ha }: Omit<Cluster, 'troubles'>): Trouble[] {
+function haServiceProblems({ ha }: Omit<Cluster, 'troubles'>): SiteProblem[] {
   return (ha?.services ?? []).flatMap(({ sid, node, state, requested }) => {
     const wanted = requested === undefined ? '' : `, and should be ${requested}`
     return state === 'error' || state === 'fence'
-      ? [critical(`${sid} is in HA state ${state} on ${node}${wanted}.`)]
+      ? [criticalProblem(`${sid} is in HA state ${state} on ${node}${wanted}.`)]
       : []
   })
 }
 
-function guestTroubles({ guests }: ClusterModel): Trouble[] {
+function stoppedGuestProblems({ guests }: ClusterModel): SiteProblem[] {
   const down = guests.filter((guest) => !guest.template && guest.running === false && shouldRun(guest) === true)
   if (down.length === 0) return []
   const names = down.map(({ id, name }) => (name === '' ? id : `${name} (${id})`))
-  return [critical(`${abbreviateNames(names)} ${down.length === 1 ? 'is' : 'are'} down but should be running.`)]
+  return [criticalProblem(`${abbreviateNames(names)} ${down.length === 1 ? 'is' : 'are'} down but should be running.`)]
 }
 
-function storageTroubles({ storages }: Omit<Cluster, 'troubles'>): Trouble[] {
+function storageProblems({ storages }: Omit<Cluster, 'troubles'>): SiteProblem[] {
   const groups = Map.groupBy(storages, ({ storage, node, shared }) => (shared ? storage : `${storage} on ${node}`))
   return [...groups].flatMap(([name, those]) => {
     const away = those.filter(({ active }) => active === false).map(({ node }) => node)
@@ -306,26 +327,26 @@ function storageTroubles({ storages }: Omit<Cluster, 'troubles'>): Trouble[] {
     return [
       ...(away.length === 0
         ? []
-        : [critical(`Storage ${name} is inactive${those[0]?.shared ? ` on ${abbreviateNames(away)}` : ''}.`)]),
-      ...(ratio > FULL_RATIO ? [warning(`Storage ${name} is ${Math.floor(ratio * 100)} % full.`)] : []),
+        : [criticalProblem(`Storage ${name} is inactive${those[0]?.shared ? ` on ${abbreviateNames(away)}` : ''}.`)]),
+      ...(ratio > STORAGE_FULL_RATIO ? [warningProblem(`Storage ${name} is ${Math.floor(ratio * 100)} % full.`)] : []),
     ]
   })
 }
 
-function cephTroubles({ name, ceph }: Omit<Cluster, 'troubles'>): Trouble[] {
+function cephProblems({ name, ceph }: Omit<Cluster, 'troubles'>): SiteProblem[] {
   if (ceph === undefined || ceph.health === 'HEALTH_OK') return []
-  const say = ceph.health === 'HEALTH_WARN' ? warning : critical
+  const say = ceph.health === 'HEALTH_WARN' ? warningProblem : criticalProblem
   return [
     say(`Ceph is ${ceph.health} in cluster ${name}${ceph.checks.length === 0 ? '' : `: ${ceph.checks.join('; ')}`}.`),
   ]
 }
 
-function replicationTroubles({ replication }: Omit<Cluster, 'troubles'>): Trouble[] {
+function replicationProblems({ replication }: Omit<Cluster, 'troubles'>): SiteProblem[] {
   return replication.flatMap(({ id, source, target, failures, error, idle }) => {
     if (failures === 0 || idle !== undefined) return []
     const times = failures === 1 ? 'failed' : `failed ${failures} times in a row`
     return [
-      warning(
+      warningProblem(
         `Replication ${id} from ${source} to ${target} ${times}${error === undefined ? '' : `: ${asClause(error)}`}.`,
       ),
     ]
@@ -334,6 +355,6 @@ function replicationTroubles({ replication }: Omit<Cluster, 'troubles'>): Troubl
 
 /** Joins names as `a, b and c`, or as `a, b, c, d and 3 more` if there are many. */
 export function abbreviateNames(names: readonly string[]): string {
-  if (names.length <= MAX_NAMED + 1) return list(names)
-  return `${names.slice(0, MAX_NAMED).join(', ')} and ${names.length - MAX_NAMED} more`
+  if (names.length <= MAX_LISTED_NAMES + 1) return list(names)
+  return `${names.slice(0, MAX_LISTED_NAMES).join(', ')} and ${names.length - MAX_LISTED_NAMES} more`
 }

@@ -2,13 +2,13 @@ import type { z } from 'zod'
 import type { Events, Event as EventView, eventsQuery } from '../../api/events.ts'
 import type { Event } from '../../core/state/types.ts'
 import type { EventQuery, StoredEvent } from '../../ports/daemon.ts'
-import { isoOf } from './moments.ts'
+import { toIsoTimestamp } from './moments.ts'
 
 export function eventOf(event: Event & { readonly id?: number }): EventView {
   const { id, at, code, severity, sentence, host, device, outlet, intent: operation, guards } = event
   return {
     id,
-    at: isoOf(at.wallMs),
+    at: toIsoTimestamp(at.wallMs),
     code,
     severity,
     sentence,

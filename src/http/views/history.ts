@@ -2,18 +2,25 @@ import type { History, HistoryLine, HistoryQuery } from '../../api/cluster.ts'
 import type { ApiErrorCode } from '../../api/errors.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { findName } from '../../core/find-name.ts'
-import { downsample, type HistorySeries, resolutionS, seriesOf, summaryOf, within } from '../../core/history/lines.ts'
-import { type Point, type Subject, seriesDefinitionsFor } from '../../core/history/metrics.ts'
+import {
+  combineSeries,
+  downsample,
+  type HistorySeries,
+  pointsInRange,
+  resolutionS,
+  summaryOf,
+} from '../../core/history/lines.ts'
+import { type HistorySubjectKind, type RrdPoint, seriesDefinitionsFor } from '../../core/history/metrics.ts'
 import { type Timeframe, timeframeFor } from '../../core/history/timeframe.ts'
 import type { CodedFailure, Result } from '../../core/result.ts'
 import type { At } from '../../core/time.ts'
 import type { ApiOutcome, ClusterWatch, HistoryPoint, HistoryQuery as ProxmoxQuery } from '../../ports/cluster.ts'
 import type { WatchedClusterModel } from './cluster-models.ts'
-import { isoOf } from './moments.ts'
+import { toIsoTimestamp } from './moments.ts'
 
 export type HistoryResult = Result<{ history: History }, CodedFailure<ApiErrorCode>>
 
-type Member = { readonly name: string; readonly points: readonly Point[]; readonly why?: string }
+type ResourceHistory = { readonly name: string; readonly points: readonly RrdPoint[]; readonly why?: string }
 
 const HOUR_S = 3_600
 
@@ -33,13 +40,15 @@ export async function fetchHistory(
   const fromS = query.from === undefined ? toS - HOUR_S : Date.parse(query.from) / 1000
   if (fromS >= toS) return { ok: false, code: 'bad-request', sentence: 'The time range is in the future.' }
   const { timeframe, reaches } = timeframeFor(fromS, nowS)
-  const members: Member[] = []
+  const members: ResourceHistory[] = []
   // Query in batches, because a large cluster would otherwise exceed the limit on concurrent queries.
-  for (let from = 0; from < target.members.length; from += MAX_ASKED_AT_ONCE) {
-    const batch = target.members.slice(from, from + MAX_ASKED_AT_ONCE).map(async ({ name, id }): Promise<Member> => {
-      const outcome = await queue.ask(watch, { target: id, timeframe, cf: query.cf }, now.monoMs)
-      return outcome.ok ? { name, points: outcome.value } : { name, points: [], why: outcome.sentence }
-    })
+  for (let from = 0; from < target.members.length; from += MAX_CONCURRENT_QUERIES) {
+    const batch = target.members
+      .slice(from, from + MAX_CONCURRENT_QUERIES)
+      .map(async ({ name, id }): Promise<ResourceHistory> => {
+        const outcome = await queue.ask(watch, { target: id, timeframe, cf: query.cf }, now.monoMs)
+        return outcome.ok ? { name, points: outcome.value } : { name, points: [], why: outcome.sentence }
+      })
     members.push(...(await Promise.all(batch)))
   }
   const failed = members.filter(({ why }) => why !== undefined)
@@ -53,7 +62,7 @@ export async function fetchHistory(
 type HistoryInputs = {
   readonly target: HistoryTarget
   readonly query: HistoryQuery
-  readonly members: readonly Member[]
+  readonly members: readonly ResourceHistory[]
   readonly fromS: number
   readonly toS: number
   readonly timeframe: Timeframe
@@ -65,19 +74,19 @@ function historyOf({ target, query, members, fromS, toS, timeframe, reaches, mod
   const steps = members.flatMap(({ points }) => resolutionS(points) ?? [])
   const stepS = steps.length === 0 ? undefined : Math.max(...steps)
   const all = members.map(({ points }) => downsample(points, stepS ?? 0))
-  const inside = all.map((points) => within(points, fromS, toS, stepS ?? 0))
+  const inside = all.map((points) => pointsInRange(points, fromS, toS, stepS ?? 0))
   const recipes = seriesDefinitionsFor(target.subject, query.metric) ?? []
-  const lines = recipes.map((recipe) => seriesOf(recipe, inside))
+  const lines = recipes.map((recipe) => combineSeries(recipe, inside))
   // The unfiltered series show whether the data starts later than the requested range.
-  const firstDataS = firstOf(recipes.map((recipe) => seriesOf(recipe, all)))
+  const firstDataS = earliestSampleTime(recipes.map((recipe) => combineSeries(recipe, all)))
   return {
     cluster: model.cluster,
     target: target.id,
     title: target.title,
     metric: query.metric,
     cf: query.cf,
-    from: isoOf(fromS * 1000),
-    to: isoOf(toS * 1000),
+    from: toIsoTimestamp(fromS * 1000),
+    to: toIsoTimestamp(toS * 1000),
     timeframe,
     resolutionS: stepS ?? null,
     reaches: reaches && firstDataS !== undefined && firstDataS <= fromS + (stepS ?? 0),
@@ -85,7 +94,9 @@ function historyOf({ target, query, members, fromS, toS, timeframe, reaches, mod
     lines: lines.map(toHistoryLine),
     missing: members.flatMap(({ name, points, why }, index) => {
       if (why !== undefined) return [`${name}: ${why}`]
-      const some = recipes.some((recipe) => summaryOf(seriesOf(recipe, [inside[index] ?? []]).samples) !== undefined)
+      const some = recipes.some(
+        (recipe) => summaryOf(combineSeries(recipe, [inside[index] ?? []]).samples) !== undefined,
+      )
       return some || points.length === 0 ? [] : [`${name} recorded nothing in that time.`]
     }),
   }
@@ -96,7 +107,7 @@ function toHistoryLine({ name, unit, samples }: HistorySeries): HistoryLine {
   return { name, unit, ...summaryOf(samples), points }
 }
 
-function firstOf(lines: readonly HistorySeries[]): number | undefined {
+function earliestSampleTime(lines: readonly HistorySeries[]): number | undefined {
   const firsts = lines.flatMap(({ samples }) => samples.find(({ value }) => value !== undefined)?.timeS ?? [])
   return firsts.length === 0 ? undefined : Math.min(...firsts)
 }
@@ -112,20 +123,20 @@ type HistoryTarget = {
   /** An ID such as `node/pve1`, `qemu/100`, `storage/pve1/local` or `cluster`. */
   readonly id: string
   readonly title: string
-  readonly subject: Subject
+  readonly subject: HistorySubjectKind
   /** The resources to query, each with its Proxmox ID and its display name. */
   readonly members: readonly { readonly name: string; readonly id: string }[]
 }
 
-export type FoundTarget = Result<{ target: HistoryTarget }, CodedFailure<'no-such-target' | 'bad-request'>>
+export type TargetLookupResult = Result<{ target: HistoryTarget }, CodedFailure<'no-such-target' | 'bad-request'>>
 
 /**
  * Finds a target by node name, by guest number, ID or name, or by `storage/NODE/NAME`. Without a name it returns the
  * whole cluster.
  */
-function findTarget(model: ClusterModel, given: string | undefined): FoundTarget {
-  if (given === undefined) return cluster(model)
-  const name = findName(namesIn(model), given) ?? given
+function findTarget(model: ClusterModel, given: string | undefined): TargetLookupResult {
+  if (given === undefined) return wholeClusterTarget(model)
+  const name = findName(targetNamesIn(model), given) ?? given
   const node = model.nodes.find((each) => each.name === name || `node/${each.name}` === name)
   if (node !== undefined) return singleTarget(`node/${node.name}`, node.name, 'node')
   const storage = model.storages.find((each) => `storage/${each.node}/${each.storage}` === name)
@@ -144,17 +155,17 @@ function findTarget(model: ClusterModel, given: string | undefined): FoundTarget
   return singleTarget(guest.id, guestTitle(guest), 'guest')
 }
 
-function* namesIn({ nodes, storages, guests }: ClusterModel): Generator<string> {
+function* targetNamesIn({ nodes, storages, guests }: ClusterModel): Generator<string> {
   for (const { name } of nodes) yield* [name, `node/${name}`]
   for (const { node, storage } of storages) yield `storage/${node}/${storage}`
   for (const { id, name } of guests) yield* [id, name]
 }
 
-function singleTarget(id: string, title: string, subject: Subject): FoundTarget {
+function singleTarget(id: string, title: string, subject: HistorySubjectKind): TargetLookupResult {
   return { ok: true, target: { id, title, subject, members: [{ name: title, id }] } }
 }
 
-function cluster({ cluster: name, nodes }: ClusterModel): FoundTarget {
+function wholeClusterTarget({ cluster: name, nodes }: ClusterModel): TargetLookupResult {
   const title = `cluster ${name} (${nodes.length} ${nodes.length === 1 ? 'node' : 'nodes'})`
   const members = nodes.map((node) => ({ name: node.name, id: `node/${node.name}` }))
   return { ok: true, target: { id: 'cluster', title, subject: 'node', members } }
@@ -164,12 +175,12 @@ function guestTitle({ vmid, name, node }: GuestModel): string {
   return `guest ${name} (${vmid}) on ${node}`
 }
 
-type Points = ApiOutcome<readonly HistoryPoint[]>
-type CacheEntry = { readonly watch: ClusterWatch; readonly atMs: number; readonly points: Promise<Points> }
+type HistoryPointsResult = ApiOutcome<readonly HistoryPoint[]>
+type CacheEntry = { readonly watch: ClusterWatch; readonly atMs: number; readonly points: Promise<HistoryPointsResult> }
 
 const CACHE_MS = 15_000
 const MAX_CACHE_ENTRIES = 64
-const MAX_ASKED_AT_ONCE = 16
+const MAX_CONCURRENT_QUERIES = 16
 
 /**
  * Shields the Proxmox API from the watchdog's HTTP clients. It caches identical queries for 15 seconds and limits the
@@ -179,13 +190,13 @@ export class HistoryQueue {
   readonly #cache = new Map<string, CacheEntry>()
   #inFlight = 0
 
-  ask(watch: ClusterWatch, query: ProxmoxQuery, monoMs: number): Promise<Points> {
+  ask(watch: ClusterWatch, query: ProxmoxQuery, monoMs: number): Promise<HistoryPointsResult> {
     const key = [watch.cluster, query.target, query.timeframe, query.cf].join('\n')
     const known = this.#cache.get(key)
     // A configuration reload replaces the cluster poller with a new object, which invalidates the cache entry.
     if (known?.watch === watch && monoMs - known.atMs < CACHE_MS) return known.points
-    if (this.#inFlight >= MAX_ASKED_AT_ONCE) {
-      const sentence = `${MAX_ASKED_AT_ONCE} history queries are in progress, which is the limit: try again in a moment.`
+    if (this.#inFlight >= MAX_CONCURRENT_QUERIES) {
+      const sentence = `${MAX_CONCURRENT_QUERIES} history queries are in progress, which is the limit: try again in a moment.`
       return Promise.resolve({ ok: false, code: 'aborted', sentence })
     }
     this.#inFlight += 1

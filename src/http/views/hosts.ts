@@ -1,12 +1,12 @@
 import type { Outlet } from '../../api/power.ts'
 import type { Host, HostReport, Probe } from '../../api/status.ts'
 import { outletConflicts } from '../../core/power/outlet-conflicts.ts'
-import { derived } from '../../core/state/derived.ts'
+import { cachedPerCollection } from '../../core/state/derived.ts'
 import type { HostPolicy } from '../../core/state/policy.ts'
 import type { State } from '../../core/state/types.ts'
 import { type At, elapsedMs, reached } from '../../core/time.ts'
-import type { Daemon, Explanation, ProbeStat } from '../../ports/daemon.ts'
-import { futureOf, mapDefined, pastOf } from './moments.ts'
+import type { Daemon, HostExplanation, ProbeStat } from '../../ports/daemon.ts'
+import { mapDefined, toFutureTime, toPastTime } from './moments.ts'
 import { operationsOf, outletsOf, requestOf } from './power.ts'
 
 const DAY_MS = 86_400_000
@@ -37,7 +37,7 @@ export function statKey(of: ProbeStat['of'], target: string, probe: string): str
   return `${of}\n${target}\n${probe}`
 }
 
-export function hostOf(policy: HostPolicy, explanation: Explanation | undefined, look: ViewContext): Host {
+export function hostOf(policy: HostPolicy, explanation: HostExplanation | undefined, look: ViewContext): Host {
   const { state, now } = look
   const known = state.hostsNow[policy.name]
   const record = state.hosts[policy.name]
@@ -47,47 +47,47 @@ export function hostOf(policy: HostPolicy, explanation: Explanation | undefined,
     address: policy.address,
     cluster: policy.cluster,
     verdict: known?.verdict ?? 'unknown',
-    since: mapDefined(known?.verdictSince, (at) => pastOf(at, now)),
+    since: mapDefined(known?.verdictSince, (at) => toPastTime(at, now)),
     failures: known?.failures ?? 0,
     failureThreshold: state.policy.failureThreshold,
-    lastLife: mapDefined(known?.lastLifeAt, (at) => pastOf(at, now)),
+    lastLife: mapDefined(known?.lastLifeAt, (at) => toPastTime(at, now)),
     probes: policy.channels.map((probe) => probeOf(policy.name, probe, look)),
     outage: mapDefined(record?.outage, (outage) => ({
       id: outage.id,
-      started: pastOf(outage.startedAt, now),
+      started: toPastTime(outage.startedAt, now),
       cycles: outage.cycles,
       wouldCycles: outage.wouldCycles,
-      recovered: mapDefined(outage.recoveredAt, (at) => pastOf(at, now)),
+      recovered: mapDefined(outage.recoveredAt, (at) => toPastTime(at, now)),
     })),
     maxCycles: state.policy.maxCyclesPerOutage,
     cyclesInDay: (record?.cycleTimes ?? []).filter((at) => elapsedMs(at, now) < DAY_MS).length,
-    lockout: mapDefined(record?.lockout, ({ at, sentence }) => ({ since: pastOf(at, now), sentence })),
-    bootGraceUntil: mapDefined(record?.bootGraceUntil, (at) => (reached(at, now) ? undefined : futureOf(at, now))),
+    lockout: mapDefined(record?.lockout, ({ at, sentence }) => ({ since: toPastTime(at, now), sentence })),
+    bootGraceUntil: mapDefined(record?.bootGraceUntil, (at) => (reached(at, now) ? undefined : toFutureTime(at, now))),
     mapping: {
-      verifying: mapDefined(record?.verifying, ({ until }) => futureOf(until, now)),
-      verified: mapDefined(record?.mappingVerifiedAt, (at) => pastOf(at, now)),
+      verifying: mapDefined(record?.verifying, ({ until }) => toFutureTime(until, now)),
+      verified: mapDefined(record?.mappingVerifiedAt, (at) => toPastTime(at, now)),
       proven: mapDefined(record?.provenOutlets, (keys) => keys.map((key) => key.replace(/\/$/, ''))),
-      doubts: doubtsOf(state, policy),
-      suspect: mapDefined(record?.mappingSuspect, ({ at, sentence }) => ({ since: pastOf(at, now), sentence })),
+      doubts: outletMappingConflicts(state, policy),
+      suspect: mapDefined(record?.mappingSuspect, ({ at, sentence }) => ({ since: toPastTime(at, now), sentence })),
     },
     runsHere: policy.runsHere,
     watchedOnly: policy.levels.length === 0,
     outlets: [...outlets],
     holds: (known?.refusals ?? []).map(({ code, sentence }) => ({ code, sentence })),
-    heldSince: mapDefined(known?.refusedSince, (at) => pastOf(at, now)),
+    heldSince: mapDefined(known?.refusedSince, (at) => toPastTime(at, now)),
     next: mapDefined(explanation, ({ next }) => ({
       sentence: next.sentence,
-      due: mapDefined(next.at, (at) => futureOf(at, now)),
+      due: mapDefined(next.at, (at) => toFutureTime(at, now)),
     })),
   }
 }
 
-function doubtsOf(state: State, host: HostPolicy) {
+function outletMappingConflicts(state: State, host: HostPolicy) {
   const doubts = outletConflicts(state, host).map(({ code, sentence }) => ({ code, sentence }))
   return doubts.length === 0 ? undefined : doubts
 }
 
-const targetsIn = derived(
+const operationTargets = cachedPerCollection(
   (operations: State['intents']) => new Set(Object.values(operations).map(({ target }) => target)),
 )
 
@@ -101,7 +101,7 @@ export function isHealthy(host: string, { state }: ViewContext): boolean {
     known?.verdict === 'up' &&
     known.failures === 0 &&
     state.hosts[host]?.outage === undefined &&
-    !targetsIn(state.intents).has(host)
+    !operationTargets(state.intents).has(host)
   )
 }
 
@@ -115,7 +115,7 @@ function probeOf(host: string, probe: HostPolicy['channels'][number], look: View
     says: evidence?.says,
     detail: evidence?.detail,
     noSuchName: evidence?.noSuchName,
-    asked: mapDefined(evidence?.sentAt, (at) => pastOf(at, look.now)),
+    asked: mapDefined(evidence?.sentAt, (at) => toPastTime(at, look.now)),
     durationMs: stat?.last?.durationMs,
   }
 }

@@ -1,41 +1,41 @@
-import type { Future, Past } from '../../api/values.ts'
+import type { FutureTime, PastTime } from '../../api/values.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 
 /** The largest time that a Date can hold. A clock beyond it is broken, but that must not make a response fail. */
 const MAX_WALL_MS = 8.64e15
 
-export function isoOf(wallMs: number): string {
+export function toIsoTimestamp(wallMs: number): string {
   const known = Number.isFinite(wallMs) ? Math.min(Math.max(wallMs, -MAX_WALL_MS), MAX_WALL_MS) : 0
   // Years outside 0-9999 print with a sign, which the schemas reject.
   const text = new Date(known).toISOString()
   return /^\d{4}-/.test(text) ? text : '1970-01-01T00:00:00.000Z'
 }
 
-export function pastOf(at: At, now: At): Past {
-  return { at: isoOf(at.wallMs), agoMs: Math.max(0, elapsedMs(at, now)) }
+export function toPastTime(at: At, now: At): PastTime {
+  return { at: toIsoTimestamp(at.wallMs), agoMs: Math.max(0, elapsedMs(at, now)) }
 }
 
 /**
  * Returns the time until `due`, which is negative if it is overdue. It uses the monotonic clock within one boot, and
  * the wall clock otherwise.
  */
-export function leftMs(due: At, now: At): number {
+export function msUntilDue(due: At, now: At): number {
   return due.bootId === now.bootId ? due.monoMs - now.monoMs : due.wallMs - now.wallMs
 }
 
-export function futureOf(due: At, now: At): Future {
-  return { at: isoOf(due.wallMs), inMs: leftMs(due, now) }
+export function toFutureTime(due: At, now: At): FutureTime {
+  return { at: toIsoTimestamp(due.wallMs), inMs: msUntilDue(due, now) }
 }
 
 /**
  * Converts a past wall clock time for the API. Times that are exchanged with other machines have no monotonic value.
  */
-export function wallPast(wallMs: number, now: At): Past {
-  return { at: isoOf(wallMs), agoMs: Math.max(0, now.wallMs - wallMs) }
+export function pastTimeFromWallMs(wallMs: number, now: At): PastTime {
+  return { at: toIsoTimestamp(wallMs), agoMs: Math.max(0, now.wallMs - wallMs) }
 }
 
-export function wallFuture(wallMs: number, now: At): Future {
-  return { at: isoOf(wallMs), inMs: wallMs - now.wallMs }
+export function futureTimeFromWallMs(wallMs: number, now: At): FutureTime {
+  return { at: toIsoTimestamp(wallMs), inMs: wallMs - now.wallMs }
 }
 
 /** Applies `make` to an optional value, and passes undefined through. */

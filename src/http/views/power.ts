@@ -1,14 +1,19 @@
 import type { Device, Operation, Outlet, PowerRequest as RequestView } from '../../api/power.ts'
-import { derived } from '../../core/state/derived.ts'
-import { type Leg, outletKey, type PowerOperation, type PowerRequest } from '../../core/state/features/power.ts'
+import { cachedPerCollection } from '../../core/state/derived.ts'
+import {
+  type OutletProgress,
+  outletKey,
+  type PowerOperation,
+  type PowerRequest,
+} from '../../core/state/features/power.ts'
 import type { DevicePolicy, HostPolicy } from '../../core/state/policy.ts'
 import { policyIndex } from '../../core/state/policy-index.ts'
 import type { State } from '../../core/state/types.ts'
 import { type At, later } from '../../core/time.ts'
-import { futureOf, leftMs, mapDefined, pastOf } from './moments.ts'
+import { mapDefined, msUntilDue, toFutureTime, toPastTime } from './moments.ts'
 
 /** Most outlet names are plain numbers, which are compared without loading collation data. */
-const byNumber = (one: string, other: string) =>
+const compareOutletNames = (one: string, other: string) =>
   Number(one) - Number(other) || one.localeCompare(other, 'en', { numeric: true })
 
 type PoweredHost = { readonly host: HostPolicy; readonly level: number }
@@ -36,9 +41,9 @@ function hostsByOutlet(state: State): Map<string, PoweredHost> {
 }
 
 /** Indexes the per-outlet steps of the running power operations by `DEVICE/OUTLET`. */
-const legsIn = derived((operations: State['intents']) => {
+const legsByOutlet = cachedPerCollection((operations: State['intents']) => {
   const legs = Object.values(operations).flatMap((operation: PowerOperation) =>
-    operation.legs.map((leg: Leg) => ({ leg, owed: owesOn(operation, leg) })),
+    operation.legs.map((leg: OutletProgress) => ({ leg, owed: mustTurnBackOn(operation, leg) })),
   )
   return Map.groupBy(legs, ({ leg }) => outletKey(leg.ref))
 })
@@ -49,7 +54,7 @@ function outletNames(device: DevicePolicy, state: State): string[] {
     for (const ref of host.levels.flat()) if (ref.device === device.name) names.add(ref.outlet)
   }
   for (const name of Object.keys(state.devicesNow[device.name]?.readings ?? {})) names.add(name)
-  return [...names].sort(byNumber)
+  return [...names].sort(compareOutletNames)
 }
 
 function outletOf(device: DevicePolicy, name: string, feeds: PoweredHost | undefined, state: State, now: At): Outlet {
@@ -58,7 +63,7 @@ function outletOf(device: DevicePolicy, name: string, feeds: PoweredHost | undef
   const policy = policyIndex(state.policy).outlet(ref)
   const reading = state.devicesNow[device.name]?.readings[name]
   const record = state.outlets[key]
-  const legs = legsIn(state.intents).get(key) ?? []
+  const legs = legsByOutlet(state.intents).get(key) ?? []
   // An invalid meter reading is treated as missing.
   const watts = Number.isFinite(reading?.watts) ? reading?.watts : undefined
   const maxWatts = policy?.maxWatts
@@ -75,15 +80,15 @@ function outletOf(device: DevicePolicy, name: string, feeds: PoweredHost | undef
     maxWatts,
     overLimit: watts !== undefined && maxWatts !== undefined && watts > maxWatts,
     protected: policy?.protected === true,
-    read: mapDefined(reading, (known) => pastOf(known.at, now)),
+    read: mapDefined(reading, (known) => toPastTime(known.at, now)),
     offByUs: legs.some(({ owed }) => owed),
     deviceTimer: mapDefined(
-      legs.map(({ leg }) => armedTimer(leg)).find((at) => at !== undefined),
-      (at) => futureOf(at, now),
+      legs.map(({ leg }) => armedTimerDeadline(leg)).find((at) => at !== undefined),
+      (at) => toFutureTime(at, now),
     ),
-    offByPersonSince: mapDefined(record?.personOffSince, (at) => pastOf(at, now)),
+    offByPersonSince: mapDefined(record?.personOffSince, (at) => toPastTime(at, now)),
     tripped: mapDefined(record?.personOffSince, () => record?.tripped),
-    offOnPurpose: mapDefined(record?.offOnPurpose, ({ by, at }) => ({ by, since: pastOf(at, now) })),
+    offOnPurpose: mapDefined(record?.offOnPurpose, ({ by, at }) => ({ by, since: toPastTime(at, now) })),
   }
 }
 
@@ -96,10 +101,10 @@ export function devicesOf(state: State, now: At): Device[] {
       name,
       driver,
       reachable: known?.reachable ?? null,
-      since: mapDefined(known?.since, (at) => pastOf(at, now)),
+      since: mapDefined(known?.since, (at) => toPastTime(at, now)),
       failures: known?.failures ?? 0,
       identityOk: known?.identityOk,
-      pinned: mapDefined(pin, ({ deviceId, model, at }) => ({ deviceId, model, since: pastOf(at, now) })),
+      pinned: mapDefined(pin, ({ deviceId, model, at }) => ({ deviceId, model, since: toPastTime(at, now) })),
       lastError: known?.lastError,
       faults:
         faults.length === 0
@@ -110,7 +115,7 @@ export function devicesOf(state: State, now: At): Device[] {
 }
 
 /** Reports whether the watchdog turned the outlet off and still has to turn it on and verify that. */
-function owesOn(operation: PowerOperation, leg: Leg): boolean {
+function mustTurnBackOn(operation: PowerOperation, leg: OutletProgress): boolean {
   return operation.kind !== 'off' && leg.offCommittedAt !== undefined && leg.step !== 'on'
 }
 
@@ -128,10 +133,10 @@ export function operationOf(operation: PowerOperation, now: At): Operation {
     barrier: operation.barrier,
     level: operation.level,
     basis: [...operation.basis],
-    created: pastOf(operation.createdAt, now),
+    created: toPastTime(operation.createdAt, now),
     holdMs: operation.holdMs,
-    holdEnds: mapDefined(holdEnd(operation, now), (at) => futureOf(at, now)),
-    mustBeOnBy: mapDefined(operation.mustBeOnBy, (at) => futureOf(at, now)),
+    holdEnds: mapDefined(offPeriodEnd(operation, now), (at) => toFutureTime(at, now)),
+    mustBeOnBy: mapDefined(operation.mustBeOnBy, (at) => toFutureTime(at, now)),
     aborted: operation.aborted,
     verifiesMapping: operation.verifiesMapping === true,
     legs: operation.legs.map((leg) => ({
@@ -141,14 +146,14 @@ export function operationOf(operation: PowerOperation, now: At): Operation {
       attempts: leg.attempts,
       state: leg.last?.state,
       watts: leg.last?.watts,
-      owesOn: owesOn(operation, leg),
-      deviceTimer: mapDefined(armedTimer(leg), (at) => futureOf(at, now)),
+      owesOn: mustTurnBackOn(operation, leg),
+      deviceTimer: mapDefined(armedTimerDeadline(leg), (at) => toFutureTime(at, now)),
       lastError: leg.lastError,
     })),
   }
 }
 
-function armedTimer(leg: Leg): At | undefined {
+function armedTimerDeadline(leg: OutletProgress): At | undefined {
   return leg.timerArmed === 'yes' ? leg.deviceTimerAt : undefined
 }
 
@@ -156,11 +161,11 @@ function armedTimer(leg: Leg): At | undefined {
  * Returns when the outlets are due to be turned on again. The off time counts from the power-off or from when this
  * process first saw the outlets off, whichever gives the earlier result.
  */
-function holdEnd(operation: PowerOperation, now: At): At | undefined {
+function offPeriodEnd(operation: PowerOperation, now: At): At | undefined {
   const ends = [operation.allOffAt, operation.holdSeenAt]
     .filter((at) => at !== undefined)
     .map((at) => later(at, operation.holdMs))
-    .sort((one, other) => leftMs(one, now) - leftMs(other, now))
+    .sort((one, other) => msUntilDue(one, now) - msUntilDue(other, now))
   return operation.allOffAt === undefined ? undefined : ends[0]
 }
 
@@ -175,8 +180,8 @@ export function requestOf(request: PowerRequest, now: At): RequestView {
     reason: request.reason,
     goal: request.goal,
     blocks: [...request.blocks],
-    made: pastOf(request.madeAt, now),
-    ends: mapDefined(end, (at) => futureOf(at, now)),
+    made: toPastTime(request.madeAt, now),
+    ends: mapDefined(end, (at) => toFutureTime(at, now)),
     renewed: until !== 'release' && 'renewedAt' in until,
   }
 }

@@ -1,7 +1,7 @@
 import type { Reboot, Reboots } from '../../api/reboots.ts'
 import type { At } from '../../core/time.ts'
 import type { KnownReboot, RebootsAnswer } from '../../ports/reboots.ts'
-import { mapDefined, wallPast } from './moments.ts'
+import { mapDefined, pastTimeFromWallMs } from './moments.ts'
 
 export function rebootsOf({ cluster, node, host, reboots }: Extract<RebootsAnswer, { ok: true }>, now: At): Reboots {
   return { cluster, node, host, reboots: reboots.map((reboot) => rebootOf(reboot, now)) }
@@ -12,8 +12,8 @@ function rebootOf({ boot, bootId, atMs, lastLifeMs, verdict }: KnownReboot, now:
   return {
     boot,
     bootId,
-    began: wallPast(atMs, now),
-    lastLife: mapDefined(lastLifeMs, (ms) => wallPast(ms, now)),
+    began: pastTimeFromWallMs(atMs, now),
+    lastLife: mapDefined(lastLifeMs, (ms) => pastTimeFromWallMs(ms, now)),
     cause,
     confidence,
     sentence,

@@ -1,20 +1,20 @@
 import type { Health, Host, Status } from '../../api/status.ts'
-import type { Trouble } from '../../api/values.ts'
+import type { SiteProblem } from '../../api/values.ts'
 import { durationText } from '../../core/phrase.ts'
 import { modeOf } from '../../core/state/initial.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
-import { briefOf } from './alerts.ts'
-import { abbreviateNames, clusterOf, worstFirst } from './cluster.ts'
+import { alertingSummaryOf } from './alerts.ts'
+import { abbreviateNames, clusterOf, sortMostSevereFirst } from './cluster.ts'
 import { currentClusters } from './cluster-models.ts'
 import { eventsOf } from './events.ts'
 import { createViewContext, hostOf, isHealthy, type ViewContext } from './hosts.ts'
-import { pairOf, pairTroubles } from './instances.ts'
-import { isoOf, mapDefined, pastOf } from './moments.ts'
+import { instancePairProblems, pairOf } from './instances.ts'
+import { mapDefined, toIsoTimestamp, toPastTime } from './moments.ts'
 import { devicesOf, operationsOf, requestOf } from './power.ts'
 import { upsOf } from './ups.ts'
 
 /** The number of recent events that the status includes. */
-export const STATUS_EVENTS = 10
+export const STATUS_EVENT_COUNT = 10
 
 export function statusOf(daemon: Daemon, recent: readonly StoredEvent[]): Status {
   const look = createViewContext(daemon)
@@ -25,23 +25,23 @@ export function statusOf(daemon: Daemon, recent: readonly StoredEvent[]): Status
   )
   return {
     version: daemon.about.version,
-    at: isoOf(now.wallMs),
-    started: pastOf(daemon.about.startedAt, now),
+    at: toIsoTimestamp(now.wallMs),
+    started: toPastTime(daemon.about.startedAt, now),
     configuration: daemon.about.configuration,
     mode: modeOf(state),
     dryRunForced: state.meta.meta?.forcedDryRun,
     round: {
       number: round?.round ?? 0,
       intervalMs: state.policy.intervalMs,
-      started: mapDefined(round?.at, (at) => pastOf(at, now)),
+      started: mapDefined(round?.at, (at) => toPastTime(at, now)),
     },
     health: healthOf(daemon),
     pair: mapDefined(daemon.pair?.status(), (pair) => pairOf(pair, now)),
     referencesAnswer: round?.referencesAnswer ?? null,
-    selfIsolated: mapDefined(round?.isolatedSince, (at) => pastOf(at, now)),
-    storms: Object.entries(round?.storms ?? {}).map(([cluster, at]) => ({ cluster, since: pastOf(at, now) })),
+    selfIsolated: mapDefined(round?.isolatedSince, (at) => toPastTime(at, now)),
+    storms: Object.entries(round?.storms ?? {}).map(([cluster, at]) => ({ cluster, since: toPastTime(at, now) })),
     brokenProbes: [...(round?.brokenChannels ?? [])],
-    troubles: siteTroubles(daemon, hosts, look),
+    troubles: siteProblems(daemon, hosts, look),
     hosts,
     references: referencesOf(look),
     devices: devicesOf(state, now),
@@ -68,7 +68,7 @@ function referencesOf(look: ViewContext): Status['references'] {
         proves: 'none' as const,
         says: last?.says,
         detail: last?.detail,
-        asked: mapDefined(last?.at, (at) => pastOf(at, look.now)),
+        asked: mapDefined(last?.at, (at) => toPastTime(at, look.now)),
         durationMs: last?.durationMs,
       })),
     }
@@ -81,10 +81,10 @@ export function healthOf(daemon: Daemon): Health {
   return {
     ...rest,
     reasons: [...reasons],
-    lastRound: mapDefined(lastRoundAt, (at) => pastOf(at, now)),
+    lastRound: mapDefined(lastRoundAt, (at) => toPastTime(at, now)),
     storeWritable: storeWritable(daemon),
     proved: mapDefined(daemon.proof?.(), (proof) => ({ healthy: proof.well, reasons: [...proof.reasons] })),
-    alerting: alertingBrief(daemon),
+    alerting: tryAlertingSummary(daemon),
   }
 }
 
@@ -92,9 +92,9 @@ export function healthOf(daemon: Daemon): Health {
  * Summarizes alerting, or returns undefined on an error, so that the health report still works while alerting is
  * broken.
  */
-function alertingBrief(daemon: Daemon): Health['alerting'] {
+function tryAlertingSummary(daemon: Daemon): Health['alerting'] {
   try {
-    return mapDefined(daemon.alerting, (alerting) => briefOf(alerting.status(), daemon.now()))
+    return mapDefined(daemon.alerting, (alerting) => alertingSummaryOf(alerting.status(), daemon.now()))
   } catch {
     return undefined
   }
@@ -108,17 +108,17 @@ export function storeWritable(daemon: Daemon): boolean {
 /**
  * Lists the problems with hosts, power and clusters. The most severe comes first, so that it can serve as a headline.
  */
-function siteTroubles(daemon: Daemon, hosts: readonly Host[], look: ViewContext): Trouble[] {
+function siteProblems(daemon: Daemon, hosts: readonly Host[], look: ViewContext): SiteProblem[] {
   const down = hosts.filter(({ verdict }) => verdict === 'down').map(({ name }) => name)
-  return worstFirst([
-    ...hostTroubles(hosts, down, look),
-    ...powerTroubles(look),
+  return sortMostSevereFirst([
+    ...hostStateProblems(hosts, down, look),
+    ...upsSupplyProblems(look),
     ...clusterProblems(daemon, down),
-    ...(mapDefined(daemon.pair?.status(), pairTroubles) ?? []),
+    ...(mapDefined(daemon.pair?.status(), instancePairProblems) ?? []),
   ])
 }
 
-function hostTroubles(hosts: readonly Host[], down: readonly string[], { state }: ViewContext): Trouble[] {
+function hostStateProblems(hosts: readonly Host[], down: readonly string[], { state }: ViewContext): SiteProblem[] {
   const wedged = hosts.filter(({ verdict }) => verdict === 'wedged').map(({ name }) => name)
   const unknown = hosts.filter(({ verdict }) => verdict === 'unknown').map(({ name }) => name)
   const is = (names: readonly string[]) => (names.length === 1 ? 'is' : 'are')
@@ -141,10 +141,10 @@ function hostTroubles(hosts: readonly Host[], down: readonly string[], { state }
   ]
 }
 
-function powerTroubles({ state, now }: ViewContext): Trouble[] {
+function upsSupplyProblems({ state, now }: ViewContext): SiteProblem[] {
   const { configured, units, outage } = upsOf(state, now)
   if (!configured) return []
-  const onBattery = units.flatMap(({ name, supply, chargePercent, runtimeMs }): Trouble[] => {
+  const onBattery = units.flatMap(({ name, supply, chargePercent, runtimeMs }): SiteProblem[] => {
     if (supply !== 'battery') return []
     const facts = [
       ...(chargePercent === undefined ? [] : [`${Math.round(chargePercent)} %`]),
@@ -171,7 +171,7 @@ function powerTroubles({ state, now }: ViewContext): Trouble[] {
 }
 
 /** Lists the problems of all clusters. A host that is already reported as down is not reported again as offline. */
-function clusterProblems(daemon: Daemon, down: readonly string[]): Trouble[] {
+function clusterProblems(daemon: Daemon, down: readonly string[]): SiteProblem[] {
   const all = currentClusters(daemon)
   return all.flatMap(({ model }) => {
     const known = new Set(down.map((name) => `${name} is offline in cluster ${model.cluster}.`))

@@ -4,7 +4,7 @@ import type { HostUpdate, UpdateRun } from '../../core/state/features/updates.ts
 import type { State } from '../../core/state/types.ts'
 import { type At, elapsedMs, later } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { futureOf, mapDefined, pastOf } from './moments.ts'
+import { mapDefined, toFutureTime, toPastTime } from './moments.ts'
 
 export function updatesOf(daemon: Daemon, now: At): Updates {
   const state = daemon.state()
@@ -14,7 +14,7 @@ export function updatesOf(daemon: Daemon, now: At): Updates {
       hosts,
       automatic,
       windows: windows.map(({ text }) => text),
-      opens: opensInMs > 0 ? futureOf(later(now, opensInMs), now) : undefined,
+      opens: opensInMs > 0 ? toFutureTime(later(now, opensInMs), now) : undefined,
     })),
     run: mapDefined(newestRuns(state)[0], (run) => updateRunOf(state, run, now)),
   }
@@ -45,9 +45,9 @@ export function updateRunOf({ policy }: State, run: UpdateRun, now: At): UpdateR
     code: held?.code,
     sentence: (ended ?? held)?.sentence ?? describeActivity(run),
     securityOnly,
-    started: pastOf(run.startedAt, now),
-    ended: mapDefined(ended, ({ at }) => pastOf(at, now)),
-    leftMs: state === 'running' ? leftMsOf(run, policy.updates?.canary?.host, now) : undefined,
+    started: toPastTime(run.startedAt, now),
+    ended: mapDefined(ended, ({ at }) => toPastTime(at, now)),
+    leftMs: state === 'running' ? estimateRemainingMs(run, policy.updates?.canary?.host, now) : undefined,
     leftovers: ended === undefined ? changesToUndo(run) : [],
     hosts: run.hosts.map((host) => hostUpdateOf(host, now)),
   }
@@ -65,8 +65,10 @@ function describeActivity(run: UpdateRun): string {
  * Estimates the remaining time from the finished hosts. The canary host is excluded, because its time includes the
  * observation period after its update.
  */
-function leftMsOf({ hosts }: UpdateRun, canary: string | undefined, now: At): number | undefined {
-  const times = hosts.flatMap((host) => (host.result === 'updated' && host.host !== canary ? (tookMs(host) ?? []) : []))
+function estimateRemainingMs({ hosts }: UpdateRun, canary: string | undefined, now: At): number | undefined {
+  const times = hosts.flatMap((host) =>
+    host.result === 'updated' && host.host !== canary ? (hostUpdateDurationMs(host) ?? []) : [],
+  )
   if (times.length === 0) return undefined
   const meanMs = times.reduce((sum, ms) => sum + ms) / times.length
   const left = hosts
@@ -75,7 +77,7 @@ function leftMsOf({ hosts }: UpdateRun, canary: string | undefined, now: At): nu
   return left > 0 ? Math.round(left) : undefined
 }
 
-function tookMs({ startedAt, finishedAt }: HostUpdate): number | undefined {
+function hostUpdateDurationMs({ startedAt, finishedAt }: HostUpdate): number | undefined {
   return startedAt && finishedAt && elapsedMs(startedAt, finishedAt)
 }
 
@@ -84,8 +86,8 @@ function hostUpdateOf(update: HostUpdate, now: At): HostUpdateResponse {
   return {
     host,
     step,
-    since: pastOf(since, now),
-    tookMs: tookMs(update),
+    since: toPastTime(since, now),
+    tookMs: hostUpdateDurationMs(update),
     result,
     packages: work?.packages,
     rebootReasons: work?.rebootReasons ?? [],

@@ -4,7 +4,7 @@ import { connect, isIP, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { durationText } from '../../core/phrase.ts'
 import type { Failure } from '../../core/result.ts'
-import { loadPin, type Pin, type Pinning } from '../tls/pinning.ts'
+import { loadPin, type Pin, type TlsSettings } from '../tls/pinning.ts'
 import { type ExchangeError, exchange } from './exchange.ts'
 
 export type HttpCall = {
@@ -16,7 +16,7 @@ export type HttpCall = {
   readonly timeoutMs: number
   readonly signal?: AbortSignal
   /** How to verify the certificate of an https server. By default, the usual certificate authorities are trusted. */
-  readonly tls?: Pinning
+  readonly tls?: TlsSettings
   /** The maximum size of the response body, 256 KiB by default. A larger response is a failure. */
   readonly maxAnswerBytes?: number
   /**

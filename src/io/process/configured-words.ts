@@ -7,19 +7,19 @@ import { basename } from 'node:path'
  */
 
 /** Each hash takes a few milliseconds, which slows down brute-forcing a short password in the arguments. */
-const COST = { N: 4096, r: 8, p: 1 } as const
+const SCRYPT_COST = { N: 4096, r: 8, p: 1 } as const
 const SALT = 'proxmox-watchdog: the words of a command'
 
 /**
  * Returns a stable ID for a command, made of a hash of its arguments and the program name, such as `9f3ac1d2 (outlet)`.
  */
 export function commandIdentity(words: readonly string[]): string {
-  const hash = scryptSync(JSON.stringify(words), SALT, 4, COST).toString('hex')
+  const hash = scryptSync(JSON.stringify(words), SALT, 4, SCRYPT_COST).toString('hex')
   return `${hash} (${basename(words[0] ?? '')})`
 }
 
 /** Removes the credentials and the query from an address, so that `admin:pw@10.0.0.5/x?key=1` becomes `10.0.0.5/x`. */
-export function publicAddress(address: string): string {
+export function addressWithoutSecrets(address: string): string {
   return address.replace(/[?#].*$/s, '').replace(/^([a-z][a-z0-9+.-]*:\/\/)?.*@/is, '$1')
 }
 
@@ -29,16 +29,16 @@ const MIN_SECRET_LENGTH = 4
 /** Returns the parts of a command's arguments that may be secret and must be redacted from the program's output. */
 export function secretArguments(args: readonly string[]): string[] {
   const values = args.flatMap((word) => [
-    ...valuesOf(word),
-    ...(/\s/.test(word) ? scriptArguments(word).flatMap(valuesOf) : []),
+    ...candidateSecrets(word),
+    ...(/\s/.test(word) ? scriptArguments(word).flatMap(candidateSecrets) : []),
   ])
   return values.filter((value) => value.length >= MIN_SECRET_LENGTH && !HARMLESS_ARGUMENT.test(value))
 }
 
-function valuesOf(word: string): string[] {
+function candidateSecrets(word: string): string[] {
   const value = word.startsWith('-') ? optionValue(word) : word
   if (value === undefined) return []
-  const parts = /^[a-z][a-z0-9+.-]*:\/\/|[@?]/i.test(value) ? loginAndTokens(value) : []
+  const parts = /^[a-z][a-z0-9+.-]*:\/\/|[@?]/i.test(value) ? urlCredentialsAndQueryValues(value) : []
   // The parts after `=` and `:` are included too, as in `--user me:password`.
   return [
     value,
@@ -64,7 +64,7 @@ function scriptArguments(script: string): string[] {
   return words.map(([word]) => word.replace(/'([^']*)'|"((?:\\.|[^"\\])*)"|\\(.)/gs, '$1$2$3'))
 }
 
-function loginAndTokens(address: string): string[] {
+function urlCredentialsAndQueryValues(address: string): string[] {
   const login = /^(?:[a-z][a-z0-9+.-]*:\/\/)?([^/]*)@/i.exec(address)?.[1] ?? ''
   const query = /\?([^#]*)/.exec(address)?.[1] ?? ''
   return [...login.split(':'), ...query.split('&').map((pair) => pair.replace(/^[^=]*=/, ''))]
@@ -84,6 +84,6 @@ export function redactLegacyDeviceIds(text: string): string {
     .replace(LEGACY_COMMAND_ID, (_, words: string) => commandIdentity(JSON.parse(words)))
     .replace(TRUNCATED_COMMAND_ID, 'a command')
     .replace(FENCE_DEVICE_ID, (id) =>
-      /[@?]/.test(id) ? id.replace(/=(\S+)/g, (_, value: string) => `=${publicAddress(value)}`) : id,
+      /[@?]/.test(id) ? id.replace(/=(\S+)/g, (_, value: string) => `=${addressWithoutSecrets(value)}`) : id,
     )
 }

@@ -13,7 +13,7 @@ export function lastOutputLine(
   choose: (lines: readonly string[]) => string | undefined = (lines) => lines.at(-1),
 ): string {
   const cut = outcome.truncated || outcome.timedOut || outcome.aborted
-  const lines = [outcome.stdout, outcome.stderr].flatMap((text) => wholeLines(text, cut))
+  const lines = [outcome.stdout, outcome.stderr].flatMap((text) => completeLines(text, cut))
   const line = withoutSecrets(choose(lines.filter((text) => text.trim() !== '')) ?? '', secrets)
     // biome-ignore lint/suspicious/noControlCharactersInRegex: a program's output may hold terminal escapes
     .replace(/[\u0000-\u001f\u007f-\u009f]+/g, ' ')
@@ -30,7 +30,7 @@ export function withoutSecrets(text: string, secrets: readonly string[]): string
 /**
  * Splits output into lines. It drops the last line of truncated output, because a partial secret would not be redacted.
  */
-function wholeLines(text: string, cut: boolean): string[] {
+function completeLines(text: string, cut: boolean): string[] {
   return text.split('\n').slice(0, cut ? -1 : undefined)
 }
 

@@ -1,7 +1,7 @@
 import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs'
 
 const CHUNK_BYTES = 64 * 1024
-const PAUSE_MS = 20
+const POLL_INTERVAL_MS = 20
 
 /**
  * Reads a whole file of at most `maxBytes`, and terminates even for a device or a pipe. It waits up to `waitMs` for
@@ -12,7 +12,7 @@ export function readFileBounded(file: string, maxBytes: number, waitMs = 0): Buf
   const descriptor = openSync(file, constants.O_RDONLY | constants.O_NONBLOCK)
   try {
     const stat = fstatSync(descriptor)
-    if (stat.isFile() && stat.size > maxBytes) throw errorOf('EFBIG', stat.size)
+    if (stat.isFile() && stat.size > maxBytes) throw systemError('EFBIG', stat.size)
     const chunks: Buffer[] = []
     const chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, maxBytes + 1))
     const deadlineMs = performance.now() + waitMs
@@ -23,9 +23,9 @@ export function readFileBounded(file: string, maxBytes: number, waitMs = 0): Buf
       if (count > 0) {
         chunks.push(Buffer.from(chunk.subarray(0, count)))
         bytes += count
-        if (bytes > maxBytes) throw errorOf('EFBIG')
-      } else if (performance.now() >= deadlineMs) throw errorOf('ETIMEDOUT')
-      else Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, PAUSE_MS)
+        if (bytes > maxBytes) throw systemError('EFBIG')
+      } else if (performance.now() >= deadlineMs) throw systemError('ETIMEDOUT')
+      else Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, POLL_INTERVAL_MS)
     }
   } finally {
     closeSync(descriptor)
@@ -42,6 +42,6 @@ function readSome(descriptor: number, chunk: Buffer): number {
   }
 }
 
-function errorOf(code: 'EFBIG' | 'ETIMEDOUT', bytes?: number): NodeJS.ErrnoException & { readonly bytes?: number } {
+function systemError(code: 'EFBIG' | 'ETIMEDOUT', bytes?: number): NodeJS.ErrnoException & { readonly bytes?: number } {
   return Object.assign(new Error(code), { code, bytes })
 }

@@ -25,14 +25,14 @@ export type ChildRequest = {
  * `EACCES`, `EMFILE`, ...) or `ABORTED`. `unkillable` means that the process survived SIGKILL because it is stuck in
  * the kernel, and may still act.
  */
-export type ChildEnd =
+export type ChildTermination =
   | { readonly kind: 'exited'; readonly exitCode: number }
   | { readonly kind: 'signalled'; readonly signal: NodeJS.Signals }
   | { readonly kind: 'not-started'; readonly code: string; readonly sentence: string }
   | { readonly kind: 'unkillable' }
 
 export type ChildOutcome = {
-  readonly end: ChildEnd
+  readonly end: ChildTermination
   readonly stdout: string
   readonly stderr: string
   readonly durationMs: number
@@ -51,9 +51,9 @@ export type ChildOutcome = {
 const INHERITED_VARIABLES = ['PATH', 'HOME', 'TZ', 'TMPDIR', 'LD_LIBRARY_PATH', 'PYTHONPATH', 'PERL5LIB']
 const DEFAULT_MAX_OUTPUT_BYTES = 1024 * 1024
 const DEFAULT_KILL_GRACE_MS = 500
-const DEFAULT_REAP_MS = 1_000
+const DEFAULT_REAP_TIMEOUT_MS = 1_000
 /** How long to wait after the program exits for its background children to close the inherited pipes. */
-const DRAIN_MS = 250
+const PIPE_DRAIN_MS = 250
 
 /**
  * Runs a program to completion and returns the outcome. It never rejects, and always resolves within `timeoutMs` +
@@ -64,7 +64,7 @@ const DRAIN_MS = 250
 export function runChild(request: ChildRequest): Promise<ChildOutcome> {
   const startedMs = performance.now()
   if (request.signal?.aborted) {
-    return Promise.resolve(notStarted(request, 'ABORTED', startedMs))
+    return Promise.resolve(notStartedOutcome(request, 'ABORTED', startedMs))
   }
   let child: ChildProcess
   try {
@@ -74,7 +74,7 @@ export function runChild(request: ChildRequest): Promise<ChildOutcome> {
       stdio: ['pipe', 'pipe', 'pipe'],
     })
   } catch (error) {
-    return Promise.resolve(notStarted(request, errorCode(error), startedMs))
+    return Promise.resolve(notStartedOutcome(request, errorCode(error), startedMs))
   }
   return new Promise((resolve) => supervise(child, request, startedMs, resolve))
 }
@@ -86,14 +86,14 @@ function supervise(
   resolve: (outcome: ChildOutcome) => void,
 ): void {
   const maxBytes = request.maxOutputBytes ?? DEFAULT_MAX_OUTPUT_BYTES
-  const stdout = new CappedText(maxBytes)
-  const stderr = new CappedText(maxBytes)
+  const stdout = new BoundedTextBuffer(maxBytes)
+  const stderr = new BoundedTextBuffer(maxBytes)
   const timers = new Set<NodeJS.Timeout>()
   let endedBy: 'timeout' | 'abort' | undefined
-  let exit: ChildEnd | undefined
+  let exit: ChildTermination | undefined
 
   const after = (ms: number, act: () => void) => timers.add(setTimeout(act, ms))
-  const finish = (end: ChildEnd) => {
+  const finish = (end: ChildTermination) => {
     for (const timer of timers) clearTimeout(timer)
     request.signal?.removeEventListener('abort', onAbort)
     child.removeAllListeners()
@@ -117,21 +117,21 @@ function supervise(
     signalGroup(child, 'SIGTERM')
     after(request.killGraceMs ?? DEFAULT_KILL_GRACE_MS, () => {
       signalGroup(child, 'SIGKILL')
-      after(request.reapMs ?? DEFAULT_REAP_MS, () => finish(exit ?? { kind: 'unkillable' }))
+      after(request.reapMs ?? DEFAULT_REAP_TIMEOUT_MS, () => finish(exit ?? { kind: 'unkillable' }))
     })
   }
   const onAbort = () => stop('abort')
 
   child.on('error', (error) => {
     // This event also fires if a signal could not be sent. Only a child without a pid was never started.
-    if (child.pid === undefined) finish(notStarted(request, errorCode(error), startedMs).end)
+    if (child.pid === undefined) finish(notStartedOutcome(request, errorCode(error), startedMs).end)
   })
   child.on('exit', (exitCode, signal) => {
     exit = signal === null ? { kind: 'exited', exitCode: exitCode ?? 0 } : { kind: 'signalled', signal }
     if (endedBy !== undefined) signalGroup(child, 'SIGKILL')
-    after(DRAIN_MS, () => {
+    after(PIPE_DRAIN_MS, () => {
       signalGroup(child, 'SIGKILL')
-      finish(exit as ChildEnd)
+      finish(exit as ChildTermination)
     })
   })
   child.on('close', () => exit && finish(exit))
@@ -161,10 +161,10 @@ function signalGroup(child: ChildProcess, signal: NodeJS.Signals): void {
   }
 }
 
-function notStarted(request: ChildRequest, given: string, startedMs: number): ChildOutcome {
+function notStartedOutcome(request: ChildRequest, given: string, startedMs: number): ChildOutcome {
   const code = given === 'EACCES' && isMissingFromPath(request) ? 'ENOENT' : given
   return {
-    end: { kind: 'not-started', code, sentence: notStartedSentence(request.command, code) },
+    end: { kind: 'not-started', code, sentence: notStartedMessage(request.command, code) },
     stdout: '',
     stderr: '',
     durationMs: performance.now() - startedMs,
@@ -178,7 +178,7 @@ function isMissingFromPath({ command, env }: ChildRequest): boolean {
   return !command.includes('/') && !inPath(command, childEnvironment(env).PATH ?? '')
 }
 
-function notStartedSentence(command: string, code: string): string {
+function notStartedMessage(command: string, code: string): string {
   if (code === 'ENOENT') return `${command} is not installed or not in the PATH`
   if (code === 'EACCES' || code === 'EPERM') return `${command} cannot be executed by this user`
   if (code === 'ABORTED') return `${command} was not started: the call had been aborted`
@@ -195,7 +195,7 @@ function ignore(): void {}
  * Collects a stream's bytes up to a limit and discards the rest, so that a program cannot exhaust the watchdog's
  * memory.
  */
-class CappedText {
+class BoundedTextBuffer {
   #chunks: Buffer[] = []
   #bytes = 0
   readonly #maxBytes: number

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { loadPin, pinning } from './pinning.ts'
+import { loadPin, tlsSchema } from './pinning.ts'
 
 let dir: string
 beforeEach(() => {
@@ -15,13 +15,13 @@ describe('settings', () => {
 
   test('the tls setting accepts each of its three forms', () => {
     for (const settings of [{ verify: false }, { ca: '/etc/pve/pve-root-ca.pem' }, good]) {
-      expect(pinning().safeParse(settings).success).toBe(true)
+      expect(tlsSchema().safeParse(settings).success).toBe(true)
     }
   })
 
   test('the tls setting rejects incomplete and mixed forms', () => {
     for (const settings of [{}, { verify: true }, { fingerprint: 'ab:cd' }, { ...good, verify: false }, { ca: '' }]) {
-      expect(pinning().safeParse(settings).success).toBe(false)
+      expect(tlsSchema().safeParse(settings).success).toBe(false)
     }
   })
 })

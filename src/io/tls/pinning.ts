@@ -7,7 +7,7 @@ import type { Result } from '../../core/result.ts'
 const FINGERPRINT = /^[0-9a-f]{2}(?::?[0-9a-f]{2}){31}$/i
 
 /** Returns the schema of the `tls` setting, which specifies how a server's certificate is verified. */
-export const pinning = () =>
+export const tlsSchema = () =>
   z
     .union(
       [
@@ -24,7 +24,7 @@ export const pinning = () =>
         'for this address, and `{ fingerprint: AB:CD:... }` requires exactly this certificate (SHA-256).',
     )
 
-export type Pinning = z.output<ReturnType<typeof pinning>>
+export type TlsSettings = z.output<ReturnType<typeof tlsSchema>>
 
 /**
  * A certificate policy. Pass `context` to `tls.connect` with `rejectUnauthorized: false`, and call `refusal` after the
@@ -35,7 +35,7 @@ export type Pin = {
   refusal(socket: TLSSocket): string | undefined
 }
 
-export type PinOutcome = Result<{ pin: Pin }>
+export type LoadPinResult = Result<{ pin: Pin }>
 
 /**
  * Classic curves replace the post-quantum hybrid that Node prefers. They use a tenth less CPU per connection, and
@@ -48,10 +48,10 @@ let contextWithoutCa: SecureContext | undefined
 /**
  * Loads the policy for a `tls` setting. An unreadable or invalid CA file is returned as a failure rather than thrown.
  */
-export function loadPin(settings: Pinning): PinOutcome {
+export function loadPin(settings: TlsSettings): LoadPinResult {
   if ('ca' in settings) return loadCa(settings.ca)
   // The list of authorities is empty, because the system's hundred or more would use memory and are not needed here.
-  contextWithoutCa ??= contextTrusting([])
+  contextWithoutCa ??= createContextWithCa([])
   if (!('fingerprint' in settings)) return { ok: true, pin: { context: contextWithoutCa, refusal: () => undefined } }
   const wanted = normalizeFingerprint(settings.fingerprint)
   return {
@@ -67,7 +67,7 @@ export function loadPin(settings: Pinning): PinOutcome {
   }
 }
 
-function loadCa(path: string): PinOutcome {
+function loadCa(path: string): LoadPinResult {
   let pem: Buffer
   try {
     pem = readFileSync(path)
@@ -82,16 +82,16 @@ function loadCa(path: string): PinOutcome {
   } catch {
     return { ok: false, sentence: `the CA file ${path} does not begin with a certificate in PEM form` }
   }
-  const context = contextTrusting(pem)
-  return { ok: true, pin: { context, refusal: caRefusal } }
+  const context = createContextWithCa(pem)
+  return { ok: true, pin: { context, refusal: caVerificationError } }
 }
 
 /** Loads `node:tls` lazily, because every configuration needs the schema in this file but not every one uses TLS. */
-function contextTrusting(ca: Buffer | Buffer[]): SecureContext {
+function createContextWithCa(ca: Buffer | Buffer[]): SecureContext {
   return process.getBuiltinModule('node:tls').createSecureContext({ ca, ecdhCurve: CURVES })
 }
 
-function caRefusal(socket: TLSSocket): string | undefined {
+function caVerificationError(socket: TLSSocket): string | undefined {
   if (socket.authorized) return undefined
   const error: unknown = socket.authorizationError
   const code = error instanceof Error ? ((error as NodeJS.ErrnoException).code ?? error.message) : String(error)

@@ -15,13 +15,17 @@ export type HostServer = {
 }
 
 /** Serves a request to `/api2/`. The callback reports whether the host is still able to respond. */
-export type ServeApi = (request: IncomingMessage, response: ServerResponse, answers: () => boolean) => Promise<void>
+export type ApiRequestHandler = (
+  request: IncomingMessage,
+  response: ServerResponse,
+  answers: () => boolean,
+) => Promise<void>
 
 export async function serveHost(
   name: string,
   address: string,
   ports: { readonly https: number; readonly banner: number },
-  serveApi?: ServeApi,
+  serveApi?: ApiRequestHandler,
 ): Promise<HostServer> {
   const web = createServer({ key: LAB_KEY, cert: LAB_CERTIFICATE, requestTimeout: 0, headersTimeout: 0 })
   // Idle connections are never closed, because a hung host would not close them either.
@@ -33,10 +37,10 @@ export async function serveHost(
     if (serveApi !== undefined && request.url?.startsWith('/api2/') === true) {
       void serveApi(request, response, () => https.isResponding()).catch(() => response.destroy())
     } else {
-      answerAsPveproxy(name, request, response)
+      respondLikePveproxy(name, request, response)
     }
   })
-  const banner = await openBanner(address, ports.banner, https)
+  const banner = await openSshBannerPort(address, ports.banner, https)
   return {
     address,
     httpsPort: https.port,
@@ -50,7 +54,7 @@ export async function serveHost(
   }
 }
 
-async function openBanner(address: string, port: number, https: Listener): Promise<Listener> {
+async function openSshBannerPort(address: string, port: number, https: Listener): Promise<Listener> {
   try {
     return await Listener.open(address, port, (socket) => {
       socket.write(SSH_BANNER)
@@ -62,7 +66,7 @@ async function openBanner(address: string, port: number, https: Listener): Promi
   }
 }
 
-function answerAsPveproxy(name: string, request: IncomingMessage, response: ServerResponse): void {
+function respondLikePveproxy(name: string, request: IncomingMessage, response: ServerResponse): void {
   request.resume()
   response.setHeader('Server', 'pve-api-daemon/3.0')
   if (request.url?.startsWith('/api2/') === true) {

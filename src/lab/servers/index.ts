@@ -1,9 +1,15 @@
 export { LAB_CERTIFICATE } from './certificate.ts'
 export { SSH_BANNER } from './host-server.ts'
-export { GARBAGE, type Garbage, NO_FAULTS, type RequestFault, type StripFaults } from './kasa/faults.ts'
+export {
+  MALFORMED_RESPONSE_KINDS,
+  type MalformedResponseKind,
+  NO_FAULTS,
+  type RequestFault,
+  type StripFaults,
+} from './kasa/faults.ts'
 export type { StripPorts, StripServer, Transport } from './kasa/strip-server.ts'
 export { type Credentials, SETUP_CREDENTIALS } from './kasa/transports/klap-cipher.ts'
-export type { Query, Violation, ViolationCode } from './kasa/violations.ts'
+export type { LoggedQuery, ProtocolViolation, ViolationCode } from './kasa/violations.ts'
 export { Lab } from './lab.ts'
 export { LabError } from './lab-fault.ts'
 export { assignAddresses, DEFAULT_LAB_PORTS, LAB_CREDENTIALS, type LabOptions, type LabPorts } from './options.ts'

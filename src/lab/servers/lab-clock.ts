@@ -18,7 +18,7 @@ export class LabClock {
   }
 
   /** Returns the real time in milliseconds until the simulated time `atMs`, or 0 if it has passed. */
-  realUntilMs(atMs: number): number {
+  realMsUntil(atMs: number): number {
     return Math.max(0, (atMs - this.nowMs()) / this.scale)
   }
 }

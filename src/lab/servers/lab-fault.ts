@@ -1,6 +1,6 @@
 /** Thrown if the lab cannot run, for example because a port is in use, a child process fails or addresses run out. */
 export class LabError extends Error {
-  override name = 'LabFault'
+  override name = 'LabError'
   readonly code: 'address-in-use' | 'cannot-listen' | 'cannot-hang' | 'bad-options'
 
   constructor(code: LabError['code'], sentence: string) {

@@ -1,9 +1,9 @@
 import {
   type Action,
-  type ActResult,
   act,
   advanceTo,
   type Host,
+  type LabActionResult,
   nextDueMs,
   simulateGatewayProbe,
   type World,
@@ -18,7 +18,7 @@ import type { SwitchServer } from './switches/switch-server.ts'
 import type { UpsdServer } from './upsd/upsd-server.ts'
 
 /** Timer delays are capped because `setTimeout` overflows at 31 bits. */
-const MAX_WAIT_MS = 60_000
+const MAX_TIMER_DELAY_MS = 60_000
 
 type AllLabServers = LabServers & {
   readonly switches: ReadonlyMap<string, SwitchServer>
@@ -34,9 +34,9 @@ export class Lab {
   readonly #servers: AllLabServers
   #timer: NodeJS.Timeout | undefined
   #stopped = false
-  #stopping: Promise<void> | undefined
+  #stopPromise: Promise<void> | undefined
   #pendingSync: Promise<void> = Promise.resolve()
-  #faults: LabError[] = []
+  #syncErrors: LabError[] = []
   readonly #watchers = new Set<() => void>()
 
   constructor(world: World, clock: LabClock, servers: AllLabServers) {
@@ -65,12 +65,12 @@ export class Lab {
       this.#pendingSync,
       work.catch((error: unknown) => this.#recordSyncError(error)),
     ]).then(() => {})
-    this.#schedule()
+    this.#scheduleNextEvent()
     for (const watcher of this.#watchers) watcher()
   }
 
   /** Applies an action and resolves when the sockets reflect it. Throws `LabError` if they cannot be updated. */
-  async act(action: Action): Promise<ActResult> {
+  async act(action: Action): Promise<LabActionResult> {
     this.catchUp()
     const result = act(this.world, action)
     if (result.ok) this.changed()
@@ -81,7 +81,7 @@ export class Lab {
   /** Resolves when all sockets match the simulated world. */
   async settled(): Promise<void> {
     await this.#pendingSync
-    const fault = this.#faults.shift()
+    const fault = this.#syncErrors.shift()
     if (fault !== undefined) throw fault
   }
 
@@ -136,8 +136,8 @@ export class Lab {
   /** Closes all sockets and stops all child processes. It is safe to call this more than once. */
   stop(): Promise<void> {
     this.#stopped = true
-    this.#stopping ??= this.#stop()
-    return this.#stopping
+    this.#stopPromise ??= this.#stop()
+    return this.#stopPromise
   }
 
   async #stop(): Promise<void> {
@@ -159,21 +159,21 @@ export class Lab {
     const { hosts, strips, switches, gateway, upsd } = this.#servers
     for (const host of this.world.hosts) {
       const server = hosts.get(host.name)
-      if (server !== undefined) yield server.set(hostMode(this.world, host))
+      if (server !== undefined) yield server.set(listenerModeForHost(this.world, host))
     }
     yield gateway.set(simulateGatewayProbe(this.world).says === 'life' ? 'answering' : 'silent')
     for (const strip of [...strips.values(), ...switches.values()]) yield strip.follow()
     if (upsd !== undefined) yield upsd.follow()
   }
 
-  #schedule(): void {
+  #scheduleNextEvent(): void {
     clearTimeout(this.#timer)
     const dueMs = nextDueMs(this.world)
     if (dueMs === undefined) return
-    const waitMs = Math.min(MAX_WAIT_MS, Math.ceil(this.#clock.realUntilMs(dueMs)))
+    const waitMs = Math.min(MAX_TIMER_DELAY_MS, Math.ceil(this.#clock.realMsUntil(dueMs)))
     this.#timer = setTimeout(() => {
       this.catchUp()
-      this.#schedule()
+      this.#scheduleNextEvent()
     }, waitMs)
   }
 
@@ -181,14 +181,14 @@ export class Lab {
     if (!(error instanceof LabError)) throw error
     process.emitWarning(error.message)
     // Only the first few errors are kept, because they are enough to show that the sockets cannot be updated.
-    if (this.#faults.length < 10) this.#faults.push(error)
+    if (this.#syncErrors.length < 10) this.#syncErrors.push(error)
   }
 }
 
 /**
  * Returns how a host's ports behave in its current state. No ports are open while the firmware or kernel is booting.
  */
-function hostMode(world: World, host: Host): ListenerMode {
+function listenerModeForHost(world: World, host: Host): ListenerMode {
   if (world.watcherIsolated || host.netCut) return 'silent'
   if (host.state === 'up') return 'answering'
   return host.state === 'wedged' ? 'accepting' : 'silent'

@@ -13,7 +13,7 @@ import { type Blackhole, blackholePort, LISTEN_BACKLOG } from './silence.ts'
 export type ListenerMode = 'answering' | 'accepting' | 'silent' | 'closed'
 
 const MAX_CONNECTIONS = 256
-const LISTEN_TRIES = 40
+const MAX_LISTEN_ATTEMPTS = 40
 const LISTEN_RETRY_MS = 25
 
 /** A TCP listener that can fail in the same ways as a port on a real machine. */
@@ -22,15 +22,15 @@ export class Listener {
   #port: number
   #mode: ListenerMode = 'answering'
   #server: Server | undefined
-  #silence: Blackhole | undefined
-  #work: Promise<void> = Promise.resolve()
+  #blackhole: Blackhole | undefined
+  #pendingModeChange: Promise<void> = Promise.resolve()
   readonly #sockets = new Set<Socket>()
-  readonly #serve: (socket: Socket) => void
+  readonly #onConnection: (socket: Socket) => void
 
   private constructor(address: string, port: number, serve: (socket: Socket) => void) {
     this.address = address
     this.#port = port
-    this.#serve = serve
+    this.#onConnection = serve
   }
 
   /**
@@ -61,37 +61,37 @@ export class Listener {
     if (mode !== this.#mode) {
       const before = this.#mode
       this.#mode = mode
-      const work = this.#work.then(() => this.#change(before, mode))
+      const work = this.#pendingModeChange.then(() => this.#applyModeChange(before, mode))
       // The caller receives any error, while the queue continues with the next change.
-      this.#work = work.catch(() => {})
+      this.#pendingModeChange = work.catch(() => {})
       return work
     }
-    return this.#work
+    return this.#pendingModeChange
   }
 
   async stop(): Promise<void> {
     await this.set('closed')
   }
 
-  async #change(before: ListenerMode, mode: ListenerMode): Promise<void> {
+  async #applyModeChange(before: ListenerMode, mode: ListenerMode): Promise<void> {
     // A dead machine leaves its connections hanging. They are reset when it comes back or when the server process
     // exits.
     if (mode !== 'silent' && !(before === 'answering' && mode === 'accepting')) this.#resetConnections()
     if (mode === 'silent') {
-      if (this.#silence !== undefined) return
-      const server = this.#server ?? (await this.#listen(LISTEN_TRIES))
+      if (this.#blackhole !== undefined) return
+      const server = this.#server ?? (await this.#listen(MAX_LISTEN_ATTEMPTS))
       this.#server = undefined
-      this.#silence = await blackholePort(server, this.address, this.#port)
+      this.#blackhole = await blackholePort(server, this.address, this.#port)
       return
     }
-    await this.#silence?.end()
-    this.#silence = undefined
+    await this.#blackhole?.end()
+    this.#blackhole = undefined
     if (mode === 'closed') {
       this.#server?.close()
       this.#server = undefined
       this.#resetConnections()
     } else if (this.#server === undefined) {
-      await this.#listen(LISTEN_TRIES)
+      await this.#listen(MAX_LISTEN_ATTEMPTS)
     }
   }
 
@@ -123,7 +123,7 @@ export class Listener {
     }
     this.#sockets.add(socket)
     socket.once('close', () => this.#sockets.delete(socket))
-    if (this.isResponding()) this.#serve(socket)
+    if (this.isResponding()) this.#onConnection(socket)
     else socket.resume()
   }
 

@@ -60,7 +60,7 @@ export type LabOptions = {
   readonly realMs?: () => number
 }
 
-const FIRST_OCTET = { gateway: 1, nas: 10, host: 105, strip: 205, upsd: 251 }
+const FIRST_HOST_NUMBER = { gateway: 1, nas: 10, host: 105, strip: 205, upsd: 251 }
 
 /** Assigns a loopback address to each host and strip, to the gateway and to upsd. */
 export function assignAddresses(options: Pick<LabOptions, 'spec' | 'network' | 'addresses'>): Record<string, string> {
@@ -71,13 +71,13 @@ export function assignAddresses(options: Pick<LabOptions, 'spec' | 'network' | '
   if (spec.hosts.length > 90 || spec.strips.length > 45) {
     throw new LabError('bad-options', 'the lab supports at most 90 hosts and 45 strips')
   }
-  const addresses: Record<string, string> = { gateway: `${network}.${FIRST_OCTET.gateway}` }
-  let host = FIRST_OCTET.host
-  for (const { name } of spec.hosts) addresses[name] = `${network}.${name === 'nas' ? FIRST_OCTET.nas : host++}`
+  const addresses: Record<string, string> = { gateway: `${network}.${FIRST_HOST_NUMBER.gateway}` }
+  let host = FIRST_HOST_NUMBER.host
+  for (const { name } of spec.hosts) addresses[name] = `${network}.${name === 'nas' ? FIRST_HOST_NUMBER.nas : host++}`
   spec.strips.forEach(({ name }, index) => {
-    addresses[name] = `${network}.${FIRST_OCTET.strip + index}`
+    addresses[name] = `${network}.${FIRST_HOST_NUMBER.strip + index}`
   })
-  if ((spec.upses ?? []).length > 0) addresses.upsd = `${network}.${FIRST_OCTET.upsd}`
+  if ((spec.upses ?? []).length > 0) addresses.upsd = `${network}.${FIRST_HOST_NUMBER.upsd}`
   Object.assign(addresses, given)
   for (const address of Object.values(addresses)) {
     if (!address.startsWith('127.'))

@@ -8,8 +8,8 @@ import { LabError } from './lab-fault.ts'
  * capacity is the backlog plus one.
  */
 export const LISTEN_BACKLOG = 3
-const MAX_FILLERS = LISTEN_BACKLOG + 4
-const FILLER_WAIT_MS = 40
+const MAX_FILLER_CONNECTIONS = LISTEN_BACKLOG + 4
+const FILLER_CONNECT_TIMEOUT_MS = 40
 
 /**
  * A listening socket with a full accept queue that is never drained. The kernel drops every further SYN, so connection
@@ -22,15 +22,15 @@ export type Blackhole = { end(): Promise<void> }
  * holds the socket. The child reads a pipe from this process, so it exits whenever this process dies.
  */
 export async function blackholePort(server: Server, address: string, port: number): Promise<Blackhole> {
-  const child = await holdSocket(server)
+  const child = await spawnSocketHolder(server)
   server.close()
   const fillers: Socket[] = []
   let full = false
-  while (!full && fillers.length < MAX_FILLERS) {
+  while (!full && fillers.length < MAX_FILLER_CONNECTIONS) {
     const filler = connect({ host: address, port })
     filler.on('error', () => {})
     fillers.push(filler)
-    full = !(await connectsSoon(filler))
+    full = !(await connectsWithinTimeout(filler))
   }
   const end = async () => {
     await killChild(child)
@@ -44,17 +44,17 @@ export async function blackholePort(server: Server, address: string, port: numbe
   )
 }
 
-async function connectsSoon(filler: Socket): Promise<boolean> {
+async function connectsWithinTimeout(filler: Socket): Promise<boolean> {
   const waited = new AbortController()
   filler.once('connect', () => waited.abort())
-  await setTimeout(FILLER_WAIT_MS, undefined, { signal: waited.signal }).catch(() => {})
+  await setTimeout(FILLER_CONNECT_TIMEOUT_MS, undefined, { signal: waited.signal }).catch(() => {})
   // A late timer can fire before a pending connect event, so let the event loop run once more.
   await setImmediate()
   await setImmediate()
   return !filler.connecting
 }
 
-async function holdSocket(server: Server): Promise<ChildProcess> {
+async function spawnSocketHolder(server: Server): Promise<ChildProcess> {
   // Node has no public API for the file descriptor of a listening socket.
   const handle = (server as unknown as { _handle?: { fd?: number } })._handle
   const fd = handle?.fd

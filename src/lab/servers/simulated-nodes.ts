@@ -1,7 +1,12 @@
 import type { Result } from '../../core/result.ts'
 import type { ShellFailure } from '../../ports/node-shell.ts'
 import type { NodeAccess, WritableShell, WritableUpdater } from '../../ports/write-access.ts'
-import { isNodeReachable, KERNEL, SECURITY, SimulatedPackageSystem } from '../world/host-inside.ts'
+import {
+  isNodeReachable,
+  KERNEL_PACKAGE,
+  SECURITY_UPDATE_PACKAGE,
+  SimulatedPackageSystem,
+} from '../world/host-inside.ts'
 import type { Action, ClusterNode } from '../world/index.ts'
 import { WatchdogMux } from '../world/watchdog-mux.ts'
 import type { Lab } from './lab.ts'
@@ -20,7 +25,7 @@ type SimulatedNode = {
 export class SimulatedNodes implements NodeAccess {
   readonly #lab: Lab
   readonly #nodes: readonly SimulatedNode[]
-  #releases = 0
+  #releaseCount = 0
 
   constructor(lab: Lab) {
     this.#lab = lab
@@ -39,28 +44,28 @@ export class SimulatedNodes implements NodeAccess {
         return { cluster: cluster.name, node, inside, mux: new WatchdogMux(around, cluster, node) }
       }),
     )
-    this.releaseUpdates()
+    this.publishUpdates()
     lab.onChange(() => this.#syncNodes())
   }
 
   /** Makes a new kernel and a new security update available on every node. */
-  releaseUpdates(): { readonly ok: boolean; readonly sentence: string } {
+  publishUpdates(): { readonly ok: boolean; readonly sentence: string } {
     this.#syncNodes()
     const busy = this.#nodes.find(({ inside }) => inside.dpkg !== undefined)
     if (busy !== undefined) {
       return { ok: false, sentence: `${busy.node.name} is installing updates. Try again when it has finished.` }
     }
-    this.#releases += 1
-    const kernel = `6.14.11-${4 + this.#releases}`
+    this.#releaseCount += 1
+    const kernel = `6.14.11-${4 + this.#releaseCount}`
     for (const { inside } of this.#nodes) {
-      const ssl = inside.versions[SECURITY]
-      const installedSsl = inside.packages.includes(SECURITY) ? ssl?.from : ssl?.to
+      const ssl = inside.versions[SECURITY_UPDATE_PACKAGE]
+      const installedSsl = inside.packages.includes(SECURITY_UPDATE_PACKAGE) ? ssl?.from : ssl?.to
       inside.versions = {
-        [KERNEL]: { from: inside.installedKernel.replace(/-pve$/, ''), to: kernel },
-        [SECURITY]: { from: installedSsl ?? '3.5.1-1', to: `3.5.1-1+deb13u${this.#releases}` },
+        [KERNEL_PACKAGE]: { from: inside.installedKernel.replace(/-pve$/, ''), to: kernel },
+        [SECURITY_UPDATE_PACKAGE]: { from: installedSsl ?? '3.5.1-1', to: `3.5.1-1+deb13u${this.#releaseCount}` },
       }
       inside.offeredKernel = `${kernel}-pve`
-      inside.packages = [KERNEL, SECURITY]
+      inside.packages = [KERNEL_PACKAGE, SECURITY_UPDATE_PACKAGE]
     }
     this.#syncNodes()
     return { ok: true, sentence: `kernel ${kernel}-pve and a security update are pending on every node` }
@@ -69,26 +74,26 @@ export class SimulatedNodes implements NodeAccess {
   updater(cluster: string): WritableUpdater {
     return {
       cluster,
-      inspect: async (node, unit) => this.#call(cluster, node, ({ inside }) => inside.inspect(unit)),
-      check: async (node, securityOnly) => this.#call(cluster, node, ({ inside }) => inside.check(securityOnly)),
-      act: async (node, action) => this.#call(cluster, node, ({ inside }) => inside.act(action)),
+      inspect: async (node, unit) => this.#runOnNode(cluster, node, ({ inside }) => inside.inspect(unit)),
+      check: async (node, securityOnly) => this.#runOnNode(cluster, node, ({ inside }) => inside.check(securityOnly)),
+      act: async (node, action) => this.#runOnNode(cluster, node, ({ inside }) => inside.act(action)),
     }
   }
 
   shell(cluster: string): WritableShell {
     return {
       cluster,
-      reaches: (node) => this.#find(cluster, node) !== undefined,
-      look: async (node) => this.#call(cluster, node, ({ mux }) => ({ ok: true, facts: mux.facts() })),
-      act: async (node, act) => this.#call(cluster, node, ({ mux }) => mux.act(act)),
+      reaches: (node) => this.#findNode(cluster, node) !== undefined,
+      look: async (node) => this.#runOnNode(cluster, node, ({ mux }) => ({ ok: true, facts: mux.facts() })),
+      act: async (node, act) => this.#runOnNode(cluster, node, ({ mux }) => mux.act(act)),
     }
   }
 
-  #find(cluster: string, name: string): SimulatedNode | undefined {
+  #findNode(cluster: string, name: string): SimulatedNode | undefined {
     return this.#nodes.find((each) => each.cluster === cluster && each.node.name === name)
   }
 
-  #call<Value>(
+  #runOnNode<Value>(
     cluster: string,
     name: string,
     work: (found: SimulatedNode) => Result<Value>,
@@ -97,7 +102,7 @@ export class SimulatedNodes implements NodeAccess {
       return { ok: false, code, sentence, mayHaveHappened: false }
     }
     this.#lab.catchUp()
-    const found = this.#find(cluster, name)
+    const found = this.#findNode(cluster, name)
     if (found === undefined) return failed('not-configured', `${name} is not a node of cluster ${cluster} in the lab.`)
     if (!isNodeReachable(found.node)) return failed('unreachable', `${name} cannot be reached by SSH.`)
     const result = work(found)

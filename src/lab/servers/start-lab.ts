@@ -1,5 +1,5 @@
 import { createWorld, findNode, type World } from '../world/index.ts'
-import { type HostServer, type ServeApi, serveHost } from './host-server.ts'
+import { type ApiRequestHandler, type HostServer, serveHost } from './host-server.ts'
 import type { DeviceEnvironment } from './kasa/device.ts'
 import { StripServer } from './kasa/strip-server.ts'
 import { Lab } from './lab.ts'
@@ -34,13 +34,13 @@ export async function startLab(options: LabOptions): Promise<Lab> {
     const strips = new Map<string, StripServer>()
     const switches = new Map<string, SwitchServer>()
     const clock = new LabClock(timeScale, world.nowMs, realMs)
-    const pve = openApi(options, world, timeScale, () => lab)
+    const pve = createProxmoxApi(options, world, timeScale, () => lab)
     const upsd = await openUpsd(world, addresses, ports.upsd, () => lab)
     if (upsd !== undefined) opened.push(upsd)
     const lab: Lab = new Lab(world, clock, { hosts, strips, switches, gateway, pve, upsd })
     opened.push(lab)
     for (const { name } of world.hosts) {
-      const serveApi: ServeApi = (request, response, answers) => pve.serve(name, request, response, answers)
+      const serveApi: ApiRequestHandler = (request, response, answers) => pve.serve(name, request, response, answers)
       const isNode = findNode(world, name) !== undefined
       hosts.set(name, await serveHost(name, addressOf(addresses, name), ports, isNode ? serveApi : undefined))
     }
@@ -67,7 +67,7 @@ async function openUpsd(
 }
 
 /** Creates the Proxmox API. `lab` is a function because the lab is created later, before the first request. */
-function openApi(options: LabOptions, world: World, timeScale: number, lab: () => Lab): PveApi {
+function createProxmoxApi(options: LabOptions, world: World, timeScale: number, lab: () => Lab): PveApi {
   const given = options.proxmox ?? {}
   const wall = new NodeWallClock((given.wallStartMs ?? Date.now)(), world.nowMs, given.wallScale ?? timeScale)
   return new PveApi({ world, wall, catchUp: () => lab().catchUp(), changed: () => lab().changed() }, given)

@@ -1,22 +1,22 @@
 import {
   type Cluster,
+  clusterSeenBy,
   type HostState,
   hostWatts,
-  isHostSupplied,
+  isHostPowered,
+  isStripReachable,
   type OutletView,
   type PowerCut,
+  type RelayChange,
   readOutlets,
   readUps,
-  type Switching,
   simulateGatewayProbe,
-  stripReachable,
   type UpsView,
-  viewOf,
   type World,
 } from '../world/index.ts'
 import type { HostServer } from './host-server.ts'
 import type { StripPorts, StripServer, Transport } from './kasa/strip-server.ts'
-import type { Violation } from './kasa/violations.ts'
+import type { ProtocolViolation } from './kasa/violations.ts'
 
 export type LabHostState = {
   readonly name: string
@@ -83,8 +83,8 @@ export type LabState = {
   /** The address of upsd, or undefined if the lab has no UPS. */
   readonly upsd?: { readonly address: string; readonly port: number }
   readonly cuts: readonly PowerCut[]
-  readonly switchings: readonly Switching[]
-  readonly violations: readonly Violation[]
+  readonly switchings: readonly RelayChange[]
+  readonly violations: readonly ProtocolViolation[]
 }
 
 export type LabServers = {
@@ -121,7 +121,7 @@ function describeCluster(world: World, cluster: Cluster): LabClusterState {
       name: node.name,
       running: node.running,
       quorate: node.quorate,
-      members: viewOf(world, cluster, node).members,
+      members: clusterSeenBy(world, cluster, node).members,
       haState: ha.nodeStates[node.name] ?? 'online',
       lrm: node.lrm.state,
     })),
@@ -140,7 +140,7 @@ function describeHosts(world: World, servers: LabServers): LabHostState[] {
     const { address, httpsPort, bannerPort } = server
     const supplies = host.supplies.map((outlet) => `${outlet.strip.name}/${outlet.index}`)
     const forMs = world.nowMs - host.sinceMs
-    const hasPower = isHostSupplied(world, host)
+    const hasPower = isHostPowered(world, host)
     const watts = hostWatts(host)
     return [{ name, cluster, state, forMs, hasPower, netCut, watts, supplies, address, httpsPort, bannerPort }]
   })
@@ -152,7 +152,7 @@ function describeStrips(world: World, servers: LabServers): LabStripState[] {
     if (server === undefined) return []
     const { address, ports, transport } = server
     const { name, deviceId } = strip
-    const reachable = stripReachable(world, strip)
+    const reachable = isStripReachable(world, strip)
     return [{ name, deviceId, address, ports, transport, reachable, outlets: readOutlets(world, strip) }]
   })
 }

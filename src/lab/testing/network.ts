@@ -5,23 +5,23 @@ import { createServer } from 'node:net'
  * A process reserves a subnet by listening on this host number and port in it. No lab server or daemon uses this
  * address.
  */
-const RESERVATION = { host: 254, port: 8001 }
+const RESERVATION_ENDPOINT = { host: 254, port: 8001 }
 
-let next = process.pid
+let subnetCounter = process.pid
 /**
  * Reserves a loopback /24 for the lifetime of this process, so that no other lab in any process uses it. It starts at
  * 127.128, because the default subnet of the lab is below that.
  */
 export async function claimNetwork(): Promise<string> {
   for (;;) {
-    next += 1
-    const network = `127.${128 + (Math.floor(next / 256) % 127)}.${next % 256}`
-    if (await hasReserved(network)) return network
+    subnetCounter += 1
+    const network = `127.${128 + (Math.floor(subnetCounter / 256) % 127)}.${subnetCounter % 256}`
+    if (await tryReserveSubnet(network)) return network
   }
 }
 
-async function hasReserved(network: string): Promise<boolean> {
-  const server = createServer().unref().listen(RESERVATION.port, `${network}.${RESERVATION.host}`)
+async function tryReserveSubnet(network: string): Promise<boolean> {
+  const server = createServer().unref().listen(RESERVATION_ENDPOINT.port, `${network}.${RESERVATION_ENDPOINT.host}`)
   try {
     await once(server, 'listening')
     return true

@@ -1,30 +1,30 @@
-import { type ActResult, actionDone, actionRefused, type HostAction } from './actions.ts'
+import { actionDone, actionRefused, type HostAction, type LabActionResult } from './actions.ts'
 import { findOutlet } from './find.ts'
-import { beginShutdown, boot, setHostState, updateHostPower } from './hosts.ts'
+import { beginShutdown, bootHost, setHostState, updateHostPower } from './hosts.ts'
 import type { Host, Outlet } from './machines.ts'
-import { meterHost, meterOutlet } from './meter.ts'
+import { updateHostMeters, updateOutletMeter } from './meter.ts'
 import { enqueue } from './queue.ts'
-import type { SupplyRef } from './spec.ts'
+import type { OutletAddress } from './spec.ts'
 import type { World } from './types.ts'
 
-export function actOnHost(world: World, host: Host, action: HostAction): ActResult {
+export function actOnHost(world: World, host: Host, action: HostAction): LabActionResult {
   switch (action.kind) {
     case 'hang':
     case 'wedge':
     case 'panic':
-      return fail(world, host, action)
+      return injectHostFailure(world, host, action)
     case 'cut-net':
       host.netCut = true
       return actionDone(`${host.name} is cut off from the network`)
     case 'heal':
-      return heal(world, host)
+      return healHost(world, host)
     case 'shutdown':
     case 'reboot':
       return stopCleanly(world, host, action.kind === 'reboot')
     case 'press-power-button':
-      return pressButton(world, host)
+      return pressPowerButton(world, host)
     case 'hold-power-button':
-      return holdButton(world, host)
+      return holdPowerButton(world, host)
     case 'break-boot':
       host.failingBoots = action.boots
       return actionDone(`the next ${action.boots === 1 ? 'boot' : `${action.boots} boots`} of ${host.name} will hang`)
@@ -34,14 +34,18 @@ export function actOnHost(world: World, host: Host, action: HostAction): ActResu
       return actionDone(`${host.name} boots in ${action.bootMs / 1000} s from its next boot on`)
     case 'set-load':
       host.loadWatts = action.watts
-      meterHost(world, host)
+      updateHostMeters(world, host)
       return actionDone(`${host.name} draws ${action.watts} W more while it runs`)
     case 'replug':
-      return replug(world, host, action.supplies)
+      return moveToOutlets(world, host, action.supplies)
   }
 }
 
-function fail(world: World, host: Host, action: Extract<HostAction, { kind: 'hang' | 'wedge' | 'panic' }>): ActResult {
+function injectHostFailure(
+  world: World,
+  host: Host,
+  action: Extract<HostAction, { kind: 'hang' | 'wedge' | 'panic' }>,
+): LabActionResult {
   const runs = host.state === 'up' || host.state === 'wedged' || host.state === 'shutting-down'
   const boots = host.state === 'booting' && action.kind !== 'wedge'
   if (!runs && !boots) return refuseInCurrentState(host)
@@ -52,33 +56,33 @@ function fail(world: World, host: Host, action: Extract<HostAction, { kind: 'han
   return actionDone(`${host.name} is ${host.state}`)
 }
 
-function heal(world: World, host: Host): ActResult {
+function healHost(world: World, host: Host): LabActionResult {
   host.netCut = false
   host.failingBoots = 0
   if (host.state === 'hung' || host.state === 'wedged') setHostState(world, host, 'up')
   return actionDone(`${host.name} is healed; it is ${host.state}`)
 }
 
-function stopCleanly(world: World, host: Host, bootAfterwards: boolean): ActResult {
+function stopCleanly(world: World, host: Host, bootAfterwards: boolean): LabActionResult {
   if (host.state !== 'up') return refuseInCurrentState(host)
   beginShutdown(world, host, bootAfterwards)
   return actionDone(`${host.name} is ${bootAfterwards ? 'rebooting' : 'shutting down'}`)
 }
 
-function pressButton(world: World, host: Host): ActResult {
+function pressPowerButton(world: World, host: Host): LabActionResult {
   if (host.state === 'up') return stopCleanly(world, host, false)
   if (host.state !== 'standby') return refuseInCurrentState(host)
-  boot(world, host)
+  bootHost(world, host)
   return actionDone(`${host.name} is booting`)
 }
 
-function holdButton(world: World, host: Host): ActResult {
+function holdPowerButton(world: World, host: Host): LabActionResult {
   if (host.state === 'off' || host.state === 'standby') return refuseInCurrentState(host)
   setHostState(world, host, 'standby')
   return actionDone(`${host.name} is off, in standby`)
 }
 
-function replug(world: World, host: Host, supplies: readonly SupplyRef[]): ActResult {
+function moveToOutlets(world: World, host: Host, supplies: readonly OutletAddress[]): LabActionResult {
   const outlets: Outlet[] = []
   for (const supply of supplies) {
     const outlet = findOutlet(world, supply.strip, supply.outlet)
@@ -90,13 +94,13 @@ function replug(world: World, host: Host, supplies: readonly SupplyRef[]): ActRe
   for (const outlet of before) outlet.hosts = outlet.hosts.filter((other) => other !== host)
   for (const outlet of outlets) outlet.hosts.push(host)
   host.supplies = outlets
-  for (const outlet of before) meterOutlet(world, outlet)
+  for (const outlet of before) updateOutletMeter(world, outlet)
   updateHostPower(world, host, 'replugged')
   return actionDone(
     `${host.name} is plugged into ${supplies.map((s) => `${s.strip}/${s.outlet}`).join(' and ') || 'the wall'}`,
   )
 }
 
-function refuseInCurrentState(host: Host): ActResult {
+function refuseInCurrentState(host: Host): LabActionResult {
   return actionRefused('not-possible-now', `${host.name} is ${host.state}, so this action is not possible now`)
 }

@@ -1,9 +1,9 @@
-import { type ActResult, actionDone, type SiteAction } from './actions.ts'
+import { actionDone, type LabActionResult, type SiteAction } from './actions.ts'
 import type { World } from './types.ts'
-import { hasMains, scheduleBatteryEmpty, updateCharge } from './ups/battery.ts'
+import { hasMainsPower, scheduleBatteryEmpty, updateCharge } from './ups/battery.ts'
 import { propagatePower } from './ups/supply.ts'
 
-export function actOnSite(world: World, action: SiteAction): ActResult {
+export function actOnSite(world: World, action: SiteAction): LabActionResult {
   switch (action.kind) {
     case 'gateway-down':
     case 'gateway-up':
@@ -17,17 +17,17 @@ export function actOnSite(world: World, action: SiteAction): ActResult {
       )
     case 'mains-off':
     case 'mains-on':
-      return turnMains(world, action.kind === 'mains-on')
+      return setMainsPower(world, action.kind === 'mains-on')
   }
 }
 
-function turnMains(world: World, on: boolean): ActResult {
+function setMainsPower(world: World, on: boolean): LabActionResult {
   // Update the battery charge first, so that the elapsed time is accounted for at the previous charge or discharge
   // rate.
   for (const ups of world.upses) updateCharge(world, ups)
   world.mainsOn = on
   for (const ups of world.upses) {
-    if (hasMains(world, ups)) ups.output = true
+    if (hasMainsPower(world, ups)) ups.output = true
     scheduleBatteryEmpty(world, ups)
   }
   propagatePower(world, 'mains')

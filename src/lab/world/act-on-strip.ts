@@ -1,9 +1,9 @@
-import { type ActResult, actionDone, actionRefused, type StripAction } from './actions.ts'
+import { actionDone, actionRefused, type LabActionResult, type StripAction } from './actions.ts'
 import type { Strip } from './machines.ts'
 import { clearTimers, resetRelays, restartStrip, setRelay } from './strips.ts'
 import type { World } from './types.ts'
 
-export function actOnStrip(world: World, strip: Strip, action: StripAction): ActResult {
+export function actOnStrip(world: World, strip: Strip, action: StripAction): LabActionResult {
   switch (action.kind) {
     case 'person-switches':
     case 'rename-outlet':
@@ -35,7 +35,7 @@ function actOnOutlet(
   world: World,
   strip: Strip,
   action: Extract<StripAction, { kind: 'person-switches' | 'rename-outlet' }>,
-): ActResult {
+): LabActionResult {
   const outlet = strip.outlets[action.outlet]
   const name = `${strip.name}/${action.outlet}`
   if (outlet === undefined) return actionRefused('no-such-outlet', `there is no outlet ${name} in the lab`)

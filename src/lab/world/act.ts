@@ -1,7 +1,7 @@
 import { actOnHost } from './act-on-host.ts'
 import { actOnSite } from './act-on-site.ts'
 import { actOnStrip } from './act-on-strip.ts'
-import { type Action, type ActResult, actionRefused } from './actions.ts'
+import { type Action, actionRefused, type LabActionResult } from './actions.ts'
 import { actOnCluster } from './cluster/act-on-cluster.ts'
 import { isClusterAction } from './cluster/cluster-actions.ts'
 import { stepCluster } from './cluster/step.ts'
@@ -10,13 +10,13 @@ import type { World } from './types.ts'
 import { actOnUps } from './ups/act-on-ups.ts'
 
 /** Applies an action to the world immediately. An impossible action returns an error and changes nothing. */
-export function act(world: World, action: Action): ActResult {
+export function act(world: World, action: Action): LabActionResult {
   const result = dispatchAction(world, action)
   for (const cluster of world.clusters) stepCluster(world, cluster)
   return result
 }
 
-function dispatchAction(world: World, action: Action): ActResult {
+function dispatchAction(world: World, action: Action): LabActionResult {
   if (isClusterAction(action)) return actOnCluster(world, action)
   if ('host' in action) {
     const host = findHost(world, action.host)

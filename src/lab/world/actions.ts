@@ -1,8 +1,8 @@
 import type { CodedFailure, Result } from '../../core/result.ts'
 import type { ClusterAction } from './cluster/cluster-actions.ts'
-import type { SupplyRef } from './spec.ts'
+import type { OutletAddress } from './spec.ts'
 
-type OnHost =
+type HostActionVariants =
   /** The kernel hangs. The host still draws power but does not respond. */
   | { readonly kind: 'hang'; readonly host: string }
   /** User space hangs, while the kernel still responds. */
@@ -25,9 +25,9 @@ type OnHost =
   /** Sets the watts that the running host draws in addition to its idle power. */
   | { readonly kind: 'set-load'; readonly host: string; readonly watts: number }
   /** Moves the host's power cables to other outlets. */
-  | { readonly kind: 'replug'; readonly host: string; readonly supplies: readonly SupplyRef[] }
+  | { readonly kind: 'replug'; readonly host: string; readonly supplies: readonly OutletAddress[] }
 
-type OnStrip =
+type StripActionVariants =
   | { readonly kind: 'person-switches'; readonly strip: string; readonly outlet: number; readonly on: boolean }
   | { readonly kind: 'rename-outlet'; readonly strip: string; readonly outlet: number; readonly alias: string }
   /** Disconnects or reconnects the strip's network. The relays keep their state. */
@@ -42,7 +42,7 @@ type OnStrip =
    */
   | { readonly kind: 'swap-identity'; readonly strip: string; readonly deviceId: string }
 
-type OnUps =
+type UpsActionVariants =
   | { readonly kind: 'set-battery'; readonly ups: string; readonly percent: number }
   /**
    * These actions inject upsd faults. `ups-heard` simulates a restart of upsd, which clears all faults and the forced
@@ -69,18 +69,18 @@ export const UPS_COMMANDS = [
 ] as const
 export type UpsCommand = (typeof UPS_COMMANDS)[number]
 
-type OnSite = {
+type SiteActionVariants = {
   readonly kind: 'gateway-down' | 'gateway-up' | 'isolate-watcher' | 'rejoin-watcher' | 'mains-off' | 'mains-on'
 }
 
 /** Any change that can be made to the lab from outside, represented as data. */
-export type Action = OnHost | OnStrip | OnUps | OnSite | ClusterAction
-export type HostAction = OnHost
-export type StripAction = OnStrip
-export type UpsAction = OnUps
-export type SiteAction = OnSite
+export type Action = HostActionVariants | StripActionVariants | UpsActionVariants | SiteActionVariants | ClusterAction
+export type HostAction = HostActionVariants
+export type StripAction = StripActionVariants
+export type UpsAction = UpsActionVariants
+export type SiteAction = SiteActionVariants
 
-export type ActRefusal =
+export type ActionErrorCode =
   | 'no-such-host'
   | 'no-such-strip'
   | 'no-such-outlet'
@@ -91,7 +91,11 @@ export type ActRefusal =
   | 'not-possible-now'
 
 /** The result of an action. `sentence` describes what happened, or why the action was refused. */
-export type ActResult = Result<{ sentence: string }, CodedFailure<ActRefusal>>
+export type LabActionResult = Result<{ sentence: string }, CodedFailure<ActionErrorCode>>
 
-export const actionDone = (sentence: string): ActResult => ({ ok: true, sentence })
-export const actionRefused = (code: ActRefusal, sentence: string): ActResult => ({ ok: false, code, sentence })
+export const actionDone = (sentence: string): LabActionResult => ({ ok: true, sentence })
+export const actionRefused = (code: ActionErrorCode, sentence: string): LabActionResult => ({
+  ok: false,
+  code,
+  sentence,
+})

@@ -1,5 +1,5 @@
 import { stepCluster } from './cluster/step.ts'
-import { boot, finishBoot, finishShutdown } from './hosts.ts'
+import { bootHost, finishBoot, finishShutdown } from './hosts.ts'
 import type { Host } from './machines.ts'
 import { fireTimer, setRelay } from './strips.ts'
 import type { ScheduledEvent, World } from './types.ts'
@@ -51,5 +51,5 @@ function runEvent(world: World, due: ScheduledEvent): void {
 function runHostEvent(world: World, kind: 'boot-done' | 'shutdown-done' | 'panic-reboot', host: Host): void {
   if (kind === 'boot-done') finishBoot(world, host)
   else if (kind === 'shutdown-done') finishShutdown(world, host)
-  else boot(world, host)
+  else bootHost(world, host)
 }

@@ -1,8 +1,8 @@
 import { createCluster } from './cluster/create.ts'
 import { scheduleClusterSteps } from './cluster/touch.ts'
-import { isHostSupplied } from './hosts.ts'
+import { isHostPowered } from './hosts.ts'
 import type { Host, Outlet, Strip } from './machines.ts'
-import { meterHost, meterOutlet } from './meter.ts'
+import { updateHostMeters, updateOutletMeter } from './meter.ts'
 import { DEFAULT_WATTS, type HostSpec, type StripSpec, type WorldSpec } from './spec.ts'
 import type { World } from './types.ts'
 import { createUps } from './ups/create.ts'
@@ -27,8 +27,8 @@ export function createWorld(spec: WorldSpec): World {
   for (const strip of spec.strips) world.strips.push(createStrip(world, strip))
   for (const ups of spec.upses ?? []) world.upses.push(createUps(world, ups))
   for (const host of spec.hosts) world.hosts.push(createHost(world, host))
-  for (const strip of world.strips) for (const outlet of strip.outlets) meterOutlet(world, outlet)
-  for (const host of world.hosts) meterHost(world, host)
+  for (const strip of world.strips) for (const outlet of strip.outlets) updateOutletMeter(world, outlet)
+  for (const host of world.hosts) updateHostMeters(world, host)
   for (const cluster of spec.clusters ?? []) world.clusters.push(createCluster(world, cluster))
   scheduleClusterSteps(world)
   return world
@@ -85,7 +85,7 @@ function createHost(world: World, spec: HostSpec): Host {
     epoch: 0,
   }
   for (const outlet of host.supplies) outlet.hosts.push(host)
-  if (!isHostSupplied(world, host)) {
+  if (!isHostPowered(world, host)) {
     host.powered = false
     host.state = 'off'
   }

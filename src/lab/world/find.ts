@@ -1,4 +1,4 @@
-import { isHostSupplied } from './hosts.ts'
+import { isHostPowered } from './hosts.ts'
 import type { Host, Outlet, Strip } from './machines.ts'
 import type { World } from './types.ts'
 
@@ -18,5 +18,5 @@ export function findOutlet(world: World, strip: string, outlet: number): Outlet 
 export function hasPower(world: World, name: string): boolean {
   const host = findHost(world, name)
   if (host === undefined) throw new RangeError(`the lab has no host ${name}`)
-  return isHostSupplied(world, host)
+  return isHostPowered(world, host)
 }

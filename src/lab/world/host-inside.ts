@@ -11,8 +11,8 @@ import type { Node as ClusterNode } from './cluster/types.ts'
 
 export const OLD_KERNEL = '6.14.8-2-pve'
 export const NEW_KERNEL = '6.14.11-4-pve'
-export const KERNEL = 'proxmox-kernel-6.14'
-export const SECURITY = 'libssl3'
+export const KERNEL_PACKAGE = 'proxmox-kernel-6.14'
+export const SECURITY_UPDATE_PACKAGE = 'libssl3'
 
 type LabHandle = { readonly nowMs: number; act(action: Action): unknown }
 
@@ -23,7 +23,7 @@ export function isNodeReachable({ host }: ClusterNode): boolean {
 
 /** Simulates apt, dpkg and the boot loader of a node. Tests and the lab set its public fields. */
 export class SimulatedPackageSystem {
-  packages = [KERNEL, SECURITY]
+  packages = [KERNEL_PACKAGE, SECURITY_UPDATE_PACKAGE]
   /** The versions that apt reports for each package. An unlisted package is upgraded from 1 to 2. */
   versions: Readonly<Record<string, { readonly from: string; readonly to: string }>> = {}
   /** The kernel version that upgrading the kernel package installs. */
@@ -45,14 +45,14 @@ export class SimulatedPackageSystem {
   boots = 0
   readonly units = new Map<string, UpgradeUnit>()
   dpkg?: { readonly unit: string; readonly endsMs: number; readonly packages: readonly string[] }
-  readonly #around: LabHandle
+  readonly #lab: LabHandle
   readonly #node: ClusterNode
-  #oneShot?: string
+  #oneShotKernel?: string
   #bootEpoch = -1
   #bootCount: number
 
   constructor(around: LabHandle, node: ClusterNode) {
-    this.#around = around
+    this.#lab = around
     this.#node = node
     this.#bootCount = node.bootCount
   }
@@ -66,24 +66,23 @@ export class SimulatedPackageSystem {
       this.#bootCount = bootCount + (isBooting ? 1 : 0)
       this.boots += 1
       this.rebootReasons = []
-      this.runningKernel = this.#oneShot ?? this.fallbackKernel ?? this.installedKernel
-      this.#oneShot = undefined
-      if (this.newKernelHangs && this.runningKernel === this.offeredKernel)
-        this.#around.act({ kind: 'hang', host: name })
+      this.runningKernel = this.#oneShotKernel ?? this.fallbackKernel ?? this.installedKernel
+      this.#oneShotKernel = undefined
+      if (this.newKernelHangs && this.runningKernel === this.offeredKernel) this.#lab.act({ kind: 'hang', host: name })
     }
     if (this.dpkg === undefined || host.state === 'hung') return
-    if (host.state === 'up' && this.#around.nowMs < this.dpkg.endsMs) return
+    if (host.state === 'up' && this.#lab.nowMs < this.dpkg.endsMs) return
     const { unit, packages } = this.dpkg
     const sentence = host.state === 'up' ? this.upgradeError : `The upgrade of ${name} was interrupted.`
     this.dpkg = undefined
     this.units.set(unit, { state: sentence === undefined ? 'done' : 'failed', sentence })
     if (sentence !== undefined) return
-    if (packages.includes(KERNEL)) this.installedKernel = this.offeredKernel
+    if (packages.includes(KERNEL_PACKAGE)) this.installedKernel = this.offeredKernel
     this.packages = this.packages.filter((each) => !packages.includes(each))
   }
 
   inspect(unit: string | undefined): Result<{ facts: HostFacts }> {
-    const refusal = this.#refusal()
+    const refusal = this.#commandFailure()
     const { runningKernel, installedKernel, fallbackKernel, noOneShot, problems, rebootReasons, servicesDown } = this
     const facts: HostFacts = {
       bootId: `boot-${this.boots}`,
@@ -98,39 +97,43 @@ export class SimulatedPackageSystem {
   }
 
   check(securityOnly: boolean): Result<{ pending: PendingUpgrade }> {
-    const names = this.#pending(securityOnly)
+    const names = this.#pendingPackages(securityOnly)
     const packages = names.map((name) => ({ name, from: '1', to: '2', ...this.versions[name] }))
-    const rebootReasons = names.includes(KERNEL) ? [`kernel ${this.offeredKernel}`] : []
-    return this.#refusal(this.aptError) ?? { ok: true, pending: { packages, rebootReasons, problems: [] } }
+    const rebootReasons = names.includes(KERNEL_PACKAGE) ? [`kernel ${this.offeredKernel}`] : []
+    return this.#commandFailure(this.aptError) ?? { ok: true, pending: { packages, rebootReasons, problems: [] } }
   }
 
   act(action: HostAction): Result {
-    const refusal = this.#refusal()
+    const refusal = this.#commandFailure()
     if (refusal !== undefined) return refusal
-    const { nowMs } = this.#around
+    const { nowMs } = this.#lab
     if (action.do === 'maintenance') {
-      this.#around.act({ kind: action.enable ? 'node-maintenance' : 'node-maintenance-end', host: action.target })
+      this.#lab.act({ kind: action.enable ? 'node-maintenance' : 'node-maintenance-end', host: action.target })
     } else if (action.do === 'upgrade' && !this.units.has(action.unit)) {
       this.units.set(action.unit, { state: 'running' })
-      this.dpkg = { unit: action.unit, endsMs: nowMs + this.upgradeMs, packages: this.#pending(action.securityOnly) }
+      this.dpkg = {
+        unit: action.unit,
+        endsMs: nowMs + this.upgradeMs,
+        packages: this.#pendingPackages(action.securityOnly),
+      }
     } else if (action.do === 'try-kernel') {
-      this.#oneShot = action.kernel
+      this.#oneShotKernel = action.kernel
       this.fallbackKernel = action.fallback
     } else if (action.do === 'end-trial') {
-      this.#oneShot = undefined
+      this.#oneShotKernel = undefined
       this.fallbackKernel = undefined
     } else if (action.do === 'reboot' && action.bootId === `boot-${this.boots}` && this.onReboot !== 'ignores') {
-      this.#around.act({ kind: 'reboot', host: this.#node.name })
-      if (this.onReboot === 'hangs') this.#around.act({ kind: 'wedge', host: this.#node.name })
+      this.#lab.act({ kind: 'reboot', host: this.#node.name })
+      if (this.onReboot === 'hangs') this.#lab.act({ kind: 'wedge', host: this.#node.name })
     }
     return { ok: true }
   }
 
-  #pending(securityOnly: boolean): readonly string[] {
-    return this.packages.filter((name) => !securityOnly || name === SECURITY)
+  #pendingPackages(securityOnly: boolean): readonly string[] {
+    return this.packages.filter((name) => !securityOnly || name === SECURITY_UPDATE_PACKAGE)
   }
 
-  #refusal(otherwise?: string) {
+  #commandFailure(otherwise?: string) {
     this.follow()
     const sentence = isNodeReachable(this.#node)
       ? (this.sshError ?? otherwise)

@@ -1,8 +1,8 @@
 import { scheduleClusterSteps } from './cluster/touch.ts'
-import type { Cause, Host, HostState, Outlet } from './machines.ts'
-import { meterHost } from './meter.ts'
+import type { Host, HostState, Outlet, PowerChangeCause } from './machines.ts'
+import { updateHostMeters } from './meter.ts'
 import { enqueue } from './queue.ts'
-import { recordCut } from './record.ts'
+import { recordPowerCut } from './record.ts'
 import type { World } from './types.ts'
 
 export function setHostState(world: World, host: Host, state: HostState): void {
@@ -10,11 +10,11 @@ export function setHostState(world: World, host: Host, state: HostState): void {
   host.sinceMs = world.nowMs
   host.epoch += 1
   host.bootAfterShutdown = false
-  meterHost(world, host)
+  updateHostMeters(world, host)
   if (world.clusters.length > 0) scheduleClusterSteps(world)
 }
 
-export function boot(world: World, host: Host): void {
+export function bootHost(world: World, host: Host): void {
   setHostState(world, host, 'booting')
   enqueue(world, world.nowMs + host.bootMs, { kind: 'boot-done', host, epoch: host.epoch })
 }
@@ -35,14 +35,14 @@ export function beginShutdown(world: World, host: Host, bootAfterwards: boolean)
 }
 
 export function finishShutdown(world: World, host: Host): void {
-  if (host.bootAfterShutdown) boot(world, host)
+  if (host.bootAfterShutdown) bootHost(world, host)
   else setHostState(world, host, 'standby')
 }
 
 /**
  * Reports whether any of the host's outlets has power. A host without outlets is powered by its UPS or by the mains.
  */
-export function isHostSupplied(world: World, host: Host): boolean {
+export function isHostPowered(world: World, host: Host): boolean {
   if (host.supplies.length === 0) {
     return world.upses.find(({ hosts }) => hosts.includes(host.name))?.output ?? world.mainsOn
   }
@@ -50,10 +50,10 @@ export function isHostSupplied(world: World, host: Host): boolean {
 }
 
 /** Updates the host after its power supply may have changed. `through` is the outlet that changed. */
-export function updateHostPower(world: World, host: Host, by: Cause, through?: Outlet): void {
-  const powered = isHostSupplied(world, host)
+export function updateHostPower(world: World, host: Host, by: PowerChangeCause, through?: Outlet): void {
+  const powered = isHostPowered(world, host)
   if (powered === host.powered) {
-    meterHost(world, host)
+    updateHostMeters(world, host)
     return
   }
   host.powered = powered
@@ -61,9 +61,9 @@ export function updateHostPower(world: World, host: Host, by: Cause, through?: O
   else losePower(world, host, by, through)
 }
 
-function losePower(world: World, host: Host, by: Cause, through?: Outlet): void {
+function losePower(world: World, host: Host, by: PowerChangeCause, through?: Outlet): void {
   const byOutlet = through === undefined ? undefined : `${through.strip.name}/${through.index}`
-  recordCut(world, {
+  recordPowerCut(world, {
     atMs: world.nowMs,
     host: host.name,
     by,
@@ -76,6 +76,6 @@ function losePower(world: World, host: Host, by: Cause, through?: Outlet): void 
 
 function regainPower(world: World, host: Host): void {
   const starts = host.afterPowerLoss === 'on' || (host.afterPowerLoss === 'last' && host.ranWhenPowerWent)
-  if (starts) boot(world, host)
+  if (starts) bootHost(world, host)
   else setHostState(world, host, 'standby')
 }

@@ -1,39 +1,39 @@
 export { act } from './act.ts'
-export { type Action, type ActRefusal, type ActResult, UPS_COMMANDS, type UpsCommand } from './actions.ts'
+export { type Action, type ActionErrorCode, type LabActionResult, UPS_COMMANDS, type UpsCommand } from './actions.ts'
 export { advanceTo } from './advance.ts'
 export type { ClusterAction } from './cluster/cluster-actions.ts'
 export { homeCluster, homeLabWithCluster, homeLabWithUps } from './cluster/home-cluster.ts'
 export type { BackupJobSpec, ClusterSpec, GuestSpec, NodeSpec, ProxmoxVersion, StorageSpec } from './cluster/spec.ts'
 export type { Cluster, Guest, Node as ClusterNode } from './cluster/types.ts'
-export { findCluster, findGuest, findNode, type NodeView, viewOf } from './cluster/view.ts'
+export { clusterSeenBy, findCluster, findGuest, findNode, type NodeView } from './cluster/view.ts'
 export { createWorld } from './create.ts'
 export { findHost, findOutlet, findStrip, hasPower } from './find.ts'
 export { homeLab } from './home-lab.ts'
-export { isHostSupplied } from './hosts.ts'
+export { isHostPowered } from './hosts.ts'
 export { type SimulatedProbeKind, type SimulatedProbeResult, simulateGatewayProbe, simulateProbe } from './look.ts'
-export type { Cause, Host, HostState, Outlet, Strip, Ups, UpsFault } from './machines.ts'
+export type { Host, HostState, Outlet, PowerChangeCause, Strip, Ups, UpsFault } from './machines.ts'
 export { hostWatts } from './meter.ts'
 export { nextDueMs } from './queue.ts'
 export {
-  type AfterPowerLoss,
   DEFAULT_WATTS,
   type HostSpec,
+  type OutletAddress,
+  type PowerRestorePolicy,
   type StripSpec,
-  type SupplyRef,
   type UpsSpec,
   type WorldSpec,
 } from './spec.ts'
 export {
   armTimer,
   clearTimers,
+  isStripReachable,
   type OutletView,
   type RelayDelivery,
   readOutlet,
   readOutlets,
   sendRelayCommand,
-  stripReachable,
-  type TimerRefusal,
+  type TimerErrorCode,
 } from './strips.ts'
-export type { PowerCut, Switching, World } from './types.ts'
-export { LOW_PERCENT } from './ups/create.ts'
+export type { PowerCut, RelayChange, World } from './types.ts'
+export { LOW_BATTERY_PERCENT } from './ups/create.ts'
 export { LOW_RUNTIME_MS, readUps, type UpsView } from './ups/read.ts'

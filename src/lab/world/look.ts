@@ -7,9 +7,9 @@ export type SimulatedProbeResult = {
   readonly proves: 'kernel' | 'userland' | 'none'
 }
 
-const SILENCE: SimulatedProbeResult = { says: 'silence', proves: 'none' }
-const KERNEL: SimulatedProbeResult = { says: 'life', proves: 'kernel' }
-const USERLAND: SimulatedProbeResult = { says: 'life', proves: 'userland' }
+const NO_REPLY: SimulatedProbeResult = { says: 'silence', proves: 'none' }
+const KERNEL_REPLY: SimulatedProbeResult = { says: 'life', proves: 'kernel' }
+const USERLAND_REPLY: SimulatedProbeResult = { says: 'life', proves: 'userland' }
 
 /**
  * Returns the result of probing a host from the watchdog, or from the host `from` if it is given. The watchdog's own
@@ -23,18 +23,18 @@ export function simulateProbe(
   from?: Host,
 ): SimulatedProbeResult {
   const blind = from === undefined ? world.watcherIsolated : from.netCut || !isKernelRunning(from.state)
-  if (blind || host.netCut) return SILENCE
+  if (blind || host.netCut) return NO_REPLY
   switch (host.state) {
     case 'up':
-      return channel === 'icmp' || channel === 'tcp' ? KERNEL : USERLAND
+      return channel === 'icmp' || channel === 'tcp' ? KERNEL_REPLY : USERLAND_REPLY
     case 'wedged':
-      return KERNEL
+      return KERNEL_REPLY
     case 'booting':
-      return channel === 'icmp' && world.nowMs - host.sinceMs >= host.kernelMs ? KERNEL : SILENCE
+      return channel === 'icmp' && world.nowMs - host.sinceMs >= host.kernelMs ? KERNEL_REPLY : NO_REPLY
     case 'shutting-down':
-      return channel === 'icmp' ? KERNEL : SILENCE
+      return channel === 'icmp' ? KERNEL_REPLY : NO_REPLY
     default:
-      return SILENCE
+      return NO_REPLY
   }
 }
 
@@ -42,7 +42,7 @@ export function simulateProbe(
 export function simulateGatewayProbe(world: World): SimulatedProbeResult {
   // If the lab has a UPS, the gateway is powered by it.
   const isSupplied = world.mainsOn || world.upses.some(({ output }) => output)
-  return world.gatewayUp && isSupplied && !world.watcherIsolated ? KERNEL : SILENCE
+  return world.gatewayUp && isSupplied && !world.watcherIsolated ? KERNEL_REPLY : NO_REPLY
 }
 
 function isKernelRunning(state: HostState): boolean {

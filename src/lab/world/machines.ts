@@ -1,4 +1,4 @@
-import type { AfterPowerLoss, HostWatts } from './spec.ts'
+import type { HostWatts, PowerRestorePolicy } from './spec.ts'
 
 /**
  * The state of a simulated host.
@@ -10,9 +10,9 @@ import type { AfterPowerLoss, HostWatts } from './spec.ts'
 export type HostState = 'off' | 'booting' | 'up' | 'hung' | 'wedged' | 'shutting-down' | 'standby'
 
 /** The cause of a change to a relay or to the power supply. */
-export type Cause = 'command' | 'timer' | 'person' | 'strip-reboot' | 'mains' | 'battery' | 'replugged'
+export type PowerChangeCause = 'command' | 'timer' | 'person' | 'strip-reboot' | 'mains' | 'battery' | 'replugged'
 
-export type Timer = {
+export type OutletTimer = {
   readonly id: string
   readonly on: boolean
   readonly name: string
@@ -27,7 +27,7 @@ export type Outlet = {
   alias: string
   on: boolean
   onSinceMs: number
-  timer?: Timer
+  timer?: OutletTimer
   hosts: Host[]
   watts: number
   /** The energy used up to `meteredAtMs`, in watt-milliseconds. */
@@ -56,7 +56,7 @@ export type Host = {
   readonly cluster: string
   readonly shutdownMs: number
   readonly watts: HostWatts
-  readonly afterPowerLoss: AfterPowerLoss
+  readonly afterPowerLoss: PowerRestorePolicy
   bootMs: number
   kernelMs: number
   supplies: Outlet[]

@@ -3,17 +3,17 @@ import type { World } from './types.ts'
 import { updateUpsLoad, upsOfHost, upsOfStrip } from './ups/battery.ts'
 
 /** Updates the power and energy readings of the host's outlets. Call this after any change to the host. */
-export function meterHost(world: World, host: Host): void {
-  for (const outlet of host.supplies) meterOutlet(world, outlet)
+export function updateHostMeters(world: World, host: Host): void {
+  for (const outlet of host.supplies) updateOutletMeter(world, outlet)
   if (host.supplies.length === 0) updateUpsLoad(world, upsOfHost(world, host), hostWatts)
 }
 
-export function meterOutlet(world: World, outlet: Outlet): void {
+export function updateOutletMeter(world: World, outlet: Outlet): void {
   outlet.energyWattMs += outlet.watts * (world.nowMs - outlet.meteredAtMs)
   outlet.meteredAtMs = world.nowMs
   outlet.watts = 0
   if (outlet.on && outlet.strip.powered) {
-    for (const host of outlet.hosts) outlet.watts += hostWatts(host) / liveSupplies(host)
+    for (const host of outlet.hosts) outlet.watts += hostWatts(host) / poweredSupplyCount(host)
   }
   updateUpsLoad(world, upsOfStrip(world, outlet.strip), hostWatts)
 }
@@ -34,7 +34,7 @@ export function hostWatts(host: Host): number {
   }
 }
 
-function liveSupplies(host: Host): number {
+function poweredSupplyCount(host: Host): number {
   let live = 0
   for (const outlet of host.supplies) if (outlet.on && outlet.strip.powered) live += 1
   return Math.max(1, live)

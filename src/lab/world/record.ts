@@ -1,18 +1,18 @@
-import type { PowerCut, Switching, World } from './types.ts'
+import type { PowerCut, RelayChange, World } from './types.ts'
 
 /** The maximum number of entries in each log. The oldest entries are dropped first. */
-export const RECORD_LIMIT = 2000
+export const MAX_LOG_ENTRIES = 2000
 
-export function recordCut(world: World, cut: PowerCut): void {
-  append(world, world.cuts, cut)
+export function recordPowerCut(world: World, cut: PowerCut): void {
+  appendBounded(world, world.cuts, cut)
 }
 
-export function recordSwitching(world: World, switching: Switching): void {
-  append(world, world.switchings, switching)
+export function recordRelayChange(world: World, switching: RelayChange): void {
+  appendBounded(world, world.switchings, switching)
 }
 
-function append<T>(world: World, record: T[], entry: T): void {
-  if (record.length >= RECORD_LIMIT) {
+function appendBounded<T>(world: World, record: T[], entry: T): void {
+  if (record.length >= MAX_LOG_ENTRIES) {
     record.shift()
     world.forgotten += 1
   }

@@ -1,7 +1,7 @@
 import type { ClusterSpec } from './cluster/spec.ts'
 
 /** The outlet that one of a host's power supplies is plugged into. Outlets are numbered from 0. */
-export type SupplyRef = { readonly strip: string; readonly outlet: number }
+export type OutletAddress = { readonly strip: string; readonly outlet: number }
 
 /** The watts that a host draws in each state, split evenly between its powered supplies. */
 export type HostWatts = {
@@ -14,7 +14,7 @@ export type HostWatts = {
 export const DEFAULT_WATTS: HostWatts = { booting: 120, idle: 60, hung: 95, standby: 4 }
 
 /** The firmware setting for what a machine does when its power returns. */
-export type AfterPowerLoss = 'on' | 'stay-off' | 'last'
+export type PowerRestorePolicy = 'on' | 'stay-off' | 'last'
 
 export type HostSpec = {
   readonly name: string
@@ -23,7 +23,7 @@ export type HostSpec = {
   /**
    * The host's outlets. It runs while any of them has power. If there are none, it is plugged into the wall or a UPS.
    */
-  readonly supplies: readonly SupplyRef[]
+  readonly supplies: readonly OutletAddress[]
   /** The time from power-on until user space responds, by default 90 s. */
   readonly bootMs?: number
   /** The time from power-on until the kernel responds, by default two thirds of `bootMs`. */
@@ -31,7 +31,7 @@ export type HostSpec = {
   /** The duration of a clean shutdown, by default 20 s. */
   readonly shutdownMs?: number
   readonly watts?: Partial<HostWatts>
-  readonly afterPowerLoss?: AfterPowerLoss
+  readonly afterPowerLoss?: PowerRestorePolicy
   /** The initial state, by default `up`. A host without power always starts as `off`. */
   readonly begins?: 'up' | 'hung' | 'wedged' | 'standby'
 }

@@ -1,8 +1,8 @@
 import { updateHostPower } from './hosts.ts'
-import type { Cause, Outlet, Strip } from './machines.ts'
-import { meterOutlet } from './meter.ts'
+import type { Outlet, PowerChangeCause, Strip } from './machines.ts'
+import { updateOutletMeter } from './meter.ts'
 import { enqueue } from './queue.ts'
-import { recordSwitching } from './record.ts'
+import { recordRelayChange } from './record.ts'
 import type { World } from './types.ts'
 
 /**
@@ -17,7 +17,7 @@ export type RelayDelivery = {
 }
 
 /** Reports whether the watchdog can currently reach the strip. */
-export function stripReachable(world: World, strip: Strip): boolean {
+export function isStripReachable(world: World, strip: Strip): boolean {
   return strip.online && strip.powered && !strip.rebooting && !world.watcherIsolated
 }
 
@@ -35,17 +35,17 @@ export function sendRelayCommand(world: World, outlet: Outlet, on: boolean, deli
   }
 }
 
-export function setRelay(world: World, outlet: Outlet, on: boolean, by: Cause): void {
+export function setRelay(world: World, outlet: Outlet, on: boolean, by: PowerChangeCause): void {
   // These are latching relays, which can switch only while the power strip itself has power.
   if (!outlet.strip.powered || outlet.on === on) return
   outlet.on = on
   outlet.onSinceMs = world.nowMs
-  recordSwitching(world, { atMs: world.nowMs, strip: outlet.strip.name, outlet: outlet.index, on, by })
-  meterOutlet(world, outlet)
+  recordRelayChange(world, { atMs: world.nowMs, strip: outlet.strip.name, outlet: outlet.index, on, by })
+  updateOutletMeter(world, outlet)
   for (const host of outlet.hosts) updateHostPower(world, host, by, outlet)
 }
 
-export type TimerRefusal = 'not-supported' | 'table-is-full'
+export type TimerErrorCode = 'not-supported' | 'table-is-full'
 
 /**
  * Starts an outlet's countdown timer. As on a real power strip, each outlet can store one rule, and a rule that has
@@ -57,7 +57,7 @@ export function armTimer(
   delayMs: number,
   on: boolean,
   name = 'restore',
-): { readonly ok: true; readonly id: string } | { readonly ok: false; readonly code: TimerRefusal } {
+): { readonly ok: true; readonly id: string } | { readonly ok: false; readonly code: TimerErrorCode } {
   if (!outlet.strip.hasTimers) return { ok: false, code: 'not-supported' }
   if (outlet.timer !== undefined) return { ok: false, code: 'table-is-full' }
   world.timersArmed += 1
@@ -88,7 +88,7 @@ export function restartStrip(world: World, strip: Strip): void {
 }
 
 /** Sets every relay to the state that the strip restores after a power loss. */
-export function resetRelays(world: World, strip: Strip, to: 'on' | 'off' | 'last', by: Cause): void {
+export function resetRelays(world: World, strip: Strip, to: 'on' | 'off' | 'last', by: PowerChangeCause): void {
   if (to === 'last') return
   for (const outlet of strip.outlets) setRelay(world, outlet, to === 'on', by)
 }

@@ -1,11 +1,11 @@
 import type { Cluster } from './cluster/types.ts'
-import type { Cause, Host, HostState, Outlet, Strip, Timer, Ups } from './machines.ts'
+import type { Host, HostState, Outlet, OutletTimer, PowerChangeCause, Strip, Ups } from './machines.ts'
 
 /** Records that a host lost power. Tests use these records as the ground truth for the watchdog's safety. */
 export type PowerCut = {
   readonly atMs: number
   readonly host: string
-  readonly by: Cause
+  readonly by: PowerChangeCause
   /**
    * The outlet, as `STRIP/OUTLET`, whose relay cut the host's last power supply. It is undefined if the power loss had
    * another cause.
@@ -15,19 +15,19 @@ export type PowerCut = {
 }
 
 /** Records that a relay changed its state. */
-export type Switching = {
+export type RelayChange = {
   readonly atMs: number
   readonly strip: string
   readonly outlet: number
   readonly on: boolean
-  readonly by: Cause
+  readonly by: PowerChangeCause
 }
 
 export type ScheduledEvent =
   | { readonly kind: 'boot-done' | 'shutdown-done' | 'panic-reboot'; readonly host: Host; readonly epoch: number }
   | { readonly kind: 'strip-started'; readonly strip: Strip; readonly boots: number }
-  | { readonly kind: 'timer-fires'; readonly outlet: Outlet; readonly timer: Timer }
-  | { readonly kind: 'relay-lands'; readonly outlet: Outlet; readonly on: boolean; readonly by: Cause }
+  | { readonly kind: 'timer-fires'; readonly outlet: Outlet; readonly timer: OutletTimer }
+  | { readonly kind: 'relay-lands'; readonly outlet: Outlet; readonly on: boolean; readonly by: PowerChangeCause }
   | { readonly kind: 'battery-empty'; readonly ups: Ups; readonly epoch: number }
   | { readonly kind: 'cluster-step'; readonly cluster: Cluster; readonly atMs: number }
 
@@ -47,7 +47,7 @@ export type World = {
   /** The scheduled events, sorted by time and then by the order in which they were scheduled. */
   readonly queue: QueuedEvent[]
   readonly cuts: PowerCut[]
-  readonly switchings: Switching[]
+  readonly switchings: RelayChange[]
   /** The number of entries that were dropped because the logs of power cuts and relay changes were full. */
   forgotten: number
   timersArmed: number

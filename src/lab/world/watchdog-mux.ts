@@ -10,35 +10,35 @@ type LabHandle = { act(action: Action): unknown }
 
 /** Simulates watchdog-mux and softdog on a node, for the shell commands that inspect and control them. */
 export class WatchdogMux {
-  readonly #around: LabHandle
+  readonly #lab: LabHandle
   readonly #cluster: Cluster
   readonly #node: Node
   #bootCount: number
-  #masked = false
-  #runs = true
-  #softdog = true
+  #isMasked = false
+  #isRunning = true
+  #isSoftdogLoaded = true
 
   constructor(around: LabHandle, cluster: Cluster, node: Node) {
-    this.#around = around
+    this.#lab = around
     this.#cluster = cluster
     this.#node = node
     this.#bootCount = node.bootCount
   }
 
   facts(): NodeWatchdogFacts {
-    this.#followBoot()
-    const runs = this.#runs
+    this.#resetAfterReboot()
+    const runs = this.#isRunning
     const state = runs ? 'active' : 'inactive'
     const device = { name: 'watchdog0', identity: 'Software Watchdog', timeoutS: 10, state, nowayout: false }
     return {
       root: true,
       marker: runs && this.#hasClients(),
-      deviceNode: this.#softdog,
+      deviceNode: this.#isSoftdogLoaded,
       holders: runs ? [{ device: '/dev/watchdog', pid: MUX_PID, command: 'watchdog-mux' }] : [],
-      devices: this.#softdog ? [device] : [],
-      modules: this.#softdog ? [{ name: 'softdog', parameters: { nowayout: '0', soft_margin: '60' } }] : [],
+      devices: this.#isSoftdogLoaded ? [device] : [],
+      modules: this.#isSoftdogLoaded ? [{ name: 'softdog', parameters: { nowayout: '0', soft_margin: '60' } }] : [],
       units: {
-        'watchdog-mux': { enabled: this.#masked ? 'masked' : 'static', active: state, pid: runs ? MUX_PID : 0 },
+        'watchdog-mux': { enabled: this.#isMasked ? 'masked' : 'static', active: state, pid: runs ? MUX_PID : 0 },
         'pve-ha-crm': { enabled: 'enabled', active: 'active', pid: MUX_PID + 1 },
         'pve-ha-lrm': { enabled: 'enabled', active: 'active', pid: MUX_PID + 2 },
       },
@@ -46,29 +46,29 @@ export class WatchdogMux {
   }
 
   act(act: NodeCommand): Result {
-    this.#followBoot()
+    this.#resetAfterReboot()
     const { name } = this.#node
     const refuse = (reason: string) => failure('refused', `${name} refused: ${reason}.`)
     switch (act) {
       case 'mask-mux':
       case 'unmask-mux':
-        this.#masked = act === 'mask-mux'
+        this.#isMasked = act === 'mask-mux'
         break
       case 'stop-mux':
-        if (this.#runs && this.#hasClients()) return refuse('clients are connected to watchdog-mux')
-        this.#runs = false
+        if (this.#isRunning && this.#hasClients()) return refuse('clients are connected to watchdog-mux')
+        this.#isRunning = false
         break
       case 'start-mux':
-        if (this.#masked && !this.#runs) return refuse('systemd could not start watchdog-mux')
-        this.#runs = true
-        this.#softdog = true
+        if (this.#isMasked && !this.#isRunning) return refuse('systemd could not start watchdog-mux')
+        this.#isRunning = true
+        this.#isSoftdogLoaded = true
         break
       case 'unload-softdog':
-        if (this.#runs) return refuse('a process holds the watchdog device')
-        this.#softdog = false
+        if (this.#isRunning) return refuse('a process holds the watchdog device')
+        this.#isSoftdogLoaded = false
         break
       case 'shut-down':
-        this.#around.act({ kind: 'shutdown', host: name })
+        this.#lab.act({ kind: 'shutdown', host: name })
     }
     return { ok: true }
   }
@@ -86,10 +86,10 @@ export class WatchdogMux {
   /**
    * Resets the state after a reboot, which starts watchdog-mux unless it is masked. watchdog-mux in turn loads softdog.
    */
-  #followBoot(): void {
+  #resetAfterReboot(): void {
     if (this.#bootCount === this.#node.bootCount) return
     this.#bootCount = this.#node.bootCount
-    this.#runs = !this.#masked
-    this.#softdog = this.#runs
+    this.#isRunning = !this.#isMasked
+    this.#isSoftdogLoaded = this.#isRunning
   }
 }

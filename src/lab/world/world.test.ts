@@ -11,17 +11,17 @@ import {
   findStrip,
   hasPower,
   homeLab,
+  isStripReachable,
   nextDueMs,
   readOutlet,
   readOutlets,
   sendRelayCommand,
   simulateGatewayProbe,
   simulateProbe,
-  stripReachable,
   type World,
   type WorldSpec,
 } from './index.ts'
-import { RECORD_LIMIT } from './record.ts'
+import { MAX_LOG_ENTRIES } from './record.ts'
 
 const host = (world: World, name = 'pve1') => findHost(world, name)!
 const outlet = (world: World, index: number, strip = 'strip') => findOutlet(world, strip, index)!
@@ -82,7 +82,7 @@ test('network faults make a host unreachable without changing its state', () => 
   expect(simulateProbe(world, host(world), 'icmp').says).toBe('silence')
   expect(simulateProbe(world, host(world), 'icmp', host(world, 'pve2')).says).toBe('life')
   expect(simulateGatewayProbe(world).says).toBe('silence')
-  expect(stripReachable(world, findStrip(world, 'strip')!)).toBe(false)
+  expect(isStripReachable(world, findStrip(world, 'strip')!)).toBe(false)
   does(world, { kind: 'rejoin-watcher' })
   expect(simulateGatewayProbe(world).says).toBe('life')
   does(world, { kind: 'gateway-down' })
@@ -196,9 +196,9 @@ test('a restarting strip loses its timers, does not respond for a while, and may
   armTimer(world, outlet(world, 0), 60_000, true)
   does(world, { kind: 'strip-reboot', strip: 'strip', outlets: 'off' })
   expect(world.cuts.map((cut) => cut.by)).toEqual(Array(5).fill('strip-reboot'))
-  expect(stripReachable(world, strip)).toBe(false)
+  expect(isStripReachable(world, strip)).toBe(false)
   advanceTo(world, 15_000)
-  expect(stripReachable(world, strip)).toBe(true)
+  expect(isStripReachable(world, strip)).toBe(true)
   advanceTo(world, 100_000)
   expect(hasPower(world, 'pve1')).toBe(false)
 })
@@ -282,7 +282,7 @@ test('a copy of the world is independent of the original, and the logs are bound
   const copy = structuredClone(world)
   sendRelayCommand(copy, outlet(copy, 0), false)
   expect(hasPower(world, 'pve1')).toBe(true)
-  for (let i = 0; i <= RECORD_LIMIT; i += 1) sendRelayCommand(world, outlet(world, 0), i % 2 === 1)
-  expect(world.switchings).toHaveLength(RECORD_LIMIT)
+  for (let i = 0; i <= MAX_LOG_ENTRIES; i += 1) sendRelayCommand(world, outlet(world, 0), i % 2 === 1)
+  expect(world.switchings).toHaveLength(MAX_LOG_ENTRIES)
   expect(world.forgotten).toBe(1)
 })

@@ -7,7 +7,7 @@ import type { InboxItem } from '../../core/alert-catalog/types.ts'
 import { failure } from '../../core/result.ts'
 import type { AlertRows } from '../../ports/alert-store.ts'
 import { openOffline } from '../offline.ts'
-import { atOf, openOrFail, putHost, removeDirectory, sampleEvent, temporaryDirectory } from '../samples.ts'
+import { openOrFail, putHost, removeDirectory, sampleEvent, temporaryDirectory, timestampAt } from '../samples.ts'
 import type { Store } from '../store.ts'
 import { unavailableStore } from '../unavailable.ts'
 import { alertsInMemory, alertUpdate, incident, note, transactOrThrow } from './samples.ts'
@@ -179,15 +179,15 @@ describe('the commit of a decision', () => {
     expect(store.commit([], [], [note])).toEqual({ ok: true })
     reopen()
     expect(inbox()).toEqual([
-      { id: 1, receivedMs: atOf(0).wallMs, incoming: together },
-      { id: 2, receivedMs: atOf(0).wallMs, incoming: [note] },
+      { id: 1, receivedMs: timestampAt(0).wallMs, incoming: together },
+      { id: 2, receivedMs: timestampAt(0).wallMs, incoming: [note] },
     ])
   })
 
   test('a commit is refused entirely if an alert or a row is malformed', () => {
     const bad = alertUpdate('x', { startsMs: Number.NaN })
     expect(store.commit([putHost('pve1')], [sampleEvent('x')], [bad])).toMatchObject({ ok: false, code: 'invalid' })
-    const event = sampleEvent('x', { at: { ...atOf(0), wallMs: Number.NaN } })
+    const event = sampleEvent('x', { at: { ...timestampAt(0), wallMs: Number.NaN } })
     expect(store.commit([putHost('pve1')], [event], [note])).toMatchObject({ ok: false, code: 'invalid' })
     expect(store.load().hosts).toEqual({})
     expect(store.alerts.inboxSize()).toBe(0)

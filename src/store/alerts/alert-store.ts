@@ -6,7 +6,7 @@ import type {
   ChannelQueue,
   DeliveryQuery,
   IncidentQuery,
-  OldestWaiting,
+  OldestPendingTimes,
   TransactionResult,
 } from '../../ports/alert-store.ts'
 import type { CommitOutcome } from '../../ports/journal.ts'
@@ -34,7 +34,7 @@ export class SqliteAlertStore implements AlertStore {
   readonly #writer: Writer
   readonly #sql: AlertSql
   readonly #rows: AlertRows
-  readonly #group: GroupCommit
+  readonly #groupCommit: GroupCommit
   readonly #onUnreadable: Settings['onUnreadable']
 
   constructor(writer: Writer, settings: Settings) {
@@ -42,7 +42,7 @@ export class SqliteAlertStore implements AlertStore {
     this.#sql = new AlertSql(writer.database, settings.wallMs)
     this.#rows = alertRows(this.#sql)
     this.#onUnreadable = settings.onUnreadable
-    this.#group = new GroupCommit((rows) =>
+    this.#groupCommit = new GroupCommit((rows) =>
       this.#write(() => {
         for (const { json, receivedMs } of rows) putIntoInbox(this.#sql, json, receivedMs)
       }),
@@ -52,7 +52,7 @@ export class SqliteAlertStore implements AlertStore {
   accept(incoming: readonly InboxItem[], receivedMs: number): Promise<CommitOutcome> {
     if (incoming.length === 0) return Promise.resolve({ ok: true })
     const encoded = encodeIncoming(incoming)
-    if ('json' in encoded && Number.isFinite(receivedMs)) return this.#group.add(encoded.json, receivedMs)
+    if ('json' in encoded && Number.isFinite(receivedMs)) return this.#groupCommit.add(encoded.json, receivedMs)
     const reason = 'invalid' in encoded ? encoded.invalid : 'the time is not a number'
     return Promise.resolve(failure('invalid', `${WRITE_FAILED}: an alert is malformed (${reason}).`))
   }
@@ -86,13 +86,13 @@ export class SqliteAlertStore implements AlertStore {
     return this.#read(0, () => inboxSize(this.#sql))
   }
 
-  oldestWaiting(): OldestWaiting {
+  oldestWaiting(): OldestPendingTimes {
     return this.#read({}, () => oldestWaiting(this.#sql))
   }
 
   /** Writes all pending rows, so that every caller gets a result before the store closes. */
   flush(): void {
-    this.#group.flush()
+    this.#groupCommit.flush()
   }
 
   #write(work: () => void): CommitOutcome {
@@ -126,7 +126,7 @@ function alertRows(sql: AlertSql): AlertRows {
     ...deliveryRows(sql),
     ...queueRows(sql),
     ...messageRows(sql),
-    ...keptRows(sql),
+    ...keyValueRows(sql),
     ...dueTimeRows(sql),
   }
 }
@@ -134,21 +134,21 @@ function alertRows(sql: AlertSql): AlertRows {
 /**
  * The maximum number of deliveries to scan. If the queue is longer than this, its oldest entry is long overdue anyway.
  */
-const MAX_SCANNED = 2_000
+const MAX_SCANNED_DELIVERIES = 2_000
 
 /**
  * Returns the creation times of the oldest inbox row and of the oldest critical message that no channel has accepted
  * yet.
  */
-export function oldestWaiting(sql: AlertSql): OldestWaiting {
+export function oldestWaiting(sql: AlertSql): OldestPendingTimes {
   const inboxMs = sql.number('select received_ms from inbox where id > 0 order by id limit 1')
-  const queued = oldestCritical(sql, 'queued')
-  const sending = oldestCritical(sql, 'sending')
+  const queued = oldestCriticalDeliveryMs(sql, 'queued')
+  const sending = oldestCriticalDeliveryMs(sql, 'sending')
   const criticalMs = queued === undefined || sending === undefined ? (queued ?? sending) : Math.min(queued, sending)
   return { ...optionalField('criticalMs', criticalMs ?? null), ...optionalField('inboxMs', inboxMs ?? null) }
 }
 
-function oldestCritical(sql: AlertSql, state: 'queued' | 'sending'): number | undefined {
+function oldestCriticalDeliveryMs(sql: AlertSql, state: 'queued' | 'sending'): number | undefined {
   // At most one delivery per channel is being sent, so the general index is enough for that state.
   const index = state === 'queued' ? 'delivery_critical' : 'delivery_by_state'
   return sql.number(
@@ -160,11 +160,11 @@ function oldestCritical(sql: AlertSql, state: 'queued' | 'sending'): number | un
        select 1 from delivery as taken
        where taken.notification = waits.notification and taken.state in ('delivered', 'merged')
      ) limit 1`,
-    MAX_SCANNED,
+    MAX_SCANNED_DELIVERIES,
   )
 }
 
-function keptRows(sql: AlertSql): Pick<AlertRows, 'keep' | 'kept' | 'forget'> {
+function keyValueRows(sql: AlertSql): Pick<AlertRows, 'keep' | 'kept' | 'forget'> {
   return {
     keep(kind, key, value) {
       sql.run(

@@ -6,7 +6,7 @@ import {
   alertsInMemory,
   alertUpdate,
   delivery,
-  eventOn,
+  eventForIncident,
   heldEvent,
   incident,
   note,
@@ -121,8 +121,8 @@ test('an unknown enum value is read as the more severe option, so alerts are sti
   rows((all) => {
     all.insertIncident(incident('f'))
     all.hold(heldEvent('k', { severity: 'info' }))
-    all.insertNotification(notification(), [eventOn(1)])
-    all.insertDelivery(delivery(), [eventOn(1)])
+    all.insertNotification(notification(), [eventForIncident(1)])
+    all.insertDelivery(delivery(), [eventForIncident(1)])
     all.addTimeline([{ incident: 1, atMs: 1, kind: 'fired', sentence: 's' }])
   })
   set('incident', 'severity', `'crotical'`)

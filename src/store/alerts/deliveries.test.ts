@@ -2,7 +2,15 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import type { Delivery } from '../../core/alert-catalog/types.ts'
 import type { AlertRows, WithoutId } from '../../ports/alert-store.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
-import { alertsInMemory, delivery, eventOn, heldEvent, note, notification, transactOrThrow } from './samples.ts'
+import {
+  alertsInMemory,
+  delivery,
+  eventForIncident,
+  heldEvent,
+  note,
+  notification,
+  transactOrThrow,
+} from './samples.ts'
 
 let alerts: SqliteAlertStore
 beforeEach(() => {
@@ -14,7 +22,7 @@ const insert = (...some: Partial<Delivery>[]) =>
   rows((all) =>
     some.map((one) => {
       const key = `own ${Math.random()}`
-      return all.insertDelivery(delivery(one), [eventOn(1, { key })]) as Delivery
+      return all.insertDelivery(delivery(one), [eventForIncident(1, { key })]) as Delivery
     }),
   )
 const change = (one: Delivery | undefined, more: Partial<Delivery>) =>
@@ -40,8 +48,8 @@ const FULL: WithoutId<Delivery> = {
 describe('a delivery', () => {
   test('a delivery is read back unchanged, with and without its optional fields', () => {
     const made = rows((all) => [
-      all.insertDelivery(FULL, [eventOn(1)]),
-      all.insertDelivery(delivery({ channel: 'ntfy' }), [eventOn(1)]),
+      all.insertDelivery(FULL, [eventForIncident(1)]),
+      all.insertDelivery(delivery({ channel: 'ntfy' }), [eventForIncident(1)]),
     ])
     expect(made).toEqual([
       { ...FULL, id: 1 },
@@ -67,7 +75,7 @@ describe('a channel is never given a key twice', () => {
     rows((all) =>
       all.insertDelivery(
         delivery({ channel }),
-        keys.map((key) => eventOn(1, { key })),
+        keys.map((key) => eventForIncident(1, { key })),
       ),
     )
   const keys = (id: number) => rows((all) => all.deliveryEvents(id)).map(({ key }) => key)
@@ -100,7 +108,11 @@ describe('a channel is never given a key twice', () => {
   })
 
   test('the events of a delivery are read back unchanged', () => {
-    const events = [eventOn(3, { kind: 'resolved', atMs: 1.5 }), eventOn(1), eventOn(2, { kind: 'update', key: '' })]
+    const events = [
+      eventForIncident(3, { kind: 'resolved', atMs: 1.5 }),
+      eventForIncident(1),
+      eventForIncident(2, { kind: 'update', key: '' }),
+    ]
     rows((all) => all.insertDelivery(delivery(), events))
     expect(rows((all) => all.deliveryEvents(1))).toEqual(events)
   })
@@ -171,7 +183,7 @@ describe('merging', () => {
     rows((all) =>
       all.insertDelivery(
         delivery(more),
-        about.map((of) => eventOn(of, { key: `${of} ${Math.random()}` })),
+        about.map((of) => eventForIncident(of, { key: `${of} ${Math.random()}` })),
       ),
     )
 
@@ -195,7 +207,7 @@ describe('merging', () => {
 describe('the state of a key', () => {
   const state = (key = 'k') => rows((all) => all.keyState(key))
   const give = (channel: string, more: Partial<Delivery> = {}, key = 'k') =>
-    rows((all) => all.insertDelivery(delivery({ channel, ...more }), [eventOn(1, { key })])) as Delivery
+    rows((all) => all.insertDelivery(delivery({ channel, ...more }), [eventForIncident(1, { key })])) as Delivery
 
   test('a key goes from unknown to held, and is delivered once any channel has delivered it', () => {
     expect(state()).toBe('unknown')
@@ -220,7 +232,7 @@ describe('the state of a key', () => {
   })
 
   test('a key is held while a later escalation step may deliver it', () => {
-    const made = rows((all) => all.insertNotification(notification(), [eventOn(1, { key: 'k' })]))
+    const made = rows((all) => all.insertNotification(notification(), [eventForIncident(1, { key: 'k' })]))
     change(give('discord'), { state: 'dead' })
     expect(state()).toBe('held')
     rows((all) => all.updateNotification({ ...made, state: 'exhausted' }))
@@ -256,7 +268,7 @@ describe('listings', () => {
       { channel: 'ntfy' },
       { state: 'dead' },
     )
-    rows((all) => all.insertDelivery(delivery(), [eventOn(2), eventOn(1, { key: 'x' })]))
+    rows((all) => all.insertDelivery(delivery(), [eventForIncident(2), eventForIncident(1, { key: 'x' })]))
     const listed = (query: Partial<Parameters<typeof alerts.listDeliveries>[0]>) =>
       ids(alerts.listDeliveries({ limit: 10, ...query }))
     expect(listed({})).toEqual([6, 5, 4, 3, 2, 1])

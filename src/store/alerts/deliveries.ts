@@ -12,21 +12,21 @@ import {
   clampPageSize,
   enumValueOf,
   eventOf,
-  flag,
   idList,
   insertInto,
   optionalField,
   orNull,
   type Row,
-  update,
+  toSqlBoolean,
+  updateStatement,
 } from './sql.ts'
 
 const INSERT_EVENT = insertInto('delivery_event', ['delivery', 'channel', 'incident', 'kind', 'at_ms', 'key'])
 
 /** This query skips from one channel to the next in the index, without scanning their deliveries. */
-const NEXT_CHANNEL = 'select min(channel) as channel from delivery where channel > ?'
-const COUNT = 'select count(*) from delivery where channel = ? and state = ?'
-const OLDEST = 'select created_ms from delivery where channel = ? and state = ? order by id limit 1'
+const SELECT_NEXT_CHANNEL = 'select min(channel) as channel from delivery where channel > ?'
+const COUNT_DELIVERIES = 'select count(*) from delivery where channel = ? and state = ?'
+const SELECT_OLDEST_DELIVERY = 'select created_ms from delivery where channel = ? and state = ? order by id limit 1'
 
 type DeliveryRows = Pick<
   AlertRows,
@@ -38,14 +38,14 @@ export function deliveryRows(sql: AlertSql): DeliveryRows {
     insertDelivery(delivery, events) {
       const fresh = eventsNewToChannel(sql, delivery.channel, events)
       if (fresh.length === 0) return undefined
-      const id = sql.insert(INSERT_DELIVERY, ...newDelivery(delivery))
+      const id = sql.insert(INSERT_DELIVERY, ...insertValuesOf(delivery))
       for (const { incident, kind, atMs, key } of fresh) {
         sql.run(INSERT_EVENT, id, delivery.channel, incident, kind, atMs, key)
       }
       return { ...delivery, id }
     },
     updateDelivery(delivery) {
-      sql.run(UPDATE_DELIVERY, ...changedDelivery(delivery))
+      sql.run(UPDATE_DELIVERY, ...updateValuesOf(delivery))
     },
     deliveries: (ids) =>
       sql
@@ -70,7 +70,7 @@ export function listDeliveries(sql: AlertSql, query: DeliveryQuery): readonly De
   const limit = clampPageSize(query.limit)
   const before = query.beforeId ?? Number.MAX_SAFE_INTEGER
   const { states, channel, incident } = query
-  if (incident !== undefined) return deliveriesAbout(sql, incident, query)
+  if (incident !== undefined) return deliveriesOfIncident(sql, incident, query)
   if (states === undefined && channel === undefined) {
     return sql.rows('select * from delivery where id < ? order by id desc limit ?', before, limit).map(deliveryOf)
   }
@@ -92,7 +92,7 @@ export function listDeliveries(sql: AlertSql, query: DeliveryQuery): readonly De
 }
 
 /** Lists the deliveries of one incident. There are few, so the other filters need no index. */
-function deliveriesAbout(sql: AlertSql, incident: number, query: DeliveryQuery): readonly Delivery[] {
+function deliveriesOfIncident(sql: AlertSql, incident: number, query: DeliveryQuery): readonly Delivery[] {
   const { channel = null, states = DELIVERY_STATES, beforeId = Number.MAX_SAFE_INTEGER } = query
   return sql
     .rows(
@@ -114,7 +114,7 @@ function deliveriesAbout(sql: AlertSql, incident: number, query: DeliveryQuery):
 export function channelQueues(sql: AlertSql): readonly ChannelQueue[] {
   const channels: string[] = []
   for (let last = ''; ; ) {
-    const next: SQLOutputValue | undefined = sql.row(NEXT_CHANNEL, last)?.channel
+    const next: SQLOutputValue | undefined = sql.row(SELECT_NEXT_CHANNEL, last)?.channel
     if (typeof next !== 'string') return channels.map((channel) => queueOf(sql, channel))
     channels.push(next)
     last = next
@@ -122,8 +122,10 @@ export function channelQueues(sql: AlertSql): readonly ChannelQueue[] {
 }
 
 function queueOf(sql: AlertSql, channel: string): ChannelQueue {
-  const count = (state: DeliveryState) => sql.number(COUNT, channel, state) ?? 0
-  const oldest = (['queued', 'sending'] as const).flatMap((state) => sql.number(OLDEST, channel, state) ?? [])
+  const count = (state: DeliveryState) => sql.number(COUNT_DELIVERIES, channel, state) ?? 0
+  const oldest = (['queued', 'sending'] as const).flatMap(
+    (state) => sql.number(SELECT_OLDEST_DELIVERY, channel, state) ?? [],
+  )
   return {
     channel,
     queued: count('queued') + count('sending'),
@@ -276,10 +278,10 @@ const MUTABLE_COLUMNS = [
   'delivered_ms',
 ]
 const INSERT_DELIVERY = insertInto('delivery', [...IMMUTABLE_COLUMNS, ...MUTABLE_COLUMNS])
-const UPDATE_DELIVERY = update('delivery', MUTABLE_COLUMNS)
+const UPDATE_DELIVERY = updateStatement('delivery', MUTABLE_COLUMNS)
 
 /** Returns the values for `INSERT_DELIVERY`. A delivery that is due at once is not marked as waiting. */
-function newDelivery(delivery: WithoutId<Delivery>): SQLInputValue[] {
+function insertValuesOf(delivery: WithoutId<Delivery>): SQLInputValue[] {
   const { notification, channel, receiver, createdMs, dueMs } = delivery
   return [notification, channel, receiver, createdMs, ...mutableValues(delivery, dueMs > createdMs)]
 }
@@ -288,7 +290,7 @@ function newDelivery(delivery: WithoutId<Delivery>): SQLInputValue[] {
  * Returns the values for `UPDATE_DELIVERY`, including the ID. The row is marked as waiting until the next query finds
  * it due.
  */
-function changedDelivery(delivery: Delivery): SQLInputValue[] {
+function updateValuesOf(delivery: Delivery): SQLInputValue[] {
   return [...mutableValues(delivery, true), delivery.id]
 }
 
@@ -299,11 +301,11 @@ function mutableValues(delivery: WithoutId<Delivery>, waiting: boolean): SQLInpu
     delivery.priority,
     delivery.state,
     delivery.dueMs,
-    flag(waiting),
+    toSqlBoolean(waiting),
     delivery.expiresMs,
     delivery.attempts,
-    flag(delivery.plain),
-    flag(delivery.digest),
+    toSqlBoolean(delivery.plain),
+    toSqlBoolean(delivery.digest),
     orNull(delivery.progress),
     orNull(delivery.frozen),
     orNull(delivery.lastError?.code),

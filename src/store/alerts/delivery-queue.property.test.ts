@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type AlertEvent, DELIVERY_STATES, type Delivery } from '../../core/alert-catalog/types.ts'
 import type { AlertRows } from '../../ports/alert-store.ts'
-import { alertsInMemory, alertsOn, delivery, transactOrThrow } from './samples.ts'
+import { alertsInMemory, delivery, openAlertStore, transactOrThrow } from './samples.ts'
 
 const CHANNELS = ['discord', 'ntfy'] as const
 const channel = fc.constantFrom(...CHANNELS)
@@ -181,7 +181,7 @@ test('the queue matches a list model: ordered by priority and age, with no dupli
       let store = alerts
       for (const one of steps) {
         transactOrThrow(store, (rows) => act(rows, model, one))
-        if (one.op === 'restart') store = alertsOn(database).alerts
+        if (one.op === 'restart') store = openAlertStore(database).alerts
         transactOrThrow(store, (rows) => compare(rows, model))
       }
       const twice = database.prepare('select key from delivery_event group by channel, key having count(*) > 1').all()

@@ -4,13 +4,13 @@ import type { AlertRows } from '../../ports/alert-store.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
 import {
   alertsInMemory,
-  alertsOn,
   delivery,
-  eventOn,
+  eventForIncident,
   heldEvent,
   incident,
   note,
   notification,
+  openAlertStore,
   transactOrThrow,
 } from './samples.ts'
 
@@ -22,7 +22,7 @@ beforeEach(() => {
 })
 const rows = <T>(work: (all: AlertRows) => T): T => transactOrThrow(alerts, work)
 const restart = () => {
-  ;({ alerts } = alertsOn(database))
+  ;({ alerts } = openAlertStore(database))
 }
 
 describe('the next due time', () => {
@@ -39,7 +39,7 @@ describe('the next due time', () => {
     ['a reminder', (all) => all.insertIncident(incident('f', { told: true, remindAtMs: 50 }))],
     ['a silence that ends', (all) => all.insertSilence(silence(0, 50))],
     ['a silence that begins', (all) => all.insertSilence(silence(50, 99))],
-    ['an expiry', (all) => all.insertDelivery(delivery({ expiresMs: 50 }), [eventOn(1)])],
+    ['an expiry', (all) => all.insertDelivery(delivery({ expiresMs: 50 }), [eventForIncident(1)])],
   ])('the next due time considers %s', (_, make) => {
     rows(make)
     expect(at()).toBe(50)
@@ -63,7 +63,10 @@ describe('the next due time', () => {
     ],
     ['what was never sent', (all) => all.insertIncident(incident('f', { remindAtMs: 5 }))],
     ['a silence that has ended', (all) => all.insertSilence(silence(0, 10))],
-    ['what was delivered', (all) => all.insertDelivery(delivery({ state: 'delivered', expiresMs: 5 }), [eventOn(1)])],
+    [
+      'what was delivered',
+      (all) => all.insertDelivery(delivery({ state: 'delivered', expiresMs: 5 }), [eventForIncident(1)]),
+    ],
   ])('the next due time ignores %s', (_, make) => {
     rows(make)
     expect(at(10)).toBeUndefined()
@@ -102,7 +105,7 @@ async function makeAll(ms: number, source: 'own' | 'alertmanager'): Promise<void
     all.addTimeline([{ incident: 1, atMs: ms, kind: 'fired', sentence: 's' }])
     all.insertSilence({ matchers: [], startsMs: ms, endsMs: ms, by: 'b', comment: '' })
     all.hold(heldEvent(`k${ms}`, { atMs: ms, heldAtMs: ms, dueMs: ms }))
-    const events = [eventOn(1, { atMs: ms, key: `e${ms}` })]
+    const events = [eventForIncident(1, { atMs: ms, key: `e${ms}` })]
     all.insertNotification(notification({ createdMs: ms, nextStepMs: ms }), events)
     all.insertDelivery(delivery({ createdMs: ms, dueMs: ms, expiresMs: ms, deliveredMs: ms }), events)
     all.putMessage('discord', `r${ms}`, [1], ms)
@@ -153,7 +156,7 @@ describe('after a jump of the clock', () => {
   })
 
   test('setting the clock back does not delay older rows that were postponed since', async () => {
-    rows((all) => all.insertDelivery(delivery({ createdMs: 0, dueMs: 0 }), [eventOn(1)]))
+    rows((all) => all.insertDelivery(delivery({ createdMs: 0, dueMs: 0 }), [eventForIncident(1)]))
     rows((all) => all.insertSilence({ matchers: [], startsMs: 0, endsMs: 5_000, by: 'b', comment: '' }))
     rows((all) => all.insertNotification(notification({ nextStepMs: 5_000 }), []))
     rows((all) => all.insertIncident(incident('f', { told: true, remindAtMs: 5_000 })))
@@ -189,9 +192,9 @@ describe('clamping due times', () => {
       all.hold(heldEvent('near', { group: 'near', dueMs: 1_000 + DAY }))
       all.insertNotification(notification({ nextStepMs: far }), [])
       all.insertIncident(incident('f', { told: true, remindAtMs: far }))
-      all.insertDelivery(delivery({ dueMs: far, createdMs: far, expiresMs: far + DAY }), [eventOn(1)])
-      all.insertDelivery(delivery({ dueMs: far, createdMs: 0, expiresMs: far + DAY }), [eventOn(2)])
-      all.insertDelivery(delivery({ dueMs: far, state: 'dead' }), [eventOn(3)])
+      all.insertDelivery(delivery({ dueMs: far, createdMs: far, expiresMs: far + DAY }), [eventForIncident(1)])
+      all.insertDelivery(delivery({ dueMs: far, createdMs: 0, expiresMs: far + DAY }), [eventForIncident(2)])
+      all.insertDelivery(delivery({ dueMs: far, state: 'dead' }), [eventForIncident(3)])
       all.insertSilence({ matchers: [], startsMs: 0, endsMs: far, by: 'b', comment: '' })
       all.clampDue(1_000, { deliveryMs: DAY, heldMs: DAY, quietMs: DAY, stepMs: DAY, reminderMs: DAY })
     })
@@ -212,7 +215,7 @@ describe('clamping due times', () => {
       all.hold(heldEvent('group', { group: 'a', dueMs: 5_000 }))
       all.hold(heldEvent('morning', { group: 'b', why: 'quiet-hours', dueMs: 5_000 }))
       all.insertNotification(notification({ nextStepMs: 5_000 }), [])
-      all.insertDelivery(delivery({ dueMs: 5_000, createdMs: 0 }), [eventOn(1)])
+      all.insertDelivery(delivery({ dueMs: 5_000, createdMs: 0 }), [eventForIncident(1)])
       all.clampDue(1_000, { deliveryMs: 0, heldMs: 3_000, quietMs: DAY, stepMs: 4_000, reminderMs: DAY })
     })
     expect(rows((all) => all.dueHeld(1_000, 10)).map(({ key }) => key)).toEqual(['group'])

@@ -13,17 +13,17 @@ const NEXT_SILENCE_QUERIES = [
   'select min(starts_ms) from silence where starts_ms > ?',
 ]
 
-type Clamp = readonly [what: keyof DueTimeLimits, statement: string]
+type ClampStatement = readonly [what: keyof DueTimeLimits, statement: string]
 /**
  * The statements that reset due times that are too far in the future. Silences are excluded because they may end at any
  * time, and expiries because a late one does no harm.
  */
-const CLAMPED: readonly Clamp[] = [
+const CLAMP_STATEMENTS: readonly ClampStatement[] = [
   ['stepMs', `update notification set next_step_ms = ? where state = 'open' and next_step_ms > ?`],
   ['reminderMs', `update incident set remind_at_ms = ? where status = 'firing' and remind_at_ms > ?`],
   ['deliveryMs', `update delivery indexed by delivery_due set due_ms = ? where state = 'queued' and due_ms > ?`],
 ]
-const CLAMPED_HELD: readonly Clamp[] = [
+const HELD_EVENT_CLAMP_STATEMENTS: readonly ClampStatement[] = [
   ['heldMs', `update held set due_ms = ? where due_ms > ? and why <> 'quiet-hours'`],
   ['quietMs', `update held set due_ms = ? where due_ms > ? and why = 'quiet-hours'`],
 ]
@@ -68,9 +68,9 @@ export function dueTimeRows(sql: AlertSql): Pick<AlertRows, 'nextDueMs' | 'shift
     },
     shiftTimes: (sinceMs, byMs) => shiftTimes(sql, before, sinceMs, byMs),
     clampDue(nowMs, max) {
-      const clamp = ([what, statement]: Clamp) => sql.run(statement, nowMs, nowMs + max[what])
-      CLAMPED.forEach(clamp)
-      if (CLAMPED_HELD.map(clamp).some((changed) => changed > 0)) refreshGroupDueTimes(sql)
+      const clamp = ([what, statement]: ClampStatement) => sql.run(statement, nowMs, nowMs + max[what])
+      CLAMP_STATEMENTS.forEach(clamp)
+      if (HELD_EVENT_CLAMP_STATEMENTS.map(clamp).some((changed) => changed > 0)) refreshGroupDueTimes(sql)
     },
   }
 }

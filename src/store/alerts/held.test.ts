@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { AlertRows } from '../../ports/alert-store.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
-import { alertsInMemory, eventOn, heldEvent, notification, transactOrThrow } from './samples.ts'
+import { alertsInMemory, eventForIncident, heldEvent, notification, transactOrThrow } from './samples.ts'
 
 let alerts: SqliteAlertStore
 let database: ReturnType<typeof alertsInMemory>['database']
@@ -98,7 +98,7 @@ describe('the same event', () => {
   })
 
   test('an event is not held for a receiver that it was already routed to', () => {
-    rows((all) => all.insertNotification(notification(), [eventOn(1, { key: 'k' })]))
+    rows((all) => all.insertNotification(notification(), [eventForIncident(1, { key: 'k' })]))
     expect(
       rows((all) => [all.knowsEvent('ops', 'k'), all.knowsEvent('boss', 'k'), all.knowsEvent('ops', 'l')]),
     ).toEqual([true, false, false])

@@ -15,7 +15,7 @@ const INSERT = insertInto('held', [
   'held_at_ms',
   'due_ms',
 ])
-const URGENCIES: readonly AlertSeverity[] = ALERT_SEVERITIES.toReversed()
+const SEVERITIES_BY_URGENCY: readonly AlertSeverity[] = ALERT_SEVERITIES.toReversed()
 
 type Group = { readonly receiver: string; readonly group: string }
 
@@ -24,7 +24,7 @@ export function heldRows(sql: AlertSql): Pick<AlertRows, 'hold' | 'dueHeld' | 'r
     hold(event) {
       const { receiver, group, key } = event
       if (knowsEvent(sql, receiver, key)) return
-      const urgency = URGENCIES.indexOf(event.severity)
+      const urgency = SEVERITIES_BY_URGENCY.indexOf(event.severity)
       const { incident, kind, atMs, why, heldAtMs, dueMs } = event
       const id = sql.insert(INSERT, receiver, group, key, incident, kind, atMs, urgency, why, heldAtMs, dueMs)
       sql.run(
@@ -77,7 +77,7 @@ function dueHeld(sql: AlertSql, nowMs: number, limit: number): readonly HeldEven
  * Reads the due groups before any is modified. Each has at least one event, so no more than `limit` groups are needed.
  */
 function dueGroups(sql: AlertSql, nowMs: number, limit: number): readonly Group[] {
-  return URGENCIES.flatMap((_, urgency) =>
+  return SEVERITIES_BY_URGENCY.flatMap((_, urgency) =>
     sql.rows(
       'select receiver, group_key from held_group where urgency = ? and due_ms <= ? order by due_ms, first_id limit ?',
       urgency,
@@ -115,7 +115,7 @@ function heldEventOf(row: Row): HeldEvent {
     id: row.id as number,
     receiver: row.receiver as string,
     group: row.group_key as string,
-    severity: URGENCIES[row.urgency as number] ?? 'critical',
+    severity: SEVERITIES_BY_URGENCY[row.urgency as number] ?? 'critical',
     why: enumValueOf(['group', 'quiet-hours', 'relay'], row.why, 'group'),
     heldAtMs: row.held_at_ms as number,
     dueMs: row.due_ms as number,

@@ -7,11 +7,11 @@ import type { CommitOutcome } from '../../ports/journal.ts'
 import {
   type AlertSql,
   clampPageSize,
+  type DecodeFailure,
   idList,
   isTextRecord,
   parseJsonColumn,
   type Row,
-  type Unreadable,
 } from './sql.ts'
 
 /** Adds one row to the inbox inside the caller's transaction. `json` must come from `encodeIncoming`. */
@@ -33,7 +33,7 @@ export function inboxRows(sql: AlertSql): Pick<AlertRows, 'inbox' | 'removeInbox
   }
 }
 
-function inboxRow(row: Row): InboxRow | Unreadable {
+function inboxRow(row: Row): InboxRow | DecodeFailure {
   const decoded = decodeIncoming(row.incoming)
   if ('unreadable' in decoded) return decoded
   return { id: row.id as number, receivedMs: row.received_ms as number, incoming: decoded.incoming }
@@ -87,7 +87,7 @@ export function encodeIncoming(
   }
 }
 
-function decodeIncoming(text: unknown): { readonly incoming: readonly InboxItem[] } | Unreadable {
+function decodeIncoming(text: unknown): { readonly incoming: readonly InboxItem[] } | DecodeFailure {
   const json = parseJsonColumn(text as string)
   if ('unreadable' in json) return json
   const reason = validationError(json.value)

@@ -11,8 +11,8 @@ import type { AlertRows, IncidentQuery, WithoutId } from '../../ports/alert-stor
 import {
   type AlertSql,
   clampPageSize,
+  type DecodeFailure,
   enumValueOf,
-  flag,
   idList,
   insertInto,
   isTextRecord,
@@ -20,8 +20,8 @@ import {
   orNull,
   parseJsonColumn,
   type Row,
-  type Unreadable,
-  update,
+  toSqlBoolean,
+  updateStatement,
 } from './sql.ts'
 
 const COLUMNS = [
@@ -48,7 +48,7 @@ const COLUMNS = [
   'device',
 ]
 const INSERT = insertInto('incident', [...COLUMNS, 'made_ms'])
-const UPDATE = update('incident', COLUMNS)
+const UPDATE = updateStatement('incident', COLUMNS)
 const REMINDERS_DUE = `indexed by incident_reminder
   where status = 'firing' and told = 1 and acknowledged_by is null and muted_by is null and remind_at_ms <= ?
   order by remind_at_ms, id limit ?`
@@ -151,14 +151,14 @@ function valuesOf(incident: WithoutId<Incident>): SQLInputValue[] {
     orNull(muted?.by),
     orNull(muted?.id),
     orNull(muted?.sinceMs),
-    flag(incident.told),
+    toSqlBoolean(incident.told),
     orNull(incident.remindAtMs),
     orNull(labels.host),
     orNull(labels.device),
   ]
 }
 
-function incidentOf(row: Row): Incident | Unreadable {
+function incidentOf(row: Row): Incident | DecodeFailure {
   const labels = parseJsonColumn(row.labels)
   const annotations = parseJsonColumn(row.annotations)
   const extra = row.extra === null ? { value: undefined } : parseJsonColumn(row.extra)
@@ -178,14 +178,14 @@ function incidentOf(row: Row): Incident | Unreadable {
     startsMs: row.starts_ms as number,
     ...optionalField('endsMs', row.ends_ms as number | null),
     updatedMs: row.updated_ms as number,
-    ...optionalField('acknowledged', acknowledgedOf(row)),
-    ...optionalField('muted', mutedOf(row)),
+    ...optionalField('acknowledged', acknowledgementOf(row)),
+    ...optionalField('muted', muteStateOf(row)),
     told: row.told === 1,
     ...optionalField('remindAtMs', row.remind_at_ms as number | null),
   }
 }
 
-function acknowledgedOf(row: Row): Incident['acknowledged'] {
+function acknowledgementOf(row: Row): Incident['acknowledged'] {
   if (row.acknowledged_by === null) return undefined
   return {
     by: row.acknowledged_by as string,
@@ -194,7 +194,7 @@ function acknowledgedOf(row: Row): Incident['acknowledged'] {
   }
 }
 
-function mutedOf(row: Row): Incident['muted'] {
+function muteStateOf(row: Row): Incident['muted'] {
   if (row.muted_by === null) return undefined
   return {
     by: enumValueOf(['silence', 'inhibition'], row.muted_by, 'silence'),
@@ -204,7 +204,7 @@ function mutedOf(row: Row): Incident['muted'] {
 }
 
 /** The timeline of a long-running incident keeps only this many of its newest entries. */
-const MAX_LINES = 1_000
+const MAX_TIMELINE_ENTRIES = 1_000
 const TIMELINE_KINDS: readonly TimelineKind[] = [
   'fired',
   'changed',
@@ -230,7 +230,7 @@ export function timelineRows(sql: AlertSql): Pick<AlertRows, 'addTimeline' | 'ti
           sentence,
         )
       }
-      for (const incident of new Set(entries.map((entry) => entry.incident))) forgetOldest(sql, incident)
+      for (const incident of new Set(entries.map((entry) => entry.incident))) trimTimeline(sql, incident)
     },
     timeline: (incident, limit) =>
       sql
@@ -240,12 +240,12 @@ export function timelineRows(sql: AlertSql): Pick<AlertRows, 'addTimeline' | 'ti
   }
 }
 
-function forgetOldest(sql: AlertSql, incident: number): void {
+function trimTimeline(sql: AlertSql, incident: number): void {
   sql.run(
     'delete from timeline where incident = ? and id <= (select id from timeline where incident = ? order by id desc limit 1 offset ?)',
     incident,
     incident,
-    MAX_LINES,
+    MAX_TIMELINE_ENTRIES,
   )
 }
 

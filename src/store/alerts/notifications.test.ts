@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from 'vitest'
 import type { AlertRows } from '../../ports/alert-store.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
-import { alertsInMemory, eventOn, notification, transactOrThrow } from './samples.ts'
+import { alertsInMemory, eventForIncident, notification, transactOrThrow } from './samples.ts'
 
 let alerts: SqliteAlertStore
 beforeEach(() => {
@@ -10,7 +10,11 @@ beforeEach(() => {
 const rows = <T>(work: (all: AlertRows) => T): T => transactOrThrow(alerts, work)
 
 test('a notification is read back unchanged, with its events in order', () => {
-  const events = [eventOn(2), eventOn(1, { kind: 'resolved', atMs: 5.5 }), eventOn(3, { kind: 'update' })]
+  const events = [
+    eventForIncident(2),
+    eventForIncident(1, { kind: 'resolved', atMs: 5.5 }),
+    eventForIncident(3, { kind: 'update' }),
+  ]
   const full = notification({ digest: true, nextStepMs: 7.5, step: 3, severity: 'info', group: '' })
   const made = rows((all) => [all.insertNotification(full, events), all.insertNotification(notification(), [])])
   expect(made).toEqual([
@@ -40,10 +44,10 @@ test('only open notifications are due for escalation, oldest first', () => {
 
 test('open notifications are found by incident', () => {
   rows((all) => {
-    all.insertNotification(notification(), [eventOn(1), eventOn(2)])
-    all.insertNotification(notification({ state: 'confirmed' }), [eventOn(1)])
-    all.insertNotification(notification(), [eventOn(2)])
-    all.insertNotification(notification(), [eventOn(1), eventOn(1, { kind: 'reminder', key: 'r' })])
+    all.insertNotification(notification(), [eventForIncident(1), eventForIncident(2)])
+    all.insertNotification(notification({ state: 'confirmed' }), [eventForIncident(1)])
+    all.insertNotification(notification(), [eventForIncident(2)])
+    all.insertNotification(notification(), [eventForIncident(1), eventForIncident(1, { kind: 'reminder', key: 'r' })])
   })
   const about = (incident: number) => rows((all) => all.openNotificationsOf(incident)).map(({ id }) => id)
   expect([about(1), about(2), about(3)]).toEqual([[1, 4], [1, 3], []])

@@ -6,17 +6,17 @@ import {
   clampPageSize,
   enumValueOf,
   eventOf,
-  flag,
   insertInto,
   optionalField,
   orNull,
   type Row,
-  update,
+  toSqlBoolean,
+  updateStatement,
 } from './sql.ts'
 
 const COLUMNS = ['receiver', 'group_key', 'step', 'severity', 'digest', 'created_ms', 'next_step_ms', 'state']
 const INSERT = insertInto('notification', COLUMNS)
-const UPDATE = update('notification', COLUMNS)
+const UPDATE = updateStatement('notification', COLUMNS)
 const INSERT_EVENT = insertInto('notification_event', ['notification', 'receiver', 'incident', 'kind', 'at_ms', 'key'])
 
 type NotificationRows = Pick<
@@ -71,7 +71,7 @@ function valuesOf(notification: WithoutId<Notification>): SQLInputValue[] {
     notification.group,
     notification.step,
     notification.severity,
-    flag(notification.digest),
+    toSqlBoolean(notification.digest),
     notification.createdMs,
     orNull(notification.nextStepMs),
     notification.state,

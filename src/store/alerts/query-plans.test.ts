@@ -5,7 +5,7 @@ import { migrate, shippedMigrations } from '../migrate.ts'
 import { Writer } from '../writer.ts'
 import { SqliteAlertStore } from './alert-store.ts'
 import { AlertRetention } from './retention.ts'
-import { alertUpdate, delivery, eventOn, heldEvent, incident, notification } from './samples.ts'
+import { alertUpdate, delivery, eventForIncident, heldEvent, incident, notification } from './samples.ts'
 
 /** Full scans are allowed for shifting rows after a clock jump and for counting the inbox. */
 const MAY_SCAN = /^update \w+ (?:indexed by \w+ )?set \w+_ms = |^select count\(\*\) from inbox /
@@ -35,13 +35,13 @@ const CALLS: Record<keyof AlertRows, (rows: AlertRows) => unknown> = {
   dueHeld: (rows) => rows.dueHeld(9_000, 10),
   removeHeld: (rows) => rows.removeHeld([1]),
   knowsEvent: (rows) => rows.knowsEvent('r', 'k'),
-  insertNotification: (rows) => rows.insertNotification(notification(), [eventOn(1)]),
+  insertNotification: (rows) => rows.insertNotification(notification(), [eventForIncident(1)]),
   updateNotification: (rows) => rows.updateNotification({ ...notification(), id: 1 }),
   notification: (rows) => rows.notification(1),
   notificationEvents: (rows) => rows.notificationEvents(1),
   dueNotifications: (rows) => rows.dueNotifications(1, 10),
   openNotificationsOf: (rows) => rows.openNotificationsOf(1),
-  insertDelivery: (rows) => rows.insertDelivery(delivery(), [eventOn(1)]),
+  insertDelivery: (rows) => rows.insertDelivery(delivery(), [eventForIncident(1)]),
   updateDelivery: (rows) => rows.updateDelivery({ ...delivery(), id: 1 }),
   deliveries: (rows) => rows.deliveries([1]),
   deliveriesOf: (rows) => rows.deliveriesOf(1),

@@ -3,13 +3,13 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import type { Delivery, Incident } from '../../core/alert-catalog/types.ts'
 import type { At } from '../../core/time.ts'
 import type { AlertRows } from '../../ports/alert-store.ts'
-import { atOf } from '../samples.ts'
+import { timestampAt } from '../samples.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
 import { AlertRetention } from './retention.ts'
 import {
   alertsInMemory,
   delivery,
-  eventOn,
+  eventForIncident,
   heldEvent,
   incident,
   note,
@@ -18,8 +18,8 @@ import {
 } from './samples.ts'
 
 const DAY = 86_400_000
-const OLD = atOf(-91 * DAY).wallMs
-const YOUNG = atOf(-89 * DAY).wallMs
+const OLD = timestampAt(-91 * DAY).wallMs
+const YOUNG = timestampAt(-89 * DAY).wallMs
 let alerts: SqliteAlertStore
 let database: DatabaseSync
 let retention: AlertRetention
@@ -28,7 +28,7 @@ beforeEach(() => {
   const memory = alertsInMemory()
   ;({ alerts, database } = memory)
   retention = new AlertRetention(memory.writer, { retentionMs: 90 * DAY, maxAlerts: 1_000 })
-  now = atOf(0)
+  now = timestampAt(0)
 })
 const rows = <T>(work: (all: AlertRows) => T): T => transactOrThrow(alerts, work)
 const prune = () => {
@@ -62,7 +62,10 @@ function over(atMs: number, more: Partial<Incident> = {}, how: Partial<Delivery>
       { incident: id, atMs, kind: 'fired', sentence: 's' },
       { incident: id, atMs, kind: 'resolved', sentence: 's' },
     ])
-    const events = [eventOn(id, { key: `${name}:firing` }), eventOn(id, { kind: 'resolved', key: `${name}:resolved` })]
+    const events = [
+      eventForIncident(id, { key: `${name}:firing` }),
+      eventForIncident(id, { kind: 'resolved', key: `${name}:resolved` }),
+    ]
     const made = all.insertNotification(notification({ state: 'confirmed', createdMs: atMs }), events)
     const times = { createdMs: atMs, dueMs: atMs }
     all.insertDelivery(delivery({ notification: made.id, state: 'delivered', ...times, ...how }), events)
@@ -110,13 +113,13 @@ describe('by age', () => {
     ['an event of it is held', (all, id) => all.hold(heldEvent('k', { incident: id }))],
     [
       'a chain about it is open',
-      (all, id) => all.insertNotification(notification({ createdMs: OLD }), [eventOn(id, { key: 'k' })]),
+      (all, id) => all.insertNotification(notification({ createdMs: OLD }), [eventForIncident(id, { key: 'k' })]),
     ],
     [
       'a dead letter about it can be replayed',
       (all, id) =>
         all.insertDelivery(delivery({ state: 'dead', createdMs: OLD, dueMs: OLD, deliveredMs: YOUNG }), [
-          eventOn(id, { key: 'k' }),
+          eventForIncident(id, { key: 'k' }),
         ]),
     ],
   ])('an old resolved incident is not removed: %s', (_, make) => {
@@ -133,14 +136,14 @@ describe('by age', () => {
       const { id } = all.insertIncident(incident('f', { updatedMs: OLD }))
       const sent = { state: 'delivered', createdMs: OLD, dueMs: OLD } as const
       for (const kind of ['firing', 'reminder', 'update', 'escalated'] as const) {
-        all.insertDelivery(delivery(sent), [eventOn(id, { kind })])
+        all.insertDelivery(delivery(sent), [eventForIncident(id, { kind })])
       }
     })
     another()
     settle()
     prune()
     expect(ids('delivery')).toEqual([1, 4, 5])
-    expect(rows((all) => all.insertDelivery(delivery(), [eventOn(1)]))).toBeUndefined()
+    expect(rows((all) => all.insertDelivery(delivery(), [eventForIncident(1)]))).toBeUndefined()
   })
 
   test('the inbox and held events are never pruned', async () => {
@@ -180,7 +183,8 @@ describe('by number', () => {
 
   test('queued deliveries are never pruned, however many there are', () => {
     rows((all) => {
-      for (let index = 0; index < 1_100; index += 1) all.insertDelivery(delivery(), [eventOn(1, { key: `${index}` })])
+      for (let index = 0; index < 1_100; index += 1)
+        all.insertDelivery(delivery(), [eventForIncident(1, { key: `${index}` })])
     })
     expect(prune()).toEqual({ removed: 0, more: false })
   })

@@ -18,12 +18,12 @@ export const DEFAULT_MAX_ALERTS = 200_000
 /**
  * One transaction removes at most this many rows of a kind, with their dependent rows. That takes a few milliseconds.
  */
-const BATCH = 100
+const BATCH_SIZE = 100
 const MAX_BATCHES = 10
 
-type Pruned = { readonly removed: number; readonly more: boolean }
+type PruneResult = { readonly removed: number; readonly more: boolean }
 /** The lowest IDs to keep under the count limit and under the age limit. */
-type KeepFrom = { readonly byCount: number; readonly byAge: number }
+type RetentionCutoffs = { readonly byCount: number; readonly byAge: number }
 
 /**
  * Enforces the retention limits for alerts, a few batches per call. Only finished rows are removed. As in the event
@@ -39,7 +39,7 @@ export class AlertRetention {
    * The first row of each table that was still within the age limit. The next scan resumes there as long as the clock
    * stays stable.
    */
-  readonly #firstYoung = new Map<string, number>()
+  readonly #firstUnexpiredIds = new Map<string, number>()
 
   constructor(writer: Writer, limits: AlertLimits) {
     this.#writer = writer
@@ -51,11 +51,11 @@ export class AlertRetention {
    * Removes old rows. `more` is true if rows remain for the next call. Committed batches stay removed if a later one
    * fails.
    */
-  prune(now: At): WriteResult<Pruned> {
+  prune(now: At): WriteResult<PruneResult> {
     const even = this.#clock.isStable(now)
     const all = { removed: 0, more: false }
     const parts = [
-      ...PRUNED_TABLES.map((kind) => () => this.#pruneKind(kind, now, even)),
+      ...PRUNED_TABLES.map((kind) => () => this.#pruneTable(kind, now, even)),
       () => this.#pruneSilences(now, even),
     ]
     for (const part of parts) {
@@ -67,8 +67,8 @@ export class AlertRetention {
     return { ok: true, value: all }
   }
 
-  #pruneKind(kind: PrunedTable, now: At, even: boolean): WriteResult<Pruned> {
-    const { byCount, byAge } = this.#keepFrom(kind, now, even)
+  #pruneTable(kind: PrunedTable, now: At, even: boolean): WriteResult<PruneResult> {
+    const { byCount, byAge } = this.#retentionCutoffs(kind, now, even)
     let removed = 0
     let after = 0
     for (let batch = 0; batch < MAX_BATCHES; batch += 1) {
@@ -80,23 +80,23 @@ export class AlertRetention {
       if (!written.ok) return written
       removed += written.value.length
       after = written.value.at(-1) ?? after
-      if (written.value.length < BATCH) return { ok: true, value: { removed, more: false } }
+      if (written.value.length < BATCH_SIZE) return { ok: true, value: { removed, more: false } }
     }
     return { ok: true, value: { removed, more: true } }
   }
 
-  #keepFrom({ table, madeMs }: PrunedTable, now: At, even: boolean): KeepFrom {
+  #retentionCutoffs({ table, madeMs }: PrunedTable, now: At, even: boolean): RetentionCutoffs {
     const last = this.#sql.number(`select max(id) from ${table}`) ?? 0
     const byCount = last - this.#limits.maxAlerts + 1
-    if (!even) this.#firstYoung.clear()
+    if (!even) this.#firstUnexpiredIds.clear()
     if (!even) return { byCount, byAge: 0 }
     const byAge = this.#sql.number(
       `select id from ${table} where id >= ? and ${madeMs} between ? and ? order by id limit 1`,
-      this.#firstYoung.get(table) ?? 0,
+      this.#firstUnexpiredIds.get(table) ?? 0,
       now.wallMs - this.#limits.retentionMs,
       now.wallMs,
     )
-    if (byAge !== undefined) this.#firstYoung.set(table, byAge)
+    if (byAge !== undefined) this.#firstUnexpiredIds.set(table, byAge)
     return { byCount, byAge: byAge ?? 0 }
   }
 
@@ -104,7 +104,7 @@ export class AlertRetention {
     { table, lastMs, over }: PrunedTable,
     now: At,
     after: number,
-    { byCount, byAge }: KeepFrom,
+    { byCount, byAge }: RetentionCutoffs,
   ): readonly number[] {
     const rows = this.#sql.rows(
       `select id from ${table} where id > ? and id < ? and ${over}
@@ -115,7 +115,7 @@ export class AlertRetention {
       byAge,
       now.wallMs - this.#limits.retentionMs,
       now.wallMs,
-      BATCH,
+      BATCH_SIZE,
     )
     return rows.map(({ id }) => id as number)
   }
@@ -131,16 +131,16 @@ export class AlertRetention {
    * Removes old silences by age alone. There are few, and an expired one is no loss even if it was created while the
    * clock was wrong.
    */
-  #pruneSilences(now: At, even: boolean): WriteResult<Pruned> {
+  #pruneSilences(now: At, even: boolean): WriteResult<PruneResult> {
     if (!even) return { ok: true, value: { removed: 0, more: false } }
     const written = this.#writer.write('Old silences cannot be removed', () =>
       this.#sql.run(
         'delete from silence where id in (select id from silence where ends_ms < ? order by ends_ms limit ?)',
         now.wallMs - this.#limits.retentionMs,
-        BATCH,
+        BATCH_SIZE,
       ),
     )
-    return written.ok ? { ok: true, value: { removed: written.value, more: written.value === BATCH } } : written
+    return written.ok ? { ok: true, value: { removed: written.value, more: written.value === BATCH_SIZE } } : written
   }
 }
 
@@ -158,7 +158,7 @@ type PrunedTable = {
 }
 
 /** The record that a channel or receiver was notified of an alert is kept as long as the alert fires. */
-const knownFiring = (table: string, of: string) =>
+const hasFiringIncidentSql = (table: string, of: string) =>
   `exists (
      select 1 from ${table} join incident on incident.id = ${table}.incident
      where ${table}.${of} = ${of}.id and ${table}.kind in ('firing', 'escalated') and incident.status = 'firing'
@@ -170,7 +170,7 @@ const PRUNED_TABLES: readonly PrunedTable[] = [
     table: 'delivery',
     madeMs: 'created_ms',
     lastMs: 'coalesce(delivered_ms, due_ms)',
-    over: `state not in ('queued', 'sending') and not ${knownFiring('delivery_event', 'delivery')}`,
+    over: `state not in ('queued', 'sending') and not ${hasFiringIncidentSql('delivery_event', 'delivery')}`,
     along: { table: 'delivery_event', column: 'delivery' },
   },
   {
@@ -178,7 +178,7 @@ const PRUNED_TABLES: readonly PrunedTable[] = [
     madeMs: 'created_ms',
     lastMs: 'created_ms',
     over: `state <> 'open' and not exists (select 1 from delivery where delivery.notification = notification.id)
-           and not ${knownFiring('notification_event', 'notification')}`,
+           and not ${hasFiringIncidentSql('notification_event', 'notification')}`,
     along: { table: 'notification_event', column: 'notification' },
   },
   {

@@ -46,7 +46,7 @@ export function incident(fingerprint: string, more: Partial<Incident> = {}): Wit
   }
 }
 
-export function eventOn(of: number, more: Partial<AlertEvent> = {}): AlertEvent {
+export function eventForIncident(of: number, more: Partial<AlertEvent> = {}): AlertEvent {
   const kind = more.kind ?? 'firing'
   return { incident: of, kind, atMs: 1_000, key: `${of}:${kind}:1000`, ...more }
 }
@@ -119,11 +119,11 @@ export function alertsInMemory(): AlertsInMemory {
   const database = new DatabaseSync(':memory:')
   const migrated = migrate(database, shippedMigrations())
   if (!migrated.ok) throw new Error(migrated.sentence)
-  return { database, ...alertsOn(database) }
+  return { database, ...openAlertStore(database) }
 }
 
 /** Opens a new alert store on an existing database, as a restarted process would. */
-export function alertsOn(database: DatabaseSync): Omit<AlertsInMemory, 'database'> {
+export function openAlertStore(database: DatabaseSync): Omit<AlertsInMemory, 'database'> {
   const unreadable: UnreadableAlert[] = []
   const writer = new Writer(database, 'in memory')
   const settings = { wallMs: () => 77, onUnreadable: (row: UnreadableAlert) => void unreadable.push(row) }

@@ -2,11 +2,11 @@ import type { SQLInputValue } from 'node:sqlite'
 import type { Silence } from '../../core/alert-catalog/types.ts'
 import type { AlertRows, WithoutId } from '../../ports/alert-store.ts'
 import type { AlertSql } from './sql.ts'
-import { insertInto, parseJsonColumn, type Row, type Unreadable, update } from './sql.ts'
+import { type DecodeFailure, insertInto, parseJsonColumn, type Row, updateStatement } from './sql.ts'
 
 const COLUMNS = ['matchers', 'starts_ms', 'ends_ms', 'made_by', 'comment']
 const INSERT = insertInto('silence', COLUMNS)
-const UPDATE = update('silence', COLUMNS)
+const UPDATE = updateStatement('silence', COLUMNS)
 
 /** Returns the accessors for silences. A silence is no longer listed once its end time is reached. */
 export function silenceRows(sql: AlertSql): Pick<AlertRows, 'silences' | 'insertSilence' | 'updateSilence'> {
@@ -24,7 +24,7 @@ function valuesOf(silence: WithoutId<Silence>): SQLInputValue[] {
   return [JSON.stringify(silence.matchers), silence.startsMs, silence.endsMs, silence.by, silence.comment]
 }
 
-function silenceOf(row: Row): Silence | Unreadable {
+function silenceOf(row: Row): Silence | DecodeFailure {
   const matchers = parseJsonColumn(row.matchers)
   if ('unreadable' in matchers) return matchers
   if (!isTextList(matchers.value)) return { unreadable: 'matchers' }

@@ -11,7 +11,7 @@ export class AlertSql {
   readonly #database: DatabaseSync
   readonly #wallMs: () => number
   readonly #statements = new Map<string, StatementSync>()
-  #moved: UnreadableAlert[] = []
+  #quarantined: UnreadableAlert[] = []
 
   constructor(database: DatabaseSync, wallMs: () => number) {
     this.#database = database
@@ -20,12 +20,12 @@ export class AlertSql {
 
   /** Runs a statement and returns the number of changed rows. */
   run(sql: string, ...values: SQLInputValue[]): number {
-    return Number(this.#writing(sql).run(...values).changes)
+    return Number(this.#prepareWrite(sql).run(...values).changes)
   }
 
   /** Runs an insert and returns the ID of the new row. */
   insert(sql: string, ...values: SQLInputValue[]): number {
-    return Number(this.#writing(sql).run(...values).lastInsertRowid)
+    return Number(this.#prepareWrite(sql).run(...values).lastInsertRowid)
   }
 
   row(sql: string, ...values: SQLInputValue[]): Row | undefined {
@@ -49,7 +49,7 @@ export class AlertSql {
    */
   readable<T extends object>(
     table: string,
-    read: (row: Row) => T | Unreadable,
+    read: (row: Row) => T | DecodeFailure,
     sql: string,
     ...values: SQLInputValue[]
   ): T[] {
@@ -68,8 +68,8 @@ export class AlertSql {
 
   /** Returns the rows that were quarantined since the last call. */
   takeQuarantined(): readonly UnreadableAlert[] {
-    const moved = this.#moved
-    this.#moved = []
+    const moved = this.#quarantined
+    this.#quarantined = []
     return moved
   }
 
@@ -78,14 +78,14 @@ export class AlertSql {
     const keep = `insert into quarantine (collection, key, value, reason, found_wall_ms) select '${table}', id, json_object(${columns.join(', ')}), ?, ? from ${table} where id = ?`
     for (const { id, reason } of rows) this.run(keep, reason, this.#wallMs(), id)
     this.run(`delete from ${table} where id in (select value from json_each(?))`, idList(rows.map(({ id }) => id)))
-    append(this.#moved, rows)
+    append(this.#quarantined, rows)
   }
 
   /**
    * Checks that a transaction is open. SQLite may end it after an error, and later statements would then be committed
    * one by one.
    */
-  #writing(sql: string): StatementSync {
+  #prepareWrite(sql: string): StatementSync {
     if (!this.#database.isTransaction) throw new Error('Alert rows can only be written inside a transaction.')
     return this.#prepared(sql)
   }
@@ -103,7 +103,7 @@ export class AlertSql {
 export type Row = Readonly<Record<string, SQLOutputValue>>
 
 /** The reason why a row cannot be decoded. */
-export type Unreadable = { readonly unreadable: string }
+export type DecodeFailure = { readonly unreadable: string }
 
 /** The maximum length of any list, regardless of the requested limit. */
 const MAX_PAGE = 10_000
@@ -121,7 +121,7 @@ export function insertInto(table: string, columns: readonly string[]): string {
   return `insert into ${table} (${columns.join(', ')}) values (${columns.map(() => '?').join(', ')})`
 }
 
-export function update(table: string, columns: readonly string[]): string {
+export function updateStatement(table: string, columns: readonly string[]): string {
   return `update ${table} set ${columns.map((column) => `${column} = ?`).join(', ')} where id = ?`
 }
 
@@ -134,7 +134,7 @@ export function orNull<T extends SQLInputValue>(value: T | undefined): T | null 
   return value ?? null
 }
 
-export function flag(value: boolean): number {
+export function toSqlBoolean(value: boolean): number {
   return value ? 1 : 0
 }
 
@@ -147,7 +147,7 @@ export function enumValueOf<W extends string>(words: readonly W[], value: SQLOut
 }
 
 /** Parses JSON that may be corrupt. */
-export function parseJsonColumn(text: SQLOutputValue | undefined): { readonly value: unknown } | Unreadable {
+export function parseJsonColumn(text: SQLOutputValue | undefined): { readonly value: unknown } | DecodeFailure {
   if (typeof text !== 'string') return { unreadable: 'it is not text' }
   try {
     return { value: JSON.parse(text) }

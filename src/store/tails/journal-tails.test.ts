@@ -7,8 +7,8 @@ import type { JournalTails, NodeObservation, RebootRecord } from '../../ports/jo
 import { openOrFail, putHost, removeDirectory, temporaryDirectory } from '../samples.ts'
 import type { Store } from '../store.ts'
 import { unavailableStore } from '../unavailable.ts'
-import { newest } from './limits.ts'
-import { MemoryTails } from './memory-tails.ts'
+import { newestLinesWithin } from './limits.ts'
+import { MemoryJournalTails } from './memory-tails.ts'
 
 let directory: string
 let store: Store
@@ -56,7 +56,7 @@ describe('journal tails', () => {
     tails.add(PVE2, 'a', ['another'])
     expect(tails.tail(PVE1, 'a')).toEqual(lines(0, 5))
     tails.see(seen({ cursor: 's=1' }))
-    tails.judge(reboot(5, { bootId: 'b' }))
+    tails.addReboot(reboot(5, { bootId: 'b' }))
     tails.addKernelLine('pve1', { atMs: 7, text: 'last\nwords' })
     const again = reopen()
     expect(again.tail(PVE1, 'a')).toEqual(lines(0, 5))
@@ -98,9 +98,9 @@ describe('journal tails', () => {
     expect(tails.kernelLines('pve1', 0)?.map(({ atMs }) => atMs)).toEqual(
       Array.from({ length: 1_000 }, (_, i) => 1_501 + i),
     )
-    for (let atMs = 0; atMs < 70; atMs += 1) tails.judge(reboot(atMs))
+    for (let atMs = 0; atMs < 70; atMs += 1) tails.addReboot(reboot(atMs))
     flushAll(tails)
-    tails.judge(reboot(70))
+    tails.addReboot(reboot(70))
     flushAll(tails)
     expect(tails.judged(PVE1, 99).map(({ atMs }) => atMs)).toEqual(Array.from({ length: 50 }, (_, i) => 70 - i))
     store.close()
@@ -148,14 +148,14 @@ describe('journal tails', () => {
     const { tails } = store
     tails.add(PVE1, 'a', lines(0, 2))
     tails.see(seen({ seenMs: 1 }))
-    tails.judge(reboot(1))
+    tails.addReboot(reboot(1))
     tails.addKernelLine('pve1', { atMs: 1, text: 'one' })
     const elsewhere = join(directory, 'elsewhere')
     renameSync(store.file, elsewhere)
     expect(tails.flush()).toMatchObject({ ok: false, code: 'io' })
     tails.add(PVE1, 'a', lines(2, 4))
     tails.see(seen({ seenMs: 2 }))
-    tails.judge(reboot(2))
+    tails.addReboot(reboot(2))
     tails.addKernelLine('pve1', { atMs: 2, text: 'two' })
     expect(tails.flush()).toMatchObject({ ok: false, code: 'io' })
     renameSync(elsewhere, store.file)
@@ -169,8 +169,8 @@ describe('journal tails', () => {
 
   test('journal tails keep working with a damaged row and after the store is closed', () => {
     const { tails } = store
-    tails.judge(reboot(1))
-    tails.judge(reboot(2))
+    tails.addReboot(reboot(1))
+    tails.addReboot(reboot(2))
     tails.see(seen())
     flushAll(tails)
     store.close()
@@ -192,7 +192,7 @@ describe('journal tails', () => {
     tails.add(PVE1, 'a', ['x'])
     expect(tails.tail(PVE1, 'a')).toEqual(['x'])
     expect(tails.flush()).toMatchObject({ ok: false, code: 'full' })
-    tails.judge(reboot(1))
+    tails.addReboot(reboot(1))
     expect(tails.judged(PVE1, 1)).toHaveLength(1)
     expect(tails.judged(PVE1, 0)).toEqual([])
   })
@@ -211,12 +211,12 @@ test('the tails on disk and in memory agree regardless of when they are flushed'
     fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
       const own = temporaryDirectory()
       const opened = openOrFail(own)
-      const memory = new MemoryTails()
+      const memory = new MemoryJournalTails()
       for (const each of steps) {
         for (const tails of [opened.tails, memory]) {
           if (each.do === 'add') tails.add(each.node, each.boot, lines(0, each.n))
           else if (each.do === 'kernel') tails.addKernelLine(each.node.node, { atMs: each.n, text: `${each.n}` })
-          else if (each.do === 'judge') tails.judge(reboot(each.n, each.node))
+          else if (each.do === 'judge') tails.addReboot(reboot(each.n, each.node))
           else if (each.do === 'see') tails.see(seen({ ...each.node, seenMs: each.n }))
           else tails.flush()
         }
@@ -237,8 +237,8 @@ test('the tails on disk and in memory agree regardless of when they are flushed'
 })
 
 test('trimming keeps the newest lines that fit', () => {
-  expect(newest(['a', 'bb', 'ccc'], { lines: 9, characters: 5 })).toEqual(['bb', 'ccc'])
-  expect(newest(['a', 'bb', 'ccc'], { lines: 1, characters: 5 })).toEqual(['ccc'])
-  expect(newest(['aaaa'], { lines: 1, characters: 3 })).toEqual([])
-  expect(newest([], { lines: 1, characters: 3 })).toEqual([])
+  expect(newestLinesWithin(['a', 'bb', 'ccc'], { lines: 9, characters: 5 })).toEqual(['bb', 'ccc'])
+  expect(newestLinesWithin(['a', 'bb', 'ccc'], { lines: 1, characters: 5 })).toEqual(['ccc'])
+  expect(newestLinesWithin(['aaaa'], { lines: 1, characters: 3 })).toEqual([])
+  expect(newestLinesWithin([], { lines: 1, characters: 3 })).toEqual([])
 })

@@ -2,8 +2,8 @@ import type { CommitOutcome } from '../../ports/journal.ts'
 import type { JournalTails, KernelLine, NodeKey, NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
 import { failureOf } from '../failure.ts'
 import type { Writer } from '../writer.ts'
-import { FLUSH_CHARACTERS, LIMITS, newest } from './limits.ts'
-import { MemoryTails, type TailBatch } from './memory-tails.ts'
+import { LIMITS, MAX_CHARACTERS_PER_FLUSH, newestLinesWithin } from './limits.ts'
+import { MemoryJournalTails, type TailBatch } from './memory-tails.ts'
 import { TailRows } from './tail-rows.ts'
 
 const WRITE_FAILED = 'The journal tails cannot be written'
@@ -12,7 +12,7 @@ const WRITE_FAILED = 'The journal tails cannot be written'
 export class SqliteJournalTails implements JournalTails {
   readonly #writer: Writer
   readonly #rows: TailRows
-  readonly #waiting = new MemoryTails()
+  readonly #writeBuffer = new MemoryJournalTails()
 
   constructor(writer: Writer) {
     this.#writer = writer
@@ -20,49 +20,49 @@ export class SqliteJournalTails implements JournalTails {
   }
 
   add(node: NodeKey, boot: string, lines: readonly string[]): void {
-    if (lines.length > 0) this.#waiting.add(node, boot, lines)
+    if (lines.length > 0) this.#writeBuffer.add(node, boot, lines)
   }
 
   tail(node: NodeKey, boot: string): readonly string[] {
     const written = this.#read([], () => this.#rows.lines(node, boot))
-    return newest([...written, ...this.#waiting.tail(node, boot)], LIMITS)
+    return newestLinesWithin([...written, ...this.#writeBuffer.tail(node, boot)], LIMITS)
   }
 
   addKernelLine(host: string, line: KernelLine): void {
-    this.#waiting.addKernelLine(host, line)
+    this.#writeBuffer.addKernelLine(host, line)
   }
 
   kernelLines(host: string, sinceMs: number): readonly KernelLine[] | undefined {
     const written = this.#read(undefined, () => this.#rows.kernelLines(host, sinceMs))
-    const waiting = this.#waiting.kernelLines(host, sinceMs)
+    const waiting = this.#writeBuffer.kernelLines(host, sinceMs)
     if (written === undefined) return waiting
     return [...written, ...(waiting ?? [])].slice(-LIMITS.kernelLines)
   }
 
   see(node: NodeObservation): void {
-    this.#waiting.see(node)
+    this.#writeBuffer.see(node)
   }
 
   seen(node: NodeKey): NodeObservation | undefined {
-    return this.#waiting.seen(node) ?? this.#read(undefined, () => this.#rows.seen(node))
+    return this.#writeBuffer.seen(node) ?? this.#read(undefined, () => this.#rows.seen(node))
   }
 
-  judge(reboot: RebootRecord): void {
-    this.#waiting.judge(reboot)
+  addReboot(reboot: RebootRecord): void {
+    this.#writeBuffer.addReboot(reboot)
   }
 
   judged(node: NodeKey, limit: number): readonly RebootRecord[] {
-    const waiting = this.#waiting.judged(node, limit)
+    const waiting = this.#writeBuffer.judged(node, limit)
     const written = this.#read([], () => this.#rows.judged(node, limit))
     return [...waiting, ...written].slice(0, Math.max(0, limit))
   }
 
   flush(): CommitOutcome & { readonly more?: boolean } {
-    const part = this.#waiting.take(FLUSH_CHARACTERS)
+    const part = this.#writeBuffer.take(MAX_CHARACTERS_PER_FLUSH)
     if (isEmpty(part)) return { ok: true, more: false }
     const written = this.#write(part)
     if (written.ok) return { ok: true, more: part.more }
-    this.#waiting.giveBack(part)
+    this.#writeBuffer.restoreBatch(part)
     return written
   }
 
@@ -72,7 +72,7 @@ export class SqliteJournalTails implements JournalTails {
         for (const boot of journals) this.#rows.addLines(boot)
         for (const [host, lines] of Map.groupBy(kernelLines, ({ host }) => host)) this.#rows.addKernelLines(host, lines)
         for (const node of seen) this.#rows.see(node)
-        for (const reboot of judged) this.#rows.judge(reboot)
+        for (const reboot of judged) this.#rows.addReboot(reboot)
       })
     } catch (error) {
       // SQLite rejected one of the values.

@@ -14,10 +14,13 @@ export const LIMITS = {
 } as const
 
 /** The approximate size limit of one transaction, so that the engine's commits never wait behind a long one. */
-export const FLUSH_CHARACTERS = 256 * 1024
+export const MAX_CHARACTERS_PER_FLUSH = 256 * 1024
 
 /** Returns the newest lines that fit within the limits. */
-export function newest(lines: readonly string[], max: { readonly lines: number; readonly characters: number }) {
+export function newestLinesWithin(
+  lines: readonly string[],
+  max: { readonly lines: number; readonly characters: number },
+) {
   let from = Math.max(0, lines.length - max.lines)
   let characters = 0
   for (let index = lines.length - 1; index >= from; index -= 1) {

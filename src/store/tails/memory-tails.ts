@@ -1,6 +1,6 @@
 import type { CommitOutcome } from '../../ports/journal.ts'
 import type { JournalTails, KernelLine, NodeKey, NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
-import { LIMITS, newest } from './limits.ts'
+import { LIMITS, newestLinesWithin } from './limits.ts'
 
 export type BootLines = NodeKey & { readonly boot: string; readonly lines: readonly string[] }
 
@@ -8,16 +8,16 @@ export type BootLines = NodeKey & { readonly boot: string; readonly lines: reado
  * Keeps journal tails in memory, with the same limits as on disk. It serves as the write buffer, and as a fallback if
  * there is no database.
  */
-export class MemoryTails implements JournalTails {
-  readonly #outcome: CommitOutcome
+export class MemoryJournalTails implements JournalTails {
+  readonly #flushOutcome: CommitOutcome
   /** The tails by node and then by boot, with the newest last. */
   readonly #tails = new Map<string, Map<string, BootLines>>()
   readonly #kernelLines = new Map<string, KernelLine[]>()
-  readonly #seen = new Map<string, NodeObservation>()
-  readonly #judged = new Map<string, RebootRecord[]>()
+  readonly #observations = new Map<string, NodeObservation>()
+  readonly #reboots = new Map<string, RebootRecord[]>()
 
   constructor(outcome: CommitOutcome = { ok: true }) {
-    this.#outcome = outcome
+    this.#flushOutcome = outcome
   }
 
   add(node: NodeKey, boot: string, lines: readonly string[]): void {
@@ -25,7 +25,12 @@ export class MemoryTails implements JournalTails {
     const boots = entryOf(this.#tails, keyOf(node), LIMITS.nodes, () => new Map<string, BootLines>())
     const before = boots.get(boot)?.lines ?? []
     boots.delete(boot)
-    boots.set(boot, { cluster: node.cluster, node: node.node, boot, lines: newest([...before, ...clean], LIMITS) })
+    boots.set(boot, {
+      cluster: node.cluster,
+      node: node.node,
+      boot,
+      lines: newestLinesWithin([...before, ...clean], LIMITS),
+    })
     for (const old of [...boots.keys()].slice(0, -LIMITS.boots)) boots.delete(old)
   }
 
@@ -47,27 +52,27 @@ export class MemoryTails implements JournalTails {
   }
 
   see(node: NodeObservation): void {
-    this.#seen.delete(keyOf(node))
-    this.#seen.set(keyOf(node), node)
-    for (const old of [...this.#seen.keys()].slice(0, -LIMITS.nodes)) this.#seen.delete(old)
+    this.#observations.delete(keyOf(node))
+    this.#observations.set(keyOf(node), node)
+    for (const old of [...this.#observations.keys()].slice(0, -LIMITS.nodes)) this.#observations.delete(old)
   }
 
   seen(node: NodeKey): NodeObservation | undefined {
-    return this.#seen.get(keyOf(node))
+    return this.#observations.get(keyOf(node))
   }
 
-  judge(reboot: RebootRecord): void {
-    const all = entryOf(this.#judged, keyOf(reboot), LIMITS.nodes, (): RebootRecord[] => [])
+  addReboot(reboot: RebootRecord): void {
+    const all = entryOf(this.#reboots, keyOf(reboot), LIMITS.nodes, (): RebootRecord[] => [])
     all.push(reboot)
     if (all.length > LIMITS.reboots) all.shift()
   }
 
   judged(node: NodeKey, limit: number): readonly RebootRecord[] {
-    return (this.#judged.get(keyOf(node)) ?? []).slice(-Math.max(0, limit)).toReversed().slice(0, Math.max(0, limit))
+    return (this.#reboots.get(keyOf(node)) ?? []).slice(-Math.max(0, limit)).toReversed().slice(0, Math.max(0, limit))
   }
 
   flush(): CommitOutcome {
-    return this.#outcome
+    return this.#flushOutcome
   }
 
   /** Removes and returns a batch to write, with about `characters` characters of journal lines. */
@@ -83,15 +88,20 @@ export class MemoryTails implements JournalTails {
       }
     }
     const kernelLines = [...this.#kernelLines].flatMap(([host, lines]) => lines.map((line) => ({ host, ...line })))
-    const part = { journals, kernelLines, seen: [...this.#seen.values()], judged: [...this.#judged.values()].flat() }
+    const part = {
+      journals,
+      kernelLines,
+      seen: [...this.#observations.values()],
+      judged: [...this.#reboots.values()].flat(),
+    }
     this.#kernelLines.clear()
-    this.#seen.clear()
-    this.#judged.clear()
+    this.#observations.clear()
+    this.#reboots.clear()
     return { ...part, more: [...this.#tails.values()].some((boots) => boots.size > 0) }
   }
 
   /** Puts back a batch that could not be written, ahead of any data that has arrived since. */
-  giveBack({ journals, kernelLines, seen, judged }: TailBatch): void {
+  restoreBatch({ journals, kernelLines, seen, judged }: TailBatch): void {
     for (const { boot, lines, ...node } of journals) {
       const since = this.tail(node, boot)
       this.#tails.get(keyOf(node))?.delete(boot)
@@ -100,10 +110,10 @@ export class MemoryTails implements JournalTails {
     const later = [...this.#kernelLines].flatMap(([host, lines]) => lines.map((line) => ({ host, ...line })))
     this.#kernelLines.clear()
     for (const { host, ...line } of [...kernelLines, ...later]) this.addKernelLine(host, line)
-    for (const node of seen) if (!this.#seen.has(keyOf(node))) this.see(node)
-    const newer = [...this.#judged.values()].flat()
-    this.#judged.clear()
-    for (const reboot of [...judged, ...newer]) this.judge(reboot)
+    for (const node of seen) if (!this.#observations.has(keyOf(node))) this.see(node)
+    const newer = [...this.#reboots.values()].flat()
+    this.#reboots.clear()
+    for (const reboot of [...judged, ...newer]) this.addReboot(reboot)
   }
 }
 

@@ -23,12 +23,12 @@ export class TailRows {
 
   addLines({ cluster, node, boot, lines }: BootLines): void {
     const characters = lines.reduce((sum, line) => sum + line.length, 0)
-    const isNew = this.#pieces({ cluster, node }, boot).length === 0
+    const isNew = this.#selectChunks({ cluster, node }, boot).length === 0
     this.#prepare(
       'insert into journal_piece (cluster, node, boot, lines, line_count, characters) values (?, ?, ?, ?, ?, ?)',
     ).run(cluster, node, boot, lines.join('\n'), lines.length, characters)
-    if (isNew) this.#forgetOldBoots({ cluster, node })
-    this.#shorten({ cluster, node }, boot)
+    if (isNew) this.#pruneOldBoots({ cluster, node })
+    this.#trimToLimits({ cluster, node }, boot)
   }
 
   lines({ cluster, node }: NodeKey, boot: string): readonly string[] {
@@ -75,7 +75,7 @@ export class TailRows {
     return { ...(value as unknown as NodeObservation), cluster, node }
   }
 
-  judge({ cluster, node, id: _, ...value }: RebootRecord): void {
+  addReboot({ cluster, node, id: _, ...value }: RebootRecord): void {
     const insert = 'insert into judged_reboot (cluster, node, value) values (?, ?, ?)'
     this.#prepare(insert).run(cluster, node, JSON.stringify(value))
     this.#prepare(
@@ -90,11 +90,11 @@ export class TailRows {
       .all(cluster, node, Math.max(0, Math.trunc(limit)))
       .flatMap((row) => {
         const value = parseJsonObject(String(row.value))
-        return isJudged(value) ? [{ ...value, cluster, node, id: Number(row.id) }] : []
+        return isRebootRecord(value) ? [{ ...value, cluster, node, id: Number(row.id) }] : []
       })
   }
 
-  #pieces({ cluster, node }: NodeKey, boot: string) {
+  #selectChunks({ cluster, node }: NodeKey, boot: string) {
     const sql =
       'select id, line_count, characters from journal_piece where cluster = ? and node = ? and boot = ? order by id desc'
     return this.#prepare(sql).all(cluster, node, boot)
@@ -104,10 +104,10 @@ export class TailRows {
    * Trims the stored journal of one boot to the limits. It deletes whole chunks of lines, so slightly less than the
    * limit may remain.
    */
-  #shorten(node: NodeKey, boot: string): void {
+  #trimToLimits(node: NodeKey, boot: string): void {
     let lines = 0
     let characters = 0
-    const tooMuch = this.#pieces(node, boot).find((piece, index) => {
+    const tooMuch = this.#selectChunks(node, boot).find((piece, index) => {
       lines += Number(piece.line_count)
       characters += Number(piece.characters)
       return index > 0 && (lines > LIMITS.lines || characters > LIMITS.characters)
@@ -117,7 +117,7 @@ export class TailRows {
     this.#prepare(sql).run(node.cluster, node.node, boot, Number(tooMuch.id))
   }
 
-  #forgetOldBoots({ cluster, node }: NodeKey): void {
+  #pruneOldBoots({ cluster, node }: NodeKey): void {
     this.#prepare(
       `delete from journal_piece where cluster = ? and node = ? and boot not in
        (select boot from journal_piece where cluster = ? and node = ? group by boot order by max(id) desc limit ?)`,
@@ -129,7 +129,7 @@ export class TailRows {
   }
 }
 
-function isJudged(value: Readonly<Record<string, unknown>> | undefined): value is RebootRecord {
+function isRebootRecord(value: Readonly<Record<string, unknown>> | undefined): value is RebootRecord {
   const verdict = value?.verdict as Partial<RebootRecord['verdict']> | undefined
   return (
     typeof value?.atMs === 'number' &&

@@ -2,34 +2,34 @@ import type { Action } from '../../api/page.ts'
 import { isKiosk, route } from '../data/route.ts'
 import { session } from '../data/session.ts'
 import { Observable } from '../data/shared.ts'
-import { isDangerous, namesOf } from './catalog.ts'
+import { actionLabels, isDangerous } from './catalog.ts'
 
 /** The action that the dialog currently shows. */
-export const proposed = new Observable<Action | undefined>(undefined)
-export const propose = (action: Action) => proposed.set(action)
+export const proposedAction = new Observable<Action | undefined>(undefined)
+export const proposeAction = (action: Action) => proposedAction.set(action)
 
 // Navigation closes the dialog, because phone users cancel with the back button.
-route.subscribe(() => proposed.set(undefined))
+route.subscribe(() => proposedAction.set(undefined))
 
 /**
  * Reports whether to show action buttons. Visitors who are not logged in see them too, and the dialog asks them to log
  * in.
  */
-export function offersActions(): boolean {
+export function showsActionButtons(): boolean {
   return !isKiosk && session.value !== undefined && (session.value.mayAct || session.value.user === undefined)
 }
 
 /** A button that opens the confirmation dialog. No action on the page runs on a single tap. */
 export function ActionButton({ action }: { action: Action }) {
-  if (!offersActions()) return null
+  if (!showsActionButtons()) return null
   return (
     <button
       type="button"
       class={isDangerous(action) ? 'danger' : undefined}
       aria-haspopup="dialog"
-      onClick={() => propose(action)}
+      onClick={() => proposeAction(action)}
     >
-      {namesOf(action)[0]}
+      {actionLabels(action)[0]}
     </button>
   )
 }

@@ -2,29 +2,35 @@ import type { Action } from '../../api/page.ts'
 import { DEFAULT_REASON } from '../../api/words/power.ts'
 
 /** Pauses, maintenance, silences, disarming and power-offs from the page expire after an hour by default. */
-export const DEFAULT_FOR_MS = 3_600_000
+export const DEFAULT_DURATION_MS = 3_600_000
 
-export const GOALS = { cycle: 'Power-cycle', off: 'Turn off', on: 'Turn on' } as const
+export const POWER_ACTION_LABELS = { cycle: 'Power-cycle', off: 'Turn off', on: 'Turn on' } as const
 
-export function switchAction(target: string, goal: keyof typeof GOALS): Action {
-  return { order: 'switch', target, goal, reason: DEFAULT_REASON, untilMs: goal === 'off' ? DEFAULT_FOR_MS : undefined }
+export function switchAction(target: string, goal: keyof typeof POWER_ACTION_LABELS): Action {
+  return {
+    order: 'switch',
+    target,
+    goal,
+    reason: DEFAULT_REASON,
+    untilMs: goal === 'off' ? DEFAULT_DURATION_MS : undefined,
+  }
 }
 
 export function pauseAction(target: string): Action {
-  return { order: 'pause', target, forMs: DEFAULT_FOR_MS, reason: DEFAULT_REASON }
+  return { order: 'pause', target, forMs: DEFAULT_DURATION_MS, reason: DEFAULT_REASON }
 }
 
 export const POSTPONE_ACTION = { order: 'postpone', forMs: 600_000 } as const satisfies Action
 
 /** Returns the button label and the dialog title of an action. */
-export function namesOf(action: Action): readonly [verb: string, title: string] {
+export function actionLabels(action: Action): readonly [verb: string, title: string] {
   switch (action.order) {
     case 'switch':
-      return [GOALS[action.goal], `${GOALS[action.goal]} ${action.target}`]
+      return [POWER_ACTION_LABELS[action.goal], `${POWER_ACTION_LABELS[action.goal]} ${action.target}`]
     case 'pause':
-      return ['Pause', `Pause recovery of ${hostsOf(action.target)}`]
+      return ['Pause', `Pause recovery of ${describeTarget(action.target)}`]
     case 'resume':
-      return ['Resume', `Resume recovery of ${hostsOf(action.target)}`]
+      return ['Resume', `Resume recovery of ${describeTarget(action.target)}`]
     case 'maintenance':
       return ['Start maintenance', `Start maintenance of ${action.host}`]
     case 'maintenance-end':
@@ -64,7 +70,7 @@ export function namesOf(action: Action): readonly [verb: string, title: string] 
   }
 }
 
-const hostsOf = (target: string) => (target === '*' ? 'every host' : target)
+const describeTarget = (target: string) => (target === '*' ? 'every host' : target)
 
 export function isDangerous(action: Action): boolean {
   if (action.order === 'abort-update') return action.force === true

@@ -6,20 +6,20 @@ import { post } from '../data/session.ts'
 import { useObservable } from '../data/shared.ts'
 import { TextField } from '../parts/fields.tsx'
 import { Note } from '../parts/tone.tsx'
-import { InlineText, Sentences, StatusList } from '../parts/words.tsx'
+import { InlineText, SentenceList, StatusList } from '../parts/words.tsx'
 import { LoginForm } from '../screens/login.tsx'
-import { propose, proposed } from './button.tsx'
-import { isDangerous, NOTE_FIELD, namesOf } from './catalog.ts'
+import { proposeAction, proposedAction } from './button.tsx'
+import { actionLabels, isDangerous, NOTE_FIELD } from './catalog.ts'
 import { ActionOptions } from './options.tsx'
 import { type ActionResponse, outcomeOf } from './outcome.ts'
 
-const MAX_NOTE = 500
+const MAX_NOTE_LENGTH = 500
 
-const close = () => proposed.set(undefined)
+const close = () => proposedAction.set(undefined)
 
 /** The dialog that every action goes through. The user logs in, reads the preview, confirms, and sees the result. */
 export function ActionDialog({ who }: { who: Session }) {
-  const action = useObservable(proposed)
+  const action = useObservable(proposedAction)
   return action === undefined ? null : <Dialog action={action} who={who} />
 }
 
@@ -48,7 +48,7 @@ function Dialog({ action, who }: { action: Action; who: Session }) {
       <div class="stack">
         <div>
           <h2 id="action" ref={title} tabIndex={-1}>
-            {namesOf(action)[1]}
+            {actionLabels(action)[1]}
           </h2>
           <div class="outcome" role="status">
             {outcome === 'sent' ? 'Sent. Waiting for the response…' : outcome && <StatusList remarks={outcome} />}
@@ -127,7 +127,7 @@ function Confirmation({ action, send }: { action: Action; send: (call: Preview['
 
   return (
     <form class="stack" onSubmit={confirm}>
-      <ActionOptions action={action} set={propose} refusal={preview?.refused?.code} />
+      <ActionOptions action={action} set={proposeAction} refusal={preview?.refused?.code} />
       <div class="stack" aria-live="polite" aria-busy={checking}>
         {shown === undefined && <p class="dim">Checking what this would do…</p>}
         {shown?.changed && (
@@ -136,13 +136,13 @@ function Confirmation({ action, send }: { action: Action; send: (call: Preview['
         {preview && preview.will.length > 0 && (
           <div class="tight">
             <h3>What it {obstacle ? 'would' : 'will'} do</h3>
-            <Sentences of={preview.will} />
+            <SentenceList of={preview.will} />
           </div>
         )}
         {preview && preview.against.length > 0 && (
           <Note tone="warning">
             <h3>Warnings</h3>
-            <Sentences of={preview.against} />
+            <SentenceList of={preview.against} />
           </Note>
         )}
         {obstacle && (
@@ -158,7 +158,7 @@ function Confirmation({ action, send }: { action: Action; send: (call: Preview['
               label={noteField === 'reason' ? 'Reason (optional)' : 'Comment (optional)'}
               value={note}
               set={setNote}
-              maxLength={MAX_NOTE}
+              maxLength={MAX_NOTE_LENGTH}
             />
           )}
           {name !== undefined && (
@@ -184,7 +184,7 @@ function Confirmation({ action, send }: { action: Action; send: (call: Preview['
           </button>
         ) : (
           <button key="send" type="submit" class={isDangerous(action) ? 'primary danger' : 'primary'} disabled={!ready}>
-            {namesOf(action)[0]}
+            {actionLabels(action)[0]}
           </button>
         )}
       </div>

@@ -1,7 +1,7 @@
 import type { Action } from '../../api/page.ts'
-import { live } from '../data/live.ts'
-import { Checkbox, Choice, type Options } from '../parts/fields.tsx'
-import { GOALS, switchAction } from './catalog.ts'
+import { liveOverview } from '../data/live.ts'
+import { Checkbox, type Options, SelectField } from '../parts/fields.tsx'
+import { POWER_ACTION_LABELS, switchAction } from './catalog.ts'
 
 const HOUR_MS = 3_600_000
 const DURATIONS: Options<number> = [
@@ -17,7 +17,7 @@ const DELAYS: Options<number> = [5, 10, 15, 30, 60].map((minutes) => [minutes * 
  * Each duration is longer than the request timeout of a switch order, so that a resent request cannot start a second
  * power cycle.
  */
-const OFF_TIMES: Options<number> = [
+const POWER_OFF_DURATIONS: Options<number> = [
   [0, 'the default'],
   [30_000, '30 seconds'],
   [60_000, '1 minute'],
@@ -37,14 +37,14 @@ export function ActionOptions({ action, set, refusal }: Props) {
       return (
         <>
           <div class="filters">
-            <Choice
+            <SelectField
               label="Operation"
               value={action.goal}
-              options={(['cycle', 'off', 'on'] as const).map((goal) => [goal, GOALS[goal]])}
+              options={(['cycle', 'off', 'on'] as const).map((goal) => [goal, POWER_ACTION_LABELS[goal]])}
               set={(goal) => set(switchAction(action.target, goal))}
             />
             {action.goal === 'off' && (
-              <Choice<number | 'release'>
+              <SelectField<number | 'release'>
                 label="Duration"
                 value={action.untilMs ?? 'release'}
                 options={[...DURATIONS, ['release', 'until turned on']]}
@@ -52,10 +52,10 @@ export function ActionOptions({ action, set, refusal }: Props) {
               />
             )}
             {action.goal === 'cycle' && (
-              <Choice
+              <SelectField
                 label="Off for"
                 value={action.holdMs ?? 0}
-                options={OFF_TIMES}
+                options={POWER_OFF_DURATIONS}
                 set={(ms) => set({ ...action, holdMs: ms || undefined })}
               />
             )}
@@ -76,7 +76,7 @@ export function ActionOptions({ action, set, refusal }: Props) {
       )
     case 'pause':
       return (
-        <Choice
+        <SelectField
           label="Duration"
           value={action.forMs ?? 0}
           options={[...DURATIONS, [0, 'until resumed']]}
@@ -84,18 +84,25 @@ export function ActionOptions({ action, set, refusal }: Props) {
         />
       )
     case 'postpone':
-      return <Choice label="Delay" value={action.forMs} options={DELAYS} set={(forMs) => set({ ...action, forMs })} />
+      return (
+        <SelectField label="Delay" value={action.forMs} options={DELAYS} set={(forMs) => set({ ...action, forMs })} />
+      )
     case 'maintenance':
     case 'silence':
       return (
-        <Choice label="Duration" value={action.forMs} options={DURATIONS} set={(forMs) => set({ ...action, forMs })} />
+        <SelectField
+          label="Duration"
+          value={action.forMs}
+          options={DURATIONS}
+          set={(forMs) => set({ ...action, forMs })}
+        />
       )
     case 'plan-update':
     case 'run-update': {
-      const hosts = live.value.overview?.updates?.hosts.map((name) => [name, name] as const) ?? []
+      const hosts = liveOverview.value.overview?.updates?.hosts.map((name) => [name, name] as const) ?? []
       return (
         <>
-          <Choice
+          <SelectField
             label="Hosts"
             value={action.only?.[0] ?? ''}
             options={[['', 'every host'], ...hosts]}
@@ -103,15 +110,15 @@ export function ActionOptions({ action, set, refusal }: Props) {
           />
           <Checkbox
             label="Security updates only"
-            value={action.securityOnly ?? live.value.overview?.updates?.securityOnly === true}
+            value={action.securityOnly ?? liveOverview.value.overview?.updates?.securityOnly === true}
             set={(yes) => set({ ...action, securityOnly: yes })}
           />
-          <OutsideWindow value={action.now} set={(now) => set({ ...action, now })} />
+          <IgnoreWindowCheckbox value={action.now} set={(now) => set({ ...action, now })} />
         </>
       )
     }
     case 'resume-update':
-      return <OutsideWindow value={action.now} set={(now) => set({ ...action, now })} />
+      return <IgnoreWindowCheckbox value={action.now} set={(now) => set({ ...action, now })} />
     case 'abort-update':
       return (
         <Checkbox
@@ -121,9 +128,9 @@ export function ActionOptions({ action, set, refusal }: Props) {
         />
       )
     case 'drill': {
-      const channels = live.value.overview?.watchdog.channels.map((name) => [name, name] as const) ?? []
+      const channels = liveOverview.value.overview?.watchdog.channels.map((name) => [name, name] as const) ?? []
       return (
-        <Choice
+        <SelectField
           label="Channel"
           value={action.channel ?? ''}
           options={[['', 'every channel'], ...channels]}
@@ -135,14 +142,14 @@ export function ActionOptions({ action, set, refusal }: Props) {
       return (
         <>
           <div class="filters">
-            <Choice
+            <SelectField
               label="Duration"
               value={action.forMs ?? 0}
               options={[...DURATIONS, [0, 'permanently']]}
               set={(ms) => set({ ...action, forMs: ms || undefined })}
             />
             {action.forMs !== undefined && (
-              <Choice<'freeze' | 'ignore'>
+              <SelectField<'freeze' | 'ignore'>
                 label="HA services"
                 value={action.mode ?? 'freeze'}
                 options={[
@@ -167,7 +174,7 @@ export function ActionOptions({ action, set, refusal }: Props) {
   }
 }
 
-function OutsideWindow({ value = false, set }: { value?: boolean; set: (now: boolean) => void }) {
-  if (!value && live.value.overview?.updates?.windowClosed !== true) return null
+function IgnoreWindowCheckbox({ value = false, set }: { value?: boolean; set: (now: boolean) => void }) {
+  if (!value && liveOverview.value.overview?.updates?.windowClosed !== true) return null
   return <Checkbox label="Do not wait for the update window" value={value} set={set} />
 }

@@ -1,15 +1,15 @@
-import type { DrillLeg } from '../../api/alerts.ts'
+import type { DrillChannelResult } from '../../api/alerts.ts'
 import type { StatusMessage } from '../../api/page.ts'
 import type { UpdatePlan } from '../../api/updates.ts'
-import type { RehearsedPart } from '../../api/ups.ts'
-import { plannedGuests, plannedTitle, planVerdict } from '../../api/words/updates.ts'
+import type { RehearsalCheckResult } from '../../api/ups.ts'
+import { describePlannedGuests, describePlannedHost, planVerdict } from '../../api/words/updates.ts'
 import type { Reply } from '../data/call.ts'
 
 /** The response to an action: the result of an order, a drill, a rehearsal or an update plan. */
 export type ActionResponse =
   | { readonly ok: boolean; readonly sentence: string }
-  | { readonly legs: readonly DrillLeg[] }
-  | { readonly parts: readonly RehearsedPart[] }
+  | { readonly legs: readonly DrillChannelResult[] }
+  | { readonly parts: readonly RehearsalCheckResult[] }
   | UpdatePlan
 
 const REHEARSAL_TONES = { ok: 'ok', hint: 'warning', failed: 'critical' } as const
@@ -27,13 +27,13 @@ export function outcomeOf(reply: Reply<ActionResponse>): readonly StatusMessage[
       : [{ tone: 'critical', sentence: `Refused: ${reply.sentence}` }]
   }
   const answer = reply.value
-  if ('objections' in answer) return planRemarks(answer)
-  if ('legs' in answer) return legRemarks(answer.legs)
-  if ('parts' in answer) return partRemarks(answer.parts)
+  if ('objections' in answer) return updatePlanMessages(answer)
+  if ('legs' in answer) return drillMessages(answer.legs)
+  if ('parts' in answer) return rehearsalMessages(answer.parts)
   return [{ tone: answer.ok ? 'ok' : 'critical', sentence: answer.sentence }]
 }
 
-function planRemarks(plan: UpdatePlan): readonly StatusMessage[] {
+function updatePlanMessages(plan: UpdatePlan): readonly StatusMessage[] {
   const objections = [plan, ...plan.hosts].flatMap((each) => each.objections)
   return [
     planVerdict(plan),
@@ -41,7 +41,7 @@ function planRemarks(plan: UpdatePlan): readonly StatusMessage[] {
     ...plan.hosts.flatMap((host): StatusMessage[] => [
       {
         tone: host.objections.length === 0 && host.packages !== undefined ? 'ok' : 'warning',
-        sentence: [`${plannedTitle(host)}.`, ...plannedGuests(host), host.ifRebootHangs ?? ''].join(' '),
+        sentence: [`${describePlannedHost(host)}.`, ...describePlannedGuests(host), host.ifRebootHangs ?? ''].join(' '),
       },
       ...host.warnings.map((sentence): StatusMessage => ({ tone: 'warning', sentence })),
     ]),
@@ -49,7 +49,7 @@ function planRemarks(plan: UpdatePlan): readonly StatusMessage[] {
 }
 
 /** Lists the results of a rehearsal. Failures come first, so that none is hidden below a screenful of successes. */
-function partRemarks(parts: readonly RehearsedPart[]): readonly StatusMessage[] {
+function rehearsalMessages(parts: readonly RehearsalCheckResult[]): readonly StatusMessage[] {
   return (['failed', 'hint', 'ok'] as const).flatMap((result) =>
     parts
       .filter((part) => part.result === result)
@@ -57,7 +57,7 @@ function partRemarks(parts: readonly RehearsedPart[]): readonly StatusMessage[] 
   )
 }
 
-export function legRemarks(legs: readonly DrillLeg[]): readonly StatusMessage[] {
+export function drillMessages(legs: readonly DrillChannelResult[]): readonly StatusMessage[] {
   if (legs.length === 0) return [{ tone: 'warning', sentence: 'No channel was tested.' }]
   return legs.map(({ channel, ok, sentence }) => ({
     tone: ok ? 'ok' : 'critical',

@@ -18,15 +18,15 @@ const TIMEOUT_MS = 15_000
 export const SLOW_TIMEOUT_MS = 180_000
 
 /** Makes an API path relative, because a proxy may serve the page under a sub-path. */
-export const relative = (path: string) => `.${path}`
+export const toRelativeUrl = (path: string) => `.${path}`
 
 /** A template tag that URL-encodes the values interpolated into a path. */
-export function path(parts: TemplateStringsArray, ...names: readonly (string | number)[]): string {
+export function encodedPath(parts: TemplateStringsArray, ...names: readonly (string | number)[]): string {
   return String.raw(parts, ...names.map(encodeURIComponent))
 }
 
 /** Sends a GET, or a POST if there is a body. It never throws and never retries. */
-export async function call<Value>(
+export async function callApi<Value>(
   to: string,
   { body, csrf = '', timeoutMs = TIMEOUT_MS, signal }: Options = {},
 ): Promise<Reply<Value>> {
@@ -40,7 +40,7 @@ export async function call<Value>(
       body: JSON.stringify(body),
       headers: { 'content-type': 'application/json', 'x-csrf-token': csrf },
     }
-    const response = await fetch(relative(to), { ...post, redirect: 'manual', signal: request.signal })
+    const response = await fetch(toRelativeUrl(to), { ...post, redirect: 'manual', signal: request.signal })
     if (response.type === 'opaqueredirect')
       return failure('no-reply', 'A proxy redirected the request. Reload the page to log in there.')
     const answer = await response.json()

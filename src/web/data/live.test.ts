@@ -94,7 +94,7 @@ test('a connection that hangs without an error is stale after five seconds, and 
 test('a phone that wakes from sleep with stopped timers marks its data as stale', async () => {
   const { page } = await openPage()
   vi.setSystemTime(Date.now() + 8 * 3_600_000)
-  expect([page.isStale(), page.ageMs()]).toEqual([true, 8 * 3_600_000])
+  expect([page.isStale(), page.dataAgeMs()]).toEqual([true, 8 * 3_600_000])
 })
 
 test('a hidden tab holds no connection, and catches up when it is shown', async () => {
@@ -112,10 +112,10 @@ test('a page that loses read access discards its data, and reconnects when acces
   watchdog.mayRead = false
   for (const stream of streams) stream.onerror?.()
   await vi.advanceTimersByTimeAsync(1_000)
-  expect(page.live.value).toEqual({})
+  expect(page.liveOverview.value).toEqual({})
   watchdog.mayRead = true
   await vi.advanceTimersByTimeAsync(30_000)
-  expect(page.live.value.overview).toBeDefined()
+  expect(page.liveOverview.value.overview).toBeDefined()
 })
 
 test('the page reloads after the watchdog is upgraded', async () => {

@@ -1,14 +1,14 @@
 import {
   applyUpdate,
   HEARTBEAT_MS,
-  type Moment,
   type Overview,
   type OverviewUpdate,
   PAGE_PATHS,
-  type Sentence,
+  type ServerTimeMs,
+  type TimedSentence,
 } from '../../api/page.ts'
 import { appendDeadline, durationText } from '../../api/words/format.ts'
-import { call, relative } from './call.ts'
+import { callApi, toRelativeUrl } from './call.ts'
 import { isDenied, refreshSession, session } from './session.ts'
 import { Observable } from './shared.ts'
 
@@ -20,29 +20,31 @@ const STALE_AFTER_MS = HEARTBEAT_MS + 2 * MAX_LAG_MS
 const RETRY_STREAM_MS = 30_000
 
 /** The current overview. `problem` is the reason why the last request for it failed. */
-export const live = new Observable<{ readonly overview?: Overview; readonly problem?: string }>({})
+export const liveOverview = new Observable<{ readonly overview?: Overview; readonly problem?: string }>({})
 
-let last:
-  | { readonly version: string; readonly now: Moment; readonly wallMs: number; readonly monotonicMs: number }
+let lastUpdate:
+  | { readonly version: string; readonly now: ServerTimeMs; readonly wallMs: number; readonly monotonicMs: number }
   | undefined
 
 /**
  * Returns the age of the displayed data. It uses both clocks, because the monotonic one stops while a phone sleeps and
  * the wall clock can be set back.
  */
-export function ageMs(): number {
-  return last === undefined ? 0 : Math.max(performance.now() - last.monotonicMs, Date.now() - last.wallMs)
+export function dataAgeMs(): number {
+  return lastUpdate === undefined
+    ? 0
+    : Math.max(performance.now() - lastUpdate.monotonicMs, Date.now() - lastUpdate.wallMs)
 }
 
-export const isStale = () => live.value.problem !== undefined || ageMs() > STALE_AFTER_MS
+export const isStale = () => liveOverview.value.problem !== undefined || dataAgeMs() > STALE_AFTER_MS
 
 /** Returns the current time on the watchdog's clock, regardless of this device's clock. */
-export const now = (): Moment => (last?.now ?? 0) + ageMs()
+export const serverNow = (): ServerTimeMs => (lastUpdate?.now ?? 0) + dataAgeMs()
 
-export const ageOf = (moment: Moment) => durationText(now() - moment)
+export const ageOf = (moment: ServerTimeMs) => durationText(serverNow() - moment)
 
-export function withCountdown({ sentence, due }: Sentence): string {
-  return appendDeadline(sentence, due === undefined ? undefined : { inMs: due - now() })
+export function withCountdown({ sentence, due }: TimedSentence): string {
+  return appendDeadline(sentence, due === undefined ? undefined : { inMs: due - serverNow() })
 }
 
 /**
@@ -55,9 +57,9 @@ export function stayConnected(): void {
   const restart = () => {
     following?.abort()
     following = new AbortController()
-    if (!mayRead) last = undefined
-    live.set(mayRead ? live.value : {})
-    if (!document.hidden) void (mayRead ? follow : awaitAccess)(following.signal)
+    if (!mayRead) lastUpdate = undefined
+    liveOverview.set(mayRead ? liveOverview.value : {})
+    if (!document.hidden) void (mayRead ? followUpdates : awaitAccess)(following.signal)
   }
   const wake = () => {
     if (!document.hidden) void refreshSession()
@@ -80,25 +82,25 @@ async function awaitAccess(signal: AbortSignal): Promise<void> {
 }
 
 /** Alternates between polling and streaming. They never overlap, because each update builds on the previous one. */
-async function follow(signal: AbortSignal): Promise<void> {
+async function followUpdates(signal: AbortSignal): Promise<void> {
   let streamAtMs = 0
   while (!signal.aborted) {
     const pause = sleep(POLL_MS)
     // A request times out early in case the connection is dead. The retry uses the longer default timeout in case the
     // link is only slow.
-    const timeoutMs = last !== undefined && live.value.problem === undefined ? STALE_AFTER_MS : undefined
-    const reply = await call<OverviewUpdate>(sinceLast(PAGE_PATHS.overview), { signal, timeoutMs })
+    const timeoutMs = lastUpdate !== undefined && liveOverview.value.problem === undefined ? STALE_AFTER_MS : undefined
+    const reply = await callApi<OverviewUpdate>(withLastVersion(PAGE_PATHS.overview), { signal, timeoutMs })
     if (isDenied(reply)) await refreshSession()
     if (signal.aborted) return
     if (reply.ok) {
-      if (session.value === undefined || live.value.problem !== undefined) void refreshSession()
+      if (session.value === undefined || liveOverview.value.problem !== undefined) void refreshSession()
       receiveUpdate(reply.value)
       if (performance.now() >= streamAtMs) {
-        const ending = await stream(reply.value.now, signal)
+        const ending = await streamUpdates(reply.value.now, signal)
         if (ending === 'unusable') streamAtMs = performance.now() + RETRY_STREAM_MS
       }
     } else {
-      live.set({ ...live.value, problem: reply.sentence })
+      liveOverview.set({ ...liveOverview.value, problem: reply.sentence })
       streamAtMs = 0
     }
     await pause
@@ -111,10 +113,10 @@ type StreamEndReason = 'closed' | 'unusable' | 'aborted'
  * Applies streamed updates for as long as they arrive on time. `opened` is the server time from a poll, which proxies
  * do not buffer.
  */
-function stream(opened: Moment, signal: AbortSignal): Promise<StreamEndReason> {
+function streamUpdates(opened: ServerTimeMs, signal: AbortSignal): Promise<StreamEndReason> {
   return new Promise((resolve) => {
     const offsetMs = opened - performance.now()
-    const source = new EventSource(relative(sinceLast(PAGE_PATHS.stream)))
+    const source = new EventSource(toRelativeUrl(withLastVersion(PAGE_PATHS.stream)))
     const end = (ending: StreamEndReason) => {
       clearTimeout(timer)
       signal.removeEventListener('abort', abort)
@@ -138,14 +140,15 @@ function stream(opened: Moment, signal: AbortSignal): Promise<StreamEndReason> {
 }
 
 function receiveUpdate(update: OverviewUpdate): void {
-  const before = live.value.overview
+  const before = liveOverview.value.overview
   const overview = applyUpdate(before, update)
   // Reload after an upgrade, because this script works only with the version that served it.
   if (before !== undefined && before.watchdog.version !== overview.watchdog.version) return location.reload()
-  last = { version: update.version, now: update.now, wallMs: Date.now(), monotonicMs: performance.now() }
-  live.set({ overview })
+  lastUpdate = { version: update.version, now: update.now, wallMs: Date.now(), monotonicMs: performance.now() }
+  liveOverview.set({ overview })
 }
 
-const sinceLast = (path: string) => (last === undefined ? path : `${path}?after=${encodeURIComponent(last.version)}`)
+const withLastVersion = (path: string) =>
+  lastUpdate === undefined ? path : `${path}?after=${encodeURIComponent(lastUpdate.version)}`
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms))

@@ -8,10 +8,10 @@ export const isKiosk = new URLSearchParams(location.search).has('kiosk')
  */
 export type Route = { readonly screen: string; readonly id: string }
 
-export const route = new Observable(current())
-addEventListener('hashchange', () => route.set(current()))
+export const route = new Observable(parseCurrentRoute())
+addEventListener('hashchange', () => route.set(parseCurrentRoute()))
 
-function current(): Route {
+function parseCurrentRoute(): Route {
   const [, screen = '', id = ''] = location.hash.split('/')
   try {
     return { screen, id: decodeURIComponent(id) }

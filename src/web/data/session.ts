@@ -1,5 +1,5 @@
 import type { LoginRequest, Session } from '../../api/session.ts'
-import { call, type Reply } from './call.ts'
+import { callApi, type Reply } from './call.ts'
 import { Observable } from './shared.ts'
 
 export const SESSION_PATH = '/api/v1/session'
@@ -8,13 +8,13 @@ export const SESSION_PATH = '/api/v1/session'
 export const session = new Observable<Session | undefined>(undefined)
 
 /** Counts logins and logouts, so that an outdated session response cannot overwrite their result. */
-let changes = 0
+let sessionChangeCount = 0
 
 export async function refreshSession(): Promise<void> {
-  const before = changes
-  const reply = await call<Session>(SESSION_PATH)
+  const before = sessionChangeCount
+  const reply = await callApi<Session>(SESSION_PATH)
   // The server reports a login problem only once, so the previous one is kept.
-  if (reply.ok && before === changes) session.set({ problem: session.value?.problem, ...reply.value })
+  if (reply.ok && before === sessionChangeCount) session.set({ problem: session.value?.problem, ...reply.value })
 }
 
 /**
@@ -22,7 +22,7 @@ export async function refreshSession(): Promise<void> {
  * changed in another tab.
  */
 export async function post<Value>(path: string, body: object, timeoutMs?: number): Promise<Reply<Value>> {
-  const reply = await call<Value>(path, { body, timeoutMs, csrf: session.value?.csrf })
+  const reply = await callApi<Value>(path, { body, timeoutMs, csrf: session.value?.csrf })
   if (isDenied(reply)) await refreshSession()
   return reply
 }
@@ -31,13 +31,13 @@ export function isDenied(reply: Reply<unknown>): boolean {
   return !reply.ok && (reply.code === 'unauthorized' || reply.code === 'forbidden')
 }
 
-export const logIn = (request: LoginRequest) => change('login', request)
-export const logOut = () => change('logout', {})
+export const logIn = (request: LoginRequest) => changeSession('login', request)
+export const logOut = () => changeSession('logout', {})
 
-async function change(how: 'login' | 'logout', body: object): Promise<Reply<Session>> {
+async function changeSession(how: 'login' | 'logout', body: object): Promise<Reply<Session>> {
   const reply = await post<Session>(`${SESSION_PATH}/${how}`, body)
   if (reply.ok) {
-    changes += 1
+    sessionChangeCount += 1
     session.set(reply.value)
   }
   return reply

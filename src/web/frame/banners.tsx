@@ -3,7 +3,7 @@ import { durationText } from '../../api/words/format.ts'
 import { formatElapsed } from '../../api/words/ups-plan.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { POSTPONE_ACTION } from '../actions/catalog.ts'
-import { ageMs, ageOf, isStale, live, now } from '../data/live.ts'
+import { ageOf, dataAgeMs, isStale, liveOverview, serverNow } from '../data/live.ts'
 import { Icon } from '../parts/icon.tsx'
 import { InlineText } from '../parts/words.tsx'
 
@@ -32,11 +32,11 @@ export function UndeliveredBanner({ remarks }: { remarks: readonly StatusMessage
 
 /** Warns that the displayed data is out of date, and shows its age. */
 export function ConnectionBanner() {
-  const { overview, problem } = live.value
+  const { overview, problem } = liveOverview.value
   const lost = isStale()
   if (!lost && !overview?.watchdog.stale) return null
   const age =
-    overview && (lost ? durationText(ageMs()) : ageOf(overview.watchdog.lastRound ?? overview.watchdog.started))
+    overview && (lost ? durationText(dataAgeMs()) : ageOf(overview.watchdog.lastRound ?? overview.watchdog.started))
   return (
     <div class="ribbon warning">
       <Icon name="warning" />
@@ -51,10 +51,10 @@ export function ConnectionBanner() {
 }
 
 export function PowerFailureBanner({ tone, sentence, since, next }: NonNullable<Overview['powerFailure']>) {
-  const isPaused = live.value.overview?.mode.state === 'paused'
+  const isPaused = liveOverview.value.overview?.mode.state === 'paused'
   return (
     <section class={`countdown ${tone}`} aria-label="Power failure">
-      {next?.due !== undefined && <b role="timer">{formatElapsed(Math.max(0, next.due - now()))}</b>}
+      {next?.due !== undefined && <b role="timer">{formatElapsed(Math.max(0, next.due - serverNow()))}</b>}
       <div>
         <b>{sentence}</b> {next && <p>{next.sentence}</p>}
         {next?.due !== undefined && isPaused && <p>Recovery is paused, but that does not stop this shutdown.</p>}

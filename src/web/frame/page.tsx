@@ -1,7 +1,7 @@
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Overview } from '../../api/page.ts'
 import { ActionDialog } from '../actions/dialog.tsx'
-import { ageOf, isStale, live } from '../data/live.ts'
+import { ageOf, isStale, liveOverview } from '../data/live.ts'
 import { type Route, route } from '../data/route.ts'
 import { session } from '../data/session.ts'
 import { useObservable } from '../data/shared.ts'
@@ -22,7 +22,7 @@ import { TopBar } from './top-bar.tsx'
 
 /** The root component. It renders on each update, and once a second for ages and countdowns. */
 export function Page() {
-  const { overview } = useObservable(live)
+  const { overview } = useObservable(liveOverview)
   const who = useObservable(session)
   const where = useObservable(route)
   const main = useRef<HTMLElement>(null)

@@ -1,6 +1,6 @@
 import type { ClusterRow, StatusMessage } from '../../api/page.ts'
 import { linkTo } from '../data/route.ts'
-import { Card, Facts } from '../parts/card.tsx'
+import { Card, DefinitionList } from '../parts/card.tsx'
 import { Badge, Meter, Note } from '../parts/tone.tsx'
 import { StatusList } from '../parts/words.tsx'
 
@@ -33,7 +33,7 @@ export function ClusterCard({ cluster, said }: { cluster: ClusterRow; said: read
           </li>
         ))}
       </ul>
-      <Facts
+      <DefinitionList
         rows={[
           ['QDevice', renderStatus(cluster.qdevice)],
           ['HA', renderStatus(cluster.ha)],

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import type { AlertRow } from '../../api/page.ts'
 import { ActionButton } from '../actions/button.tsx'
-import { DEFAULT_FOR_MS } from '../actions/catalog.ts'
+import { DEFAULT_DURATION_MS } from '../actions/catalog.ts'
 import { ageOf } from '../data/live.ts'
 import { linkTo } from '../data/route.ts'
 import { Card } from '../parts/card.tsx'
@@ -9,7 +9,7 @@ import { LongList } from '../parts/long-list.tsx'
 import { SEVERITY_TONE, WithStatusIcon } from '../parts/tone.tsx'
 import { joinWithDots } from '../parts/words.tsx'
 
-const MUTED = { silence: 'silenced', inhibition: 'inhibited' } as const
+const MUTED_LABELS = { silence: 'silenced', inhibition: 'inhibited' } as const
 
 export function FiringAlerts({
   alerts,
@@ -44,7 +44,7 @@ function AlertLine({ alert }: { alert: AlertRow }) {
           {joinWithDots(
             severity,
             `for ${ageOf(started)}`,
-            muted && MUTED[muted],
+            muted && MUTED_LABELS[muted],
             acknowledgedBy && `acknowledged by ${acknowledgedBy}`,
           )}
         </p>
@@ -63,7 +63,7 @@ export function AlertButtons({
   return (
     <div class="row">
       {acknowledgedBy === undefined && <ActionButton action={{ order: 'acknowledge', id }} />}
-      {muted !== 'silence' && <ActionButton action={{ order: 'silence', matchers, forMs: DEFAULT_FOR_MS }} />}
+      {muted !== 'silence' && <ActionButton action={{ order: 'silence', matchers, forMs: DEFAULT_DURATION_MS }} />}
     </div>
   )
 }

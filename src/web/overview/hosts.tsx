@@ -1,23 +1,23 @@
 import { useMemo, useState } from 'preact/hooks'
-import { BAR_ROUNDS, type HostRow, ROUND_SYMBOLS } from '../../api/page.ts'
-import { watts } from '../../api/words/power.ts'
+import { HISTORY_BAR_ROUNDS, type HostRow, ROUND_SYMBOLS } from '../../api/page.ts'
+import { formatWatts } from '../../api/words/power.ts'
 import { count } from '../../core/phrase.ts'
 import { ageOf, withCountdown } from '../data/live.ts'
 import { isKiosk, linkTo } from '../data/route.ts'
 import { Card } from '../parts/card.tsx'
-import { matches, TextField } from '../parts/fields.tsx'
+import { matchesSearch, TextField } from '../parts/fields.tsx'
 import { LongList } from '../parts/long-list.tsx'
 import { Badge } from '../parts/tone.tsx'
 import { InlineText, joinWithDots } from '../parts/words.tsx'
 
-const MIN_HOSTS_TO_SEARCH = 13
+const MIN_HOSTS_FOR_SEARCH_FIELD = 13
 
 export function Hosts({ hosts }: { hosts: readonly HostRow[] }) {
   const [search, setSearch] = useState('')
   const found =
     search === ''
       ? hosts
-      : hosts.filter(({ id, address, cluster, verdict }) => matches(search, id, address, cluster, verdict))
+      : hosts.filter(({ id, address, cluster, verdict }) => matchesSearch(search, id, address, cluster, verdict))
   const up = hosts.filter(({ verdict }) => verdict === 'up').length
   return (
     <Card
@@ -28,7 +28,7 @@ export function Hosts({ hosts }: { hosts: readonly HostRow[] }) {
         </span>
       }
     >
-      {!isKiosk && (hosts.length >= MIN_HOSTS_TO_SEARCH || search !== '') && (
+      {!isKiosk && (hosts.length >= MIN_HOSTS_FOR_SEARCH_FIELD || search !== '') && (
         <TextField label="Find a host" value={search} set={setSearch} />
       )}
       {found.length === 0 ? (
@@ -51,7 +51,7 @@ function HostLine({ host }: { host: HostRow }) {
       </div>
       <p class="numbers dim">
         {joinWithDots(
-          watts(host.watts),
+          formatWatts(host.watts),
           host.watchedOnly ? 'monitoring only' : `${host.cycles}/${host.maxCycles} cycles`,
         )}
       </p>
@@ -85,7 +85,7 @@ export function HostState({ host }: { host: HostRow }) {
 }
 
 /** Probe rounds with worse results get taller marks, so that the history bar can be read without colour. */
-const MARKS = [
+const ROUND_MARK_STYLES = [
   [ROUND_SYMBOLS.unknown, 'unknown', 6],
   [ROUND_SYMBOLS.all, 'ok', 6],
   [ROUND_SYMBOLS.some, 'warning', 8],
@@ -98,17 +98,17 @@ export function HistoryBar({ answers }: { answers: string }) {
 }
 
 function drawBar(answers: string) {
-  const rounds = [...answers.padStart(BAR_ROUNDS, ROUND_SYMBOLS.unknown)]
+  const rounds = [...answers.padStart(HISTORY_BAR_ROUNDS, ROUND_SYMBOLS.unknown)]
   const replies = rounds.filter((round) => round === ROUND_SYMBOLS.all || round === ROUND_SYMBOLS.some).length
   return (
     <svg
       class="history"
-      viewBox={`0 0 ${BAR_ROUNDS * 4 - 1} 10`}
+      viewBox={`0 0 ${HISTORY_BAR_ROUNDS * 4 - 1} 10`}
       preserveAspectRatio="none"
       role="img"
       aria-label={`Replied in ${replies} of the last ${count(answers.length, 'round')}`}
     >
-      {MARKS.filter(([answer]) => rounds.includes(answer)).map(([answer, tone, height]) => (
+      {ROUND_MARK_STYLES.filter(([answer]) => rounds.includes(answer)).map(([answer, tone, height]) => (
         <path
           key={tone}
           class={tone}

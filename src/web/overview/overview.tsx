@@ -8,7 +8,7 @@ import { FiringAlerts } from './firing.tsx'
 import { GuestsDown } from './guests-down.tsx'
 import { Hosts } from './hosts.tsx'
 import { PowerStrips } from './power-strip.tsx'
-import { Recovery } from './recovery.tsx'
+import { RecoveryCard } from './recovery.tsx'
 import { isUpdating, PatchingCard, UpdatesCard } from './updates.tsx'
 import { UpsCard } from './ups.tsx'
 
@@ -42,7 +42,7 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
   )
   const hostList = <Hosts hosts={hosts} />
   const strips = <PowerStrips devices={devices} />
-  const recovery = <Recovery mode={mode} requests={requests} />
+  const recovery = <RecoveryCard mode={mode} requests={requests} />
   const clusterCards = clusters.map((cluster) => (
     <ClusterCard key={cluster.id} cluster={cluster} said={[overview.headline, ...troubles]} />
   ))

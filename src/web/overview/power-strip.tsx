@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import type { DeviceRow, OutletRow } from '../../api/page.ts'
-import { outletName, watts } from '../../api/words/power.ts'
-import { ActionButton, offersActions, propose } from '../actions/button.tsx'
+import { formatWatts, outletName } from '../../api/words/power.ts'
+import { ActionButton, proposeAction, showsActionButtons } from '../actions/button.tsx'
 import { switchAction } from '../actions/catalog.ts'
 import { Card } from '../parts/card.tsx'
 import { Note } from '../parts/tone.tsx'
@@ -32,7 +32,7 @@ export function PowerStrips({ devices }: { devices: readonly DeviceRow[] }) {
 function PowerStrip({ device }: { device: DeviceRow }) {
   const { id, outlets, stale } = device
   const metered = outlets.flatMap((outlet) => outlet.watts ?? [])
-  const total = metered.length > 0 && !stale && watts(metered.reduce((sum, each) => sum + each))
+  const total = metered.length > 0 && !stale && formatWatts(metered.reduce((sum, each) => sum + each))
   return (
     <Card
       title={`Power device ${id}`}
@@ -51,7 +51,7 @@ function PowerStrip({ device }: { device: DeviceRow }) {
       <ul class="strip">
         {outlets.map((outlet) => (
           <li key={outlet.outlet}>
-            <Socket outlet={outlet} stale={stale} />
+            <OutletTile outlet={outlet} stale={stale} />
           </li>
         ))}
       </ul>
@@ -68,7 +68,7 @@ function PowerStrip({ device }: { device: DeviceRow }) {
   )
 }
 
-function Socket({ outlet, stale }: { outlet: OutletRow; stale: boolean }) {
+function OutletTile({ outlet, stale }: { outlet: OutletRow; stale: boolean }) {
   const { state, host, label, target, overLimit } = outlet
   const lamp = stale
     ? 'unknown'
@@ -89,17 +89,19 @@ function Socket({ outlet, stale }: { outlet: OutletRow; stale: boolean }) {
       </svg>
       {host === undefined ? <span>{label ?? 'no host'}</span> : <b>{host}</b>}{' '}
       <span class={overLimit ? 'critical toned' : 'dim'}>
-        {stale && state !== 'unknown' ? `was ${state}` : joinWithDots(state, state === 'on' && watts(outlet.watts))}
+        {stale && state !== 'unknown'
+          ? `was ${state}`
+          : joinWithDots(state, state === 'on' && formatWatts(outlet.watts))}
       </span>
     </>
   )
-  if (!offersActions()) return <div class="outlet">{face}</div>
+  if (!showsActionButtons()) return <div class="outlet">{face}</div>
   return (
     <button
       type="button"
       class="outlet"
       aria-haspopup="dialog"
-      onClick={() => propose(switchAction(target, state === 'off' ? 'on' : 'cycle'))}
+      onClick={() => proposeAction(switchAction(target, state === 'off' ? 'on' : 'cycle'))}
     >
       {face}
     </button>

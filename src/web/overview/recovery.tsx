@@ -6,7 +6,7 @@ import { LongList } from '../parts/long-list.tsx'
 import { InlineText } from '../parts/words.tsx'
 
 /** Shows whether automatic recovery is armed, and the active operator requests. */
-export function Recovery({ mode, requests }: Pick<Overview, 'mode' | 'requests'>) {
+export function RecoveryCard({ mode, requests }: Pick<Overview, 'mode' | 'requests'>) {
   return (
     <Card
       title="Recovery"

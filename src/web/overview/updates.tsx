@@ -5,7 +5,7 @@ import { ageOf } from '../data/live.ts'
 import { Card } from '../parts/card.tsx'
 import { LongList } from '../parts/long-list.tsx'
 import { Badge, Meter } from '../parts/tone.tsx'
-import { InlineText, joinWithDots, Sentences } from '../parts/words.tsx'
+import { InlineText, joinWithDots, SentenceList } from '../parts/words.tsx'
 
 export function isUpdating(run: NonNullable<Overview['updates']>['run']): boolean {
   return run !== undefined && run.state !== 'finished' && run.state !== 'aborted'
@@ -23,7 +23,7 @@ export function UpdatesCard({ schedule, run }: NonNullable<Overview['updates']>)
             <span class="dim">{joinWithDots(`${live ? 'started ' : ''}${ageOf(run.since)} ago`, run.progress)}</span>
           </p>
           {live && <Meter tone={RUN_TONES[run.state]} ratio={run.doneRatio} />}
-          <Sentences of={run.sentences} />
+          <SentenceList of={run.sentences} />
         </div>
       )}
       {run && live ? (
@@ -58,7 +58,7 @@ export function PatchingCard({ state, started, sentences }: NonNullable<Overview
         <Badge tone={state === 'failed' ? 'critical' : 'ok'}>{state}</Badge>{' '}
         <span class="dim">started {ageOf(started)} ago</span>
       </p>
-      <Sentences of={sentences} />
+      <SentenceList of={sentences} />
     </Card>
   )
 }

@@ -1,11 +1,11 @@
 import type { ComponentChildren } from 'preact'
-import type { Overview, UnitRow } from '../../api/page.ts'
+import type { Overview, UpsUnitRow } from '../../api/page.ts'
 import { durationText } from '../../api/words/format.ts'
-import { chargeOf, loadOf, statusOf } from '../../api/words/ups.ts'
+import { formatUpsCharge, formatUpsFlags, formatUpsLoad } from '../../api/words/ups.ts'
 import { ageOf } from '../data/live.ts'
 import { Card } from '../parts/card.tsx'
 import { Badge, Meter, Note } from '../parts/tone.tsx'
-import { joinWithDots, Sentences } from '../parts/words.tsx'
+import { joinWithDots, SentenceList } from '../parts/words.tsx'
 
 export function UpsCard({
   units,
@@ -16,28 +16,28 @@ export function UpsCard({
   return (
     <Card title="UPS" aside={aside}>
       {units.map((unit) => (
-        <Unit key={unit.name} unit={unit} />
+        <UpsUnitStatus key={unit.name} unit={unit} />
       ))}
       <div class="dim">
-        <Sentences of={plan} />
+        <SentenceList of={plan} />
       </div>
       {children}
     </Card>
   )
 }
 
-function Unit({ unit }: { unit: UnitRow }) {
+function UpsUnitStatus({ unit }: { unit: UpsUnitRow }) {
   const { name, tone, supply, since, chargePercent, runtimeMs } = unit
   const figures = [
-    ['Charge', chargeOf(unit)],
+    ['Charge', formatUpsCharge(unit)],
     ['Time left', runtimeMs === undefined ? '' : durationText(runtimeMs)],
-    ['Load', loadOf(unit)],
+    ['Load', formatUpsLoad(unit)],
   ]
   return (
     <div class="tight">
       <p class="row">
         <b>{name}</b> <Badge tone={tone}>{supply === 'unknown' ? supply : `on ${supply}`}</Badge>{' '}
-        <span class="dim">{joinWithDots(since !== undefined && `for ${ageOf(since)}`, statusOf(unit))}</span>
+        <span class="dim">{joinWithDots(since !== undefined && `for ${ageOf(since)}`, formatUpsFlags(unit))}</span>
       </p>
       {!unit.heard && <Note tone="warning">{unit.why ?? 'No reply.'}</Note>}
       <dl class="figures">

@@ -23,7 +23,7 @@ export function Card({
 }
 
 /** Renders a list of names and values. Rows without a value are omitted. */
-export function Facts({ rows }: { rows: readonly (readonly [string, ComponentChildren])[] }) {
+export function DefinitionList({ rows }: { rows: readonly (readonly [string, ComponentChildren])[] }) {
   return (
     <dl class="facts">
       {rows

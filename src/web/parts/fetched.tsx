@@ -1,16 +1,16 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { Moment } from '../../api/page.ts'
-import { call, SLOW_TIMEOUT_MS } from '../data/call.ts'
-import { ageOf, now } from '../data/live.ts'
+import type { ServerTimeMs } from '../../api/page.ts'
+import { callApi, SLOW_TIMEOUT_MS } from '../data/call.ts'
+import { ageOf, serverNow } from '../data/live.ts'
 import { session } from '../data/session.ts'
 import { Note } from './tone.tsx'
 
 const RETRY_MS = 5_000
 
-export type Fetch<Value> = {
+export type FetchState<Value> = {
   readonly value?: Value
-  readonly at?: Moment
+  readonly at?: ServerTimeMs
   readonly problem?: string
   readonly needsLogin?: boolean
   readonly busy?: boolean
@@ -27,8 +27,8 @@ type Options = {
 }
 
 /** Fetches details that are not in the overview. It sends one request at a time, and none while the tab is hidden. */
-export function useFetch<Value>(path: string, { everyMs, on, slow }: Options = {}): Fetch<Value> {
-  const [state, setState] = useState<Omit<Fetch<Value>, 'again'> & { path: string }>({ path })
+export function useFetch<Value>(path: string, { everyMs, on, slow }: Options = {}): FetchState<Value> {
+  const [state, setState] = useState<Omit<FetchState<Value>, 'again'> & { path: string }>({ path })
   const again = useRef(() => {})
   const visible = !document.hidden
   useEffect(() => again.current(), [on, session.value?.user?.name])
@@ -44,12 +44,12 @@ export function useFetch<Value>(path: string, { everyMs, on, slow }: Options = {
       if (wanted > 1 || gone.signal.aborted) return
       clearTimeout(timer)
       merge({ busy: true })
-      const reply = await call<Value>(path, { signal: gone.signal, timeoutMs: slow ? SLOW_TIMEOUT_MS : undefined })
+      const reply = await callApi<Value>(path, { signal: gone.signal, timeoutMs: slow ? SLOW_TIMEOUT_MS : undefined })
       if (gone.signal.aborted) return
       merge({
         busy: false,
         needsLogin: !reply.ok && reply.code === 'unauthorized',
-        ...(reply.ok ? { value: reply.value, at: now(), problem: undefined } : { problem: reply.sentence }),
+        ...(reply.ok ? { value: reply.value, at: serverNow(), problem: undefined } : { problem: reply.sentence }),
       })
       const usualMs = !reply.ok && reply.code === 'no-reply' ? Math.min(RETRY_MS, everyMs ?? RETRY_MS) : everyMs
       const waitMs = wanted > 1 ? 0 : usualMs
@@ -70,11 +70,11 @@ export function useFetch<Value>(path: string, { everyMs, on, slow }: Options = {
  * Renders fetched data, or the reason why it is missing. If a refresh fails, the old data stays and is labelled with
  * its age.
  */
-export function Fetched<Value>({
+export function FetchedContent<Value>({
   from: { value, at, problem, needsLogin },
   children,
 }: {
-  from: Fetch<Value>
+  from: FetchState<Value>
   children: (value: Value) => ComponentChildren
 }) {
   if (needsLogin)

@@ -2,10 +2,16 @@ import type { ComponentChildren, InputHTMLAttributes } from 'preact'
 import { useId } from 'preact/hooks'
 
 type Field<Value> = { label: ComponentChildren; value: Value; set: (value: Value) => void }
-type Extras = Pick<InputHTMLAttributes, 'name' | 'autocomplete' | 'required' | 'maxLength' | 'placeholder'>
+type InputAttributes = Pick<InputHTMLAttributes, 'name' | 'autocomplete' | 'required' | 'maxLength' | 'placeholder'>
 
 /** A text input. It turns off spell checking and capitalization, because users mostly type names into it. */
-export function TextField({ label, value, set, secret, ...extras }: Field<string> & Extras & { secret?: boolean }) {
+export function TextField({
+  label,
+  value,
+  set,
+  secret,
+  ...extras
+}: Field<string> & InputAttributes & { secret?: boolean }) {
   const kind = secret ? ({ type: 'password' } as const) : ({ type: 'text' } as const)
   return (
     <label>
@@ -25,7 +31,7 @@ export function TextField({ label, value, set, secret, ...extras }: Field<string
 
 export type Options<Value> = readonly (readonly [value: Value, label: string])[]
 
-export function Choice<Value extends string | number>({
+export function SelectField<Value extends string | number>({
   label,
   value,
   set,
@@ -60,7 +66,7 @@ export function Checkbox({ label, value, set }: Field<boolean>) {
 }
 
 /** Reports whether every word of a search occurs in at least one of the texts. */
-export function matches(search: string, ...texts: readonly (string | undefined)[]): boolean {
+export function matchesSearch(search: string, ...texts: readonly (string | undefined)[]): boolean {
   if (search === '') return true
   const all = texts.join(' ').toLowerCase()
   return search

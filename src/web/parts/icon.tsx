@@ -1,12 +1,12 @@
-const RING = 'M12 2a10 10 0 1 0 0 20a10 10 0 0 0 0-20'
+const CIRCLE_PATH = 'M12 2a10 10 0 1 0 0 20a10 10 0 0 0 0-20'
 
 /** Each state has its own shape, so that states can be distinguished without colour. */
-const PATHS = {
-  ok: `${RING}M8 12.5l3 3 5-6`,
+const ICON_PATHS = {
+  ok: `${CIRCLE_PATH}M8 12.5l3 3 5-6`,
   warning: 'M12 3 2 20.5h20zM12 10v4M12 17.2v.1',
   critical: 'M8 2h8l6 6v8l-6 6H8l-6-6V8zM9 9l6 6M15 9l-6 6',
-  info: `${RING}M12 11v6M12 7.5v.1`,
-  unknown: `${RING}M9 9.5a3 3 0 1 1 4.5 2.5c-1 .5-1.5 1-1.5 2M12 17.2v.1`,
+  info: `${CIRCLE_PATH}M12 11v6M12 7.5v.1`,
+  unknown: `${CIRCLE_PATH}M9 9.5a3 3 0 1 1 4.5 2.5c-1 .5-1.5 1-1.5 2M12 17.2v.1`,
   shield: 'M12 2 4 5v7c0 5 4 8.5 8 10 4-1.5 8-5 8-10V5z',
   pause: 'M9 5v14M15 5v14',
   eye: 'M2 12c5-9 15-9 20 0-5 9-15 9-20 0M12 10a2 2 0 1 0 0 4 2 2 0 0 0 0-4',
@@ -18,13 +18,13 @@ const PATHS = {
   list: 'M9 6h12M9 12h12M9 18h12M4 6h.1M4 12h.1M4 18h.1',
 } as const
 
-export type IconName = keyof typeof PATHS
+export type IconName = keyof typeof ICON_PATHS
 
 /** A decorative icon. It is hidden from screen readers, because the adjacent text has the same meaning. */
 export function Icon({ name }: { name: IconName }) {
   return (
     <svg class="icon" viewBox="0 0 24 24" aria-hidden="true">
-      <path d={PATHS[name]} />
+      <path d={ICON_PATHS[name]} />
     </svg>
   )
 }

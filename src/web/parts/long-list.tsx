@@ -3,7 +3,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 
 const ROWS_IN_BLOCK = 4
 /** This many rows are always rendered, so that the browser's search finds them. */
-const ALWAYS_DRAWN = 40
+const ALWAYS_RENDERED_ROWS = 40
 const ESTIMATED_ROW_PX = 64
 
 type Props<Item> = { items: readonly Item[]; row: (item: Item) => ComponentChildren }
@@ -14,37 +14,37 @@ type Props<Item> = { items: readonly Item[]; row: (item: Item) => ComponentChild
  */
 export function LongList<Item>({ items, row }: Props<Item>) {
   const blocks = []
-  for (let start = ALWAYS_DRAWN; start < items.length; start += ROWS_IN_BLOCK) {
-    blocks.push(<Block key={start} items={items.slice(start, start + ROWS_IN_BLOCK)} row={row} />)
+  for (let start = ALWAYS_RENDERED_ROWS; start < items.length; start += ROWS_IN_BLOCK) {
+    blocks.push(<RowBlock key={start} items={items.slice(start, start + ROWS_IN_BLOCK)} row={row} />)
   }
   return (
     <div>
-      <ul>{items.slice(0, ALWAYS_DRAWN).map(row)}</ul>
+      <ul>{items.slice(0, ALWAYS_RENDERED_ROWS).map(row)}</ul>
       {blocks}
     </div>
   )
 }
 
-const setters = new WeakMap<Element, (emptyPx: number | undefined) => void>()
+const placeholderHeightSetters = new WeakMap<Element, (emptyPx: number | undefined) => void>()
 /** All blocks share one observer, because each observer costs time in every frame. */
 const observer = new IntersectionObserver(
   (entries) => {
     for (const { isIntersecting, target, boundingClientRect } of entries) {
       const isDrawn = isIntersecting || target.contains(document.activeElement)
-      setters.get(target)?.(isDrawn ? undefined : boundingClientRect.height)
+      placeholderHeightSetters.get(target)?.(isDrawn ? undefined : boundingClientRect.height)
     }
   },
   { rootMargin: '100% 0px' },
 )
 
-function Block<Item>({ items, row }: Props<Item>) {
+function RowBlock<Item>({ items, row }: Props<Item>) {
   const list = useRef<HTMLUListElement>(null)
   /** The height that the block reserves while its rows are not rendered. */
   const [emptyPx, setEmptyPx] = useState<number | undefined>(items.length * ESTIMATED_ROW_PX)
   useEffect(() => {
     const element = list.current
     if (element === null) return
-    setters.set(element, setEmptyPx)
+    placeholderHeightSetters.set(element, setEmptyPx)
     observer.observe(element)
     return () => observer.unobserve(element)
   }, [])

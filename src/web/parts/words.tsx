@@ -20,7 +20,7 @@ export function StatusList({ remarks }: { remarks: readonly StatusMessage[] }) {
   )
 }
 
-export function Sentences({ of }: { of: readonly string[] }) {
+export function SentenceList({ of }: { of: readonly string[] }) {
   return (
     <ul class="tight sentences">
       {of.map((text, index) => (

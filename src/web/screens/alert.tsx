@@ -1,18 +1,18 @@
 import type { AlertReport, Delivery } from '../../api/alerts.ts'
 import { matchersOf, type Overview } from '../../api/page.ts'
-import { alertSentences, deliveryRemarks, otherAnnotations, stateSentence } from '../../api/words/alerts.ts'
+import { alertSentences, deliveryRemarks, describeAlertStatus, nonFeaturedAnnotations } from '../../api/words/alerts.ts'
 import { localTime } from '../../api/words/format.ts'
 import { ActionButton } from '../actions/button.tsx'
-import { path } from '../data/call.ts'
+import { encodedPath } from '../data/call.ts'
 import { linkTo } from '../data/route.ts'
 import { AlertButtons } from '../overview/firing.tsx'
-import { Card, Facts } from '../parts/card.tsx'
-import { Fetched, useFetch } from '../parts/fetched.tsx'
+import { Card, DefinitionList } from '../parts/card.tsx'
+import { FetchedContent, useFetch } from '../parts/fetched.tsx'
 import { DatedTimeline } from '../parts/timeline.tsx'
 import { Badge, SEVERITY_TONE, type Tone } from '../parts/tone.tsx'
 import { joinWithDots } from '../parts/words.tsx'
 
-const KIND_TONE: Partial<Record<AlertReport['timeline'][number]['kind'], Tone>> = {
+const TIMELINE_KIND_TONES: Partial<Record<AlertReport['timeline'][number]['kind'], Tone>> = {
   fired: 'critical',
   failed: 'critical',
   escalated: 'warning',
@@ -30,14 +30,14 @@ const DELIVERY_TONE = {
 
 /** The detail screen of an alert, which notifications link to. */
 export function AlertScreen({ id, overview }: { id: string; overview: Overview }) {
-  const report = useFetch<AlertReport>(path`/api/v1/alerts/${id}`, {
+  const report = useFetch<AlertReport>(encodedPath`/api/v1/alerts/${id}`, {
     everyMs: 2_000,
     on: overview.alerts.find((row) => String(row.id) === id),
   })
   return (
     <>
       <h1>{report.value?.alert.summary || `Alert ${id}`}</h1>
-      <Fetched from={report}>
+      <FetchedContent from={report}>
         {(value) => (
           <div class="columns">
             <div class="stack">
@@ -46,21 +46,23 @@ export function AlertScreen({ id, overview }: { id: string; overview: Overview }
                 <DatedTimeline
                   entries={value.timeline.map(({ at, kind, sentence }) => ({
                     at,
-                    tone: KIND_TONE[kind] ?? 'unknown',
+                    tone: TIMELINE_KIND_TONES[kind] ?? 'unknown',
                     text: sentence,
                   }))}
                 />
               </Card>
             </div>
             <div class="stack">
-              <Notified deliveries={value.deliveries} />
+              <DeliveriesCard deliveries={value.deliveries} />
               <Card title="Labels">
-                <Facts rows={[...Object.entries(value.alert.labels), ...otherAnnotations(value.alert)]} />
+                <DefinitionList
+                  rows={[...Object.entries(value.alert.labels), ...nonFeaturedAnnotations(value.alert)]}
+                />
               </Card>
             </div>
           </div>
         )}
-      </Fetched>
+      </FetchedContent>
     </>
   )
 }
@@ -74,7 +76,7 @@ function Summary({ report, overview }: { report: AlertReport; overview: Overview
       title={`Alert ${id}: ${alert.name}`}
       aside={<Badge tone={status === 'resolved' ? 'ok' : SEVERITY_TONE[severity]}>{status}</Badge>}
     >
-      <p class="dim">{stateSentence(alert)}</p>
+      <p class="dim">{describeAlertStatus(alert)}</p>
       {alertSentences(report).map((text) => (
         <p key={text} class="prose">
           {text}
@@ -120,7 +122,7 @@ function Summary({ report, overview }: { report: AlertReport; overview: Overview
   )
 }
 
-function Notified({ deliveries }: { deliveries: readonly Delivery[] }) {
+function DeliveriesCard({ deliveries }: { deliveries: readonly Delivery[] }) {
   return (
     <Card title="Who was notified">
       {deliveries.length === 0 ? (

@@ -3,12 +3,12 @@ import type { Overview } from '../../api/page.ts'
 import { alertRemarks } from '../../api/words/alerts.ts'
 import { durationText, formatTimeUntil } from '../../api/words/format.ts'
 import { ActionButton } from '../actions/button.tsx'
-import { legRemarks } from '../actions/outcome.ts'
-import { now } from '../data/live.ts'
+import { drillMessages } from '../actions/outcome.ts'
+import { serverNow } from '../data/live.ts'
 import { linkTo } from '../data/route.ts'
 import { FiringAlerts } from '../overview/firing.tsx'
 import { Card } from '../parts/card.tsx'
-import { Fetched, useFetch } from '../parts/fetched.tsx'
+import { FetchedContent, useFetch } from '../parts/fetched.tsx'
 import { DatedTimeline } from '../parts/timeline.tsx'
 import { Badge } from '../parts/tone.tsx'
 import { joinWithDots, StatusList } from '../parts/words.tsx'
@@ -39,7 +39,7 @@ function Silences({ silences }: Pick<Overview, 'silences'>) {
           <li key={id} class="with-buttons">
             <div>
               <code>{matchers.join(', ')}</code>
-              <p class="dim">{joinWithDots(`ends ${formatTimeUntil(ends - now())}`, `by ${by}`, comment)}</p>
+              <p class="dim">{joinWithDots(`ends ${formatTimeUntil(ends - serverNow())}`, `by ${by}`, comment)}</p>
             </div>
             <ActionButton action={{ order: 'end-silence', id }} />
           </li>
@@ -53,7 +53,7 @@ function Channels() {
   const report = useFetch<AlertingReport>('/api/v1/alerting', { everyMs: 3_000 })
   return (
     <Card title="Channels" aside={<ActionButton action={{ order: 'drill' }} />}>
-      <Fetched from={report}>
+      <FetchedContent from={report}>
         {({ channels, drill }) => (
           <>
             {channels.length === 0 ? (
@@ -68,12 +68,12 @@ function Channels() {
             {drill && (
               <>
                 <h3>Last drill, {durationText(drill.started.agoMs)} ago</h3>
-                <StatusList remarks={legRemarks(drill.legs)} />
+                <StatusList remarks={drillMessages(drill.legs)} />
               </>
             )}
           </>
         )}
-      </Fetched>
+      </FetchedContent>
     </Card>
   )
 }
@@ -115,9 +115,9 @@ function PastAlerts({ firing }: Pick<Overview, 'firing'>) {
     }))
   return (
     <Card title="Past alerts">
-      <Fetched from={recent}>
+      <FetchedContent from={recent}>
         {() => (entries.length === 0 ? <p class="dim">No recent alerts.</p> : <DatedTimeline entries={entries} />)}
-      </Fetched>
+      </FetchedContent>
     </Card>
   )
 }

@@ -1,8 +1,8 @@
 import type { AuditFinding } from '../../api/audit.ts'
-import { findingCounts, findingGroups, placeOf } from '../../api/words/audit.ts'
+import { findingCounts, findingGroups, findingLocation } from '../../api/words/audit.ts'
 import { ageOf } from '../data/live.ts'
-import { Facts } from '../parts/card.tsx'
-import { Fetched, useFetch } from '../parts/fetched.tsx'
+import { DefinitionList } from '../parts/card.tsx'
+import { FetchedContent, useFetch } from '../parts/fetched.tsx'
 import { Badge } from '../parts/tone.tsx'
 import { InlineText } from '../parts/words.tsx'
 
@@ -17,7 +17,7 @@ export function AuditScreen() {
           Run again
         </button>
       </div>
-      <Fetched from={audit}>
+      <FetchedContent from={audit}>
         {({ findings }) => (
           <>
             <p class="dim">
@@ -28,7 +28,7 @@ export function AuditScreen() {
             ))}
           </>
         )}
-      </Fetched>
+      </FetchedContent>
     </>
   )
 }
@@ -50,11 +50,11 @@ function Finding({ group }: { group: readonly AuditFinding[] }) {
         {group.map((finding, index) => (
           <li key={index}>
             <InlineText text={finding.sentence} />{' '}
-            <span class="dim">{placeOf(finding) && `(${placeOf(finding)})`}</span>
+            <span class="dim">{findingLocation(finding) && `(${findingLocation(finding)})`}</span>
           </li>
         ))}
       </ul>
-      <Facts
+      <DefinitionList
         rows={[
           ['Why', <InlineText key="why" text={first.why} />],
           ['Fix', remedies],

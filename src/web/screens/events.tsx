@@ -2,15 +2,15 @@ import { useMemo, useState } from 'preact/hooks'
 import type { Event, Events } from '../../api/events.ts'
 import type { Overview } from '../../api/page.ts'
 import { count } from '../../core/phrase.ts'
-import { Fetched, useFetch } from '../parts/fetched.tsx'
-import { Choice, matches, type Options, TextField } from '../parts/fields.tsx'
+import { FetchedContent, useFetch } from '../parts/fetched.tsx'
+import { matchesSearch, type Options, SelectField, TextField } from '../parts/fields.tsx'
 import { DatedTimeline } from '../parts/timeline.tsx'
 import { InlineText, joinWithDots } from '../parts/words.tsx'
 
 const INITIAL_EVENT_COUNT = 100
 /** The maximum number of events that the API returns in one request. */
 const MAX_EVENTS = 1000
-const RANK = { debug: 0, info: 0, warning: 1, critical: 2 } as const
+const SEVERITY_RANK = { debug: 0, info: 0, warning: 1, critical: 2 } as const
 const SEVERITIES: Options<number> = [
   [0, 'all'],
   [1, 'warning or worse'],
@@ -33,7 +33,7 @@ export function EventsScreen({ host: linked, overview }: { host: string; overvie
   const found = useMemo(
     () =>
       (events ?? [])
-        .filter((event) => RANK[event.severity] >= rank && matches(search, event.sentence, event.code))
+        .filter((event) => SEVERITY_RANK[event.severity] >= rank && matchesSearch(search, event.sentence, event.code))
         .reverse(),
     [events, rank, search],
   )
@@ -46,14 +46,14 @@ export function EventsScreen({ host: linked, overview }: { host: string; overvie
       <h1>Events</h1>
       <div class="card">
         <div class="filters">
-          <Choice
+          <SelectField
             label="Host"
             value={host}
             set={setHost}
             options={optionsWithAll([host, ...overview.hosts.map(({ id }) => id)])}
           />
-          <Choice label="Severity" value={rank} set={setRank} options={SEVERITIES} />
-          <Choice
+          <SelectField label="Severity" value={rank} set={setRank} options={SEVERITIES} />
+          <SelectField
             label="Code"
             value={code}
             set={setCode}
@@ -61,7 +61,7 @@ export function EventsScreen({ host: linked, overview }: { host: string; overvie
           />
           <TextField label="Search" value={search} set={setSearch} />
         </div>
-        <Fetched from={log}>{() => list}</Fetched>
+        <FetchedContent from={log}>{() => list}</FetchedContent>
         {!older && found.length > INITIAL_EVENT_COUNT ? (
           <button type="button" onClick={() => setOlder(true)}>
             Show {count(found.length - INITIAL_EVENT_COUNT, 'older event')}

@@ -1,11 +1,11 @@
 import { useState } from 'preact/hooks'
 import type { Guest, Guests } from '../../api/cluster.ts'
 import type { Overview } from '../../api/page.ts'
-import { formatUsage, percent } from '../../api/words/format.ts'
-import { path } from '../data/call.ts'
+import { formatPercentage, formatUsage } from '../../api/words/format.ts'
+import { encodedPath } from '../data/call.ts'
 import { Card } from '../parts/card.tsx'
-import { Fetched, useFetch } from '../parts/fetched.tsx'
-import { matches, TextField } from '../parts/fields.tsx'
+import { FetchedContent, useFetch } from '../parts/fetched.tsx'
+import { matchesSearch, TextField } from '../parts/fields.tsx'
 import { LongList } from '../parts/long-list.tsx'
 import { Badge, Note } from '../parts/tone.tsx'
 import { joinWithDots } from '../parts/words.tsx'
@@ -30,13 +30,13 @@ export function GuestsScreen({ cluster, overview }: { cluster: string; overview:
 }
 
 function GuestList({ cluster, summary, search }: { cluster: string; summary: string; search: string }) {
-  const list = useFetch<Guests>(path`/api/v1/clusters/${cluster}/guests`, { everyMs: 10_000, on: summary })
+  const list = useFetch<Guests>(encodedPath`/api/v1/clusters/${cluster}/guests`, { everyMs: 10_000, on: summary })
   const found = (list.value?.guests ?? [])
-    .filter((guest) => matches(search, guest.id, guest.name, guest.node, ...guest.tags))
+    .filter((guest) => matchesSearch(search, guest.id, guest.name, guest.node, ...guest.tags))
     .sort((one, other) => stateOf(one).rank - stateOf(other).rank || one.vmid - other.vmid)
   return (
     <Card title={`Cluster ${cluster}`} aside={<span class="dim">{summary}</span>}>
-      <Fetched from={list}>
+      <FetchedContent from={list}>
         {({ trusted }) => (
           <>
             {!trusted && <Note tone="warning">No node with quorum is responding. This is the last known state.</Note>}
@@ -44,7 +44,7 @@ function GuestList({ cluster, summary, search }: { cluster: string; summary: str
             <LongList items={found} row={(guest) => <GuestLine key={guest.id} guest={guest} trusted={trusted} />} />
           </>
         )}
-      </Fetched>
+      </FetchedContent>
     </Card>
   )
 }
@@ -65,7 +65,7 @@ function GuestLine({ guest, trusted }: { guest: Guest; trusted: boolean }) {
           guest.lock && `locked: ${guest.lock}`,
           guest.haState && `HA: ${guest.haState}`,
           guest.running === true &&
-            `CPU ${percent(guest.cpuRatio)} · ${formatUsage(guest.memoryBytes, guest.memoryMaxBytes)}`,
+            `CPU ${formatPercentage(guest.cpuRatio)} · ${formatUsage(guest.memoryBytes, guest.memoryMaxBytes)}`,
         )}
       </p>
     </li>

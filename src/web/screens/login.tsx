@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { Session } from '../../api/session.ts'
-import { relative } from '../data/call.ts'
+import { toRelativeUrl } from '../data/call.ts'
 import { route } from '../data/route.ts'
 import { logIn, SESSION_PATH } from '../data/session.ts'
 import { TextField } from '../parts/fields.tsx'
@@ -73,7 +73,7 @@ export function LoginForm({ who }: { who: Session }) {
         Log in
       </button>
       {who.logins.openId && (
-        <a class="button" href={relative(`${SESSION_PATH}/openid?to=${encodeURIComponent(destination)}`)}>
+        <a class="button" href={toRelativeUrl(`${SESSION_PATH}/openid?to=${encodeURIComponent(destination)}`)}>
           Log in with {who.logins.openId.label}
         </a>
       )}

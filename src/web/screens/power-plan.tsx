@@ -6,12 +6,12 @@ import { durationText } from '../../core/phrase.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { ageOf } from '../data/live.ts'
 import { UpsCard } from '../overview/ups.tsx'
-import { Card, Facts } from '../parts/card.tsx'
-import { Fetched, useFetch } from '../parts/fetched.tsx'
+import { Card, DefinitionList } from '../parts/card.tsx'
+import { FetchedContent, useFetch } from '../parts/fetched.tsx'
 import { LongList } from '../parts/long-list.tsx'
 import { DatedTimeline, Timeline } from '../parts/timeline.tsx'
 import { Meter } from '../parts/tone.tsx'
-import { joinWithDots, Sentences, StatusList } from '../parts/words.tsx'
+import { joinWithDots, SentenceList, StatusList } from '../parts/words.tsx'
 
 export function PowerPlanScreen({ overview }: { overview: Overview }) {
   return (
@@ -32,12 +32,12 @@ function Plan({ ups, powerFailure, events }: Overview & { ups: object }) {
   return (
     <div class="columns">
       <div class="stack">
-        <Fetched from={record}>{({ outage }) => outage && <Outage outage={outage} />}</Fetched>
+        <FetchedContent from={record}>{({ outage }) => outage && <Outage outage={outage} />}</FetchedContent>
         <Card
           title={plan.value?.title ?? 'Forecast'}
           aside={plan.at !== undefined && <span class="dim">as of {ageOf(plan.at)} ago</span>}
         >
-          <Fetched from={plan}>{(value) => <Forecast {...value} />}</Fetched>
+          <FetchedContent from={plan}>{(value) => <Forecast {...value} />}</FetchedContent>
         </Card>
       </div>
       <div class="stack">
@@ -49,7 +49,7 @@ function Plan({ ups, powerFailure, events }: Overview & { ups: object }) {
             ))}
           </div>
         </UpsCard>
-        {plan.value && <Runtimes hosts={plan.value.hosts} />}
+        {plan.value && <HostRuntimesCard hosts={plan.value.hosts} />}
         {record.value && record.value.ended.length > 0 && (
           <Card title="Past power failures">
             <DatedTimeline
@@ -70,7 +70,7 @@ function Forecast({ risks, clusters, timeline, assumptions }: PowerPlan) {
   return (
     <>
       <StatusList remarks={risks} />
-      <Sentences of={clusters} />
+      <SentenceList of={clusters} />
       <Timeline
         entries={timeline.map(({ afterMs, sentence, supposed }) => ({
           when: `+${formatElapsed(afterMs)}`,
@@ -80,13 +80,13 @@ function Forecast({ risks, clusters, timeline, assumptions }: PowerPlan) {
       />
       <details>
         <summary>Assumptions</summary>
-        <Sentences of={assumptions} />
+        <SentenceList of={assumptions} />
       </details>
     </>
   )
 }
 
-function Runtimes({ hosts }: Pick<PowerPlan, 'hosts'>) {
+function HostRuntimesCard({ hosts }: Pick<PowerPlan, 'hosts'>) {
   const longestMs = Math.max(1, ...hosts.map((host) => host.lostPowerAfterMs ?? host.offAfterMs ?? 0))
   return (
     <Card title="How long each host runs">
@@ -121,11 +121,11 @@ function Runtimes({ hosts }: Pick<PowerPlan, 'hosts'>) {
 function Outage({ outage }: { outage: UpsOutage }) {
   return (
     <Card title="So far">
-      <Sentences
+      <SentenceList
         of={[outageSentence(outage), ...outage.stages.map((stage) => `Stage ${describeStageProgress(stage)}`)]}
       />
       {/* Hosts in the `running` step are hidden, because the plan reports that step until it starts to shut a host down, even if the host is already down. */}
-      <Facts
+      <DefinitionList
         rows={outage.hosts
           .filter(({ step, error }) => step !== 'running' || error)
           .map(({ host, step, error }) => [host, joinWithDots(step, error)])}

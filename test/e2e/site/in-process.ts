@@ -1,6 +1,6 @@
 import { loadConfiguration } from '../../../src/app/configuration/load.ts'
 import { createLog } from '../../../src/app/log.ts'
-import { type Started, startDaemon } from '../../../src/app/start.ts'
+import { type StartedDaemon, startDaemon } from '../../../src/app/start.ts'
 import type { EventCode } from '../../../src/core/codes.ts'
 import type { Event } from '../../../src/core/state/types.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
@@ -10,9 +10,9 @@ import { until } from './until.ts'
 /** Runs the whole daemon inside the test process, so that the test can give it another clock. */
 export class InProcess {
   readonly reported: Event[] = []
-  readonly #started: Started
+  readonly #started: StartedDaemon
 
-  private constructor(started: Started) {
+  private constructor(started: StartedDaemon) {
     this.#started = started
     started.daemon.subscribe((reported) => this.reported.push(reported))
   }
@@ -24,7 +24,7 @@ export class InProcess {
     return new InProcess(started)
   }
 
-  get daemon(): Started['daemon'] {
+  get daemon(): StartedDaemon['daemon'] {
     return this.#started.daemon
   }
 

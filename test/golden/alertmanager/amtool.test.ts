@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { readAlertmanager } from '../../../src/cli/read-alertmanager.ts'
 import { checkAlertmanager } from '../../../src/clients/alertmanager/check.ts'
-import { receiverText } from '../../../src/clients/alertmanager/receiver-text.ts'
+import { relayReceiverSnippet } from '../../../src/clients/alertmanager/receiver-text.ts'
 import { matchRoutes } from '../../../src/clients/alertmanager/routes.ts'
 import { missingPeers, peer } from '../../peers/find-peer.ts'
 import { generateConfiguration } from './generate.ts'
@@ -117,7 +117,7 @@ describe.skipIf(reason)('amtool agrees', () => {
       [undefined, undefined, 'Watchdog'],
       ['http://10.0.0.7:8000', 'https://relay.example.org/watchdog/hooks/alertmanager', 'It\'s "dead" \\'],
     ] as const) {
-      const text = receiverText({ a, b }, deadMan)
+      const text = relayReceiverSnippet({ a, b }, deadMan)
       const file = join(directory, 'pasted.yml')
       writeFileSync(file, text)
       expect(amtool('check-config', file)).toMatchObject({ status: 0, stdout: expect.stringContaining('1 receivers') })

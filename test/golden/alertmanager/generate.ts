@@ -1,4 +1,4 @@
-import { STRUCTURES } from '../../../src/clients/alertmanager/grammar/structures.ts'
+import { SECTION_SCHEMAS } from '../../../src/clients/alertmanager/grammar/structures.ts'
 
 /** Sample YAML values for each type. The first table has valid values, and the second has nearly valid ones. */
 const RIGHT: Readonly<Record<string, readonly string[]>> = {
@@ -169,7 +169,7 @@ class Generator {
   }
 
   #integrations(): Record<string, string> {
-    const kinds = Object.entries(STRUCTURES.receiver?.keys ?? {}).filter(([type]) => /^\[/.test(type))
+    const kinds = Object.entries(SECTION_SCHEMAS.receiver?.keys ?? {}).filter(([type]) => /^\[/.test(type))
     const [type, key = ''] = this.#one(kinds)
     const [name = '', since] = key.split('@')
     if (since !== undefined && !this.#slip(0.1)) return {}
@@ -178,7 +178,7 @@ class Generator {
 
   /** Generates the required keys of a structure and a random share of the optional ones. */
   #some(name: string, share: number, without: readonly string[] = []): Record<string, string> {
-    const { keys, needs = [] } = STRUCTURES[name] as (typeof STRUCTURES)[string]
+    const { keys, needs = [] } = SECTION_SCHEMAS[name] as (typeof SECTION_SCHEMAS)[string]
     const wanted = new Set(needs.filter(() => !this.#slip(0.05)).map((group) => group.split(' ')[0]))
     const made: Record<string, string> = {}
     for (const [type, words] of Object.entries(keys)) {
@@ -196,7 +196,7 @@ class Generator {
 
   /** Resolves most conflicts between keys, so that mutually exclusive ones rarely appear together. */
   #untangle(name: string, made: Record<string, string>): void {
-    for (const group of STRUCTURES[name]?.onlyOne ?? []) {
+    for (const group of SECTION_SCHEMAS[name]?.onlyOne ?? []) {
       const others = group.split(' ').filter((key) => key in made)
       if (others.length > 1 && !this.#slip(0.2)) for (const key of others.slice(1)) delete made[key]
     }
@@ -222,7 +222,7 @@ class Generator {
       return this.#slip(0.03) ? item : `[${item}]`
     }
     if (type.startsWith('{')) return this.#slip(0.05) ? '{ a-b: c }' : '{ a: b }'
-    if (Object.hasOwn(STRUCTURES, type)) return this.#map(this.#some(type, 0.2))
+    if (Object.hasOwn(SECTION_SCHEMAS, type)) return this.#map(this.#some(type, 0.2))
     const pool = (this.#slip(0.08) ? ODD : RIGHT)[type]
     return pool === undefined ? 'x' : this.#one(pool)
   }

@@ -6,7 +6,7 @@ import { renderCheck } from '../../../src/cli/render/alertmanager.ts'
 import { painter } from '../../../src/cli/text/paint.ts'
 import { checkAlertmanager } from '../../../src/clients/alertmanager/check.ts'
 import { FINDING_CODES } from '../../../src/clients/alertmanager/finding.ts'
-import { receiverText } from '../../../src/clients/alertmanager/receiver-text.ts'
+import { relayReceiverSnippet } from '../../../src/clients/alertmanager/receiver-text.ts'
 
 /**
  * Each `CASE.yml` is checked, and the output is compared with `CASE.txt`. The lines `# relay-a: URL`, `# relay-b: URL`
@@ -24,7 +24,7 @@ function answer(text: string): string {
   if (!read.ok) return `unreadable\n${read.sentence}\n`
   const relays = [a, b].filter((relay) => relay !== undefined)
   const { findings, deadMan: watched, critical } = checkAlertmanager(read.source, { deadMan, relays })
-  const receiver = relays.length === 0 ? {} : { receiver: receiverText({ a, b }, deadMan) }
+  const receiver = relays.length === 0 ? {} : { receiver: relayReceiverSnippet({ a, b }, deadMan) }
   const checked = { file: 'alertmanager.yml', findings, deadMan: watched, critical, ...receiver }
   return `${renderCheck(checked, deadMan, { paint: painter(false), columns: 0 })}\n`
 }

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { audit, worst } from '../../../src/core/audit/audit.ts'
+import { audit, worstSeverity } from '../../../src/core/audit/audit.ts'
 import { AUDIT_CODES } from '../../../src/core/audit/codes.ts'
 import type { AuditFinding } from '../../../src/core/audit/types.ts'
 import { inputOf, type Situation } from './situation.ts'
@@ -18,7 +18,7 @@ describe('audit', () => {
   it.each(names)('the audit of %s matches its golden file', async (name) => {
     const situation = read(name)
     const findings = audit(inputOf(situation))
-    const text = `${situation.about}\nThe worst: ${worst(findings) ?? 'nothing'}\n\n${findings.map(shown).join('\n')}`
+    const text = `${situation.about}\nThe worst: ${worstSeverity(findings) ?? 'nothing'}\n\n${findings.map(shown).join('\n')}`
     await expect(text).toMatchFileSnapshot(new URL(`${name}.txt`, FOLDER).pathname)
   })
 

@@ -1,10 +1,17 @@
-import { muxJournal } from '../../../src/core/audit/mux-journal.ts'
+import { parseWatchdogMuxJournal } from '../../../src/core/audit/mux-journal.ts'
 import type { AlertingPath, AuditedEndpoint, AuditedGuest, AuditInput } from '../../../src/core/audit/types.ts'
-import { judgeCluster } from '../../../src/core/cluster/model.ts'
-import { config, guest, type LabSpec, lab, lrm, NOW } from '../../../src/core/cluster/testing/lab.ts'
+import { buildClusterModel } from '../../../src/core/cluster/model.ts'
+import {
+  buildClusterViews,
+  config,
+  guest,
+  lrm,
+  NOW,
+  type TestClusterSpec,
+} from '../../../src/core/cluster/testing/lab.ts'
 import type { HaStatus } from '../../../src/core/cluster/types.ts'
 import type { NodeWatchdogFacts } from '../../../src/core/node-watchdog/inspection.ts'
-import { inside } from '../../../src/core/node-watchdog/testing/observations.ts'
+import { nodeFactsFixture } from '../../../src/core/node-watchdog/testing/observations.ts'
 import type { DisarmRow } from '../../../src/core/state/features/disarm.ts'
 
 /** One test case. It lists the differences from a freshly installed home lab that does not use HA. */
@@ -12,7 +19,7 @@ export type Situation = {
   /** A description of the case for the reader. */
   readonly about: string
   readonly nodes?: readonly string[]
-  readonly specs?: LabSpec['specs']
+  readonly specs?: TestClusterSpec['specs']
   readonly qdevice?: 'connected' | 'failed'
   readonly ha?: Partial<HaStatus>
   /** The nodes with active HA. */
@@ -46,7 +53,7 @@ export function inputOf(situation: Situation): AuditInput {
   const lrms = nodes.map((node) =>
     active.includes(node) ? { ...lrm(node, 'active'), watchdog: 'active' as const } : lrm(node),
   )
-  const views = lab({
+  const views = buildClusterViews({
     nodes,
     specs,
     guests: rows,
@@ -56,7 +63,7 @@ export function inputOf(situation: Situation): AuditInput {
       ? {}
       : { view: { qdevice: { at: NOW, value: { state: situation.qdevice, algorithm: 'ffsplit', words: '' } } } }),
   })
-  const model = judgeCluster(views, NOW)
+  const model = buildClusterModel(views, NOW)
   return {
     clusters: [
       {
@@ -94,7 +101,7 @@ export function inputOf(situation: Situation): AuditInput {
   }
 }
 
-type Node = ReturnType<typeof judgeCluster>['nodes'][number]
+type Node = ReturnType<typeof buildClusterModel>['nodes'][number]
 
 function factsOf(
   situation: Situation,
@@ -109,9 +116,9 @@ function factsOf(
     ...(local === undefined ? {} : { lrm: local }),
     ...(lines === null
       ? { journalTrouble: `The journal of ${name} may not be read: it needs Sys.Syslog on /nodes/${name}.` }
-      : { journal: muxJournal(name, lines ?? [START(name)]) }),
+      : { journal: parseWatchdogMuxJournal(name, lines ?? [START(name)]) }),
     ...(within === undefined || within === null
       ? {}
-      : { inside: inside({ marker: (situation.active ?? []).includes(name), ...within }) }),
+      : { inside: nodeFactsFixture({ marker: (situation.active ?? []).includes(name), ...within }) }),
   }
 }

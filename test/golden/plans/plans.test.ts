@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { parseSituation } from '../../../src/api/situation.ts'
 import { renderPlan } from '../../../src/cli/render/plan.ts'
 import { painter } from '../../../src/cli/text/paint.ts'
-import { planSituation } from '../../../src/core/plan/plan.ts'
+import { previewNextDecision } from '../../../src/core/plan/plan.ts'
 import { situationOf } from '../../../src/core/plan/situation.ts'
 import { EMPTY_SNAPSHOT } from '../../../src/core/state/initial.ts'
 import { NOON, SITUATIONS } from './situations.ts'
@@ -32,7 +32,7 @@ describe('plans', () => {
       expect({ ...built, state: { ...built.state, policy: stored.state.policy } }).toEqual(filled)
       const parsed = parseSituation(JSON.parse(readFileSync(file, 'utf8')))
       if (!parsed.ok) throw new TypeError(parsed.sentences.join('; '))
-      const text = `${renderPlan(planSituation(parsed.situation), { paint: painter(false), columns: 110 })}\n`
+      const text = `${renderPlan(previewNextDecision(parsed.situation), { paint: painter(false), columns: 110 })}\n`
       if (update) writeFileSync(expected, text)
       expect(text).toBe(readFileSync(expected, 'utf8'))
     })
@@ -54,6 +54,6 @@ describe('plans', () => {
 
   it('planning does not modify the situation, so it gives the same plan twice', () => {
     const situation = situationOf(SITUATIONS['dead-host'] as never, NOON)
-    expect(planSituation(situation)).toEqual(planSituation(situation))
+    expect(previewNextDecision(situation)).toEqual(previewNextDecision(situation))
   })
 })

@@ -1,5 +1,5 @@
 import type { Evidence } from '../../../src/core/state/features/evidence.ts'
-import type { HostNow, State } from '../../../src/core/state/types.ts'
+import type { LiveHostState, State } from '../../../src/core/state/types.ts'
 import { ago, HOUR, MINUTE, NOON, SECOND } from '../../faces/clock.ts'
 import { healthySiteState, hostNow, POLICY, powerCyclingState, stripNow } from '../../faces/situation.ts'
 
@@ -10,7 +10,7 @@ function round(over: Partial<Round>, state = healthySiteState()): State {
 }
 
 /** Returns a state in which pve2 has missed three rounds and everything else is healthy. */
-function dead(over: Partial<State> = {}, host: Partial<HostNow> = {}): State {
+function dead(over: Partial<State> = {}, host: Partial<LiveHostState> = {}): State {
   const state = healthySiteState()
   const pve2 = { ...hostNow('pve2', 'down', 3), ...host }
   return { ...state, hostsNow: { ...state.hostsNow, pve2 }, ...over }

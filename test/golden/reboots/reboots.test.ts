@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { classifyReboot } from '../../../src/core/reboots/classify.ts'
 import {
   type BootRecord,
-  type Corroboration,
+  type ExternalEvidence,
   REBOOT_CAUSES,
   type RebootVerdict,
 } from '../../../src/core/reboots/types.ts'
@@ -19,7 +19,7 @@ const cases = readdirSync(folder, { withFileTypes: true })
   .filter((entry) => entry.isDirectory())
   .map(({ name }) => name)
 
-type Also = Corroboration & { readonly endMissing?: boolean; readonly copyEndMissing?: boolean }
+type Also = ExternalEvidence & { readonly endMissing?: boolean; readonly copyEndMissing?: boolean }
 
 function record(name: string, file: string, endMissing: boolean): BootRecord | undefined {
   const path = join(folder, name, file)

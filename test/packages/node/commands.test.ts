@@ -121,7 +121,9 @@ describe.skipIf(noHost)('`nodes` over real SSH', () => {
   test('install replaces a file that differs, and remove leaves no trace', async () => {
     await node.must(`echo >>/usr/lib/${NAME}/gauges.sh`)
     expect(await nodes('install pve1 --yes')).toEqual(ends('ok', `\n~ /usr/lib/${NAME}/gauges.sh\n`))
-    expect(await nodes('remove --all --yes')).toEqual(ends('ok', 'pve1: removed\nA power cycle of pve1 still waits'))
+    expect(await nodes('remove --all --yes')).toEqual(
+      ends('ok', 'pve1: removed\nA power cycle of pve1 will still be delayed'),
+    )
     expect(await traces()).toBe(untouched)
     expect(await node.must('cat /var/log/guests')).toBe('startall')
   })

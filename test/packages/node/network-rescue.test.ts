@@ -155,7 +155,7 @@ describe.skipIf(noHost)('the network rescue with real ifupdown2', () => {
 
   test.each([
     ['disconnect guests', "sed -i '/condone/d' /etc/network/interfaces; touch /run/network/.lock"],
-    ['also apply edits', "touch -d '1 minute' /etc/network/interfaces"],
+    ['also apply pending edits', "touch -d '1 minute' /etc/network/interfaces"],
   ])('ifreload is not run if it would %s', async (words, commands) => {
     expect(await rescue(`${LOSE_LEASE}; ${commands}`)).toContain(`ifreload -a would ${words}`)
     expect(await reloads()).toBe('')

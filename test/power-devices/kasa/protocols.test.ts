@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { GARBAGE, LAB_CREDENTIALS } from '../../../src/lab/servers/index.ts'
+import { LAB_CREDENTIALS, MALFORMED_RESPONSE_KINDS } from '../../../src/lab/servers/index.ts'
 import { kasaBench, never } from './bench.ts'
 
 const TRANSPORTS = ['klap-v2', 'aes', 'tpap'] as const
@@ -47,7 +47,7 @@ describe.each(TRANSPORTS)('SMART over %s', (transport) => {
 
   test('the driver survives garbled responses, a busy device and lost sessions', async () => {
     const { device, strip, turnOff } = await kasaBench({ transport })
-    for (const garbage of GARBAGE.filter((kind) => kind !== 'endless')) {
+    for (const garbage of MALFORMED_RESPONSE_KINDS.filter((kind) => kind !== 'endless')) {
       strip.plan({ kind: 'garbage-answer', count: 1, garbage })
       expect(await turnOff('2'), garbage).toMatchObject(OFF)
     }

@@ -5,8 +5,8 @@ import { existsSync, globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { readAnswerV2 } from '../../../src/drivers/power/kasa/broadcast.ts'
-import { connect, deviceBench } from '../../../src/drivers/power/kasa/testing/device-bench.ts'
+import { parseV2Response } from '../../../src/drivers/power/kasa/broadcast.ts'
+import { connect, useDeviceFixture } from '../../../src/drivers/power/kasa/testing/device-bench.ts'
 import { LAB_CREDENTIALS } from '../../../src/lab/servers/index.ts'
 import { TestKlapClient } from '../../../src/lab/servers/kasa/test-client.ts'
 import { kasaBench, never } from './bench.ts'
@@ -22,12 +22,12 @@ if (!hasExcerpts) console.warn('skipped: recorded TP-Link devices: ../shared/dat
 if (!KASA_PYTHON) console.warn('skipped: set KASA_PYTHON to a Python that has python-kasa')
 
 const read = (...path: string[]) => JSON.parse(readFileSync(join(...path), 'utf8'))
-const listed = (answer: object) => readAnswerV2(Buffer.from(' '.repeat(16) + JSON.stringify(answer)), '127.0.0.1')
+const listed = (answer: object) => parseV2Response(Buffer.from(' '.repeat(16) + JSON.stringify(answer)), '127.0.0.1')
 const keys = (value: object) => Object.keys(value).sort()
 
 describe.skipIf(!hasExcerpts)('recorded responses', () => {
   const recorded = hasExcerpts ? read(EXCERPTS, 'smart-devices.json') : {}
-  const scripted = deviceBench()
+  const scripted = useDeviceFixture()
 
   test.for(keys(recorded))(
     '%s is discovered, and its refusal of the old dialect leads to the new one',
@@ -63,7 +63,7 @@ describe.skipIf(!hasExcerpts)('recorded responses', () => {
 })
 
 describe.skipIf(!hasFixtures)('every recording in KASA_FIXTURES', () => {
-  const scripted = deviceBench()
+  const scripted = useDeviceFixture()
   const files = (family: string) => (hasFixtures ? globSync(`${family}/*.json`, { cwd: KASA_FIXTURES }) : [])
   const isSwitch = (file: string) => /\/(?:EP|ES|HS|KP|KS|P\d|S5|TP|TS)/.test(file)
   type Json = ReturnType<typeof read>

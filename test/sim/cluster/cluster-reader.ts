@@ -1,8 +1,8 @@
-import type { StopSigns } from '../../../src/core/cluster/clean-stops.ts'
+import type { CleanStopIndicators } from '../../../src/core/cluster/clean-stops.ts'
 import { withChangeTimes } from '../../../src/core/cluster/since.ts'
 import type { NodeView } from '../../../src/core/cluster/types.ts'
 import type { Policy } from '../../../src/core/state/policy.ts'
-import type { Feeds, PeersView } from '../../../src/core/state/types.ts'
+import type { ClusterFeeds, PeersView } from '../../../src/core/state/types.ts'
 import type { At } from '../../../src/core/time.ts'
 import { findCluster, findHost, simulateProbe, type World } from '../../../src/lab/world/index.ts'
 import type { ClusterCore } from '../core.ts'
@@ -24,7 +24,7 @@ export class ClusterReader {
   readonly pollMs: number
   readonly #views = new Map<string, NodeView>()
   readonly #honest = new Map<string, HonestReading>()
-  #signs: StopSigns = {}
+  #signs: CleanStopIndicators = {}
 
   constructor(world: World, core: ClusterCore, cluster: string, pollMs: number) {
     this.#world = world
@@ -38,7 +38,7 @@ export class ClusterReader {
   }
 
   /** Reads every node, and returns the input for the guards. */
-  read(policy: Policy, lies: readonly PeerLie[], at: At): Feeds {
+  read(policy: Policy, lies: readonly PeerLie[], at: At): ClusterFeeds {
     const view = this.#judge(policy, lies, at)
     const peers = view === undefined ? {} : { [this.cluster]: view }
     const asked = findCluster(this.#world, this.cluster)?.nodes.length ?? 0

@@ -1,4 +1,4 @@
-import { VIEW_FRESH_MS } from '../../../src/core/guards/cluster.ts'
+import { MAX_CLUSTER_VIEW_AGE_MS } from '../../../src/core/guards/cluster.ts'
 import type { HostPolicy } from '../../../src/core/state/policy.ts'
 import type { At } from '../../../src/core/time.ts'
 import { neededVotes, presentVotes } from '../../../src/lab/world/cluster/quorum.ts'
@@ -16,7 +16,7 @@ export function clusterForbids(sim: Simulation, host: HostPolicy, now: At): stri
   const found = findNode(sim.world, host.name)
   if (reader === undefined || found === undefined || found.cluster.name !== reader.cluster) return undefined
   const readings = [...reader.honest.values()].filter(
-    ({ bootId, atMonoMs }) => bootId === now.bootId && now.monoMs - atMonoMs <= VIEW_FRESH_MS,
+    ({ bootId, atMonoMs }) => bootId === now.bootId && now.monoMs - atMonoMs <= MAX_CLUSTER_VIEW_AGE_MS,
   )
   // The host's own view is ignored, because only its peers can see that it is gone.
   const others = readings.filter(({ view }) => view.node !== host.name)
@@ -25,7 +25,7 @@ export function clusterForbids(sim: Simulation, host: HostPolicy, now: At): stri
   if (!isAlone && quorate.length === 0 && sim.peerLies.length === 0) {
     if (others.length === 0) return 'while no other node has a fresh view'
     // Peers without quorum are trusted only if no other node can have quorum.
-    const isSettled = (sinceMs: number) => sim.nowMs - sinceMs > VIEW_FRESH_MS + 10_000
+    const isSettled = (sinceMs: number) => sim.nowMs - sinceMs > MAX_CLUSTER_VIEW_AGE_MS + 10_000
     if (found.cluster.nodes.some((node) => node.quorate && isSettled(node.quorumSinceMs)))
       return 'while its peers are cut off from those with quorum'
   }
@@ -43,7 +43,7 @@ function costs(sim: Simulation, host: HostPolicy): string | undefined {
   const found = findNode(sim.world, host.name)
   if (found === undefined) return undefined
   const { cluster, node } = found
-  if (!node.quorate || sim.nowMs - node.quorumSinceMs <= VIEW_FRESH_MS + 10_000) return undefined
+  if (!node.quorate || sim.nowMs - node.quorumSinceMs <= MAX_CLUSTER_VIEW_AGE_MS + 10_000) return undefined
   const rest = presentVotes(cluster, node) - node.votes
   return rest < neededVotes(cluster) ? 'although it votes and the rest would lose quorum' : undefined
 }

@@ -1,8 +1,15 @@
-import type { HaStatus, NodeStatus, NodeView, Read, StorageStatus, Task } from '../../../src/core/cluster/types.ts'
+import type {
+  HaStatus,
+  NodeStatus,
+  NodeView,
+  StorageStatus,
+  Task,
+  TimedReading,
+} from '../../../src/core/cluster/types.ts'
 import type { At } from '../../../src/core/time.ts'
 import { reachesQdevice } from '../../../src/lab/world/cluster/quorum.ts'
-import { storageActive, usedBytes } from '../../../src/lab/world/cluster/storage.ts'
-import { haSeenBy, viewOf } from '../../../src/lab/world/cluster/view.ts'
+import { isStorageActive, usedBytes } from '../../../src/lab/world/cluster/storage.ts'
+import { clusterSeenBy, haSeenBy } from '../../../src/lab/world/cluster/view.ts'
 import type { Cluster, ClusterNode, World } from '../../../src/lab/world/index.ts'
 import { WALL_START } from '../setup.ts'
 
@@ -10,8 +17,8 @@ const DEAD_AFTER_MS = 120_000
 
 /** Returns the view that a client reads from a responsive node, limited to the parts that the guards use. */
 export function readNode(world: World, cluster: Cluster, node: ClusterNode, at: At): NodeView {
-  const read = <T>(value: T): Read<T> => ({ at, value })
-  const { members, quorate } = viewOf(world, cluster, node)
+  const read = <T>(value: T): TimedReading<T> => ({ at, value })
+  const { members, quorate } = clusterSeenBy(world, cluster, node)
   const { qdevice } = cluster
   return {
     node: node.name,
@@ -93,7 +100,7 @@ function tasksOf(cluster: Cluster, viewer: ClusterNode): Task[] {
 
 function storagesOf(world: World, cluster: Cluster, node: ClusterNode): StorageStatus[] {
   return cluster.storages.map((storage) => {
-    const active = storageActive(world, storage, node)
+    const active = isStorageActive(world, storage, node)
     const { name, type, content, shared, totalBytes } = storage
     const sizes = active ? { usedBytes: usedBytes(storage), totalBytes } : { usedBytes: 0, totalBytes: 0 }
     return { storage: name, type, content, enabled: true, active, shared, ...sizes }

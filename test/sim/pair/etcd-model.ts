@@ -1,5 +1,5 @@
 import { failure } from '../../../src/core/result.ts'
-import type { SharedResult, SharedWrite } from '../../../src/ports/pair.ts'
+import type { SharedStoreResult, SharedStoreWrite } from '../../../src/ports/pair.ts'
 
 export const LEASE_MS = 15_000
 const MAX_OPERATIONS = 128
@@ -50,7 +50,7 @@ export class EtcdModel {
     this.revoke(this.#keys.get('live/leader')?.lease ?? '')
   }
 
-  grant(): SharedResult<{ lease: string }> {
+  grant(): SharedStoreResult<{ lease: string }> {
     if (this.isFull) return failure('full', 'It is full.')
     this.#granted += 1
     this.#leases.set(`${this.#granted}`, this.#nowMs() + LEASE_MS)
@@ -75,7 +75,11 @@ export class EtcdModel {
     return { ok: true, entries: this.#select((key) => folders.some((folder) => key.startsWith(folder))) } as const
   }
 
-  write({ expect, put, lease }: SharedWrite): SharedResult<{ isWritten: boolean; found: Map<string, string> }> {
+  write({
+    expect,
+    put,
+    lease,
+  }: SharedStoreWrite): SharedStoreResult<{ isWritten: boolean; found: Map<string, string> }> {
     this.#expire()
     if (put.length > MAX_OPERATIONS) return failure('too-large', 'Too many operations.')
     if (this.isFull) return failure('full', 'It is full.')

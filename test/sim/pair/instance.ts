@@ -2,12 +2,12 @@ import type { AlertUpdate } from '../../../src/core/alert-catalog/types.ts'
 import { failure } from '../../../src/core/result.ts'
 import { apply, snapshotOf } from '../../../src/core/state/apply.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../../src/core/state/initial.ts'
-import type { Event, Order, State } from '../../../src/core/state/types.ts'
-import type { PairSettings, Position } from '../../../src/engine/pair/parts.ts'
+import type { Event, OperatorRequest, State } from '../../../src/core/state/types.ts'
+import type { PairSettings, ReplicationPosition } from '../../../src/engine/pair/parts.ts'
 import { FakeBreadcrumbs } from '../../../src/engine/testing/fakes.ts'
 import { findHost, type Host, readOutlet, simulateProbe } from '../../../src/lab/world/index.ts'
 import type { Journal } from '../../../src/ports/journal.ts'
-import type { SharedResult, SharedStore } from '../../../src/ports/pair.ts'
+import type { SharedStore, SharedStoreResult } from '../../../src/ports/pair.ts'
 import type { DeviceOutcome, OutletReading, PowerDevice } from '../../../src/ports/power-device.ts'
 import type { HostProber } from '../../../src/ports/probe.ts'
 import type { OrderAnswer } from '../../../src/ports/updates.ts'
@@ -40,7 +40,7 @@ export class Instance {
   readonly breadcrumbs = new FakeBreadcrumbs([])
   readonly machine: Machine
   disk = EMPTY_SNAPSHOT
-  position: Position | undefined
+  position: ReplicationPosition | undefined
   engine!: Engine
   pair!: Pair
   readonly #site: Site
@@ -108,7 +108,7 @@ export class Instance {
     this.engine = engine
     engine.start([])
     this.pair.start(undefined)
-    void new program.Rounds(engine, clock, probing, () => {}).run()
+    void new program.RoundScheduler(engine, clock, probing, () => {}).run()
     void new program.DeviceChecks(engine, clock, shared.queues).run()
   }
 
@@ -122,7 +122,7 @@ export class Instance {
     this.kill()
   }
 
-  order(order: Order): Promise<OrderAnswer> {
+  order(order: OperatorRequest): Promise<OrderAnswer> {
     return this.#site.settled(this.engine.order(order))
   }
 
@@ -147,7 +147,7 @@ export class Instance {
 
   #etcd(clock: Process): SharedStore {
     const { etcd, time } = this.#site
-    const call = <T>(work: () => SharedResult<T>): Promise<SharedResult<T>> => {
+    const call = <T>(work: () => SharedStoreResult<T>): Promise<SharedStoreResult<T>> => {
       const arrives = !etcd.isDown && !this.cutFrom.has('etcd')
       if (arrives && !this.cutFrom.has('answers')) return clock.arrive(this.etcdMs, work)
       if (arrives) work()

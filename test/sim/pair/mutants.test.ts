@@ -24,17 +24,17 @@ const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a transaction does not check who owns the leader key',
-    edits: engine('pair/term.ts', '[LEADER]: this.key,', ''),
+    edits: engine('pair/term.ts', '[LEADER_KEY]: this.key,', ''),
     first: 'a leader whose lease was revoked',
   },
   {
     name: 'a transaction does not check the last head',
-    edits: engine('pair/term.ts', ', [HEAD]: this.#head', ''),
+    edits: engine('pair/term.ts', ', [HEAD_KEY]: this.#head', ''),
     first: 'an abandoned transaction cannot be applied',
   },
   {
     name: 'an ON does not ask etcd',
-    edits: engine('pair/pair.ts', 'return this.#permitOn()', 'return { ok: true }'),
+    edits: engine('pair/pair.ts', 'return this.#permitPowerOn()', 'return { ok: true }'),
     first: 'a machine that was paused before its ON',
   },
   {
@@ -54,7 +54,7 @@ const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'the successor forgets that an OFF may still leave',
-    edits: edit('pair/decide.ts', 'extendOffUncertainty(after)', 'void 0'),
+    edits: edit('pair/decide.ts', 'extendPendingOffDeadlines(after)', 'void 0'),
     first: 'an OFF that lands after',
   },
   {
@@ -79,7 +79,7 @@ const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'inherited pending ONs get no breadcrumbs',
-    edits: engine('pair/election.ts', 'this.debts.assume()', ''),
+    edits: engine('pair/election.ts', 'this.pendingPowerOns.adoptInheritedOperations()', ''),
     first: 'a successor that is isolated in',
   },
   {
@@ -99,7 +99,7 @@ const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a restored etcd is trusted',
-    edits: engine('pair/replica.ts', '&& head.count >= this.#count', ''),
+    edits: engine('pair/replica.ts', '&& head.count >= this.#transactionCount', ''),
     first: 'a restored etcd',
   },
   { name: 'the guard not-leader is missing', edits: without('not-leader'), first: 'without etcd nothing is cut' },

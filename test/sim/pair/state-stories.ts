@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { HEAD, ROWS } from '../../../src/core/pair/records.ts'
+import { HEAD_KEY, ROWS_KEY_PREFIX } from '../../../src/core/pair/records.ts'
 import { EMPTY_SNAPSHOT } from '../../../src/core/state/initial.ts'
 import type { Instance } from './instance.ts'
 import type { Story } from './site.ts'
@@ -60,7 +60,7 @@ export const STATE_STORIES = {
     await site.a.order(PAUSE)
     assert((await site.a.order(RESUME)).ok)
     await site.pass(5_000)
-    assert.equal(site.etcd.read([`${ROWS}claims/`]).entries.size, 0)
+    assert.equal(site.etcd.read([`${ROWS_KEY_PREFIX}claims/`]).entries.size, 0)
   },
   async 'a leader stays the leader if the response to a transaction is lost'(site) {
     await site.open()
@@ -153,15 +153,15 @@ export const STATE_STORIES = {
     site.etcd.write({
       expect: {},
       put: [
-        [`${ROWS}later/x`, '{}'],
-        [`${ROWS}hosts/pve1`, newer],
+        [`${ROWS_KEY_PREFIX}later/x`, '{}'],
+        [`${ROWS_KEY_PREFIX}hosts/pve1`, newer],
       ],
     })
     await site.a.stop()
     await site.holding()
-    const { entries } = site.etcd.read([ROWS])
-    assert.equal(entries.get(`${ROWS}later/x`), '{}')
-    assert.match(entries.get(`${ROWS}hosts/pve1`) ?? '', /"colour":"red".*"cycles":1/)
+    const { entries } = site.etcd.read([ROWS_KEY_PREFIX])
+    assert.equal(entries.get(`${ROWS_KEY_PREFIX}later/x`), '{}')
+    assert.match(entries.get(`${ROWS_KEY_PREFIX}hosts/pve1`) ?? '', /"colour":"red".*"cycles":1/)
   },
   async 'no instance leads if etcd holds a newer format or the keys of another program'(site) {
     site.a.start()
@@ -169,15 +169,15 @@ export const STATE_STORIES = {
       ['{"format":2}', /Upgrade this instance/],
       ['blue', /Choose another prefix/],
     ] as const) {
-      site.etcd.write({ expect: {}, put: [[HEAD, text]] })
+      site.etcd.write({ expect: {}, put: [[HEAD_KEY, text]] })
       await site.pass(3_000)
       assert.match(site.a.pair.status().trouble ?? '', said)
-      assert.deepEqual([...site.etcd.read(['']).entries], [[HEAD, text]])
+      assert.deepEqual([...site.etcd.read(['']).entries], [[HEAD_KEY, text]])
     }
   },
   async 'a row that cannot be used suspends automatic switching'(site) {
     await site.open()
-    site.etcd.write({ expect: {}, put: [[`${ROWS}hosts/pve1`, '{"host":']] })
+    site.etcd.write({ expect: {}, put: [[`${ROWS_KEY_PREFIX}hosts/pve1`, '{"host":']] })
     await site.a.stop()
     assert.match(doubt(await site.successor()), /rows\/hosts\/pve1 in etcd cannot be used/)
   },

@@ -27,14 +27,18 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a UPS that is not responding counts as mains',
-    edits: edit('queries/supply.ts', "return noReplyMs <= emptyAfterMs(row) ? 'battery' : 'unknown'", "return 'mains'"),
+    edits: edit(
+      'queries/supply.ts',
+      "return noReplyMs <= batteryEmptyAfterMs(row) ? 'battery' : 'unknown'",
+      "return 'mains'",
+    ),
     first: 'a UPS that stops responding on battery',
   },
   {
     name: 'the battery of a UPS that is not responding lasts for ever',
     edits: edit(
       'queries/supply.ts',
-      "return noReplyMs <= emptyAfterMs(row) ? 'battery' : 'unknown'",
+      "return noReplyMs <= batteryEmptyAfterMs(row) ? 'battery' : 'unknown'",
       "return 'battery'",
     ),
     first: 'a UPS that stops responding on battery',
@@ -120,17 +124,21 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'Ceph is paused while guests run',
-    edits: edit('ups/ha/ceph-flags.ts', "const FLAG: CephFlag = 'noout'", "const FLAG: CephFlag = 'pause'"),
+    edits: edit('ups/ha/ceph-flags.ts', "const NOOUT_FLAG: CephFlag = 'noout'", "const NOOUT_FLAG: CephFlag = 'pause'"),
     first: 'Ceph keeps serving reads and',
   },
   {
     name: 'the flags of an earlier version stay set for the time of the failure',
-    edits: edit('ups/stages.ts', '  releaseOldFlags(edit)\n', ''),
+    edits: edit('ups/stages.ts', '  clearLegacyCephFlags(edit)\n', ''),
     first: 'Ceph that an earlier version',
   },
   {
     name: 'a flag that a person set is cleared',
-    edits: edit('ups/ha/ceph-flags.ts', 'site.cephFlags?.includes(FLAG) === true', 'site.cephFlags === undefined'),
+    edits: edit(
+      'ups/ha/ceph-flags.ts',
+      'site.cephFlags?.includes(NOOUT_FLAG) === true',
+      'site.cephFlags === undefined',
+    ),
     first: 'Ceph keeps the flag',
   },
   {
@@ -144,7 +152,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'the HA state recorded by an earlier version is still trusted',
-    edits: edit('ups/stages.ts', '  followHa(edit)\n', ''),
+    edits: edit('ups/stages.ts', '  recheckHaRelease(edit)\n', ''),
     first: 'HA that an earlier version',
   },
   {
@@ -161,8 +169,8 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'a node counts as off once it accepts the shutdown request',
     edits: edit(
       'ups/hosts/shut-down.ts',
-      'if (isVerifiedOff(edit.state, host.host, edit.now)) return noteOff(edit, host)\n  const from',
-      'if (host.ask.taken) return noteOff(edit, host)\n  const from',
+      'if (isVerifiedOff(edit.state, host.host, edit.now)) return recordHostOff(edit, host)\n  const from',
+      'if (host.ask.taken) return recordHostOff(edit, host)\n  const from',
     ),
     first: 'in a power failure, a node that hangs',
   },
@@ -170,7 +178,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'a node that does not respond counts as off, whatever the cluster reports',
     edits: edit(
       'ups/hosts/signs-of-life.ts',
-      '  if (isMember(state, host, now) || isRebooting(state, host, now)) return false\n',
+      '  if (isStillClusterMember(state, host, now) || isRebooting(state, host, now)) return false\n',
       '',
     ),
     first: 'in a power failure, a node that only',
@@ -207,8 +215,8 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'a relapse is not noticed',
     edits: edit(
       'ups/returning.ts',
-      'if (isOnBatteryAgain(edit)) relapse(edit)',
-      'if (isOnBatteryAgain(edit) && false) relapse(edit)',
+      'if (isOnBatteryAgain(edit)) handleRepeatedMainsFailure(edit)',
+      'if (isOnBatteryAgain(edit) && false) handleRepeatedMainsFailure(edit)',
     ),
     first: 'a short power failure during the restart',
   },
@@ -257,7 +265,11 @@ export const POWER_MUTANTS: readonly Mutant[] = [
       // A host that seemed dead when the cycle was planned is probed again, no matter who requested the cycle.
       ...edit('power/arbiter.ts', ' || seemsDead(draft, request.target))', ')'),
       ...edit('guards/liveness.ts', "purposes: ['recovery', 'ups']", "purposes: ['recovery']"),
-      ...edit('guards/power.ts', "purposes: ['ups'], check: alreadyBooting", 'purposes: [], check: alreadyBooting'),
+      ...edit(
+        'guards/power.ts',
+        "purposes: ['ups'], check: checkAlreadyBooting",
+        'purposes: [], check: checkAlreadyBooting',
+      ),
     ],
     first: 'in a power failure, a host that',
   },
@@ -280,8 +292,8 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'a repeated wake-on-LAN packet ignores the other hosts’ turns',
     edits: edit(
       'ups/hosts/bring-back.ts',
-      'const waitMs = untilSwitchedOnMs(edit, host)',
-      'const waitMs = host.ask.attempts > 0 ? 0 : untilSwitchedOnMs(edit, host)',
+      'const waitMs = msUntilHostMayStart(edit, host)',
+      'const waitMs = host.ask.attempts > 0 ? 0 : msUntilHostMayStart(edit, host)',
     ),
     first: 'the restart after a power failure staggers',
   },
@@ -292,7 +304,11 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a full UPS is loaded further',
-    edits: edit('ups/hosts/switching-on.ts', '> FULL_PERCENT ? RECHECK_MS : 0', '> FULL_PERCENT ? 0 : 0'),
+    edits: edit(
+      'ups/hosts/switching-on.ts',
+      '> MAX_UPS_LOAD_PERCENT ? RECHECK_MS : 0',
+      '> MAX_UPS_LOAD_PERCENT ? 0 : 0',
+    ),
     first: 'the restart after a power failure boots',
   },
   {
@@ -313,10 +329,10 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     edits: [
       ...edit(
         'ups/hosts/bring-back.ts',
-        'return mayStart(edit, host.fed) ? untilUpsCanStartMs',
-        'return true ? untilUpsCanStartMs',
+        'return mayStart(edit, host.fed) ? msUntilUpsesHaveCapacity',
+        'return true ? msUntilUpsesHaveCapacity',
       ),
-      ...edit('actions/holds.ts', 'battery: [hostOnBattery]', 'battery: []'),
+      ...edit('actions/holds.ts', 'battery: [hostOnBatteryRule]', 'battery: []'),
     ],
     first: 'the restart after a power failure starts',
   },

@@ -3,7 +3,7 @@ import type { ActionResult, PlanAction } from '../../../src/core/state/features/
 import type { Evidence } from '../../../src/core/state/features/evidence.ts'
 import type { Command, CommandResult } from '../../../src/core/state/features/power.ts'
 import type { PowerOutage } from '../../../src/core/state/features/ups.ts'
-import type { PowerSite, UpsReading } from '../../../src/core/state/features/ups-site.ts'
+import type { PowerPlanCluster, UpsReading } from '../../../src/core/state/features/ups-site.ts'
 import { EMPTY_SNAPSHOT } from '../../../src/core/state/initial.ts'
 import type { HostPolicy, Policy } from '../../../src/core/state/policy.ts'
 import type { Effect, Event, Input, PeersView, Snapshot, State } from '../../../src/core/state/types.ts'
@@ -233,7 +233,7 @@ export class PowerNight {
     const { world } = this
     const { present, needed } = world.quorum()
     if (!Object.values(world.hosts).some(({ state }) => state === 'up')) return
-    const site: PowerSite = {
+    const site: PowerPlanCluster = {
       cluster: 'main',
       at: this.now(),
       trusted: present >= needed,

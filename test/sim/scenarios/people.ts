@@ -1,4 +1,4 @@
-import type { Order } from '../../../src/core/state/types.ts'
+import type { OperatorRequest } from '../../../src/core/state/types.ts'
 import { fullSite, HOUR, MINUTE, SECOND } from '../setup.ts'
 import { demand, demandCut, operationOf, type Scenario, site, untilCut, wait, withPolicy } from './scenario.ts'
 
@@ -7,7 +7,7 @@ const by = 'op'
 function switchOrder(
   target: string,
   goal: 'on' | 'off' | 'cycle',
-  over: Partial<Extract<Order, { order: 'switch' }>> = {},
+  over: Partial<Extract<OperatorRequest, { order: 'switch' }>> = {},
 ) {
   return { by, order: 'switch', target, goal, reason: 'maintenance work', protected: false, ...over } as const
 }

@@ -1,6 +1,6 @@
 import type { PowerOperation } from '../../../src/core/state/features/power.ts'
 import type { HostPolicy, Policy } from '../../../src/core/state/policy.ts'
-import type { Order } from '../../../src/core/state/types.ts'
+import type { OperatorRequest } from '../../../src/core/state/types.ts'
 import type { Core, EngineFlaws } from '../core.ts'
 import { Safety, Violation } from '../safety.ts'
 import { MINUTE, SECOND, type Setup, threeHosts } from '../setup.ts'
@@ -68,8 +68,8 @@ export function demandCut(sim: Simulation, outlet: number, why: string, withinMs
 
 export function operator(
   sim: Simulation,
-  order: Order extends infer O ? Omit<Extract<O, Order>, 'by'> : never,
+  order: OperatorRequest extends infer O ? Omit<Extract<O, OperatorRequest>, 'by'> : never,
 ): string {
-  const answer = sim.order({ ...order, by: 'op' } as Order)
+  const answer = sim.order({ ...order, by: 'op' } as OperatorRequest)
   return answer?.code ?? 'no reply'
 }

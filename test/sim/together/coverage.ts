@@ -1,4 +1,4 @@
-import { liveRun } from '../../../src/core/queries/live-update.ts'
+import { activeUpdateRun } from '../../../src/core/queries/live-update.ts'
 import type { Site } from './site.ts'
 
 /** Changes and events that show that a feature has really acted. */
@@ -63,7 +63,7 @@ export class Coverage {
     const { daemon } = watchdog
     const isUnderWay = {
       'power failure': !world.mainsOn || world.hosts.some(({ state }) => state === 'standby'),
-      update: daemon !== undefined && liveRun(daemon.state()) !== undefined,
+      update: daemon !== undefined && activeUpdateRun(daemon.state()) !== undefined,
       disarm: (daemon?.nodeWatchdogs()?.rows().length ?? 0) > 0,
       'hung host': world.hosts.some(({ state }) => state === 'hung'),
       'patch run': daemon?.patchRuns().some(({ state }) => state === 'running'),

@@ -1,4 +1,4 @@
-import type { Order } from '../../../src/core/state/types.ts'
+import type { OperatorRequest } from '../../../src/core/state/types.ts'
 import type { Action } from '../../../src/lab/world/index.ts'
 import type { GuestRequest } from '../../../src/ports/patching.ts'
 import type { Setting } from './judge.ts'
@@ -87,7 +87,9 @@ export function askPatching(site: Site, request: GuestRequest) {
 /** Pauses the watchdog, or puts one host in maintenance, until the time is over. */
 export async function hold(site: Site, host: string | undefined, forMs: number): Promise<void> {
   const common = { by: BY, forMs, reason: 'work' }
-  const order: Order = host ? { ...common, order: 'maintenance', host } : { ...common, order: 'pause', target: '*' }
+  const order: OperatorRequest = host
+    ? { ...common, order: 'maintenance', host }
+    : { ...common, order: 'pause', target: '*' }
   const feature = host ? 'maintenance' : 'pause'
   const answer = await site.ask(`${feature} ${host ?? '*'} for ${forMs / 1000} s`, (daemon) => daemon.order(order))
   if (answer?.ok !== true) return

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { liveRun } from '../../../src/core/queries/live-update.ts'
-import { liveOutage } from '../../../src/core/queries/supply.ts'
+import { activeUpdateRun } from '../../../src/core/queries/live-update.ts'
+import { activePowerOutage } from '../../../src/core/queries/supply.ts'
 import { seededRandom } from '../../e2e/site/seeded-random.ts'
 import * as episodes from './episodes.ts'
 import { type Layout, PATCHED } from './layout.ts'
@@ -109,7 +109,7 @@ async function morning(site: Site, minutes: number): Promise<void> {
 function isIdle({ watchdog: { daemon } }: Site): boolean {
   if (daemon === undefined) return false
   const state = daemon.state()
-  return (liveRun(state) ?? liveOutage(state) ?? daemon.nodeWatchdogs()?.rows()[0]) === undefined
+  return (activeUpdateRun(state) ?? activePowerOutage(state) ?? daemon.nodeWatchdogs()?.rows()[0]) === undefined
 }
 
 /** Does the work that the watchdog deliberately leaves to people and notifies them of. */
@@ -128,7 +128,7 @@ async function tidyUp(site: Site): Promise<void> {
     }
   }
   const state = site.watchdog.daemon?.state()
-  const run = state && liveRun(state)
+  const run = state && activeUpdateRun(state)
   if (run?.waiting?.code === 'ha-disarmed') {
     for (const mode of ['freeze', 'ignore'] as const) episodes.takeBack(site, `HA disarmed (${mode})`)
   }

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type Assembly, assemble } from '../../../src/app/assemble.ts'
+import { createComponents, type DaemonComponents } from '../../../src/app/assemble.ts'
 import { loadConfiguration } from '../../../src/app/configuration/load.ts'
 import { RunningDaemon } from '../../../src/app/daemon.ts'
 import { UpsPoller } from '../../../src/clients/nut/unit-poll.ts'
 import { Endpoint } from '../../../src/clients/proxmox/api/endpoint.ts'
 import { icmp } from '../../../src/drivers/probes/icmp.ts'
-import { breadcrumbsIn } from '../../../src/store/breadcrumbs.ts'
+import { openBreadcrumbFolder } from '../../../src/store/breadcrumbs.ts'
 import { openStore } from '../../../src/store/open.ts'
 import { Machine } from '../pair/machine.ts'
 import { configurationOf, type Mode } from './layout.ts'
@@ -66,7 +66,7 @@ export class Watchdog {
       about: { version: '0.0.0', startedAt: clock.now(), pid: 1, configuration: 'simulated', stateDirectory },
       clock,
       store: opened.store,
-      breadcrumbs: breadcrumbsIn(stateDirectory),
+      breadcrumbs: openBreadcrumbFolder(stateDirectory),
       nodeAccess: wires.ssh(),
       assembly: await this.#assemble(),
       reassemble: async () => ({ ok: true, assembly: await this.#assemble(), note: '' }),
@@ -106,11 +106,11 @@ export class Watchdog {
     rmSync(this.#directory, { recursive: true, force: true })
   }
 
-  async #assemble(): Promise<Assembly> {
+  async #assemble(): Promise<DaemonComponents> {
     const text = JSON.stringify(configurationOf(this.#site.layout, this.configuredMode, this.#directory))
     const loaded = loadConfiguration({ file: 'simulated.yaml', text, env: { TOKEN: 'unused' } })
     if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
-    const assembly = await assemble(loaded.configuration, this.#wires.clock)
+    const assembly = await createComponents(loaded.configuration, this.#wires.clock)
     const { probing } = assembly
     const ask = probing.ask.bind(probing)
     const { clock } = this.#wires

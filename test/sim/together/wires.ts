@@ -3,18 +3,18 @@ import { gunzipSync } from 'node:zlib'
 import { readingOf } from '../../../src/clients/nut/reading.ts'
 import type { UpsPoller } from '../../../src/clients/nut/unit-poll.ts'
 import type { CallOptions, Endpoint } from '../../../src/clients/proxmox/api/endpoint.ts'
-import { refusalOf } from '../../../src/clients/proxmox/api/refusals.ts'
+import { classifyErrorResponse } from '../../../src/clients/proxmox/api/refusals.ts'
 import { type ApiRequest, encodeRequest, formatApiRequest } from '../../../src/clients/proxmox/api/request.ts'
 import type { ApiFailure } from '../../../src/core/cluster/types.ts'
 import { LAB_API_TOKEN } from '../../../src/lab/servers/pve/options.ts'
-import { variablesOf } from '../../../src/lab/servers/upsd/variables.ts'
+import { nutVariables } from '../../../src/lab/servers/upsd/variables.ts'
 import {
+  isStripReachable,
   type Outlet,
   readOutlet,
   sendRelayCommand,
   simulateGatewayProbe,
   simulateProbe,
-  stripReachable,
 } from '../../../src/lab/world/index.ts'
 import type { DeviceOutcome, OutletReading, PowerDevice } from '../../../src/ports/power-device.ts'
 import type { Probe } from '../../../src/ports/probe.ts'
@@ -60,7 +60,7 @@ export class Wires {
     const { status, text } = reply
     if (status !== 200) {
       const raw = { ...reply, ok: true, contentType: '', wireBytes: 0, droppedBytes: 0 } as const
-      const { code, sentence } = refusalOf(raw, request.method, (each) => each)
+      const { code, sentence } = classifyErrorResponse(raw, request.method, (each) => each)
       return fail(code, sentence, status === 500 && code !== 'no-quorum')
     }
     const at = clock.now()
@@ -71,7 +71,7 @@ export class Wires {
   readUps(): ReturnType<UpsPoller['look']> {
     const { world, ups } = this.#site
     return this.#read(() => {
-      const variables = variablesOf(world, ups)
+      const variables = nutVariables(world, ups)
       return readingOf({ ups: ups.name, at: this.clock.now(), connection: 1 }, variables['ups.status'] ?? '', variables)
     })
   }
@@ -126,7 +126,7 @@ export class Wires {
     }
     const all = () => strip.outlets.map(({ index }) => read(`${index}`))
     const reach = <T>(work: () => T): DeviceOutcome<T> =>
-      stripReachable(world, strip)
+      isStripReachable(world, strip)
         ? { ok: true, value: work() }
         : { ok: false, error: { code: 'unreachable', sentence: 'No route.', mayHaveLanded: false } }
     const turn = (outlet: string, on: boolean) =>

@@ -7,7 +7,7 @@ import { UpdateNight } from './update-night.ts'
 const MUTANTS: readonly (Mutant & { readonly first: string })[] = [
   {
     name: 'the cluster is checked only before a host is begun',
-    edits: edit('updates/step.ts', 'clusterObjections(edit.draft.state, context, edit.draft.now)', '[]'),
+    edits: edit('updates/step.ts', 'clusterBlockers(edit.draft.state, context, edit.draft.now)', '[]'),
     first: 'a backup that begins late',
   },
   {

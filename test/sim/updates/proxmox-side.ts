@@ -1,22 +1,26 @@
 import { readCeph } from '../../../src/clients/proxmox/reading/ceph.ts'
 import { readGuestConfig } from '../../../src/clients/proxmox/reading/guest-config.ts'
-import { readAllowedNodes, readMobility, readVolumes } from '../../../src/clients/proxmox/reading/mobility.ts'
+import {
+  readAllowedNodes,
+  readMigrationConstraints,
+  readVolumes,
+} from '../../../src/clients/proxmox/reading/mobility.ts'
 import { readReplication } from '../../../src/clients/proxmox/reading/replication.ts'
 import { readResources } from '../../../src/clients/proxmox/reading/resources.ts'
 import { readStorage } from '../../../src/clients/proxmox/reading/storage.ts'
-import { readFailure } from '../../../src/clients/proxmox/reading/task-log.ts'
-import { judgeCluster } from '../../../src/core/cluster/model.ts'
+import { extractFailureReason } from '../../../src/clients/proxmox/reading/task-log.ts'
+import { buildClusterModel } from '../../../src/core/cluster/model.ts'
 import type { ClusterModel } from '../../../src/core/cluster/model-types.ts'
 import type { GuestConfig, NodeView } from '../../../src/core/cluster/types.ts'
 import { failure } from '../../../src/core/result.ts'
 import type { ActionResult, ClusterAction } from '../../../src/core/state/features/cluster-actions.ts'
 import type { HostObservation, MigrationConstraints } from '../../../src/core/state/features/update-observation.ts'
-import type { SiteSources } from '../../../src/core/updates/site.ts'
+import type { UpdateClusterSources } from '../../../src/core/updates/site.ts'
 import { ResultWithEffect } from '../../../src/lab/servers/pve/call.ts'
 import { NO_PVE_FAULTS } from '../../../src/lab/servers/pve/faults.ts'
 import { ALL_PRIVILEGES, DEFAULT_PVE_DELAYS } from '../../../src/lab/servers/pve/options.ts'
 import { PveHttpError } from '../../../src/lab/servers/pve/refusal.ts'
-import { type Route, routeOf } from '../../../src/lab/servers/pve/routes.ts'
+import { findRoute, type Route } from '../../../src/lab/servers/pve/routes.ts'
 import { NodeWallClock } from '../../../src/lab/servers/pve/wall.ts'
 import { stepCluster } from '../../../src/lab/world/cluster/step.ts'
 import { isNodeReachable } from '../../../src/lab/world/host-inside.ts'
@@ -79,11 +83,11 @@ export class ProxmoxSide {
         ceph: read(ceph && { ...ceph, checks: [...ceph.checks, ...this.cephChecks] }),
       }
     }
-    return judgeCluster({ cluster: this.cluster.name, views, unreached: {} }, at)
+    return buildClusterModel({ cluster: this.cluster.name, views, unreached: {} }, at)
   }
 
   /** Other nodes forward the call, so a node needs no endpoint for it. */
-  ownStorages(): SiteSources['ownStorages'] {
+  ownStorages(): UpdateClusterSources['ownStorages'] {
     const nodes = this.cluster.nodes.filter((node) => isNodeReachable(node) && !this.storageHangsOn.includes(node.name))
     return Object.fromEntries(
       nodes.map((node) => [node.name, readStorage(this.#call(node, 'GET', `/nodes/${node.name}/storage`))]),
@@ -94,7 +98,7 @@ export class ProxmoxSide {
     const get = (path: string) => this.#call(this.node(node), 'GET', path)
     try {
       const [config, precheck] = [get(`/nodes/${node}/${id}/config`), get(`/nodes/${node}/${id}/migrate`)]
-      const mobility = readMobility(config, precheck) as MigrationConstraints
+      const mobility = readMigrationConstraints(config, precheck) as MigrationConstraints
       const volumes = readVolumes(type, [config], type === 'lxc' ? snapshots.map(() => config) : [], precheck)
       const confinedTo = readAllowedNodes(`${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`, get('/cluster/ha/rules'))
       return { ok: true, value: { ...mobility, volumes, confinedTo } }
@@ -122,14 +126,16 @@ export class ProxmoxSide {
     const endMs = (task?.endsAtMs ?? this.#sim.nowMs) + ('way' in action ? 30 : 1) * SECOND
     this.#sim.at(endMs, () =>
       end(
-        task === undefined || task.status === 'OK' ? DONE : failed(`${task.status}: ${readFailure(task.lines, '')}.`),
+        task === undefined || task.status === 'OK'
+          ? DONE
+          : failed(`${task.status}: ${extractFailureReason(task.lines, '')}.`),
       ),
     )
   }
 
   #call(node: ClusterNode | undefined, verb: string, path: string, given: Record<string, string> = {}): unknown {
     if (node === undefined || !isNodeReachable(node)) throw new PveHttpError(595, 'No route to host')
-    const route = routes.get(verb + path) ?? (routeOf(verb, path) as Route)
+    const route = routes.get(verb + path) ?? (findRoute(verb, path) as Route)
     routes.set(verb + path, route)
     const { cluster } = this
     const parameters = { ...given, ...route.inPath }

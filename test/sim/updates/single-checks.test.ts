@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { currentHost, liveRun } from '../../../src/core/queries/live-update.ts'
+import { activeUpdateRun, currentHost } from '../../../src/core/queries/live-update.ts'
 import { Draft } from '../../../src/core/state/draft.ts'
 import type { HostFacts } from '../../../src/core/state/features/update-host.ts'
-import type { UpdateNode, UpdateSite } from '../../../src/core/state/features/update-observation.ts'
+import type { UpdateClusterState, UpdateNode } from '../../../src/core/state/features/update-observation.ts'
 import type { HostStep, UpdateRun } from '../../../src/core/state/features/updates.ts'
 import { roundOf } from '../../../src/core/state/initial.ts'
 import type { Input, State } from '../../../src/core/state/types.ts'
@@ -71,7 +71,7 @@ function changed(decision: Decision, change: Change): Moment {
 }
 
 const siteOf = ({ input }: Moment) => input.observation.sites.main!
-const site = (facts: Partial<UpdateSite>) => (at: Moment) => Object.assign(siteOf(at), facts)
+const site = (facts: Partial<UpdateClusterState>) => (at: Moment) => Object.assign(siteOf(at), facts)
 const node = (facts: Partial<UpdateNode>, names = ['pve2']) => {
   return (at: Moment) => siteOf(at).nodes.map((each) => names.includes(each.node) && Object.assign(each, facts))
 }
@@ -154,5 +154,8 @@ test('the late result of another action is not taken for the result of the reboo
     const input = { kind: 'action-result', action, result: { outcome: 'done' } } as Input
     return replay({ state: draft.state, input, now }).run.lastAction?.result?.outcome
   }
-  expect([resultAfter('another'), resultAfter(liveRun(draft.state)!.lastAction!.id)]).toEqual([undefined, 'done'])
+  expect([resultAfter('another'), resultAfter(activeUpdateRun(draft.state)!.lastAction!.id)]).toEqual([
+    undefined,
+    'done',
+  ])
 })

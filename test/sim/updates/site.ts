@@ -1,5 +1,5 @@
 import { updates } from '../../../src/config/schema/updates.ts'
-import { stage } from '../../../src/config/schema/ups.ts'
+import { stageSchema } from '../../../src/config/schema/ups.ts'
 import { DEFAULT_UPS } from '../../../src/config/testing/defaults.ts'
 import type { UpdatesPolicy } from '../../../src/core/state/features/updates.ts'
 import type { UpsPolicy } from '../../../src/core/state/ups-policy.ts'
@@ -88,7 +88,7 @@ function upsOf(names: readonly string[]): UpsPolicy {
       shutdownBy: ['api'],
       startBy: ['firmware', 'outlet'],
     })),
-    stages: [stage.parse({ name: 'all', after: '2m', hosts: names })],
+    stages: [stageSchema.parse({ name: 'all', after: '2m', hosts: names })],
     stableMs: MINUTE,
     returnChargePercent: 0,
   }

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { minuteOfWeek } from '../../../src/app/alerting/local-time.ts'
-import { currentHost, hasStopped, liveRun } from '../../../src/core/queries/live-update.ts'
+import { activeUpdateRun, currentHost, hasStopped } from '../../../src/core/queries/live-update.ts'
 import type { ActionResult } from '../../../src/core/state/features/cluster-actions.ts'
-import type { UpdateObservation, WantedObservation } from '../../../src/core/state/features/update-observation.ts'
+import type { ObservationRequest, UpdateObservation } from '../../../src/core/state/features/update-observation.ts'
 import type {
   HostStep,
   RunOptions,
@@ -13,9 +13,9 @@ import type {
 import type { Effect } from '../../../src/core/state/types.ts'
 import { forecastUpdate } from '../../../src/core/updates/forecast/forecast.ts'
 import { newRun } from '../../../src/core/updates/orders.ts'
-import { updateSiteOf } from '../../../src/core/updates/site.ts'
+import { updateClusterStateOf } from '../../../src/core/updates/site.ts'
 import { nextObservationRequest } from '../../../src/core/updates/step.ts'
-import { siteOf } from '../../../src/core/ups/site.ts'
+import { powerPlanClusterOf } from '../../../src/core/ups/site.ts'
 import { SimulatedPackageSystem } from '../../../src/lab/world/host-inside.ts'
 import type { Guest } from '../../../src/lab/world/index.ts'
 import { readUps } from '../../../src/lab/world/ups/read.ts'
@@ -151,7 +151,7 @@ export class UpdateNight {
     return this
   }
 
-  look(wanted: WantedObservation): UpdateObservation {
+  look(wanted: ObservationRequest): UpdateObservation {
     const at = this.sim.now()
     const hosts = wanted.map(({ host, unit, packages, mobility: isAsked }) => {
       const guests = this.proxmox.cluster.guests.filter(({ node, running }) => isAsked && running && node === host)
@@ -168,7 +168,7 @@ export class UpdateNight {
       readSince: at,
       ownStorages: this.proxmox.ownStorages(),
     }
-    const sites = wanted.length === 0 ? {} : { main: updateSiteOf(this.proxmox.model(), sources) }
+    const sites = wanted.length === 0 ? {} : { main: updateClusterStateOf(this.proxmox.model(), sources) }
     return {
       at,
       sites,
@@ -201,7 +201,7 @@ export class UpdateNight {
       } as const
       sim.deliver({ kind: 'ups-read', readings: [reading] })
       const model = this.proxmox.model()
-      if (model.trusted) sim.deliver({ kind: 'power-site', site: siteOf(model, (node) => node) })
+      if (model.trusted) sim.deliver({ kind: 'power-site', site: powerPlanClusterOf(model, (node) => node) })
     }
     this.#show(0)
   }
@@ -210,11 +210,11 @@ export class UpdateNight {
   #show(looks: number): void {
     const { sim } = this
     assert(looks < MAX_LOOKS_AT_ONCE, 'the update goes round in circles')
-    const run = sim.running ? liveRun(sim.state) : undefined
+    const run = sim.running ? activeUpdateRun(sim.state) : undefined
     const wanted = run && nextObservationRequest(sim.state, run, sim.now())
     if (run === undefined || wanted === undefined) return
     sim.deliver({ kind: 'update-observation', run: run.id, turn: run.turn, observation: this.look(wanted) })
-    if (liveRun(sim.state)?.turn !== run.turn) sim.at(sim.nowMs + 1, () => this.#show(looks + 1))
+    if (activeUpdateRun(sim.state)?.turn !== run.turn) sim.at(sim.nowMs + 1, () => this.#show(looks + 1))
   }
 
   #take(effect: Effect): void {

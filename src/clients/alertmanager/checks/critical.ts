@@ -1,10 +1,10 @@
 import { finding } from '../finding.ts'
 import { allMatch } from '../matcher.ts'
-import { type Check, CRITICAL, matchingRoutes, receiverEntry } from '../model.ts'
+import { type Check, matchingRoutes, receiverEntry, SAMPLE_CRITICAL_LABELS } from '../model.ts'
 
 /** Checks that a critical alert is delivered at any time of day. */
 export const checkCriticalDelivery: Check = (model) => {
-  const { all, notifying } = matchingRoutes(model, CRITICAL)
+  const { all, notifying } = matchingRoutes(model, SAMPLE_CRITICAL_LABELS)
   const [first] = all
   // A missing receiver is already reported by the root route check.
   if (first === undefined || first.receiver === '') return []
@@ -41,7 +41,7 @@ export const checkInhibitScope: Check = ({ inhibitions }) =>
   inhibitions
     .filter(({ equal }) => equal.length === 0)
     .map(({ entry, target, source }) => {
-      const critical = target.length === 0 || allMatch(target, CRITICAL)
+      const critical = target.length === 0 || allMatch(target, SAMPLE_CRITICAL_LABELS)
       const any = source.length === 0 ? 'Any alert' : 'One alert anywhere'
       return finding(critical ? 'error' : 'warning', 'inhibits-everywhere', entry, {
         sentence: 'This rule has no `equal` labels.',

@@ -8,12 +8,12 @@ import {
   integrationsOf,
   matchingRoutes,
   receiverEntry,
-  WARNING,
+  SAMPLE_WARNING_LABELS,
 } from '../model.ts'
-import { matchRoutes, periodMs, type Route } from '../routes.ts'
+import { effectiveRepeatIntervalMs, matchRoutes, type Route } from '../routes.ts'
 
-const WARNING_PERIOD_MS = 300_000
-const ERROR_PERIOD_MS = 3_600_000
+const SLOW_HEARTBEAT_WARNING_MS = 300_000
+const SLOW_HEARTBEAT_ERROR_MS = 3_600_000
 
 /** Checks that the always-firing alert is routed to a dead man's switch, which notices when the alert stops. */
 export const checkDeadMansSwitch: Check = (model) => {
@@ -31,7 +31,7 @@ export const checkDeadMansSwitch: Check = (model) => {
       }),
     ]
   }
-  const others = matchRoutes(route, WARNING)
+  const others = matchRoutes(route, SAMPLE_WARNING_LABELS)
   return ways.notifying.flatMap((way) =>
     others.includes(way) ? [sharedRouteFinding(model, way)] : checkDedicatedRoute(model, way),
   )
@@ -39,7 +39,7 @@ export const checkDeadMansSwitch: Check = (model) => {
 
 function sharedRouteFinding({ options, root }: AlertmanagerModel, way: Route): AlertmanagerFinding {
   return finding('warning', 'watchdog-shared', receiverEntry(way, root), {
-    sentence: `${options.deadMan} goes to ${way.receiver} with everything else, about every ${formatDuration(periodMs(way))}.`,
+    sentence: `${options.deadMan} goes to ${way.receiver} with everything else, about every ${formatDuration(effectiveRepeatIntervalMs(way))}.`,
     why: 'People learn to ignore the repeated message, and will not notice when it stops.',
     remedy: 'Give it its own route, before the others, to a receiver that expects it and pages when it stops.',
   })
@@ -48,15 +48,20 @@ function sharedRouteFinding({ options, root }: AlertmanagerModel, way: Route): A
 function checkDedicatedRoute(model: AlertmanagerModel, way: Route): AlertmanagerFinding[] {
   const { options, root } = model
   const findings: AlertmanagerFinding[] = []
-  const everyMs = periodMs(way)
-  if (everyMs > WARNING_PERIOD_MS) {
+  const everyMs = effectiveRepeatIntervalMs(way)
+  if (everyMs > SLOW_HEARTBEAT_WARNING_MS) {
     const repeat = way.entry.get('repeat_interval')
     findings.push(
-      finding(everyMs > ERROR_PERIOD_MS ? 'error' : 'warning', 'watchdog-slow', repeat.given ? repeat : way.entry, {
-        sentence: `${options.deadMan} is sent to ${way.receiver} only about every ${formatDuration(everyMs)}.`,
-        why: 'If the alert stops arriving, it takes even longer than that to notice.',
-        remedy: 'Set group_interval: 30s and repeat_interval: 45s on its route: it is then sent every minute.',
-      }),
+      finding(
+        everyMs > SLOW_HEARTBEAT_ERROR_MS ? 'error' : 'warning',
+        'watchdog-slow',
+        repeat.isPresent ? repeat : way.entry,
+        {
+          sentence: `${options.deadMan} is sent to ${way.receiver} only about every ${formatDuration(everyMs)}.`,
+          why: 'If the alert stops arriving, it takes even longer than that to notice.',
+          remedy: 'Set group_interval: 30s and repeat_interval: 45s on its route: it is then sent every minute.',
+        },
+      ),
     )
   }
   if (!integrationsOf(model, way).some(({ kind }) => kind === 'webhook')) {

@@ -1,7 +1,13 @@
-import { hookAddress, hostOf, isRelayHookUrl, looksLikeLoadBalancer, redactedUrl } from '../address.ts'
+import { hostOf, isRelayHookUrl, looksLikeLoadBalancer, redactedUrl, relayHookUrl } from '../address.ts'
 import { type AlertmanagerFinding, finding } from '../finding.ts'
-import { type AlertmanagerModel, type Check, CRITICAL, deadManLabels, WARNING } from '../model.ts'
-import { addressEntry, type Webhook } from '../receivers.ts'
+import {
+  type AlertmanagerModel,
+  type Check,
+  deadManLabels,
+  SAMPLE_CRITICAL_LABELS,
+  SAMPLE_WARNING_LABELS,
+} from '../model.ts'
+import { type Webhook, webhookUrlEntry } from '../receivers.ts'
 import { matchRoutes } from '../routes.ts'
 
 /** Reports whether a webhook posts to a relay, judging by its path or by the list of known relay hosts. */
@@ -26,7 +32,7 @@ export const checkRelayRedundancy: Check = (model) => {
       'no-relay',
       root.get('receivers'),
       {
-        sentence: `No receiver posts to ${redactedUrl(hookAddress(relay))}.`,
+        sentence: `No receiver posts to ${redactedUrl(relayHookUrl(relay))}.`,
         why: 'This relay gets no alerts from this Alertmanager.',
         remedy: 'Add an entry for it to `webhook_configs`, next to the entry for the other relay.',
       },
@@ -43,7 +49,7 @@ export const checkRelayRedundancy: Check = (model) => {
 
 /** Reports whether the same alerts reach a second relay through another receiver, as `continue: true` allows. */
 function reachesSecondRelay(model: AlertmanagerModel, hooks: readonly Webhook[]): boolean {
-  const ways = [deadManLabels(model.options), CRITICAL, WARNING]
+  const ways = [deadManLabels(model.options), SAMPLE_CRITICAL_LABELS, SAMPLE_WARNING_LABELS]
     .map((labels) => matchRoutes(model.route, labels).map(({ receiver }) => receiver))
     .filter((receivers) => hooks.some(({ receiver }) => receivers.includes(receiver.name)))
   const relays = model.webhooks.filter((hook) => postsToRelay(model, hook))
@@ -63,7 +69,7 @@ function singleRelayFinding(hooks: readonly Webhook[]): AlertmanagerFinding {
   const [hook] = hooks as readonly [Webhook, ...Webhook[]]
   const url = hook.url ?? ''
   const twice = hooks.length > 1 ? ', with more than one entry' : ''
-  return finding('warning', 'one-relay', addressEntry(hook), {
+  return finding('warning', 'one-relay', webhookUrlEntry(hook), {
     sentence: `The receiver ${hook.receiver.name} posts to one relay only, ${redactedUrl(url)}${twice}.`,
     why: looksLikeLoadBalancer(url)
       ? 'It looks like a load balancer: each alert reaches only one relay, and is lost if that relay fails.'

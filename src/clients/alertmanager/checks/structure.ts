@@ -94,14 +94,14 @@ function intervalNames({ entry }: Route): YamlEntry[] {
  */
 export const checkRepeatInterval: Check = ({ route }) =>
   flattenRoutes(route)
-    .filter(({ entry }) => entry.get('repeat_interval').given || entry.get('group_interval').given)
+    .filter(({ entry }) => entry.get('repeat_interval').isPresent || entry.get('group_interval').isPresent)
     .filter(({ repeatIntervalMs, groupIntervalMs }) => repeatIntervalMs === groupIntervalMs)
     .map(({ entry }) => {
       const repeat = entry.get('repeat_interval')
       return finding(
         'warning',
         'repeat-equals-group',
-        repeat.given ? repeat : entry.get('group_interval'),
+        repeat.isPresent ? repeat : entry.get('group_interval'),
         {
           sentence: '`repeat_interval` is the same as `group_interval`.',
           why: 'When the group is next evaluated, the last notification is not yet older than `repeat_interval`, so it repeats only every second interval.',

@@ -2,8 +2,8 @@ import { findIncompatibleService, type IncompatibleService, likelyRedirectReason
 import { type AlertmanagerFinding, finding } from '../finding.ts'
 import { isTemplated } from '../go/template.ts'
 import { allMatch } from '../matcher.ts'
-import { type AlertmanagerModel, type Check, WARNING } from '../model.ts'
-import { addressEntry, type Receiver, type Webhook } from '../receivers.ts'
+import { type AlertmanagerModel, type Check, SAMPLE_WARNING_LABELS } from '../model.ts'
+import { type Receiver, type Webhook, webhookUrlEntry } from '../receivers.ts'
 import { flattenRoutes, matchRoutes } from '../routes.ts'
 import { postsToRelay } from './relays.ts'
 
@@ -12,7 +12,7 @@ export const checkSendResolved: Check = (model) =>
   model.receivers.flatMap((receiver) =>
     receiver.integrations
       .filter(({ entry }) => entry.get('send_resolved').flag() === false)
-      .filter(() => !onlyForDeadMan(model, receiver))
+      .filter(() => !isOnlyDeadMansSwitch(model, receiver))
       .map(({ entry, kind }) => {
         const relay = model.webhooks.some(
           (hook) => hook.entry.path.join() === entry.path.join() && postsToRelay(model, hook),
@@ -34,9 +34,9 @@ export const checkSendResolved: Check = (model) =>
   )
 
 /** Reports whether the receiver serves only as a dead man's switch, which does not need resolved notifications. */
-function onlyForDeadMan({ route, options }: AlertmanagerModel, receiver: Receiver): boolean {
+function isOnlyDeadMansSwitch({ route, options }: AlertmanagerModel, receiver: Receiver): boolean {
   const routes = flattenRoutes(route).filter((one) => one.receiver === receiver.name)
-  const others = matchRoutes(route, WARNING)
+  const others = matchRoutes(route, SAMPLE_WARNING_LABELS)
   return (
     routes.length > 0 &&
     routes.every(
@@ -78,7 +78,7 @@ export const checkWebhookUrls: Check = ({ webhooks }) =>
     if (suspicion === undefined) return []
     const follows = hook.httpConfig.get('follow_redirects').flag() !== false
     return [
-      finding('warning', 'url-may-redirect', addressEntry(hook), {
+      finding('warning', 'url-may-redirect', webhookUrlEntry(hook), {
         sentence: `${redactedUrl(url)} may respond with a redirect: ${suspicion}.`,
         why: follows
           ? 'Alertmanager follows it, and most redirects (301, 302, 303) turn the POST into an empty GET that counts as delivered: the alert is lost without notice.'

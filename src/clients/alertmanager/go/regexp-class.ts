@@ -22,7 +22,7 @@ const POSIX_CLASSES: Readonly<Record<string, string>> = {
   word: '0-9A-Za-z_',
   xdigit: '0-9A-Fa-f',
 }
-const CONTROLS: Readonly<Record<string, number>> = { a: 7, f: 12, n: 10, r: 13, t: 9, v: 11 }
+const CONTROL_ESCAPES: Readonly<Record<string, number>> = { a: 7, f: 12, n: 10, r: 13, t: 9, v: 11 }
 
 /** Escapes a literal character so that it is valid both inside and outside a character class. */
 export function escapeCodePoint(codePoint: number): string {
@@ -42,7 +42,7 @@ export function characterClass(source: string): RegExpFragment {
   while (!(source.startsWith(']', at) && at > first)) {
     if (at >= source.length) throw new InvalidRegExpError('a bracket is not closed')
     const rest = source.slice(at)
-    const named = posixClass(rest) ?? (/^\\[dDsSwWpP]/.test(rest) ? classOfEscape(rest.slice(1), 1) : undefined)
+    const named = posixClass(rest) ?? (/^\\[dDsSwWpP]/.test(rest) ? translateEscape(rest.slice(1), 1) : undefined)
     if (named !== undefined) {
       text += `[${named.text}]`
       at += named.length
@@ -82,7 +82,7 @@ function parseClassCharacter(rest: string): { readonly codePoint: number; readon
  * Translates the text after a backslash into a class without brackets or a single character. `before` is added to the
  * length.
  */
-export function classOfEscape(rest: string, before = 0): RegExpFragment {
+export function translateEscape(rest: string, before = 0): RegExpFragment {
   const letter = rest[0] ?? ''
   const perl = /^[dsw]$/i.test(letter) ? PERL_CLASSES[letter.toLowerCase()] : undefined
   if (perl !== undefined) {
@@ -104,13 +104,13 @@ function unicodeClass(rest: string): RegExpFragment {
   const length = found?.[0].length ?? 0
   if (name === 'Any') return { text: negated ? '^\\u{0}-\\u{10ffff}' : '\\u{0}-\\u{10ffff}', length }
   const property = name.length <= 2 ? `gc=${name}` : `sc=${name}`
-  if (!/^\w+$/.test(name) || !isProperty(property)) {
+  if (!/^\w+$/.test(name) || !isUnicodeProperty(property)) {
     throw new InvalidRegExpError('a class such as \\p{Greek} has an unknown name')
   }
   return { text: `\\${negated ? 'P' : 'p'}{${property}}`, length }
 }
 
-function isProperty(property: string): boolean {
+function isUnicodeProperty(property: string): boolean {
   try {
     return new RegExp(`\\p{${property}}`, 'v') !== undefined
   } catch {
@@ -132,7 +132,7 @@ function parseEscapedCharacter(rest: string): { readonly codePoint: number; read
     if (codePoint <= 0x10ffff) return { codePoint, length: hex.length }
   }
   const letter = rest[0] as string
-  const control = CONTROLS[letter]
+  const control = CONTROL_ESCAPES[letter]
   if (control !== undefined) return { codePoint: control, length: 1 }
   if (letter > '\x7f' || /[0-9A-Za-z]/.test(letter)) throw new InvalidRegExpError(`\\${letter} is not supported`)
   return { codePoint: letter.charCodeAt(0), length: 1 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { goRegExp } from './regexp.ts'
+import { compileGoRegExp } from './regexp.ts'
 
 describe('Go regular expressions', () => {
   it.each<[string, string, boolean]>([
@@ -30,7 +30,7 @@ describe('Go regular expressions', () => {
     // This is valid because Alertmanager wraps the expression in parentheses.
     ['a)|(?:b', 'b', true],
   ])('the expression %j matches as it does in Go', (source, text, matches) => {
-    const found = goRegExp(source)
+    const found = compileGoRegExp(source)
     expect(found.ok && found.test?.(text)).toBe(matches)
   })
 
@@ -40,11 +40,11 @@ describe('Go regular expressions', () => {
     ...['\\1', '\\8', '\\Z', '\\C', '\\e', '\\xZ', '\\x{110000}', '\\ä', '\\pX', '\\p{Klingon}', 'a\\'],
     ...['[z-a]', '[[:vowel:]]', '[\\b]', '[a-\\d]'],
   ])('the expression %j is rejected as it is in Go', (source) => {
-    expect(goRegExp(source)).toEqual({ ok: false, sentence: expect.stringMatching(/\w/) })
+    expect(compileGoRegExp(source)).toEqual({ ok: false, sentence: expect.stringMatching(/\w/) })
   })
 
   it('the parser reports the required Alertmanager version and untranslatable syntax', () => {
-    expect(goRegExp('(?<n>x)')).toMatchObject({ ok: true, since: '0.28' })
-    expect(goRegExp('a(?i)*')).toEqual({ ok: true })
+    expect(compileGoRegExp('(?<n>x)')).toMatchObject({ ok: true, since: '0.28' })
+    expect(compileGoRegExp('a(?i)*')).toEqual({ ok: true })
   })
 })

@@ -1,5 +1,5 @@
 import type { Result } from '../../../core/result.ts'
-import { characterClass, classOfEscape, escapeCodePoint, InvalidRegExpError, isClassEscape } from './regexp-class.ts'
+import { characterClass, escapeCodePoint, InvalidRegExpError, isClassEscape, translateEscape } from './regexp-class.ts'
 
 /**
  * A translated Go regular expression. `test` is undefined if Go accepts the expression but it cannot be translated.
@@ -18,7 +18,7 @@ const TEXT_END = '(?![\\s\\S])'
  * in text, so `a)|(?:b` is valid too. It parses with Go's grammar (regexp/syntax/parse.go in Go 1.22, flags
  * `syntax.Perl`) and translates piece by piece, because JavaScript accepts syntax that Go rejects, such as look-ahead.
  */
-export function goRegExp(source: string): GoRegExp {
+export function compileGoRegExp(source: string): GoRegExp {
   const reader = new GoRegExpParser(`^(?:${source})$`)
   try {
     const body = reader.whole()
@@ -41,7 +41,7 @@ function tryCompile(body: string): RegExp | undefined {
 
 type Flags = { readonly i: boolean; readonly m: boolean; readonly s: boolean }
 /** An expression that can be repeated. `times` is the product of the repetition counts nested in it. */
-type Piece = { readonly text: string; readonly times: number }
+type RegExpTerm = { readonly text: string; readonly times: number }
 
 class GoRegExpParser {
   /** The first Alertmanager version that accepts the whole expression. */
@@ -49,8 +49,8 @@ class GoRegExpParser {
   /** Whether the expression uses syntax that Go accepts but this parser does not translate. */
   strange = false
   readonly #source: string
-  readonly #names = new Set<string>()
-  #at = 0
+  readonly #groupNames = new Set<string>()
+  #position = 0
   #depth = 0
 
   constructor(source: string) {
@@ -58,38 +58,38 @@ class GoRegExpParser {
   }
 
   whole(): string {
-    const { text } = this.#alternatives({ i: false, m: false, s: false })
-    if (this.#at < this.#source.length) throw new InvalidRegExpError('a closing parenthesis has no opening one')
+    const { text } = this.#parseAlternatives({ i: false, m: false, s: false })
+    if (this.#position < this.#source.length) throw new InvalidRegExpError('a closing parenthesis has no opening one')
     return text
   }
 
   /** Parses alternatives up to the end of the source or the closing parenthesis. */
-  #alternatives(given: Flags): Piece {
+  #parseAlternatives(given: Flags): RegExpTerm {
     if (++this.#depth > MAX_DEPTH) throw new InvalidRegExpError('it is nested too deeply')
     let flags = given
-    const ways: Piece[][] = [[]]
+    const ways: RegExpTerm[][] = [[]]
     let repeated = false
-    while (this.#at < this.#source.length && !this.#peek(')')) {
-      const pieces = ways.at(-1) as Piece[]
+    while (this.#position < this.#source.length && !this.#peek(')')) {
+      const pieces = ways.at(-1) as RegExpTerm[]
       if (this.#consume('|')) {
         ways.push([])
         repeated = false
         continue
       }
-      const repetition = this.#repetition()
+      const repetition = this.#parseRepetition()
       if (repetition !== undefined) {
         if (repeated) throw new InvalidRegExpError('a repetition operator follows another one')
-        pieces.push(this.#repeat(pieces.pop(), repetition))
+        pieces.push(this.#applyRepetition(pieces.pop(), repetition))
         repeated = true
         continue
       }
       repeated = false
-      const set = this.#flagGroup(flags)
-      if (set === undefined) pieces.push(...this.#pieces(flags))
+      const set = this.#parseFlagGroup(flags)
+      if (set === undefined) pieces.push(...this.#parseTerms(flags))
       else {
         flags = set
         // In Go, a repetition after a bare flag group applies to the expression before the flags.
-        if (/^(?:[*+?]|\{\d+(?:,\d*)?\})/.test(this.#rest())) this.strange = true
+        if (/^(?:[*+?]|\{\d+(?:,\d*)?\})/.test(this.#remainingSource())) this.strange = true
       }
     }
     this.#depth -= 1
@@ -97,11 +97,11 @@ class GoRegExpParser {
     return { text: ways.map((pieces) => pieces.map(({ text }) => text).join('')).join('|'), times }
   }
 
-  #repetition(): { readonly text: string; readonly maxTimes: number } | undefined {
-    const found = /^(?:[*+?]|\{(0|[1-9]\d*)(?:(,)(0|[1-9]\d*)?)?\})/.exec(this.#rest())
+  #parseRepetition(): { readonly text: string; readonly maxTimes: number } | undefined {
+    const found = /^(?:[*+?]|\{(0|[1-9]\d*)(?:(,)(0|[1-9]\d*)?)?\})/.exec(this.#remainingSource())
     if (found === null) return undefined
     const [text, from, comma, to] = found
-    this.#at += text.length
+    this.#position += text.length
     const lazy = this.#consume('?') ? '?' : ''
     if (from === undefined) return { text: text + lazy, maxTimes: 1 }
     const [min, max] = [Number(from), comma === undefined ? Number(from) : Number(to ?? from)]
@@ -110,7 +110,10 @@ class GoRegExpParser {
     return { text: text + lazy, maxTimes: Math.max(1, max) }
   }
 
-  #repeat(piece: Piece | undefined, { text, maxTimes }: { readonly text: string; readonly maxTimes: number }): Piece {
+  #applyRepetition(
+    piece: RegExpTerm | undefined,
+    { text, maxTimes }: { readonly text: string; readonly maxTimes: number },
+  ): RegExpTerm {
     if (piece === undefined) throw new InvalidRegExpError(`there is nothing before ${text} to repeat`)
     const times = piece.times * maxTimes
     if (maxTimes > 1 && times > MAX_REPEAT) throw new InvalidRegExpError('its nested repetition counts exceed 1000')
@@ -118,83 +121,83 @@ class GoRegExpParser {
   }
 
   /** Parses a bare flag group such as `(?i)`, which applies to the rest of the enclosing group. */
-  #flagGroup(flags: Flags): Flags | undefined {
-    const found = /^\(\?([imsU]*)(?:(-)([imsU]+))?\)/.exec(this.#rest())
+  #parseFlagGroup(flags: Flags): Flags | undefined {
+    const found = /^\(\?([imsU]*)(?:(-)([imsU]+))?\)/.exec(this.#remainingSource())
     if (found === null) return undefined
-    this.#at += found[0].length
+    this.#position += found[0].length
     return applyFlags(flags, found[1], found[3])
   }
 
-  #pieces(flags: Flags): Piece[] {
-    if (this.#peek('(')) return [this.#group(flags)]
+  #parseTerms(flags: Flags): RegExpTerm[] {
+    if (this.#peek('(')) return [this.#parseGroup(flags)]
     const one = (text: string) => [{ text: flags.i ? `(?i:${text})` : text, times: 1 }]
     const next = this.#next()
     if (next === '.') return one(flags.s ? '[\\s\\S]' : '[^\\n]')
     if (next === '^') return one(flags.m ? '(?<![^\\n])' : TEXT_START)
     if (next === '$') return one(flags.m ? '(?![^\\n])' : TEXT_END)
     if (next === '[') {
-      const { text, length } = characterClass(this.#rest())
-      this.#at += length
+      const { text, length } = characterClass(this.#remainingSource())
+      this.#position += length
       return one(text)
     }
     if (next !== '\\') return one(escapeCodePoint(next.codePointAt(0) as number))
-    return this.#backslash(one)
+    return this.#parseEscape(one)
   }
 
-  #backslash(one: (text: string) => Piece[]): Piece[] {
+  #parseEscape(one: (text: string) => RegExpTerm[]): RegExpTerm[] {
     if (this.#consume('A')) return one(TEXT_START)
     if (this.#consume('z')) return one(TEXT_END)
     // In Go, word boundaries consider only ASCII letters. JavaScript's `i` flag would add other letters.
     if (this.#consume('b')) return [{ text: '\\b', times: 1 }]
     if (this.#consume('B')) return [{ text: '\\B', times: 1 }]
     if (this.#consume('Q')) {
-      const end = this.#source.indexOf('\\E', this.#at)
-      const literal = this.#source.slice(this.#at, end < 0 ? undefined : end)
-      this.#at = end < 0 ? this.#source.length : end + 2
+      const end = this.#source.indexOf('\\E', this.#position)
+      const literal = this.#source.slice(this.#position, end < 0 ? undefined : end)
+      this.#position = end < 0 ? this.#source.length : end + 2
       return [...literal].flatMap((character) => one(escapeCodePoint(character.codePointAt(0) as number)))
     }
-    const { text, length } = classOfEscape(this.#rest())
-    this.#at += length
+    const { text, length } = translateEscape(this.#remainingSource())
+    this.#position += length
     return one(isClassEscape(text) ? `[${text}]` : text)
   }
 
-  #group(flags: Flags): Piece {
-    const opening = /^\((?:\?(?:(P)?<([^>]*)>|([imsU]*)(?:(-)([imsU]+))?:))?/.exec(this.#rest()) ?? ['(']
+  #parseGroup(flags: Flags): RegExpTerm {
+    const opening = /^\((?:\?(?:(P)?<([^>]*)>|([imsU]*)(?:(-)([imsU]+))?:))?/.exec(this.#remainingSource()) ?? ['(']
     const [text, python, name, on, , off] = opening
-    if (text === '(' && this.#rest().startsWith('(?'))
-      throw new InvalidRegExpError(`${operatorOf(this.#rest())} is not supported`)
-    this.#at += text.length
+    if (text === '(' && this.#remainingSource().startsWith('(?'))
+      throw new InvalidRegExpError(`${describeGroupOperator(this.#remainingSource())} is not supported`)
+    this.#position += text.length
     if (name !== undefined) this.#registerGroupName(name, python !== undefined)
-    const inner = this.#alternatives(applyFlags(flags, on, off))
+    const inner = this.#parseAlternatives(applyFlags(flags, on, off))
     if (!this.#consume(')')) throw new InvalidRegExpError('a parenthesis is not closed')
     return { text: `(?:${inner.text})`, times: inner.times }
   }
 
   #registerGroupName(name: string, python: boolean): void {
     if (!/^\w+$/.test(name)) throw new InvalidRegExpError('the name of a group is not valid')
-    if (this.#names.has(name)) throw new InvalidRegExpError('two groups have the same name')
-    this.#names.add(name)
+    if (this.#groupNames.has(name)) throw new InvalidRegExpError('two groups have the same name')
+    this.#groupNames.add(name)
     // This syntax needs Go 1.22, and Alertmanager 0.28 is the first release built with it.
     if (!python) this.since = '0.28'
   }
 
-  #rest(): string {
-    return this.#source.slice(this.#at)
+  #remainingSource(): string {
+    return this.#source.slice(this.#position)
   }
 
   #peek(character: string): boolean {
-    return this.#source.startsWith(character, this.#at)
+    return this.#source.startsWith(character, this.#position)
   }
 
   #consume(character: string): boolean {
     if (!this.#peek(character)) return false
-    this.#at += character.length
+    this.#position += character.length
     return true
   }
 
   #next(): string {
-    const character = String.fromCodePoint(this.#source.codePointAt(this.#at) as number)
-    this.#at += character.length
+    const character = String.fromCodePoint(this.#source.codePointAt(this.#position) as number)
+    this.#position += character.length
     return character
   }
 }
@@ -205,7 +208,7 @@ function applyFlags(flags: Flags, on = '', off = ''): Flags {
 }
 
 /** Returns the common name of an unsupported group operator, for use in an error message. */
-function operatorOf(rest: string): string {
+function describeGroupOperator(rest: string): string {
   const [look, behind] = /^\(\?(<?)[=!]/.exec(rest) ?? []
   if (look !== undefined) return `${behind === '' ? 'look-ahead' : 'look-behind'}, ${look}...),`
   return [...rest].slice(0, 3).join('')

@@ -6,18 +6,18 @@ const MONTHS = [
   ...['august', 'september', 'october', 'november', 'december'],
 ]
 
-type Kind = 'weekdays' | 'daysOfMonth' | 'months' | 'years'
+type CalendarRangeKind = 'weekdays' | 'daysOfMonth' | 'months' | 'years'
 type CalendarProblem = { readonly words: string; readonly remedy: string }
 
-const REMEDIES: Readonly<Record<Kind, string>> = {
+const RANGE_SYNTAX_HINTS: Readonly<Record<CalendarRangeKind, string>> = {
   weekdays: "Write it as monday or 'monday:friday'; a range may not cross the end of the week, which is saturday.",
   daysOfMonth: "Write it as 1, '1:15' or '-3:-1' for the last three days.",
   months: "Write it as december, 12 or 'june:august'; a range may not cross the end of the year.",
   years: "Write it as 2026 or '2026:2028'.",
 }
 
-export function validateRange(text: string, kind: Kind): CalendarProblem | undefined {
-  const problem = (words: string) => ({ words, remedy: REMEDIES[kind] })
+export function validateRange(text: string, kind: CalendarRangeKind): CalendarProblem | undefined {
+  const problem = (words: string) => ({ words, remedy: RANGE_SYNTAX_HINTS[kind] })
   const ends = text.toLowerCase().split(':')
   if (ends.length > 2) return problem('has more than one colon')
   const numbers = ends.map((end) => parseRangeBound(end, kind))
@@ -29,7 +29,7 @@ export function validateRange(text: string, kind: Kind): CalendarProblem | undef
   return first > last ? problem('ends before it begins') : undefined
 }
 
-function parseRangeBound(text: string, kind: Kind): number | undefined {
+function parseRangeBound(text: string, kind: CalendarRangeKind): number | undefined {
   const named = kind === 'weekdays' ? WEEKDAYS.indexOf(text) : kind === 'months' ? MONTHS.indexOf(text) + 1 : -1
   if (kind === 'weekdays') return named < 0 ? undefined : named
   if (kind === 'months' && named > 0) return named
@@ -43,7 +43,7 @@ function isValidDayRange(first: number, last: number): boolean {
 }
 
 /** Converts a time such as `08:00` to minutes since midnight. `24:00` is the end of the day. */
-export function minuteOf(time: string): number | undefined {
+export function parseTimeOfDay(time: string): number | undefined {
   if (!/^(?:(?:[01]\d|2[0-3]):[0-5]\d|24:00)$/.test(time)) return undefined
   const [hours = 0, minutes = 0] = time.split(':').map(Number)
   return hours * 60 + minutes

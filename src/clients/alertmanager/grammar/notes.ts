@@ -22,7 +22,7 @@ export class FindingCollector {
     this.root = root
   }
 
-  refuse(
+  addError(
     entry: YamlEntry,
     code: FindingCode,
     sentence: string,
@@ -35,12 +35,12 @@ export class FindingCollector {
   /**
    * Records a setting that older versions accept but that would prevent Alertmanager from starting after an upgrade.
    */
-  refuseSince(entry: YamlEntry, version: string, sentence: string, remedy: string): void {
+  warnRejectedSince(entry: YamlEntry, version: string, sentence: string, remedy: string): void {
     const why = `Alertmanager ${version} and newer reject the whole file.`
     this.findings.push(finding('warning', 'newer-refuses', entry, { sentence, why, remedy }))
   }
 
-  need(entry: YamlEntry, version: string, refusedBefore = true): void {
+  requireVersion(entry: YamlEntry, version: string, refusedBefore = true): void {
     this.needs.push({ entry, version, refusedBefore })
   }
 }
@@ -52,7 +52,7 @@ export function hasValue(entry: YamlEntry, key: string): boolean {
 }
 
 /** Returns the name of an entry for use in messages, such as "`group_wait`" or "An entry of `webhook_configs`". */
-export function nameOf({ path }: YamlEntry): string {
+export function entryDisplayName({ path }: YamlEntry): string {
   const last = path.at(-1)
   if (last === undefined) return 'The file'
   if (typeof last === 'string') return `\`${last}\``

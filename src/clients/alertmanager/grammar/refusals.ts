@@ -1,8 +1,8 @@
 import type { YamlEntry } from '../entry.ts'
 import { type AlertmanagerFinding, finding } from '../finding.ts'
-import { FindingCollector, hasValue, nameOf, type VersionRequirement } from './notes.ts'
-import { RULES } from './rules.ts'
-import { STRUCTURES, type Structure } from './structures.ts'
+import { entryDisplayName, FindingCollector, hasValue, type VersionRequirement } from './notes.ts'
+import { CROSS_FIELD_RULES } from './rules.ts'
+import { SECTION_SCHEMAS, type SectionSchema } from './structures.ts'
 import { VALUE_VALIDATORS } from './values.ts'
 
 /**
@@ -26,7 +26,7 @@ export function versionFindings(needs: readonly VersionRequirement[]): Alertmana
       'newer-needed',
       entry,
       {
-        sentence: `${nameOf(entry)} needs Alertmanager ${version} or newer.`,
+        sentence: `${entryDisplayName(entry)} needs Alertmanager ${version} or newer.`,
         why: 'Older versions reject the whole file or interpret this setting differently.',
         remedy: 'Check your version with `alertmanager --version`.',
       },
@@ -35,72 +35,88 @@ export function versionFindings(needs: readonly VersionRequirement[]): Alertmana
   ]
 }
 
-function read(entry: YamlEntry, type: string, notes: FindingCollector): void {
+function validateValue(entry: YamlEntry, type: string, notes: FindingCollector): void {
   if (entry.value === null || entry.value === undefined || type === 'any' || type === 'matchers') return
   const inner = type.slice(1, -1)
   if (type.startsWith('[')) return validateList(entry, inner, notes)
   if (type.startsWith('{')) return validateMap(entry, inner, notes)
   if (type === 'regexps' || type === 'details') return validateMap(entry, type === 'details' ? 'detail' : 'text', notes)
-  if (Object.hasOwn(STRUCTURES, type)) return validateStructure(entry, type, notes)
+  if (Object.hasOwn(SECTION_SCHEMAS, type)) return validateStructure(entry, type, notes)
   const text = entry.text()
   if (text === undefined) {
-    return notes.refuse(entry, 'malformed', `${nameOf(entry)} is not a single value.`, 'Give it a single value.')
+    return notes.addError(
+      entry,
+      'malformed',
+      `${entryDisplayName(entry)} is not a single value.`,
+      'Give it a single value.',
+    )
   }
   const trouble = VALUE_VALIDATORS[type]?.(text, entry)
   if (trouble === undefined) return
-  if (trouble.since !== undefined) return notes.need(entry, trouble.since, type !== 'templateUrl')
-  notes.refuse(entry, trouble.code ?? 'malformed', `${nameOf(entry)} ${trouble.words}.`, trouble.remedy)
+  if (trouble.since !== undefined) return notes.requireVersion(entry, trouble.since, type !== 'templateUrl')
+  notes.addError(entry, trouble.code ?? 'malformed', `${entryDisplayName(entry)} ${trouble.words}.`, trouble.remedy)
 }
 
 function validateList(list: YamlEntry, type: string, notes: FindingCollector): void {
   if (!Array.isArray(list.value)) {
     const remedy = 'Write each of its entries on a line that begins with a dash.'
-    return notes.refuse(list, 'malformed', `${nameOf(list)} is not a list.`, remedy)
+    return notes.addError(list, 'malformed', `${entryDisplayName(list)} is not a list.`, remedy)
   }
   for (const item of list.items()) {
-    const isEmpty = item.value === null && Object.hasOwn(STRUCTURES, type)
-    if (isEmpty) notes.refuse(item, 'malformed', `An entry of ${nameOf(list)} is empty.`, 'Complete it or remove it.')
-    else read(item, type, notes)
+    const isEmpty = item.value === null && Object.hasOwn(SECTION_SCHEMAS, type)
+    if (isEmpty)
+      notes.addError(item, 'malformed', `An entry of ${entryDisplayName(list)} is empty.`, 'Complete it or remove it.')
+    else validateValue(item, type, notes)
   }
 }
 
 function validateMap(map: YamlEntry, type: string, notes: FindingCollector): void {
   if (!map.isMap) {
-    return notes.refuse(map, 'malformed', `${nameOf(map)} is not a map.`, 'Write `name: value` pairs below it.')
+    return notes.addError(
+      map,
+      'malformed',
+      `${entryDisplayName(map)} is not a map.`,
+      'Write `name: value` pairs below it.',
+    )
   }
   for (const [, value] of map.fields()) {
     // Since Alertmanager 0.30, PagerDuty details may be nested.
-    if (type === 'detail' && value.text() === undefined && value.value !== null) notes.need(value, '0.30')
-    else read(value, type === 'detail' ? 'text' : type, notes)
+    if (type === 'detail' && value.text() === undefined && value.value !== null) notes.requireVersion(value, '0.30')
+    else validateValue(value, type === 'detail' ? 'text' : type, notes)
   }
 }
 
 function validateStructure(entry: YamlEntry, name: string, notes: FindingCollector): void {
-  const structure = STRUCTURES[name] as Structure
+  const structure = SECTION_SCHEMAS[name] as SectionSchema
   if (!entry.isMap) {
     const keys = Object.values(structure.keys).join(' ').replace(/@\S+/g, '').split(' ').slice(0, 3).join(', ')
-    return notes.refuse(entry, 'malformed', `${nameOf(entry)} is not a map.`, `Write keys such as ${keys} below it.`)
+    return notes.addError(
+      entry,
+      'malformed',
+      `${entryDisplayName(entry)} is not a map.`,
+      `Write keys such as ${keys} below it.`,
+    )
   }
-  const known = typesOf(structure)
+  const known = keyTypesOf(structure)
   for (const [key, value] of entry.fields()) {
     const found = known.get(key)
     if (found === undefined) {
       const remedy = 'Check its spelling and indentation, or remove it.'
-      notes.refuse(value, 'key-unknown', `The key \`${key}\` is not known here.`, remedy, 'key')
+      notes.addError(value, 'key-unknown', `The key \`${key}\` is not known here.`, remedy, 'key')
       continue
     }
-    if (found.since !== undefined) notes.need(value, found.since)
-    read(value, found.type, notes)
+    if (found.since !== undefined) notes.requireVersion(value, found.since)
+    validateValue(value, found.type, notes)
   }
   for (const group of structure.needs ?? []) requireOneOf(entry, group.split(' '), notes)
   for (const group of structure.onlyOne ?? []) checkMutuallyExclusive(entry, group.split(' '), notes)
-  RULES[name]?.(entry, notes)
+  CROSS_FIELD_RULES[name]?.(entry, notes)
 }
 
 type KnownKey = { readonly type: string; readonly since?: string }
-const KNOWN_KEYS = new WeakMap<Structure, ReadonlyMap<string, KnownKey>>()
+const KNOWN_KEYS = new WeakMap<SectionSchema, ReadonlyMap<string, KnownKey>>()
 
-function typesOf(structure: Structure): ReadonlyMap<string, KnownKey> {
+function keyTypesOf(structure: SectionSchema): ReadonlyMap<string, KnownKey> {
   const read = KNOWN_KEYS.get(structure)
   if (read !== undefined) return read
   const made = new Map(
@@ -126,12 +142,12 @@ function requireOneOf(entry: YamlEntry, keys: readonly string[], notes: FindingC
   const remedy = `Set \`${own[0]}\`${elsewhere === undefined ? '' : ` here, or \`${elsewhere}\` in \`global\``}.`
   const missing = own.map((key) => `\`${key}\``).join(' nor ')
   const words = own.length > 1 ? `has neither ${missing}` : `has no ${missing}`
-  notes.refuse(entry, 'key-missing', `${nameOf(entry)} ${words}.`, remedy)
+  notes.addError(entry, 'key-missing', `${entryDisplayName(entry)} ${words}.`, remedy)
 }
 
 function checkMutuallyExclusive(entry: YamlEntry, keys: readonly string[], notes: FindingCollector): void {
   const [first, second] = keys.filter((key) => hasValue(entry, key))
   if (first === undefined || second === undefined) return
   const sentence = `\`${first}\` and \`${second}\` are mutually exclusive.`
-  notes.refuse(entry.get(second), 'keys-conflict', sentence, 'Keep one of them.', 'key')
+  notes.addError(entry.get(second), 'keys-conflict', sentence, 'Keep one of them.', 'key')
 }

@@ -1,13 +1,13 @@
 import { parseDuration } from '../duration.ts'
 import type { YamlEntry } from '../entry.ts'
 import { isTemplated, templateError } from '../go/template.ts'
-import { minuteOf } from './calendar.ts'
-import { type FindingCollector, hasValue, nameOf } from './notes.ts'
+import { parseTimeOfDay } from './calendar.ts'
+import { entryDisplayName, type FindingCollector, hasValue } from './notes.ts'
 import { validateLabelName } from './values.ts'
 
-type Rule = (entry: YamlEntry, notes: FindingCollector) => void
+type CrossFieldRule = (entry: YamlEntry, notes: FindingCollector) => void
 
-const LABEL = /^[a-zA-Z_][a-zA-Z0-9_]*$/
+const LABEL_NAME_PATTERN = /^[a-zA-Z_][a-zA-Z0-9_]*$/
 const RESERVED_FIELDS =
   'routing_key message_type state_message entity_display_name monitoring_tool entity_id entity_state'.split(' ')
 /** The reserved headers are listed in config/headers.go of prometheus/common 0.70. */
@@ -15,11 +15,11 @@ const RESERVED_HEADERS =
   /^(?:authorization|host|content-(?:encoding|length|type)|user-agent|connection|keep-alive|proxy-auth(?:enticate|orization)|www-authenticate|accept-encoding|x-prometheus-(?:remote-(?:write|read)-version|scrape-timeout-seconds)|x-amz-(?:date|security-token|content-sha256))$/i
 
 /** Constraints between the keys of a structure that structures.ts cannot express. */
-export const RULES: Readonly<Record<string, Rule>> = {
+export const CROSS_FIELD_RULES: Readonly<Record<string, CrossFieldRule>> = {
   file(entry, notes) {
     if (entry.get('route').value !== undefined && entry.get('route').value !== null) return
     const remedy = 'Add `route:` with a default receiver for the alerts that no other route matches.'
-    notes.refuse(entry.get('route'), 'malformed', 'There is no `route`.', remedy)
+    notes.addError(entry.get('route'), 'malformed', 'There is no `route`.', remedy)
   },
   route(entry, notes) {
     checkLabelNames(entry.get('match'), notes)
@@ -28,7 +28,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
     for (const key of ['group_interval', 'repeat_interval']) {
       const interval = entry.get(key)
       if (parseDuration(interval.text() ?? '') !== 0) continue
-      notes.refuse(interval, 'duration-invalid', `\`${key}\` is 0.`, 'Write a duration above 0, such as 5m.')
+      notes.addError(interval, 'duration-invalid', `\`${key}\` is 0.`, 'Write a duration above 0, such as 5m.')
     }
   },
   inhibitRule(entry, notes) {
@@ -38,9 +38,9 @@ export const RULES: Readonly<Record<string, Rule>> = {
   },
   timeRange(entry, notes) {
     const [start, end] = ['start_time', 'end_time'].map((key) => {
-      const minute = minuteOf(entry.get(key).text() ?? '')
+      const minute = parseTimeOfDay(entry.get(key).text() ?? '')
       if (minute === undefined && hasValue(entry, key)) {
-        notes.refuse(
+        notes.addError(
           entry.get(key),
           'time-interval-invalid',
           `\`${key}\` is not a time of day.`,
@@ -56,7 +56,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
         ? 'Set a later end time.'
         : `Split it into two ranges: one from ${from} to 24:00, and one from 00:00 to ${to}.`
     const sentence = start === end ? 'The time range is empty.' : 'A time range cannot cross midnight.'
-    notes.refuse(entry, 'time-interval-invalid', sentence, remedy)
+    notes.addError(entry, 'time-interval-invalid', sentence, remedy)
   },
   email(entry, notes) {
     const names = entry.get('headers').fields()
@@ -64,7 +64,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
       names.slice(0, index).some(([other]) => other.toLowerCase() === name.toLowerCase()),
     )
     if (twice === undefined) return
-    notes.refuse(twice[1], 'keys-conflict', `The header ${twice[0]} is given twice.`, 'Keep one of them.', 'key')
+    notes.addError(twice[1], 'keys-conflict', `The header ${twice[0]} is given twice.`, 'Keep one of them.', 'key')
   },
   responder(entry, notes) {
     const type = entry.get('type').text() ?? ''
@@ -72,7 +72,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
       ? templateError(type) === undefined
       : /^(?:teams?|user|escalation|schedule)$/i.test(type)
     if (isRight) return
-    notes.refuse(
+    notes.addError(
       entry,
       'malformed',
       'The `type` of a responder is not valid.',
@@ -83,55 +83,55 @@ export const RULES: Readonly<Record<string, Rule>> = {
   telegram(entry, notes) {
     checkEnum(entry, 'parse_mode', ['Markdown', 'MarkdownV2', 'HTML'], notes)
     if (!/^[-+]?0+$/.test(entry.get('chat_id').text() ?? '')) return
-    notes.refuse(entry.get('chat_id'), 'malformed', '`chat_id` is 0.', 'Set it to the ID of the chat.')
+    notes.addError(entry.get('chat_id'), 'malformed', '`chat_id` is 0.', 'Set it to the ID of the chat.')
   },
   jira: (entry, notes) => checkEnum(entry, 'api_type', ['auto', 'cloud', 'datacenter'], notes),
   victorops(entry, notes) {
     for (const [name, value] of entry.get('custom_fields').fields()) {
       if (!RESERVED_FIELDS.includes(name)) continue
-      notes.refuse(value, 'keys-conflict', `\`${name}\` is a reserved field.`, 'Give it another name.', 'key')
+      notes.addError(value, 'keys-conflict', `\`${name}\` is a reserved field.`, 'Give it another name.', 'key')
     }
   },
   sns(entry, notes) {
     // Alertmanager accepts exactly one of these keys, or all three.
     const given = ['target_arn', 'topic_arn', 'phone_number'].filter((key) => hasValue(entry, key)).length
     if (given % 2 === 1) return
-    const sentence = `${nameOf(entry)} does not have exactly one of \`topic_arn\`, \`target_arn\` and \`phone_number\`.`
-    notes.refuse(entry, given === 0 ? 'key-missing' : 'keys-conflict', sentence, 'Set exactly one of them.')
+    const sentence = `${entryDisplayName(entry)} does not have exactly one of \`topic_arn\`, \`target_arn\` and \`phone_number\`.`
+    notes.addError(entry, given === 0 ? 'key-missing' : 'keys-conflict', sentence, 'Set exactly one of them.')
   },
   sigv4(entry, notes) {
     if (hasValue(entry, 'access_key') === hasValue(entry, 'secret_key')) return
-    notes.refuse(entry, 'key-missing', '`access_key` and `secret_key` must be set together.', 'Set both or neither.')
+    notes.addError(entry, 'key-missing', '`access_key` and `secret_key` must be set together.', 'Set both or neither.')
   },
   webex(entry, notes) {
     const http = entry.get('http_config')
     if (['authorization', 'bearer_token', 'bearer_token_file'].some((key) => hasValue(http, key))) return
     const remedy = 'Set `http_config.authorization.credentials` to the token of the bot.'
-    notes.refuse(entry, 'key-missing', `${nameOf(entry)} has no \`authorization\`.`, remedy)
+    notes.addError(entry, 'key-missing', `${entryDisplayName(entry)} has no \`authorization\`.`, remedy)
   },
   http(entry, notes) {
     checkProxySettings(entry, notes)
     for (const [name, value] of entry.get('http_headers').fields()) {
       if (!RESERVED_HEADERS.test(name)) continue
-      notes.refuse(value, 'keys-conflict', `The header ${name} is set by Alertmanager itself.`, 'Remove it.', 'key')
+      notes.addError(value, 'keys-conflict', `The header ${name} is set by Alertmanager itself.`, 'Remove it.', 'key')
     }
   },
   authorization(entry, notes) {
     if (entry.get('type').text()?.trim().toLowerCase() !== 'basic') return
-    notes.refuse(entry.get('type'), 'malformed', '`type` must not be Basic.', 'Use `basic_auth` for that.')
+    notes.addError(entry.get('type'), 'malformed', '`type` must not be Basic.', 'Use `basic_auth` for that.')
   },
   oauth2(entry, notes) {
     checkProxySettings(entry, notes)
     const secrets = ['client_secret', 'client_secret_file', 'client_secret_ref']
-    if (!secrets.some((key) => hasValue(entry, key))) notes.need(entry, '0.28')
+    if (!secrets.some((key) => hasValue(entry, key))) notes.requireVersion(entry, '0.28')
   },
   tls(entry, notes) {
     const [certificate, key] = ['cert', 'key'].map((name) =>
       [name, `${name}_file`, `${name}_ref`].some((each) => hasValue(entry, each)),
     )
     if (certificate === key) return
-    const sentence = `${nameOf(entry)} has a ${certificate ? 'certificate without its key' : 'key without its certificate'}.`
-    notes.refuseSince(entry, '0.26', sentence, 'Set both `cert_file` and `key_file`, or neither.')
+    const sentence = `${entryDisplayName(entry)} has a ${certificate ? 'certificate without its key' : 'key without its certificate'}.`
+    notes.warnRejectedSince(entry, '0.26', sentence, 'Set both `cert_file` and `key_file`, or neither.')
   },
 }
 
@@ -141,11 +141,11 @@ function checkProxySettings(entry: YamlEntry, notes: FindingCollector): void {
   const others = ['proxy_url', 'no_proxy'].filter((key) => hasValue(entry, key))
   if (fromEnvironment.flag() === true && others.length > 0) {
     const sentence = `\`proxy_from_environment\` and \`${others[0]}\` are mutually exclusive.`
-    return notes.refuse(fromEnvironment, 'keys-conflict', sentence, 'Keep one of them.', 'key')
+    return notes.addError(fromEnvironment, 'keys-conflict', sentence, 'Keep one of them.', 'key')
   }
   const orphanedKey = ['no_proxy', 'proxy_connect_header'].find((key) => hasValue(entry, key))
   if (orphanedKey === undefined || fromEnvironment.flag() === true || hasValue(entry, 'proxy_url')) return
-  notes.refuse(
+  notes.addError(
     entry.get(orphanedKey),
     'key-missing',
     `\`${orphanedKey}\` is set without \`proxy_url\`.`,
@@ -156,9 +156,9 @@ function checkProxySettings(entry: YamlEntry, notes: FindingCollector): void {
 
 function checkLabelNames(map: YamlEntry, notes: FindingCollector): void {
   for (const [name, value] of map.fields()) {
-    if (LABEL.test(name)) continue
+    if (LABEL_NAME_PATTERN.test(name)) continue
     const remedy = 'Use only letters, digits and underscores. Since 0.27, `matchers` also accepts other characters.'
-    notes.refuse(
+    notes.addError(
       value,
       'matcher-invalid',
       `${name === '' ? 'An empty string' : name} is not a label name.`,
@@ -173,7 +173,7 @@ function checkGroupBy(list: YamlEntry, notes: FindingCollector): void {
   for (const [index, [name, entry]] of names.entries()) {
     if (name === '...') {
       if (names.every(([other]) => other === '...')) continue
-      notes.refuse(
+      notes.addError(
         entry,
         'keys-conflict',
         '`...` means all labels and cannot be combined with other names.',
@@ -182,10 +182,10 @@ function checkGroupBy(list: YamlEntry, notes: FindingCollector): void {
       return
     }
     const trouble = validateLabelName(name)
-    if (trouble?.since !== undefined) notes.need(entry, trouble.since)
-    else if (trouble !== undefined) notes.refuse(entry, 'malformed', `\`group_by\` ${trouble.words}.`, trouble.remedy)
+    if (trouble?.since !== undefined) notes.requireVersion(entry, trouble.since)
+    else if (trouble !== undefined) notes.addError(entry, 'malformed', `\`group_by\` ${trouble.words}.`, trouble.remedy)
     if (names.slice(0, index).some(([other]) => other === name)) {
-      notes.refuse(entry, 'keys-conflict', `\`group_by\` names ${name} twice.`, 'Remove one of them.')
+      notes.addError(entry, 'keys-conflict', `\`group_by\` names ${name} twice.`, 'Remove one of them.')
     }
   }
 }
@@ -193,5 +193,5 @@ function checkGroupBy(list: YamlEntry, notes: FindingCollector): void {
 function checkEnum(entry: YamlEntry, key: string, words: readonly string[], notes: FindingCollector): void {
   const text = entry.get(key).text() ?? ''
   if (text === '' || words.includes(text)) return
-  notes.refuse(entry.get(key), 'malformed', `\`${key}\` has an unknown value.`, `Write ${words.join(' or ')}.`)
+  notes.addError(entry.get(key), 'malformed', `\`${key}\` has an unknown value.`, `Write ${words.join(' or ')}.`)
 }

@@ -3,7 +3,7 @@
  * (config/config.go, config/notifiers.go, each notifier's config.go, timeinterval/) and from the releases of
  * prometheus/common that those versions use (config/http_config.go).
  */
-export type Structure = {
+export type SectionSchema = {
   /** Space-separated keys, grouped by the type of their values. `key@0.28` means that the key was added in 0.28. */
   readonly keys: Readonly<Record<string, string>>
   /** Groups of keys from which at least one key is required. The prefix `global.` refers to the global section. */
@@ -12,12 +12,12 @@ export type Structure = {
   readonly onlyOne?: readonly string[]
 }
 
-const NOTIFIER = { flag: 'send_resolved', http: 'http_config' } as const
+const COMMON_NOTIFIER_KEYS = { flag: 'send_resolved', http: 'http_config' } as const
 
 /**
  * A type is the name of a structure or a scalar type from values.ts. `[x]` is a list, and `{x}` is a map with any keys.
  */
-export const STRUCTURES: Readonly<Record<string, Structure>> = {
+export const SECTION_SCHEMAS: Readonly<Record<string, SectionSchema>> = {
   file: {
     keys: {
       global: 'global',
@@ -113,7 +113,7 @@ export const STRUCTURES: Readonly<Record<string, Structure>> = {
   },
   webhook: {
     keys: {
-      ...NOTIFIER,
+      ...COMMON_NOTIFIER_KEYS,
       templateUrl: 'url',
       text: 'url_file@0.26',
       whole: 'max_alerts',
@@ -160,7 +160,7 @@ export const STRUCTURES: Readonly<Record<string, Structure>> = {
   slackConfirm: { keys: { text: 'text title ok_text dismiss_text' }, needs: ['text'] },
   discord: {
     keys: {
-      ...NOTIFIER,
+      ...COMMON_NOTIFIER_KEYS,
       secretUrl: 'webhook_url',
       text: 'title message webhook_url_file@0.27 content@0.28 username@0.28 avatar_url@0.28',
     },
@@ -169,7 +169,7 @@ export const STRUCTURES: Readonly<Record<string, Structure>> = {
   },
   pagerduty: {
     keys: {
-      ...NOTIFIER,
+      ...COMMON_NOTIFIER_KEYS,
       url: 'url',
       text: 'service_key service_key_file routing_key routing_key_file client client_url description source severity class component group',
       details: 'details',
@@ -184,7 +184,7 @@ export const STRUCTURES: Readonly<Record<string, Structure>> = {
   pagerdutyLink: { keys: { text: 'href text' } },
   opsgenie: {
     keys: {
-      ...NOTIFIER,
+      ...COMMON_NOTIFIER_KEYS,
       flag: 'send_resolved update_alerts',
       url: 'api_url',
       text: 'api_key api_key_file message description source entity actions tags note priority',
@@ -197,7 +197,7 @@ export const STRUCTURES: Readonly<Record<string, Structure>> = {
   responder: { keys: { text: 'id name username type' }, needs: ['id name username'] },
   wechat: {
     keys: {
-      ...NOTIFIER,
+      ...COMMON_NOTIFIER_KEYS,
       url: 'api_url',
       text: 'api_secret corp_id message to_user to_party to_tag agent_id message_type api_secret_file@0.31',
     },
@@ -209,7 +209,7 @@ export const STRUCTURES: Readonly<Record<string, Structure>> = {
   },
   pushover: {
     keys: {
-      ...NOTIFIER,
+      ...COMMON_NOTIFIER_KEYS,
       flag: 'send_resolved html monospace@0.29',
       text: 'user_key token title message url url_title sound priority user_key_file@0.26 token_file@0.26 device@0.26',
       timeSpan: 'retry expire ttl@0.27',
@@ -219,7 +219,7 @@ export const STRUCTURES: Readonly<Record<string, Structure>> = {
   },
   victorops: {
     keys: {
-      ...NOTIFIER,
+      ...COMMON_NOTIFIER_KEYS,
       url: 'api_url',
       text: 'api_key api_key_file routing_key message_type state_message entity_display_name monitoring_tool',
       '{text}': 'custom_fields',
@@ -229,7 +229,7 @@ export const STRUCTURES: Readonly<Record<string, Structure>> = {
   },
   sns: {
     keys: {
-      ...NOTIFIER,
+      ...COMMON_NOTIFIER_KEYS,
       flag: 'send_resolved use_aws_http_client@0.33',
       text: 'api_url topic_arn phone_number target_arn subject message',
       '{text}': 'attributes',
@@ -244,7 +244,7 @@ export const STRUCTURES: Readonly<Record<string, Structure>> = {
   },
   telegram: {
     keys: {
-      ...NOTIFIER,
+      ...COMMON_NOTIFIER_KEYS,
       flag: 'send_resolved disable_notifications',
       url: 'api_url',
       text: 'bot_token message parse_mode bot_token_file@0.26 chat_id_file@0.31',
@@ -256,20 +256,20 @@ export const STRUCTURES: Readonly<Record<string, Structure>> = {
     ],
     onlyOne: ['bot_token bot_token_file', 'chat_id chat_id_file'],
   },
-  webex: { keys: { ...NOTIFIER, url: 'api_url', text: 'message room_id' }, needs: ['room_id'] },
+  webex: { keys: { ...COMMON_NOTIFIER_KEYS, url: 'api_url', text: 'message room_id' }, needs: ['room_id'] },
   msteams: {
-    keys: { ...NOTIFIER, secretUrl: 'webhook_url', text: 'title text webhook_url_file@0.27 summary@0.27' },
+    keys: { ...COMMON_NOTIFIER_KEYS, secretUrl: 'webhook_url', text: 'title text webhook_url_file@0.27 summary@0.27' },
     needs: ['webhook_url webhook_url_file'],
     onlyOne: ['webhook_url webhook_url_file'],
   },
   msteamsv2: {
-    keys: { ...NOTIFIER, secretUrl: 'webhook_url', text: 'webhook_url_file title text' },
+    keys: { ...COMMON_NOTIFIER_KEYS, secretUrl: 'webhook_url', text: 'webhook_url_file title text' },
     needs: ['webhook_url webhook_url_file'],
     onlyOne: ['webhook_url webhook_url_file'],
   },
   jira: {
     keys: {
-      ...NOTIFIER,
+      ...COMMON_NOTIFIER_KEYS,
       url: 'api_url',
       text: 'project priority issue_type reopen_transition resolve_transition wont_fix_resolution api_type@0.29',
       '[text]': 'labels',
@@ -280,7 +280,7 @@ export const STRUCTURES: Readonly<Record<string, Structure>> = {
   },
   rocketchat: {
     keys: {
-      ...NOTIFIER,
+      ...COMMON_NOTIFIER_KEYS,
       flag: 'send_resolved short_fields link_names',
       url: 'api_url',
       text: 'token_id token_id_file token token_file channel color title title_link text emoji icon_url image_url thumb_url',
@@ -294,7 +294,7 @@ export const STRUCTURES: Readonly<Record<string, Structure>> = {
   },
   incidentio: {
     keys: {
-      ...NOTIFIER,
+      ...COMMON_NOTIFIER_KEYS,
       url: 'url',
       text: 'url_file alert_source_token alert_source_token_file',
       whole: 'max_alerts',
@@ -305,7 +305,7 @@ export const STRUCTURES: Readonly<Record<string, Structure>> = {
   },
   mattermost: {
     keys: {
-      ...NOTIFIER,
+      ...COMMON_NOTIFIER_KEYS,
       secretUrl: 'webhook_url',
       text: 'webhook_url_file channel username text icon_url icon_emoji type fallback@0.32 color@0.32 pretext@0.32 author_name@0.32 author_link@0.32 author_icon@0.32 title@0.32 title_link@0.32 thumb_url@0.32 footer@0.32 footer_icon@0.32 image_url@0.32',
       any: 'attachments props priority fields@0.32',

@@ -14,7 +14,7 @@ export type ValueProblem = {
   readonly since?: string
 }
 
-type ValueType = (text: string, entry: YamlEntry) => ValueProblem | undefined
+type ValueValidator = (text: string, entry: YamlEntry) => ValueProblem | undefined
 
 const valueProblem = (words: string, remedy: string, code?: FindingCode): ValueProblem => ({
   words,
@@ -44,7 +44,7 @@ const urlProblem = (trouble: string | undefined) =>
       )
 
 /** Validators for scalars, keyed by the type names that structures.ts uses. */
-export const VALUE_VALIDATORS: Readonly<Record<string, ValueType>> = {
+export const VALUE_VALIDATORS: Readonly<Record<string, ValueValidator>> = {
   text: () => undefined,
   any: () => undefined,
   flag: (_, entry) => {

@@ -1,6 +1,6 @@
 import { dirname, join, resolve } from 'node:path'
 import { parseEnv } from 'node:util'
-import { expand, type ImageUse, unsetVariables, useOf } from './use.ts'
+import { createImageUse, expandVariables, type ImageUse, unsetVariables } from './use.ts'
 
 export type Service = {
   readonly name: string
@@ -71,7 +71,7 @@ export function imagesInCompose(
   const usesOf = (path: string, service: Service): ImageUse[] => {
     const skip = built.has(service.image) ? 'is built locally' : undefined
     const uses = environmentsOf(path).map((variables) => ({
-      ...useOf(expand(service.image, variables), service.line, skip),
+      ...createImageUse(expandVariables(service.image, variables), service.line, skip),
       doubt: doubtOf(path, service),
       defaulted: unsetVariables(service.image, variables),
     }))

@@ -1,4 +1,4 @@
-import { expand, type ImageUse, unsetVariables, useOf } from './use.ts'
+import { createImageUse, expandVariables, type ImageUse, unsetVariables } from './use.ts'
 
 type Instruction = { readonly name: string; readonly words: readonly string[]; readonly line: number }
 
@@ -19,7 +19,7 @@ export function imagesInDockerfile(text: string): ImageUse[] {
     if (name === 'ARG' && !hasBegun) {
       for (const [key = '', ...value] of words.map((word) => word.split('='))) {
         nested.set(key, argumentsOf(value.join('=')))
-        if (value.length > 0) defaults.set(key, expand(value.join('='), defaults))
+        if (value.length > 0) defaults.set(key, expandVariables(value.join('='), defaults))
       }
     }
     const flags = words.slice(
@@ -28,18 +28,18 @@ export function imagesInDockerfile(text: string): ImageUse[] {
     )
     if (name === 'FROM') {
       const [written = '', , stage] = words.slice(flags.length)
-      const image = expand(written, defaults)
+      const image = expandVariables(written, defaults)
       // An empty default such as `ARG VERSION=""` means that the value comes from --build-arg.
       const isIncomplete = /^$|^[/:]|:-|[:@]$/.test(image)
       if (!stages.has(image.toLowerCase()))
-        bases.push({ ...useOf(isIncomplete ? written : image, line), defaulted: argumentsOf(written) })
+        bases.push({ ...createImageUse(isIncomplete ? written : image, line), defaulted: argumentsOf(written) })
       if (stage !== undefined) stages.add(stage.toLowerCase())
       hasBegun = true
     }
     for (const flag of flags) {
       const from = /^--(?:mount=(?:.*,)?)?from=([^,]+)/.exec(flag)?.[1]
       // A bare word names a stage, a stage number or a build context rather than an image.
-      if (from !== undefined && /[:/@]/.test(from)) copied.push(useOf(from, line))
+      if (from !== undefined && /[:/@]/.test(from)) copied.push(createImageUse(from, line))
     }
   }
   return [...bases, ...copied]

@@ -1,13 +1,13 @@
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { decodeText } from '../../../config/saved-text.ts'
-import type { Remark } from '../../../core/images/types.ts'
+import type { LocatedProblem } from '../../../core/images/types.ts'
 import { readFileBounded } from '../../../io/process/read-within.ts'
 import { joinReference, splitReference } from '../reference.ts'
 import { imagesInCompose } from './compose.ts'
 import { imagesInDockerfile } from './dockerfile.ts'
-import { type Mentions, mentionsIn } from './mentions.ts'
-import { type ImageUse, useOf } from './use.ts'
+import { type ImageMentions, scanForImageMentions } from './mentions.ts'
+import { createImageUse, type ImageUse } from './use.ts'
 import { imagesInYaml, KUSTOMIZATION, type YamlImages } from './yaml.ts'
 
 /** A file or folder to search, with the name to show in messages. */
@@ -18,7 +18,7 @@ export const MAX_FILE_BYTES = 8 * 1024 * 1024
 const YAML = /\.ya?ml$/i
 const DOCKERFILE = /^(?:Docker|Container)file(?:[-._].+)?$|(?:^|\.)(?:[Dd]ocker|[Cc]ontainer)file$/
 const NOT_A_DOCKERFILE = /\.(?:dockerignore|md|ya?ml)$/
-const NOT_SEARCHED = new Set(['.git', '.cache', '.terraform', '.venv', 'node_modules'])
+const SKIPPED_DIRECTORIES = new Set(['.git', '.cache', '.terraform', '.venv', 'node_modules'])
 
 /** Matches file types that are not parsed, but are scanned for text that looks like an image reference. */
 const SCANNED_FILE =
@@ -27,16 +27,16 @@ const SCANNED_FILE =
 const PLAIN_TEMPLATE =
   /^(?:\{\{\.Values[\w.]*\.registry\}\}\/)?\{\{\.Values[\w.]*\.(?:repository|image)\}\}(?::\{\{(?:default\.Chart\.AppVersion)?\.Values[\w.]*\.(?:tag|imageTag)(?:\|default\.Chart\.AppVersion)?\}\})?$|^\w[^{]*$/
 
-type File = ImageSource & YamlImages
+type ParsedFile = ImageSource & YamlImages
 
 /** Returns every image reference in the sources. Symbolic links inside them are not followed. */
 export function findImages(
   sources: readonly ImageSource[],
   isIgnored: (name: string) => boolean,
-): { found: FoundImage[]; unread: Remark[] } {
-  const files = new Map<string, File>()
-  const mentions = new Map<string, Mentions>()
-  const unread: Remark[] = []
+): { found: FoundImage[]; unread: LocatedProblem[] } {
+  const files = new Map<string, ParsedFile>()
+  const mentions = new Map<string, ImageMentions>()
+  const unread: LocatedProblem[] = []
   const roots = sources.flatMap(({ path }) => {
     if (!existsSync(path)) return []
     return realpathSync(statSync(path).isDirectory() ? path : dirname(path))
@@ -45,7 +45,7 @@ export function findImages(
   const beside = (path: string) => {
     if (!existsSync(path) || !statSync(path).isFile()) return ''
     const real = realpathSync(path)
-    return roots.some((root) => !/^\.\.(?:\/|$)/.test(relative(root, real))) ? textOf(real) : ''
+    return roots.some((root) => !/^\.\.(?:\/|$)/.test(relative(root, real))) ? readTextFile(real) : ''
   }
   const attempt = (name: string, work: () => void) => {
     try {
@@ -64,7 +64,8 @@ export function findImages(
       const [stats, base] = [statSync(path), basename(path)]
       if (stats.isDirectory()) {
         const isOfChart = isTemplate || (base === 'templates' && existsSync(join(path, '../Chart.yaml')))
-        for (const entry of entriesOf(path)) search({ path: join(path, entry), name: join(name, entry) }, isOfChart)
+        for (const entry of searchableEntries(path))
+          search({ path: join(path, entry), name: join(name, entry) }, isOfChart)
         return
       }
       const isParsed = !isTemplate && (isNamed || YAML.test(base) || KUSTOMIZATION.test(base) || isDockerfile(base))
@@ -72,8 +73,8 @@ export function findImages(
         files.set(path, { path, name, uses: [{ text: base, line: 1, skip: 'is too large to be searched' }] })
         return
       }
-      const text = isParsed ? textOf(path) : textIfReadable(path)
-      mentions.set(name, mentionsIn(text))
+      const text = isParsed ? readTextFile(path) : textIfReadable(path)
+      mentions.set(name, scanForImageMentions(text))
       if (!isParsed) return
       const read = isDockerfile(base)
         ? { ok: true as const, uses: imagesInDockerfile(text) }
@@ -103,8 +104,8 @@ export function findImages(
 /** Marks an image reference as uncertain if another file may build the image, replace it or set its variables. */
 function markUncertain(
   found: FoundImage[],
-  files: ReadonlyMap<string, File>,
-  mentions: ReadonlyMap<string, Mentions>,
+  files: ReadonlyMap<string, ParsedFile>,
+  mentions: ReadonlyMap<string, ImageMentions>,
 ): FoundImage[] {
   const setters = new Map<string, string[]>()
   const suppliers = new Map<string, string>()
@@ -132,8 +133,8 @@ function markUncertain(
 /** Returns the words that look like image references but were not recognised by any parser. */
 function unrecognisedMentions(
   found: FoundImage[],
-  files: ReadonlyMap<string, File>,
-  mentions: ReadonlyMap<string, Mentions>,
+  files: ReadonlyMap<string, ParsedFile>,
+  mentions: ReadonlyMap<string, ImageMentions>,
 ): FoundImage[] {
   const checked = new Set(found.map(({ text }) => text))
   const parsed = new Map([...files.values()].map((file) => [file.name, file]))
@@ -149,11 +150,11 @@ function unrecognisedMentions(
   })
 }
 
-function entriesOf(folder: string): string[] {
+function searchableEntries(folder: string): string[] {
   const entries = readdirSync(folder, { withFileTypes: true }).filter((entry) => {
     if (entry.isFile())
       return [YAML, KUSTOMIZATION, SCANNED_FILE].some((form) => form.test(entry.name)) || isDockerfile(entry.name)
-    return entry.isDirectory() && !NOT_SEARCHED.has(entry.name)
+    return entry.isDirectory() && !SKIPPED_DIRECTORIES.has(entry.name)
   })
   return entries.map(({ name }) => name).sort()
 }
@@ -178,7 +179,9 @@ function chartUncertainty(path: string, read: (path: string) => string): string 
   const folder = dirname(path)
   if (!existsSync(join(folder, 'Chart.yaml'))) return undefined
   if (existsSync(join(folder, '../../Chart.yaml'))) return 'the parent chart may replace it'
-  const others = entriesOf(folder).filter((name) => /values/i.test(name) && YAML.test(name) && name !== 'values.yaml')
+  const others = searchableEntries(folder).filter(
+    (name) => /values/i.test(name) && YAML.test(name) && name !== 'values.yaml',
+  )
   const isDefault = basename(path) === 'values.yaml'
   const replacing = others.find((name) => /\b(?:tag|repository|registry):/.test(read(join(folder, name))))
   if (isDefault && replacing !== undefined) return `${replacing} may replace it`
@@ -195,31 +198,31 @@ function chartUncertainty(path: string, read: (path: string) => string): string 
  */
 function textIfReadable(path: string): string {
   try {
-    return textOf(path)
+    return readTextFile(path)
   } catch {
     return ''
   }
 }
 
-function textOf(path: string): string {
+function readTextFile(path: string): string {
   return decodeText(readFileBounded(path, MAX_FILE_BYTES)).replace(/\r\n?/g, '\n')
 }
 
 /** Applies Kustomize overlays and returns only the final references, because a base often names a placeholder image. */
-function applyKustomizations(files: ReadonlyMap<string, File>): FoundImage[] {
-  const resourcesOf = ({ path, kustomization }: File) =>
+function applyKustomizations(files: ReadonlyMap<string, ParsedFile>): FoundImage[] {
+  const resourcesOf = ({ path, kustomization }: ParsedFile) =>
     (kustomization?.resources ?? []).flatMap((resource) =>
       ['', 'kustomization.yaml', 'kustomization.yml', 'Kustomization'].flatMap(
         (name) => files.get(resolve(path, '..', resource, name)) ?? [],
       ),
     )
-  const patchesOf = ({ path, kustomization }: File) =>
+  const patchesOf = ({ path, kustomization }: ParsedFile) =>
     (kustomization?.patches ?? []).flatMap((patch) => files.get(resolve(path, '..', patch)) ?? [])
   // A Kustomize component has no resources of its own, and modifies those of the kustomization that includes it.
-  const isImageComponent = ({ kustomization: each }: File) =>
+  const isImageComponent = ({ kustomization: each }: ParsedFile) =>
     each?.resources.length === 0 && (each.overrides.length > 0 || each.setsImages || each.patches.length > 0)
-  const built = new Map<File, FoundImage[]>()
-  const build = (file: File): FoundImage[] => {
+  const built = new Map<ParsedFile, FoundImage[]>()
+  const build = (file: ParsedFile): FoundImage[] => {
     const known = built.get(file)
     if (known !== undefined) return known
     // An empty result is cached before recursing, so that a cycle of kustomizations terminates.
@@ -243,11 +246,11 @@ function applyKustomizations(files: ReadonlyMap<string, File>): FoundImage[] {
   return [...new Set([...tops, ...inCycles])]
 }
 
-function applyImageOverrides(found: FoundImage[], { name: file, kustomization }: File): FoundImage[] {
+function applyImageOverrides(found: FoundImage[], { name: file, kustomization }: ParsedFile): FoundImage[] {
   return (kustomization?.overrides ?? []).reduce((uses, { name, newName, newTag, digest, line }) => {
     const change = (text: string) => {
       const version = newTag || digest ? { tag: newTag, digest } : splitReference(text)
-      return { ...useOf(joinReference({ ...version, name: newName || name }), line), file }
+      return { ...createImageUse(joinReference({ ...version, name: newName || name }), line), file }
     }
     const others = uses.filter(({ text }) => splitReference(text).name !== name)
     const matching = new Set(uses.map(({ text }) => text).filter((text) => splitReference(text).name === name))

@@ -2,7 +2,7 @@ import { splitReference } from '../reference.ts'
 import type { ImageUse } from './use.ts'
 
 /** The image-related text that was found by scanning a file without parsing it. */
-export type Mentions = {
+export type ImageMentions = {
   /** Words that look like image references. */
   readonly uses: readonly ImageUse[]
   /** The variables that the file sets. They may override a default in another file. */
@@ -13,18 +13,19 @@ export type Mentions = {
 
 const WORD = /(?:\$?\{\{[^{}\n]{0,200}\}\}|\$\{[^{}\n]{0,200}\}|[^\s"'`,;=\\[\](){}])+/g
 const MAX_WORD_LENGTH = 400
-const QUALIFIED = /^(?:[\w-]+(?:\.[\w-]+)+(?::\d+)?|[\w-]+:\d+|localhost)\/[a-z0-9][\w./-]*:[\w${]|^[\w./:-]+@sha256:/
+const QUALIFIED_IMAGE =
+  /^(?:[\w-]+(?:\.[\w-]+)+(?::\d+)?|[\w-]+:\d+|localhost)\/[a-z0-9][\w./-]*:[\w${]|^[\w./:-]+@sha256:/
 const KNOWN_REGISTRY_PREFIX = /^(?:docker\.io|ghcr\.io|quay\.io|lscr\.io|gcr\.io|registry\.k8s\.io)\/\w/
-const TAGGED = /^[a-z][\w./-]*:[\w${][^/]*$/
-const NAMESPACED = /^\w[\w.:-]*\/\w[\w./:-]*$/
-const VERSIONED = /^[a-z][\w-]*\/[a-z][\w-]*:(?:v?\d[\w.-]*|latest)$/
+const TAGGED_IMAGE = /^[a-z][\w./-]*:[\w${][^/]*$/
+const NAMESPACED_IMAGE = /^\w[\w.:-]*\/\w[\w./:-]*$/
+const VERSIONED_IMAGE = /^[a-z][\w-]*\/[a-z][\w-]*:(?:v?\d[\w.-]*|latest)$/
 const COMMON_TAG = /:(?:v?\d|\$|latest|stable|edge|alpine|slim|main)/
-const FILE = /\.(?:png|jpe?g|gif|svg|webp|ico|qcow2|img|iso|raw|gz|xz|zst)$/i
+const NON_CONTAINER_IMAGE_FILE = /\.(?:png|jpe?g|gif|svg|webp|ico|qcow2|img|iso|raw|gz|xz|zst)$/i
 const IMAGE_KEY = /image(?:[-_]?(?:name|ref|url|uri))?:?$|^(?:FROM|container:?)$/i
-const COMMAND = /\b(?:docker|podman|nerdctl|crictl)(?: container| image)? (?:run|pull|create)\b/
-const BUILDS = /\b(?:docker|podman|buildah|nerdctl)(?: buildx| image)? (?:build|bud|tag)\b|\bset image\b/
+const CONTAINER_RUN_COMMAND = /\b(?:docker|podman|nerdctl|crictl)(?: container| image)? (?:run|pull|create)\b/
+const IMAGE_BUILD_COMMAND = /\b(?:docker|podman|buildah|nerdctl)(?: buildx| image)? (?:build|bud|tag)\b|\bset image\b/
 
-export function mentionsIn(text: string): Mentions {
+export function scanForImageMentions(text: string): ImageMentions {
   const uses: ImageUse[] = []
   const supplied: string[] = []
   const isSkaffold = /^apiVersion: *skaffold/m.test(text)
@@ -33,7 +34,7 @@ export function mentionsIn(text: string): Mentions {
   for (const [index, line] of text.split('\n').entries()) {
     if (/^\s*(?:#(?! *syntax=)|\/\/)/.test(line)) continue
     command = `${command.endsWith('\\') ? command.slice(0, MAX_WORD_LENGTH) : ''}${line.trimEnd()}`
-    const [runs, builds] = [COMMAND.test(command), BUILDS.test(command)]
+    const [runs, builds] = [CONTAINER_RUN_COMMAND.test(command), IMAGE_BUILD_COMMAND.test(command)]
     for (const { 0: written, index: at } of line.matchAll(WORD)) {
       // List markers and a variable's `name:` and `value:` can appear between a key and its image.
       if (/^(?:-|:|name:|value:|default:?)$/.test(written) || written.length > MAX_WORD_LENGTH) continue
@@ -47,10 +48,10 @@ export function mentionsIn(text: string): Mentions {
         COMMON_TAG.test(word) &&
         !/^(?:-[a-ce-hj-su-z]|--(?:volume|user|env|add-host|label|network))$/.test(before)
       const isImage =
-        [QUALIFIED, KNOWN_REGISTRY_PREFIX, VERSIONED].some((form) => form.test(word)) ||
-        ((isNamed || isArgument) && TAGGED.test(word)) ||
-        ((isNamed || before === 'repository:') && NAMESPACED.test(word))
-      if (isImage && !FILE.test(word) && !word.includes('ENC'))
+        [QUALIFIED_IMAGE, KNOWN_REGISTRY_PREFIX, VERSIONED_IMAGE].some((form) => form.test(word)) ||
+        ((isNamed || isArgument) && TAGGED_IMAGE.test(word)) ||
+        ((isNamed || before === 'repository:') && NAMESPACED_IMAGE.test(word))
+      if (isImage && !NON_CONTAINER_IMAGE_FILE.test(word) && !word.includes('ENC'))
         uses.push({
           text: word,
           line: index + 1,

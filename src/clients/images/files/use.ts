@@ -17,7 +17,7 @@ const MAX_NESTING = 5
 const MAX_LENGTH = 1_000
 
 /** Expands `$NAME`, `${NAME}` and the `-`, `+` and `?` forms of Compose and Dockerfiles. Unknown variables are kept. */
-export function expand(text: string, variables: Variables): string {
+export function expandVariables(text: string, variables: Variables): string {
   let expanded = text
   for (let depth = 0; depth < MAX_NESTING && expanded.length <= MAX_LENGTH; depth += 1) {
     expanded = expanded.replace(VARIABLE, (whole, bare, braced, colon, operator, word) => {
@@ -40,7 +40,7 @@ export function unsetVariables(text: string, variables: Variables = new Map()): 
 const PLACEHOLDER =
   /^(?:[A-Z_-]+|auto)(?::|$)|^ko:\/\/|<.*>|__[A-Z_]+__|%\w+%|@\w+@|#\{|:(?:[A-Z]+_)*(?:TAG|VERSION)$|placeholder|(?:replace|change)[-_]?me/
 
-export function useOf(text: string, line: number, skip?: string): ImageUse {
+export function createImageUse(text: string, line: number, skip?: string): ImageUse {
   if (text.includes('ENC[')) return { text: 'The image', line, skip: 'is encrypted by SOPS' }
   if (!/[${]/.test(text) && (PLACEHOLDER.test(text) || /PLACEHOLDER|REPLACE|CHANGE/.test(text)))
     return { text, line, skip: skip ?? 'is a placeholder' }

@@ -2,13 +2,15 @@ import { isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseAllDocuments
 import type { Result } from '../../../core/result.ts'
 import { joinReference, splitReference } from '../reference.ts'
 import type { Compose } from './compose.ts'
-import { type ImageUse, useOf } from './use.ts'
+import { createImageUse, type ImageUse } from './use.ts'
 
 /** An entry of `images` in a kustomization, which rewrites the references with that name in the resources. */
-export type Override = Readonly<Record<'name' | 'newName' | 'newTag' | 'digest', string>> & { readonly line: number }
+export type ImageOverride = Readonly<Record<'name' | 'newName' | 'newTag' | 'digest', string>> & {
+  readonly line: number
+}
 export type Kustomization = {
   readonly resources: readonly string[]
-  readonly overrides: readonly Override[]
+  readonly overrides: readonly ImageOverride[]
   /** Files that patch the resources. */
   readonly patches: readonly string[]
   /** Whether a patch or replacement in the file itself sets an image. */
@@ -61,7 +63,7 @@ export type YamlImages = {
  * `image` is assumed to be a picture.
  */
 export function imagesInYaml(file: YamlFile): Result<YamlImages> {
-  const read = documentsOf(file.text)
+  const read = parseYamlDocuments(file.text)
   if (!read.ok) {
     if (!/(?<!\$)\{[{%]/.test(file.text)) return read
     return { ok: true, uses: [{ text: file.name, line: 1, skip: 'is a template' }] }
@@ -74,7 +76,7 @@ export function imagesInYaml(file: YamlFile): Result<YamlImages> {
       const isCustom = root.at('apiVersion').text.includes('.')
       return imagesInValues(root, { isChart: false, isCustom })
     }
-    if (/values/i.test(file.name)) return imagesInValues(root, chartOf(root, file))
+    if (/values/i.test(file.name)) return imagesInValues(root, chartDefaultsOf(root, file))
     return imagesInWorkflow(root)
   })
   const isCompose = first !== undefined && !first.at('kind').text && !/values/i.test(file.name)
@@ -82,11 +84,11 @@ export function imagesInYaml(file: YamlFile): Result<YamlImages> {
     .flatMap((root) => [root.at('spec'), root.at('spec').at('source').at('kustomize')])
     .flatMap((each) => each.at('images').values())
     .map((each) => splitReference(each.at('name').text || each.text.replace(/=.*/, '')).name)
-  return { ok: true, uses, replaced, compose: isCompose ? composeOf(first) : undefined }
+  return { ok: true, uses, replaced, compose: isCompose ? parseCompose(first) : undefined }
 }
 
-function composeOf(root: Value): Compose {
-  const texts = (value: Value) => [value, ...value.values()].map(({ text }) => text).filter(Boolean)
+function parseCompose(root: YamlValue): Compose {
+  const texts = (value: YamlValue) => [value, ...value.values()].map(({ text }) => text).filter(Boolean)
   const services = root
     .at('services')
     .entries()
@@ -107,20 +109,20 @@ function composeOf(root: Value): Compose {
   return { services, includes }
 }
 
-function imagesInWorkflow(root: Value): ImageUse[] {
+function imagesInWorkflow(root: YamlValue): ImageUse[] {
   const [jobs, action] = [root.at('jobs').values(), root.at('runs')]
   const containers = jobs.flatMap((job) => [job.at('container'), ...job.at('services').values()])
   const steps = [...jobs, action].flatMap((each) => each.at('steps').values())
   return [
     ...containers.flatMap((each) => [each, each.at('image')]).filter(({ text }) => text),
     ...[action.at('image'), ...steps.map((step) => step.at('uses'))].filter(({ text }) => text.startsWith('docker://')),
-  ].map(({ text, line }) => useOf(text.replace('docker://', ''), line))
+  ].map(({ text, line }) => createImageUse(text.replace('docker://', ''), line))
 }
 
 /**
  * The defaults for incomplete references. In Helm values the chart supplies a missing tag; elsewhere it is `latest`.
  */
-type Defaults = {
+type ImageDefaults = {
   readonly isChart: boolean
   readonly tag?: string
   readonly registry?: string
@@ -128,8 +130,8 @@ type Defaults = {
   readonly doubt?: string
 }
 
-function chartOf(values: Value, { name, beside, chartDoubt }: YamlFile): Defaults {
-  const chart = documentsOf(beside('Chart.yaml'))
+function chartDefaultsOf(values: YamlValue, { name, beside, chartDoubt }: YamlFile): ImageDefaults {
+  const chart = parseYamlDocuments(beside('Chart.yaml'))
   const version = chart.ok ? chart.documents[0]?.at('appVersion').text : undefined
   // Other values files inherit omitted settings from values.yaml.
   const tag = /^values\.ya?ml$/.test(name) ? version : undefined
@@ -142,7 +144,7 @@ function chartOf(values: Value, { name, beside, chartDoubt }: YamlFile): Default
 /**
  * Searches a whole object for images, because operators, Flux and Argo CD keep images and Helm values in custom fields.
  */
-function imagesInValues(holder: Value, outer: Defaults, isList = false): ImageUse[] {
+function imagesInValues(holder: YamlValue, outer: ImageDefaults, isList = false): ImageUse[] {
   const defaults = holder.at('enabled').isFalse
     ? { ...outer, doubt: 'the chart component that uses it is disabled' }
     : outer
@@ -153,7 +155,7 @@ function imagesInValues(holder: Value, outer: Defaults, isList = false): ImageUs
     if ((isList || /image$/i.test(key)) && repository.text)
       return [imageFromParts(repository, value, { ...defaults, isChart: true })]
     if (/image$/i.test(key) && tag.text && !value.at('image').text)
-      return [useOf(`The tag ${tag.text}`, tag.line, 'belongs to an image whose name is set by the chart')]
+      return [createImageUse(`The tag ${tag.text}`, tag.line, 'belongs to an image whose name is set by the chart')]
     // YAML aliases are skipped because their anchors are already searched. The chart's `appVersion` is the default tag
     // of its main image only.
     const isChart = defaults.isChart || key.startsWith('values')
@@ -164,17 +166,17 @@ function imagesInValues(holder: Value, outer: Defaults, isList = false): ImageUs
   })
 }
 
-function imageFromParts(named: Value, parts: Value, defaults: Defaults): ImageUse {
-  if (parts.at('imagePullPolicy').text === 'Never') return useOf(named.text, named.line, 'is never pulled')
+function imageFromParts(named: YamlValue, parts: YamlValue, defaults: ImageDefaults): ImageUse {
+  if (parts.at('imagePullPolicy').text === 'Never') return createImageUse(named.text, named.line, 'is never pulled')
   // Policies such as Kyverno's use the same key for patterns that match images.
-  if (/[*?]|^!/.test(named.text)) return useOf(named.text, named.line, 'is a pattern')
+  if (/[*?]|^!/.test(named.text)) return createImageUse(named.text, named.line, 'is a pattern')
   const written = splitReference(named.text)
   if (!defaults.isChart) {
     const isPartial = defaults.isCustom && !written.tag && !written.digest
     const doubt = isPartial
       ? 'a Kubernetes operator may add the tag, or it may not be a container image'
       : defaults.doubt
-    return { ...useOf(named.text, named.line), doubt }
+    return { ...createImageUse(named.text, named.line), doubt }
   }
   const registry = parts.at('registry').text && (defaults.registry || parts.at('registry').text)
   const digest = written.digest || parts.at('digest').text
@@ -182,10 +184,10 @@ function imageFromParts(named: Value, parts: Value, defaults: Defaults): ImageUs
   const text = joinReference({ name: registry ? `${registry}/${written.name}` : written.name, tag, digest })
   const isElsewhere = defaults.registry && !registry
   const doubt = defaults.doubt ?? (isElsewhere ? 'the chart has a global registry' : undefined)
-  return { ...useOf(text, named.line, tag || digest ? undefined : 'gets its tag from the chart'), doubt }
+  return { ...createImageUse(text, named.line, tag || digest ? undefined : 'gets its tag from the chart'), doubt }
 }
 
-function kustomizationOf(root: Value, text: string): Kustomization {
+function kustomizationOf(root: YamlValue, text: string): Kustomization {
   const listed = (...keys: string[]) =>
     keys
       .flatMap((key) => root.at(key).values())
@@ -208,7 +210,7 @@ function kustomizationOf(root: Value, text: string): Kustomization {
   }
 }
 
-function documentsOf(text: string): Result<{ documents: Value[] }> {
+function parseYamlDocuments(text: string): Result<{ documents: YamlValue[] }> {
   const lines = new LineCounter()
   // The `failsafe` schema keeps the tag 1.10 from becoming 1.1. The check for duplicate keys is disabled because it
   // takes quadratic time.
@@ -228,21 +230,21 @@ function documentsOf(text: string): Result<{ documents: Value[] }> {
       Value: (_, node) => void (node.anchor && anchors.set(node.anchor, node)),
     })
   }
-  return { ok: true, documents: documents.map(({ contents }) => new Value(contents, { lines, targets })) }
+  return { ok: true, documents: documents.map(({ contents }) => new YamlValue(contents, { lines, targets })) }
 }
 
-type Parsed = { readonly lines: LineCounter; readonly targets: ReadonlyMap<unknown, unknown> }
+type YamlParseContext = { readonly lines: LineCounter; readonly targets: ReadonlyMap<unknown, unknown> }
 
 /** A YAML value of any type, with its line number. A missing value behaves like an empty one. */
-class Value {
+class YamlValue {
   readonly #node: unknown
-  readonly #parsed: Parsed
+  readonly #parseContext: YamlParseContext
   readonly isAlias: boolean
 
-  constructor(node: unknown, parsed: Parsed) {
+  constructor(node: unknown, parsed: YamlParseContext) {
     this.isAlias = isAlias(node)
     this.#node = this.isAlias ? parsed.targets.get(node) : node
-    this.#parsed = parsed
+    this.#parseContext = parsed
   }
 
   get exists(): boolean {
@@ -259,23 +261,23 @@ class Value {
   }
 
   get line(): number {
-    return this.#parsed.lines.linePos((isNode(this.#node) && this.#node.range?.[0]) || 0).line
+    return this.#parseContext.lines.linePos((isNode(this.#node) && this.#node.range?.[0]) || 0).line
   }
 
   /** Returns the entries of a map, or the items of a list with empty keys. */
-  entries(): [key: string, value: Value][] {
-    const inner = (node: unknown) => new Value(node, this.#parsed)
+  entries(): [key: string, value: YamlValue][] {
+    const inner = (node: unknown) => new YamlValue(node, this.#parseContext)
     if (isMap(this.#node)) return this.#node.items.map(({ key, value }) => [inner(key).text, inner(value)])
     return isSeq(this.#node) ? this.#node.items.map((item) => ['', inner(item)]) : []
   }
 
-  values(): Value[] {
+  values(): YamlValue[] {
     return this.entries().map(([, value]) => value)
   }
 
   /** Looks up a key in this map and in the maps that `<<` merges into it. */
-  at(key: string, depth = 0): Value {
-    const own = new Value(isMap(this.#node) ? this.#node.get(key, true) : undefined, this.#parsed)
+  at(key: string, depth = 0): YamlValue {
+    const own = new YamlValue(isMap(this.#node) ? this.#node.get(key, true) : undefined, this.#parseContext)
     if (own.exists || key === '<<' || depth === MAX_MERGE_DEPTH || !isMap(this.#node)) return own
     const merged = this.at('<<')
     const maps = isSeq(merged.#node) ? merged.values() : [merged]

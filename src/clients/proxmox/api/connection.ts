@@ -5,9 +5,9 @@ import { createGunzip } from 'node:zlib'
 import type { ApiFailure } from '../../../core/cluster/types.ts'
 import type { Failure } from '../../../core/result.ts'
 import { type ExchangeError, type ExchangeResponse, exchange as send } from '../../../io/http-client/exchange.ts'
-import { loadPin, type Pin, type Pinning } from '../../../io/tls/pinning.ts'
+import { loadPin, type Pin, type TlsSettings } from '../../../io/tls/pinning.ts'
 
-export type Exchange = {
+export type OutgoingRequest = {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE'
   readonly target: string
   readonly headers: Readonly<Record<string, string>>
@@ -50,7 +50,7 @@ export type ExchangeFailure = Failure<{
  * pveproxy closes a connection after 5 s of idle time. The client closes it earlier, so that it never uses one that is
  * closing.
  */
-const IDLE_MS = 4_000
+const IDLE_TIMEOUT_MS = 4_000
 const MAX_SOCKETS = 8
 const READ_LIMIT_FACTOR = 16
 const SELF_SIGNED_ERRORS = /^(?:SELF_SIGNED|DEPTH_ZERO|UNABLE_TO_VERIFY|UNABLE_TO_GET_ISSUER)/
@@ -62,12 +62,12 @@ const SELF_SIGNED_ERRORS = /^(?:SELF_SIGNED|DEPTH_ZERO|UNABLE_TO_VERIFY|UNABLE_T
  */
 export class Connection {
   readonly #base: URL
-  readonly #tls: Pinning | undefined
+  readonly #tls: TlsSettings | undefined
   // TLS sessions are not cached, so the server presents its certificate on each connection.
   #agent = newAgent()
   #pin: Pin | undefined
 
-  constructor(base: URL, tls: Pinning | undefined) {
+  constructor(base: URL, tls: TlsSettings | undefined) {
     this.#base = base
     this.#tls = tls
   }
@@ -76,7 +76,7 @@ export class Connection {
     this.#agent.destroy()
   }
 
-  async exchange(exchange: Exchange): Promise<RawResponse | ExchangeFailure> {
+  async exchange(exchange: OutgoingRequest): Promise<RawResponse | ExchangeFailure> {
     if (this.#tls !== undefined && this.#pin === undefined) {
       const loaded = loadPin(this.#tls)
       if (!loaded.ok) return failure('tls', `cannot be checked: ${loaded.sentence}`, false)
@@ -93,14 +93,14 @@ export class Connection {
     return failed
   }
 
-  #sendOnce(exchange: Exchange, kept: boolean): Promise<ExchangeResponse | ExchangeError> {
+  #sendOnce(exchange: OutgoingRequest, kept: boolean): Promise<ExchangeResponse | ExchangeError> {
     const { target, body, signal, limit } = exchange
     const open = () => request(new URL(target, this.#base), this.#options(exchange, kept))
     const keepBytes = limit.onOverflow === 'keep-end' ? limit.maxBytes : undefined
     return send(open, { body, signal, pin: this.#pin, decode: decompress, maxBytes: maxBytesOf(limit), keepBytes })
   }
 
-  #options(exchange: Exchange, kept: boolean): RequestOptions {
+  #options(exchange: OutgoingRequest, kept: boolean): RequestOptions {
     return {
       method: exchange.method,
       agent: kept ? this.#agent : false,
@@ -136,11 +136,11 @@ function newAgent(): Agent {
     maxSockets: MAX_SOCKETS,
     maxFreeSockets: 2,
     maxCachedSessions: 0,
-    timeout: IDLE_MS,
+    timeout: IDLE_TIMEOUT_MS,
   })
 }
 
-function failureOf(broken: ExchangeError, limit: BodyLimit, tls: Pinning | undefined): ExchangeFailure {
+function failureOf(broken: ExchangeError, limit: BodyLimit, tls: TlsSettings | undefined): ExchangeFailure {
   const { cause, detail, sent, wireBytes } = broken
   if (cause === 'aborted') return failure('aborted', 'had not replied when the call was cancelled', sent)
   if (cause === 'invalid')

@@ -7,7 +7,7 @@ import { selfSigned } from '../../../../test/sockets/certificate.ts'
 import { closedPort } from '../../../../test/sockets/listeners.ts'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { ManualClock } from '../../../engine/testing/manual-clock.ts'
-import type { Pinning } from '../../../io/tls/pinning.ts'
+import type { TlsSettings } from '../../../io/tls/pinning.ts'
 import type { ProxmoxAuth } from '../settings.ts'
 import { PveServer, type Script } from '../testing/pve-server.ts'
 import { recordedStatus } from '../testing/recorded.ts'
@@ -31,7 +31,7 @@ async function serving(script: Script): Promise<PveServer> {
   return server
 }
 
-type Options = { readonly auth?: ProxmoxAuth; readonly tls?: Pinning | 'usual'; readonly clock?: ManualClock }
+type Options = { readonly auth?: ProxmoxAuth; readonly tls?: TlsSettings | 'usual'; readonly clock?: ManualClock }
 
 function endpointAt(url: string, options: Options = {}): Endpoint {
   const { auth = TOKEN, tls = { verify: false }, clock = new ManualClock() } = options

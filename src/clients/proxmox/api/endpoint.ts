@@ -3,13 +3,13 @@ import { isRecord, parseJson } from '../../../core/json.ts'
 import { durationText } from '../../../core/phrase.ts'
 import type { Failure, Result } from '../../../core/result.ts'
 import type { At } from '../../../core/time.ts'
-import type { Pinning } from '../../../io/tls/pinning.ts'
+import type { TlsSettings } from '../../../io/tls/pinning.ts'
 import type { Clock } from '../../../ports/clock.ts'
-import type { CallStat } from '../../../ports/cluster.ts'
+import type { ApiCallStats } from '../../../ports/cluster.ts'
 import type { ProxmoxAuth, ProxmoxEndpoint } from '../settings.ts'
 import { Connection, type RawResponse } from './connection.ts'
 import { type Authenticator, type AuthFailure, TicketSession, TokenAuthenticator } from './identity.ts'
-import { refusalOf, sanitizeText } from './refusals.ts'
+import { classifyErrorResponse, sanitizeText } from './refusals.ts'
 import { type ApiRequest, encodeRequest, formatApiRequest } from './request.ts'
 import { Semaphore } from './semaphore.ts'
 
@@ -43,7 +43,7 @@ export type CallOutcome<T> = Result<{ value: T }, CallFailure>
 export type EndpointParts = {
   readonly clock: Clock
   readonly auth: ProxmoxAuth
-  readonly tls?: Pinning
+  readonly tls?: TlsSettings
   readonly timeoutMs: number
   /** The concurrency limit that all endpoints of a cluster share. */
   readonly overall: Semaphore
@@ -59,10 +59,10 @@ export class Endpoint {
   readonly name: string
   readonly #parts: EndpointParts
   readonly #connection: Connection | undefined
-  readonly #identity: Authenticator
+  readonly #authenticator: Authenticator
   readonly #stats: CallStats
-  readonly #redact = (text: string) => this.#identity.redact(text)
-  readonly #slots = new Semaphore(MAX_CONCURRENT_CALLS)
+  readonly #redact = (text: string) => this.#authenticator.redact(text)
+  readonly #callSemaphore = new Semaphore(MAX_CONCURRENT_CALLS)
   readonly #closing = new AbortController()
   #node: string | undefined
 
@@ -72,11 +72,12 @@ export class Endpoint {
     this.name = url === null || url.origin === 'null' ? settings.url : url.origin
     this.#parts = parts
     this.#connection = url?.protocol === 'https:' ? new Connection(new URL(url.origin), tls) : undefined
-    this.#identity = parts.auth.kind === 'token' ? new TokenAuthenticator(parts.auth) : new TicketSession(parts.auth)
+    this.#authenticator =
+      parts.auth.kind === 'token' ? new TokenAuthenticator(parts.auth) : new TicketSession(parts.auth)
     this.#stats = new CallStats(this.name)
   }
 
-  stats(): readonly CallStat[] {
+  stats(): readonly ApiCallStats[] {
     return this.#stats.list()
   }
 
@@ -95,9 +96,9 @@ export class Endpoint {
     if (!answer.ok) return answer
     const { text, droppedBytes: _, ...times } = answer.value
     const body = parseJson(text)
-    if (body === undefined) return this.#failed(request, 'malformed-answer', describeInvalidJson(text), true)
+    if (body === undefined) return this.#callFailure(request, 'malformed-answer', describeInvalidJson(text), true)
     if (!isRecord(body) || !('data' in body)) {
-      return this.#failed(request, 'malformed-answer', 'returned JSON that is not from the Proxmox API', true)
+      return this.#callFailure(request, 'malformed-answer', 'returned JSON that is not from the Proxmox API', true)
     }
     return { ok: true, value: { ...times, data: body.data } }
   }
@@ -114,7 +115,7 @@ export class Endpoint {
       options.signal,
     ])
     try {
-      if (!(await this.#slots.take(deadline.signal))) return this.#ended(request, deadline, false)
+      if (!(await this.#callSemaphore.take(deadline.signal))) return this.#ended(request, deadline, false)
       try {
         if (!(await overall.take(deadline.signal))) return this.#ended(request, deadline, false)
         try {
@@ -123,7 +124,7 @@ export class Endpoint {
           overall.release()
         }
       } finally {
-        this.#slots.release()
+        this.#callSemaphore.release()
       }
     } finally {
       deadline.end()
@@ -141,24 +142,25 @@ export class Endpoint {
       post: (params: Readonly<Record<string, string>>) => this.#logIn(params, deadline),
     }
     for (let attempt = 1; ; attempt += 1) {
-      const shown = await this.#identity.headers(request.method, login)
+      const shown = await this.#authenticator.headers(request.method, login)
       if (deadline.signal.aborted) return this.#ended(request, deadline, false)
-      if (!shown.ok) return this.#failed(request, shown.code, shown.sentence, false)
+      if (!shown.ok) return this.#callFailure(request, shown.code, shown.sentence, false)
       const limit = { maxBytes: options.maxBytes ?? MAX_BYTES, onOverflow }
       const sent = this.#parts.clock.now()
       const answer = await this.#exchange(request, shown.headers, limit, deadline)
       const at = this.#parts.clock.now()
-      const refusal = answer.ok && answer.status !== 200 ? refusalOf(answer, request.method, this.#redact) : undefined
+      const refusal =
+        answer.ok && answer.status !== 200 ? classifyErrorResponse(answer, request.method, this.#redact) : undefined
       const code = answer.ok ? refusal?.code : deadline.passed ? 'timeout' : answer.code
       this.#stats.count(options.section, at.monoMs - sent.monoMs, answer.ok ? answer.wireBytes : 0, code)
       if (!answer.ok) {
         if (deadline.signal.aborted) return this.#ended(request, deadline, answer.mayHaveArrived)
-        return this.#failed(request, answer.code, answer.sentence, answer.mayHaveArrived)
+        return this.#callFailure(request, answer.code, answer.sentence, answer.mayHaveArrived)
       }
-      if (refusal === undefined) return { ok: true, value: withTimes(answer, sent, at) }
+      if (refusal === undefined) return { ok: true, value: withTimestamps(answer, sent, at) }
       // The client logs in again once, because the ticket may have expired or the cluster may have changed its key.
-      if (refusal.code === 'unauthorized' && attempt === 1 && this.#identity.refused(shown.headers)) continue
-      return this.#failed(request, refusal.code, refusal.sentence, mayHaveArrived(answer.status, refusal.code))
+      if (refusal.code === 'unauthorized' && attempt === 1 && this.#authenticator.refused(shown.headers)) continue
+      return this.#callFailure(request, refusal.code, refusal.sentence, mayHaveArrived(answer.status, refusal.code))
     }
   }
 
@@ -168,7 +170,7 @@ export class Endpoint {
   ): Promise<Result<{ data: unknown }, AuthFailure>> {
     const request = { method: 'POST', path: '/access/ticket', params } as const
     const answer = await this.#exchange(request, {}, { maxBytes: 65_536, onOverflow: 'fail' }, deadline)
-    const refusal = answer.ok && answer.status !== 200 ? refusalOf(answer, 'POST', this.#redact) : undefined
+    const refusal = answer.ok && answer.status !== 200 ? classifyErrorResponse(answer, 'POST', this.#redact) : undefined
     this.#stats.count('login', 0, answer.ok ? answer.wireBytes : 0, answer.ok ? refusal?.code : answer.code)
     if (!answer.ok) return answer
     if (refusal !== undefined) return { ok: false, ...refusal }
@@ -202,12 +204,12 @@ export class Endpoint {
 
   #ended(request: ApiRequest, deadline: Deadline, mayHaveArrived: boolean): CallFailure {
     if (!deadline.passed)
-      return this.#failed(request, 'aborted', 'had not replied when the call was cancelled', mayHaveArrived)
+      return this.#callFailure(request, 'aborted', 'had not replied when the call was cancelled', mayHaveArrived)
     const sentence = `did not send a complete response within ${durationText(deadline.ms)}`
-    return this.#failed(request, 'timeout', sentence, mayHaveArrived)
+    return this.#callFailure(request, 'timeout', sentence, mayHaveArrived)
   }
 
-  #failed(request: ApiRequest, code: ApiFailure, sentence: string, mayHaveArrived: boolean): CallFailure {
+  #callFailure(request: ApiRequest, code: ApiFailure, sentence: string, mayHaveArrived: boolean): CallFailure {
     const place = this.#node === undefined ? this.name : `${this.#node} (${this.name})`
     return {
       ok: false,
@@ -221,7 +223,7 @@ export class Endpoint {
 
 const MAX_CLOCK_SAMPLE_MS = 2000
 
-function withTimes(answer: RawResponse, sent: At, at: At): TextResponse {
+function withTimestamps(answer: RawResponse, sent: At, at: At): TextResponse {
   const date = Date.parse(answer.date ?? '')
   return {
     text: answer.text,
@@ -256,40 +258,40 @@ const MIN_REAL_TIMEOUT_MS = 1_000
 /** Provides a signal that aborts on timeout, or when any of the other signals aborts. */
 class Deadline {
   readonly ms: number
-  readonly #over = new AbortController()
+  readonly #abortController = new AbortController()
   readonly #clock = new AbortController()
-  readonly #others: readonly AbortSignal[]
-  readonly #abort = () => this.#over.abort()
-  #passed = false
+  readonly #parentSignals: readonly AbortSignal[]
+  readonly #abort = () => this.#abortController.abort()
+  #timedOut = false
   #ended = false
 
   constructor(clock: Clock, ms: number, others: readonly (AbortSignal | undefined)[]) {
     this.ms = ms
-    this.#others = others.filter((each) => each !== undefined)
-    for (const other of this.#others) {
-      if (other.aborted) this.#over.abort()
+    this.#parentSignals = others.filter((each) => each !== undefined)
+    for (const other of this.#parentSignals) {
+      if (other.aborted) this.#abortController.abort()
       other.addEventListener('abort', this.#abort, { once: true })
     }
     const limitMs = Math.max(ms, Math.min(ms, MIN_REAL_TIMEOUT_MS) * clock.pace)
     void clock.sleep(limitMs, this.#clock.signal).then(() => {
-      if (this.#ended || this.#over.signal.aborted) return
-      this.#passed = true
-      this.#over.abort()
+      if (this.#ended || this.#abortController.signal.aborted) return
+      this.#timedOut = true
+      this.#abortController.abort()
     })
   }
 
   get signal(): AbortSignal {
-    return this.#over.signal
+    return this.#abortController.signal
   }
 
   /** Reports whether the signal aborted because of the timeout. */
   get passed(): boolean {
-    return this.#passed
+    return this.#timedOut
   }
 
   end(): void {
     this.#ended = true
-    for (const other of this.#others) other.removeEventListener('abort', this.#abort)
+    for (const other of this.#parentSignals) other.removeEventListener('abort', this.#abort)
     this.#clock.abort()
   }
 }
@@ -322,7 +324,7 @@ class CallStats {
     if (error !== undefined) counted.errors[error] = (counted.errors[error] ?? 0) + 1
   }
 
-  list(): CallStat[] {
+  list(): ApiCallStats[] {
     return [...this.#bySection].map(([section, counted]) => ({
       endpoint: this.#endpoint,
       section,

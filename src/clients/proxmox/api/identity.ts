@@ -10,23 +10,23 @@ export type AuthFailure = CodedFailure<ApiFailure>
 type HeadersOutcome = Result<{ headers: Headers }, AuthFailure>
 
 /** The dependencies for logging in. `post` sends an unauthenticated `POST /access/ticket` to the endpoint. */
-type Login = {
+type LoginContext = {
   readonly post: (params: Readonly<Record<string, string>>) => Promise<Result<{ data: unknown }, AuthFailure>>
   readonly clock: Clock
 }
 
 /** Authenticates the requests to one endpoint. */
 export interface Authenticator {
-  headers(method: 'GET' | 'POST' | 'PUT' | 'DELETE', login: Login): Promise<HeadersOutcome>
+  headers(method: 'GET' | 'POST' | 'PUT' | 'DELETE', login: LoginContext): Promise<HeadersOutcome>
   /** Handles a 401 response to these headers, and reports whether a retry may succeed. */
   refused(headers: Headers): boolean
   /** Redacts secrets from a server's text, because a server may echo what it received. */
   redact(text: string): string
 }
 
-export type Revealed = Result<{ value: string }, CodedFailure<'secret-missing'>>
+export type RevealedSecret = Result<{ value: string }, CodedFailure<'secret-missing'>>
 
-function revealSecret(secret: Revealable): Revealed {
+function revealSecret(secret: Revealable): RevealedSecret {
   try {
     return { ok: true, value: secret.reveal() }
   } catch (error) {
@@ -77,7 +77,7 @@ export class TokenAuthenticator implements Authenticator {
 }
 
 /** A ticket is valid for two hours and is renewed well before it expires. */
-const RENEW_MS = 3_600_000
+const TICKET_RENEWAL_MS = 3_600_000
 
 type Ticket = { readonly value: string; readonly cookie: string; readonly csrf: string; readonly sinceMs: number }
 
@@ -89,16 +89,16 @@ export class TicketSession implements Authenticator {
   readonly #auth: Extract<ProxmoxAuth, { readonly kind: 'ticket' }>
   #ticket: Ticket | undefined
   #password: string | undefined
-  #pending: Promise<Ticket | AuthFailure> | undefined
+  #pendingLogin: Promise<Ticket | AuthFailure> | undefined
 
   constructor(auth: Extract<ProxmoxAuth, { readonly kind: 'ticket' }>) {
     this.#auth = auth
   }
 
-  async headers(method: 'GET' | 'POST' | 'PUT' | 'DELETE', login: Login): Promise<HeadersOutcome> {
+  async headers(method: 'GET' | 'POST' | 'PUT' | 'DELETE', login: LoginContext): Promise<HeadersOutcome> {
     const held = this.#ticket
-    const fresh = held !== undefined && login.clock.now().monoMs - held.sinceMs < RENEW_MS
-    const ticket = fresh ? held : await this.#renewed(login)
+    const fresh = held !== undefined && login.clock.now().monoMs - held.sinceMs < TICKET_RENEWAL_MS
+    const ticket = fresh ? held : await this.#renewTicket(login)
     if ('ok' in ticket) return ticket
     const headers = { cookie: ticket.cookie, ...(method === 'GET' ? {} : { csrfpreventiontoken: ticket.csrf }) }
     return { ok: true, headers }
@@ -115,14 +115,14 @@ export class TicketSession implements Authenticator {
   }
 
   /** Logs in again. Concurrent calls share a single login. */
-  #renewed(login: Login): Promise<Ticket | AuthFailure> {
-    this.#pending ??= this.#logIn(login).finally(() => {
-      this.#pending = undefined
+  #renewTicket(login: LoginContext): Promise<Ticket | AuthFailure> {
+    this.#pendingLogin ??= this.#logIn(login).finally(() => {
+      this.#pendingLogin = undefined
     })
-    return this.#pending
+    return this.#pendingLogin
   }
 
-  async #logIn({ post, clock }: Login): Promise<Ticket | AuthFailure> {
+  async #logIn({ post, clock }: LoginContext): Promise<Ticket | AuthFailure> {
     const password = revealSecret(this.#auth.password)
     if (!password.ok) return password
     this.#password = password.value

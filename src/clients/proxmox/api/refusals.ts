@@ -11,7 +11,7 @@ const MAX_MESSAGE_LENGTH = 300
  * Classifies a response other than 200. pveproxy puts the error text into the reason phrase and, in most versions, into
  * `message`. Parameter errors are in `errors`. Secrets are redacted from the text.
  */
-export function refusalOf(
+export function classifyErrorResponse(
   answer: RawResponse,
   method: 'GET' | 'POST' | 'PUT' | 'DELETE',
   redact: (text: string) => string,
@@ -19,50 +19,50 @@ export function refusalOf(
   const { status } = answer
   // Secrets are redacted before truncation, because a partial secret would no longer be recognized.
   const words = sanitizeText(redact(errorTextOf(answer)))
-  if (status === 401) return refusal('unauthorized', 'rejected the credentials', words)
-  if (status === 403) return forbidden(words)
-  if (status === 404 || status === 501) return refusal('not-supported', 'does not support this call', words)
+  if (status === 401) return errorResponse('unauthorized', 'rejected the credentials', words)
+  if (status === 403) return parseForbiddenError(words)
+  if (status === 404 || status === 501) return errorResponse('not-supported', 'does not support this call', words)
   // AnyEvent::HTTP uses these codes when pveproxy cannot reach the node or pvedaemon to which it forwards the call.
-  if (status >= 595 && status <= 599) return refusal('peer-unreachable', 'could not forward the call', words)
+  if (status >= 595 && status <= 599) return errorResponse('peer-unreachable', 'could not forward the call', words)
   if (status >= 300 && status < 400) {
-    return refusal(
+    return errorResponse(
       'malformed-answer',
       `returned a redirect (${status}), so this is not the address of a Proxmox API`,
       '',
     )
   }
-  if (status >= 400 && status < 500) return refusal('rejected', `rejected the call (${status})`, words)
+  if (status >= 400 && status < 500) return errorResponse('rejected', `rejected the call (${status})`, words)
   if (status >= 500) return serverError(status, words, method)
-  return refusal('malformed-answer', `returned status ${status}, which the Proxmox API never uses`, words)
+  return errorResponse('malformed-answer', `returned status ${status}, which the Proxmox API never uses`, words)
 }
 
 /** Parses `Permission check failed (/nodes/pve1, Sys.Modify)`, which may also list two privileges separated by `|`. */
-function forbidden(words: string): ErrorResponse {
+function parseForbiddenError(words: string): ErrorResponse {
   const [, path, privileges] = /\((\/[^,)]*),\s*([A-Za-z.|, ]+)\)/.exec(words) ?? []
-  if (path === undefined || privileges === undefined) return refusal('forbidden', 'denied the request', words)
+  if (path === undefined || privileges === undefined) return errorResponse('forbidden', 'denied the request', words)
   const needed = privileges.split(/[|,\s]+/).filter((each) => each !== '')
   return { code: 'forbidden', sentence: `denied the request: it needs ${needed.join(' or ')} on ${path}` }
 }
 
 function serverError(status: number, words: string, method: 'GET' | 'POST' | 'PUT' | 'DELETE'): ErrorResponse {
   if (/no quorum|not quorate|cluster not ready/i.test(words)) {
-    return refusal('no-quorum', 'has no quorum', words)
+    return errorResponse('no-quorum', 'has no quorum', words)
   }
   // pmxcfs is read-only without quorum, and a write then fails with nothing more than "permission denied".
   if (method !== 'GET' && /permission denied/i.test(words)) {
-    return refusal('no-quorum', 'could not write, probably for lack of quorum', words)
+    return errorResponse('no-quorum', 'could not write, probably for lack of quorum', words)
   }
   if (/binary not installed|not (?:fully )?initiali[sz]ed|rados_connect failed - No such file/i.test(words)) {
-    return refusal('not-supported', 'does not have this feature', words)
+    return errorResponse('not-supported', 'does not have this feature', words)
   }
-  if (/migrated to rules/i.test(words)) return refusal('not-supported', 'no longer has this feature', words)
+  if (/migrated to rules/i.test(words)) return errorResponse('not-supported', 'no longer has this feature', words)
   if (/hostname lookup .* failed|no such (?:cluster )?node|Configuration file .* does not exist/i.test(words)) {
-    return refusal('not-found', 'cannot find the node or guest', words)
+    return errorResponse('not-found', 'cannot find the node or guest', words)
   }
-  return refusal('server-error', `returned status ${status}`, words)
+  return errorResponse('server-error', `returned status ${status}`, words)
 }
 
-function refusal(code: ApiFailure, sentence: string, words: string): ErrorResponse {
+function errorResponse(code: ApiFailure, sentence: string, words: string): ErrorResponse {
   return { code, sentence: words === '' ? sentence : `${sentence}: ${words}` }
 }
 

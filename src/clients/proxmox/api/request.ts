@@ -13,7 +13,7 @@ export type EncodedRequest = {
   readonly body?: string
 }
 
-const ROOT = '/api2/json'
+const API_BASE_PATH = '/api2/json'
 
 /**
  * Encodes a request. `=` and `;` are percent-encoded too, because cursors and UPIDs contain them and pveproxy splits
@@ -29,8 +29,8 @@ export function encodeRequest({ method, path, params = {} }: ApiRequest): Encode
     .filter(([name, value]) => value !== undefined && !inPath.has(name))
     .map(([name, value]) => `${encodeURIComponent(name)}=${encodeURIComponent(formValue(value ?? ''))}`)
     .join('&')
-  if (method === 'POST' || method === 'PUT') return { target: ROOT + filled, body: form }
-  return { target: ROOT + filled + (form === '' ? '' : `?${form}`) }
+  if (method === 'POST' || method === 'PUT') return { target: API_BASE_PATH + filled, body: form }
+  return { target: API_BASE_PATH + filled + (form === '' ? '' : `?${form}`) }
 }
 
 /** Formats a request for error messages, such as `GET /nodes/pve1/status`. */

@@ -1,8 +1,8 @@
 /** A semaphore that serves waiting callers in order of arrival. */
 export class Semaphore {
   readonly #max: number
-  #taken = 0
-  readonly #waiting = new Set<() => void>()
+  #slotsInUse = 0
+  readonly #waiters = new Set<() => void>()
 
   constructor(max: number) {
     this.#max = max
@@ -11,8 +11,8 @@ export class Semaphore {
   /** Waits for a free slot. Returns false if `signal` aborts first. */
   async take(signal: AbortSignal): Promise<boolean> {
     if (signal.aborted) return false
-    if (this.#taken < this.#max) {
-      this.#taken += 1
+    if (this.#slotsInUse < this.#max) {
+      this.#slotsInUse += 1
       return true
     }
     return new Promise((resolve) => {
@@ -21,21 +21,21 @@ export class Semaphore {
         resolve(true)
       }
       const giveUp = () => {
-        this.#waiting.delete(go)
+        this.#waiters.delete(go)
         resolve(false)
       }
-      this.#waiting.add(go)
+      this.#waiters.add(go)
       signal.addEventListener('abort', giveUp, { once: true })
     })
   }
 
   release(): void {
-    const [next] = this.#waiting
+    const [next] = this.#waiters
     if (next === undefined) {
-      this.#taken -= 1
+      this.#slotsInUse -= 1
       return
     }
-    this.#waiting.delete(next)
+    this.#waiters.delete(next)
     next()
   }
 }

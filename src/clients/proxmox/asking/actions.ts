@@ -5,16 +5,16 @@ import { elapsedMs } from '../../../core/time.ts'
 import type { ApiOutcome, TaskOutcome } from '../../../ports/cluster.ts'
 import type { ClusterActionOutcome } from '../../../ports/write-access.ts'
 import type { ApiRequest } from '../api/request.ts'
-import { readTaskEnd } from '../reading/task-end.ts'
+import { readTaskStatus } from '../reading/task-end.ts'
 import type { ClusterClient } from './cluster-client.ts'
 import { explainTask } from './queries.ts'
 
 /** The timeout for starting a guest. pvedaemon itself allows several minutes for a VM with a lot of memory. */
-const START_LIMIT_MS = 600_000
+const GUEST_START_TIMEOUT_MS = 600_000
 /** The extra time to wait after the shutdown timeout of a guest. */
-const STOP_SLACK_MS = 60_000
+const GUEST_STOP_MARGIN_MS = 60_000
 /** This is the longest migration timeout that can be configured. The caller's signal ends the wait sooner. */
-const MIGRATION_LIMIT_MS = 86_400_000
+const MIGRATION_TIMEOUT_MS = 86_400_000
 
 /** Performs an action through the API, and waits for its task if it starts one. */
 export async function act(
@@ -32,7 +32,7 @@ export async function act(
   switch (action.do) {
     case 'quiet-ha':
     case 'arm-ha':
-      return (action.way === 'disarm' ? tooOldToDisarm(cluster) : undefined) ?? send(haRequests(action))
+      return (action.way === 'disarm' ? checkDisarmSupport(cluster) : undefined) ?? send(haRequests(action))
     case 'ceph-flags':
       return send(action.flags.map((flag) => put('/cluster/ceph/flags/{flag}', { flag, value: action.set ? 1 : 0 })))
     case 'start-guest':
@@ -60,7 +60,7 @@ export async function act(
  * of the HA status (PVE/API2/HA/Status.pm) rather than by version. If the HA status is unknown, the call is attempted
  * anyway.
  */
-function tooOldToDisarm(cluster: ClusterClient): ClusterActionOutcome | undefined {
+function checkDisarmSupport(cluster: ClusterClient): ClusterActionOutcome | undefined {
   const old = Object.values(cluster.views().views).find(({ ha }) => ha?.value.armed === 'unknown')
   if (old === undefined) return undefined
   const has = old.version === undefined ? '' : ` (Proxmox VE ${old.version.value.version})`
@@ -94,7 +94,12 @@ async function actOnGuest(
   const isStart = action.do === 'start-guest'
   const task = await (isStart ? order('start') : requestStop(order, action))
   if (!task.ok) return task
-  return waitForTask(cluster, String(task.value), isStart ? START_LIMIT_MS : action.timeoutMs + STOP_SLACK_MS, signal)
+  return waitForTask(
+    cluster,
+    String(task.value),
+    isStart ? GUEST_START_TIMEOUT_MS : action.timeoutMs + GUEST_STOP_MARGIN_MS,
+    signal,
+  )
 }
 
 /**
@@ -111,7 +116,7 @@ async function migrate(
     type === 'lxc' ? { restart: 1, timeout: Math.ceil(timeoutMs / 1_000) } : { online: 1, 'with-local-disks': 1 }
   const request = post(`/nodes/{node}/${type}/{vmid}/migrate`, { node, vmid: Number(vmid), target, ...how })
   const task = await write(cluster, node, request, signal)
-  return task.ok ? waitForTask(cluster, String(task.value), MIGRATION_LIMIT_MS, signal) : task
+  return task.ok ? waitForTask(cluster, String(task.value), MIGRATION_TIMEOUT_MS, signal) : task
 }
 
 type GuestRequest = (verb: 'start' | 'shutdown' | 'stop', more?: ApiRequest['params']) => Promise<ApiOutcome<unknown>>
@@ -173,7 +178,7 @@ export async function waitForTask(
     )
     if (signal?.aborted === true) return failure('aborted', `The wait for task ${upid} was cancelled.`)
     if (outcome.ok) {
-      const end = readTaskEnd(upid, outcome.value.data)
+      const end = readTaskStatus(upid, outcome.value.data)
       if (end === undefined) return failure('malformed-answer', `The API returned no status for task ${upid}.`)
       if (end !== 'running') {
         const exitStatus = end.ok ? end.exitStatus : await explainTask(cluster, upid, end.exitStatus, signal)

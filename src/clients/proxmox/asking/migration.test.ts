@@ -4,7 +4,7 @@ import { fakeEndpoint } from '../testing/fake-endpoint.ts'
 import type { Script } from '../testing/pve-server.ts'
 import { waitForTask } from './actions.ts'
 import type { ClusterClient } from './cluster-client.ts'
-import { fetchMobility } from './mobility.ts'
+import { fetchMigrationConstraints } from './mobility.ts'
 
 // These two logs and the precheck were recorded on Proxmox VE 9.2.11.
 const NOT_MOUNTED = [
@@ -105,8 +105,8 @@ test('the snapshots of a VM are known from its precheck, and a batch reads the H
     return { data: path.endsWith('/migrate') ? PRECHECK : [] }
   })
   const batch = {}
-  await fetchMobility(ask, 'qemu/115', 'pve1', undefined, batch)
-  expect(await fetchMobility(ask, 'qemu/116', 'pve1', undefined, batch)).toMatchObject({
+  await fetchMigrationConstraints(ask, 'qemu/115', 'pve1', undefined, batch)
+  expect(await fetchMigrationConstraints(ask, 'qemu/116', 'pve1', undefined, batch)).toMatchObject({
     value: { volumes: [{ storage: 'local', content: 'images', hasSnapshot: true, replicates: true }] },
   })
   expect(asked.filter(({ path }) => path === '/cluster/ha/rules')).toHaveLength(1)
@@ -120,7 +120,7 @@ test('the volumes of a container include those of its snapshots and pending chan
     if (params.snapshot === 'before') return { data: { mp0: 'thin:vm-100-disk-1,mp=/a' } }
     return { data: params.current ? { rootfs } : { rootfs, mp1: 'tank:subvol-100-disk-0,mp=/b', mp2: 'new:8,mp=/c' } }
   })
-  expect(await fetchMobility(ask, 'lxc/100', 'pve1')).toMatchObject({
+  expect(await fetchMigrationConstraints(ask, 'lxc/100', 'pve1')).toMatchObject({
     value: {
       storages: ['nas', 'tank', 'thin'],
       volumes: [{ hasSnapshot: false }, { hasSnapshot: false }, { storage: 'thin', hasSnapshot: true }],

@@ -3,15 +3,15 @@ import type { MigrationConstraints } from '../../../core/state/features/update-o
 import type { ApiOutcome } from '../../../ports/cluster.ts'
 import type { ApiRequest } from '../api/request.ts'
 import { row, rows, text } from '../reading/loose.ts'
-import { readAllowedNodes, readGroupAllowedNodes, readMobility, readVolumes } from '../reading/mobility.ts'
+import { readAllowedNodes, readGroupAllowedNodes, readMigrationConstraints, readVolumes } from '../reading/mobility.ts'
 import type { ClusterClient } from './cluster-client.ts'
 
-type Get = (path: string, params?: ApiRequest['params']) => Promise<ApiOutcome<{ readonly data: unknown }>>
+type ApiGetter = (path: string, params?: ApiRequest['params']) => Promise<ApiOutcome<{ readonly data: unknown }>>
 
 /**
  * Finds out where a guest such as `qemu/100` can be migrated. It needs VM.Migrate, and fails while the guest is locked.
  */
-export async function fetchMobility(
+export async function fetchMigrationConstraints(
   cluster: ClusterClient,
   guest: string,
   node: string,
@@ -19,7 +19,7 @@ export async function fetchMobility(
   batch: object = {},
 ): Promise<ApiOutcome<MigrationConstraints>> {
   const [type = '', vmid] = guest.split('/')
-  const get: Get = (path, params) =>
+  const get: ApiGetter = (path, params) =>
     cluster.ask('read', node, (endpoint) =>
       endpoint.call({ method: 'GET', path, params }, { section: 'action', signal }),
     )
@@ -28,9 +28,12 @@ export async function fetchMobility(
   if (!config.ok) return config
   const precheck = await get(`/nodes/{node}/${type}/{vmid}/migrate`, params)
   if (!precheck.ok && (type !== 'lxc' || precheck.code !== 'not-supported')) return precheck
-  const mobility = readMobility(config.value.data, precheck.ok ? precheck.value.data : {})
+  const mobility = readMigrationConstraints(config.value.data, precheck.ok ? precheck.value.data : {})
   if (mobility === undefined) return failure('malformed-answer', `The settings of ${guest} have an unexpected format.`)
-  const more = type === 'lxc' ? await fetchOtherConfigs(get, params, config.value.data) : NO_OTHER_CONFIGS
+  const more =
+    type === 'lxc'
+      ? await fetchPendingAndSnapshotConfigs(get, params, config.value.data)
+      : NO_PENDING_OR_SNAPSHOT_CONFIGS
   if (!more.ok) return more
   const { pending, snapshots } = more.value
   const volumes = readVolumes(type, [config.value.data, pending], snapshots, precheck.ok ? precheck.value.data : {})
@@ -39,11 +42,15 @@ export async function fetchMobility(
   return confined.ok ? { ok: true, value: { ...mobility, storages, volumes, confinedTo: confined.value } } : confined
 }
 
-type OtherConfigs = ApiOutcome<{ readonly pending?: unknown; readonly snapshots: readonly unknown[] }>
-const NO_OTHER_CONFIGS: OtherConfigs = { ok: true, value: { snapshots: [] } }
+type PendingAndSnapshotConfigs = ApiOutcome<{ readonly pending?: unknown; readonly snapshots: readonly unknown[] }>
+const NO_PENDING_OR_SNAPSHOT_CONFIGS: PendingAndSnapshotConfigs = { ok: true, value: { snapshots: [] } }
 
 /** Reads the pending changes and each snapshot of a container, because its migration precheck does not list volumes. */
-async function fetchOtherConfigs(get: Get, params: ApiRequest['params'], current: unknown): Promise<OtherConfigs> {
+async function fetchPendingAndSnapshotConfigs(
+  get: ApiGetter,
+  params: ApiRequest['params'],
+  current: unknown,
+): Promise<PendingAndSnapshotConfigs> {
   const path = '/nodes/{node}/lxc/{vmid}/config'
   const pending = await get(path, params)
   if (!pending.ok) return pending
@@ -60,15 +67,15 @@ async function fetchOtherConfigs(get: Get, params: ApiRequest['params'], current
   return { ok: true, value: { pending: pending.value.data, snapshots } }
 }
 
-const batches = new WeakMap<object, Map<string, ReturnType<Get>>>()
+const responseCacheByBatch = new WeakMap<object, Map<string, ReturnType<ApiGetter>>>()
 
 /**
  * Caches responses for a batch of guests, because the HA rules cover the whole cluster and need to be fetched only
  * once.
  */
-function cachedForBatch(batch: object, get: Get): Get {
-  const answers = batches.get(batch) ?? new Map<string, ReturnType<Get>>()
-  batches.set(batch, answers)
+function cachedForBatch(batch: object, get: ApiGetter): ApiGetter {
+  const answers = responseCacheByBatch.get(batch) ?? new Map<string, ReturnType<ApiGetter>>()
+  responseCacheByBatch.set(batch, answers)
   return (path) => {
     const answer = answers.get(path) ?? get(path)
     answers.set(path, answer)
@@ -76,7 +83,7 @@ function cachedForBatch(batch: object, get: Get): Get {
   }
 }
 
-async function fetchAllowedNodes(get: Get, sid: string): Promise<ApiOutcome<readonly string[] | undefined>> {
+async function fetchAllowedNodes(get: ApiGetter, sid: string): Promise<ApiOutcome<readonly string[] | undefined>> {
   const rules = await get('/cluster/ha/rules')
   if (rules.ok) return { ok: true, value: readAllowedNodes(sid, rules.value.data) }
   if (rules.code !== 'not-supported') return rules

@@ -2,7 +2,7 @@ import type { PreStartReading } from '../../../core/cluster/missed-starts.ts'
 import type { StorageStatus } from '../../../core/cluster/types.ts'
 import { failure } from '../../../core/result.ts'
 import { elapsedMs } from '../../../core/time.ts'
-import type { ApiOutcome, HistoryPoint, HistoryQuery, JournalPart, JournalQuery } from '../../../ports/cluster.ts'
+import type { ApiOutcome, HistoryPoint, HistoryQuery, JournalExcerpt, JournalQuery } from '../../../ports/cluster.ts'
 import type { ApiRequest } from '../api/request.ts'
 import { readGuestConfig } from '../reading/guest-config.ts'
 import { readHistory } from '../reading/history.ts'
@@ -10,7 +10,7 @@ import { readJournal } from '../reading/journal.ts'
 import { row, text } from '../reading/loose.ts'
 import { readPermissions } from '../reading/permissions.ts'
 import { readStorage } from '../reading/storage.ts'
-import { readFailure, readLogLines } from '../reading/task-log.ts'
+import { extractFailureReason, readLogLines } from '../reading/task-log.ts'
 import { readTasks } from '../reading/tasks.ts'
 import type { ClusterClient } from './cluster-client.ts'
 
@@ -29,7 +29,7 @@ export async function fetchJournal(
   node: string,
   query: JournalQuery,
   signal?: AbortSignal,
-): Promise<ApiOutcome<JournalPart>> {
+): Promise<ApiOutcome<JournalExcerpt>> {
   const { sinceS, untilS, startCursor, lastEntries } = query
   const ranged = sinceS !== undefined || untilS !== undefined || startCursor !== undefined
   const params = {
@@ -125,7 +125,7 @@ const MAX_TASKS = 2_000
  * Reads the configuration and tasks of a guest such as `qemu/100`. The tasks are omitted if they cannot be read
  * completely.
  */
-export async function lookAtGuest(
+export async function fetchGuestConfigAndTasks(
   cluster: ClusterClient,
   guest: string,
   node: string,
@@ -224,7 +224,7 @@ export async function explainTask(
     const lines = outcome.ok ? readLogLines(outcome.value.data) : undefined
     if (lines === undefined) break
     if (lines.length < LOG_PAGE_LINES) {
-      const reason = readFailure([...previous, ...lines], status)
+      const reason = extractFailureReason([...previous, ...lines], status)
       return reason === undefined ? status : `${status} (its log says: "${reason}")`
     }
     previous = lines

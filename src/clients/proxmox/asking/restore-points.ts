@@ -8,7 +8,7 @@ import { waitForTask, write } from './actions.ts'
 import type { ClusterClient } from './cluster-client.ts'
 
 /** The timeout is long because taking a snapshot of a large qcow2 image on NFS takes minutes. */
-const TASK_LIMIT_MS = 1_800_000
+const SNAPSHOT_TASK_TIMEOUT_MS = 1_800_000
 /** The timeout for listing is multiplied by this factor, because a backup server reads the manifest of each backup. */
 const LIST_TIMEOUT_FACTOR = 3
 
@@ -37,7 +37,7 @@ export function restorePoints(
   }
   const task = async (method: 'POST' | 'DELETE', path: string, params: ApiRequest['params']) => {
     const begun = await write(cluster, node, { method, path, params: { node, vmid, ...params } }, signal)
-    return begun.ok ? waitForTask(cluster, String(begun.value), TASK_LIMIT_MS, signal) : begun
+    return begun.ok ? waitForTask(cluster, String(begun.value), SNAPSHOT_TASK_TIMEOUT_MS, signal) : begun
   }
   return {
     take: (snapname, description) => task('POST', base, { snapname, description }),

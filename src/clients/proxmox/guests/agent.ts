@@ -7,9 +7,9 @@ import type { ClusterClient } from '../asking/cluster-client.ts'
 import { flag, maybeNumber, type Row, row, text } from '../reading/loose.ts'
 
 /** Responses are limited in size because the guest controls its agent and may not be trusted. */
-const MAX_ANSWER_BYTES = 64 * 1024
-const MAX_RUN_MS = 60_000
-const RUN_POLL_MS = 500
+const MAX_RESPONSE_BYTES = 64 * 1024
+const SCRIPT_TIMEOUT_MS = 60_000
+const SCRIPT_POLL_INTERVAL_MS = 500
 
 /**
  * A client for the guest agent of one VM. See PVE/API2/Qemu/Agent.pm and PVE/QemuServer/Agent.pm in qemu-server 7.4-7
@@ -29,7 +29,7 @@ export class GuestAgent {
   async call(method: 'GET' | 'POST', command: string, more?: ApiRequest['params']): Promise<VmOutcome<Row>> {
     const { node, vmid } = this.#vm
     const request = { method, path: `/nodes/{node}/qemu/{vmid}/agent/${command}`, params: { node, vmid, ...more } }
-    const options = { section: 'agent', signal: this.#signal, maxBytes: MAX_ANSWER_BYTES }
+    const options = { section: 'agent', signal: this.#signal, maxBytes: MAX_RESPONSE_BYTES }
     // The call is sent as a write so that it is not retried, because an unresponsive agent blocks a pvedaemon worker
     // for 3 s each time.
     const outcome = await this.#cluster.ask('write', node, (endpoint) => endpoint.call(request, options))
@@ -63,14 +63,14 @@ export class GuestAgent {
     const started = await this.call('POST', 'exec', { command: '/bin/sh', 'input-data': input })
     if (!started.ok) return started
     const began = clock.now()
-    while (elapsedMs(began, clock.now()) < MAX_RUN_MS) {
+    while (elapsedMs(began, clock.now()) < SCRIPT_TIMEOUT_MS) {
       const status = await this.call('GET', 'exec-status', { pid: maybeNumber(started.value.pid) })
       if (!status.ok) return failure('timeout', `The result of the command is unknown. ${status.sentence}`)
       const { exited, exitcode, 'out-data': out, 'err-data': err } = status.value
       if (maybeNumber(exitcode) === 0) return { ok: true, value: text(out) }
       if (flag(exited))
         return failure('agent-error', `The command failed in the guest: ${sanitizeText(text(err).slice(-300))}`)
-      await clock.sleep(RUN_POLL_MS, this.#signal)
+      await clock.sleep(SCRIPT_POLL_INTERVAL_MS, this.#signal)
     }
     return failure('timeout', 'The command has not finished in the guest after a minute.')
   }

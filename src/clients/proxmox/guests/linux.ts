@@ -7,36 +7,37 @@ import type { GuestAgent } from './agent.ts'
 // This file reads state and runs scripts in a Linux guest. test/peers/guest-watchdog.test.ts tests it on Debian's
 // kernel.
 
-const TIMERS = '/sys/class/watchdog'
+const WATCHDOG_SYSFS_DIR = '/sys/class/watchdog'
 /** Several devices are checked, because the q35 chipset's watchdog or softdog may be registered before the i6300esb. */
-const TIMER_NAMES = ['watchdog0', 'watchdog1', 'watchdog2']
+const WATCHDOG_DEVICE_NAMES = ['watchdog0', 'watchdog1', 'watchdog2']
 /** The WDIOF_CARDRESET bit in `bootstatus`. */
 const CARD_RESET = 32
 /** The `max_timeout` of the i6300esb driver. */
 const MAX_TIMEOUT_S = 2046
-const MAX_LISTED = 8
+const MAX_LISTED_ITEMS = 8
 
-export async function readBoot(agent: GuestAgent, known?: GuestBoot): Promise<VmOutcome<GuestBoot>> {
+export async function readGuestBootInfo(agent: GuestAgent, known?: GuestBoot): Promise<VmOutcome<GuestBoot>> {
   const read = await agent.read('/proc/sys/kernel/random/boot_id')
   if (!read.ok) return read
   const id = read.value ?? ''
   if (!/^[0-9a-f-]{36}$/.test(id)) return failure('agent-error', 'The guest does not run Linux.')
-  const timer = known?.id === id && known.timer ? ({ ok: true, value: known.timer } as const) : await findTimer(agent)
+  const timer =
+    known?.id === id && known.timer ? ({ ok: true, value: known.timer } as const) : await findWatchdogDevice(agent)
   if (!timer.ok) return timer
   if (timer.value === undefined) return { ok: true, value: { id } }
-  const state = await agent.read(`${TIMERS}/${timer.value.name}/state`)
+  const state = await agent.read(`${WATCHDOG_SYSFS_DIR}/${timer.value.name}/state`)
   return state.ok ? { ok: true, value: { id, timer: { ...timer.value, active: state.value === 'active' } } } : state
 }
 
-type Timer = Omit<NonNullable<GuestBoot['timer']>, 'active'>
+type WatchdogDeviceInfo = Omit<NonNullable<GuestBoot['timer']>, 'active'>
 
-async function findTimer(agent: GuestAgent): Promise<VmOutcome<Timer | undefined>> {
-  for (const name of TIMER_NAMES) {
-    const identity = await agent.read(`${TIMERS}/${name}/identity`)
+async function findWatchdogDevice(agent: GuestAgent): Promise<VmOutcome<WatchdogDeviceInfo | undefined>> {
+  for (const name of WATCHDOG_DEVICE_NAMES) {
+    const identity = await agent.read(`${WATCHDOG_SYSFS_DIR}/${name}/identity`)
     if (!identity.ok) return identity
-    if (identity.value?.startsWith('i6300ESB')) return readTimer(agent, name)
+    if (identity.value?.startsWith('i6300ESB')) return readWatchdogDevice(agent, name)
     if (identity.value !== undefined) continue
-    const exists = await agent.read(`${TIMERS}/${name}/dev`)
+    const exists = await agent.read(`${WATCHDOG_SYSFS_DIR}/${name}/dev`)
     if (!exists.ok) return exists
     if (exists.value === undefined) break
     return failure('agent-error', 'The guest’s kernel does not expose the watchdog state (CONFIG_WATCHDOG_SYSFS).')
@@ -44,10 +45,10 @@ async function findTimer(agent: GuestAgent): Promise<VmOutcome<Timer | undefined
   return { ok: true, value: undefined }
 }
 
-async function readTimer(agent: GuestAgent, name: string): Promise<VmOutcome<Timer>> {
-  const status = await agent.read(`${TIMERS}/${name}/bootstatus`)
+async function readWatchdogDevice(agent: GuestAgent, name: string): Promise<VmOutcome<WatchdogDeviceInfo>> {
+  const status = await agent.read(`${WATCHDOG_SYSFS_DIR}/${name}/bootstatus`)
   if (!status.ok) return status
-  const timeout = await agent.read(`${TIMERS}/${name}/timeout`)
+  const timeout = await agent.read(`${WATCHDOG_SYSFS_DIR}/${name}/timeout`)
   if (!timeout.ok) return timeout
   const timeoutS = Number(timeout.value)
   if (!Number.isInteger(timeoutS) || timeoutS < 1 || timeoutS > MAX_TIMEOUT_S) {
@@ -73,7 +74,7 @@ export function readInspection(output: string): GuestInspection | undefined {
   const values = (key: string) =>
     lines
       .flatMap((line) => (line.startsWith(`${key} `) ? [sanitizeText(line.slice(key.length))] : []))
-      .slice(0, MAX_LISTED)
+      .slice(0, MAX_LISTED_ITEMS)
   const [kernel] = values('kernel')
   const module = (['loaded', 'available', 'missing'] as const).find((each) => each === values('module')[0])
   if (kernel === undefined || module === undefined) return undefined
@@ -89,7 +90,7 @@ export function readInspection(output: string): GuestInspection | undefined {
  * because either could restart the guest without its watchdog. The panic is delayed so that the agent can still report
  * the exit code.
  */
-export function hangScript(fallbackS: number): string {
+export function kernelPanicScript(fallbackS: number): string {
   return `set -e
 [ -w /proc/sysrq-trigger ] || { echo '/proc/sysrq-trigger is not writable' >&2; exit 1; }
 if grep -qsx 1 /sys/kernel/kexec_crash_loaded; then kexec -p -u || kexec -s -p -u; fi

@@ -1,4 +1,4 @@
-import { FEED_SCRIPT } from '../../../core/guests/setup.ts'
+import { WATCHDOG_FEED_SCRIPT } from '../../../core/guests/setup.ts'
 import { failure } from '../../../core/result.ts'
 import type { Vm, VmOutcome } from '../../../ports/vms.ts'
 import type { WritableVms } from '../../../ports/write-access.ts'
@@ -8,9 +8,9 @@ import type { ClusterClient } from '../asking/cluster-client.ts'
 import { row, rows, text } from '../reading/loose.ts'
 import { readVmSample, readWatchdogSettings } from '../reading/vms.ts'
 import { GuestAgent } from './agent.ts'
-import { hangScript, INSPECT_SCRIPT, readBoot, readInspection } from './linux.ts'
+import { INSPECT_SCRIPT, kernelPanicScript, readGuestBootInfo, readInspection } from './linux.ts'
 
-const RESET_LIMIT_MS = 60_000
+const RESET_TIMEOUT_MS = 60_000
 
 /** Wraps the watchdog and reset calls of PVE/API2/Qemu.pm (qemu-server 9.2.6). `signal` aborts all of them. */
 export function createVmApi(cluster: ClusterClient, signal: AbortSignal): WritableVms {
@@ -24,11 +24,11 @@ export function createVmApi(cluster: ClusterClient, signal: AbortSignal): Writab
   const agent = (vm: Vm) => new GuestAgent(cluster, vm, signal)
   return {
     samples: (node) =>
-      read(send(node, { method: 'GET', path: '/nodes/{node}/qemu', params: { node, full: true } }), (data) =>
+      parseOutcome(send(node, { method: 'GET', path: '/nodes/{node}/qemu', params: { node, full: true } }), (data) =>
         rows(data)?.flatMap((each) => readVmSample(node, each) ?? []),
       ),
-    sample: (vm) => read(call('GET', vm, 'status/current'), (data) => readVmSample(vm.node, data)),
-    settings: (vm) => read(call('GET', vm, 'pending'), readWatchdogSettings),
+    sample: (vm) => parseOutcome(call('GET', vm, 'status/current'), (data) => readVmSample(vm.node, data)),
+    settings: (vm) => parseOutcome(call('GET', vm, 'pending'), readWatchdogSettings),
     setWatchdog(vm, device) {
       const watchdog = device && `model=${device.model},action=${device.action}`
       return call('PUT', vm, 'config', watchdog === undefined ? { delete: 'watchdog' } : { watchdog })
@@ -36,19 +36,19 @@ export function createVmApi(cluster: ClusterClient, signal: AbortSignal): Writab
     async reset(vm) {
       const task = await call('POST', vm, 'status/reset')
       if (!task.ok) return task
-      const end = await waitForTask(cluster, text(task.value), RESET_LIMIT_MS, signal)
+      const end = await waitForTask(cluster, text(task.value), RESET_TIMEOUT_MS, signal)
       return end.ok && !end.value.ok ? failure('rejected', `The task failed: ${end.value.exitStatus}.`) : end
     },
     ping: (vm) => agent(vm).call('POST', 'ping'),
-    systemId: (vm) => read(agent(vm).call('GET', 'get-osinfo'), ({ result }) => text(row(result)?.id)),
-    boot: (vm, known) => readBoot(agent(vm), known),
-    inspect: (vm) => read(agent(vm).run(INSPECT_SCRIPT), readInspection),
-    setUpFeeding: (vm) => agent(vm).run(`set -e\n${FEED_SCRIPT}`),
-    hang: (vm, fallbackS) => agent(vm).run(hangScript(fallbackS)),
+    systemId: (vm) => parseOutcome(agent(vm).call('GET', 'get-osinfo'), ({ result }) => text(row(result)?.id)),
+    boot: (vm, known) => readGuestBootInfo(agent(vm), known),
+    inspect: (vm) => parseOutcome(agent(vm).run(INSPECT_SCRIPT), readInspection),
+    setUpFeeding: (vm) => agent(vm).run(`set -e\n${WATCHDOG_FEED_SCRIPT}`),
+    hang: (vm, fallbackS) => agent(vm).run(kernelPanicScript(fallbackS)),
   }
 }
 
-async function read<Data, T>(
+async function parseOutcome<Data, T>(
   asked: Promise<VmOutcome<Data>>,
   parse: (data: Data) => T | undefined,
 ): Promise<VmOutcome<T>> {

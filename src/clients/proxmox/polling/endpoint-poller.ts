@@ -1,5 +1,5 @@
 import { withChangeTimes } from '../../../core/cluster/since.ts'
-import type { ApiFailure, ClusterStatus, Read, ReadError, Section } from '../../../core/cluster/types.ts'
+import type { ApiFailure, ClusterStatus, ReadError, Section, TimedReading } from '../../../core/cluster/types.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Endpoint } from '../api/endpoint.ts'
 import { initialDelayMs, intervalMs, isClusterWide, LANES, type Lane, laneOf } from './schedule.ts'
@@ -26,7 +26,7 @@ const BATCH_WINDOW_RATIO = 0.1
 /** A polling loop that has nothing to do sleeps this long unless it is woken. */
 const IDLE_SLEEP_MS = 3_600_000
 
-export type Reads = { readonly [S in Section]?: Read<SectionValues[S]> }
+export type SectionReadings = { readonly [S in Section]?: TimedReading<SectionValues[S]> }
 
 export type PollerParts = {
   readonly clock: Clock
@@ -52,13 +52,13 @@ export class EndpointPoller {
   readonly #parts: PollerParts
   readonly #tasks: ReadonlyMap<Section, PollTask>
   readonly #sleeps: InterruptibleSleeps
-  #reads: Reads = {}
+  #readings: SectionReadings = {}
   #errors: Readonly<Partial<Record<Section, ReadError>>> = {}
-  #up = false
+  #isReachable = false
   #downError: ReadError | undefined
   #failures = 0
   #closed = false
-  #loops: Promise<unknown> = Promise.resolve()
+  #pollLoops: Promise<unknown> = Promise.resolve()
 
   constructor(endpoint: Endpoint, parts: PollerParts) {
     this.endpoint = endpoint
@@ -76,8 +76,8 @@ export class EndpointPoller {
     this.#tasks = new Map(tasks.map((task) => [task.reader.section, task]))
   }
 
-  get reads(): Reads {
-    return this.#reads
+  get reads(): SectionReadings {
+    return this.#readings
   }
 
   get errors(): Readonly<Partial<Record<Section, ReadError>>> {
@@ -86,7 +86,7 @@ export class EndpointPoller {
 
   /** Reports whether the endpoint responded to the last status request. */
   get up(): boolean {
-    return this.#up
+    return this.#isReachable
   }
 
   get configuredNode(): string | undefined {
@@ -95,27 +95,28 @@ export class EndpointPoller {
 
   /** The node name that the endpoint reported, or the configured name until it has responded. */
   get node(): string | undefined {
-    return localName(this.#reads.status?.value) ?? this.#parts.configuredNode
+    return localNodeName(this.#readings.status?.value) ?? this.#parts.configuredNode
   }
 
   start(): void {
-    this.#loops = Promise.all(LANES.map((lane) => this.#run(lane)))
+    this.#pollLoops = Promise.all(LANES.map((lane) => this.#run(lane)))
   }
 
   async close(): Promise<void> {
     this.#closed = true
     this.#sleeps.wakeAll()
     this.endpoint.close()
-    await this.#loops
+    await this.#pollLoops
   }
 
   /** Polls these sections immediately, regardless of their schedule. */
   async refresh(sections: readonly Section[]): Promise<void> {
     const wanted = this.#parts.wanted(this)
     const asked = sections.filter(
-      (section) => section === 'status' || (this.#up && wanted.all && (wanted.once || !isClusterWide(section))),
+      (section) =>
+        section === 'status' || (this.#isReachable && wanted.all && (wanted.once || !isClusterWide(section))),
     )
-    await Promise.all(asked.map((section) => this.#poll(this.#task(section))))
+    await Promise.all(asked.map((section) => this.#poll(this.#taskFor(section))))
     if (asked.length > 0) this.#parts.changed()
   }
 
@@ -131,7 +132,7 @@ export class EndpointPoller {
       // the interval.
       const part = 1 - BATCH_WINDOW_RATIO * this.#parts.random()
       let changed = false
-      for (const task of this.#due(tasks)) {
+      for (const task of this.#dueTasks(tasks)) {
         changed = (await this.#pollIfWanted(task, part)) || changed
         if (changed && task.reader.section === 'status') this.#parts.changed()
         if (this.#closed) return
@@ -147,13 +148,13 @@ export class EndpointPoller {
     return Math.max(0, Math.min(...open.map(({ dueMs }) => dueMs)) - nowMs)
   }
 
-  #due(tasks: readonly PollTask[]): readonly PollTask[] {
+  #dueTasks(tasks: readonly PollTask[]): readonly PollTask[] {
     const untilMs = this.#parts.clock.now().monoMs + BATCH_WINDOW_RATIO * this.#parts.pollMs
     return tasks.filter((task) => task.dueMs <= untilMs)
   }
 
   #canPoll({ reader }: PollTask): boolean {
-    return reader.section === 'status' || this.#up
+    return reader.section === 'status' || this.#isReachable
   }
 
   /** Polls one section if this endpoint is responsible for it, and reports whether the cached data changed. */
@@ -187,30 +188,30 @@ export class EndpointPoller {
       node: this.node ?? '',
       ask: (request) => this.endpoint.call(request, { section }),
       now: () => this.#parts.clock.now(),
-      resources: this.#reads.resources?.value,
+      resources: this.#readings.resources?.value,
     })
     const failure = outcome.ok ? undefined : outcome.code
     // The result is discarded if a newer request has already completed or the poll was cancelled.
     if (turn < task.applied || this.#closed || failure === 'aborted') return failure
     task.applied = turn
     if (section === 'status') this.#updateReachability(outcome as SectionOutcome<ClusterStatus>)
-    this.#apply(section, outcome)
+    this.#applyOutcome(section, outcome)
     return failure ?? (outcome.ok && 'partialFailure' in outcome ? outcome.partialFailure?.code : undefined)
   }
 
-  #apply(section: Section, outcome: SectionOutcome<unknown>): void {
+  #applyOutcome(section: Section, outcome: SectionOutcome<unknown>): void {
     if (!outcome.ok) {
       // Errors are not recorded while the endpoint is down, because every section already shows the connection error.
-      if (this.#up) this.#errors = { ...this.#errors, [section]: errorOf(outcome) }
+      if (this.#isReachable) this.#errors = { ...this.#errors, [section]: errorOf(outcome) }
       return
     }
     this.#clearError(section)
     if ('unchanged' in outcome) return
     if (outcome.partialFailure !== undefined)
       this.#errors = { ...this.#errors, [section]: errorOf(outcome.partialFailure) }
-    const before = this.#reads[section] as Read<unknown> | undefined
+    const before = this.#readings[section] as TimedReading<unknown> | undefined
     const read = withChangeTimes(section, before, { at: outcome.at, value: outcome.value })
-    this.#reads = { ...this.#reads, [section]: read }
+    this.#readings = { ...this.#readings, [section]: read }
   }
 
   /** Uses the result of a status request to update whether the endpoint is up and which node it is. */
@@ -220,7 +221,7 @@ export class EndpointPoller {
       const down = ENDPOINT_DOWN_CODES.has(outcome.code) || this.node === undefined
       this.#failures += 1
       if (!down) return this.#markUp()
-      this.#up = false
+      this.#isReachable = false
       const error = errorOf(outcome)
       // No other section is polled while the endpoint is down, so each gets the same error.
       this.#errors = Object.fromEntries([...this.#tasks.keys()].map((section) => [section, error]))
@@ -229,16 +230,16 @@ export class EndpointPoller {
     }
     this.#failures = 0
     if ('unchanged' in outcome) return
-    const name = localName(outcome.value)
+    const name = localNodeName(outcome.value)
     // A different node now responds at this address, so the data of the previous one is discarded.
-    if (name !== localName(this.#reads.status?.value)) this.#reads = {}
+    if (name !== localNodeName(this.#readings.status?.value)) this.#readings = {}
     if (name !== undefined) this.endpoint.setNodeName(name)
     this.#markUp()
   }
 
   #markUp(): void {
-    if (this.#up) return
-    this.#up = true
+    if (this.#isReachable) return
+    this.#isReachable = true
     const kept = Object.entries(this.#errors).filter(([, error]) => error !== this.#downError)
     this.#errors = Object.fromEntries(kept)
     this.#sleeps.wakeAll()
@@ -251,12 +252,12 @@ export class EndpointPoller {
     return true
   }
 
-  #task(section: Section): PollTask {
+  #taskFor(section: Section): PollTask {
     return this.#tasks.get(section) as PollTask
   }
 }
 
-export function localName(status: ClusterStatus | undefined): string | undefined {
+export function localNodeName(status: ClusterStatus | undefined): string | undefined {
   return status?.members.find(({ local }) => local)?.name
 }
 
@@ -267,7 +268,7 @@ function errorOf({ at, code, sentence }: ReadError): ReadError {
 /** A set of sleeps that can all be interrupted at once. */
 class InterruptibleSleeps {
   readonly #clock: Clock
-  readonly #open = new Set<AbortController>()
+  readonly #activeSleeps = new Set<AbortController>()
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -275,12 +276,12 @@ class InterruptibleSleeps {
 
   async nap(ms: number): Promise<void> {
     const woken = new AbortController()
-    this.#open.add(woken)
+    this.#activeSleeps.add(woken)
     await this.#clock.sleep(ms, woken.signal)
-    this.#open.delete(woken)
+    this.#activeSleeps.delete(woken)
   }
 
   wakeAll(): void {
-    for (const each of this.#open) each.abort()
+    for (const each of this.#activeSleeps) each.abort()
   }
 }

@@ -7,7 +7,7 @@ import { type PollContext, type SectionOutcome, type SectionReader, unexpectedFo
 const HOUR_MS = 3_600_000
 /** Each poll reads a twentieth of the guests, but at least ten, so that all of them are read within five minutes. */
 const POLLS_PER_SWEEP = 20
-const MIN_GUESTS = 10
+const MIN_GUESTS_PER_POLL = 10
 /** These errors affect only one guest. Any other error fails the whole section. */
 const PER_GUEST_ERRORS = new Set(['not-found', 'server-error', 'rejected', 'malformed-answer', 'not-supported'])
 
@@ -25,7 +25,7 @@ type CachedGuest = {
 export class GuestsSection implements SectionReader<'guests'> {
   readonly section = 'guests'
   readonly #random: () => number
-  readonly #known = new Map<string, CachedGuest>()
+  readonly #cachedGuests = new Map<string, CachedGuest>()
   /** The time at which an agent request was last forbidden. Agent requests resume an hour later. */
   #agentForbiddenAt: At | undefined
 
@@ -38,25 +38,27 @@ export class GuestsSection implements SectionReader<'guests'> {
     if (resources === undefined) return { ok: true, at: asking.now(), unchanged: true }
     const here = resources.guests.filter((guest) => guest.node === node)
     const ids = new Set(here.map(({ id }) => id))
-    for (const id of this.#known.keys()) if (!ids.has(id)) this.#known.delete(id)
-    for (const guest of this.#due(here, asking.now())) {
+    for (const id of this.#cachedGuests.keys()) if (!ids.has(id)) this.#cachedGuests.delete(id)
+    for (const guest of this.#guestsToRefresh(here, asking.now())) {
       const failure = await this.#readGuest(guest, asking)
       if (failure !== undefined) return failure
     }
-    return { ok: true, at: asking.now(), value: this.#value() }
+    return { ok: true, at: asking.now(), value: this.#configsById() }
   }
 
-  #due(guests: readonly GuestRow[], now: At): readonly GuestRow[] {
+  #guestsToRefresh(guests: readonly GuestRow[], now: At): readonly GuestRow[] {
     const waiting = guests.flatMap((guest) => {
-      const known = this.#known.get(guest.id)
+      const known = this.#cachedGuests.get(guest.id)
       if (known === undefined) return [{ guest, urgency: Number.POSITIVE_INFINITY }]
       const late = elapsedMs(known.at, now) - known.keepMs
-      if (known.key !== keyOf(guest)) return [{ guest, urgency: HOUR_MS + late }]
+      if (known.key !== guestCacheKey(guest)) return [{ guest, urgency: HOUR_MS + late }]
       return late >= 0 ? [{ guest, urgency: late }] : []
     })
     // Guests that have changed are read before those whose data has merely expired.
     waiting.sort((a, b) => (a.urgency === b.urgency ? 0 : b.urgency - a.urgency))
-    return waiting.slice(0, Math.max(MIN_GUESTS, Math.ceil(guests.length / POLLS_PER_SWEEP))).map(({ guest }) => guest)
+    return waiting
+      .slice(0, Math.max(MIN_GUESTS_PER_POLL, Math.ceil(guests.length / POLLS_PER_SWEEP)))
+      .map(({ guest }) => guest)
   }
 
   async #readGuest(guest: GuestRow, asking: PollContext): Promise<CallFailure | undefined> {
@@ -67,9 +69,9 @@ export class GuestsSection implements SectionReader<'guests'> {
     const config = answer.ok ? readGuestConfig(answer.value.data) : undefined
     if (answer.ok && config === undefined) return unexpectedFormat(answer.value.at, path)
     const reported = config === undefined ? [] : await this.#reportedAddresses(guest, config, asking)
-    this.#known.set(guest.id, {
+    this.#cachedGuests.set(guest.id, {
       config: config && { ...config, addresses: [...new Set([...config.addresses, ...reported])] },
-      key: keyOf(guest),
+      key: guestCacheKey(guest),
       at: asking.now(),
       // The jitter keeps guests that were read together from expiring together.
       keepMs: HOUR_MS * (0.75 + this.#random() / 4),
@@ -95,13 +97,15 @@ export class GuestsSection implements SectionReader<'guests'> {
     return answer.ok ? readAgentAddresses(answer.value.data) : []
   }
 
-  #value(): Readonly<Record<string, GuestConfig>> {
-    const known = [...this.#known].flatMap(([id, { config }]) => (config === undefined ? [] : [[id, config] as const]))
+  #configsById(): Readonly<Record<string, GuestConfig>> {
+    const known = [...this.#cachedGuests].flatMap(([id, { config }]) =>
+      config === undefined ? [] : [[id, config] as const],
+    )
     return Object.fromEntries(known)
   }
 }
 
 /** Returns a cache key made of the guest's resource fields that suggest a configuration change when they change. */
-function keyOf({ status, name, tags, lock, template, cpus, memoryMaxBytes, haState }: GuestRow): string {
+function guestCacheKey({ status, name, tags, lock, template, cpus, memoryMaxBytes, haState }: GuestRow): string {
   return JSON.stringify([status, name, tags, lock, template, cpus, memoryMaxBytes, haState])
 }

@@ -6,14 +6,14 @@ import { optional } from '../reading/loose.ts'
 import { readNode } from '../reading/node.ts'
 import { type PollContext, type SectionOutcome, type SectionReader, unexpectedFormat } from './section.ts'
 
-const STATUS = '/nodes/{node}/status'
+const NODE_STATUS_PATH = '/nodes/{node}/status'
 /** The computed boot time may drift by this much, because uptime is in whole seconds and calls take time. */
 const BOOT_TIME_TOLERANCE_S = 30
 /** An unreadable boot ID is requested again after this time, in case the privilege has been granted since. */
 const BOOT_ID_RETRY_MS = 600_000
 
 /** The last known boot of a node, with its uptime at the time of a response. */
-type Boot = {
+type LastKnownBoot = {
   readonly uptimeS: number
   readonly answer: ApiResponse
   readonly bootId?: string
@@ -23,13 +23,13 @@ type Boot = {
 /** Reads the status of a node. The boot ID is requested only if the uptime indicates a new boot. */
 export class NodeSection implements SectionReader<'node'> {
   readonly section = 'node'
-  #boot: Boot | undefined
+  #lastKnownBoot: LastKnownBoot | undefined
 
   async read(asking: PollContext): Promise<SectionOutcome<NodeStatus>> {
-    const answer = await asking.ask({ method: 'GET', path: STATUS, params: { node: asking.node } })
+    const answer = await asking.ask({ method: 'GET', path: NODE_STATUS_PATH, params: { node: asking.node } })
     if (!answer.ok) return answer
     const status = readNode(answer.value.data)
-    if (status === undefined) return unexpectedFormat(answer.value.at, STATUS)
+    if (status === undefined) return unexpectedFormat(answer.value.at, NODE_STATUS_PATH)
     const bootId = await this.#bootId(asking, status.uptimeS, answer.value)
     const { clockS, clockOursS, at } = answer.value
     const clocks = clockS === undefined ? {} : { clockS, clockOursS }
@@ -37,11 +37,11 @@ export class NodeSection implements SectionReader<'node'> {
   }
 
   async #bootId(asking: PollContext, uptimeS: number, answer: ApiResponse): Promise<string | undefined> {
-    const known = this.#boot
+    const known = this.#lastKnownBoot
     if (known !== undefined && sameBoot(known, uptimeS, answer)) {
       const settled = known.bootId !== undefined || elapsedMs(known.asked.at, answer.at) < BOOT_ID_RETRY_MS
       if (settled) {
-        this.#boot = { ...known, uptimeS, answer }
+        this.#lastKnownBoot = { ...known, uptimeS, answer }
         return known.bootId
       }
     }
@@ -49,12 +49,12 @@ export class NodeSection implements SectionReader<'node'> {
     const params = { node: asking.node, lastentries: 1 }
     const journal = await asking.ask({ method: 'GET', path: '/nodes/{node}/journal', params })
     const part = journal.ok ? readJournal(JSON.stringify({ data: journal.value.data }), 0) : undefined
-    this.#boot = { uptimeS, answer, asked: answer, ...optional('bootId', part?.bootId) }
+    this.#lastKnownBoot = { uptimeS, answer, asked: answer, ...optional('bootId', part?.bootId) }
     return part?.bootId
   }
 }
 
-function sameBoot(known: Boot, uptimeS: number, answer: ApiResponse): boolean {
+function sameBoot(known: LastKnownBoot, uptimeS: number, answer: ApiResponse): boolean {
   const passedS = elapsedMs(known.answer.at, answer.at) / 1000
   return Math.abs(uptimeS - known.uptimeS - passedS) <= BOOT_TIME_TOLERANCE_S && uptimeS >= known.uptimeS
 }

@@ -77,12 +77,12 @@ export function singleCallReader<S extends Section>(
     section,
     read: async ({ node, ask }) => {
       const answer = await ask({ method: 'GET', path, params: path.includes('{node}') ? { node } : {} })
-      return answer.ok ? readValue(answer.value, path, read(answer.value.data)) : answer
+      return answer.ok ? toSectionOutcome(answer.value, path, read(answer.value.data)) : answer
     },
   }
 }
 
-export function readValue<T>(answer: ApiResponse, path: string, value: T | undefined): SectionOutcome<T> {
+export function toSectionOutcome<T>(answer: ApiResponse, path: string, value: T | undefined): SectionOutcome<T> {
   return value === undefined ? unexpectedFormat(answer.at, path) : { ok: true, at: answer.at, value }
 }
 

@@ -8,12 +8,12 @@ import { readResources } from '../reading/resources.ts'
 import { readServices } from '../reading/services.ts'
 import { readClusterStatus } from '../reading/status.ts'
 import { readStorage } from '../reading/storage.ts'
-import { readKernels, readPending } from '../reading/updates.ts'
+import { readKernels, readPendingUpdates } from '../reading/updates.ts'
 import { readVersion } from '../reading/version.ts'
 import { readVotes } from '../reading/votes.ts'
 import { GuestsSection } from './guests-section.ts'
 import { NodeSection } from './node-section.ts'
-import { readValue, type SectionReader, singleCallReader, unexpectedFormat } from './section.ts'
+import { type SectionReader, singleCallReader, toSectionOutcome, unexpectedFormat } from './section.ts'
 import { type TaskLogs, TasksSection } from './tasks-section.ts'
 
 /** Creates the readers of all sections for one endpoint. All endpoints of a cluster share `logs`. */
@@ -38,7 +38,7 @@ export function sectionReaders(random: () => number, logs: TaskLogs): readonly S
   ]
 }
 
-const CURRENT = '/cluster/ha/status/current'
+const HA_STATUS_PATH = '/cluster/ha/status/current'
 
 /**
  * Reads the HA status and the HA manager's status, which is the only source of each node's HA state. If the latter
@@ -47,29 +47,29 @@ const CURRENT = '/cluster/ha/status/current'
 const haSection: SectionReader<'ha'> = {
   section: 'ha',
   read: async ({ ask }) => {
-    const current = await ask({ method: 'GET', path: CURRENT })
+    const current = await ask({ method: 'GET', path: HA_STATUS_PATH })
     if (!current.ok) return current
     const manager = await ask({ method: 'GET', path: '/cluster/ha/status/manager_status' })
     const value = readHa(current.value.data, manager.ok ? manager.value.data : undefined)
-    return readValue(current.value, CURRENT, value)
+    return toSectionOutcome(current.value, HA_STATUS_PATH, value)
   },
 }
 
-const UNCOVERED = '/cluster/backup-info/not-backed-up'
+const NOT_BACKED_UP_PATH = '/cluster/backup-info/not-backed-up'
 
 const backupsSection: SectionReader<'backups'> = {
   section: 'backups',
   read: async ({ ask }) => {
     const jobs = await ask({ method: 'GET', path: '/cluster/backup' })
     if (!jobs.ok) return jobs
-    const uncovered = await ask({ method: 'GET', path: UNCOVERED })
+    const uncovered = await ask({ method: 'GET', path: NOT_BACKED_UP_PATH })
     if (!uncovered.ok) return uncovered
-    return readValue(uncovered.value, UNCOVERED, readBackups(jobs.value.data, uncovered.value.data))
+    return toSectionOutcome(uncovered.value, NOT_BACKED_UP_PATH, readBackups(jobs.value.data, uncovered.value.data))
   },
 }
 
-const VERSIONS = '/nodes/{node}/apt/versions'
-const PENDING = '/nodes/{node}/apt/update'
+const APT_VERSIONS_PATH = '/nodes/{node}/apt/versions'
+const APT_UPDATES_PATH = '/nodes/{node}/apt/update'
 
 /**
  * Reads the kernel versions (Sys.Audit) and the pending updates (Sys.Modify). The kernels are reported even if the
@@ -78,13 +78,13 @@ const PENDING = '/nodes/{node}/apt/update'
 const updatesSection: SectionReader<'updates'> = {
   section: 'updates',
   read: async ({ node, ask }) => {
-    const versions = await ask({ method: 'GET', path: VERSIONS, params: { node } })
+    const versions = await ask({ method: 'GET', path: APT_VERSIONS_PATH, params: { node } })
     if (!versions.ok) return versions
     const kernels = readKernels(versions.value.data)
-    if (kernels === undefined) return unexpectedFormat(versions.value.at, VERSIONS)
-    const list = await ask({ method: 'GET', path: PENDING, params: { node } })
-    const pending = list.ok ? readPending(list.value.data) : undefined
-    if (list.ok && pending === undefined) return unexpectedFormat(list.value.at, PENDING)
+    if (kernels === undefined) return unexpectedFormat(versions.value.at, APT_VERSIONS_PATH)
+    const list = await ask({ method: 'GET', path: APT_UPDATES_PATH, params: { node } })
+    const pending = list.ok ? readPendingUpdates(list.value.data) : undefined
+    if (list.ok && pending === undefined) return unexpectedFormat(list.value.at, APT_UPDATES_PATH)
     if (pending !== undefined) return { ok: true, at: versions.value.at, value: { ...kernels, pending } }
     const value = { ...kernels, pending: [], pendingUnknown: true }
     return { ok: true, at: versions.value.at, value, ...(list.ok ? {} : { partialFailure: list }) }

@@ -1,11 +1,11 @@
 import type { Task, TaskLog } from '../../../core/cluster/types.ts'
 import { type At, elapsedMs } from '../../../core/time.ts'
-import { isRelevant, readLogLines, readTaskLog } from '../reading/task-log.ts'
+import { isRelevantLogLine, readLogLines, readTaskLog } from '../reading/task-log.ts'
 import { readTasks } from '../reading/tasks.ts'
 import { type PollContext, type SectionOutcome, type SectionReader, unexpectedFormat } from './section.ts'
 
-const LIST = '/cluster/tasks'
-const LOG = '/nodes/{node}/tasks/{upid}/log'
+const TASK_LIST_PATH = '/cluster/tasks'
+const TASK_LOG_PATH = '/nodes/{node}/tasks/{upid}/log'
 /**
  * Logs are read in pages of this many lines. Each poll reads a limited number of pages and leaves the rest for the
  * next.
@@ -15,12 +15,12 @@ const MAX_PAGES_PER_POLL = 5
 /** The maximum number of log lines to read. A backup of a hundred guests writes about ten thousand. */
 const MAX_LINES = 100_000
 /** The logs of an unreachable node are not requested again for this long. */
-const PAUSE_MS = 300_000
+const UNREACHABLE_BACKOFF_MS = 300_000
 /** The maximum number of attempts to read a task log. */
 const MAX_ATTEMPTS = 3
 /** Tasks are kept long enough to span the gap between weekly backups. */
 const RETENTION_S = 9 * 86_400
-const MAX_KEPT = 500
+const MAX_TRACKED_TASKS = 500
 
 type TrackedTask = {
   task: Task
@@ -36,22 +36,22 @@ type TrackedTask = {
  * tasks, because Proxmox lists only 25 per node, with running tasks first.
  */
 export class TaskLogs {
-  readonly #known = new Map<string, TrackedTask>()
-  readonly #paused = new Map<string, At>()
-  #busy = false
+  readonly #trackedTasks = new Map<string, TrackedTask>()
+  readonly #unreachableSince = new Map<string, At>()
+  #isReadingLogs = false
 
   /** Returns the listed tasks with their parsed logs, plus the remembered tasks that are no longer listed. */
-  async complete(listed: readonly Task[], asking: PollContext): Promise<readonly Task[]> {
+  async addLogsAndPastTasks(listed: readonly Task[], asking: PollContext): Promise<readonly Task[]> {
     const upids = new Set(listed.map(({ upid }) => upid))
     for (const task of listed) if (isTracked(task)) this.#track(task)
     // Only one endpoint reads the logs at a time.
-    if (!this.#busy) {
-      this.#busy = true
+    if (!this.#isReadingLogs) {
+      this.#isReadingLogs = true
       await this.#read(asking, upids)
-      this.#busy = false
+      this.#isReadingLogs = false
     }
-    this.#forget(asking.now(), upids)
-    const past = [...this.#known.values()].filter(({ task }) => !upids.has(task.upid) && task.endS !== undefined)
+    this.#pruneOldTasks(asking.now(), upids)
+    const past = [...this.#trackedTasks.values()].filter(({ task }) => !upids.has(task.upid) && task.endS !== undefined)
     return [
       ...listed.map((task) => this.#withLog(task)),
       ...past.map(({ task }) => ({ ...this.#withLog(task), past: true }) as const),
@@ -59,55 +59,55 @@ export class TaskLogs {
   }
 
   #track(task: Task): void {
-    const known = this.#known.get(task.upid)
-    if (known === undefined) this.#known.set(task.upid, { task, lines: [], read: 0, tries: 0 })
+    const known = this.#trackedTasks.get(task.upid)
+    if (known === undefined) this.#trackedTasks.set(task.upid, { task, lines: [], read: 0, tries: 0 })
     else if (known.task.endS === undefined) known.task = task
   }
 
   #withLog(task: Task): Task {
-    const known = this.#known.get(task.upid)
+    const known = this.#trackedTasks.get(task.upid)
     return known === undefined || !isLogNeeded(known.task) ? task : { ...task, log: known.log ?? 'unread' }
   }
 
   async #read(asking: PollContext, listed: ReadonlySet<string>): Promise<void> {
     let parts = MAX_PAGES_PER_POLL
-    for (const known of [...this.#known.values()].sort((a, b) => b.task.startS - a.task.startS)) {
+    for (const known of [...this.#trackedTasks.values()].sort((a, b) => b.task.startS - a.task.startS)) {
       const { task } = known
-      const paused = this.#paused.get(task.node)
+      const paused = this.#unreachableSince.get(task.node)
       // A running task that is no longer listed may have ended, in which case its log contains the result.
       const hasEnded = task.endS !== undefined || (!listed.has(task.upid) && known.tries < MAX_ATTEMPTS)
       if (!hasEnded || known.log !== undefined || !isLogNeeded(task)) continue
-      if (paused !== undefined && elapsedMs(paused, asking.now()) < PAUSE_MS) continue
+      if (paused !== undefined && elapsedMs(paused, asking.now()) < UNREACHABLE_BACKOFF_MS) continue
       while (known.log === undefined && parts > 0) {
         parts -= 1
-        if (!(await this.#readPart(known, asking))) break
+        if (!(await this.#readLogPage(known, asking))) break
       }
       if (parts === 0) return
     }
   }
 
   /** Reads one page of a log, and reports whether the next page should be read now. */
-  async #readPart(known: TrackedTask, asking: PollContext): Promise<boolean> {
+  async #readLogPage(known: TrackedTask, asking: PollContext): Promise<boolean> {
     const { node, upid } = known.task
     const params = { node, upid, start: known.read, limit: PAGE_LINES }
-    const answer = await asking.ask({ method: 'GET', path: LOG, params })
+    const answer = await asking.ask({ method: 'GET', path: TASK_LOG_PATH, params })
     const lines = answer.ok ? readLogLines(answer.value.data) : undefined
     if (lines === undefined) {
       known.tries += 1
-      if (!answer.ok && UNREACHABLE_CODES.has(answer.code)) this.#paused.set(node, asking.now())
+      if (!answer.ok && UNREACHABLE_CODES.has(answer.code)) this.#unreachableSince.set(node, asking.now())
       if (known.tries >= MAX_ATTEMPTS || (!answer.ok && PERMANENT_CODES.has(answer.code)))
-        this.#end(known, false, asking)
+        this.#finishLog(known, false, asking)
       return false
     }
     known.read += lines.length
-    known.lines.push(...lines.filter(isRelevant))
+    known.lines.push(...lines.filter(isRelevantLogLine))
     const isWhole = lines.length < PAGE_LINES
     if (!isWhole && known.read < MAX_LINES) return true
-    this.#end(known, isWhole, asking)
+    this.#finishLog(known, isWhole, asking)
     return false
   }
 
-  #end(known: TrackedTask, whole: boolean, asking: PollContext): void {
+  #finishLog(known: TrackedTask, whole: boolean, asking: PollContext): void {
     const log = readTaskLog(known.lines, whole)
     const { task } = known
     known.lines = []
@@ -123,10 +123,11 @@ export class TaskLogs {
     }
   }
 
-  #forget(now: At, listed: ReadonlySet<string>): void {
+  #pruneOldTasks(now: At, listed: ReadonlySet<string>): void {
     const oldestS = now.wallMs / 1000 - RETENTION_S
-    for (const [upid, { task }] of this.#known) {
-      if (!listed.has(upid) && (task.startS < oldestS || this.#known.size > MAX_KEPT)) this.#known.delete(upid)
+    for (const [upid, { task }] of this.#trackedTasks) {
+      if (!listed.has(upid) && (task.startS < oldestS || this.#trackedTasks.size > MAX_TRACKED_TASKS))
+        this.#trackedTasks.delete(upid)
     }
   }
 }
@@ -154,10 +155,10 @@ export class TasksSection implements SectionReader<'tasks'> {
   }
 
   async read(asking: PollContext): Promise<SectionOutcome<readonly Task[]>> {
-    const answer = await asking.ask({ method: 'GET', path: LIST })
+    const answer = await asking.ask({ method: 'GET', path: TASK_LIST_PATH })
     if (!answer.ok) return answer
     const listed = readTasks(answer.value.data)
-    if (listed === undefined) return unexpectedFormat(answer.value.at, LIST)
-    return { ok: true, at: answer.value.at, value: await this.#logs.complete(listed, asking) }
+    if (listed === undefined) return unexpectedFormat(answer.value.at, TASK_LIST_PATH)
+    return { ok: true, at: answer.value.at, value: await this.#logs.addLogsAndPastTasks(listed, asking) }
   }
 }

@@ -10,10 +10,10 @@ export function readBackups(jobs: unknown, notBackedUp: unknown): Backups | unde
     jobs: jobRows.map((row) => ({
       id: maybeText(row.id) ?? 'unnamed',
       enabled: row.enabled === undefined || flag(row.enabled),
-      ...optional('schedule', schedule(row)),
+      ...optional('schedule', jobScheduleOf(row)),
       ...optional('nextRunS', maybeNumber(row['next-run'])),
-      ...optional('vmids', numbers(row.vmid)),
-      ...optional('exclude', numbers(row.exclude)),
+      ...optional('vmids', parseNumberList(row.vmid)),
+      ...optional('exclude', parseNumberList(row.exclude)),
       ...optional('pool', maybeText(row.pool)),
       ...optional('node', maybeText(row.node)),
     })),
@@ -27,14 +27,14 @@ export function readBackups(jobs: unknown, notBackedUp: unknown): Backups | unde
 }
 
 /** Returns the schedule of a job. Jobs created before 7.1 have days and a start time instead. */
-function schedule(row: Row): string | undefined {
+function jobScheduleOf(row: Row): string | undefined {
   const days = maybeText(row.dow)
   const time = maybeText(row.starttime)
   return maybeText(row.schedule) ?? (time === undefined ? undefined : [days, time].filter(Boolean).join(' '))
 }
 
 /** Parses a list such as `100,101`. */
-function numbers(value: unknown): readonly number[] | undefined {
+function parseNumberList(value: unknown): readonly number[] | undefined {
   return maybeText(value)
     ?.split(/[,; ]+/)
     .flatMap((each) => maybeNumber(each) ?? [])

@@ -1,7 +1,7 @@
 import type { Ceph } from '../../../core/cluster/types.ts'
 import { flag, maybeText, row } from './loose.ts'
 
-const HEALTHS = ['HEALTH_OK', 'HEALTH_WARN', 'HEALTH_ERR'] as const
+const CEPH_HEALTH_STATES = ['HEALTH_OK', 'HEALTH_WARN', 'HEALTH_ERR'] as const
 
 /** Parses `GET /cluster/ceph/status`, which is the JSON output of `ceph status`. */
 export function readCeph(data: unknown): Ceph | undefined {
@@ -15,7 +15,7 @@ export function readCeph(data: unknown): Ceph | undefined {
     flag(row(check)?.muted) ? [name] : [],
   )
   return {
-    health: HEALTHS.find((each) => each === health.status) ?? 'unknown',
+    health: CEPH_HEALTH_STATES.find((each) => each === health.status) ?? 'unknown',
     checks,
     ...(muted.length > 0 ? { muted } : {}),
   }

@@ -1,7 +1,7 @@
 import type { HaService, HaStatus, Lrm } from '../../../core/cluster/types.ts'
 import { flag, maybeText, number, optional, type Row, row, rows, text } from './loose.ts'
 
-const ARMED = ['armed', 'standby', 'disarming', 'disarmed'] as const
+const HA_ARMED_STATES = ['armed', 'standby', 'disarming', 'disarmed'] as const
 
 /**
  * Parses `GET /cluster/ha/status/current` and, if available, `GET /cluster/ha/status/manager_status`. The second is
@@ -19,7 +19,7 @@ export function readHa(current: unknown, manager: unknown): HaStatus | undefined
   const isBusy = (node: string) => services.some((each) => each.node === node && !INACTIVE_STATES.has(each.state))
   return {
     quorate: flag(quorum?.quorate),
-    armed: ARMED.find((each) => each === fencing?.['armed-state']) ?? 'unknown',
+    armed: HA_ARMED_STATES.find((each) => each === fencing?.['armed-state']) ?? 'unknown',
     lrms: of('lrm').map((item) => readLrm(item, row(lrmStates[text(item.node)]), isBusy(text(item.node)))),
     services,
     nodeStates: nodeStates(manager),

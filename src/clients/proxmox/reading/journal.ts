@@ -1,5 +1,5 @@
 import { parseJsonObject } from '../../../core/json.ts'
-import type { JournalPart } from '../../../ports/cluster.ts'
+import type { JournalExcerpt } from '../../../ports/cluster.ts'
 import { optional, row } from './loose.ts'
 
 const CURSOR = /^s=[0-9a-f]+;i=[0-9a-f]+;b=([0-9a-f]+);/
@@ -8,8 +8,8 @@ const CURSOR = /^s=[0-9a-f]+;i=[0-9a-f]+;b=([0-9a-f]+);/
  * Parses `GET /nodes/{node}/journal`, which returns `{ data: [cursor, line, ..., cursor] }`, nested in a second `data`
  * in some versions. If the start of the response was dropped, parsing begins at the first complete line.
  */
-export function readJournal(answer: string, droppedBytes: number): JournalPart | undefined {
-  const items = droppedBytes === 0 ? wholeList(answer) : endOfList(answer)
+export function readJournal(answer: string, droppedBytes: number): JournalExcerpt | undefined {
+  const items = droppedBytes === 0 ? parseCompleteList(answer) : parseTruncatedList(answer)
   if (items === undefined) return undefined
   const startCursor = items[0] !== undefined && CURSOR.test(items[0]) ? items[0] : undefined
   const last = items.length > 1 ? items.at(-1) : undefined
@@ -24,18 +24,18 @@ export function readJournal(answer: string, droppedBytes: number): JournalPart |
   }
 }
 
-function wholeList(answer: string): readonly string[] | undefined {
+function parseCompleteList(answer: string): readonly string[] | undefined {
   const data = parseJsonObject(answer)?.data
-  return strings(Array.isArray(data) ? data : row(data)?.data)
+  return stringItems(Array.isArray(data) ? data : row(data)?.data)
 }
 
 /** Parses a truncated JSON list from its first element separator, which is a `","` whose first quote is not escaped. */
-function endOfList(answer: string): readonly string[] | undefined {
+function parseTruncatedList(answer: string): readonly string[] | undefined {
   const end = answer.lastIndexOf('"]')
   for (const border of answer.matchAll(/"\s*,\s*(?=")/g)) {
     if (isEscaped(answer, border.index)) continue
     try {
-      return strings(JSON.parse(`[${answer.slice(border.index + border[0].length, end + 1)}]`))
+      return stringItems(JSON.parse(`[${answer.slice(border.index + border[0].length, end + 1)}]`))
     } catch {
       // The response was cut between a backslash and its quote, so the next separator is tried.
     }
@@ -49,6 +49,6 @@ function isEscaped(text: string, at: number): boolean {
   return slashes % 2 === 1
 }
 
-function strings(value: unknown): readonly string[] | undefined {
+function stringItems(value: unknown): readonly string[] | undefined {
   return Array.isArray(value) ? value.filter((each): each is string => typeof each === 'string') : undefined
 }

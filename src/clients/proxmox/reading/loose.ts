@@ -26,7 +26,7 @@ export function maybeNumber(value: unknown): number | undefined {
 }
 
 /** Parses a duration or a size, and returns undefined if it is negative. */
-export function maybeAmount(value: unknown): number | undefined {
+export function maybeNonNegative(value: unknown): number | undefined {
   const amount = maybeNumber(value)
   return amount === undefined || amount < 0 ? undefined : amount
 }

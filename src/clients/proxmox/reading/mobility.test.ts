@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { readAllowedNodes, readMobility } from './mobility.ts'
+import { readAllowedNodes, readMigrationConstraints } from './mobility.ts'
 
 test('a local CD, a host disk and a mapped device prevent a VM from migrating, but cloud-init and a migratable device do not', () => {
-  const mobility = readMobility(
+  const mobility = readMigrationConstraints(
     { scsi0: 'nas:100/vm-100-disk-0.raw', unused0: 'tank:vm-100-disk-1' },
     {
       local_disks: [
@@ -30,7 +30,7 @@ test('a local CD, a host disk and a mapped device prevent a VM from migrating, b
 test('devices and bind mounts prevent a container from migrating, unless every node has them', () => {
   const lxc = [['lxc.mount.entry', '/dev/dri dev/dri none bind']]
   const config = { dev0: '/dev/ttyUSB0', dev1: 'path=/dev/net/tun', mp0: '/a,mp=/a', mp1: '/b,mp=/b,shared=1', lxc }
-  expect(readMobility(config, {})?.ties).toEqual([
+  expect(readMigrationConstraints(config, {})?.ties).toEqual([
     'local device dev0',
     'bind mount mp0',
     'a mount from its host (lxc.mount.entry)',

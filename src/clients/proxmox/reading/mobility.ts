@@ -6,7 +6,7 @@ import { flag, parsePropertyString, type Row, row, rows, text } from './loose.ts
  * Parses a guest's configuration and `GET .../migrate` (`migrate_vm_precondition` in qemu-server 9.2.6 and
  * pve-container 6.1.10). For a container, that precheck covers only HA rules and is missing in older versions.
  */
-export function readMobility(config: unknown, precheck: unknown): MigrationConstraints | undefined {
+export function readMigrationConstraints(config: unknown, precheck: unknown): MigrationConstraints | undefined {
   const [given, check, read] = [row(config), row(precheck), readGuestConfig(config)]
   if (given === undefined || check === undefined || read === undefined) return undefined
   const disks = rows(check.local_disks) ?? []
@@ -19,7 +19,7 @@ export function readMobility(config: unknown, precheck: unknown): MigrationConst
     ties: [...deviceBlockers(check), ...disks.flatMap(diskBlockers), ...containerBlockers(given)],
     storages: [...new Set([...(read.storages ?? []), ...storages])],
     refusedBy: Object.fromEntries(
-      refused.flatMap(([node, why]) => refusals(row(why) ?? {}).map((each) => [node, each])),
+      refused.flatMap(([node, why]) => targetNodeBlockers(row(why) ?? {}).map((each) => [node, each])),
     ),
   }
 }
@@ -66,7 +66,7 @@ export function readVolumes(
   return [...volumes.values()]
 }
 
-function texts(value: unknown): readonly string[] {
+function toStringList(value: unknown): readonly string[] {
   return Array.isArray(value) ? value.map(text) : []
 }
 
@@ -76,8 +76,8 @@ function texts(value: unknown): readonly string[] {
  */
 function deviceBlockers(check: Row): readonly string[] {
   const info = row(check['mapped-resource-info']) ?? {}
-  const mapped = texts(check['mapped-resources']).filter((key) => !flag(row(info[key])?.['live-migration']))
-  return [...texts(check.local_resources), ...mapped].map((key) => `local device ${key}`)
+  const mapped = toStringList(check['mapped-resources']).filter((key) => !flag(row(info[key])?.['live-migration']))
+  return [...toStringList(check.local_resources), ...mapped].map((key) => `local device ${key}`)
 }
 
 function diskBlockers(disk: Row): readonly string[] {
@@ -92,7 +92,7 @@ function diskBlockers(disk: Row): readonly string[] {
  * start.
  */
 function containerBlockers(config: Row): readonly string[] {
-  const hasRawMount = Array.isArray(config.lxc) && config.lxc.some((entry) => isHostMount(texts(entry)))
+  const hasRawMount = Array.isArray(config.lxc) && config.lxc.some((entry) => isHostMount(toStringList(entry)))
   const ties = Object.entries(config).flatMap(([key, value]) => {
     const { volume = '', path = volume, shared } = parsePropertyString(text(value), 'volume')
     if (/^dev\d+$/.test(key)) return isOnEveryNode(path) ? [] : [`local device ${key}`]
@@ -113,11 +113,11 @@ function isOnEveryNode(path: string): boolean {
  * Lists the reasons why a guest cannot migrate to a node. Node affinity is evaluated separately, because the precheck
  * also rejects lower-priority nodes that HA does use during maintenance.
  */
-function refusals(why: Row): readonly string[] {
+function targetNodeBlockers(why: Row): readonly string[] {
   const apart = (rows(why['blocking-ha-resources']) ?? []).filter(({ cause }) => cause !== 'node-affinity')
   return [
-    ...texts(why.unavailable_storages).map((storage) => `lacks storage ${storage}`),
-    ...texts(why['unavailable-resources']).map((device) => `lacks mapped device ${device}`),
+    ...toStringList(why.unavailable_storages).map((storage) => `lacks storage ${storage}`),
+    ...toStringList(why['unavailable-resources']).map((device) => `lacks mapped device ${device}`),
     ...apart.map(({ sid }) => `runs ${text(sid)}, which an HA rule keeps on a separate node`),
   ]
 }

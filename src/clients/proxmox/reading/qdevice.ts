@@ -8,8 +8,8 @@ import { maybeText, optional, row } from './loose.ts'
 export function readQDevice(data: unknown): QDevice | undefined {
   const given = row(data)
   // An empty list is accepted too, because Perl code easily returns one in place of an empty hash.
-  if (given === undefined) return Array.isArray(data) && data.length === 0 ? NONE : undefined
-  if (Object.keys(given).length === 0) return NONE
+  if (given === undefined) return Array.isArray(data) && data.length === 0 ? NO_QDEVICE : undefined
+  if (Object.keys(given).length === 0) return NO_QDEVICE
   const state = maybeText(given.State)
   const poll = maybeText(given['Last poll call'])
   return {
@@ -22,7 +22,7 @@ export function readQDevice(data: unknown): QDevice | undefined {
   }
 }
 
-const NONE: QDevice = { state: 'none', words: 'none' }
+const NO_QDEVICE: QDevice = { state: 'none', words: 'none' }
 
 function stateOf(state: string | undefined): QDevice['state'] {
   if (state === undefined) return 'unknown'

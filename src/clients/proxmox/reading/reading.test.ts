@@ -15,9 +15,9 @@ import { readResources } from './resources.ts'
 import { readServices } from './services.ts'
 import { readClusterStatus } from './status.ts'
 import { readStorage } from './storage.ts'
-import { readTaskEnd } from './task-end.ts'
+import { readTaskStatus } from './task-end.ts'
 import { readTasks } from './tasks.ts'
-import { readKernels, readPending } from './updates.ts'
+import { readKernels, readPendingUpdates } from './updates.ts'
 import { readVersion } from './version.ts'
 import { readVotes } from './votes.ts'
 
@@ -39,10 +39,10 @@ test('no parser throws on arbitrary input', () => {
     readStorage,
     readTasks,
     readKernels,
-    readPending,
+    readPendingUpdates,
     readVersion,
     readVotes,
-    (data: unknown) => readTaskEnd('UPID:a:', data),
+    (data: unknown) => readTaskStatus('UPID:a:', data),
     (data: unknown) => readHa(data, data),
     (data: unknown) => readBackups(data, data),
     (data: unknown) => readJournal(JSON.stringify({ data }) ?? '', 0),
@@ -245,14 +245,14 @@ describe('kernels', () => {
 test('a running task has no end time or status, and a task with warnings counts as successful', () => {
   const running = [{ upid: 'UPID:a:1', node: 'a', starttime: 3, status: 'RUNNING' }]
   expect(readTasks(running)?.[0]).not.toHaveProperty('status')
-  expect(readTaskEnd('u', { status: 'running' })).toBe('running')
-  expect(readTaskEnd('u', { status: 'stopped', exitstatus: 'WARNINGS: 2' })).toMatchObject({ ok: true })
-  expect(readTaskEnd('u', { status: 'stopped', exitstatus: 'got timeout' })).toEqual({
+  expect(readTaskStatus('u', { status: 'running' })).toBe('running')
+  expect(readTaskStatus('u', { status: 'stopped', exitstatus: 'WARNINGS: 2' })).toMatchObject({ ok: true })
+  expect(readTaskStatus('u', { status: 'stopped', exitstatus: 'got timeout' })).toEqual({
     upid: 'u',
     exitStatus: 'got timeout',
     ok: false,
   })
-  expect(readTaskEnd('u', { status: 'stopped' })).toMatchObject({ exitStatus: 'unknown', ok: false })
+  expect(readTaskStatus('u', { status: 'stopped' })).toMatchObject({ exitStatus: 'unknown', ok: false })
 })
 
 test('Ceph health checks are parsed with their messages', () => {

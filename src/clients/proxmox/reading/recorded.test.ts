@@ -14,7 +14,7 @@ import { readServices } from './services.ts'
 import { readClusterStatus } from './status.ts'
 import { readStorage } from './storage.ts'
 import { readTasks } from './tasks.ts'
-import { readKernels, readPending } from './updates.ts'
+import { readKernels, readPendingUpdates } from './updates.ts'
 import { readVersion } from './version.ts'
 import { readVotes } from './votes.ts'
 
@@ -181,7 +181,7 @@ describe('recorded responses of a healthy cluster', () => {
   })
 
   test('the recorded updates distinguish none pending from unknown', () => {
-    const pending = readPending(data('nodes_pve1_apt_update'))
+    const pending = readPendingUpdates(data('nodes_pve1_apt_update'))
     expect(pending?.length).toBeGreaterThan(5)
     expect(pending?.[0]).toEqual({
       package: 'libssh2-1',

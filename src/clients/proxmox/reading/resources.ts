@@ -12,14 +12,14 @@ export function readResources(data: unknown): Resources | undefined {
   const nodes: NodeRow[] = []
   const storages: StorageRow[] = []
   for (const row of all) {
-    if (row.type === 'qemu' || row.type === 'lxc') guests.push(...guest(row, row.type))
-    else if (row.type === 'node') nodes.push(node(row))
-    else if (row.type === 'storage') storages.push(storage(row))
+    if (row.type === 'qemu' || row.type === 'lxc') guests.push(...parseGuestRow(row, row.type))
+    else if (row.type === 'node') nodes.push(parseNodeRow(row))
+    else if (row.type === 'storage') storages.push(parseStorageRow(row))
   }
   return { guests, nodes, storages }
 }
 
-function guest(row: Row, type: GuestRow['type']): GuestRow[] {
+function parseGuestRow(row: Row, type: GuestRow['type']): GuestRow[] {
   const vmid = maybeNumber(row.vmid)
   if (vmid === undefined) return []
   return [
@@ -31,7 +31,7 @@ function guest(row: Row, type: GuestRow['type']): GuestRow[] {
       node: text(row.node),
       status: maybeText(row.status) ?? 'unknown',
       template: flag(row.template),
-      tags: tags(row.tags),
+      tags: parseTags(row.tags),
       uptimeS: number(row.uptime),
       cpuRatio: number(row.cpu),
       cpus: number(row.maxcpu),
@@ -50,7 +50,7 @@ function guest(row: Row, type: GuestRow['type']): GuestRow[] {
   ]
 }
 
-function node(row: Row): NodeRow {
+function parseNodeRow(row: Row): NodeRow {
   return {
     node: text(row.node),
     online: row.status === 'online',
@@ -66,7 +66,7 @@ function node(row: Row): NodeRow {
   }
 }
 
-function storage(row: Row): StorageRow {
+function parseStorageRow(row: Row): StorageRow {
   const node = text(row.node)
   const name = text(row.storage)
   return {
@@ -83,7 +83,7 @@ function storage(row: Row): StorageRow {
 }
 
 /** Splits a tag list. Proxmox writes semicolons, but also accepts commas and spaces. */
-function tags(value: unknown): readonly string[] {
+function parseTags(value: unknown): readonly string[] {
   return text(value)
     .split(/[;,\s]+/)
     .filter((tag) => tag !== '')

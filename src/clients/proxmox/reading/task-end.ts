@@ -2,7 +2,7 @@ import type { TaskOutcome } from '../../../ports/cluster.ts'
 import { maybeText, row } from './loose.ts'
 
 /** Parses `GET /nodes/{node}/tasks/{upid}/status`. A task that ends with warnings counts as successful. */
-export function readTaskEnd(upid: string, data: unknown): TaskOutcome | 'running' | undefined {
+export function readTaskStatus(upid: string, data: unknown): TaskOutcome | 'running' | undefined {
   const given = row(data)
   if (given?.status === 'running') return 'running'
   if (given?.status !== 'stopped') return undefined

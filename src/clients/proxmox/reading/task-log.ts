@@ -9,14 +9,14 @@ export function readLogLines(data: unknown): readonly string[] | undefined {
 /**
  * Matches the lines about guests or the task result, and skips the progress line that a backup writes for each percent.
  */
-const RELEVANT =
+const RELEVANT_LOG_LINE =
   /^(?:INFO: (?:(?:Starting|Finished) Backup of VM \d|starting new backup job|skip external VMs)|ERROR: |TASK |Starting (?:VM|CT) \d)/
 
-export function isRelevant(line: string): boolean {
-  return RELEVANT.test(line)
+export function isRelevantLogLine(line: string): boolean {
+  return RELEVANT_LOG_LINE.test(line)
 }
 
-type Outcomes = Record<string, TaskLog['guests'][string]>
+type OutcomesByGuest = Record<string, TaskLog['guests'][string]>
 
 /**
  * Extracts the result for each guest from a task log.
@@ -27,7 +27,7 @@ type Outcomes = Record<string, TaskLog['guests'][string]>
  * 101`, and possibly `Starting VM 100 failed: ...` later.
  */
 export function readTaskLog(lines: readonly string[], whole: boolean): TaskLog {
-  const guests: Outcomes = {}
+  const guests: OutcomesByGuest = {}
   const begun = new Set<string>()
   let named: readonly string[] | undefined
   let elsewhere: readonly string[] = []
@@ -48,14 +48,19 @@ export function readTaskLog(lines: readonly string[], whole: boolean): TaskLog {
   // A backup that started but never finished has failed, because the node lost power or the job was killed.
   if (whole) for (const vmid of begun) guests[vmid] ??= { ok: false }
   const unreached = named?.filter((vmid) => guests[vmid] === undefined && !elsewhere.includes(vmid))
-  return { whole, guests, ...optional('unreached', whole ? unreached : undefined), ...optional('end', endOf(lines)) }
+  return {
+    whole,
+    guests,
+    ...optional('unreached', whole ? unreached : undefined),
+    ...optional('end', finalTaskStatus(lines)),
+  }
 }
 
 /**
  * Returns the task status from the last log line, in the format of the task list (upid_read_status in PVE/Tools.pm,
  * pve-common).
  */
-function endOf(lines: readonly string[]): string | undefined {
+function finalTaskStatus(lines: readonly string[]): string | undefined {
   const [, word, rest = ''] = /^TASK (OK|ERROR|WARNINGS)(?:: (.*))?$/.exec(lines.at(-1) ?? '') ?? []
   if (word === undefined) return undefined
   return word === 'OK' ? 'OK' : word === 'ERROR' ? rest : `WARNINGS: ${rest}`
@@ -75,7 +80,7 @@ const MAX_QUOTED_LENGTH = 240
  * The cause is in the first `ERROR:` line or just before it, and later errors come from the cleanup
  * (PVE/AbstractMigrate.pm). Tasks that write no such line end with the output of the program that failed.
  */
-export function readFailure(log: readonly string[], status: string): string | undefined {
+export function extractFailureReason(log: readonly string[], status: string): string | undefined {
   const lines = log
     .map((line) => line.replace(/^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d /, '').trim())
     .filter((line) => line !== '' && !HARMLESS_LINE.test(line) && !status.includes(line))

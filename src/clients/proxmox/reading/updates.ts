@@ -2,7 +2,7 @@ import type { Updates } from '../../../core/cluster/types.ts'
 import { maybeText, optional, type Row, rows, text } from './loose.ts'
 
 /** Parses `GET /nodes/{node}/apt/update`. */
-export function readPending(data: unknown): Updates['pending'] | undefined {
+export function readPendingUpdates(data: unknown): Updates['pending'] | undefined {
   return rows(data)?.flatMap((row) => {
     const name = maybeText(row.Package)
     if (name === undefined) return []
@@ -19,7 +19,7 @@ export function readKernels(data: unknown): Pick<Updates, 'runningKernel' | 'new
   const packages = rows(data)
   if (packages === undefined) return undefined
   const running = packages.map((row) => maybeText(row.RunningKernel)).find((each) => each !== undefined)
-  const [newest] = packages.flatMap(kernelOf).sort((a, b) => compare(b, a))
+  const [newest] = packages.flatMap(kernelOf).sort((a, b) => compareKernelReleases(b, a))
   return { ...optional('runningKernel', running), ...optional('newestKernel', newest) }
 }
 
@@ -33,7 +33,7 @@ function kernelOf(row: Row): string[] {
   return release === undefined ? [] : [release]
 }
 
-function compare(a: string, b: string): number {
+function compareKernelReleases(a: string, b: string): number {
   const [left, right] = [a, b].map((release) => release.split(/[.-]/).map(Number)) as [number[], number[]]
   for (let i = 0; i < Math.max(left.length, right.length); i += 1) {
     const difference = (left[i] || 0) - (right[i] || 0)

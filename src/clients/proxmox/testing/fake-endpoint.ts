@@ -1,6 +1,6 @@
 import type { Clock } from '../../../ports/clock.ts'
 import type { ApiResponse, CallFailure, CallOptions, CallOutcome, Endpoint } from '../api/endpoint.ts'
-import { refusalOf } from '../api/refusals.ts'
+import { classifyErrorResponse } from '../api/refusals.ts'
 import { type ApiRequest, encodeRequest } from '../api/request.ts'
 import type { ReceivedRequest, Script } from './pve-server.ts'
 
@@ -37,7 +37,7 @@ export function fakeEndpoint(name: string, clock: Clock, script: Script, timeout
       const { status = 200, reason = '' } = answer
       if (status !== 200) {
         const raw = { ok: true, status, reason, contentType: '', text, wireBytes: 0, droppedBytes: 0 } as const
-        const { code, sentence } = refusalOf(raw, request.method, (each) => each)
+        const { code, sentence } = classifyErrorResponse(raw, request.method, (each) => each)
         return callFailure(clock, code, sentence)
       }
       const now = clock.now()

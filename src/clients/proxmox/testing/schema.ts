@@ -25,7 +25,7 @@ const FORMATS: Readonly<Record<string, RegExp>> = {
  * Validates a request against the API schema of Proxmox VE 9.2. `path` excludes `/api2/json`, and `params` are decoded.
  */
 export function violations(method: string, path: string, params: Readonly<Record<string, string>>): string[] {
-  const found = template(path)
+  const found = matchPathTemplate(path)
   const properties = found === undefined ? undefined : schema[found.path]?.[method]?.parameters
   if (found === undefined || properties === undefined) return [`${method} ${path} is not in the schema`]
   const declared = properties.properties ?? {}
@@ -41,7 +41,9 @@ export function violations(method: string, path: string, params: Readonly<Record
   return [...wrong, ...missing]
 }
 
-function template(path: string): { readonly path: string; readonly values: Record<string, string> } | undefined {
+function matchPathTemplate(
+  path: string,
+): { readonly path: string; readonly values: Record<string, string> } | undefined {
   const parts = path.split('/')
   const fits = Object.keys(schema).flatMap((candidate) => {
     const wanted = candidate.split('/')

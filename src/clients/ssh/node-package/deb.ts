@@ -8,13 +8,13 @@ export const PACKAGE = 'proxmox-watchdog-node'
 
 type File = { readonly path: string; readonly text: string }
 
-const SCRIPTS = ['postinst', 'prerm', 'postrm']
+const MAINTAINER_SCRIPTS = ['postinst', 'prerm', 'postrm']
 const MAINTAINER = 'The proxmox-watchdog authors <proxmox-watchdog@example.org>'
 const TAR_BLOCK = 512
 
 export const md5 = (content: string | Buffer) => createHash('md5').update(content).digest('hex')
 
-function contents(): File[] {
+function packageFiles(): File[] {
   const folder = (from: string, to: string) =>
     readdirSync(join(NODE_FILES, from), { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile())
@@ -30,20 +30,20 @@ function contents(): File[] {
 }
 
 /** Returns the MD5 sum of each file that the package installs, keyed by its path on the node. */
-export function packageSums(): ReadonlyMap<string, string> {
-  return new Map(contents().map(({ path, text }) => [path, md5(text)]))
+export function packageChecksums(): ReadonlyMap<string, string> {
+  return new Map(packageFiles().map(({ path, text }) => [path, md5(text)]))
 }
 
 /** Builds the package in deb(5) format without dpkg-deb, which may not be installed where the watchdog runs. */
 export function buildNodeDeb(version: string, date: Date, maintainer = MAINTAINER): Buffer {
-  const files = contents()
+  const files = packageFiles()
   const timeS = Math.floor(date.getTime() / 1000)
   const kilobytes = files.reduce((sum, { text }) => sum + Math.ceil(text.length / 1024), 0)
   const fields: Record<string, string> = { VERSION: version, MAINTAINER: maintainer, INSTALLED_SIZE: String(kilobytes) }
   const control = [
     { path: '/control', text: nodeFile('debian/control').replaceAll(/@(\w+)@/g, (_, name) => fields[name] ?? '') },
     { path: '/md5sums', text: files.map(({ path, text }) => `${md5(text)}  ${path.slice(1)}\n`).join('') },
-    ...SCRIPTS.map((name) => ({ path: `/${name}`, text: nodeFile(`debian/${name}`) })),
+    ...MAINTAINER_SCRIPTS.map((name) => ({ path: `/${name}`, text: nodeFile(`debian/${name}`) })),
   ]
   return Buffer.concat([
     Buffer.from('!<arch>\n'),

@@ -22,15 +22,15 @@ export type InstalledPackage = {
   readonly settings: Buffer
 }
 
-export type PartStatus = { readonly level: 'ok' | 'off' | 'warning'; readonly part: string; readonly text: string }
+export type ComponentStatus = { readonly level: 'ok' | 'off' | 'warning'; readonly part: string; readonly text: string }
 
-type Lines = Result<{ lines: readonly string[] }, ShellFailure>
+type ScriptOutputResult = Result<{ lines: readonly string[] }, ShellFailure>
 
 const INSPECT_TIMEOUT_MS = 120_000
 /** The timeout is long because pinning interface names rebuilds the initramfs of every kernel. */
 const CHANGE_TIMEOUT_MS = 900_000
-const BEGIN = `begin ${PACKAGE}`
-const END = `end ${PACKAGE}`
+const OUTPUT_BEGIN_MARKER = `begin ${PACKAGE}`
+const OUTPUT_END_MARKER = `end ${PACKAGE}`
 
 const INSPECT_SCRIPT = `dpkg-query -W -f 'state \${db:Status-Status}\\nversion \${Version}\\n' ${PACKAGE} 2>/dev/null || true
 pveversion 2>/dev/null | sed -n 's,^pve-manager/\\([0-9]*\\).*,pve \\1,p'
@@ -77,12 +77,12 @@ export class RemotePackage {
     }
   }
 
-  async status(): Promise<Result<{ parts: readonly PartStatus[] }, ShellFailure>> {
+  async status(): Promise<Result<{ parts: readonly ComponentStatus[] }, ShellFailure>> {
     const ran = await this.#run(`${PACKAGE} status 2>&1 || true`, INSPECT_TIMEOUT_MS)
     if (!ran.ok) return ran
     const parts = ran.lines.map((line) => {
       const [, level = 'warning', part = 'package', text = line] = /^(ok|off|warning) +(\S+) +(.*)$/.exec(line) ?? []
-      return { level: level as PartStatus['level'], part, text }
+      return { level: level as ComponentStatus['level'], part, text }
     })
     return { ok: true, parts }
   }
@@ -91,12 +91,12 @@ export class RemotePackage {
    * Installs `deb` if it is given, then writes and applies `settings`. `seen` is the state from which the diff was
    * computed.
    */
-  write(seen: InstalledPackage, settings: string, deb?: Buffer): Promise<Lines> {
+  write(seen: InstalledPackage, settings: string, deb?: Buffer): Promise<ScriptOutputResult> {
     const unchanged = `[ "$(cat ${SETTINGS_FILE} 2>/dev/null | md5sum)" = '${md5(seen.settings)}  -' ] ||
   refuse '${SETTINGS_FILE} has changed since the diff was shown; run the command again'`
     const store = `printf %s ${shellWord(settings)} >${SETTINGS_FILE}.new\nmv -f ${SETTINGS_FILE}.new ${SETTINGS_FILE}`
-    if (deb === undefined) return this.#change([unchanged, store, `step ${PACKAGE} apply`])
-    return this.#change([
+    if (deb === undefined) return this.#runChangeSteps([unchanged, store, `step ${PACKAGE} apply`])
+    return this.#runChangeSteps([
       unchanged,
       `echo ${deb.toString('base64')} | base64 -d >"$work/${PACKAGE}.deb"`,
       // The settings are written between unpacking and configuring, so that the package never runs with other settings.
@@ -106,32 +106,32 @@ export class RemotePackage {
     ])
   }
 
-  remove(): Promise<Lines> {
-    return this.#change([`step dpkg --purge ${PACKAGE}`])
+  remove(): Promise<ScriptOutputResult> {
+    return this.#runChangeSteps([`step dpkg --purge ${PACKAGE}`])
   }
 
-  async #change(steps: readonly string[]): Promise<Lines> {
+  async #runChangeSteps(steps: readonly string[]): Promise<ScriptOutputResult> {
     const ran = await this.#run([CHANGE_PRELUDE, ...steps, 'cat "$work/log"'].join('\n'), CHANGE_TIMEOUT_MS)
     return ran.ok ? { ok: true, lines: ran.lines.filter((line) => !DPKG_PROGRESS.test(line)) } : ran
   }
 
   /** Runs a script on the node. It is wrapped in braces so that the shell runs nothing unless all of it has arrived. */
-  async #run(body: string, timeoutMs: number): Promise<Lines> {
+  async #run(body: string, timeoutMs: number): Promise<ScriptOutputResult> {
     const script = `{
 set -e
 umask 022
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 refuse() { echo "refused $1"; exit 3; }
-printf '\\n${BEGIN}\\n'
+printf '\\n${OUTPUT_BEGIN_MARKER}\\n'
 [ "$(id -u)" = 0 ] || refuse 'root privileges are required; set ssh.user of its cluster to root'
 ${body}
-echo '${END}'
+echo '${OUTPUT_END_MARKER}'
 } </dev/null
 `
     const ran = await runScript(this.#ssh, this.#node, script, { timeoutMs })
     if (!ran.ok) return ran
     const lines = ran.stdout.split('\n')
-    const [begin, end] = [lines.indexOf(BEGIN), lines.lastIndexOf(END)]
+    const [begin, end] = [lines.indexOf(OUTPUT_BEGIN_MARKER), lines.lastIndexOf(OUTPUT_END_MARKER)]
     return begin < 0 || end < 0 ? unexpectedOutput(this.#node) : { ok: true, lines: lines.slice(begin + 1, end) }
   }
 }

@@ -1,7 +1,7 @@
-import { firstFew, type ScriptReport } from './report.ts'
+import { listFirstFewNames, type ScriptReport } from './report.ts'
 
 /** Explains why apt failed on `node` and how to fix it, based on its output (apt 2.6, dpkg 1.21, LC_ALL=C). */
-export function explainApt(node: string, lines: readonly string[]): string {
+export function explainAptFailure(node: string, lines: readonly string[]): string {
   const log = lines.join('\n').replaceAll(/(?<=:\/\/)[^/\s]*@/g, '')
   const find = (pattern: RegExp) => pattern.exec(log)?.[1]
   if (/No space left on device|enough free space/.test(log)) {
@@ -9,7 +9,7 @@ export function explainApt(node: string, lines: readonly string[]): string {
   }
   const broken = [...log.matchAll(/^dpkg: error processing (?:package |archive \S*\/(?:\d+-)?)([^\s_]+)/gm)]
   if (broken.length > 0) {
-    const names = firstFew([...new Set(broken.map(([, name = '']) => name))])
+    const names = listFirstFewNames([...new Set(broken.map(([, name = '']) => name))])
     return `dpkg could not install ${names} on ${node}. Run 'apt-get --fix-broken install' there and fix what it reports.`
   }
   const refusing = find(/^E: Failed to fetch \w+:\/\/([^/:\s]+)\S* 40[13]\b/m)
@@ -30,12 +30,12 @@ export function explainApt(node: string, lines: readonly string[]): string {
 }
 
 /** Explains why the simulated upgrade must not run unattended, or returns undefined if it is safe. */
-export function explainHazard(node: string, report: ScriptReport): string | undefined {
+export function explainUnsafeUpgrade(node: string, report: ScriptReport): string | undefined {
   const hazards = report.rows('hazard')
   if (hazards.length === 0) return undefined
   if (hazards.some(([kind]) => kind === 'release')) {
     return `The apt sources of ${node} point to a new major release. Upgrade it by hand with Proxmox's upgrade guide, or correct the sources.`
   }
-  const names = firstFew(hazards.map(([, name = '']) => name))
+  const names = listFirstFewNames(hazards.map(([, name = '']) => name))
   return `The upgrade would remove ${names} from ${node}. Check that its Debian and Proxmox repositories are enabled and are for the same release.`
 }

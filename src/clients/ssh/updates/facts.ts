@@ -1,9 +1,9 @@
 import type { HostFacts, UpgradeUnit } from '../../../core/state/features/update-host.ts'
-import { explainApt, explainHazard } from './apt-failures.ts'
-import { hostProblems, unitOf } from './problems.ts'
-import { firstFew, type ScriptReport } from './report.ts'
+import { explainAptFailure, explainUnsafeUpgrade } from './apt-failures.ts'
+import { hostProblems, systemdUnitState } from './problems.ts'
+import { listFirstFewNames, type ScriptReport } from './report.ts'
 
-const STAGES = new Map([
+const UPGRADE_STAGE_LABELS = new Map([
   ['wait', 'Waiting for another apt or dpkg'],
   ['repair', 'Finishing an earlier installation'],
   ['refresh', 'Refreshing the package lists'],
@@ -44,8 +44,8 @@ function servicesDown(report: ScriptReport): string[] {
     // These services are always enabled, but corosync does not run on a standalone node, and the HA services do not run
     // while watchdog-mux is masked.
     ...(report.all('exists').includes('/etc/corosync/corosync.conf') ? ['corosync'] : []),
-    ...(unitOf(report, 'watchdog-mux').masked ? [] : ['pve-ha-lrm', 'pve-ha-crm']),
-  ].filter((name) => unitOf(report, name).enabled && !unitOf(report, name).active)
+    ...(systemdUnitState(report, 'watchdog-mux').masked ? [] : ['pve-ha-lrm', 'pve-ha-crm']),
+  ].filter((name) => systemdUnitState(report, name).enabled && !systemdUnitState(report, name).active)
 }
 
 function readUpgrade(node: string, report: ScriptReport): UpgradeUnit {
@@ -57,17 +57,17 @@ function readUpgrade(node: string, report: ScriptReport): UpgradeUnit {
       const step = report.all('log').findLast((line) => /^(?:Unpacking|Setting up|Processing)/.test(line))
       return {
         state,
-        sentence: `${step?.replace(/ \(.*/, '') ?? STAGES.get(report.one('stage') ?? '') ?? 'Preparing'}.`,
+        sentence: `${step?.replace(/ \(.*/, '') ?? UPGRADE_STAGE_LABELS.get(report.one('stage') ?? '') ?? 'Preparing'}.`,
       }
     }
     case 'done': {
       const files = report.all('changed-file')
-      const sentence = `The upgrade brought a new version of ${firstFew(files)}, which you had modified on ${node}. The version not in use is saved as .dpkg-dist (the package's) or .dpkg-old (yours).`
+      const sentence = `The upgrade brought a new version of ${listFirstFewNames(files)}, which you had modified on ${node}. The version not in use is saved as .dpkg-dist (the package's) or .dpkg-old (yours).`
       return files.length === 0 ? { state } : { state, sentence }
     }
     case 'failed': {
       const log = report.has('log-file') ? ` The log is ${report.one('log-file')}.` : ''
-      return { state, sentence: explainHazard(node, report) ?? explainApt(node, report.all('log')) + log }
+      return { state, sentence: explainUnsafeUpgrade(node, report) ?? explainAptFailure(node, report.all('log')) + log }
     }
     default: {
       const sentence = `The upgrade on ${node} was interrupted: the host restarted or the unit was stopped. Run 'dpkg --configure -a' there.`

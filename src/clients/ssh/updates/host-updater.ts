@@ -8,9 +8,9 @@ import type { WritableUpdater } from '../../../ports/write-access.ts'
 import { nodeFile } from '../node-files.ts'
 import { runScript, unexpectedOutput } from '../run-script.ts'
 import type { SshSettings } from '../settings.ts'
-import { explainApt } from './apt-failures.ts'
+import { explainAptFailure } from './apt-failures.ts'
 import { readFacts } from './facts.ts'
-import { readPending } from './pending.ts'
+import { readPendingUpgrade } from './pending.ts'
 import { ScriptReport } from './report.ts'
 
 export type UpdaterParts = {
@@ -21,15 +21,15 @@ export type UpdaterParts = {
 }
 
 const MAX_REFRESH_MS = 240_000
-const INSPECT_MS = 55_000
-const CHECK_MS = 295_000
-const ACT_MS = 175_000
+const INSPECT_TIMEOUT_MS = 55_000
+const CHECK_TIMEOUT_MS = 295_000
+const ACTION_TIMEOUT_MS = 175_000
 const MAX_OUTPUT_BYTES = 1024 * 1024
 /**
  * Names of units, kernels and nodes are used in paths and arguments, so they must not look like options or contain
  * slashes.
  */
-const NAME = /^[A-Za-z0-9][\w.+~-]{0,199}$/
+const SAFE_NAME_PATTERN = /^[A-Za-z0-9][\w.+~-]{0,199}$/
 
 /**
  * The shell functions in host-scripts/. They are read at load time, because updating the watchdog's own host may
@@ -49,7 +49,7 @@ export function createHostUpdater(cluster: string, settings: SshSettings, parts:
     signal: AbortSignal | undefined,
   ): Promise<Result<{ report: ScriptReport }, ShellFailure>> {
     const options = { program: parts.program, timeoutMs: parts.timeoutMs ?? limitMs, maxOutputBytes: MAX_OUTPUT_BYTES }
-    const ran = await runScript(settings, node, script(words), { ...options, signal })
+    const ran = await runScript(settings, node, buildScript(words), { ...options, signal })
     if (!ran.ok) return ran
     const answer = /^--- begin\n(.*)^--- end$/ms.exec(ran.stdout)?.[1]
     return answer === undefined ? unexpectedOutput(node) : { ok: true, report: new ScriptReport(answer) }
@@ -58,27 +58,35 @@ export function createHostUpdater(cluster: string, settings: SshSettings, parts:
   return {
     cluster,
     async inspect(node, unit, signal) {
-      const answer = badName(unit ? [unit] : []) ?? (await call(node, ['inspect', unit ?? ''], INSPECT_MS, signal))
+      const answer =
+        invalidNameFailure(unit ? [unit] : []) ??
+        (await call(node, ['inspect', unit ?? ''], INSPECT_TIMEOUT_MS, signal))
       if (!answer.ok) return { ...answer, mayHaveHappened: false }
       const facts = readFacts(node, answer.report)
       return facts === undefined ? unexpectedOutput(node) : { ok: true, facts }
     },
     async check(node, securityOnly, signal) {
-      const words = ['check', scope(securityOnly), seconds(parts.refreshMs ?? MAX_REFRESH_MS)]
-      const answer = await call(node, words, CHECK_MS, signal)
+      const words = ['check', upgradeScope(securityOnly), formatSeconds(parts.refreshMs ?? MAX_REFRESH_MS)]
+      const answer = await call(node, words, CHECK_TIMEOUT_MS, signal)
       if (!answer.ok) return { ...answer, mayHaveHappened: false }
-      if (!answer.report.has('failed')) return { ok: true, pending: readPending(node, answer.report) }
-      return { ok: false, code: 'failed', sentence: explainApt(node, answer.report.all('log')), mayHaveHappened: false }
+      if (!answer.report.has('failed')) return { ok: true, pending: readPendingUpgrade(node, answer.report) }
+      return {
+        ok: false,
+        code: 'failed',
+        sentence: explainAptFailure(node, answer.report.all('log')),
+        mayHaveHappened: false,
+      }
     },
     async act(node, action, signal) {
       const names = Object.values(action).filter((value) => typeof value === 'string')
-      const answer = badName(names) ?? (await call(node, command(action), ACT_MS, signal))
+      const answer =
+        invalidNameFailure(names) ?? (await call(node, commandForAction(action), ACTION_TIMEOUT_MS, signal))
       return answer.ok ? { ok: true } : answer
     },
   }
 }
 
-function command(action: HostAction): readonly string[] {
+function commandForAction(action: HostAction): readonly string[] {
   switch (action.do) {
     // This only queues a command for the HA manager (PVE/CLI/ha_manager.pm, pve-ha-manager 5.2.0).
     case 'maintenance':
@@ -92,7 +100,7 @@ function command(action: HostAction): readonly string[] {
       ]
     case 'upgrade': {
       const { unit, securityOnly, changedFiles, deadlineMs } = action
-      const upgrade = ['upgrade', unit, scope(securityOnly), changedFiles, seconds(deadlineMs)]
+      const upgrade = ['upgrade', unit, upgradeScope(securityOnly), changedFiles, formatSeconds(deadlineMs)]
       return ['start_upgrade', unit, `${HOST_FUNCTIONS}\n${upgrade.map(shellWord).join(' ')}\n`]
     }
     case 'try-kernel':
@@ -108,21 +116,21 @@ function command(action: HostAction): readonly string[] {
  * Builds the script that runs a command. The braces keep the shell from running a truncated script, and the markers
  * separate its output from login messages.
  */
-function script(words: readonly string[]): string {
+function buildScript(words: readonly string[]): string {
   return `{\necho\necho '--- begin'\n${HOST_FUNCTIONS}\n${words.map(shellWord).join(' ')}\necho '--- end'\n} </dev/null\n`
 }
 
-function badName(names: readonly string[]): ShellFailure | undefined {
-  const bad = names.find((name) => !NAME.test(name))
+function invalidNameFailure(names: readonly string[]): ShellFailure | undefined {
+  const bad = names.find((name) => !SAFE_NAME_PATTERN.test(name))
   if (bad === undefined) return undefined
   const sentence = `${JSON.stringify(bad)} is not a valid name for a node, a kernel or a unit.`
   return { ok: false, code: 'refused', sentence, mayHaveHappened: false }
 }
 
-function scope(securityOnly: boolean): string {
+function upgradeScope(securityOnly: boolean): string {
   return securityOnly ? 'security' : 'all'
 }
 
-function seconds(ms: number): string {
+function formatSeconds(ms: number): string {
   return String(Math.ceil(ms / 1000))
 }

@@ -1,7 +1,7 @@
 import type { HostProblem, PendingUpgrade } from '../../../core/state/features/update-host.ts'
-import { explainHazard } from './apt-failures.ts'
+import { explainUnsafeUpgrade } from './apt-failures.ts'
 import { spaceProblems } from './problems.ts'
-import { firstFew, type ScriptReport } from './report.ts'
+import { listFirstFewNames, type ScriptReport } from './report.ts'
 
 /** The initramfs is built on the host, so apt does not include it in its size estimate. */
 const BOOT_MB_PER_KERNEL = 100
@@ -12,14 +12,14 @@ const KERNEL_PACKAGE = /^(?:(?:proxmox|pve)-kernel|linux-image)-(\d+\.\d+\.\d+.*
 /**
  * Parses the output of `check`, in which apt prints `Inst NAME [FROM] (TO ORIGIN [ARCH])` and `Remv NAME [VERSION]`.
  */
-export function readPending(node: string, report: ScriptReport): PendingUpgrade {
+export function readPendingUpgrade(node: string, report: ScriptReport): PendingUpgrade {
   const packages = report.all('Inst').flatMap((line) => {
     const [, name, from, to] = /^(\S+) (?:\[(\S+)\] )?\((\S+)/.exec(line) ?? []
     return name && to ? [{ name, ...(from && { from }), to }] : []
   })
   const kernels = packages.flatMap(({ name }) => KERNEL_PACKAGE.exec(name)?.[1] ?? [])
   const next = report.one('next') ?? ''
-  const booted = report.has('pinned') ? next : kernels.reduce(newer, next)
+  const booted = report.has('pinned') ? next : kernels.reduce(newerKernelRelease, next)
   const neededMb = {
     '/var/cache/apt': sizeMb(report, /Need to get ([\d.]+) (\w+)/),
     '/usr': sizeMb(report, /([\d.]+) (\w+) of additional/),
@@ -31,26 +31,32 @@ export function readPending(node: string, report: ScriptReport): PendingUpgrade 
       ...(booted === next ? [] : [`kernel ${booted}`]),
       ...report.all('reboot-for').map((name) => `new ${name}`),
     ],
-    problems: [...removals(node, report), ...spaceProblems(node, report, neededMb), ...renames(node, report, booted)],
+    problems: [
+      ...packageRemovalProblems(node, report),
+      ...spaceProblems(node, report, neededMb),
+      ...interfaceRenameProblems(node, report, booted),
+    ],
   }
 }
 
-function removals(node: string, report: ScriptReport): HostProblem[] {
-  const hazard = explainHazard(node, report)
+function packageRemovalProblems(node: string, report: ScriptReport): HostProblem[] {
+  const hazard = explainUnsafeUpgrade(node, report)
   if (hazard) return [{ code: 'unsafe-upgrade', blocks: 'upgrade', sentence: hazard }]
   const names = [...report.rows('Remv'), ...report.rows('Purg')].map(([name = '']) => name)
   if (names.length === 0) return []
-  return [{ code: 'removals', blocks: 'nothing', sentence: `The upgrade removes ${firstFew(names)} from ${node}.` }]
+  return [
+    { code: 'removals', blocks: 'nothing', sentence: `The upgrade removes ${listFirstFewNames(names)} from ${node}.` },
+  ]
 }
 
-function renames(node: string, report: ScriptReport, kernel: string): HostProblem[] {
+function interfaceRenameProblems(node: string, report: ScriptReport, kernel: string): HostProblem[] {
   const series = (release = '') => release.split('.', 2).join('.')
   if (!report.has('unpinned') || series(kernel) === series(report.one('running'))) return []
-  const sentence = `Kernel ${series(kernel)} may rename ${firstFew(report.all('unpinned'))} and leave ${node} without a network. Pin the names first, with pve-network-interface-pinning or a systemd .link file.`
+  const sentence = `Kernel ${series(kernel)} may rename ${listFirstFewNames(report.all('unpinned'))} and leave ${node} without a network. Pin the names first, with pve-network-interface-pinning or a systemd .link file.`
   return [{ code: 'interface-names', blocks: 'nothing', sentence }]
 }
 
-function newer(one: string, other: string): string {
+function newerKernelRelease(one: string, other: string): string {
   const sortable = (release: string) => release.replaceAll(/\d+/g, (digits) => digits.padStart(10, '0'))
   return sortable(other) > sortable(one) ? other : one
 }

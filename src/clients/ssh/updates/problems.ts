@@ -1,12 +1,12 @@
 import type { HostProblem } from '../../../core/state/features/update-host.ts'
-import { firstFew, type ScriptReport } from './report.ts'
+import { listFirstFewNames, type ScriptReport } from './report.ts'
 
 /** The space that must stay free on each file system for dpkg's database and for logs. */
 const MIN_FREE_MB = 50
 
 /** Returns the problems that currently affect upgrading or rebooting a host. */
 export function hostProblems(node: string, report: ScriptReport): HostProblem[] {
-  const found = RULES.flatMap(({ code, blocks, explain }) => {
+  const found = HOST_PROBLEM_RULES.flatMap(({ code, blocks, explain }) => {
     const sentence = explain(node, report)
     return sentence === false ? [] : [{ code, blocks, sentence }]
   })
@@ -31,20 +31,22 @@ export function spaceProblems(
   })
 }
 
-export function unitOf(report: ScriptReport, name: string) {
+export function systemdUnitState(report: ScriptReport, name: string) {
   const [, state, file] = report.rows('unit').find(([id]) => id === name) ?? []
   return { active: state === 'active', enabled: file === 'enabled', masked: file === 'masked' }
 }
 
-type Rule = Omit<HostProblem, 'sentence'> & { readonly explain: (node: string, report: ScriptReport) => string | false }
+type HostProblemRule = Omit<HostProblem, 'sentence'> & {
+  readonly explain: (node: string, report: ScriptReport) => string | false
+}
 
-const RULES: readonly Rule[] = [
+const HOST_PROBLEM_RULES: readonly HostProblemRule[] = [
   {
     code: 'half-configured',
     blocks: 'upgrade',
     explain: (node, report) =>
       report.has('unfinished') &&
-      `The installation of ${firstFew(report.all('unfinished'))} on ${node} is unfinished. Run 'dpkg --configure -a' there and fix what it reports.`,
+      `The installation of ${listFirstFewNames(report.all('unfinished'))} on ${node} is unfinished. Run 'dpkg --configure -a' there and fix what it reports.`,
   },
   {
     code: 'unattended-upgrades',
@@ -57,7 +59,7 @@ const RULES: readonly Rule[] = [
     code: 'balancer',
     blocks: 'upgrade',
     explain: (node, report) =>
-      (unitOf(report, 'proxlb').active || unitOf(report, 'proxlb').enabled) &&
+      (systemdUnitState(report, 'proxlb').active || systemdUnitState(report, 'proxlb').enabled) &&
       `ProxLB on ${node} would move guests back to a drained host. Run 'systemctl disable --now proxlb' there, and enable it again after the update.`,
   },
   {
@@ -74,13 +76,13 @@ const RULES: readonly Rule[] = [
     blocks: 'nothing',
     explain: (node, report) =>
       report.has('held') &&
-      `${node} has ${firstFew(report.all('held'))} on hold. Held packages are not upgraded; 'apt-mark unhold' releases them.`,
+      `${node} has ${listFirstFewNames(report.all('held'))} on hold. Held packages are not upgraded; 'apt-mark unhold' releases them.`,
   },
 ]
 
 function hasUnattendedUpgrades(report: ScriptReport): boolean {
   const settings = report.all('unattended')
-  const timer = unitOf(report, 'apt-daily-upgrade.timer')
+  const timer = systemdUnitState(report, 'apt-daily-upgrade.timer')
   const hasInterval = settings.some((setting) => /^interval='(?!0?')/.test(setting))
   return hasInterval && !settings.includes("enable='0'") && (timer.enabled || timer.active)
 }
@@ -102,16 +104,16 @@ function explainDkms(node: string, report: ScriptReport): string | false {
   const missing = installedFor(report.one('running')).filter((name) => !installedFor(next).includes(name))
   return (
     missing.length > 0 &&
-    `DKMS has not built ${firstFew(missing)} for kernel ${next} on ${node}. Install that kernel's headers and run 'dkms autoinstall -k ${next}'.`
+    `DKMS has not built ${listFirstFewNames(missing)} for kernel ${next} on ${node}. Install that kernel's headers and run 'dkms autoinstall -k ${next}'.`
   )
 }
 
 function explainNetworking(node: string, report: ScriptReport): string | false {
   if (!report.has('unit')) return `systemd on ${node} is not responding. Check 'systemctl status' there.`
-  if (!unitOf(report, 'networking').enabled) {
-    const isReplaced = ['systemd-networkd', 'NetworkManager'].some((name) => unitOf(report, name).enabled)
+  if (!systemdUnitState(report, 'networking').enabled) {
+    const isReplaced = ['systemd-networkd', 'NetworkManager'].some((name) => systemdUnitState(report, name).enabled)
     return (
-      (unitOf(report, 'networking').active || !isReplaced) &&
+      (systemdUnitState(report, 'networking').active || !isReplaced) &&
       `${node} would start without a network: networking.service is not enabled. Run 'systemctl enable networking' there.`
     )
   }

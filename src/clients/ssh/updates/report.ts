@@ -1,6 +1,6 @@
 import { list } from '../../../core/phrase.ts'
 
-const MAX_NAMED = 5
+const MAX_LISTED_NAMES = 5
 
 /** The `KEY VALUE` lines that a script in host-scripts/ printed, with control characters removed. */
 export class ScriptReport {
@@ -34,6 +34,10 @@ export class ScriptReport {
 }
 
 /** Formats a list of names for a sentence, and abbreviates it if it is long. */
-export function firstFew(names: readonly string[]): string {
-  return list(names.length > MAX_NAMED ? [...names.slice(0, MAX_NAMED), `${names.length - MAX_NAMED} more`] : names)
+export function listFirstFewNames(names: readonly string[]): string {
+  return list(
+    names.length > MAX_LISTED_NAMES
+      ? [...names.slice(0, MAX_LISTED_NAMES), `${names.length - MAX_LISTED_NAMES} more`]
+      : names,
+  )
 }

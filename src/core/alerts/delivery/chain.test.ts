@@ -2,7 +2,13 @@ import { describe, expect, test } from 'vitest'
 import { DEFAULT_RECEIVER } from '../../../config/testing/defaults.ts'
 import type { Delivery, DeliveryState, Notification } from '../../alert-catalog/types.ts'
 import type { ReceiverPolicy } from '../policy.ts'
-import { type ChainView, chainTargetsOf, lastImmediateStep, nextChainMove, stepAfter } from './chain.ts'
+import {
+  type EscalationContext,
+  escalationTargetsOf,
+  lastImmediateEscalationStep,
+  nextEscalationAction,
+  nextEscalationStep,
+} from './chain.ts'
 
 const receiver = (more: Partial<ReceiverPolicy> = {}): ReceiverPolicy => ({
   ...DEFAULT_RECEIVER,
@@ -15,16 +21,16 @@ const not = (gone: string) => (channel: string) => channel !== gone
 
 describe('escalation chains', () => {
   test('a channel that appears in several steps is notified once, at its earliest step', () => {
-    expect(chainTargetsOf(receiver(), 0, 0, all)).toEqual([
+    expect(escalationTargetsOf(receiver(), 0, 0, all)).toEqual([
       { channel: 'chat', step: 0 },
       { channel: 'mail', step: 0 },
     ])
     const twice = receiver({ chain: [['chat'], ['chat', 'phone']] })
-    expect(chainTargetsOf(twice, 0, 1, all)).toEqual([
+    expect(escalationTargetsOf(twice, 0, 1, all)).toEqual([
       { channel: 'chat', step: 0 },
       { channel: 'phone', step: 1 },
     ])
-    expect(chainTargetsOf(receiver(), 0, 9, not('chat')).map(({ channel }) => channel)).toEqual([
+    expect(escalationTargetsOf(receiver(), 0, 9, not('chat')).map(({ channel }) => channel)).toEqual([
       'mail',
       'phone',
       'siren',
@@ -32,19 +38,19 @@ describe('escalation chains', () => {
   })
 
   test('a chain starts with its first step, with all steps for an emergency, and with the steps reached for a resolution', () => {
-    expect(lastImmediateStep(receiver(), 'critical', 0)).toBe(0)
-    expect(lastImmediateStep(receiver({ criticalAllAtOnce: true }), 'critical', 0)).toBe(2)
-    expect(lastImmediateStep(receiver({ criticalAllAtOnce: true }), 'warning', 0)).toBe(0)
-    expect(lastImmediateStep(receiver(), 'emergency', 0)).toBe(2)
-    expect(lastImmediateStep(receiver(), 'warning', 1)).toBe(1)
-    expect(lastImmediateStep(receiver(), 'warning', 9)).toBe(2)
+    expect(lastImmediateEscalationStep(receiver(), 'critical', 0)).toBe(0)
+    expect(lastImmediateEscalationStep(receiver({ criticalAllAtOnce: true }), 'critical', 0)).toBe(2)
+    expect(lastImmediateEscalationStep(receiver({ criticalAllAtOnce: true }), 'warning', 0)).toBe(0)
+    expect(lastImmediateEscalationStep(receiver(), 'emergency', 0)).toBe(2)
+    expect(lastImmediateEscalationStep(receiver(), 'warning', 1)).toBe(1)
+    expect(lastImmediateEscalationStep(receiver(), 'warning', 9)).toBe(2)
   })
 
   test('a chain continues with the next step that has a configured channel', () => {
-    expect(stepAfter(receiver(), 0, all)).toBe(1)
-    expect(stepAfter(receiver(), 0, not('phone'))).toBe(2)
-    expect(stepAfter(receiver(), 2, all)).toBeUndefined()
-    expect(stepAfter(undefined, 0, all)).toBeUndefined()
+    expect(nextEscalationStep(receiver(), 0, all)).toBe(1)
+    expect(nextEscalationStep(receiver(), 0, not('phone'))).toBe(2)
+    expect(nextEscalationStep(receiver(), 2, all)).toBeUndefined()
+    expect(nextEscalationStep(undefined, 0, all)).toBeUndefined()
   })
 })
 
@@ -61,7 +67,7 @@ const notification = (more: Partial<Notification> = {}): Notification => ({
   ...more,
 })
 const delivery = (state: DeliveryState, channel = 'chat', step = 0) => ({ state, channel, step }) as Delivery
-const view = (deliveries: Delivery[], more: Partial<ChainView> = {}): ChainView => ({
+const view = (deliveries: Delivery[], more: Partial<EscalationContext> = {}): EscalationContext => ({
   notification: notification(),
   deliveries,
   nextStep: 1,
@@ -76,7 +82,7 @@ const LATER = { nowMs: 300_000 }
 const LAST = { nextStep: undefined, notification: notification({ step: 2, nextStepMs: undefined }) }
 
 describe('the next move of a notification', () => {
-  test.each<[string, ChainView, ReturnType<typeof nextChainMove>]>([
+  test.each<[string, EscalationContext, ReturnType<typeof nextEscalationAction>]>([
     ['it waits while it is on its way', view([delivery('queued')]), 'wait'],
     ['one channel that has it is enough', view([delivery('delivered'), delivery('queued', 'mail')]), 'confirmed'],
     ['what was merged has arrived', view([delivery('merged')]), 'confirmed'],
@@ -113,6 +119,6 @@ describe('the next move of a notification', () => {
     ],
     ['an earlier step may still deliver it', view([delivery('queued'), delivery('dead', 'siren', 2)], LAST), 'wait'],
   ])('an open notification takes the expected step: %s', (_, given, expected) => {
-    expect(nextChainMove(given)).toBe(expected)
+    expect(nextEscalationAction(given)).toBe(expected)
   })
 })

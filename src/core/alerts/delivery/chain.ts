@@ -2,19 +2,19 @@ import type { AlertSeverity, Delivery, Notification } from '../../alert-catalog/
 import type { ReceiverPolicy } from '../policy.ts'
 
 /** A channel that should receive a message, and its step in the escalation chain. */
-export type ChainTarget = { readonly channel: string; readonly step: number }
+export type EscalationTarget = { readonly channel: string; readonly step: number }
 
 /**
  * Returns the channels of the steps `from` to `to`. Each channel appears once, with its earliest step. Channels that
  * are not configured are skipped.
  */
-export function chainTargetsOf(
+export function escalationTargetsOf(
   receiver: ReceiverPolicy,
   from: number,
   to: number,
   isThere: (channel: string) => boolean,
-): readonly ChainTarget[] {
-  const posts: ChainTarget[] = []
+): readonly EscalationTarget[] {
+  const posts: EscalationTarget[] = []
   for (let step = from; step <= to; step += 1) {
     for (const channel of receiver.chain[step] ?? []) {
       if (isThere(channel) && !posts.some((post) => post.channel === channel)) posts.push({ channel, step })
@@ -28,7 +28,11 @@ export function chainTargetsOf(
  * all steps, as do critical alerts if `criticalAllAtOnce` is set. A resolution goes to all steps that the firing alert
  * reached.
  */
-export function lastImmediateStep(receiver: ReceiverPolicy, severity: AlertSeverity, reachedStep: number): number {
+export function lastImmediateEscalationStep(
+  receiver: ReceiverPolicy,
+  severity: AlertSeverity,
+  reachedStep: number,
+): number {
   const last = receiver.chain.length - 1
   if (severity === 'emergency') return last
   if (severity === 'critical' && receiver.criticalAllAtOnce) return last
@@ -36,7 +40,7 @@ export function lastImmediateStep(receiver: ReceiverPolicy, severity: AlertSever
 }
 
 /** Returns the next escalation step that has a configured channel, or undefined if there is none. */
-export function stepAfter(
+export function nextEscalationStep(
   receiver: ReceiverPolicy | undefined,
   step: number,
   isThere: (channel: string) => boolean,
@@ -48,7 +52,7 @@ export function stepAfter(
   return undefined
 }
 
-export type ChainView = {
+export type EscalationContext = {
   readonly notification: Notification
   /** All deliveries that were created for the notification. */
   readonly deliveries: readonly Delivery[]
@@ -70,12 +74,13 @@ export type ChainView = {
   readonly nowMs: number
 }
 
-export type ChainMove = 'wait' | 'confirmed' | 'next-step' | 'exhausted'
+export type EscalationAction = 'wait' | 'confirmed' | 'next-step' | 'exhausted'
 
 /** Decides whether an open notification should wait, escalate to the next step, or be closed. */
-export function nextChainMove(view: ChainView): ChainMove {
+export function nextEscalationAction(view: EscalationContext): EscalationAction {
   const { notification, deliveries, nextStep, loops, nowMs } = view
-  const arrived = view.elsewhere || deliveries.some((delivery) => hasArrived(delivery) && !loops(delivery.channel))
+  const arrived =
+    view.elsewhere || deliveries.some((delivery) => countsAsDelivered(delivery) && !loops(delivery.channel))
   if (view.acknowledged || (arrived && !view.waitsForPerson)) return 'confirmed'
   if (nextStep === undefined) return arrived || deliveries.some(isDeliveryPending) ? 'wait' : 'exhausted'
   if (notification.nextStepMs !== undefined && notification.nextStepMs <= nowMs) return 'next-step'
@@ -88,7 +93,7 @@ export function nextChainMove(view: ChainView): ChainMove {
  * Reports whether a message was delivered. A dropped message counts too, because the other relay delivered it or it is
  * no longer needed.
  */
-export function hasArrived({ state }: Delivery): boolean {
+export function countsAsDelivered({ state }: Delivery): boolean {
   return state === 'delivered' || state === 'merged' || state === 'dropped'
 }
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { AlertEventKind, Incident, TimelineKind } from '../../alert-catalog/types.ts'
-import { compose, type NotifiedIncident, threadOf } from './compose.ts'
+import { composeAlertMessage, type NotifiedIncident, threadIdOf } from './compose.ts'
 
 const incident = (id: number, more: Partial<Incident> = {}): Incident => ({
   id,
@@ -21,12 +21,12 @@ const shown = (of: Incident, event: AlertEventKind = 'firing'): NotifiedIncident
 }
 const delivery = { id: 12, createdMs: 1_700_000_000_000, digest: false }
 const message = (...alerts: NotifiedIncident[]) =>
-  compose(delivery, alerts, { thread: 't', late: undefined }, { sender: 'watchdog' })
+  composeAlertMessage(delivery, alerts, { thread: 't', late: undefined }, { sender: 'watchdog' })
 
 describe('message composition', () => {
   test('a message links each alert to its page, and an alert that could not be stored to the overview', () => {
     const speaker = { sender: 'watchdog', pageUrl: 'https://example.org/dog' }
-    const { alerts } = compose(
+    const { alerts } = composeAlertMessage(
       delivery,
       [shown(incident(7)), shown(incident(0))],
       { thread: 't', late: undefined },
@@ -72,7 +72,7 @@ describe('message composition', () => {
     const links = (runbook: string) => {
       const alert = shown(incident(1, { annotations: { runbook_url: runbook } }))
       const speaker = { sender: 'watchdog', runbookUrl: 'https://docs.example/runbook' }
-      return compose(delivery, [alert], { thread: 't', late: undefined }, speaker).alerts[0]?.runbookUrl
+      return composeAlertMessage(delivery, [alert], { thread: 't', late: undefined }, speaker).alerts[0]?.runbookUrl
     }
     expect(links('docs/runbook.md#proxmoxhostdown')).toBe('https://docs.example/runbook#proxmoxhostdown')
     expect(links('https://example.org/run')).toBe('https://example.org/run')
@@ -133,7 +133,7 @@ describe('message composition', () => {
   test('a message can be a digest, be marked as late, and have a time zone', () => {
     const late = 'Delivered 3 h late: it was full.'
     expect(
-      compose(
+      composeAlertMessage(
         { ...delivery, digest: true },
         [shown(incident(1))],
         { thread: 't', late },
@@ -144,9 +144,9 @@ describe('message composition', () => {
 
   test('the key and thread of a message contain only letters, digits and dashes', () => {
     const odd = incident(1, { fingerprint: 'a/b c:', startsMs: -5.5 })
-    expect(threadOf(odd)).toMatch(/^[0-9a-zA-Z-]+$/)
-    expect(threadOf(incident(1))).toBe(threadOf({ ...incident(9), fingerprint: 'f1' }))
-    expect(threadOf(incident(1))).not.toBe(threadOf(incident(1, { startsMs: 2_000 })))
+    expect(threadIdOf(odd)).toMatch(/^[0-9a-zA-Z-]+$/)
+    expect(threadIdOf(incident(1))).toBe(threadIdOf({ ...incident(9), fingerprint: 'f1' }))
+    expect(threadIdOf(incident(1))).not.toBe(threadIdOf(incident(1, { startsMs: 2_000 })))
     expect(message(shown(incident(1))).key).toMatch(/^[0-9a-zA-Z-]+$/)
   })
 })

@@ -27,25 +27,28 @@ export type SenderInfo = {
 
 /** The kinds of timeline entry that a message shows. Entries about deliveries are of no use to the reader. */
 const SHOWN_TIMELINE_KINDS: readonly TimelineKind[] = ['changed', 'escalated', 'note', 'acknowledged']
-const MAX_LINES = 5
-const MAX_NAMED = 2
+const MAX_TIMELINE_LINES = 5
+const MAX_ALERTS_IN_TITLE = 2
 
 /** Builds the message for a delivery from the current state of its incidents. There must be at least one incident. */
-export function compose(
+export function composeAlertMessage(
   delivery: Pick<Delivery, 'id' | 'createdMs' | 'digest'>,
   shown: readonly NotifiedIncident[],
   { thread, late }: { readonly thread: string; readonly late: string | undefined },
   { sender, timeZone, runbookUrl, pageUrl }: SenderInfo,
 ): Message {
-  const alerts = shown.map((each) => ({ ...alertOf(each, runbookUrl), pageUrl: alertPageUrl(each.incident, pageUrl) }))
+  const alerts = shown.map((each) => ({
+    ...toMessageAlert(each, runbookUrl),
+    pageUrl: alertPageUrl(each.incident, pageUrl),
+  }))
   const firing = alerts.filter(({ status }) => status === 'firing')
   return {
     key: `d-${delivery.id}-${Math.round(delivery.createdMs).toString(36)}`,
     thread,
     kind: delivery.digest ? 'digest' : 'alerts',
-    status: statusOf(alerts),
+    status: messageStatusOf(alerts),
     severity: highestSeverity((firing.length > 0 ? firing : alerts).map(({ severity }) => severity)),
-    title: titleOf(alerts),
+    title: messageTitleOf(alerts),
     alerts,
     late,
     createdMs: delivery.createdMs,
@@ -55,7 +58,7 @@ export function compose(
 }
 
 /** Returns the thread ID that all messages about an incident share. */
-export function threadOf({ fingerprint, startsMs }: Pick<Incident, 'fingerprint' | 'startsMs'>): string {
+export function threadIdOf({ fingerprint, startsMs }: Pick<Incident, 'fingerprint' | 'startsMs'>): string {
   return `i-${fingerprint.replace(/[^0-9a-zA-Z]/g, '-')}-${Math.abs(Math.round(startsMs)).toString(36)}`
 }
 
@@ -66,13 +69,16 @@ function alertPageUrl({ id }: Incident, base: string | undefined): string | unde
 }
 
 /** The relative path of the runbook for built-in alerts. */
-const OWN_RUNBOOK = 'docs/runbook.md'
+const BUILT_IN_RUNBOOK_PATH = 'docs/runbook.md'
 
-function alertOf({ incident, event, story, folded, state }: NotifiedIncident, base: string | undefined): MessageAlert {
+function toMessageAlert(
+  { incident, event, story, folded, state }: NotifiedIncident,
+  base: string | undefined,
+): MessageAlert {
   const { labels, annotations, link, acknowledged, endsMs } = incident
   const given = annotations.runbook_url ?? annotations.runbook
-  const own = base !== undefined && given?.startsWith(OWN_RUNBOOK) === true
-  const runbookUrl = own ? `${base}${given.slice(OWN_RUNBOOK.length)}` : given
+  const own = base !== undefined && given?.startsWith(BUILT_IN_RUNBOOK_PATH) === true
+  const runbookUrl = own ? `${base}${given.slice(BUILT_IN_RUNBOOK_PATH.length)}` : given
   return {
     incident: incident.id,
     fingerprint: incident.fingerprint,
@@ -90,51 +96,51 @@ function alertOf({ incident, event, story, folded, state }: NotifiedIncident, ba
     acknowledgedBy: acknowledged?.by,
     timeline: story
       .filter(({ kind }) => SHOWN_TIMELINE_KINDS.includes(kind))
-      .slice(-MAX_LINES)
+      .slice(-MAX_TIMELINE_LINES)
       .map(({ atMs, sentence }) => ({ atMs, sentence })),
     folded,
     state,
   }
 }
 
-function statusOf(alerts: readonly MessageAlert[]): Message['status'] {
+function messageStatusOf(alerts: readonly MessageAlert[]): Message['status'] {
   if (alerts.some(({ status }) => status === 'firing')) return 'firing'
   return alerts.some(({ status }) => status === 'resolved') ? 'resolved' : 'notice'
 }
 
 /** Returns a title such as `pve3 is down` or `5 alerts (2 resolved): pve3 is down, pve4 is down and 3 more`. */
-function titleOf(alerts: readonly MessageAlert[]): string {
+function messageTitleOf(alerts: readonly MessageAlert[]): string {
   const [only, ...others] = alerts
   if (only === undefined) return 'nothing'
   if (others.length === 0) return only.summary
   const resolved = alerts.filter(({ status }) => status === 'resolved').length
   const ended = resolved > 0 && resolved < alerts.length ? ` (${resolved} resolved)` : ''
-  const named = alerts.slice(0, MAX_NAMED).map(({ summary }) => summary)
+  const named = alerts.slice(0, MAX_ALERTS_IN_TITLE).map(({ summary }) => summary)
   const more = alerts.length - named.length
   const list = more === 0 ? named.join(' and ') : `${named.join(', ')} and ${more} more`
   return `${alerts.length} alerts${ended}: ${list}`
 }
 
-const LATE_MS = 300_000
+const LATE_DELIVERY_MS = 300_000
 
 /** Explains the delay if a message is sent long after it was created: `Delivered 3 h late: the connection failed.` */
-export function lateSentence(
+export function describeDeliveryDelay(
   { createdMs, lastError }: Pick<Delivery, 'createdMs' | 'lastError'>,
   nowMs: number,
 ): string | undefined {
   const lateMs = nowMs - createdMs
-  if (lateMs < LATE_MS) return undefined
+  if (lateMs < LATE_DELIVERY_MS) return undefined
   const why = lastError?.sentence.replace(/\.$/, '') ?? 'it was waiting in the queue'
   return `Delivered ${durationText(Math.round(lateMs / 60_000) * 60_000)} late: ${why}.`
 }
 
-const CANARY_TITLES = {
+const TEST_MESSAGE_TITLES = {
   drill: 'Drill: testing alert delivery; no action is needed',
   test: 'Test message: no action is needed',
 } as const
 
 /** Builds a drill or test message, which contains no alerts. `id` must be unique and alphanumeric. */
-export function canaryMessage(
+export function composeTestMessage(
   kind: 'drill' | 'test',
   id: string,
   { sender, timeZone }: SenderInfo,
@@ -146,7 +152,7 @@ export function canaryMessage(
     kind,
     status: 'notice',
     severity: 'info',
-    title: CANARY_TITLES[kind],
+    title: TEST_MESSAGE_TITLES[kind],
     alerts: [],
     createdMs: nowMs,
     sender,

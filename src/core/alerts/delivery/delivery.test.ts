@@ -1,16 +1,16 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { AlertEvent, AlertEventKind, Incident } from '../../alert-catalog/types.ts'
-import { lateSentence } from './compose.ts'
+import { describeDeliveryDelay } from './compose.ts'
 import {
-  chunksOf,
+  canDeliverAsEdit,
+  chunkEventsByIncident,
+  deliveryPriorityOf,
   findMessageToEdit,
+  hasOnlyUpdateEvents,
   incidentsOf,
   isWorthNotifying,
-  mayEdit,
   mostImportantEvents,
-  onlyUpdates,
-  priorityOf,
 } from './events.ts'
 import { fullBucket, takeToken, untilNextTokenMs } from './rate.ts'
 
@@ -23,7 +23,7 @@ const event = (incident: number, kind: AlertEventKind): AlertEvent => ({
 
 test('firing alerts are sent first by severity, then resolutions, then digests, then updates', () => {
   const of = (kind: AlertEventKind, severity: 'info' | 'warning' | 'critical' | 'emergency', digest = false) =>
-    priorityOf([{ kind, severity }], digest)
+    deliveryPriorityOf([{ kind, severity }], digest)
   const order = [
     of('firing', 'emergency'),
     of('escalated', 'critical'),
@@ -37,7 +37,7 @@ test('firing alerts are sent first by severity, then resolutions, then digests, 
   expect(order).toEqual([...order].sort((a, b) => a - b))
   expect(new Set(order).size).toBe(order.length)
   expect(
-    priorityOf(
+    deliveryPriorityOf(
       [
         { kind: 'resolved', severity: 'critical' },
         { kind: 'firing', severity: 'warning' },
@@ -55,7 +55,7 @@ describe('chunks', () => {
     fc.assert(
       fc.property(events, fc.integer({ min: 1, max: 10 }), (pairs, max) => {
         const given = pairs.map(([incident, kind]) => event(incident, kind))
-        const chunks = chunksOf(given, max)
+        const chunks = chunkEventsByIncident(given, max)
         expect(chunks.flat().sort(byKey)).toEqual([...given].sort(byKey))
         const incidents = chunks.map((chunk) => incidentsOf(chunk))
         for (const ids of incidents) expect(ids.length).toBeLessThanOrEqual(max)
@@ -96,12 +96,12 @@ describe('message edits', () => {
   const shown = (...incidents: number[]) => ({ ref: 'm1', incidents })
 
   test('a message is edited for a resolution or update, but never for a new or escalated alert', () => {
-    expect(mayEdit([event(1, 'resolved'), event(2, 'update')])).toBe(true)
+    expect(canDeliverAsEdit([event(1, 'resolved'), event(2, 'update')])).toBe(true)
     for (const kind of ['firing', 'escalated', 'reminder', 'notice'] as const) {
-      expect(mayEdit([event(1, 'resolved'), event(1, kind)])).toBe(false)
+      expect(canDeliverAsEdit([event(1, 'resolved'), event(1, kind)])).toBe(false)
     }
-    expect(onlyUpdates([event(1, 'update')])).toBe(true)
-    expect(onlyUpdates([event(1, 'update'), event(1, 'resolved')])).toBe(false)
+    expect(hasOnlyUpdateEvents([event(1, 'update')])).toBe(true)
+    expect(hasOnlyUpdateEvents([event(1, 'update'), event(1, 'resolved')])).toBe(false)
   })
 
   test('a message is edited only if it shows exactly the same incidents', () => {
@@ -119,12 +119,14 @@ describe('late messages', () => {
   const lastError = { code: 'unreachable', sentence: 'the connection failed' }
 
   test('a late message states its delay and the reason', () => {
-    expect(lateSentence({ createdMs: 0, lastError }, 299_999)).toBeUndefined()
-    expect(lateSentence({ createdMs: 0, lastError }, 10_800_000)).toBe('Delivered 3 h late: the connection failed.')
-    expect(lateSentence({ createdMs: 0, lastError: { code: 'x', sentence: 'It is full.' } }, 360_000)).toBe(
+    expect(describeDeliveryDelay({ createdMs: 0, lastError }, 299_999)).toBeUndefined()
+    expect(describeDeliveryDelay({ createdMs: 0, lastError }, 10_800_000)).toBe(
+      'Delivered 3 h late: the connection failed.',
+    )
+    expect(describeDeliveryDelay({ createdMs: 0, lastError: { code: 'x', sentence: 'It is full.' } }, 360_000)).toBe(
       'Delivered 6 min late: It is full.',
     )
-    expect(lateSentence({ createdMs: 0 }, 360_000)).toBe('Delivered 6 min late: it was waiting in the queue.')
+    expect(describeDeliveryDelay({ createdMs: 0 }, 360_000)).toBe('Delivered 6 min late: it was waiting in the queue.')
   })
 })
 

@@ -37,10 +37,13 @@ export function isWorthNotifying(event: AlertEvent, incident: Incident, endIsSen
 }
 
 /** The maximum number of alerts per message. Larger groups are split. */
-export const MAX_ALERTS = 50
+export const MAX_ALERTS_PER_MESSAGE = 50
 
 /** Splits events into chunks of at most `max` incidents. All events of an incident stay in the same chunk. */
-export function chunksOf(events: readonly AlertEvent[], max = MAX_ALERTS): readonly (readonly AlertEvent[])[] {
+export function chunkEventsByIncident(
+  events: readonly AlertEvent[],
+  max = MAX_ALERTS_PER_MESSAGE,
+): readonly (readonly AlertEvent[])[] {
   const incidents = incidentsOf(events)
   const place = new Map(incidents.map((incident, index) => [incident, Math.floor(index / max)]))
   const chunks: AlertEvent[][] = []
@@ -66,26 +69,26 @@ const UPDATE_PRIORITY = 70
 /** Deliveries with this priority or a more urgent one are attempted immediately, even if the channel is backing off. */
 export const URGENT_PRIORITY = FIRING_PRIORITY.critical
 
-export function priorityOf(
+export function deliveryPriorityOf(
   shown: readonly { readonly kind: AlertEventKind; readonly severity: AlertSeverity }[],
   digest: boolean,
 ): number {
   if (digest) return DIGEST_PRIORITY
-  return shown.reduce((lowest, { kind, severity }) => Math.min(lowest, priority(kind, severity)), UPDATE_PRIORITY)
+  return shown.reduce((lowest, { kind, severity }) => Math.min(lowest, eventPriority(kind, severity)), UPDATE_PRIORITY)
 }
 
-function priority(kind: AlertEventKind, severity: AlertSeverity): number {
+function eventPriority(kind: AlertEventKind, severity: AlertSeverity): number {
   if (kind === 'resolved') return RESOLVED_PRIORITY
   if (kind === 'update') return UPDATE_PRIORITY
   return FIRING_PRIORITY[severity] + (kind === 'reminder' ? REMINDER_PENALTY : 0)
 }
 
 /** Reports whether the events can be delivered by editing an existing message. New and escalated alerts cannot. */
-export function mayEdit(events: readonly AlertEvent[]): boolean {
+export function canDeliverAsEdit(events: readonly AlertEvent[]): boolean {
   return events.every(({ kind }) => kind === 'resolved' || kind === 'update')
 }
 
-export function onlyUpdates(events: readonly AlertEvent[]): boolean {
+export function hasOnlyUpdateEvents(events: readonly AlertEvent[]): boolean {
   return events.every(({ kind }) => kind === 'update')
 }
 

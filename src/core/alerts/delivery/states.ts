@@ -1,7 +1,7 @@
 import type { AlertEvent, AlertUpdate, Incident, Labels } from '../../alert-catalog/types.ts'
 import { fingerprintOf } from '../fingerprint.ts'
 import type { MessageAlert } from '../message.ts'
-import { matchedLabels } from '../routing/matchers.ts'
+import { labelsForMatching } from '../routing/matchers.ts'
 
 /**
  * Alertmanager tracks alert state. It expires alerts that are not resent, has no concept of one-time events, and sends
@@ -19,10 +19,10 @@ export const RESEND_RESOLVED_MS = 900_000
  */
 export const ONE_TIME_ALERT_MS = 900_000
 /** The lifetime of a firing alert that will not be resent. */
-const UNREPEATED_MS = 21_600_000
+const UNREPEATED_ALERT_LIFETIME_MS = 21_600_000
 
 /** The label that distinguishes repeated one-time events. Without it they would look like one ongoing alert. */
-const OCCURRENCE = 'watchdog_occurrence'
+const OCCURRENCE_LABEL = 'watchdog_occurrence'
 
 const STARTING_EVENT_KINDS: readonly AlertEvent['kind'][] = ['firing', 'escalated']
 
@@ -31,7 +31,7 @@ const STARTING_EVENT_KINDS: readonly AlertEvent['kind'][] = ['firing', 'escalate
  * back to the same instance. Resending would keep them firing there after Prometheus resolved them, and the watchdog
  * would never receive the resolution.
  */
-export function isRepeated({ source }: Pick<Incident, 'source'>): boolean {
+export function isResentPeriodically({ source }: Pick<Incident, 'source'>): boolean {
   return source !== 'alertmanager'
 }
 
@@ -44,7 +44,8 @@ export function alertmanagerStateOf(
   events: readonly AlertEvent[],
 ): MessageAlert['state'] {
   const { id, status } = incident
-  if (!isRepeated(incident)) return status === 'firing' ? { isMoment: false, forMs: UNREPEATED_MS } : undefined
+  if (!isResentPeriodically(incident))
+    return status === 'firing' ? { isMoment: false, forMs: UNREPEATED_ALERT_LIFETIME_MS } : undefined
   const begins = events.some((event) => event.incident === id && STARTING_EVENT_KINDS.includes(event.kind))
   const isMoment = status === 'notice' || (status === 'resolved' && begins)
   return isMoment ? { isMoment, forMs: ONE_TIME_ALERT_MS } : undefined
@@ -52,16 +53,16 @@ export function alertmanagerStateOf(
 
 /** Returns the Alertmanager state for an alert that cannot be resent later, because the state store is unavailable. */
 export function stateWithoutResend(status: Incident['status']): MessageAlert['state'] {
-  return status === 'firing' ? { isMoment: false, forMs: UNREPEATED_MS } : undefined
+  return status === 'firing' ? { isMoment: false, forMs: UNREPEATED_ALERT_LIFETIME_MS } : undefined
 }
 
-export function withOccurrence(labels: Labels, at: string): Labels {
-  return { ...labels, [OCCURRENCE]: at }
+export function withOccurrenceLabel(labels: Labels, at: string): Labels {
+  return { ...labels, [OCCURRENCE_LABEL]: at }
 }
 
 /** Removes the occurrence label from an alert that came back from Alertmanager. Returns undefined if it has none. */
-export function withoutOccurrence(update: AlertUpdate): AlertUpdate | undefined {
-  const { [OCCURRENCE]: occurrence, ...labels } = update.labels
+export function withoutOccurrenceLabel(update: AlertUpdate): AlertUpdate | undefined {
+  const { [OCCURRENCE_LABEL]: occurrence, ...labels } = update.labels
   return occurrence === undefined ? undefined : { ...update, labels, fingerprint: fingerprintOf(labels) }
 }
 
@@ -70,14 +71,14 @@ export function withoutOccurrence(update: AlertUpdate): AlertUpdate | undefined 
  * came from Alertmanager are left unchanged, because different labels would create a second alert there.
  */
 export function withRoutingLabels(incident: Incident): Incident {
-  return isRepeated(incident) ? { ...incident, labels: matchedLabels(incident) } : incident
+  return isResentPeriodically(incident) ? { ...incident, labels: labelsForMatching(incident) } : incident
 }
 
 /**
  * Removes the `severity` label, which the watchdog may have added, from an alert that came back from Alertmanager.
  * Returns undefined if the alert has no such label.
  */
-export function withoutSeverity(update: AlertUpdate): AlertUpdate | undefined {
+export function withoutSeverityLabel(update: AlertUpdate): AlertUpdate | undefined {
   const { severity, ...labels } = update.labels
   return severity === undefined ? undefined : { ...update, labels, fingerprint: fingerprintOf(labels) }
 }

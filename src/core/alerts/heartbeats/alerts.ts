@@ -7,14 +7,14 @@ export const HEARTBEAT_MISSING = 'HeartbeatMissing'
 export const HEARTBEAT_UNHEALTHY = 'HeartbeatIll'
 
 const MAX_REASONS = 10
-const MAX_REASON = 300
-const MAX_SENDER = 100
+const MAX_REASON_LENGTH = 300
+const MAX_SENDER_LENGTH = 100
 
 /**
  * Builds the alert for a sender whose heartbeats have stopped. The alert starts at the last heartbeat. `usualMs` is the
  * sender's interval, if known.
  */
-export function missingAlert(
+export function missingHeartbeatAlert(
   expectation: ExpectedSender,
   watched: SenderRecord,
   usualMs: number | undefined,
@@ -28,14 +28,14 @@ export function missingAlert(
       alertMatchers === undefined
         ? `Does the sender call /heartbeats/${name}?`
         : `Is the alert that matches ${alertMatchers.join(' and ')} routed to /hooks/alertmanager?`
-    return alert(expectation, HEARTBEAT_MISSING, nowMs - quietMs, {
+    return buildHeartbeatAlert(expectation, HEARTBEAT_MISSING, nowMs - quietMs, {
       summary: `${name} has never sent a heartbeat`,
       description: `${name} has been expected for ${quiet} and has not sent a heartbeat. ${where} It may never have been configured.`,
     })
   }
   const usual =
     usualMs === undefined ? 'Its interval is not known yet.' : `One is expected every ${durationText(usualMs)}.`
-  return alert(expectation, HEARTBEAT_MISSING, nowMs - quietMs, {
+  return buildHeartbeatAlert(expectation, HEARTBEAT_MISSING, nowMs - quietMs, {
     summary: `${name} has stopped sending heartbeats`,
     description: `No heartbeat from ${senderDisplayName(name, watched)} for ${quiet}. ${usual} It is down or cannot reach this watchdog, and may be unable to send its own alerts.`,
   })
@@ -48,10 +48,10 @@ export function unhealthyAlert(
   reasons: readonly string[],
   startsMs: number,
 ): AlertUpdate {
-  const said = reasons.map((reason) => oneLine(reason, MAX_REASON)).filter((reason) => reason !== '')
+  const said = reasons.map((reason) => oneLine(reason, MAX_REASON_LENGTH)).filter((reason) => reason !== '')
   const more = said.length > MAX_REASONS ? ` And ${said.length - MAX_REASONS} more.` : ''
   const words = said.length === 0 ? 'No reason was given.' : `${said.slice(0, MAX_REASONS).join(' ')}${more}`
-  return alert(expectation, HEARTBEAT_UNHEALTHY, startsMs, {
+  return buildHeartbeatAlert(expectation, HEARTBEAT_UNHEALTHY, startsMs, {
     summary: `${expectation.name} reports that it is unhealthy`,
     description: `${senderDisplayName(expectation.name, watched)} reports: ${words}`,
   })
@@ -67,7 +67,7 @@ export function sameReasons(one: AlertUpdate, other: AlertUpdate): boolean {
   return one.severity === other.severity && words(one) === words(other)
 }
 
-function alert(
+function buildHeartbeatAlert(
   { name, severity = 'critical' }: ExpectedSender,
   alertname: string,
   startsMs: number,
@@ -80,7 +80,7 @@ function alert(
 
 /** Returns `site`, or `site (pve-watch-1)` if the sender reports a different name. */
 function senderDisplayName(name: string, { sender }: SenderRecord): string {
-  const own = sender === undefined ? '' : oneLine(sender, MAX_SENDER)
+  const own = sender === undefined ? '' : oneLine(sender, MAX_SENDER_LENGTH)
   return own === '' || own === name ? name : `${name} (${own})`
 }
 

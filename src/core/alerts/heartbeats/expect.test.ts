@@ -3,18 +3,18 @@ import { describe, expect, test } from 'vitest'
 import { type At, later } from '../../time.ts'
 import { fingerprintOf } from '../fingerprint.ts'
 import {
-  afterWatchdogResume,
-  checkForMissing,
+  adjustRecordAfterResume,
+  FIRST_HEARTBEAT_TIMEOUT_MS,
   heartbeatTimeoutMs,
-  NEVER_SEEN_MS,
+  markMissingIfOverdue,
+  msUntilHeartbeatTimeout,
   newSenderRecord,
   recordHeartbeat,
   resolveSenderAlerts,
-  UNKNOWN_PERIOD_MS,
-  untilMissingMs,
-  withoutSubmitted,
+  UNKNOWN_PERIOD_TIMEOUT_MS,
+  withoutSubmittedUpdates,
 } from './expect.ts'
-import { statusOf } from './status.ts'
+import { senderStatusOf } from './status.ts'
 import type { ExpectedSender, ReceivedHeartbeat, SenderRecord } from './types.ts'
 
 const START: At = { wallMs: 1.7e12, bootId: 'boot', monoMs: 5_000_000 }
@@ -38,7 +38,7 @@ function run(
     while (beats[0] !== undefined && beats[0] <= ms) {
       watched = recordHeartbeat(expectation, watched, HEALTHY, past(beats.shift() ?? 0))
     }
-    watched = checkForMissing(expectation, watched, START, past(ms))
+    watched = markMissingIfOverdue(expectation, watched, START, past(ms))
     if (ms >= endMs) return watched
   }
 }
@@ -78,7 +78,7 @@ describe('a sender whose heartbeats stop', () => {
   })
 
   test('a sender has a timeout of 15 minutes while its period is unknown', () => {
-    expect(heartbeatTimeoutMs(SITE, run(SITE, [0, MINUTE], MINUTE))).toBe(UNKNOWN_PERIOD_MS)
+    expect(heartbeatTimeoutMs(SITE, run(SITE, [0, MINUTE], MINUTE))).toBe(UNKNOWN_PERIOD_TIMEOUT_MS)
     expect(alertsOf(run(SITE, [0, MINUTE], 16 * MINUTE - 5_000))).toEqual([])
     const quiet = run(SITE, [0, MINUTE], 16 * MINUTE)
     expect(alertsOf(quiet)).toEqual(['firing HeartbeatMissing'])
@@ -95,15 +95,15 @@ describe('a sender whose heartbeats stop', () => {
 
 describe('a sender that never sent a heartbeat', () => {
   test('a sender without any heartbeat is reported after half an hour as possibly not configured', () => {
-    expect(alertsOf(run(SITE, [], NEVER_SEEN_MS - 5_000))).toEqual([])
-    const forgotten = run(SITE, [], NEVER_SEEN_MS)
+    expect(alertsOf(run(SITE, [], FIRST_HEARTBEAT_TIMEOUT_MS - 5_000))).toEqual([])
+    const forgotten = run(SITE, [], FIRST_HEARTBEAT_TIMEOUT_MS)
     expect(forgotten.missing?.annotations).toEqual({
       summary: 'site has never sent a heartbeat',
       description:
         'site has been expected for 30 min and has not sent a heartbeat. Does the sender call /heartbeats/site? It may never have been configured.',
     })
     const byAlert = { ...SITE, alertMatchers: ['alertname="Watchdog"', 'cluster="a"'] }
-    expect(run(byAlert, [], NEVER_SEEN_MS).missing?.annotations.description).toContain(
+    expect(run(byAlert, [], FIRST_HEARTBEAT_TIMEOUT_MS).missing?.annotations.description).toContain(
       'Is the alert that matches alertname="Watchdog" and cluster="a" routed to /hooks/alertmanager?',
     )
   })
@@ -145,8 +145,8 @@ describe('an unhealthy sender', () => {
 
   test('an unhealthy sender can also go missing, and is still unhealthy when it returns', () => {
     let watched = recordHeartbeat(SITE, newSenderRecord('site', START), ill('x'), past(0))
-    watched = checkForMissing(SITE, watched, START, past(UNKNOWN_PERIOD_MS))
-    watched = recordHeartbeat(SITE, watched, ill('x'), past(UNKNOWN_PERIOD_MS + MINUTE))
+    watched = markMissingIfOverdue(SITE, watched, START, past(UNKNOWN_PERIOD_TIMEOUT_MS))
+    watched = recordHeartbeat(SITE, watched, ill('x'), past(UNKNOWN_PERIOD_TIMEOUT_MS + MINUTE))
     expect(alertsOf(watched)).toEqual(['firing HeartbeatIll', 'firing HeartbeatMissing', 'resolved HeartbeatMissing'])
     expect(watched.ill).toBeDefined()
   })
@@ -174,15 +174,15 @@ describe('downtime of the watchdog', () => {
 
   test('after downtime of the watchdog, each sender gets one more period, and at least two minutes', () => {
     const back = later(past(9 * MINUTE), 3_600_000)
-    const watched = afterWatchdogResume(usual, back)
-    expect(untilMissingMs(SITE, watched, back, back)).toBe(120_000)
-    expect(checkForMissing(SITE, watched, back, later(back, 119_999)).missing).toBeUndefined()
-    expect(checkForMissing(SITE, watched, back, later(back, 120_000)).missing).toBeDefined()
+    const watched = adjustRecordAfterResume(usual, back)
+    expect(msUntilHeartbeatTimeout(SITE, watched, back, back)).toBe(120_000)
+    expect(markMissingIfOverdue(SITE, watched, back, later(back, 119_999)).missing).toBeUndefined()
+    expect(markMissingIfOverdue(SITE, watched, back, later(back, 120_000)).missing).toBeDefined()
   })
 
   test("the watchdog's own downtime is not learned as an interval", () => {
     const back = later(past(9 * MINUTE), 3_600_000)
-    const watched = recordHeartbeat(SITE, afterWatchdogResume(usual, back), HEALTHY, later(back, 1_000))
+    const watched = recordHeartbeat(SITE, adjustRecordAfterResume(usual, back), HEALTHY, later(back, 1_000))
     expect(watched.intervalsMs).toEqual(usual.intervalsMs)
     expect(recordHeartbeat(SITE, watched, HEALTHY, later(back, 61_000)).intervalsMs.at(-1)).toBe(MINUTE)
   })
@@ -190,19 +190,19 @@ describe('downtime of the watchdog', () => {
   test('a timeout still expires after the watchdog reboots with a wrong clock', () => {
     for (const wallMs of [0, START.wallMs + 9 * MINUTE, 4e12]) {
       const boot: At = { wallMs, bootId: 'next', monoMs: 1_000 }
-      const watched = afterWatchdogResume(usual, boot)
-      expect(untilMissingMs(SITE, watched, boot, boot)).toBeGreaterThanOrEqual(120_000)
-      expect(checkForMissing(SITE, watched, boot, later(boot, 3 * MINUTE)).missing).toBeDefined()
+      const watched = adjustRecordAfterResume(usual, boot)
+      expect(msUntilHeartbeatTimeout(SITE, watched, boot, boot)).toBeGreaterThanOrEqual(120_000)
+      expect(markMissingIfOverdue(SITE, watched, boot, later(boot, 3 * MINUTE)).missing).toBeDefined()
     }
   })
 
   test('firing alerts and the start of an expectation survive a restart', () => {
-    const missing = run(SITE, [], NEVER_SEEN_MS)
+    const missing = run(SITE, [], FIRST_HEARTBEAT_TIMEOUT_MS)
     const boot: At = { wallMs: START.wallMs + 3_600_000, bootId: 'next', monoMs: 0 }
-    expect(afterWatchdogResume(missing, boot)).toMatchObject({ missing: missing.missing, owed: missing.owed })
-    expect(checkForMissing(SITE, afterWatchdogResume(missing, boot), boot, boot).owed).toHaveLength(1)
-    const waiting = afterWatchdogResume(newSenderRecord('site', START), boot)
-    expect(checkForMissing(SITE, waiting, boot, later(boot, UNKNOWN_PERIOD_MS)).missing).toBeDefined()
+    expect(adjustRecordAfterResume(missing, boot)).toMatchObject({ missing: missing.missing, owed: missing.owed })
+    expect(markMissingIfOverdue(SITE, adjustRecordAfterResume(missing, boot), boot, boot).owed).toHaveLength(1)
+    const waiting = adjustRecordAfterResume(newSenderRecord('site', START), boot)
+    expect(markMissingIfOverdue(SITE, waiting, boot, later(boot, UNKNOWN_PERIOD_TIMEOUT_MS)).missing).toBeDefined()
   })
 })
 
@@ -211,8 +211,8 @@ describe('clocks', () => {
     const usual = run(SITE, every(MINUTE, 10), 9 * MINUTE)
     for (const jumpMs of [-86_400_000, 86_400_000]) {
       const at = (ms: number): At => ({ ...past(ms), wallMs: past(ms).wallMs + jumpMs })
-      expect(checkForMissing(SITE, usual, START, at(10 * MINUTE)).missing).toBeUndefined()
-      const missing = checkForMissing(SITE, usual, START, at(12 * MINUTE)).missing
+      expect(markMissingIfOverdue(SITE, usual, START, at(10 * MINUTE)).missing).toBeUndefined()
+      const missing = markMissingIfOverdue(SITE, usual, START, at(12 * MINUTE)).missing
       expect(missing?.startsMs).toBe(at(9 * MINUTE).wallMs)
       const beat = recordHeartbeat(SITE, usual, HEALTHY, at(10 * MINUTE))
       expect(beat.intervalsMs.at(-1)).toBe(MINUTE)
@@ -245,11 +245,11 @@ describe('a period that changes', () => {
 describe('stored records', () => {
   test('alerts resolve when a sender is no longer expected, and submitted updates leave the record', () => {
     let watched = recordHeartbeat(SITE, newSenderRecord('site', START), { well: false, reasons: [] }, past(0))
-    watched = checkForMissing(SITE, watched, START, past(UNKNOWN_PERIOD_MS))
-    const ended = resolveSenderAlerts(watched, past(UNKNOWN_PERIOD_MS).wallMs)
+    watched = markMissingIfOverdue(SITE, watched, START, past(UNKNOWN_PERIOD_TIMEOUT_MS))
+    const ended = resolveSenderAlerts(watched, past(UNKNOWN_PERIOD_TIMEOUT_MS).wallMs)
     expect(alertsOf(ended).slice(-2)).toEqual(['resolved HeartbeatMissing', 'resolved HeartbeatIll'])
-    expect(withoutSubmitted(ended, new Set(ended.owed.slice(0, 3))).owed).toEqual(ended.owed.slice(3))
-    expect(withoutSubmitted(ended, new Set())).toBe(ended)
+    expect(withoutSubmittedUpdates(ended, new Set(ended.owed.slice(0, 3))).owed).toEqual(ended.owed.slice(3))
+    expect(withoutSubmittedUpdates(ended, new Set())).toBe(ended)
   })
 
   test('the record of a sender survives a round trip through JSON', () => {
@@ -259,7 +259,8 @@ describe('stored records', () => {
 
   test('the status of a sender is described in a sentence', () => {
     const at = past(10 * MINUTE)
-    const sentence = (watched: SenderRecord, expectation = SITE) => statusOf(expectation, watched, START, at).sentence
+    const sentence = (watched: SenderRecord, expectation = SITE) =>
+      senderStatusOf(expectation, watched, START, at).sentence
     expect(sentence(newSenderRecord('site', START))).toBe(
       'site has not sent a heartbeat yet. It will be reported as missing unless a heartbeat arrives within 20 min.',
     )
@@ -269,18 +270,18 @@ describe('stored records', () => {
     )
     expect(sentence(usual, { name: 'site', everyMs: 120_000 })).toContain('every 2 min (configured)')
     expect(sentence(run(SITE, [0], 0))).toContain('its interval is being learned')
-    expect(statusOf(SITE, usual, START, at)).toMatchObject({
+    expect(senderStatusOf(SITE, usual, START, at)).toMatchObject({
       state: 'well',
       lastMs: past(9 * MINUTE).wallMs,
       periodMs: MINUTE,
       dueMs: past(12 * MINUTE).wallMs,
     })
-    const missing = checkForMissing(SITE, usual, START, past(20 * MINUTE))
-    expect(statusOf(SITE, missing, START, past(20 * MINUTE))).toMatchObject({
+    const missing = markMissingIfOverdue(SITE, usual, START, past(20 * MINUTE))
+    expect(senderStatusOf(SITE, missing, START, past(20 * MINUTE))).toMatchObject({
       state: 'missing',
       sentence: missing.missing?.annotations.description,
     })
-    expect(statusOf(SITE, missing, START, at)).not.toHaveProperty('dueMs')
+    expect(senderStatusOf(SITE, missing, START, at)).not.toHaveProperty('dueMs')
   })
 })
 
@@ -329,7 +330,7 @@ describe('arbitrary sender behaviour', () => {
         expect(alertsOf(living)).toEqual([])
         const allowed = heartbeatTimeoutMs(SITE, { ...living, last: START })
         // The guarantee is three real periods, or one period and a minute and a half, plus jitter.
-        expect(allowed).toBeLessThanOrEqual(Math.max(UNKNOWN_PERIOD_MS, 3 * 1.3 * ms, 1.3 * ms + 90_000))
+        expect(allowed).toBeLessThanOrEqual(Math.max(UNKNOWN_PERIOD_TIMEOUT_MS, 3 * 1.3 * ms, 1.3 * ms + 90_000))
         const dead = run(SITE, beats, lastMs + allowed + 2 * stepMs, undefined, stepMs)
         expect(alertsOf(dead)).toEqual(['firing HeartbeatMissing'])
       }),
@@ -342,7 +343,7 @@ describe('arbitrary sender behaviour', () => {
       fc.property(period, fc.integer({ min: 3, max: 30 }), (ms, count) => {
         const living = run(SITE, every(ms, count), ms * (count - 1), undefined, ms)
         const known = ms * (count - 1) >= 90_000
-        expect(heartbeatTimeoutMs(SITE, living)).toBe(known ? Math.max(3 * ms, ms + 90_000) : UNKNOWN_PERIOD_MS)
+        expect(heartbeatTimeoutMs(SITE, living)).toBe(known ? Math.max(3 * ms, ms + 90_000) : UNKNOWN_PERIOD_TIMEOUT_MS)
       }),
     )
   })

@@ -1,17 +1,17 @@
 import type { AlertUpdate } from '../../alert-catalog/types.ts'
 import { type At, elapsedMs } from '../../time.ts'
-import { missingAlert, resolvedAlert, sameReasons, unhealthyAlert } from './alerts.ts'
-import { BURST_MS, intervalsAfterGap, periodOf, withInterval } from './period.ts'
+import { missingHeartbeatAlert, resolvedAlert, sameReasons, unhealthyAlert } from './alerts.ts'
+import { BURST_WINDOW_MS, estimatePeriodMs, intervalsAfterGap, withInterval } from './period.ts'
 import type { ExpectedSender, ReceivedHeartbeat, SenderRecord } from './types.ts'
 
 /** The timeout that applies until the sender's interval is known. */
-export const UNKNOWN_PERIOD_MS = 900_000
+export const UNKNOWN_PERIOD_TIMEOUT_MS = 900_000
 /** A sender that sends no first heartbeat within this time was probably never configured. */
-export const NEVER_SEEN_MS = 1_800_000
-const LATE_PERIODS = 2
-const MIN_LATE_MS = 90_000
-const MIN_OWN_GRACE_MS = 120_000
-const OWN_GRACE_MARGIN_MS = 30_000
+export const FIRST_HEARTBEAT_TIMEOUT_MS = 1_800_000
+const DEFAULT_GRACE_PERIODS = 2
+const MIN_DEFAULT_GRACE_MS = 90_000
+const MIN_STARTUP_GRACE_MS = 120_000
+const STARTUP_GRACE_MARGIN_MS = 30_000
 const MAX_PENDING_UPDATES = 32
 
 export function newSenderRecord(name: string, now: At): SenderRecord {
@@ -20,7 +20,7 @@ export function newSenderRecord(name: string, now: At): SenderRecord {
 
 /** Returns the configured or learned interval in milliseconds, or undefined while it is still being learned. */
 export function periodMs({ everyMs }: ExpectedSender, { intervalsMs }: SenderRecord): number | undefined {
-  return everyMs ?? periodOf(intervalsMs)
+  return everyMs ?? estimatePeriodMs(intervalsMs)
 }
 
 /**
@@ -32,9 +32,9 @@ export function heartbeatTimeoutMs(expectation: ExpectedSender, watched: SenderR
   const { graceMs } = expectation
   const allowed =
     period === undefined
-      ? Math.max(UNKNOWN_PERIOD_MS, graceMs ?? 0)
-      : period + (graceMs ?? Math.max(LATE_PERIODS * period, MIN_LATE_MS))
-  return watched.last === undefined ? Math.max(NEVER_SEEN_MS, allowed) : allowed
+      ? Math.max(UNKNOWN_PERIOD_TIMEOUT_MS, graceMs ?? 0)
+      : period + (graceMs ?? Math.max(DEFAULT_GRACE_PERIODS * period, MIN_DEFAULT_GRACE_MS))
+  return watched.last === undefined ? Math.max(FIRST_HEARTBEAT_TIMEOUT_MS, allowed) : allowed
 }
 
 /**
@@ -42,23 +42,29 @@ export function heartbeatTimeoutMs(expectation: ExpectedSender, watched: SenderR
  * when the watchdog started or resumed listening. Heartbeats may have been lost before then, so every sender gets one
  * more interval from that time, and at least two minutes.
  */
-export function untilMissingMs(expectation: ExpectedSender, watched: SenderRecord, graceFrom: At, now: At): number {
+export function msUntilHeartbeatTimeout(
+  expectation: ExpectedSender,
+  watched: SenderRecord,
+  graceFrom: At,
+  now: At,
+): number {
   const period = periodMs(expectation, watched)
-  const grace = period === undefined ? UNKNOWN_PERIOD_MS : Math.max(MIN_OWN_GRACE_MS, period + OWN_GRACE_MARGIN_MS)
+  const grace =
+    period === undefined ? UNKNOWN_PERIOD_TIMEOUT_MS : Math.max(MIN_STARTUP_GRACE_MS, period + STARTUP_GRACE_MARGIN_MS)
   const quietMs = elapsedMs(watched.last ?? watched.since, now)
   return Math.max(heartbeatTimeoutMs(expectation, watched) - quietMs, grace - elapsedMs(graceFrom, now))
 }
 
 /** Marks a sender as missing if its heartbeat timeout has expired. Returns the same object if nothing changes. */
-export function checkForMissing(
+export function markMissingIfOverdue(
   expectation: ExpectedSender,
   watched: SenderRecord,
   graceFrom: At,
   now: At,
 ): SenderRecord {
-  if (watched.missing !== undefined || untilMissingMs(expectation, watched, graceFrom, now) > 0) return watched
+  if (watched.missing !== undefined || msUntilHeartbeatTimeout(expectation, watched, graceFrom, now) > 0) return watched
   const quietMs = elapsedMs(watched.last ?? watched.since, now)
-  const missing = missingAlert(expectation, watched, periodMs(expectation, watched), quietMs, now.wallMs)
+  const missing = missingHeartbeatAlert(expectation, watched, periodMs(expectation, watched), quietMs, now.wallMs)
   return withPendingUpdate({ ...watched, missing }, missing)
 }
 
@@ -83,7 +89,7 @@ function updateIntervals(watched: SenderRecord, at: At): Pick<SenderRecord, 'bur
   const { burst, intervalsMs, missing } = watched
   if (burst === undefined) return { burst: at, intervalsMs }
   const ms = elapsedMs(burst, at)
-  if (ms < BURST_MS) return { burst, intervalsMs }
+  if (ms < BURST_WINDOW_MS) return { burst, intervalsMs }
   return {
     burst: at,
     intervalsMs: missing === undefined ? withInterval(intervalsMs, ms) : intervalsAfterGap(intervalsMs, ms),
@@ -94,7 +100,7 @@ function updateIntervals(watched: SenderRecord, at: At): Pick<SenderRecord, 'bur
  * Adjusts a record after the watchdog starts or resumes. Its times move to the monotonic clock of this boot, because
  * the wall clock may be changed. The interval that spans the downtime is discarded, since the sender did not cause it.
  */
-export function afterWatchdogResume(watched: SenderRecord, now: At): SenderRecord {
+export function adjustRecordAfterResume(watched: SenderRecord, now: At): SenderRecord {
   const { burst: _, last, ...rest } = watched
   const here = (at: At): At => ({
     wallMs: at.wallMs,
@@ -113,7 +119,7 @@ export function resolveSenderAlerts(watched: SenderRecord, nowMs: number): Sende
 }
 
 /** Removes the given updates from the record once they have been submitted. */
-export function withoutSubmitted(watched: SenderRecord, updates: ReadonlySet<AlertUpdate>): SenderRecord {
+export function withoutSubmittedUpdates(watched: SenderRecord, updates: ReadonlySet<AlertUpdate>): SenderRecord {
   const owed = watched.owed.filter((update) => !updates.has(update))
   return owed.length === watched.owed.length ? watched : { ...watched, owed }
 }

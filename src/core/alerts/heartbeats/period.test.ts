@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { intervalsAfterGap, KEPT_INTERVALS, periodOf, withInterval } from './period.ts'
+import { estimatePeriodMs, intervalsAfterGap, KEPT_INTERVALS, withInterval } from './period.ts'
 
 const times = <T>(count: number, of: T): T[] => Array.from({ length: count }, () => of)
 
@@ -20,18 +20,18 @@ describe('period estimation', () => {
     ['two replicas of a quick sender', [15_000, 45_000, 15_000, 45_000], 60_000],
     ['an alert that is repeated every second group interval', times(4, 600_000), 600_000],
   ])('the period is estimated correctly: %s', (_, intervals, period) => {
-    expect(periodOf(intervals)).toBe(period)
+    expect(estimatePeriodMs(intervals)).toBe(period)
   })
 
   test('the period is learned again after it gets longer, and after an outage', () => {
     const usual = times(KEPT_INTERVALS, 60_000)
     const longer = intervalsAfterGap(usual, 300_000)
-    expect(periodOf(longer)).toBeUndefined()
-    expect(periodOf(withInterval(longer, 300_000))).toBe(300_000)
+    expect(estimatePeriodMs(longer)).toBeUndefined()
+    expect(estimatePeriodMs(withInterval(longer, 300_000))).toBe(300_000)
     let outage = intervalsAfterGap(usual, 7_200_000)
-    expect(periodOf(outage)).toBeUndefined()
+    expect(estimatePeriodMs(outage)).toBeUndefined()
     for (let beat = 0; beat < 2; beat += 1) outage = withInterval(outage, 60_000)
-    expect(periodOf(outage)).toBe(60_000)
+    expect(estimatePeriodMs(outage)).toBe(60_000)
   })
 
   test('only a limited number of intervals is kept', () => {
@@ -54,7 +54,7 @@ describe('period estimation', () => {
           if (double) lost += 1
           return ms * (double ? 2 : 1) * (1 + step.off / 100)
         })
-        const found = periodOf(intervals) ?? 0
+        const found = estimatePeriodMs(intervals) ?? 0
         expect(Math.abs(found - ms) / ms).toBeLessThanOrEqual(0.1001)
       }),
     )
@@ -63,7 +63,7 @@ describe('period estimation', () => {
   test('the period is always a sum of observed intervals, and never exceeds the longest plausible one', () => {
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 86_400_000 }), { maxLength: KEPT_INTERVALS }), (intervals) => {
-        const found = periodOf(intervals)
+        const found = estimatePeriodMs(intervals)
         const sum = intervals.reduce((total, ms) => total + ms, 0)
         if (found !== undefined) {
           expect(found).toBeGreaterThan(0)

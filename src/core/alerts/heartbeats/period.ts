@@ -1,5 +1,5 @@
 /** Heartbeats that arrive within this time count as one, because they come from replicas, retries or double clicks. */
-export const BURST_MS = 5_000
+export const BURST_WINDOW_MS = 5_000
 /** The number of recent intervals that are kept. */
 export const KEPT_INTERVALS = 20
 
@@ -7,19 +7,19 @@ export const KEPT_INTERVALS = 20
  * Each Alertmanager replica waits 15 s longer than the previous one, so the heartbeats of three replicas arrive over 30
  * s.
  */
-const REPLICAS_MS = 45_000
+const MAX_REPLICA_DELAY_MS = 45_000
 /**
  * A heartbeat is attributed to a replica only if it follows the previous one within this fraction of the typical
  * interval.
  */
-const REPLICA_FRACTION = 0.4
+const MAX_REPLICA_DELAY_FRACTION = 0.4
 /** No interval is learned until the heartbeats span this much time, because a user may just be testing the URL. */
-const MIN_SPAN_MS = 90_000
+const MIN_LEARNING_SPAN_MS = 90_000
 /**
  * The period is learned after three heartbeats if their two intervals differ by at most this factor, and otherwise
  * after four.
  */
-const AGREE_FACTOR = 2
+const MAX_INTERVAL_RATIO = 2
 
 /**
  * Estimates a sender's period in milliseconds from the intervals between its heartbeats, oldest first. Returns
@@ -29,19 +29,19 @@ const AGREE_FACTOR = 2
  * because lost heartbeats and outages lengthen some intervals. Note that Alertmanager repeats at multiples of
  * `group_interval`: if `repeat_interval` equals it, the period is twice as long.
  */
-export function periodOf(intervalsMs: readonly number[]): number | undefined {
+export function estimatePeriodMs(intervalsMs: readonly number[]): number | undefined {
   const sorted = intervalsMs.toSorted((a, b) => a - b)
   const usualMs = sorted[Math.ceil(sorted.length * 0.75) - 1]
   if (usualMs === undefined) return undefined
-  const whole = withoutReplicas(intervalsMs, Math.min(REPLICAS_MS, usualMs * REPLICA_FRACTION))
-  if (whole.reduce((sum, ms) => sum + ms, 0) < MIN_SPAN_MS) return undefined
+  const whole = mergeReplicaIntervals(intervalsMs, Math.min(MAX_REPLICA_DELAY_MS, usualMs * MAX_REPLICA_DELAY_FRACTION))
+  if (whole.reduce((sum, ms) => sum + ms, 0) < MIN_LEARNING_SPAN_MS) return undefined
   const ordered = whole.toSorted((a, b) => a - b)
   const [shortest = 0, second] = ordered
-  if (second === undefined || (ordered.length === 2 && second > AGREE_FACTOR * shortest)) return undefined
+  if (second === undefined || (ordered.length === 2 && second > MAX_INTERVAL_RATIO * shortest)) return undefined
   return ordered[Math.floor((ordered.length - 1) / 2)]
 }
 
-function withoutReplicas(intervalsMs: readonly number[], shortMs: number): number[] {
+function mergeReplicaIntervals(intervalsMs: readonly number[], shortMs: number): number[] {
   const whole: number[] = []
   let carriedMs = 0
   for (const ms of intervalsMs) {

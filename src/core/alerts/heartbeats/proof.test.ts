@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { evaluateHealth, HEALTH_PARTS, type HealthFacts, type HealthPart } from './proof.ts'
+import { evaluateHealth, HEALTH_CHECK_NAMES, type HealthCheckName, type HealthFacts } from './proof.ts'
 
 const NOW = 1.7e12
 const MINUTE = 60_000
@@ -14,7 +14,7 @@ const HEALTHY: HealthFacts = {
   drill: { everyMs: DAY, expectedSinceMs: NOW - 30 * DAY, last: { atMs: NOW - DAY, ok: true, failed: [] } },
   hasChannels: true,
 }
-const prove = (facts: Partial<HealthFacts>, counts?: readonly HealthPart[]) =>
+const prove = (facts: Partial<HealthFacts>, counts?: readonly HealthCheckName[]) =>
   evaluateHealth({ ...HEALTHY, ...facts }, NOW, counts)
 
 test('the watchdog is healthy if all checks pass', () => {
@@ -27,7 +27,7 @@ test('a pure dead man’s switch is healthy, because features that are not confi
 })
 
 describe('failing health checks', () => {
-  test.each<[HealthPart, string, Partial<HealthFacts>]>([
+  test.each<[HealthCheckName, string, Partial<HealthFacts>]>([
     [
       'rounds',
       'No probe round has finished for 1 min 31 s; one is due every 30 s.',
@@ -98,7 +98,7 @@ describe('failing health checks', () => {
     ['receivers', 'Nobody can be notified: no channel is configured.', { hasChannels: false }],
   ])('the %s check makes the watchdog unhealthy: %s', (part, sentence, facts) => {
     expect(prove(facts)).toEqual({ well: false, early: false, reasons: [sentence] })
-    const others = HEALTH_PARTS.filter((each) => each !== part)
+    const others = HEALTH_CHECK_NAMES.filter((each) => each !== part)
     expect(prove(facts, [part]).reasons).toEqual([sentence])
     expect(prove(facts, others)).toMatchObject({ well: true, reasons: [] })
   })

@@ -1,8 +1,8 @@
 import { durationText, list } from '../../phrase.ts'
 
 /** The checks that make up the watchdog's health. The configuration can exclude some of them. */
-export const HEALTH_PARTS = ['rounds', 'store', 'outbox', 'power-devices', 'drill', 'receivers'] as const
-export type HealthPart = (typeof HEALTH_PARTS)[number]
+export const HEALTH_CHECK_NAMES = ['rounds', 'store', 'outbox', 'power-devices', 'drill', 'receivers'] as const
+export type HealthCheckName = (typeof HEALTH_CHECK_NAMES)[number]
 
 /**
  * The inputs of the health checks. All times are in milliseconds, on the same clock as the `nowMs` they are compared
@@ -40,18 +40,18 @@ export type HealthResult = { readonly well: boolean; readonly early: boolean; re
 /**
  * The maximum age of the last probe round, in probe intervals. This allows for one slow round and one skipped round.
  */
-const ROUNDS_LATE = 3
-const CRITICAL_STUCK_MS = 600_000
-const INBOX_STUCK_MS = 120_000
+const MAX_ROUND_AGE_INTERVALS = 3
+const MAX_CRITICAL_DELIVERY_DELAY_MS = 600_000
+const MAX_INBOX_DELAY_MS = 120_000
 const DEVICE_UNREACHABLE_MS = 600_000
 /** The last delivery drill may be this many drill intervals old, so one late drill is tolerated. */
-const DRILL_PERIODS = 2
+const MAX_DRILL_AGE_INTERVALS = 2
 
 /** Decides whether the watchdog may report itself as healthy. `counts` lists the checks to run. */
 export function evaluateHealth(
   facts: HealthFacts,
   nowMs: number,
-  counts: readonly HealthPart[] = HEALTH_PARTS,
+  counts: readonly HealthCheckName[] = HEALTH_CHECK_NAMES,
 ): HealthResult {
   const reasons = counts.flatMap((part) => CHECKS[part](facts, nowMs))
   if (reasons.length > 0) return { well: false, early: false, reasons }
@@ -66,13 +66,13 @@ function lastRoundMs({ rounds, startedMs }: HealthFacts): number | undefined {
   return lastMs === undefined || lastMs < startedMs ? undefined : lastMs
 }
 
-const CHECKS: Readonly<Record<HealthPart, (facts: HealthFacts, nowMs: number) => readonly string[]>> = {
+const CHECKS: Readonly<Record<HealthCheckName, (facts: HealthFacts, nowMs: number) => readonly string[]>> = {
   rounds: (facts, nowMs) => {
     const { rounds, startedMs } = facts
     if (rounds === undefined) return []
     const lastMs = lastRoundMs(facts)
     const ageMs = nowMs - (lastMs ?? startedMs)
-    if (ageMs > ROUNDS_LATE * rounds.intervalMs) {
+    if (ageMs > MAX_ROUND_AGE_INTERVALS * rounds.intervalMs) {
       const since = lastMs === undefined ? 'since startup' : `for ${durationText(ageMs)}`
       return [`No probe round has finished ${since}; one is due every ${durationText(rounds.intervalMs)}.`]
     }
@@ -84,10 +84,10 @@ const CHECKS: Readonly<Record<HealthPart, (facts: HealthFacts, nowMs: number) =>
   outbox: ({ outbox }, nowMs) => {
     const { oldestCriticalMs, oldestInboxMs } = outbox
     const reasons: string[] = []
-    if (oldestCriticalMs !== undefined && nowMs - oldestCriticalMs > CRITICAL_STUCK_MS) {
+    if (oldestCriticalMs !== undefined && nowMs - oldestCriticalMs > MAX_CRITICAL_DELIVERY_DELAY_MS) {
       reasons.push(`A critical alert has remained undelivered for ${durationText(nowMs - oldestCriticalMs)}.`)
     }
-    if (oldestInboxMs !== undefined && nowMs - oldestInboxMs > INBOX_STUCK_MS) {
+    if (oldestInboxMs !== undefined && nowMs - oldestInboxMs > MAX_INBOX_DELAY_MS) {
       reasons.push(`Incoming alerts have waited ${durationText(nowMs - oldestInboxMs)} to be processed.`)
     }
     return reasons
@@ -112,7 +112,7 @@ const CHECKS: Readonly<Record<HealthPart, (facts: HealthFacts, nowMs: number) =>
       return [`The last alert delivery drill, ${durationText(nowMs - last.atMs)} ago, failed${by}.`]
     }
     const ageMs = nowMs - (last?.atMs ?? expectedSinceMs)
-    if (ageMs <= DRILL_PERIODS * everyMs) return []
+    if (ageMs <= MAX_DRILL_AGE_INTERVALS * everyMs) return []
     return [
       `No alert delivery drill has succeeded for ${durationText(ageMs)}; one is due every ${durationText(everyMs)}.`,
     ]

@@ -1,6 +1,6 @@
 import { durationText } from '../../phrase.ts'
 import type { At } from '../../time.ts'
-import { periodMs, untilMissingMs } from './expect.ts'
+import { msUntilHeartbeatTimeout, periodMs } from './expect.ts'
 import type { ExpectedSender, SenderRecord } from './types.ts'
 
 /** The status of a heartbeat sender as shown to users. Times are wall-clock milliseconds. */
@@ -13,28 +13,33 @@ export type SenderStatus = {
   readonly sentence: string
 }
 
-export function stateOf({ missing, ill, last }: SenderRecord): SenderStatus['state'] {
+export function senderStateOf({ missing, ill, last }: SenderRecord): SenderStatus['state'] {
   if (missing !== undefined) return 'missing'
   if (ill !== undefined) return 'ill'
   return last === undefined ? 'waiting' : 'well'
 }
 
-export function statusOf(expectation: ExpectedSender, watched: SenderRecord, graceFrom: At, now: At): SenderStatus {
+export function senderStatusOf(
+  expectation: ExpectedSender,
+  watched: SenderRecord,
+  graceFrom: At,
+  now: At,
+): SenderStatus {
   const { name, last, missing } = watched
   const period = periodMs(expectation, watched)
-  const state = stateOf(watched)
-  const left = untilMissingMs(expectation, watched, graceFrom, now)
+  const state = senderStateOf(watched)
+  const left = msUntilHeartbeatTimeout(expectation, watched, graceFrom, now)
   return {
     name,
     lastMs: last?.wallMs,
     periodMs: period,
     ...(missing === undefined ? { dueMs: now.wallMs + left } : {}),
     state,
-    sentence: sentenceOf(state, expectation, watched, left),
+    sentence: describeSenderStatus(state, expectation, watched, left),
   }
 }
 
-function sentenceOf(
+function describeSenderStatus(
   state: SenderStatus['state'],
   expectation: ExpectedSender,
   watched: SenderRecord,

@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest'
 import type { AlertEventKind, Incident } from '../../alert-catalog/types.ts'
-import { muted, notifiable, reviewMuting, whyMuted } from '../routing/muting.ts'
+import { applyMuteCause, notifiableEvents, reevaluateMuting, whyMuted } from '../routing/muting.ts'
 import {
-  acknowledged,
+  acknowledgeIncident,
   descriptionOf,
   eventKey,
-  eventOf,
   highestSeverity,
   markNotified,
+  newAlertEvent,
   nextReminderMs,
   summaryOf,
 } from './incident.ts'
@@ -57,7 +57,7 @@ describe('event keys', () => {
   })
 
   test('an event carries the ID and key of its incident', () => {
-    expect(eventOf(incident(), 'firing', 5)).toEqual({ incident: 7, kind: 'firing', atMs: 5, key: 'f:firing:#7' })
+    expect(newAlertEvent(incident(), 'firing', 5)).toEqual({ incident: 7, kind: 'firing', atMs: 5, key: 'f:firing:#7' })
   })
 })
 
@@ -89,11 +89,11 @@ describe('muting', () => {
   const cause = { by: 'silence' as const, silence }
 
   test('muting an incident is recorded once, with the author and reason', () => {
-    const step = reviewMuting(incident(), cause, NOW)
+    const step = reevaluateMuting(incident(), cause, NOW)
     expect(step).toMatchObject({ incident: { muted: { by: 'silence', id: 3, sinceMs: NOW } }, events: [] })
     expect(step?.lines).toEqual([{ kind: 'muted', sentence: 'It is silenced by anna (silence 3: a new disk).' }])
-    expect(reviewMuting(step?.incident as Incident, cause, NOW + 1)).toBeUndefined()
-    expect(reviewMuting(incident(), undefined, NOW)).toBeUndefined()
+    expect(reevaluateMuting(step?.incident as Incident, cause, NOW + 1)).toBeUndefined()
+    expect(reevaluateMuting(incident(), undefined, NOW)).toBeUndefined()
   })
 
   test('an inhibited incident names the alert that inhibits it', () => {
@@ -103,12 +103,12 @@ describe('muting', () => {
   })
 
   test('unmuting sends a firing incident, either for the first time or as a reminder', () => {
-    const silenced = muted(incident({ told: false }), cause, NOW)
-    expect(reviewMuting(silenced, undefined, NOW)).toMatchObject({ events: ['firing'] })
-    expect(reviewMuting({ ...silenced, told: true }, undefined, NOW)).toMatchObject({ events: ['reminder'] })
+    const silenced = applyMuteCause(incident({ told: false }), cause, NOW)
+    expect(reevaluateMuting(silenced, undefined, NOW)).toMatchObject({ events: ['firing'] })
+    expect(reevaluateMuting({ ...silenced, told: true }, undefined, NOW)).toMatchObject({ events: ['reminder'] })
     const known = { ...silenced, told: true, acknowledged: { by: 'anna', atMs: 1, comment: '' } }
-    expect(reviewMuting(known, undefined, NOW)).toMatchObject({ events: [] })
-    expect(reviewMuting(silenced, undefined, NOW)?.incident).not.toHaveProperty('muted')
+    expect(reevaluateMuting(known, undefined, NOW)).toMatchObject({ events: [] })
+    expect(reevaluateMuting(silenced, undefined, NOW)?.incident).not.toHaveProperty('muted')
   })
 
   test.each<[string, Partial<Incident>, AlertEventKind[], AlertEventKind[]]>([
@@ -124,7 +124,7 @@ describe('muting', () => {
     ['louder while it is silenced', { muted: { by: 'silence', id: 3, sinceMs: 1 } }, ['escalated', 'reminder'], []],
     ['changed while it is folded', { muted: { by: 'inhibition', id: 3, sinceMs: 1 } }, ['update'], ['update']],
   ])('muting filters the events of an incident: %s', (_, more, events, expected) => {
-    expect(notifiable(incident(more), events)).toEqual(expected)
+    expect(notifiableEvents(incident(more), events)).toEqual(expected)
   })
 })
 
@@ -155,12 +155,12 @@ describe('reminders', () => {
 })
 
 test('an acknowledgement stops reminders and updates the messages', () => {
-  const step = acknowledged(incident({ remindAtMs: 5 }), 'anna', 'on my way', NOW)
+  const step = acknowledgeIncident(incident({ remindAtMs: 5 }), 'anna', 'on my way', NOW)
   expect(step.incident).toMatchObject({ acknowledged: { by: 'anna', atMs: NOW, comment: 'on my way' } })
   expect(step.incident).not.toHaveProperty('remindAtMs')
   expect(step.lines).toEqual([{ kind: 'acknowledged', sentence: 'anna acknowledged it: on my way' }])
   expect(step.events).toEqual(['update'])
-  expect(acknowledged(incident(), 'anna', '', NOW).lines[0]?.sentence).toBe('anna acknowledged it.')
+  expect(acknowledgeIncident(incident(), 'anna', '', NOW).lines[0]?.sentence).toBe('anna acknowledged it.')
 })
 
 test('a note adds a timeline entry to each matching incident', () => {

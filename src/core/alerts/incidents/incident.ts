@@ -17,7 +17,7 @@ export type NewIncident = Omit<Incident, 'id'>
 export type TimelineLine = { readonly kind: TimelineKind; readonly sentence: string }
 
 /** A change to one incident: the row to write, the new timeline entries, and the events to send, in order. */
-export type IncidentStep = {
+export type IncidentChange = {
   /** The incident to store. It has no ID yet if it is new. */
   readonly incident: Incident | NewIncident
   readonly lines: readonly TimelineLine[]
@@ -25,7 +25,7 @@ export type IncidentStep = {
 }
 
 /** Reports whether the incident has been stored. */
-export function hasRow(incident: Incident | NewIncident): incident is Incident {
+export function isStoredIncident(incident: Incident | NewIncident): incident is Incident {
   return 'id' in incident
 }
 
@@ -48,7 +48,7 @@ export function newIncident(update: AlertUpdate, status: Incident['status'], now
 }
 
 /** Acknowledges an incident. This stops reminders, and stops escalation chains that wait for an acknowledgement. */
-export function acknowledged(incident: Incident, by: string, comment: string, nowMs: number): IncidentStep {
+export function acknowledgeIncident(incident: Incident, by: string, comment: string, nowMs: number): IncidentChange {
   const { remindAtMs: _, ...rest } = incident
   return {
     incident: { ...rest, acknowledged: { by, atMs: nowMs, comment }, updatedMs: nowMs },
@@ -81,10 +81,10 @@ export function markNotified(incident: Incident, everyMs: number, nowMs: number)
 type EventKeyFields = Pick<Incident, 'id' | 'fingerprint' | 'source' | 'severity' | 'startsMs'>
 
 /** The alert sources that arrive by webhook. A second relay receives the same alerts. */
-const FROM_HOOKS: readonly AlertSource[] = ['alertmanager', 'proxmox', 'generic']
+const WEBHOOK_SOURCES: readonly AlertSource[] = ['alertmanager', 'proxmox', 'generic']
 
-export function isFromHook({ source }: Pick<Incident, 'source'>): boolean {
-  return FROM_HOOKS.includes(source)
+export function isFromWebhook({ source }: Pick<Incident, 'source'>): boolean {
+  return WEBHOOK_SOURCES.includes(source)
 }
 
 /**
@@ -93,32 +93,32 @@ export function isFromHook({ source }: Pick<Incident, 'source'>): boolean {
  * get a suffix: the severity for an escalation, and the time for a reminder or an update.
  */
 export function eventKey(incident: EventKeyFields, kind: AlertEventKind, atMs: number): string {
-  const begin = isFromHook(incident) ? incident.startsMs : `#${incident.id}`
+  const begin = isFromWebhook(incident) ? incident.startsMs : `#${incident.id}`
   const key = `${incident.fingerprint}:${kind}:${begin}`
   if (kind === 'escalated') return `${key}:${incident.severity}`
   return kind === 'reminder' || kind === 'update' ? `${key}:${atMs}` : key
 }
 
-export function eventOf(incident: EventKeyFields, kind: AlertEventKind, atMs: number): AlertEvent {
+export function newAlertEvent(incident: EventKeyFields, kind: AlertEventKind, atMs: number): AlertEvent {
   return { incident: incident.id, kind, atMs, key: eventKey(incident, kind, atMs) }
 }
 
 type LabelsAndAnnotations = { readonly labels: Labels; readonly annotations: Labels }
 
 /** The labels that identify the subject of an alert without a summary, in order of preference. */
-const SUBJECTS = ['host', 'node', 'instance', 'device', 'guest', 'job']
+const SUBJECT_LABELS = ['host', 'node', 'instance', 'device', 'guest', 'job']
 
 /** Returns the alert's one-line summary, or its name and subject if the source provided none. */
 export function summaryOf({ labels, annotations }: LabelsAndAnnotations): string {
-  const given = textOf(annotations, 'summary') || textOf(annotations, 'title')
+  const given = trimmedValueOf(annotations, 'summary') || trimmedValueOf(annotations, 'title')
   if (given !== '') return given
-  const name = textOf(labels, 'alertname') || 'unnamed alert'
-  const subject = SUBJECTS.map((label) => textOf(labels, label)).find((value) => value !== '')
+  const name = trimmedValueOf(labels, 'alertname') || 'unnamed alert'
+  const subject = SUBJECT_LABELS.map((label) => trimmedValueOf(labels, label)).find((value) => value !== '')
   return subject === undefined ? name : `${name} (${subject})`
 }
 
 export function descriptionOf({ annotations }: LabelsAndAnnotations): string {
-  return textOf(annotations, 'description') || textOf(annotations, 'message')
+  return trimmedValueOf(annotations, 'description') || trimmedValueOf(annotations, 'message')
 }
 
 /** Returns the rank of a severity, where 0 is the lowest. */
@@ -135,6 +135,6 @@ export function describeResolution(startsMs: number, endsMs: number): string {
   return endsMs > startsMs ? `The alert resolved after ${durationText(endsMs - startsMs)}.` : 'The alert resolved.'
 }
 
-function textOf(texts: Labels, name: string): string {
+function trimmedValueOf(texts: Labels, name: string): string {
   return Object.hasOwn(texts, name) ? (texts[name] ?? '').trim() : ''
 }

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { AlertUpdate, Incident, TimelineEntry } from '../../alert-catalog/types.ts'
 import { fingerprintOf } from '../fingerprint.ts'
-import { hasRow, newIncident } from './incident.ts'
+import { isStoredIncident, newIncident } from './incident.ts'
 import { applyAlertUpdate } from './take-update.ts'
 
 const NOW = 1_000_000
@@ -36,7 +36,7 @@ type Known = {
 function taken(what: AlertUpdate, { firing, last = firing, story = [], wasNotified = false }: Known = {}) {
   return applyAlertUpdate(what, { firing, last, story: () => story, wasNotified: () => wasNotified }, NOW).map(
     (step) => ({
-      of: hasRow(step.incident) ? step.incident.id : 'new',
+      of: isStoredIncident(step.incident) ? step.incident.id : 'new',
       status: step.incident.status,
       startsMs: step.incident.startsMs,
       endsMs: step.incident.endsMs,

@@ -1,7 +1,7 @@
 import type { AlertNote, AlertSource, AlertUpdate, Incident, TimelineEntry } from '../../alert-catalog/types.ts'
 import {
   describeResolution,
-  type IncidentStep,
+  type IncidentChange,
   newIncident,
   severityRank,
   summaryOf,
@@ -27,15 +27,16 @@ export type KnownIncidents = {
  * Applies an alert update to the stored incidents. This is idempotent, because a sender that missed the response may
  * send its payload again.
  */
-export function applyAlertUpdate(update: AlertUpdate, known: KnownIncidents, nowMs: number): readonly IncidentStep[] {
+export function applyAlertUpdate(update: AlertUpdate, known: KnownIncidents, nowMs: number): readonly IncidentChange[] {
   const { firing, last } = known
   const ours = firing ?? last
-  if (isEcho(update, ours, known.mayReturn)) return [applyEcho(update, ours, known.story(ours.id))]
+  if (isLoopedBackAlert(update, ours, known.mayReturn))
+    return [applyLoopedBackAlert(update, ours, known.story(ours.id))]
   switch (update.status) {
     case 'firing':
-      return applyFiring(update, firing, last, nowMs)
+      return applyFiringUpdate(update, firing, last, nowMs)
     case 'resolved':
-      return applyResolved(update, firing, last, nowMs)
+      return applyResolvedUpdate(update, firing, last, nowMs)
     case 'notice':
       if (last?.status === 'notice' && isSameNotice(update, last, known)) return []
       return [
@@ -57,19 +58,19 @@ function isSameNotice({ startsMs }: AlertUpdate, last: Incident, { wasNotified }
  * The sources for which a later start time means a new incident, because their resolutions can get lost. Local alerts
  * arrive complete and in order, and other sources only repeat what they sent before.
  */
-const SOURCES_THAT_RESTART: readonly AlertSource[] = ['alertmanager']
+const SOURCES_WITH_LOSSY_RESOLUTIONS: readonly AlertSource[] = ['alertmanager']
 
 /** Handles an update with the status `firing`. */
-function applyFiring(
+function applyFiringUpdate(
   update: AlertUpdate,
   firing: Incident | undefined,
   last: Incident | undefined,
   nowMs: number,
-): readonly IncidentStep[] {
+): readonly IncidentChange[] {
   if (firing === undefined)
-    return [openIncident({ ...update, startsMs: startAfterLastEnd(last, update.startsMs) }, nowMs)]
-  if (update.startsMs <= firing.startsMs || !SOURCES_THAT_RESTART.includes(update.source)) {
-    return [updateFiring(firing, update, nowMs)]
+    return [openIncident({ ...update, startsMs: startTimeAfterPreviousIncident(last, update.startsMs) }, nowMs)]
+  if (update.startsMs <= firing.startsMs || !SOURCES_WITH_LOSSY_RESOLUTIONS.includes(update.source)) {
+    return [updateFiringIncident(firing, update, nowMs)]
   }
   const endsMs = Math.max(firing.startsMs, Math.min(update.startsMs, nowMs))
   const unnoticed = `The alert fired again, although no resolution was received. ${describeResolution(firing.startsMs, endsMs)}`
@@ -84,7 +85,7 @@ function applyFiring(
 }
 
 /** Handles the resolution of an unknown alert. Both its start and its end are sent, so that nothing is lost. */
-function openAndResolve(update: AlertUpdate, endsMs: number, nowMs: number): IncidentStep {
+function openAndResolveIncident(update: AlertUpdate, endsMs: number, nowMs: number): IncidentChange {
   const { incident, lines, events } = openIncident(update, nowMs)
   return {
     incident: { ...incident, status: 'resolved', endsMs },
@@ -93,7 +94,7 @@ function openAndResolve(update: AlertUpdate, endsMs: number, nowMs: number): Inc
   }
 }
 
-function openIncident(update: AlertUpdate, nowMs: number): IncidentStep {
+function openIncident(update: AlertUpdate, nowMs: number): IncidentChange {
   return {
     incident: newIncident(update, 'firing', nowMs),
     lines: [{ kind: 'fired', sentence: summaryOf(update) }],
@@ -105,13 +106,13 @@ function openIncident(update: AlertUpdate, nowMs: number): IncidentStep {
  * Returns the start time for a new incident. An Alertmanager that briefly lost an alert resends it with its old start
  * time. The start is then moved after the previous end, so that the new incident is not dropped as a duplicate.
  */
-function startAfterLastEnd(last: Incident | undefined, startsMs: number): number {
+function startTimeAfterPreviousIncident(last: Incident | undefined, startsMs: number): number {
   const endedMs = last?.status === 'resolved' ? last.endsMs : undefined
   return endedMs !== undefined && startsMs <= endedMs ? endedMs + 1 : startsMs
 }
 
 /** Updates an incident that is already firing. Only an increase in severity triggers a new notification. */
-function updateFiring(firing: Incident, update: AlertUpdate, nowMs: number): IncidentStep {
+function updateFiringIncident(firing: Incident, update: AlertUpdate, nowMs: number): IncidentChange {
   const { severity, annotations, labels, link, extra } = update
   const incident: Incident = {
     ...firing,
@@ -139,15 +140,15 @@ function updateFiring(firing: Incident, update: AlertUpdate, nowMs: number): Inc
 const ACKNOWLEDGE_AGAIN_NOTE = 'It was acknowledged at a lower severity and must be acknowledged again.'
 
 /** Handles an update with the status `resolved`. */
-function applyResolved(
+function applyResolvedUpdate(
   update: AlertUpdate,
   firing: Incident | undefined,
   last: Incident | undefined,
   nowMs: number,
-): readonly IncidentStep[] {
+): readonly IncidentChange[] {
   const endsMs = Math.max(update.startsMs, update.endsMs ?? nowMs)
   if (firing === undefined) {
-    return isDuplicateResolution(update, endsMs, last) ? [] : [openAndResolve(update, endsMs, nowMs)]
+    return isDuplicateResolution(update, endsMs, last) ? [] : [openAndResolveIncident(update, endsMs, nowMs)]
   }
   if (belongsToEarlierIncident(update, endsMs, firing)) return []
   const over = Math.max(firing.startsMs, endsMs)
@@ -187,19 +188,23 @@ function isDuplicateResolution(update: AlertUpdate, endsMs: number, last: Incide
   return update.startsMs <= Math.max(last.startsMs, last.endsMs ?? 0) || endsMs <= update.startsMs
 }
 
-const ECHO_NOTE = 'It came back by Alertmanager.'
+const LOOPED_BACK_NOTE = 'It came back by Alertmanager.'
 
 /**
  * Handles an alert that was forwarded to Alertmanager and came back through its webhook. This neither creates nor
  * changes an incident, because the watchdog is the authority on its state. The event is offered to the receivers again,
  * and is deduplicated for those that already have it.
  */
-export function applyEcho(update: AlertUpdate, own: Incident, story: readonly TimelineEntry[]): IncidentStep {
-  const noted = story.some(({ kind, sentence }) => kind === 'note' && sentence === ECHO_NOTE)
+export function applyLoopedBackAlert(
+  update: AlertUpdate,
+  own: Incident,
+  story: readonly TimelineEntry[],
+): IncidentChange {
+  const noted = story.some(({ kind, sentence }) => kind === 'note' && sentence === LOOPED_BACK_NOTE)
   const agrees = update.status === own.status && update.startsMs === own.startsMs
   return {
     incident: own,
-    lines: noted ? [] : [{ kind: 'note', sentence: ECHO_NOTE }],
+    lines: noted ? [] : [{ kind: 'note', sentence: LOOPED_BACK_NOTE }],
     events: !agrees ? [] : update.status === 'resolved' ? ['resolved'] : ['firing'],
   }
 }
@@ -209,7 +214,7 @@ export function applyEcho(update: AlertUpdate, own: Incident, story: readonly Ti
  * alerts from scripts and Proxmox come back too. If such an alert comes back as resolved, it has merely expired in
  * Alertmanager.
  */
-function isEcho(update: AlertUpdate, known: Incident | undefined, mayReturn = false): known is Incident {
+function isLoopedBackAlert(update: AlertUpdate, known: Incident | undefined, mayReturn = false): known is Incident {
   if (known === undefined || update.source === known.source) return false
   if (known.source === 'own') return true
   const isSame = known.status === 'firing' || known.startsMs === update.startsMs
@@ -217,7 +222,7 @@ function isEcho(update: AlertUpdate, known: Incident | undefined, mayReturn = fa
 }
 
 /** Adds a note to the timeline of each given incident, and triggers an edit of its messages. */
-export function applyNote(note: AlertNote, about: readonly Incident[]): readonly IncidentStep[] {
+export function applyNote(note: AlertNote, about: readonly Incident[]): readonly IncidentChange[] {
   return about.map((incident) => ({
     incident,
     lines: [{ kind: 'note', sentence: note.sentence }],

@@ -1,5 +1,5 @@
 import type { AlertRecord } from '../../alert-catalog/own-types.ts'
-import { OWN_ALERTS } from '../../alert-catalog/table.ts'
+import { BUILT_IN_ALERTS } from '../../alert-catalog/table.ts'
 import type { AlertNote } from '../../alert-catalog/types.ts'
 import type { EventCode } from '../../codes.ts'
 import { append } from '../../long-lists.ts'
@@ -11,28 +11,28 @@ import type { Event, Input, State } from '../../state/types.ts'
 import { AlertContext } from './condition.ts'
 import { conditionOf } from './conditions.ts'
 import { splitOutletKey } from './device-conditions.ts'
-import { discover, discoverAll } from './discover.ts'
-import { type AlertTransitions, clearAlert, raise, step } from './lifecycle.ts'
+import { openAllApplicableAlerts, openNewAlerts } from './discover.ts'
+import { type AlertTransitions, advanceAlert, clearAlert, raiseAlert } from './lifecycle.ts'
 import { noticesOf } from './notices.ts'
-import { ORPHAN } from './operation-conditions.ts'
-import { isDisabled } from './update.ts'
+import { ORPHANED_OUTLET_PREFIX } from './operation-conditions.ts'
+import { isAlertDisabled } from './update.ts'
 
 /**
  * Updates the built-in alerts as the last step of a decision, so that they are committed in the same transaction as the
  * changes that caused them. `before` is the state before the decision.
  */
-export function announce(draft: Draft, before: State, input: Input): void {
+export function updateBuiltInAlerts(draft: Draft, before: State, input: Input): void {
   const isFreshStart = input.kind === 'started' || input.kind === 'configured'
   const context = new AlertContext(draft, before, isFreshStart)
   if (input.kind === 'started') clearPreviousProcessAlerts(context)
-  if (input.kind === 'observed') observe(context, input)
+  if (input.kind === 'observed') applyObservedAlert(context, input)
   for (const event of draft.events) applyEvent(context, event)
-  if (isFreshStart) discoverAll(context)
-  else discover(context)
+  if (isFreshStart) openAllApplicableAlerts(context)
+  else openNewAlerts(context)
   // Collect the timeline notes first, so that they are also added to alerts that resolve in this decision.
   const records = alertsIn(draft.state.alerts)
-  const notes = notesOf(context, records)
-  const steps = stepAll(context, records)
+  const notes = timelineNotesOf(context, records)
+  const steps = advanceAllAlerts(context, records)
   const notices = noticesOf(context)
   const { incoming } = draft
   // The order matters, because timeline notes are added only to alerts that have fired and not yet resolved.
@@ -42,7 +42,7 @@ export function announce(draft: Draft, before: State, input: Input): void {
   if (steps !== undefined) append(incoming, steps.ended)
 }
 
-const PAIR_ALERTS = [
+const MULTI_INSTANCE_ALERTS = [
   'WatchdogEtcdUnavailable',
   'WatchdogPairDegraded',
   'WatchdogPairFlapping',
@@ -54,23 +54,23 @@ function clearPreviousProcessAlerts(context: AlertContext): void {
   // An instance that becomes the leader also receives `started`, although its process has not restarted.
   const isTakeover = context.state.roundNow.now?.pair !== undefined
   for (const { name, subject } of alertsIn(context.state.alerts)) {
-    const isOrphan = name === 'ProxmoxOutletNotOn' && subject.startsWith(ORPHAN)
+    const isOrphan = name === 'ProxmoxOutletNotOn' && subject.startsWith(ORPHANED_OUTLET_PREFIX)
     if (isOrphan) clearAlert(context, 'ProxmoxOutletNotOn', subject, '')
     if (isTakeover) continue
     if (name === 'WatchdogConfigurationRefused' || name === 'WatchdogHttpUnavailable') clearAlert(context, name, '', '')
     // If `pair` was removed from the configuration, nothing else would ever resolve these alerts.
-    const ofPair = PAIR_ALERTS.find((each) => each === name)
+    const ofPair = MULTI_INSTANCE_ALERTS.find((each) => each === name)
     if (ofPair !== undefined)
       clearAlert(context, ofPair, subject, 'The problem has not recurred since the watchdog was restarted.')
   }
 }
 
-function observe(
+function applyObservedAlert(
   context: AlertContext,
   { name, subject, holds, sentence, labels }: Extract<Input, { kind: 'observed' }>,
 ): void {
-  if (OWN_ALERTS[name]?.kind !== 'observed' || isDisabled(context, name)) return
-  if (holds) raise(context, name, subject, sentence, labels)
+  if (BUILT_IN_ALERTS[name]?.kind !== 'observed' || isAlertDisabled(context, name)) return
+  if (holds) raiseAlert(context, name, subject, sentence, labels)
   else clearAlert(context, name, subject, sentence)
 }
 
@@ -79,27 +79,27 @@ function applyEvent(context: AlertContext, { code, sentence, host, device, outle
   switch (code) {
     case 'cycle-failed':
       if (host !== undefined && context.host(host) !== undefined)
-        raise(context, 'ProxmoxPowerCycleFailed', host, sentence)
+        raiseAlert(context, 'ProxmoxPowerCycleFailed', host, sentence)
       return
     case 'breadcrumb-orphaned': {
       const key = device === undefined ? '' : outletKey({ device, outlet: outlet ?? '' })
-      return raise(context, 'ProxmoxOutletNotOn', `${ORPHAN}${key}`, sentence)
+      return raiseAlert(context, 'ProxmoxOutletNotOn', `${ORPHANED_OUTLET_PREFIX}${key}`, sentence)
     }
     case 'configuration-refused':
-      return raise(context, 'WatchdogConfigurationRefused', '', sentence)
+      return raiseAlert(context, 'WatchdogConfigurationRefused', '', sentence)
     case 'configuration-loaded':
       return clearAlert(context, 'WatchdogConfigurationRefused', '', '')
     case 'http-unavailable':
-      return raise(context, 'WatchdogHttpUnavailable', '', sentence)
+      return raiseAlert(context, 'WatchdogHttpUnavailable', '', sentence)
     case 'http-available':
       return clearAlert(context, 'WatchdogHttpUnavailable', '', sentence)
   }
 }
 
-function stepAll(context: AlertContext, records: readonly AlertRecord[]): AlertTransitions | undefined {
+function advanceAllAlerts(context: AlertContext, records: readonly AlertRecord[]): AlertTransitions | undefined {
   if (records.length === 0) return undefined
   const steps: AlertTransitions = { fired: [], ended: [] }
-  for (const record of records) step(context, record, steps)
+  for (const record of records) advanceAlert(context, record, steps)
   return steps
 }
 
@@ -116,14 +116,14 @@ const EVENTS_WITH_OWN_ALERT: ReadonlySet<EventCode> = new Set<EventCode>([
 ])
 
 /** Turns events into timeline notes if their host or device has an active alert. */
-function notesOf({ draft }: AlertContext, records: readonly AlertRecord[]): AlertNote[] | undefined {
+function timelineNotesOf({ draft }: AlertContext, records: readonly AlertRecord[]): AlertNote[] | undefined {
   if (draft.events.length === 0 || records.length === 0) return undefined
   let open: AlertingSubjects | undefined
   let notes: AlertNote[] | undefined
   for (const event of draft.events) {
     if ((event.host === undefined && event.device === undefined) || EVENTS_WITH_OWN_ALERT.has(event.code)) continue
     open ??= alertingSubjectsOf(records)
-    const note = noteOf(event, open)
+    const note = timelineNoteOf(event, open)
     if (note === undefined) continue
     notes ??= []
     notes.push(note)
@@ -131,7 +131,7 @@ function notesOf({ draft }: AlertContext, records: readonly AlertRecord[]): Aler
   return notes
 }
 
-function noteOf(event: Event, open: AlertingSubjects): AlertNote | undefined {
+function timelineNoteOf(event: Event, open: AlertingSubjects): AlertNote | undefined {
   const bare =
     event.host?.startsWith(OUTLET_PREFIX) === true
       ? splitOutletKey(event.host.slice(OUTLET_PREFIX.length)).device

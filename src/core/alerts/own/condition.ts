@@ -1,6 +1,6 @@
 import type { AlertRecord, ConditionResult } from '../../alert-catalog/own-types.ts'
-import { SHUT_DOWN_MS } from '../../cluster/clean-stops.ts'
-import { OUTLET_PREFIX, operationOn } from '../../power/arbiter.ts'
+import { CLEAN_SHUTDOWN_GRACE_MS } from '../../cluster/clean-stops.ts'
+import { OUTLET_PREFIX, operationOnTarget } from '../../power/arbiter.ts'
 import { isManagedElsewhere } from '../../power/managed-elsewhere.ts'
 import type { Draft } from '../../state/draft.ts'
 import type { Verdict } from '../../state/features/evidence.ts'
@@ -32,10 +32,10 @@ export type Condition = {
  * Always returns false. Alerts that are raised and cleared explicitly use it, because other state changes do not affect
  * them.
  */
-export const neverTouched = (): boolean => false
+export const ignoreStateChanges = (): boolean => false
 
 /** Returns a display name such as `pve1`, or `outlet strip/3` for an outlet without a host. */
-export function nameOf(target: string): string {
+export function targetDisplayName(target: string): string {
   return target.startsWith(OUTLET_PREFIX) ? `outlet ${target.slice(OUTLET_PREFIX.length)}` : target
 }
 
@@ -94,15 +94,15 @@ export class AlertContext {
   }
 
   /** Reports whether the watchdog caused the host to be down: a power operation has cut its power, or it is booting. */
-  isDownByWatchdog(host: HostPolicy): boolean {
-    return this.#isBooting(host) || this.#isSwitched(host)
+  isDownDueToPowerOperation(host: HostPolicy): boolean {
+    return this.#isBooting(host) || this.#hasActivePowerOperation(host)
   }
 
   /** Reports whether the cluster or the journal shows that the host was recently rebooted or shut down cleanly. */
   wasStoppedCleanly(host: HostPolicy): boolean {
     const stop = feedsOf(this.state).peers[host.cluster]?.cleanStops[host.name]
     if (stop === undefined) return false
-    return this.sinceMs(stop.at) < (stop.kind === 'rebooting' ? host.bootGraceMs : SHUT_DOWN_MS)
+    return this.sinceMs(stop.at) < (stop.kind === 'rebooting' ? host.bootGraceMs : CLEAN_SHUTDOWN_GRACE_MS)
   }
 
   #isBooting(host: HostPolicy): boolean {
@@ -112,7 +112,7 @@ export class AlertContext {
     return until.bootId === this.now.bootId || sinceStartMs(this.state, this.now) < host.bootGraceMs
   }
 
-  #isSwitched(host: HostPolicy): boolean {
+  #hasActivePowerOperation(host: HostPolicy): boolean {
     return operationsIn(this.state.intents).some(
       (operation) =>
         operation.barrier !== 'checking' && (operation.target === host.name || switchesOutletOf(operation, host)),
@@ -121,7 +121,7 @@ export class AlertContext {
 
   /** Returns the active power operation for a host or an outlet. */
   operationFor(target: string): PowerOperation | undefined {
-    return operationOn(this.state, target)
+    return operationOnTarget(this.state, target)
   }
 }
 

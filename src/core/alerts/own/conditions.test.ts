@@ -2,10 +2,10 @@ import { describe, expect, test } from 'vitest'
 import { ago, MINUTE } from '../../../../test/faces/clock.ts'
 import { type Example, playExample } from '../../../../test/own-alerts/example.ts'
 import type { Rig } from '../../../../test/own-alerts/rig.ts'
-import { type ConditionName, OWN_ALERTS } from '../../alert-catalog/table.ts'
+import { BUILT_IN_ALERTS, type ConditionAlertName } from '../../alert-catalog/table.ts'
 import { peersView } from '../../cluster/feeds.ts'
-import { lab, NOW } from '../../cluster/testing/lab.ts'
-import type { PeersView, Pin, RoundNow } from '../../state/types.ts'
+import { buildClusterViews, NOW } from '../../cluster/testing/lab.ts'
+import type { PeersView, PinnedDeviceIdentity, ProbeRoundState } from '../../state/types.ts'
 import { conditionOf } from './conditions.ts'
 import { upsConditions } from './ups-conditions.ts'
 
@@ -18,14 +18,14 @@ const outage = (rig: Rig) => ({
   wouldCycles: 0,
 })
 const held = { refusals: [{ code: 'paused' as const, sentence: 'Paused by root.' }], heldTold: true }
-const round = (rig: Rig, part: Partial<RoundNow>) => rig.round({ round: 200, ...part })
+const round = (rig: Rig, part: Partial<ProbeRoundState>) => rig.round({ round: 200, ...part })
 const say = (rig: Rig, name: 'WatchdogUplinkDown' | 'WatchdogDrillFailed', holds: boolean, sentence: string) =>
   rig.change(undefined, { kind: 'observed', name, subject: '', holds, sentence })
 const sayOf = (rig: Rig, name: 'WatchdogChannelFailing' | 'WatchdogDeadLetters', holds: boolean, sentence: string) =>
   rig.change(undefined, { kind: 'observed', name, subject: 'discord', holds, sentence })
 
-const pin = (rig: Rig, part: Partial<Pin>) =>
-  rig.change((draft) => draft.put('pins', 'strip', { ...(draft.state.pins.strip as Pin), ...part }))
+const pin = (rig: Rig, part: Partial<PinnedDeviceIdentity>) =>
+  rig.change((draft) => draft.put('pins', 'strip', { ...(draft.state.pins.strip as PinnedDeviceIdentity), ...part }))
 
 const guestHung = (rig: Rig, holds: boolean, sentence: string) =>
   rig.change(undefined, { kind: 'observed', name: 'ProxmoxGuestHung', subject: 'home/qemu/100', holds, sentence })
@@ -34,7 +34,7 @@ const leftDisarmed = (rig: Rig, holds: boolean, sentence: string) =>
   rig.change(undefined, { kind: 'observed', name: 'WatchdogNodeLeftDisarmed', subject: 'home/pve1', holds, sentence })
 
 function feedUnmatched(rig: Rig, unmatched: Record<string, string>) {
-  const view = peersView(lab(), [], [], NOW) as PeersView
+  const view = peersView(buildClusterViews(), [], [], NOW) as PeersView
   const feeds = { peers: { home: { ...view, unmatched } }, peersConfigured: ['home'], peersAsked: { home: 3 } }
   return rig.change((draft) => draft.put('feeds', 'feeds', { key: 'feeds', ...feeds }))
 }
@@ -371,7 +371,7 @@ const EXAMPLES: readonly Example[] = [
 ]
 
 /** Cluster alerts are raised and described by the cluster rules. Power and update alerts have their own tests. */
-const exampled = (Object.keys(OWN_ALERTS) as ConditionName[]).filter(
+const exampled = (Object.keys(BUILT_IN_ALERTS) as ConditionAlertName[]).filter(
   (name) => conditionOf(name) !== undefined && !/^(?:Pve|Update)/.test(name) && !Object.hasOwn(upsConditions, name),
 )
 

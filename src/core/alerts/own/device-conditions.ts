@@ -1,13 +1,13 @@
 import type { ConditionResult } from '../../alert-catalog/own-types.ts'
-import type { ConditionName } from '../../alert-catalog/table.ts'
+import type { ConditionAlertName } from '../../alert-catalog/table.ts'
 import { turnedOffBy } from '../../power/outlet-faults.ts'
-import { hostsOn, outletOf } from '../../power/outlets.ts'
+import { hostsOnOutlet, outletOf } from '../../power/outlets.ts'
 import type { OutletFault } from '../../state/features/power.ts'
-import type { DeviceNow } from '../../state/types.ts'
+import type { LiveDeviceState } from '../../state/types.ts'
 import type { AlertContext, Condition } from './condition.ts'
 
 type DeviceAlertName = Extract<
-  ConditionName,
+  ConditionAlertName,
   | 'PowerDeviceUnreachable'
   | 'PowerDeviceCredentialsRefused'
   | 'PowerDeviceProtocolUnsupported'
@@ -20,52 +20,55 @@ type DeviceAlertName = Extract<
 
 const devicesChanged: Condition['isTouched'] = (before, after) => before.devicesNow !== after.devicesNow
 
-const protection = outletFaultCondition(['outlet-tripped'], 'has tripped', 'is no longer tripped')
+const outletTrippedCondition = outletFaultCondition(['outlet-tripped'], 'has tripped', 'is no longer tripped')
 
 export const deviceConditions: Record<DeviceAlertName, Condition> = {
   PowerDeviceUnreachable: {
     isTouched: devicesChanged,
-    judge: forDevice((now) => {
+    judge: deviceCheck((now) => {
       if (now.reachable !== false) return now.reachable === true ? 'over' : 'unsure'
       // The device is reachable but rejects the request. A separate alert reports that.
-      if (now.lastError?.code === REFUSED || now.lastError?.code === UNSUPPORTED) return 'over'
+      if (now.lastError?.code === CREDENTIALS_REFUSED || now.lastError?.code === PROTOCOL_UNSUPPORTED) return 'over'
       return now.troubleTold ? 'holds' : 'unsure'
     }),
     summary: (_context, device) => `The power device ${device} is not responding`,
-    why: (context, device) => `${lastError(context, device)} Its hosts cannot be power-cycled until this is fixed.`,
+    why: (context, device) =>
+      `${lastDeviceErrorMessage(context, device)} Its hosts cannot be power-cycled until this is fixed.`,
     end(context, device) {
       const now = context.state.devicesNow[device]
       if (now?.reachable === true) return `${device} is responding again.`
-      return now?.lastError?.code === UNSUPPORTED
+      return now?.lastError?.code === PROTOCOL_UNSUPPORTED
         ? `${device} is responding, but uses an unsupported protocol.`
         : `${device} is responding, but refuses the watchdog’s credentials.`
     },
   },
   PowerDeviceCredentialsRefused: {
     isTouched: devicesChanged,
-    judge: forDevice((now) => {
+    judge: deviceCheck((now) => {
       if (now.reachable !== false) return now.reachable === true ? 'over' : 'unsure'
       // If the device does not respond at all, it is unknown whether the credentials are valid.
-      return now.lastError?.code === REFUSED ? 'holds' : 'unsure'
+      return now.lastError?.code === CREDENTIALS_REFUSED ? 'holds' : 'unsure'
     }),
     summary: (_context, device) => `The power device ${device} refuses the watchdog’s credentials`,
-    why: (context, device) => `${lastError(context, device)} Its hosts cannot be power-cycled until this is fixed.`,
+    why: (context, device) =>
+      `${lastDeviceErrorMessage(context, device)} Its hosts cannot be power-cycled until this is fixed.`,
     end: (_context, device) => `${device} accepts the watchdog’s credentials again.`,
   },
   PowerDeviceProtocolUnsupported: {
     isTouched: devicesChanged,
-    judge: forDevice((now) => {
-      if (now.reachable === true || now.lastError?.code === REFUSED) return 'over'
+    judge: deviceCheck((now) => {
+      if (now.reachable === true || now.lastError?.code === CREDENTIALS_REFUSED) return 'over'
       // Do not fire on the first failure, because a device that is starting up may send invalid responses.
-      return now.troubleTold && now.lastError?.code === UNSUPPORTED ? 'holds' : 'unsure'
+      return now.troubleTold && now.lastError?.code === PROTOCOL_UNSUPPORTED ? 'holds' : 'unsure'
     }),
     summary: (_context, device) => `The power device ${device} uses an unsupported protocol`,
-    why: (context, device) => `${lastError(context, device)} Its hosts cannot be power-cycled until this is fixed.`,
+    why: (context, device) =>
+      `${lastDeviceErrorMessage(context, device)} Its hosts cannot be power-cycled until this is fixed.`,
     end: (_context, device) => `${device} uses a supported protocol again.`,
   },
   PowerDeviceIdentityMismatch: {
     isTouched: devicesChanged,
-    judge: forDevice(({ identityOk }) => (identityOk === undefined ? 'unsure' : identityOk ? 'over' : 'holds')),
+    judge: deviceCheck(({ identityOk }) => (identityOk === undefined ? 'unsure' : identityOk ? 'over' : 'holds')),
     summary: (_context, device) => `The identity of the power device ${device} has changed`,
     why: (context, device) =>
       `It does not identify itself as ${context.state.pins[device]?.deviceId ?? 'the expected device'}, so its outlets are not switched. If it was replaced, run proxmox-watchdog devices accept ${device}.`,
@@ -82,12 +85,13 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
     'comes back on after a power loss',
   ),
   OutletTripped: {
-    ...protection,
+    ...outletTrippedCondition,
     isTouched: (before, after) => before.devicesNow !== after.devicesNow || before.outlets !== after.outlets,
     // The alert keeps firing while the outlet is off, even if the device has cooled down.
-    judge: (context, key, record) => (isOffByTrip(context, key) ? 'holds' : protection.judge(context, key, record)),
+    judge: (context, key, record) =>
+      isOffAfterTripping(context, key) ? 'holds' : outletTrippedCondition.judge(context, key, record),
     why: (context, key, record) =>
-      protection.why(context, key, record) ||
+      outletTrippedCondition.why(context, key, record) ||
       `Outlet ${key} was turned off ${turnedOffBy(context.state.outlets[key])}. Check the device and its load before you turn it on.`,
   },
   KasaOutletHighPower: {
@@ -112,10 +116,10 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
   },
 }
 
-const UNSUPPORTED = 'protocol-unsupported'
-const REFUSED = 'credentials-refused'
+const PROTOCOL_UNSUPPORTED = 'protocol-unsupported'
+const CREDENTIALS_REFUSED = 'credentials-refused'
 
-function forDevice(judge: (now: DeviceNow) => ConditionResult) {
+function deviceCheck(judge: (now: LiveDeviceState) => ConditionResult) {
   return (context: AlertContext, device: string): ConditionResult => {
     if (context.device(device) === undefined) return 'ended'
     const now = context.state.devicesNow[device]
@@ -133,7 +137,7 @@ function outletFaultCondition(codes: readonly OutletFault['code'][], summary: st
     isTouched: devicesChanged,
     judge(context, key) {
       const ref = splitOutletKey(key)
-      if (hostsOn(context.state, ref).length === 0) return 'ended'
+      if (hostsOnOutlet(context.state, ref).length === 0) return 'ended'
       if (faultsOf(context, key).length > 0) return 'holds'
       // A fault is not recorded on the first failed reading after a restart, so an unknown state must not resolve the
       // alert.
@@ -149,13 +153,13 @@ function outletFaultCondition(codes: readonly OutletFault['code'][], summary: st
   }
 }
 
-function isOffByTrip({ state }: AlertContext, key: string): boolean {
+function isOffAfterTripping({ state }: AlertContext, key: string): boolean {
   const record = state.outlets[key]
   if (record?.tripped === undefined || record.personOffSince === undefined) return false
-  return hostsOn(state, splitOutletKey(key)).length > 0 || outletOf(state, splitOutletKey(key)) !== undefined
+  return hostsOnOutlet(state, splitOutletKey(key)).length > 0 || outletOf(state, splitOutletKey(key)) !== undefined
 }
 
-function lastError({ state }: AlertContext, device: string): string {
+function lastDeviceErrorMessage({ state }: AlertContext, device: string): string {
   const sentence = state.devicesNow[device]?.lastError?.sentence ?? `${device} cannot be used`
   return sentence.endsWith('.') ? sentence : `${sentence}.`
 }

@@ -1,16 +1,16 @@
-import type { ConditionName } from '../../alert-catalog/table.ts'
+import type { ConditionAlertName } from '../../alert-catalog/table.ts'
 import { outletConflicts } from '../../power/outlet-conflicts.ts'
-import { liveOutage } from '../../queries/supply.ts'
+import { activePowerOutage } from '../../queries/supply.ts'
 import { feedsOf } from '../../state/initial.ts'
 import { policyIndex } from '../../state/policy-index.ts'
 import { operationsIn } from '../../state/rows.ts'
-import type { HostNow } from '../../state/types.ts'
+import type { LiveHostState } from '../../state/types.ts'
 import type { AlertContext } from './condition.ts'
 import { conditionOf, type RegisteredCondition } from './conditions.ts'
-import { open } from './lifecycle.ts'
-import { hasCommittedOff, isCycle, isOnOverdue } from './operation-conditions.ts'
+import { openAlert } from './lifecycle.ts'
+import { hasCommittedPowerOff, isPowerOnOverdue, isRealPowerCycle } from './operation-conditions.ts'
 
-const conditionsNamed = (names: readonly ConditionName[]) =>
+const conditionsNamed = (names: readonly ConditionAlertName[]) =>
   names.map((name) => conditionOf(name) as RegisteredCondition)
 
 /** The alerts that can apply to a host that is not responding. */
@@ -27,7 +27,7 @@ const HOST_RECORD_CONDITIONS = [
   ...conditionsNamed(['ProxmoxMaxPowerCycles', 'OutletMappingSuspect']),
   ...OUTLET_NAME_CONDITIONS,
 ]
-const MATCHING_CONDITIONS = conditionsNamed(['ProxmoxHostUnmatched'])
+const NODE_MATCHING_CONDITIONS = conditionsNamed(['ProxmoxHostUnmatched'])
 const DEVICE_CONDITIONS = conditionsNamed([
   'PowerDeviceUnreachable',
   'PowerDeviceCredentialsRefused',
@@ -49,7 +49,7 @@ const UPS_CONDITIONS = conditionsNamed([
 ])
 const POWER_RETURN_CONDITIONS = conditionsNamed(['PowerReturnStuck'])
 const POWER_PLAN_CONDITIONS = conditionsNamed(['PowerPlanImpossible'])
-const RUNTIME_CONDITIONS = conditionsNamed(['UpsBudgetTooSmall'])
+const UPS_RUNTIME_CONDITIONS = conditionsNamed(['UpsBudgetTooSmall'])
 const UPDATE_CONDITIONS = conditionsNamed(['UpdateStopped', 'UpdateLeftPaused'])
 const OUTAGE_CONDITIONS = conditionsNamed(['PowerNodeNotOff', 'PowerHostNotBack'])
 
@@ -57,102 +57,103 @@ const OUTAGE_CONDITIONS = conditionsNamed(['PowerNodeNotOff', 'PowerHostNotBack'
  * Finds the alerts whose conditions became true in this decision. For speed, only changed rows are examined, and hosts
  * that are up or already known to be dead are skipped early.
  */
-export function discover(context: AlertContext): void {
+export function openNewAlerts(context: AlertContext): void {
   const { changes } = context.draft
-  discoverOperations(context)
+  openPowerOperationAlerts(context)
   // Opening an alert appends to `changes`, so read the length before the loop.
   const count = changes.length
   for (let at = 0; at < count; at += 1) {
     const change = changes[at]
     switch (change?.collection) {
       case 'hostsNow':
-        if (change.value?.verdict !== 'up') discoverDead(context, change.key)
+        if (change.value?.verdict !== 'up') openDeadHostAlerts(context, change.key)
         break
       case 'hosts':
-        discoverRecord(context, change.key)
+        openHostRecordAlerts(context, change.key)
         break
       case 'devicesNow':
-        discoverDevice(context, change.key)
+        openDeviceAlerts(context, change.key)
         break
       case 'outlets':
-        if (change.value?.tripped !== undefined) openTrueConditions(context, OUTLET_CONDITIONS, change.key)
+        if (change.value?.tripped !== undefined) openAlertsWhoseConditionHolds(context, OUTLET_CONDITIONS, change.key)
         break
       case 'pins':
-        discoverNames(context, change.key)
+        openOutletNameAlerts(context, change.key)
         break
       case 'feeds':
-        discoverUnmatched(context)
+        openUnmatchedHostAlerts(context)
         break
       case 'roundNow':
-        discoverSite(context)
+        openSiteAlerts(context)
         break
       case 'meta':
-        discoverForcedDryRun(context)
+        openForcedDryRunAlert(context)
         break
       case 'upsNow':
-        openTrueConditions(context, UPS_CONDITIONS, change.key)
+        openAlertsWhoseConditionHolds(context, UPS_CONDITIONS, change.key)
         break
       case 'powerOutages':
-        discoverOutage(context)
+        openOutageAlerts(context)
         break
       case 'updateRuns':
-        openTrueConditions(context, UPDATE_CONDITIONS, '')
+        openAlertsWhoseConditionHolds(context, UPDATE_CONDITIONS, '')
         break
       case 'powerSites':
-        discoverPowerPlan(context)
+        openPowerPlanAlerts(context)
     }
   }
 }
 
 /** Evaluates all conditions. This is needed after a start or reload, because the policy may have changed. */
-export function discoverAll(context: AlertContext): void {
+export function openAllApplicableAlerts(context: AlertContext): void {
   const { hosts, hostsNow, devicesNow, upsNow } = context.state
-  discoverOperations(context)
-  discoverSite(context)
-  discoverForcedDryRun(context)
-  discoverUnmatched(context)
-  for (const name in hosts) discoverRecord(context, name)
-  for (const name in hostsNow) discoverDead(context, name)
-  for (const name in devicesNow) discoverDevice(context, name)
-  for (const name in context.state.pins) discoverNames(context, name)
-  for (const name in upsNow) openTrueConditions(context, UPS_CONDITIONS, name)
-  discoverOutage(context)
-  discoverPowerPlan(context)
-  openTrueConditions(context, UPDATE_CONDITIONS, '')
+  openPowerOperationAlerts(context)
+  openSiteAlerts(context)
+  openForcedDryRunAlert(context)
+  openUnmatchedHostAlerts(context)
+  for (const name in hosts) openHostRecordAlerts(context, name)
+  for (const name in hostsNow) openDeadHostAlerts(context, name)
+  for (const name in devicesNow) openDeviceAlerts(context, name)
+  for (const name in context.state.pins) openOutletNameAlerts(context, name)
+  for (const name in upsNow) openAlertsWhoseConditionHolds(context, UPS_CONDITIONS, name)
+  openOutageAlerts(context)
+  openPowerPlanAlerts(context)
+  openAlertsWhoseConditionHolds(context, UPDATE_CONDITIONS, '')
 }
 
-function discoverOutage(context: AlertContext): void {
-  const outage = liveOutage(context.state)
+function openOutageAlerts(context: AlertContext): void {
+  const outage = activePowerOutage(context.state)
   if (outage === undefined) return
-  for (const host in outage.hosts) openTrueConditions(context, OUTAGE_CONDITIONS, host)
-  openTrueConditions(context, POWER_RETURN_CONDITIONS, '')
+  for (const host in outage.hosts) openAlertsWhoseConditionHolds(context, OUTAGE_CONDITIONS, host)
+  openAlertsWhoseConditionHolds(context, POWER_RETURN_CONDITIONS, '')
 }
 
 /** Checks the power failure plan against the latest reports from its clusters. */
-function discoverPowerPlan(context: AlertContext): void {
+function openPowerPlanAlerts(context: AlertContext): void {
   const { ups } = context.state.policy
   if (ups === undefined) return
-  openTrueConditions(context, POWER_PLAN_CONDITIONS, '')
-  for (const { name } of ups.units) openTrueConditions(context, RUNTIME_CONDITIONS, name)
+  openAlertsWhoseConditionHolds(context, POWER_PLAN_CONDITIONS, '')
+  for (const { name } of ups.units) openAlertsWhoseConditionHolds(context, UPS_RUNTIME_CONDITIONS, name)
 }
 
 /** Checks all power operations every time. There are few of them, and they can become overdue without any change. */
-function discoverOperations(context: AlertContext): void {
+function openPowerOperationAlerts(context: AlertContext): void {
   for (const operation of operationsIn(context.state.intents)) {
     const isNew = context.isFreshStart || context.before.intents[operation.id] !== operation
-    if (isNew && isCycle(operation) && hasCommittedOff(operation)) open(context, 'ProxmoxPowerCycle', operation.target)
-    if (isOnOverdue(context, operation)) open(context, 'ProxmoxOutletNotOn', operation.target)
+    if (isNew && isRealPowerCycle(operation) && hasCommittedPowerOff(operation))
+      openAlert(context, 'ProxmoxPowerCycle', operation.target)
+    if (isPowerOnOverdue(context, operation)) openAlert(context, 'ProxmoxOutletNotOn', operation.target)
   }
 }
 
-function discoverDead(context: AlertContext, host: string): void {
+function openDeadHostAlerts(context: AlertContext, host: string): void {
   const now = context.state.hostsNow[host]
-  if (now === undefined || now.verdict === 'up' || isKnownDead(context, host, now)) return
-  openTrueConditions(context, DEAD_HOST_CONDITIONS, host)
+  if (now === undefined || now.verdict === 'up' || hasActiveAlertForVerdict(context, host, now)) return
+  openAlertsWhoseConditionHolds(context, DEAD_HOST_CONDITIONS, host)
 }
 
 /** Reports whether the host's health is unchanged and an alert for it is already pending or firing. */
-function isKnownDead(context: AlertContext, host: string, now: HostNow): boolean {
+function hasActiveAlertForVerdict(context: AlertContext, host: string, now: LiveHostState): boolean {
   const was = context.before.hostsNow[host]
   if (context.isFreshStart || was === undefined || was.verdict !== now.verdict || was.heldTold !== now.heldTold)
     return false
@@ -161,53 +162,58 @@ function isKnownDead(context: AlertContext, host: string, now: HostNow): boolean
   return said !== undefined && said.state !== 'quiet'
 }
 
-function discoverRecord(context: AlertContext, host: string): void {
+function openHostRecordAlerts(context: AlertContext, host: string): void {
   const { hosts, hostsNow } = context.state
   if (!context.isFreshStart && hosts[host] === context.before.hosts[host]) return
-  openTrueConditions(context, HOST_RECORD_CONDITIONS, host)
+  openAlertsWhoseConditionHolds(context, HOST_RECORD_CONDITIONS, host)
   if (hostsNow[host] !== undefined && hostsNow[host]?.verdict !== 'up')
-    openTrueConditions(context, DEAD_HOST_CONDITIONS, host)
+    openAlertsWhoseConditionHolds(context, DEAD_HOST_CONDITIONS, host)
 }
 
-function discoverUnmatched(context: AlertContext): void {
+function openUnmatchedHostAlerts(context: AlertContext): void {
   for (const { unmatched } of Object.values(feedsOf(context.state).peers)) {
-    for (const host in unmatched) openTrueConditions(context, MATCHING_CONDITIONS, host)
+    for (const host in unmatched) openAlertsWhoseConditionHolds(context, NODE_MATCHING_CONDITIONS, host)
   }
 }
 
-function discoverDevice(context: AlertContext, device: string): void {
+function openDeviceAlerts(context: AlertContext, device: string): void {
   const now = context.state.devicesNow[device]
   if (now === undefined) return
-  if (now.reachable === false || now.identityOk === false) openTrueConditions(context, DEVICE_CONDITIONS, device)
-  for (const outlet in now.faults) openTrueConditions(context, OUTLET_CONDITIONS, `${device}/${outlet}`)
+  if (now.reachable === false || now.identityOk === false)
+    openAlertsWhoseConditionHolds(context, DEVICE_CONDITIONS, device)
+  for (const outlet in now.faults) openAlertsWhoseConditionHolds(context, OUTLET_CONDITIONS, `${device}/${outlet}`)
   for (const outlet in now.highPower) {
-    if (context.device(device) !== undefined) open(context, 'KasaOutletHighPower', `${device}/${outlet}`)
+    if (context.device(device) !== undefined) openAlert(context, 'KasaOutletHighPower', `${device}/${outlet}`)
   }
 }
 
 /** Checks the configured outlets of each host against the outlets and names that the device reports. */
-function discoverNames(context: AlertContext, device: string): void {
+function openOutletNameAlerts(context: AlertContext, device: string): void {
   for (const host of policyIndex(context.state.policy).hostsOfDevice(device)) {
     if (outletConflicts(context.state, host, device).length > 0)
-      openTrueConditions(context, OUTLET_NAME_CONDITIONS, host.name)
+      openAlertsWhoseConditionHolds(context, OUTLET_NAME_CONDITIONS, host.name)
   }
 }
 
-function openTrueConditions(context: AlertContext, alerts: readonly RegisteredCondition[], subject: string): void {
+function openAlertsWhoseConditionHolds(
+  context: AlertContext,
+  alerts: readonly RegisteredCondition[],
+  subject: string,
+): void {
   for (const { name, condition } of alerts) {
-    if (condition.judge(context, subject, undefined) === 'holds') open(context, name, subject)
+    if (condition.judge(context, subject, undefined) === 'holds') openAlert(context, name, subject)
   }
 }
 
-function discoverSite(context: AlertContext): void {
+function openSiteAlerts(context: AlertContext): void {
   const round = context.state.roundNow.now
   if (round === undefined) return
-  if (round.isolatedSince !== undefined) open(context, 'WatchdogSelfIsolated', '')
-  if (!round.storeOk) open(context, 'WatchdogStateStore', '')
-  for (const cluster in round.storms) open(context, 'ProxmoxStorm', cluster)
-  for (const probe of round.brokenChannels) open(context, 'WatchdogProbeBroken', probe)
+  if (round.isolatedSince !== undefined) openAlert(context, 'WatchdogSelfIsolated', '')
+  if (!round.storeOk) openAlert(context, 'WatchdogStateStore', '')
+  for (const cluster in round.storms) openAlert(context, 'ProxmoxStorm', cluster)
+  for (const probe of round.brokenChannels) openAlert(context, 'WatchdogProbeBroken', probe)
 }
 
-function discoverForcedDryRun(context: AlertContext): void {
-  if (context.state.meta.meta?.forcedDryRun !== undefined) open(context, 'WatchdogDryRunForced', '')
+function openForcedDryRunAlert(context: AlertContext): void {
+  if (context.state.meta.meta?.forcedDryRun !== undefined) openAlert(context, 'WatchdogDryRunForced', '')
 }

@@ -1,18 +1,18 @@
 import type { AlertRecord, ConditionResult } from '../../alert-catalog/own-types.ts'
-import type { ConditionName } from '../../alert-catalog/table.ts'
-import { describe } from '../../evidence/observe.ts'
+import type { ConditionAlertName } from '../../alert-catalog/table.ts'
+import { describeEvidence } from '../../evidence/observe.ts'
 import { count, durationText } from '../../phrase.ts'
 import { type OutletConflict, outletConflicts, remedyFor } from '../../power/outlet-conflicts.ts'
-import { cyclesNote, whyNotCycled } from '../../recovery/recover.ts'
+import { cycleCountSuffix, whyNotCycled } from '../../recovery/recover.ts'
 import { modeOf } from '../../state/initial.ts'
 import type { HostPolicy } from '../../state/policy.ts'
-import type { HostNow } from '../../state/types.ts'
+import type { LiveHostState } from '../../state/types.ts'
 import { elapsedMs } from '../../time.ts'
 import type { AlertContext } from './condition.ts'
 import { type Condition, isRaised, raisedDescriptionOf } from './condition.ts'
 
 type HostAlertName = Extract<
-  ConditionName,
+  ConditionAlertName,
   | 'ProxmoxHostDown'
   | 'ProxmoxHostWedged'
   | 'ProxmoxHostUnknown'
@@ -26,30 +26,31 @@ type HostAlertName = Extract<
 >
 
 type ChangeDetector = Condition['isTouched']
-const controlChanged: ChangeDetector = (before, after) =>
+const powerControlChanged: ChangeDetector = (before, after) =>
   before.claims !== after.claims || before.outlets !== after.outlets || before.powerOutages !== after.powerOutages
-const recordChanged: ChangeDetector = (before, after, host) => before.hosts[host] !== after.hosts[host]
+const hostRecordChanged: ChangeDetector = (before, after, host) => before.hosts[host] !== after.hosts[host]
 /** Detects changes to a host's health, or to the power requests and power failures that may affect it. */
 const healthChanged: ChangeDetector = (before, after, host) =>
-  before.hostsNow[host] !== after.hostsNow[host] || controlChanged(before, after, host)
+  before.hostsNow[host] !== after.hostsNow[host] || powerControlChanged(before, after, host)
 /**
  * Detects changes to a host's health or power requests, but ignores probe rounds after which the host still has the
  * given verdict.
  */
 const healthChangedFrom =
-  (verdict: HostNow['verdict']): ChangeDetector =>
+  (verdict: LiveHostState['verdict']): ChangeDetector =>
   (before, after, host) =>
-    (after.hostsNow[host]?.verdict === verdict ? controlChanged : healthChanged)(before, after, host)
+    (after.hostsNow[host]?.verdict === verdict ? powerControlChanged : healthChanged)(before, after, host)
 
-const SEEN_ONLY_BY_PEERS = 'is not responding to probes, but the other nodes still see it as a member of the cluster'
+const SEEN_ONLY_BY_PEERS_TEXT =
+  'is not responding to probes, but the other nodes still see it as a member of the cluster'
 
 export const hostConditions: Record<HostAlertName, Condition> = {
   ProxmoxHostDown: {
     isTouched: healthChangedFrom('down'),
-    judge: forUnhealthyHost((context, host, now) => {
+    judge: unhealthyHostCheck((context, host, now) => {
       if (now?.verdict === 'wedged') return 'over'
       if (now?.verdict !== 'down') return 'unsure'
-      return context.isDownByWatchdog(host) || context.wasStoppedCleanly(host) ? 'unsure' : 'holds'
+      return context.isDownDueToPowerOperation(host) || context.wasStoppedCleanly(host) ? 'unsure' : 'holds'
     }),
     summary: (_context, host) => `${host} is down`,
     why(context, host) {
@@ -59,18 +60,18 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     end(context, host, record) {
       const { now } = hostStateOf(context, host)
       if (now?.verdict === 'wedged') {
-        if (now.contradictedSince !== undefined) return `${host} is wedged now: it ${SEEN_ONLY_BY_PEERS}.`
+        if (now.contradictedSince !== undefined) return `${host} is wedged now: it ${SEEN_ONLY_BY_PEERS_TEXT}.`
         return `${host} is wedged now: its kernel responds again, but its services do not.`
       }
-      return `${host} answers again after ${formatDowntime(context, record)}${cyclesNote(context.state, host)}.`
+      return `${host} answers again after ${formatDowntime(context, record)}${cycleCountSuffix(context.state, host)}.`
     },
   },
   ProxmoxHostWedged: {
     isTouched: healthChangedFrom('wedged'),
-    judge: forUnhealthyHost((context, host, now) => {
+    judge: unhealthyHostCheck((context, host, now) => {
       if (now?.verdict === 'down') return 'over'
       if (now?.verdict !== 'wedged') return 'unsure'
-      return context.isDownByWatchdog(host) ? 'unsure' : 'holds'
+      return context.isDownDueToPowerOperation(host) ? 'unsure' : 'holds'
     }),
     summary: (_context, host) => `${host} is wedged`,
     why(context, host) {
@@ -78,18 +79,18 @@ export const hostConditions: Record<HostAlertName, Condition> = {
       const signs =
         now?.contradictedSince === undefined
           ? 'Its kernel responds, but its services do not'
-          : `It ${SEEN_ONLY_BY_PEERS}`
+          : `It ${SEEN_ONLY_BY_PEERS_TEXT}`
       return `${signs} (${describeProbeResults(now)}). ${describeRecovery(context, host)}`.trim()
     },
     end(context, host, record) {
       if (hostStateOf(context, host).now?.verdict === 'down')
         return `${host} is down now: its kernel has stopped responding too.`
-      return `${host} is healthy again after ${formatDowntime(context, record)}${cyclesNote(context.state, host)}.`
+      return `${host} is healthy again after ${formatDowntime(context, record)}${cycleCountSuffix(context.state, host)}.`
     },
   },
   ProxmoxHostUnknown: {
     isTouched: healthChanged,
-    judge: forUnhealthyHost((context, _host, now) => {
+    judge: unhealthyHostCheck((context, _host, now) => {
       if (now === undefined) return 'unsure'
       if (now.verdict !== 'unknown') return 'over'
       return now.unknownRounds >= context.state.policy.failureThreshold ? 'holds' : 'unsure'
@@ -102,7 +103,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
   },
   ProxmoxPowerCycleFailed: {
     isTouched: (before, after, host) => before.intents !== after.intents || healthChanged(before, after, host),
-    judge: forUnhealthyHost((context, host, _now, record) => {
+    judge: unhealthyHostCheck((context, host, _now, record) => {
       if (!isRaised(record)) return 'over'
       const operation = context.operationFor(host.name)
       return operation !== undefined && operation.barrier !== 'checking' ? 'over' : 'holds'
@@ -115,9 +116,10 @@ export const hostConditions: Record<HostAlertName, Condition> = {
         : `${host} is being power-cycled again.`,
   },
   ProxmoxMaxPowerCycles: {
-    isTouched: (before, after, host) => recordChanged(before, after, host) || controlChanged(before, after, host),
+    isTouched: (before, after, host) =>
+      hostRecordChanged(before, after, host) || powerControlChanged(before, after, host),
     // A reply does not prove that the host is healthy, so the alert lasts until the lockout is cleared.
-    judge: forHostInService((context, host) =>
+    judge: inServiceHostCheck((context, host) =>
       context.state.hosts[host.name]?.lockout === undefined ? 'over' : 'holds',
     ),
     summary: (_context, host) => `Power cycles did not recover ${host}, so the watchdog has stopped trying`,
@@ -127,7 +129,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
   },
   ProxmoxRecoveryHeld: {
     isTouched: healthChanged,
-    judge: forUnhealthyHost((_context, _host, now) => {
+    judge: unhealthyHostCheck((_context, _host, now) => {
       if (now === undefined || now.verdict === 'unknown') return 'unsure'
       if (now.refusedSince === undefined) return 'over'
       // A restart resets the timer for blocked recoveries, so keep the alert unchanged until the timer expires again.
@@ -149,8 +151,8 @@ export const hostConditions: Record<HostAlertName, Condition> = {
   },
   ProxmoxWouldPowerCycle: {
     isTouched: (before, after, host) =>
-      before.meta !== after.meta || recordChanged(before, after, host) || healthChanged(before, after, host),
-    judge: forUnhealthyHost((context, host, now) => {
+      before.meta !== after.meta || hostRecordChanged(before, after, host) || healthChanged(before, after, host),
+    judge: unhealthyHostCheck((context, host, now) => {
       if (modeOf(context.state) === 'act') return 'over'
       const wouldCycles = context.state.hosts[host.name]?.outage?.wouldCycles ?? 0
       if (wouldCycles === 0) return 'over'
@@ -165,7 +167,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
         : `${host} would no longer be power-cycled.`,
   },
   OutletMappingSuspect: {
-    isTouched: recordChanged,
+    isTouched: hostRecordChanged,
     judge: (context, host) => {
       if (context.host(host) === undefined) return 'ended'
       return context.state.hosts[host]?.mappingSuspect === undefined ? 'over' : 'holds'
@@ -198,7 +200,7 @@ function outletMismatchCondition(
     return host === undefined ? undefined : outletConflicts(context.state, host).find((doubt) => doubt.code === code)
   }
   return {
-    isTouched: (before, after, host) => before.pins !== after.pins || recordChanged(before, after, host),
+    isTouched: (before, after, host) => before.pins !== after.pins || hostRecordChanged(before, after, host),
     judge(context, host) {
       if (context.host(host) === undefined) return 'ended'
       return doubtOf(context, host) === undefined ? 'over' : 'holds'
@@ -210,7 +212,7 @@ function outletMismatchCondition(
 }
 
 /** Wraps a check so that the alert ends if the host is taken out of service on purpose or is no longer configured. */
-function forHostInService(
+function inServiceHostCheck(
   judge: (context: AlertContext, host: HostPolicy, record: AlertRecord | undefined) => ConditionResult,
 ) {
   return (context: AlertContext, name: string, record: AlertRecord | undefined): ConditionResult => {
@@ -224,15 +226,15 @@ function forHostInService(
  * Wraps a check so that the condition is false if the host is up, and the alert ends if the host is taken out of
  * service.
  */
-function forUnhealthyHost(
+function unhealthyHostCheck(
   judge: (
     context: AlertContext,
     host: HostPolicy,
-    now: HostNow | undefined,
+    now: LiveHostState | undefined,
     record: AlertRecord | undefined,
   ) => ConditionResult,
 ) {
-  return forHostInService((context, host, record) => {
+  return inServiceHostCheck((context, host, record) => {
     const now = context.state.hostsNow[host.name]
     return now?.verdict === 'up' ? 'over' : judge(context, host, now, record)
   })
@@ -242,8 +244,8 @@ function hostStateOf({ state }: AlertContext, host: string) {
   return { now: state.hostsNow[host], record: state.hosts[host] }
 }
 
-function describeProbeResults(now: HostNow | undefined): string {
-  return describe(Object.values(now?.latest ?? {}))
+function describeProbeResults(now: LiveHostState | undefined): string {
+  return describeEvidence(Object.values(now?.latest ?? {}))
 }
 
 function describeRecovery(context: AlertContext, host: string): string {
@@ -255,7 +257,7 @@ function describeRecovery(context: AlertContext, host: string): string {
   return why === '' ? '' : `It is not power-cycled now: ${why}`
 }
 
-function describeRefusals(now: HostNow | undefined): string {
+function describeRefusals(now: LiveHostState | undefined): string {
   return now === undefined ? '' : whyNotCycled(now.refusals, now)
 }
 

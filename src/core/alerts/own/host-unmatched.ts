@@ -4,9 +4,9 @@ import { sinceStartMs } from '../../state/since.ts'
 import type { Condition } from './condition.ts'
 
 /** If no Proxmox cluster is registered within this time after startup, the watchdog assumes that none is configured. */
-const ANNOUNCED_WITHIN_MS = 60_000
+const CLUSTER_REGISTRATION_TIMEOUT_MS = 60_000
 
-export const hostUnmatched: Condition = {
+export const unmatchedHostCondition: Condition = {
   isTouched: (before, after) => before.feeds !== after.feeds || feedsOf(after).peersAsked === undefined,
   judge(context, host) {
     const { state, now } = context
@@ -14,7 +14,7 @@ export const hostUnmatched: Condition = {
     if (whyUnmatched(state, host) !== undefined) return 'holds'
     // After a restart the alert must not resolve merely because the clusters have not been read yet.
     const { peers, peersConfigured, peersAsked } = feedsOf(state)
-    const isEarly = peersAsked === undefined && sinceStartMs(state, now) < ANNOUNCED_WITHIN_MS
+    const isEarly = peersAsked === undefined && sinceStartMs(state, now) < CLUSTER_REGISTRATION_TIMEOUT_MS
     return isEarly || peersConfigured.some((cluster) => peers[cluster] === undefined) ? 'unsure' : 'over'
   },
   summary: (_context, host) => `${host} is not matched to a Proxmox node`,

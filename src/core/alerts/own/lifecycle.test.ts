@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { ahead, HOUR, MINUTE, SECOND } from '../../../../test/faces/clock.ts'
 import { hostNow } from '../../../../test/faces/situation.ts'
 import { type Announced, Rig } from '../../../../test/own-alerts/rig.ts'
-import { OWN_ALERTS } from '../../alert-catalog/table.ts'
+import { BUILT_IN_ALERTS } from '../../alert-catalog/table.ts'
 import { fingerprintOf } from '../fingerprint.ts'
 
 const isolated = (rig: Rig) => rig.round({ round: 200, isolatedSince: rig.now, referencesAnswer: false })
@@ -237,7 +237,7 @@ const steps = fc.array(
 )
 
 test('for any sequence of events, an alert alternates between firing and resolved, never resolves early, and ends up correct', () => {
-  const { keepFiringMs } = OWN_ALERTS.ProxmoxHostDown
+  const { keepFiringMs } = BUILT_IN_ALERTS.ProxmoxHostDown
   fc.assert(
     fc.property(steps, (story) => {
       const rig = new Rig()

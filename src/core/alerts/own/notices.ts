@@ -1,19 +1,19 @@
-import { type NoticeName, OWN_ALERTS } from '../../alert-catalog/table.ts'
+import { BUILT_IN_ALERTS, type NoticeName } from '../../alert-catalog/table.ts'
 import type { AlertUpdate, Labels } from '../../alert-catalog/types.ts'
 import type { EventCode } from '../../codes.ts'
 import { outletSubjectPhrase } from '../../power/arbiter.ts'
-import { hostsOn, outletOf } from '../../power/outlets.ts'
+import { hostsOnOutlet, outletOf } from '../../power/outlets.ts'
 import type { PowerOperation } from '../../state/features/power.ts'
 import { operationsIn } from '../../state/rows.ts'
 import type { Event } from '../../state/types.ts'
 import type { AlertContext } from './condition.ts'
-import { nameOf } from './condition.ts'
+import { targetDisplayName } from './condition.ts'
 import { splitOutletKey } from './device-conditions.ts'
-import { hasCommittedOff } from './operation-conditions.ts'
-import { isDisabled, labelsOf, notice } from './update.ts'
+import { hasCommittedPowerOff } from './operation-conditions.ts'
+import { isAlertDisabled, labelsOf, noticeUpdate } from './update.ts'
 
 /** The notice that is sent for each event code. */
-const NOTICE_OF: Partial<Record<EventCode, NoticeName>> = {
+const NOTICE_BY_EVENT_CODE: Partial<Record<EventCode, NoticeName>> = {
   'switched-on': 'ProxmoxSwitchedOn',
   'cycle-done': 'ProxmoxSwitchedOn',
   'cycle-cut-short': 'ProxmoxPowerCycleCutShort',
@@ -62,13 +62,28 @@ export function noticesOf(context: AlertContext): AlertUpdate[] | undefined {
   if (context.draft.events.length === 0 && operations === before.intents && outlets === before.outlets) return undefined
   const notices: AlertUpdate[] = []
   for (const event of context.draft.events) {
-    const name = NOTICE_OF[event.code]
+    const name = NOTICE_BY_EVENT_CODE[event.code]
     if (name !== undefined && needsNotice(context, event))
-      add(context, notices, name, subjectOf(event), sentenceOf(context, event), event.code, severityOf(event))
+      addNotice(
+        context,
+        notices,
+        name,
+        noticeSubjectOf(event),
+        noticeMessageOf(context, event),
+        event.code,
+        severityLabelOverride(event),
+      )
   }
   for (const operation of operationsIn(operations)) {
-    if (turnsOff(operation) && !turnsOff(before.intents[operation.id])) {
-      add(context, notices, 'ProxmoxSwitchedOff', operation.target, whyOff(context, operation), 'switched-off')
+    if (isCommittedPowerOff(operation) && !isCommittedPowerOff(before.intents[operation.id])) {
+      addNotice(
+        context,
+        notices,
+        'ProxmoxSwitchedOff',
+        operation.target,
+        describePowerOff(context, operation),
+        'switched-off',
+      )
     }
   }
   if (outlets !== before.outlets) addManualSwitchNotices(context, notices)
@@ -90,7 +105,7 @@ function needsNotice(context: AlertContext, { code, intent: id }: Event): boolea
 function passesRateLimit(context: AlertContext, code: EventCode): boolean {
   const key = `WatchdogLate/${code}`
   const last = context.state.alerts[key]?.resolvedAt?.at(-1)
-  if (last !== undefined && context.sinceMs(last) < OWN_ALERTS.WatchdogLate.keepFiringMs) return false
+  if (last !== undefined && context.sinceMs(last) < BUILT_IN_ALERTS.WatchdogLate.keepFiringMs) return false
   const { now } = context
   const row = { key, name: 'WatchdogLate', subject: code, state: 'quiet', since: now, resolvedAt: [now] } as const
   context.draft.put('alerts', key, row)
@@ -98,26 +113,26 @@ function passesRateLimit(context: AlertContext, code: EventCode): boolean {
 }
 
 /** Raises the severity if a rolling update left work undone, because an operator must then finish it. */
-function severityOf({ code, severity }: Event): Labels {
+function severityLabelOverride({ code, severity }: Event): Labels {
   return code === 'update-ended' && severity === 'warning' ? { severity } : {}
 }
 
-function subjectOf({ code, host, device, outlet, guest }: Event): string {
+function noticeSubjectOf({ code, host, device, outlet, guest }: Event): string {
   if (code === 'person-switched-on') return `${device}/${outlet}`
   return guest ?? host ?? ''
 }
 
 /** Returns the event's message, and appends the reason of the power operation if the message lacks it. */
-function sentenceOf({ before }: AlertContext, { code, intent: id, sentence }: Event): string {
+function noticeMessageOf({ before }: AlertContext, { code, intent: id, sentence }: Event): string {
   const operation = code === 'switched-on' && id !== undefined ? before.intents[id] : undefined
   return operation === undefined ? sentence : `${sentence} Reason: ${operation.reason}.`
 }
 
-function turnsOff(operation: PowerOperation | undefined): boolean {
-  return operation !== undefined && operation.kind === 'off' && hasCommittedOff(operation)
+function isCommittedPowerOff(operation: PowerOperation | undefined): boolean {
+  return operation !== undefined && operation.kind === 'off' && hasCommittedPowerOff(operation)
 }
 
-function whyOff({ state }: AlertContext, operation: PowerOperation): string {
+function describePowerOff({ state }: AlertContext, operation: PowerOperation): string {
   const by = state.claims[operation.claim.id]?.by ?? operation.purpose
   return `${outletSubjectPhrase(operation)} being turned off at the request of ${by}: ${operation.reason}.`
 }
@@ -128,17 +143,17 @@ function addManualSwitchNotices(context: AlertContext, notices: AlertUpdate[]): 
   for (const { collection, key } of context.draft.changes) {
     if (collection !== 'outlets' || before.outlets[key]?.personOffSince !== undefined) continue
     if (context.state.outlets[key]?.personOffSince === undefined) continue
-    const host = hostsOn(context.state, splitOutletKey(key))[0]?.name
+    const host = hostsOnOutlet(context.state, splitOutletKey(key))[0]?.name
     if (host === undefined && outletOf(context.state, splitOutletKey(key)) === undefined) continue
     // Tripped outlets are reported by the OutletTripped alert instead.
     if (context.state.outlets[key]?.tripped !== undefined) continue
     const of = host === undefined ? '' : ` of ${host}`
     const why = `Outlet ${key}${of} was turned off by someone else: the watchdog leaves it off.`
-    add(context, notices, 'OutletSwitchedByPerson', key, why, 'person-switched-off')
+    addNotice(context, notices, 'OutletSwitchedByPerson', key, why, 'person-switched-off')
   }
 }
 
-function add(
+function addNotice(
   context: AlertContext,
   notices: AlertUpdate[],
   name: NoticeName,
@@ -147,36 +162,36 @@ function add(
   code: EventCode,
   severity: Labels = {},
 ): void {
-  if (isDisabled(context, name)) return
-  const labels = withHost(context, name, subject, { ...labelsOf(context, name, subject), ...severity })
+  if (isAlertDisabled(context, name)) return
+  const labels = withHostLabels(context, name, subject, { ...labelsOf(context, name, subject), ...severity })
   let atMs = Math.round(context.now.wallMs)
-  const made = notice(labels, SUMMARIES[name](subject, sentence, code), sentence, atMs)
+  const made = noticeUpdate(labels, SUMMARIES[name](subject, sentence, code), sentence, atMs)
   // Notices with the same fingerprint need distinct start times.
   while (notices.some(({ fingerprint, startsMs }) => fingerprint === made.fingerprint && startsMs === atMs)) atMs += 1
   notices.push({ ...made, startsMs: atMs })
 }
 
-function withHost(context: AlertContext, name: NoticeName, subject: string, labels: Labels): Labels {
-  if (OWN_ALERTS[name].about !== 'outlet') return labels
-  const host = hostsOn(context.state, splitOutletKey(subject))[0]
+function withHostLabels(context: AlertContext, name: NoticeName, subject: string, labels: Labels): Labels {
+  if (BUILT_IN_ALERTS[name].about !== 'outlet') return labels
+  const host = hostsOnOutlet(context.state, splitOutletKey(subject))[0]
   return host === undefined ? labels : { ...labels, host: host.name, cluster: host.cluster }
 }
 
-const MAX_SUMMARY = 120
+const MAX_SUMMARY_LENGTH = 120
 
 /** Returns the first clause of a message, shortened for use as a summary. */
 function firstClauseOf(sentence: string): string {
   const first = sentence.split(/[:.](?: |$)/)[0] ?? sentence
-  return first.length <= MAX_SUMMARY ? first : `${first.slice(0, MAX_SUMMARY - 1)}…`
+  return first.length <= MAX_SUMMARY_LENGTH ? first : `${first.slice(0, MAX_SUMMARY_LENGTH - 1)}…`
 }
 
 const SUMMARIES: Record<NoticeName, (subject: string, sentence: string, code: EventCode) => string> = {
-  ProxmoxSwitchedOff: (target) => `${nameOf(target)} is being switched off on request`,
-  ProxmoxSwitchedOn: (target) => `${nameOf(target)} is switched on`,
-  ProxmoxPowerCycleCutShort: (target) => `The power operation on ${nameOf(target)} was ended early`,
-  ProxmoxPowerCycleFallback: (target) => `A fallback power device is being used for ${nameOf(target)}`,
+  ProxmoxSwitchedOff: (target) => `${targetDisplayName(target)} is being switched off on request`,
+  ProxmoxSwitchedOn: (target) => `${targetDisplayName(target)} is switched on`,
+  ProxmoxPowerCycleCutShort: (target) => `The power operation on ${targetDisplayName(target)} was ended early`,
+  ProxmoxPowerCycleFallback: (target) => `A fallback power device is being used for ${targetDisplayName(target)}`,
   ProxmoxBreadcrumbHonoured: (target) =>
-    `${nameOf(target)} was left off after the state was lost: it is being turned on`,
+    `${targetDisplayName(target)} was left off after the state was lost: it is being turned on`,
   ProxmoxBootGateTimedOut: (host) => `${host} started its guests before their storage was ready`,
   ProxmoxNetworkRescued: (host) => `${host} lost a network address and restored it`,
   ProxmoxNetworkRescueFailed: (host) => `${host} lost a network address and could not restore it`,

@@ -1,21 +1,21 @@
-import type { ConditionName } from '../../alert-catalog/table.ts'
+import type { ConditionAlertName } from '../../alert-catalog/table.ts'
 import type { EventCode } from '../../codes.ts'
 import { durationText } from '../../phrase.ts'
 import { outletSubjectPhrase } from '../../power/arbiter.ts'
 import { outletList, type PowerOperation } from '../../state/features/power.ts'
 import { reached } from '../../time.ts'
 import type { AlertContext } from './condition.ts'
-import { type Condition, isRaised, nameOf, raisedDescriptionOf } from './condition.ts'
+import { type Condition, isRaised, raisedDescriptionOf, targetDisplayName } from './condition.ts'
 
 /**
  * The prefix of the alert subject for an outlet that was left off and whose device has been removed from the
  * configuration.
  */
-export const ORPHAN = 'orphan:'
+export const ORPHANED_OUTLET_PREFIX = 'orphan:'
 /** How long an overdue power-on is retried before the emergency alert fires. Most retries succeed within seconds. */
-const OVERDUE_SLACK_MS = 60_000
+const POWER_ON_RETRY_GRACE_MS = 60_000
 /** The events that describe how a power operation ended. */
-const ENDINGS: readonly EventCode[] = [
+const OPERATION_END_EVENTS: readonly EventCode[] = [
   'cycle-done',
   'cycle-failed',
   'cycle-abandoned',
@@ -24,17 +24,19 @@ const ENDINGS: readonly EventCode[] = [
   'cycle-fallback',
 ]
 
-type OperationAlertName = Extract<ConditionName, 'ProxmoxPowerCycle' | 'ProxmoxOutletNotOn'>
+type OperationAlertName = Extract<ConditionAlertName, 'ProxmoxPowerCycle' | 'ProxmoxOutletNotOn'>
 
 export const operationConditions: Record<OperationAlertName, Condition> = {
   ProxmoxPowerCycle: {
     isTouched: (before, after) => before.intents !== after.intents,
     judge: (context, target) => {
       const operation = context.operationFor(target)
-      return operation !== undefined && isCycle(operation) && hasCommittedOff(operation) ? 'holds' : 'over'
+      return operation !== undefined && isRealPowerCycle(operation) && hasCommittedPowerOff(operation)
+        ? 'holds'
+        : 'over'
     },
     // The summary has no verb, because it is shown both while the alert fires and after it resolves.
-    summary: (_context, target) => `Power cycle of ${nameOf(target)}`,
+    summary: (_context, target) => `Power cycle of ${targetDisplayName(target)}`,
     why(context, target) {
       const operation = context.operationFor(target)
       if (operation === undefined) return ''
@@ -44,7 +46,7 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
       return `${outletSubjectPhrase(operation)} being turned off for ${durationText(operation.holdMs)}${count}${describeRequester(context, operation)}: ${operation.reason}.`
     },
     end(context, target) {
-      const word = endMessageOf(context, target) ?? `The power cycle of ${nameOf(target)} is over.`
+      const word = operationEndMessage(context, target) ?? `The power cycle of ${targetDisplayName(target)} is over.`
       const early = Object.values(context.before.intents).find((operation) => operation.target === target)?.aborted
       return early === undefined ? word : `${word} It was ended early: ${early.sentence}`
     },
@@ -52,19 +54,21 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
   ProxmoxOutletNotOn: {
     isTouched: (before, after) => before.intents !== after.intents || before.devicesNow !== after.devicesNow,
     judge(context, subject, record) {
-      if (subject.startsWith(ORPHAN)) return isRaised(record) && !isOn(context, subject) ? 'holds' : 'over'
+      if (subject.startsWith(ORPHANED_OUTLET_PREFIX))
+        return isRaised(record) && !isOrphanedOutletOn(context, subject) ? 'holds' : 'over'
       const operation = context.operationFor(subject)
-      return operation !== undefined && isOnOverdue(context, operation) ? 'holds' : 'over'
+      return operation !== undefined && isPowerOnOverdue(context, operation) ? 'holds' : 'over'
     },
     summary(_context, subject) {
-      if (!subject.startsWith(ORPHAN)) return `${nameOf(subject)} cannot be turned on: turn it on by hand`
-      const key = subject.slice(ORPHAN.length)
+      if (!subject.startsWith(ORPHANED_OUTLET_PREFIX))
+        return `${targetDisplayName(subject)} cannot be turned on: turn it on by hand`
+      const key = subject.slice(ORPHANED_OUTLET_PREFIX.length)
       return key === ''
         ? 'An outlet that the watchdog turned off may still be off: check it'
         : `Outlet ${key} must be turned on by hand`
     },
     why(context, subject, record) {
-      if (subject.startsWith(ORPHAN)) return raisedDescriptionOf(record)
+      if (subject.startsWith(ORPHANED_OUTLET_PREFIX)) return raisedDescriptionOf(record)
       const operation = context.operationFor(subject)
       if (operation === undefined) return ''
       const off = operation.legs.filter(({ step }) => step !== 'on')
@@ -74,10 +78,11 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
       return `The watchdog turned off ${outletList(off)} and has been trying to restore power${since}: ${why} The watchdog keeps trying. Turn it on by hand.`
     },
     end(context, subject) {
-      if (subject.startsWith(ORPHAN)) return 'No outlet is waiting to be turned on any more.'
+      if (subject.startsWith(ORPHANED_OUTLET_PREFIX)) return 'No outlet is waiting to be turned on any more.'
       const operation = context.operationFor(subject)
-      if (operation?.kind === 'off') return `${nameOf(subject)} now stays off on request: ${operation.reason}.`
-      return endMessageOf(context, subject) ?? `Every outlet of ${nameOf(subject)} is verified on.`
+      if (operation?.kind === 'off')
+        return `${targetDisplayName(subject)} now stays off on request: ${operation.reason}.`
+      return operationEndMessage(context, subject) ?? `Every outlet of ${targetDisplayName(subject)} is verified on.`
     },
   },
 }
@@ -86,30 +91,30 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
  * Reports whether an operation is a real power cycle. An operation that was resumed after the state was lost only turns
  * the power on.
  */
-export function isCycle({ kind, claim: request }: PowerOperation): boolean {
+export function isRealPowerCycle({ kind, claim: request }: PowerOperation): boolean {
   return kind === 'cycle' && !request.id.startsWith('breadcrumb:')
 }
 
 /** Reports whether the operation has committed to turning off at least one outlet. */
-export function hasCommittedOff({ legs }: PowerOperation): boolean {
+export function hasCommittedPowerOff({ legs }: PowerOperation): boolean {
   for (const { offCommittedAt } of legs) if (offCommittedAt !== undefined) return true
   return false
 }
 
 /** Reports whether turning the power on is failing, or an outlet has stayed off past its deadline. */
-export function isOnOverdue(context: AlertContext, operation: PowerOperation): boolean {
+export function isPowerOnOverdue(context: AlertContext, operation: PowerOperation): boolean {
   if (operation.barrier !== 'all-on' && operation.barrier !== 'stuck') return false
   if (operation.onFailedTold === true || operation.barrier === 'stuck') return true
-  if (operation.mustBeOnBy === undefined || operation.turningOnSince === undefined || !hasCommittedOff(operation))
+  if (operation.mustBeOnBy === undefined || operation.turningOnSince === undefined || !hasCommittedPowerOff(operation))
     return false
   if (!reached(operation.mustBeOnBy, context.now)) return false
-  const leftMs = OVERDUE_SLACK_MS - context.sinceMs(operation.turningOnSince)
+  const leftMs = POWER_ON_RETRY_GRACE_MS - context.sinceMs(operation.turningOnSince)
   if (leftMs > 0) context.draft.wakeIn(leftMs)
   return leftMs <= 0
 }
 
-function isOn(context: AlertContext, subject: string): boolean {
-  const [device = '', ...outlet] = subject.slice(ORPHAN.length).split('/')
+function isOrphanedOutletOn(context: AlertContext, subject: string): boolean {
+  const [device = '', ...outlet] = subject.slice(ORPHANED_OUTLET_PREFIX.length).split('/')
   const now = context.state.devicesNow[device]
   return now?.identityOk === true && now.readings[outlet.join('/')]?.state === 'on'
 }
@@ -120,6 +125,6 @@ function describeRequester({ state }: AlertContext, operation: PowerOperation): 
 }
 
 /** Returns the message of the event that ended the target's power operation, if it ended in this decision. */
-function endMessageOf({ draft }: AlertContext, target: string): string | undefined {
-  return draft.events.findLast(({ host, code }) => host === target && ENDINGS.includes(code))?.sentence
+function operationEndMessage({ draft }: AlertContext, target: string): string | undefined {
+  return draft.events.findLast(({ host, code }) => host === target && OPERATION_END_EVENTS.includes(code))?.sentence
 }

@@ -1,15 +1,20 @@
-import { CLUSTER_ALERTS, type ClusterAlert, clusterSummary, displayNameIn } from '../../alert-catalog/cluster-table.ts'
+import {
+  CLUSTER_ALERTS,
+  type ClusterAlert,
+  clusterSummary,
+  guestDisplayNameFromDescription,
+} from '../../alert-catalog/cluster-table.ts'
 import type { AlertRecord } from '../../alert-catalog/own-types.ts'
-import type { ConditionName, ObservedName } from '../../alert-catalog/table.ts'
+import type { ConditionAlertName, ObservedAlertName } from '../../alert-catalog/table.ts'
 import { stormLimit, unresponsiveHostNames } from '../../guards/storm.ts'
 import { durationText, list } from '../../phrase.ts'
 import { metaOf, roundOf } from '../../state/initial.ts'
 import { policyIndex } from '../../state/policy-index.ts'
 import { elapsedMs } from '../../time.ts'
-import { type Condition, isRaised, neverTouched, raisedDescriptionOf } from './condition.ts'
+import { type Condition, ignoreStateChanges, isRaised, raisedDescriptionOf } from './condition.ts'
 
 type SiteAlertName = Extract<
-  ConditionName,
+  ConditionAlertName,
   | 'ProxmoxStorm'
   | 'WatchdogSelfIsolated'
   | 'WatchdogStateStore'
@@ -95,7 +100,7 @@ const clusterConditions = Object.fromEntries(
   ]),
 ) as Record<ClusterAlert, Condition>
 
-export const observedConditions: Record<ObservedName, Condition> = {
+export const observedConditions: Record<ObservedAlertName, Condition> = {
   ...clusterConditions,
   WatchdogChannelFailing: raisedCondition(
     (channel) => `The channel ${channel} is not accepting messages`,
@@ -107,7 +112,7 @@ export const observedConditions: Record<ObservedName, Condition> = {
   ),
   ProxmoxGuestHung: raisedCondition((subject, description) => {
     const [cluster, ...id] = subject.split('/')
-    return `VM ${displayNameIn(description, id.join('/'))} in cluster ${cluster} is hung`
+    return `VM ${guestDisplayNameFromDescription(description, id.join('/'))} in cluster ${cluster} is hung`
   }, 'It is no longer considered hung.'),
   WatchdogUplinkDown: raisedCondition(
     'The site’s uplink is down: alerts are queued',
@@ -133,7 +138,7 @@ export const observedConditions: Record<ObservedName, Condition> = {
 /** Builds a condition that is raised and cleared explicitly. `end` is the default description of the resolution. */
 function raisedCondition(summary: string | ((subject: string, description: string) => string), end: string): Condition {
   return {
-    isTouched: neverTouched,
+    isTouched: ignoreStateChanges,
     judge: (_context, _subject, record) => (isRaised(record) ? 'holds' : 'over'),
     summary: (_context, subject, record) =>
       typeof summary === 'string' ? summary : summary(subject, raisedDescriptionOf(record)),

@@ -1,31 +1,31 @@
 import { list } from '../../phrase.ts'
-import { changesToUndo, hasStopped, liveRun } from '../../queries/live-update.ts'
+import { activeUpdateRun, changesToUndo, hasStopped } from '../../queries/live-update.ts'
 import type { UpdateRun } from '../../state/features/updates.ts'
 import type { Condition } from './condition.ts'
 
 export const updateConditions = {
-  UpdateStopped: whilePaused('The rolling update has stopped', hasStopped),
-  UpdateLeftPaused: whilePaused(
+  UpdateStopped: pausedUpdateCondition('The rolling update has stopped', hasStopped),
+  UpdateLeftPaused: pausedUpdateCondition(
     'A paused update is keeping a host out of service',
     (run) => !hasStopped(run) && changesToUndo(run).length > 0,
   ),
 }
 
-function whilePaused(summary: string, holds: (run: UpdateRun) => boolean): Condition {
+function pausedUpdateCondition(summary: string, holds: (run: UpdateRun) => boolean): Condition {
   return {
     isTouched: (before, after) => before.updateRuns !== after.updateRuns,
     judge({ state }) {
-      const run = liveRun(state)
+      const run = activeUpdateRun(state)
       return run?.paused !== undefined && holds(run) ? 'holds' : 'over'
     },
     summary: () => summary,
     why({ state }) {
-      const run = liveRun(state)
+      const run = activeUpdateRun(state)
       const left = run === undefined ? [] : changesToUndo(run)
       const meanwhile = left.length === 0 ? '' : ` Meanwhile ${list(left)}.`
       return `${run?.paused?.sentence}${meanwhile} Continue with proxmox-watchdog updates resume, or end it with proxmox-watchdog updates abort.`
     },
     end: ({ state }) =>
-      liveRun(state) === undefined ? 'The update has ended.' : 'The state of the rolling update has changed.',
+      activeUpdateRun(state) === undefined ? 'The update has ended.' : 'The state of the rolling update has changed.',
   }
 }

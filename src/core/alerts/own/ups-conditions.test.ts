@@ -4,9 +4,9 @@ import { outageOf, UPS } from '../../../../test/faces/ups-situation.ts'
 import { type Example, playExample } from '../../../../test/own-alerts/example.ts'
 import { type Announced, Rig } from '../../../../test/own-alerts/rig.ts'
 import type { HostProgress } from '../../state/features/ups.ts'
-import type { PowerSite, UpsReading } from '../../state/features/ups-site.ts'
+import type { PowerPlanCluster, UpsReading } from '../../state/features/ups-site.ts'
 import { recordUpsReadings } from '../../ups/battery/units.ts'
-import { stepPower } from '../../ups/step.ts'
+import { stepPowerFailurePlan } from '../../ups/step.ts'
 import { upsConditions } from './ups-conditions.ts'
 
 /** The UPS counts as dead only after a longer time than any of these tests waits. */
@@ -24,8 +24,8 @@ function read(rig: Rig, part: Partial<UpsReading>): Announced {
 }
 
 /** Reports the state of the cluster, which triggers an evaluation of the plan. */
-function show(rig: Rig, part: Partial<PowerSite> = {}): Announced {
-  const site: PowerSite = {
+function show(rig: Rig, part: Partial<PowerPlanCluster> = {}): Announced {
+  const site: PowerPlanCluster = {
     cluster: 'home',
     at: rig.now,
     trusted: true,
@@ -248,7 +248,7 @@ describe('alerts about power', () => {
 
   test('no power alerts are created if no UPS is configured', () => {
     const rig = new Rig()
-    expect(rig.change((draft) => stepPower(draft, { kind: 'wake' })).all).toEqual([])
+    expect(rig.change((draft) => stepPowerFailurePlan(draft, { kind: 'wake' })).all).toEqual([])
     expect(rig.state.alerts).toEqual({})
   })
 })

@@ -1,25 +1,25 @@
 import type { ConditionResult } from '../../alert-catalog/own-types.ts'
-import type { ConditionName } from '../../alert-catalog/table.ts'
+import type { ConditionAlertName } from '../../alert-catalog/table.ts'
 import type { EventCode } from '../../codes.ts'
 import { durationText, list } from '../../phrase.ts'
 import {
+  activePowerOutage,
   hasFreshStatus,
-  liveOutage,
+  powerSourceOf,
   reportsOutputOff,
   statusReadingOf,
-  supplyOf,
-  unitOf,
+  upsPolicyOf,
   whyUpsNoLongerBlocks,
 } from '../../queries/supply.ts'
-import type { HostProgress, UnitNow } from '../../state/features/ups.ts'
+import type { HostProgress, LiveUpsState } from '../../state/features/ups.ts'
 import type { State } from '../../state/types.ts'
-import type { UnitPolicy } from '../../state/ups-policy.ts'
-import { UNIT_TROUBLES, type UnitTrouble } from '../../ups/battery/units.ts'
+import type { UpsUnitPolicy } from '../../state/ups-policy.ts'
+import { UPS_PROBLEMS, type UpsProblem } from '../../ups/battery/units.ts'
 import { budgetRisk, planRisks } from '../../ups/risks.ts'
 import type { AlertContext, Condition } from './condition.ts'
 
 type PowerAlertName = Extract<
-  ConditionName,
+  ConditionAlertName,
   `Power${'NodeNotOff' | 'HostNotBack' | 'ReturnStuck' | 'PlanImpossible'}` | `Ups${string}`
 >
 
@@ -29,13 +29,13 @@ const outagesChanged: Condition['isTouched'] = (before, after) => before.powerOu
 /**
  * Evaluating the power failure plan is expensive, so it is done only when a cluster changes and not on every UPS poll.
  */
-const sitesChanged: Condition['isTouched'] = (before, after) => before.powerSites !== after.powerSites
+const powerSitesChanged: Condition['isTouched'] = (before, after) => before.powerSites !== after.powerSites
 
 export const upsConditions: Record<PowerAlertName, Condition> = {
   UpsOnBattery: {
     isTouched: upsChanged,
-    judge: forUps((context, unit) => {
-      const supply = supplyOf(context.state, unit, context.now)
+    judge: upsCheck((context, unit) => {
+      const supply = powerSourceOf(context.state, unit, context.now)
       if (supply === 'battery') return 'holds'
       return supply === 'mains' || whyUpsNoLongerBlocks(context.state, unit, context.now) !== undefined
         ? 'over'
@@ -50,7 +50,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
   },
   UpsLowBattery: {
     isTouched: upsChanged,
-    judge: forUps(({ state }, { name }) => (state.upsUnits[name]?.low === true ? 'holds' : 'over')),
+    judge: upsCheck(({ state }, { name }) => (state.upsUnits[name]?.low === true ? 'holds' : 'over')),
     summary: (_context, ups) => `The battery of UPS ${ups} is low`,
     why: ({ state }, ups) => `It powers ${hostsPoweredBy(state, ups)}.${describeBatteryLeft(state, ups)}`,
     end: (_context, ups) => `The battery of UPS ${ups} is no longer low.`,
@@ -58,13 +58,13 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
   UpsNotHeard: {
     isTouched: upsChanged,
     // A separate alert covers a UPS that reports its output as off.
-    judge: forUps(({ state, now }, unit, known) =>
+    judge: upsCheck(({ state, now }, unit, known) =>
       hasFreshStatus(state, unit, now) || reportsOutputOff(known) ? 'over' : 'holds',
     ),
     summary: (_context, ups) => `UPS ${ups} is not responding`,
     why({ state, now }, ups) {
       const unit = state.policy.ups?.units.find(({ name }) => name === ups)
-      const isOnBattery = unit !== undefined && supplyOf(state, unit, now) === 'battery'
+      const isOnBattery = unit !== undefined && powerSourceOf(state, unit, now) === 'battery'
       const counts = isOnBattery ? ' It was on battery when it last responded, and is assumed to still be.' : ''
       return `${state.upsNow[ups]?.reading.sentence ?? 'It has never responded.'}${counts}`
     },
@@ -72,7 +72,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
   },
   UpsLoginRefused: {
     isTouched: upsChanged,
-    judge: forUps((_context, _unit, { reading }) => {
+    judge: upsCheck((_context, _unit, { reading }) => {
       if (reading.loginRefused !== undefined) return 'holds'
       return reading.hearing === 'heard' ? 'over' : 'unsure'
     }),
@@ -96,11 +96,11 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     'It no longer reports a failed self-test.',
   ),
   UpsBudgetTooSmall: {
-    isTouched: sitesChanged,
-    judge: forUps((context, unit) => {
+    isTouched: powerSitesChanged,
+    judge: upsCheck((context, unit) => {
       const { state, now } = context
       // While the UPS is on battery, the power failure plan itself takes the remaining runtime into account.
-      if (supplyOf(state, unit, now) !== 'mains' || !hasFreshStatus(state, unit, now)) return 'unsure'
+      if (powerSourceOf(state, unit, now) !== 'mains' || !hasFreshStatus(state, unit, now)) return 'unsure'
       return runtimeShortfallOf(state, unit.name) === undefined ? 'over' : 'holds'
     }),
     summary: (_context, ups) => `The battery of UPS ${ups} would not last through a shutdown`,
@@ -108,7 +108,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     end: (_context, ups) => `The battery of UPS ${ups} lasts long enough for the plan.`,
   },
   PowerPlanImpossible: {
-    isTouched: sitesChanged,
+    isTouched: powerSitesChanged,
     judge: ({ state }) =>
       state.policy.ups === undefined ? 'ended' : seriousPlanRisks(state).length > 0 ? 'holds' : 'over',
     summary: () => 'The power failure plan cannot be carried out as configured',
@@ -117,7 +117,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
   },
   PowerNodeNotOff: {
     isTouched: outagesChanged,
-    judge: forOutageHost(({ step }) => (step === 'not-off' ? 'holds' : 'over')),
+    judge: outageHostCheck(({ step }) => (step === 'not-off' ? 'holds' : 'over')),
     summary: (_context, host) => `${host} did not shut down in time`,
     why: (context, host) =>
       lastEventMessage(context, 'power-node-not-off', host) ??
@@ -128,7 +128,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
   PowerReturnStuck: {
     isTouched: outagesChanged,
     judge({ state }) {
-      const outage = liveOutage(state)
+      const outage = activePowerOutage(state)
       return outage?.phase === 'returning' && outage.toldNotBack === true ? 'holds' : 'over'
     },
     summary: () => 'The cluster has not fully recovered after the power failure',
@@ -137,7 +137,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
   },
   PowerHostNotBack: {
     isTouched: outagesChanged,
-    judge: forOutageHost(({ toldLate, step }) => (toldLate === true && step === 'starting' ? 'holds' : 'over')),
+    judge: outageHostCheck(({ toldLate, step }) => (toldLate === true && step === 'starting' ? 'holds' : 'over')),
     summary: (_context, host) => `${host} has not come back after the power failure`,
     why: (context, host) =>
       lastEventMessage(context, 'power-node-not-back', host) ?? 'Every start method was tried. Start it by hand.',
@@ -162,10 +162,12 @@ function runtimeShortfallOf(state: State, unit: string): string | undefined {
   return budgetRisk(state, ups, unit)?.sentence
 }
 
-function forUps(judge: (context: AlertContext, unit: UnitPolicy, now: UnitNow) => ConditionResult): Condition['judge'] {
+function upsCheck(
+  judge: (context: AlertContext, unit: UpsUnitPolicy, now: LiveUpsState) => ConditionResult,
+): Condition['judge'] {
   return (context, name) => {
     const { ups } = context.state.policy
-    const unit = ups === undefined ? undefined : unitOf(ups, name)
+    const unit = ups === undefined ? undefined : upsPolicyOf(ups, name)
     if (unit === undefined) return 'ended'
     const now = context.state.upsNow[name]
     // Leave the alert unchanged until this process has polled the UPS.
@@ -174,11 +176,11 @@ function forUps(judge: (context: AlertContext, unit: UnitPolicy, now: UnitNow) =
 }
 
 /** Builds a condition that is true for as long as a UPS reports the given problem. */
-function upsProblemCondition(which: UnitTrouble, summary: string, end: string): Condition {
-  const { holds, say } = UNIT_TROUBLES[which]
+function upsProblemCondition(which: UpsProblem, summary: string, end: string): Condition {
+  const { holds, say } = UPS_PROBLEMS[which]
   return {
     isTouched: upsChanged,
-    judge: forUps((_context, _unit, now) => {
+    judge: upsCheck((_context, _unit, now) => {
       const words = statusReadingOf(now)
       return words === undefined ? 'unsure' : holds(words) ? 'holds' : 'over'
     }),
@@ -192,9 +194,9 @@ function upsProblemCondition(which: UnitTrouble, summary: string, end: string): 
   }
 }
 
-function forOutageHost(judge: (host: HostProgress) => ConditionResult): Condition['judge'] {
+function outageHostCheck(judge: (host: HostProgress) => ConditionResult): Condition['judge'] {
   return ({ state }, name) => {
-    const host = liveOutage(state)?.hosts[name]
+    const host = activePowerOutage(state)?.hosts[name]
     return host === undefined ? 'over' : judge(host)
   }
 }

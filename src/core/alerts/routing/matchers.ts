@@ -14,7 +14,7 @@ export type ParsedMatcher = Result<{ matcher: Matcher }>
 
 const MATCHER_SYNTAX = /^\s*([^\s=!~"'{},]+)\s*(=~|!~|!=|=)\s*([\s\S]*?)\s*$/
 /** Longer values are truncated before matching, so that an untrusted label cannot make a pattern run for long. */
-const MAX_MATCHED = 4_096
+const MAX_MATCHED_VALUE_LENGTH = 4_096
 
 /**
  * Parses a matcher in Alertmanager syntax: `name=value`, `name!=value`, `name=~regex` or `name!~regex`. The value may
@@ -24,15 +24,15 @@ const MAX_MATCHED = 4_096
 export function parseMatcher(text: string): ParsedMatcher {
   const form = MATCHER_SYNTAX.exec(text)
   if (form === null) {
-    return refused(text, 'is not a matcher: name=value, name!=value, name=~regex or name!~regex is expected')
+    return matcherError(text, 'is not a matcher: name=value, name!=value, name=~regex or name!~regex is expected')
   }
   const [, label = '', op = '=', raw = ''] = form
-  const value = unquoted(raw)
-  if (value === undefined) return refused(text, 'has an unclosed quote, or text after the closing quote')
+  const value = unquoteValue(raw)
+  if (value === undefined) return matcherError(text, 'has an unclosed quote, or text after the closing quote')
   const matcher = { label, op: op as Matcher['op'], value }
   if (op === '=' || op === '!=') return { ok: true, matcher }
-  const pattern = patternOf(value)
-  if (pattern === undefined) return refused(text, `has an invalid regular expression: ${value}`)
+  const pattern = compileAnchoredPattern(value)
+  if (pattern === undefined) return matcherError(text, `has an invalid regular expression: ${value}`)
   return { ok: true, matcher: { ...matcher, pattern } }
 }
 
@@ -44,9 +44,9 @@ export function matches({ label, op, value, pattern }: Matcher, labels: Labels):
     case '!=':
       return found !== value
     case '=~':
-      return pattern?.test(found.slice(0, MAX_MATCHED)) === true
+      return pattern?.test(found.slice(0, MAX_MATCHED_VALUE_LENGTH)) === true
     case '!~':
-      return pattern?.test(found.slice(0, MAX_MATCHED)) === false
+      return pattern?.test(found.slice(0, MAX_MATCHED_VALUE_LENGTH)) === false
   }
 }
 
@@ -56,11 +56,11 @@ export function matchesAll(matchers: readonly Matcher[], labels: Labels): boolea
 }
 
 /** Returns the labels to match an alert by, adding `severity` if the source did not provide it. */
-export function matchedLabels({ labels, severity }: { labels: Labels; severity: AlertSeverity }): Labels {
+export function labelsForMatching({ labels, severity }: { labels: Labels; severity: AlertSeverity }): Labels {
   return Object.hasOwn(labels, 'severity') ? labels : { ...labels, severity }
 }
 
-function unquoted(raw: string): string | undefined {
+function unquoteValue(raw: string): string | undefined {
   if (!raw.startsWith('"')) return raw.includes('"') ? undefined : raw
   const inner = /^"((?:[^"\\]|\\[\s\S])*)"$/.exec(raw)?.[1]
   return inner?.replace(/\\([\s\S])/g, (whole, escaped: string) => {
@@ -71,7 +71,7 @@ function unquoted(raw: string): string | undefined {
 }
 
 /** Compiles an anchored pattern. As in Alertmanager's RE2, a dot matches newlines and a leading `(?i)` ignores case. */
-function patternOf(value: string): RegExp | undefined {
+function compileAnchoredPattern(value: string): RegExp | undefined {
   const ignoresCase = value.startsWith('(?i)')
   try {
     return new RegExp(`^(?:${ignoresCase ? value.slice(4) : value})$`, ignoresCase ? 'si' : 's')
@@ -80,6 +80,6 @@ function patternOf(value: string): RegExp | undefined {
   }
 }
 
-function refused(text: string, why: string): ParsedMatcher {
+function matcherError(text: string, why: string): ParsedMatcher {
   return { ok: false, sentence: `'${text}' ${why}.` }
 }

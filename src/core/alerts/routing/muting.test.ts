@@ -2,8 +2,14 @@ import { describe, expect, test } from 'vitest'
 import { DEFAULT_ALERT_POLICY } from '../../../config/testing/defaults.ts'
 import type { AlertSeverity, Labels, Silence } from '../../alert-catalog/types.ts'
 import type { InhibitionPolicy } from '../policy.ts'
-import { isInForce, parseSilence, silenceOf, sourceKeys, targetKeys } from './muting.ts'
-import { routingOf } from './routing.ts'
+import {
+  findMatchingSilence,
+  inhibitionSourceKeys,
+  inhibitionTargetKeys,
+  isSilenceActive,
+  parseSilence,
+} from './muting.ts'
+import { compileRouting } from './routing.ts'
 
 const silence = (more: Partial<Silence> = {}): Silence => ({
   id: 1,
@@ -19,19 +25,23 @@ const read = (...silences: Silence[]) => silences.flatMap((each) => parseSilence
 
 describe('a silence', () => {
   test('a silence is active from its start until its end', () => {
-    expect([99, 100, 199, 200].map((nowMs) => isInForce(silence(), nowMs))).toEqual([false, true, true, false])
+    expect([99, 100, 199, 200].map((nowMs) => isSilenceActive(silence(), nowMs))).toEqual([false, true, true, false])
   })
 
   test('a silence mutes every alert that all its matchers match, including emergencies', () => {
-    expect(silenceOf(read(silence()), hostDown, 150)?.id).toBe(1)
-    expect(silenceOf(read(silence({ matchers: ['host=pve1', 'severity=emergency'] })), hostDown, 150)?.id).toBe(1)
-    expect(silenceOf(read(silence({ matchers: ['host=pve1', 'severity=warning'] })), hostDown, 150)).toBeUndefined()
-    expect(silenceOf(read(silence()), hostDown, 200)).toBeUndefined()
+    expect(findMatchingSilence(read(silence()), hostDown, 150)?.id).toBe(1)
+    expect(
+      findMatchingSilence(read(silence({ matchers: ['host=pve1', 'severity=emergency'] })), hostDown, 150)?.id,
+    ).toBe(1)
+    expect(
+      findMatchingSilence(read(silence({ matchers: ['host=pve1', 'severity=warning'] })), hostDown, 150),
+    ).toBeUndefined()
+    expect(findMatchingSilence(read(silence()), hostDown, 200)).toBeUndefined()
   })
 
   test('the silence that lasts longest is chosen if several match', () => {
     const several = read(silence(), silence({ id: 2, endsMs: 300 }), silence({ id: 3, endsMs: 250 }))
-    expect(silenceOf(several, hostDown, 150)?.id).toBe(2)
+    expect(findMatchingSilence(several, hostDown, 150)?.id).toBe(2)
   })
 
   test('a silence without valid matchers mutes nothing', () => {
@@ -40,7 +50,7 @@ describe('a silence', () => {
 })
 
 const routing = (...inhibitions: InhibitionPolicy[]) =>
-  routingOf({
+  compileRouting({
     ...DEFAULT_ALERT_POLICY,
     receivers: [],
     routes: [],
@@ -59,8 +69,8 @@ const alert = (alertname: string, labels: Labels = {}, severity: AlertSeverity =
 
 /** Reports whether `source` inhibits `target`. */
 const inhibits = (rule: InhibitionPolicy, source: ReturnType<typeof alert>, target: ReturnType<typeof alert>) => {
-  const keys = new Set(sourceKeys(routing(rule), source))
-  return targetKeys(routing(rule), target).some((key) => keys.has(key))
+  const keys = new Set(inhibitionSourceKeys(routing(rule), source))
+  return inhibitionTargetKeys(routing(rule), target).some((key) => keys.has(key))
 }
 
 const dead: InhibitionPolicy = {
@@ -116,9 +126,9 @@ test('a rule without label pairs inhibits everything that it matches', () => {
 
 test('the source of one inhibition rule does not inhibit the targets of another', () => {
   const both = routing(dead, { source: ['alertname=StorageDown'], target: ['alertname=GuestDown'], equal: ['storage'] })
-  const sources = new Set(sourceKeys(both, alert('StorageDown', { host: 'pve1', storage: 'nfs' })))
-  expect(targetKeys(both, alert('GuestDown', { host: 'pve1' })).some((key) => sources.has(key))).toBe(false)
-  expect(targetKeys(both, alert('GuestDown', { storage: 'nfs' })).some((key) => sources.has(key))).toBe(true)
+  const sources = new Set(inhibitionSourceKeys(both, alert('StorageDown', { host: 'pve1', storage: 'nfs' })))
+  expect(inhibitionTargetKeys(both, alert('GuestDown', { host: 'pve1' })).some((key) => sources.has(key))).toBe(false)
+  expect(inhibitionTargetKeys(both, alert('GuestDown', { storage: 'nfs' })).some((key) => sources.has(key))).toBe(true)
 })
 
 test('an invalid inhibition rule inhibits nothing', () => {

@@ -1,6 +1,6 @@
 import type { AlertEventKind, AlertSeverity, Incident, Labels, Silence } from '../../alert-catalog/types.ts'
-import { type IncidentStep, type NewIncident, summaryOf } from '../incidents/incident.ts'
-import { type Matcher, matchedLabels, matchesAll } from './matchers.ts'
+import { type IncidentChange, type NewIncident, summaryOf } from '../incidents/incident.ts'
+import { labelsForMatching, type Matcher, matchesAll } from './matchers.ts'
 import { type Inhibition, parseMatcherList, type Routing } from './routing.ts'
 
 /** The reason why notifications for an incident are suppressed. */
@@ -11,7 +11,11 @@ export type MuteCause =
 /**
  * Mutes an incident for the given cause, or unmutes it if there is none. Returns the same object if nothing changes.
  */
-export function muted<I extends Incident | NewIncident>(incident: I, cause: MuteCause | undefined, nowMs: number): I {
+export function applyMuteCause<I extends Incident | NewIncident>(
+  incident: I,
+  cause: MuteCause | undefined,
+  nowMs: number,
+): I {
   if (cause === undefined) {
     if (incident.muted === undefined) return incident
     const { muted: _, ...heard } = incident
@@ -23,12 +27,12 @@ export function muted<I extends Incident | NewIncident>(incident: I, cause: Mute
 }
 
 /** Re-evaluates whether a firing incident is muted. Returns the resulting change, or undefined if there is none. */
-export function reviewMuting(
+export function reevaluateMuting(
   incident: Incident,
   cause: MuteCause | undefined,
   nowMs: number,
-): IncidentStep | undefined {
-  const next = muted(incident, cause, nowMs)
+): IncidentChange | undefined {
+  const next = applyMuteCause(incident, cause, nowMs)
   if (next === incident) return undefined
   if (cause !== undefined) return { incident: next, lines: [{ kind: 'muted', sentence: whyMuted(cause) }], events: [] }
   // If a notification was sent before the incident was muted, send a reminder that it is still firing.
@@ -50,7 +54,7 @@ export function whyMuted(cause: MuteCause): string {
  * Returns the events that may be sent for an incident. For a muted incident these are only updates and the resolution,
  * and only if a notification was sent earlier. If it is silenced, the resolution just edits the existing messages.
  */
-export function notifiable(
+export function notifiableEvents(
   incident: Incident | NewIncident,
   events: readonly AlertEventKind[],
 ): readonly AlertEventKind[] {
@@ -72,20 +76,20 @@ export function parseSilence(silence: Silence): ParsedSilence | undefined {
   return matchers === undefined || matchers.length === 0 ? undefined : { silence, matchers }
 }
 
-export function isInForce({ startsMs, endsMs }: Silence, nowMs: number): boolean {
+export function isSilenceActive({ startsMs, endsMs }: Silence, nowMs: number): boolean {
   return startsMs <= nowMs && nowMs < endsMs
 }
 
 /** Returns the active silence that matches an alert. If several match, it returns the one that ends last. */
-export function silenceOf(
+export function findMatchingSilence(
   silences: readonly ParsedSilence[],
   alert: { readonly labels: Labels; readonly severity: AlertSeverity },
   nowMs: number,
 ): Silence | undefined {
-  const labels = matchedLabels(alert)
+  const labels = labelsForMatching(alert)
   let found: Silence | undefined
   for (const { silence, matchers } of silences) {
-    if (!isInForce(silence, nowMs) || !matchesAll(matchers, labels)) continue
+    if (!isSilenceActive(silence, nowMs) || !matchesAll(matchers, labels)) continue
     if (found === undefined || silence.endsMs > found.endsMs) found = silence
   }
   return found
@@ -98,12 +102,12 @@ const SEPARATOR = '\u0000'
 
 /**
  * Returns the keys by which a firing alert inhibits others: an alert is inhibited if it has one of them among its
- * `targetKeys`. Using keys keeps the lookup cost constant, even with thousands of source alerts.
+ * `inhibitionTargetKeys`. Using keys keeps the lookup cost constant, even with thousands of source alerts.
  */
-export function sourceKeys(routing: Routing, alert: MatchableAlert): readonly string[] {
-  const labels = matchedLabels(alert)
+export function inhibitionSourceKeys(routing: Routing, alert: MatchableAlert): readonly string[] {
+  const labels = labelsForMatching(alert)
   return routing.inhibitions.flatMap((inhibition, rule) =>
-    matchesAll(inhibition.source, labels) ? keysOf(inhibition, rule, 'source', labels) : [],
+    matchesAll(inhibition.source, labels) ? inhibitionKeysOf(inhibition, rule, 'source', labels) : [],
   )
 }
 
@@ -111,21 +115,21 @@ export function sourceKeys(routing: Routing, alert: MatchableAlert): readonly st
  * Returns the keys by which an alert can be inhibited. Emergencies are never inhibited. A rule also does not apply to
  * its own sources, because two dead hosts could otherwise inhibit each other.
  */
-export function targetKeys(routing: Routing, alert: MatchableAlert): readonly string[] {
+export function inhibitionTargetKeys(routing: Routing, alert: MatchableAlert): readonly string[] {
   if (alert.severity === 'emergency') return []
-  const labels = matchedLabels(alert)
+  const labels = labelsForMatching(alert)
   return routing.inhibitions.flatMap((inhibition, rule) => {
     if (!matchesAll(inhibition.target, labels) || matchesAll(inhibition.source, labels)) return []
-    return keysOf(inhibition, rule, 'target', labels)
+    return inhibitionKeysOf(inhibition, rule, 'target', labels)
   })
 }
 
 /** Returns a lookup key for each compared label that the alert has. A rule that compares no labels has a single key. */
-function keysOf(inhibition: Inhibition, rule: number, side: 'source' | 'target', labels: Labels): string[] {
+function inhibitionKeysOf(inhibition: Inhibition, rule: number, side: 'source' | 'target', labels: Labels): string[] {
   if (inhibition.equal.length === 0) return [`${rule}`]
   return inhibition.equal.flatMap((pair, index) => {
     const label = pair[side]
-    const value = comparable(label, labels)
+    const value = comparableLabelValue(label, labels)
     return value === '' ? [] : [[rule, index, value].join(SEPARATOR)]
   })
 }
@@ -133,7 +137,7 @@ function keysOf(inhibition: Inhibition, rule: number, side: 'source' | 'target',
 /**
  * Returns a label's value for comparison. The port is removed from `instance`, because the name identifies the machine.
  */
-function comparable(label: string, labels: Labels): string {
+function comparableLabelValue(label: string, labels: Labels): string {
   const value = (Object.hasOwn(labels, label) ? labels[label] : undefined) ?? ''
   if (label !== 'instance') return value
   const bracketed = /^\[(.+)\](?::\d+)?$/.exec(value)

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { DEFAULT_ALERT_POLICY, DEFAULT_RECEIVER } from '../../../config/testing/defaults.ts'
 import type { AlertPolicy, RoutePolicy } from '../policy.ts'
-import { groupOf, isQuiet, nextMinuteMs, receiversFor, routingOf } from './routing.ts'
+import { compileRouting, groupKeyOf, isDeferredByQuietHours, nextTimeOfDayMs, receiversFor } from './routing.ts'
 
 const receiver = (name: string) => ({
   ...DEFAULT_RECEIVER,
@@ -28,12 +28,14 @@ const host = { labels: { alertname: 'HostDown', host: 'pve1' }, severity: 'criti
 
 describe('routing', () => {
   test('an alert goes to the receivers of the first matching route', () => {
-    const routing = routingOf(policy({ matchers: ['host=pve2'], receivers: ['boss'] }, { receivers: ['night'] }, {}))
+    const routing = compileRouting(
+      policy({ matchers: ['host=pve2'], receivers: ['boss'] }, { receivers: ['night'] }, {}),
+    )
     expect(receiversFor(routing, host)).toEqual(['night'])
   })
 
   test('with goOn the next matching route applies too, and each receiver is notified once', () => {
-    const routing = routingOf(
+    const routing = compileRouting(
       policy(
         { receivers: ['boss', 'ops'], goOn: true },
         { matchers: ['host=pve2'], receivers: ['night'] },
@@ -44,27 +46,27 @@ describe('routing', () => {
   })
 
   test('goOn on the last route has no effect', () => {
-    expect(receiversFor(routingOf(policy({ goOn: true })), host)).toEqual(['ops'])
+    expect(receiversFor(compileRouting(policy({ goOn: true })), host)).toEqual(['ops'])
   })
 
   test('a route applies only to its severities, or to all if it lists none', () => {
-    const routing = routingOf(policy({ severities: ['warning', 'info'], receivers: ['night'] }, {}))
+    const routing = compileRouting(policy({ severities: ['warning', 'info'], receivers: ['night'] }, {}))
     expect(receiversFor(routing, host)).toEqual(['ops'])
     expect(receiversFor(routing, { ...host, severity: 'info' })).toEqual(['night'])
   })
 
   test('an emergency goes to all receivers regardless of the routes', () => {
-    const routing = routingOf(policy({ severities: ['warning'], receivers: ['night'] }, {}))
+    const routing = compileRouting(policy({ severities: ['warning'], receivers: ['night'] }, {}))
     expect(receiversFor(routing, { ...host, severity: 'emergency' })).toEqual(['ops', 'night', 'boss'])
   })
 
   test('an alert that matches no route goes to all receivers', () => {
-    const routing = routingOf(policy({ matchers: ['host=pve2'] }))
+    const routing = compileRouting(policy({ matchers: ['host=pve2'] }))
     expect(receiversFor(routing, host)).toEqual(['ops', 'night', 'boss'])
   })
 
   test('a route with an invalid matcher matches everything', () => {
-    const routing = routingOf(policy({ matchers: ['host=~('], receivers: ['boss'] }))
+    const routing = compileRouting(policy({ matchers: ['host=~('], receivers: ['boss'] }))
     expect(receiversFor(routing, host)).toEqual(['boss'])
   })
 })
@@ -72,16 +74,16 @@ describe('routing', () => {
 const alert = { labels: { alertname: 'HostDown', host: 'pve1' }, severity: 'critical' as const }
 
 test('alerts are grouped by their labels, their severity and the reason why they wait', () => {
-  const group = groupOf('group', alert, ['alertname'])
-  expect(groupOf('group', { ...alert, labels: { alertname: 'HostDown', host: 'pve2' } }, ['alertname'])).toBe(group)
-  expect(groupOf('group', { ...alert, labels: { alertname: 'HostWedged' } }, ['alertname'])).not.toBe(group)
-  expect(groupOf('group', { ...alert, severity: 'warning' }, ['alertname'])).not.toBe(group)
-  expect(groupOf('quiet-hours', alert, ['alertname'])).not.toBe(group)
-  expect(groupOf('group', alert, ['host', 'constructor'])).toBe(JSON.stringify(['group', 'critical', 'pve1', '']))
+  const group = groupKeyOf('group', alert, ['alertname'])
+  expect(groupKeyOf('group', { ...alert, labels: { alertname: 'HostDown', host: 'pve2' } }, ['alertname'])).toBe(group)
+  expect(groupKeyOf('group', { ...alert, labels: { alertname: 'HostWedged' } }, ['alertname'])).not.toBe(group)
+  expect(groupKeyOf('group', { ...alert, severity: 'warning' }, ['alertname'])).not.toBe(group)
+  expect(groupKeyOf('quiet-hours', alert, ['alertname'])).not.toBe(group)
+  expect(groupKeyOf('group', alert, ['host', 'constructor'])).toBe(JSON.stringify(['group', 'critical', 'pve1', '']))
 })
 
 test('no label value can make two different groups collide', () => {
-  const of = (a: string, b: string) => groupOf('group', { ...alert, labels: { a, b } }, ['a', 'b'])
+  const of = (a: string, b: string) => groupKeyOf('group', { ...alert, labels: { a, b } }, ['a', 'b'])
   expect(of('x","y', '')).not.toBe(of('x', 'y'))
 })
 
@@ -101,14 +103,14 @@ describe('quiet hours', () => {
     [noon, 13 * 60, false],
     [{ fromMinute: 60, toMinute: 60 }, 60, false],
   ])('whether the quiet hours %j include minute %i is %s', (hours, minute, expected) => {
-    expect(isQuiet(hours, 'warning', minute)).toBe(expected)
-    expect(isQuiet(hours, 'info', minute)).toBe(expected)
+    expect(isDeferredByQuietHours(hours, 'warning', minute)).toBe(expected)
+    expect(isDeferredByQuietHours(hours, 'info', minute)).toBe(expected)
   })
 
   test('quiet hours do not apply to critical alerts, or if none are configured', () => {
-    expect(isQuiet(night, 'critical', 0)).toBe(false)
-    expect(isQuiet(night, 'emergency', 0)).toBe(false)
-    expect(isQuiet(undefined, 'info', 0)).toBe(false)
+    expect(isDeferredByQuietHours(night, 'critical', 0)).toBe(false)
+    expect(isDeferredByQuietHours(night, 'emergency', 0)).toBe(false)
+    expect(isDeferredByQuietHours(undefined, 'info', 0)).toBe(false)
   })
 
   test('quiet hours end at the start of the next matching minute, within a day', () => {
@@ -116,7 +118,7 @@ describe('quiet hours', () => {
     fc.assert(
       fc.property(minute, minute, fc.integer({ min: 0, max: 59_999 }), (now, to, ms) => {
         const nowMs = now * 60_000 + ms
-        const endMs = nextMinuteMs(to, now, nowMs)
+        const endMs = nextTimeOfDayMs(to, now, nowMs)
         expect(endMs).toBeGreaterThan(nowMs)
         expect(endMs - nowMs).toBeLessThanOrEqual(86_400_000)
         expect((endMs / 60_000) % 1_440).toBe(to)

@@ -1,6 +1,6 @@
 import type { AlertSeverity, HeldEvent, Labels } from '../../alert-catalog/types.ts'
 import type { AlertPolicy, InhibitionPolicy, QuietHours, RoutePolicy } from '../policy.ts'
-import { type Matcher, matchedLabels, matchesAll, parseMatcher } from './matchers.ts'
+import { labelsForMatching, type Matcher, matchesAll, parseMatcher } from './matchers.ts'
 
 /** The routes and inhibition rules of a policy, with their matchers parsed once in advance. */
 export type Routing = {
@@ -21,11 +21,11 @@ type RoutableAlert = { readonly labels: Labels; readonly severity: AlertSeverity
  * Parses the matchers of a policy. Configuration validation rejects invalid ones. If one gets here anyway, its route
  * matches everything and its inhibition rule is ignored, because too many alerts are better than none.
  */
-export function routingOf(policy: AlertPolicy): Routing {
+export function compileRouting(policy: AlertPolicy): Routing {
   return {
     receivers: policy.receivers.map(({ name }) => name),
     routes: policy.routes.map((route) => ({ ...route, matchers: parseMatcherList(route.matchers) ?? [] })),
-    inhibitions: policy.inhibitions.flatMap((inhibition) => inhibitionOf(inhibition)),
+    inhibitions: policy.inhibitions.flatMap((inhibition) => parseInhibitionRule(inhibition)),
   }
 }
 
@@ -35,7 +35,7 @@ export function routingOf(policy: AlertPolicy): Routing {
  */
 export function receiversFor(routing: Routing, alert: RoutableAlert): readonly string[] {
   if (alert.severity === 'emergency') return routing.receivers
-  const labels = matchedLabels(alert)
+  const labels = labelsForMatching(alert)
   const receivers = new Set<string>()
   for (const route of routing.routes) {
     if (route.severities.length > 0 && !route.severities.includes(alert.severity)) continue
@@ -53,7 +53,7 @@ export function parseMatcherList(texts: readonly string[]): readonly Matcher[] |
   return read.every((parsed) => parsed.ok) ? read.map(({ matcher }) => matcher) : undefined
 }
 
-function inhibitionOf({ source, target, equal }: InhibitionPolicy): Inhibition[] {
+function parseInhibitionRule({ source, target, equal }: InhibitionPolicy): Inhibition[] {
   const sources = parseMatcherList(source)
   const targets = parseMatcherList(target)
   if (sources === undefined || targets === undefined) return []
@@ -68,7 +68,7 @@ function inhibitionOf({ source, target, equal }: InhibitionPolicy): Inhibition[]
  * Returns the key by which a receiver's alerts are grouped. Besides the `groupBy` labels it includes the severity and
  * the reason for waiting, so that alerts deferred by quiet hours do not delay others.
  */
-export function groupOf(
+export function groupKeyOf(
   why: HeldEvent['why'],
   alert: { readonly labels: Labels; readonly severity: AlertSeverity },
   groupBy: readonly string[],
@@ -77,11 +77,15 @@ export function groupOf(
   return JSON.stringify([why, alert.severity, ...values])
 }
 
-const DAY_MINUTES = 1_440
+const MINUTES_PER_DAY = 1_440
 const MINUTE_MS = 60_000
 
 /** Reports whether quiet hours defer this severity at this local time. Critical alerts are never deferred. */
-export function isQuiet(hours: QuietHours | undefined, severity: AlertSeverity, minuteOfDay: number): boolean {
+export function isDeferredByQuietHours(
+  hours: QuietHours | undefined,
+  severity: AlertSeverity,
+  minuteOfDay: number,
+): boolean {
   if (hours === undefined || severity === 'critical' || severity === 'emergency') return false
   const { fromMinute, toMinute } = hours
   if (fromMinute <= toMinute) return minuteOfDay >= fromMinute && minuteOfDay < toMinute
@@ -92,7 +96,7 @@ export function isQuiet(hours: QuietHours | undefined, severity: AlertSeverity, 
  * Returns the wall-clock time in milliseconds at which the local day next reaches `toMinute`. It can be an hour off
  * across a daylight saving change, so the caller must check quiet hours again at that time.
  */
-export function nextMinuteMs(toMinute: number, minuteOfDay: number, nowMs: number): number {
-  const minutes = (toMinute - minuteOfDay + DAY_MINUTES) % DAY_MINUTES || DAY_MINUTES
+export function nextTimeOfDayMs(toMinute: number, minuteOfDay: number, nowMs: number): number {
+  const minutes = (toMinute - minuteOfDay + MINUTES_PER_DAY) % MINUTES_PER_DAY || MINUTES_PER_DAY
   return Math.floor(nowMs / MINUTE_MS) * MINUTE_MS + minutes * MINUTE_MS
 }

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { FEATURES, majorOf, PROXMOX_FEATURES } from './features.ts'
-import { missingFor, surplusPrivileges } from './missing.ts'
+import { FEATURES, oldestMajorVersion, PROXMOX_FEATURES } from './features.ts'
+import { missingPrivilegesFor, surplusPrivileges } from './missing.ts'
 import { roleCommands } from './role-commands.ts'
 
 type Method = { readonly permissions?: readonly unknown[] | string }
@@ -65,7 +65,7 @@ describe('the privileges of the features', () => {
       fc.property(fc.subarray([...PROXMOX_FEATURES]), fc.constantFrom(7, 8, 9), (more, major) => {
         const features = PROXMOX_FEATURES.filter((each) => each === 'views' || more.includes(each))
         const had = afterwards(roleCommands(request(features, major)))
-        for (const feature of features) expect(missingFor(feature, had, major), feature).toEqual([])
+        for (const feature of features) expect(missingPrivilegesFor(feature, had, major), feature).toEqual([])
         expect(surplusPrivileges(features, had, major)).toEqual({})
       }),
     )
@@ -73,12 +73,12 @@ describe('the privileges of the features', () => {
 
   it('missing privileges are reported, even if only one node lacks them', () => {
     const had = { '/': ['Sys.Audit'], '/nodes': ['Sys.Audit', 'Sys.Syslog'], '/nodes/pve2': ['Sys.Audit'], '/vms': [] }
-    expect(missingFor('journals', had)).toEqual([{ path: '/nodes/pve2', privilege: 'Sys.Syslog' }])
-    expect(missingFor('views', had)).toEqual([
+    expect(missingPrivilegesFor('journals', had)).toEqual([{ path: '/nodes/pve2', privilege: 'Sys.Syslog' }])
+    expect(missingPrivilegesFor('views', had)).toEqual([
       { path: '/vms', privilege: 'VM.Audit' },
       { path: '/storage', privilege: 'Datastore.Audit' },
     ])
-    expect(missingFor('node-watchdog', {})).toEqual([{ path: '/', privilege: 'Sys.Console' }])
+    expect(missingPrivilegesFor('node-watchdog', {})).toEqual([{ path: '/', privilege: 'Sys.Console' }])
   })
 
   it('surplus privileges are reported with their paths', () => {
@@ -107,7 +107,7 @@ describe('the privileges of the features', () => {
     expect(had(8)['/vms']).toEqual(['VM.Audit', 'VM.Monitor', 'VM.PowerMgmt'])
     expect(had(8)['/storage']).toEqual(['Datastore.Allocate', 'Datastore.Audit'])
     expect(had(9)['/vms']).toEqual(['VM.Audit', 'VM.GuestAgent.Audit', 'VM.PowerMgmt', 'VM.Replicate'])
-    expect(missingFor('power', had(8), 9)).toEqual([{ path: '/vms', privilege: 'VM.Replicate' }])
+    expect(missingPrivilegesFor('power', had(8), 9)).toEqual([{ path: '/vms', privilege: 'VM.Replicate' }])
     expect(surplusPrivileges(['views', 'agent', 'power'], had(8), 9)).toEqual({
       'VM.Monitor': ['/vms'],
       'Datastore.Allocate': ['/storage'],
@@ -115,7 +115,7 @@ describe('the privileges of the features', () => {
   })
 
   it('the oldest node determines which privileges are needed', () => {
-    expect(majorOf(['9.2.11', undefined, 'pve-manager/8.4.1/2a5fa54a8503f96d'])).toBe(8)
-    expect(majorOf([undefined])).toBe(9)
+    expect(oldestMajorVersion(['9.2.11', undefined, 'pve-manager/8.4.1/2a5fa54a8503f96d'])).toBe(8)
+    expect(oldestMajorVersion([undefined])).toBe(9)
   })
 })

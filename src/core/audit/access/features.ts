@@ -119,14 +119,17 @@ export const FEATURES: Readonly<Record<ProxmoxFeature, Feature>> = {
 const LATEST_MAJOR_VERSION = 9
 
 /** Returns the privileges that a feature needs on a major version of Proxmox VE. */
-export function needsOf(feature: ProxmoxFeature, major = LATEST_MAJOR_VERSION): readonly RequiredPrivilege[] {
+export function requiredPrivilegesOf(
+  feature: ProxmoxFeature,
+  major = LATEST_MAJOR_VERSION,
+): readonly RequiredPrivilege[] {
   return FEATURES[feature].needs.filter(
     ({ from = 0, until = Number.POSITIVE_INFINITY }) => major >= from && major < until,
   )
 }
 
 /** Returns the oldest major version among version strings such as `9.2.11` or `pve-manager/8.4.1/...`. */
-export function majorOf(versions: readonly (string | undefined)[]): number {
+export function oldestMajorVersion(versions: readonly (string | undefined)[]): number {
   const known = versions.flatMap((version) => /(?:^|\/)(\d+)\./.exec(version ?? '')?.[1] ?? [])
   return known.length === 0 ? LATEST_MAJOR_VERSION : Math.min(...known.map(Number))
 }

@@ -1,4 +1,4 @@
-import { needsOf, type ProxmoxFeature, type RequiredPrivilege } from './features.ts'
+import { type ProxmoxFeature, type RequiredPrivilege, requiredPrivilegesOf } from './features.ts'
 
 /** Maps each path to the privileges granted on it, as returned by `GET /access/permissions`. */
 export type Permissions = Readonly<Record<string, readonly string[]>>
@@ -10,35 +10,37 @@ export type MissingPrivilege = { readonly path: string; readonly privilege: stri
  * deeper entry replaces inherited privileges (pveum(1)), so a single node or guest can lack what the others have.
  * `major` is the major version of Proxmox VE.
  */
-export function missingFor(
+export function missingPrivilegesFor(
   feature: ProxmoxFeature,
   permissions: Permissions,
   major?: number,
 ): readonly MissingPrivilege[] {
-  return needsOf(feature, major).flatMap((need) =>
-    pathsOf(need, permissions)
-      .filter((path) => !need.anyOf.some((privilege) => grantedOn(path, permissions).includes(privilege)))
+  return requiredPrivilegesOf(feature, major).flatMap((need) =>
+    pathsToCheck(need, permissions)
+      .filter((path) => !need.anyOf.some((privilege) => privilegesGrantedOn(path, permissions).includes(privilege)))
       .map((path) => ({ path, privilege: need.anyOf[0] ?? '' })),
   )
 }
 
 /** Reports whether a feature that needs only guest privileges has them on the given guest. */
-export function allowsOnGuest(
+export function hasPrivilegesOnGuest(
   feature: ProxmoxFeature,
   vmid: number,
   permissions: Permissions,
   major?: number,
 ): boolean {
-  const granted = grantedOn(`/vms/${vmid}`, permissions)
-  return needsOf(feature, major).every(({ anyOf }) => anyOf.some((privilege) => granted.includes(privilege)))
+  const granted = privilegesGrantedOn(`/vms/${vmid}`, permissions)
+  return requiredPrivilegesOf(feature, major).every(({ anyOf }) =>
+    anyOf.some((privilege) => granted.includes(privilege)),
+  )
 }
 
-function pathsOf({ path, below }: RequiredPrivilege, permissions: Permissions): readonly string[] {
+function pathsToCheck({ path, below }: RequiredPrivilege, permissions: Permissions): readonly string[] {
   const further = below ? Object.keys(permissions).filter((each) => each.startsWith(`${path}/`)) : []
   return [path, ...further.sort()]
 }
 
-function grantedOn(path: string, permissions: Permissions): readonly string[] {
+function privilegesGrantedOn(path: string, permissions: Permissions): readonly string[] {
   for (let at = path; ; at = at.slice(0, at.lastIndexOf('/')) || '/') {
     const granted = permissions[at]
     if (granted !== undefined) return granted
@@ -47,21 +49,21 @@ function grantedOn(path: string, permissions: Permissions): readonly string[] {
 }
 
 /** The privileges that allow changing the cluster, reading secrets, or granting further privileges. */
-const DANGEROUS =
+const DANGEROUS_PRIVILEGE =
   /^(?:Permissions\.Modify|User\.Modify|Realm\.|Group\.|Sys\.(?:Modify|Console|PowerMgmt|Incoming|AccessNetwork)|VM\.(?:Allocate|Clone|Config|Console|Migrate|PowerMgmt|Snapshot|Backup|Replicate|Monitor|GuestAgent\.(?:File|Unrestricted))|Datastore\.Allocate|Pool\.Allocate|SDN\.Allocate|Mapping\.Modify)/
 
 /**
  * The privileges that docs/automated-patching-guide.md grants for snapshots, rollbacks and listing backups. Patching
  * has no configuration key, so a token that can take snapshots is assumed to be set up for it.
  */
-const PATCHING: readonly RequiredPrivilege[] = [
+const PATCHING_PRIVILEGES: readonly RequiredPrivilege[] = [
   { path: '/vms', anyOf: ['VM.Snapshot', 'VM.PowerMgmt', 'VM.Backup'], below: true },
   { path: '/storage', anyOf: ['Datastore.AllocateSpace'], below: true },
 ]
 
 /** The patching guide grants nothing on `/`, so a token that can take snapshots there belongs to an administrator. */
-function isForPatching(permissions: Permissions): boolean {
-  const inherits = grantedOn('/', permissions).includes('VM.Snapshot')
+function isPatchingToken(permissions: Permissions): boolean {
+  const inherits = privilegesGrantedOn('/', permissions).includes('VM.Snapshot')
   return !inherits && Object.values(permissions).some((privileges) => privileges.includes('VM.Snapshot'))
 }
 
@@ -71,12 +73,12 @@ export function surplusPrivileges(
   permissions: Permissions,
   major?: number,
 ): Readonly<Record<string, readonly string[]>> {
-  const needs = features.flatMap((feature) => needsOf(feature, major))
-  if (isForPatching(permissions)) needs.push(...PATCHING)
+  const needs = features.flatMap((feature) => requiredPrivilegesOf(feature, major))
+  if (isPatchingToken(permissions)) needs.push(...PATCHING_PRIVILEGES)
   const found: Record<string, string[]> = {}
   for (const [path, privileges] of Object.entries(permissions)) {
     for (const privilege of privileges) {
-      if (!DANGEROUS.test(privilege) || isWanted(needs, path, privilege)) continue
+      if (!DANGEROUS_PRIVILEGE.test(privilege) || isPrivilegeNeeded(needs, path, privilege)) continue
       const paths = found[privilege] ?? []
       paths.push(path)
       found[privilege] = paths
@@ -85,7 +87,7 @@ export function surplusPrivileges(
   return found
 }
 
-function isWanted(needs: readonly RequiredPrivilege[], path: string, privilege: string): boolean {
+function isPrivilegeNeeded(needs: readonly RequiredPrivilege[], path: string, privilege: string): boolean {
   return needs.some(
     (need) =>
       need.anyOf.includes(privilege) && (path === need.path || (need.below && path.startsWith(`${need.path}/`))),

@@ -1,4 +1,4 @@
-import { FEATURES, needsOf, type ProxmoxFeature, type RequiredPrivilege } from './features.ts'
+import { FEATURES, type ProxmoxFeature, type RequiredPrivilege, requiredPrivilegesOf } from './features.ts'
 
 export type RoleRequest = {
   readonly features: readonly ProxmoxFeature[]
@@ -71,26 +71,28 @@ function userCommands({ user, token }: RoleRequest): readonly string[] {
  * inherited one, so it must repeat the read privileges.
  */
 function rolesFor({ features, major }: RoleRequest): readonly Role[] {
-  const needs = features.flatMap((feature) => needsOf(feature, major))
+  const needs = features.flatMap((feature) => requiredPrivilegesOf(feature, major))
   const at = (path: RequiredPrivilege['path']) =>
     [...new Set(needs.filter((need) => need.path === path).map(({ anyOf }) => anyOf[0] ?? ''))].sort()
-  const audits = [...at('/'), ...at('/nodes'), ...at('/vms'), ...at('/storage')].filter((each) => isAudit(each))
+  const audits = [...at('/'), ...at('/nodes'), ...at('/vms'), ...at('/storage')].filter((each) =>
+    isAuditPrivilege(each),
+  )
   const roles: Role[] = []
   const add = (name: string, path: string, privileges: readonly string[], propagate: boolean, why: string) => {
     const all = [...new Set(privileges)].sort()
     if (all.length > 0) roles.push({ name: `ProxmoxWatchdog${name}`, path, privileges: all, propagate, why })
   }
   add('View', '/', audits, true, 'Read-only access to everything.')
-  for (const [name, path, why] of BRANCHES) {
-    const more = at(path).filter((each) => !isAudit(each))
+  for (const [name, path, why] of SUBTREE_ROLES) {
+    const more = at(path).filter((each) => !isAuditPrivilege(each))
     if (more.length > 0) add(name, path, [...at(path), ...more], true, why)
   }
-  const above = at('/').filter((each) => !isAudit(each))
+  const above = at('/').filter((each) => !isAuditPrivilege(each))
   add('Ha', '/', above, false, 'For HA only. Not propagated, so it gives no access to the consoles of the nodes.')
   return roles
 }
 
-const BRANCHES = [
+const SUBTREE_ROLES = [
   ['Nodes', '/nodes', 'On the nodes. It replaces the inherited role, so it repeats its privileges.'],
   ['Guests', '/vms', 'On the guests. It replaces the inherited role, so it repeats its privileges.'],
   [
@@ -100,7 +102,7 @@ const BRANCHES = [
   ],
 ] as const
 
-function isAudit(privilege: string): boolean {
+function isAuditPrivilege(privilege: string): boolean {
   return /^(?:Sys|VM|Datastore)\.Audit$/.test(privilege)
 }
 

@@ -1,10 +1,10 @@
-import { isBackupUnread } from '../backup-results.ts'
+import { hasUnreadBackupLog } from '../backup-results.ts'
 import { guestName, whyNotReplicated } from '../guest-duty.ts'
 import type { ClusterModel, GuestModel } from '../model-types.ts'
 import type { Replication } from '../types.ts'
 import type { ActiveCondition, Rule, RuleContext } from './rule.ts'
-import { findGuestById, guestOutcome, nodeOutcome } from './rule.ts'
-import { intervalS } from './schedule.ts'
+import { findGuestById, guestResolutionMessage, nodeResolutionMessage } from './rule.ts'
+import { scheduleIntervalS } from './schedule.ts'
 
 /** How long a failed backup is reported if no job will repeat it, as with a manual backup. */
 const MANUAL_BACKUP_ALERT_S = 86_400
@@ -12,14 +12,14 @@ const MANUAL_BACKUP_ALERT_S = 86_400
 /**
  * Reports a failed backup for the affected guest, or for the node if the job failed before it reached all its guests.
  */
-const backupFailed: Rule = {
+const backupFailedRule: Rule = {
   name: 'PveBackupFailed',
   holding({ model }) {
     if (!model.trusted) return []
     const unread = 'The log of a later backup has not been read yet.'
     const guests = model.guests.flatMap((guest): ActiveCondition[] => {
       const { id, lastBackup } = guest
-      if (lastBackup === undefined || lastBackup.ok || !isRepeated(guest, model)) return []
+      if (lastBackup === undefined || lastBackup.ok || !isFailedBackupRelevant(guest, model)) return []
       const { node, endS, status } = lastBackup
       const sentence = `The last backup of ${guestName(guest)} on ${node} failed: ${status || 'no reason was logged'}`
       return [
@@ -27,19 +27,19 @@ const backupFailed: Rule = {
           subject: id,
           sentence,
           labels: { node },
-          suppressedBy: isBackupUnread(model.tasks, endS) ? unread : undefined,
+          suppressedBy: hasUnreadBackupLog(model.tasks, endS) ? unread : undefined,
         },
       ]
     })
     const nodes = model.brokenBackups.map(({ node, endS, status }) => ({
       subject: node,
       sentence: `The last backup job on ${node} failed: ${status}`,
-      suppressedBy: isBackupUnread(model.tasks, endS, node) ? unread : undefined,
+      suppressedBy: hasUnreadBackupLog(model.tasks, endS, node) ? unread : undefined,
     }))
     return [...guests, ...nodes]
   },
   isKnown({ model }, subject) {
-    if (!model.trusted || model.sections.tasks?.fresh !== true || isBackupUnread(model.tasks)) return false
+    if (!model.trusted || model.sections.tasks?.fresh !== true || hasUnreadBackupLog(model.tasks)) return false
     // Proxmox lists only recent tasks, so a failure that is no longer listed does not resolve the alert unless the
     // guest or node was removed.
     if (!subject.includes('/')) {
@@ -51,28 +51,28 @@ const backupFailed: Rule = {
     return guest.lastBackup !== undefined || guest.backupJob === 'disabled'
   },
   over(subject, context) {
-    if (subject.includes('/')) return guestBackupOutcome(subject, context)
-    return nodeOutcome(({ name }) => `The backup jobs on ${name} are no longer failing.`)(subject, context)
+    if (subject.includes('/')) return describeGuestBackupResolution(subject, context)
+    return nodeResolutionMessage(({ name }) => `The backup jobs on ${name} are no longer failing.`)(subject, context)
   },
 }
 
 /** Reports whether a failed backup still matters. It does not if all jobs of the guest are disabled. */
-function isRepeated({ backupJob, lastBackup }: GuestModel, { at }: ClusterModel): boolean {
+function isFailedBackupRelevant({ backupJob, lastBackup }: GuestModel, { at }: ClusterModel): boolean {
   if (backupJob === 'none') return at.wallMs / 1000 - (lastBackup?.endS ?? 0) < MANUAL_BACKUP_ALERT_S
   return backupJob !== 'disabled'
 }
 
-const guestBackupOutcome = guestOutcome((name, { lastBackup, backupJob }) => {
+const describeGuestBackupResolution = guestResolutionMessage((name, { lastBackup, backupJob }) => {
   if (lastBackup?.ok === true) return `The last backup of ${name} succeeded.`
   if (backupJob === 'disabled') return `The backup jobs of ${name} are disabled.`
   return `${name} is in no backup job, and its failed backup is more than a day old.`
 })
 
-const coverageOutcome = guestOutcome((name, { backupJob }) =>
+const describeBackupCoverageResolution = guestResolutionMessage((name, { backupJob }) =>
   backupJob === 'enabled' ? `${name} is now in a backup job.` : `${name} is now exempt from backups.`,
 )
 
-const notBackedUp: Rule = {
+const notBackedUpRule: Rule = {
   name: 'PveGuestNotBackedUp',
   holding({ model: { backups, guests } }) {
     if (backups?.fresh !== true) return []
@@ -94,21 +94,21 @@ const notBackedUp: Rule = {
     const isStillUncovered = findGuestById(context.model, subject)?.backedUp === false
     return isStillUncovered
       ? 'No backup job is enabled, so one alert now covers all guests.'
-      : coverageOutcome(subject, context)
+      : describeBackupCoverageResolution(subject, context)
   },
 }
 
 /** Returns the replication jobs that are expected to run. */
-const jobs = ({ trusted, replication }: ClusterModel) =>
+const activeReplicationJobs = ({ trusted, replication }: ClusterModel) =>
   trusted ? replication.filter(({ fresh, idle }) => fresh && idle === undefined) : []
 
 /** Only the source node reports on a job, so its state is unknown while that node is offline. */
-const knowsJob: Rule['isKnown'] = ({ model }, subject) => {
+const isReplicationJobKnown: Rule['isKnown'] = ({ model }, subject) => {
   const job = model.replication.find(({ id }) => id === subject)
   return model.trusted && (job === undefined ? model.sections.replication?.fresh === true : job.fresh)
 }
 
-function replicatedGuest({ guest: vmid }: Replication, { model }: RuleContext): string {
+function replicatedGuestName({ guest: vmid }: Replication, { model }: RuleContext): string {
   const guest = model.guests.find((each) => each.vmid === vmid)
   return guest === undefined ? `guest ${vmid}` : guestName(guest)
 }
@@ -117,7 +117,7 @@ function replicatedGuest({ guest: vmid }: Replication, { model }: RuleContext): 
  * Builds the function that describes how a replication alert ended. `recovered` is the text for a job that is still
  * enabled.
  */
-function jobOutcome(recovered: string): Rule['over'] {
+function replicationResolutionMessage(recovered: string): Rule['over'] {
   return (id, { model }) => {
     const job = model.replication.find((each) => each.id === id)
     if (job === undefined) return `Replication job ${id} was removed.`
@@ -125,22 +125,23 @@ function jobOutcome(recovered: string): Rule['over'] {
   }
 }
 
-const replicationFailed: Rule = {
+const replicationFailedRule: Rule = {
   name: 'PveReplicationFailed',
   holding: (context) =>
-    jobs(context.model)
+    activeReplicationJobs(context.model)
       .filter(({ failures, error }) => failures > 0 || error !== undefined)
       .map((job) => ({
         subject: job.id,
-        sentence: `Replication job ${job.id} of ${replicatedGuest(job, context)} from ${job.source} to ${job.target} failed${job.error === undefined ? '.' : `: ${job.error}`}`,
-        suppressedBy: whyNotReplicated(job, context.model, context.clues.inHands) ?? waitsForBoot(job, context),
+        sentence: `Replication job ${job.id} of ${replicatedGuestName(job, context)} from ${job.source} to ${job.target} failed${job.error === undefined ? '.' : `: ${job.error}`}`,
+        suppressedBy:
+          whyNotReplicated(job, context.model, context.clues.inHands) ?? rebootSuppressionReason(job, context),
       })),
-  isKnown: knowsJob,
-  over: jobOutcome('succeeded'),
+  isKnown: isReplicationJobKnown,
+  over: replicationResolutionMessage('succeeded'),
 }
 
 /** Explains a failure that is due to a reboot of the source or target node. Proxmox retries such jobs by itself. */
-function waitsForBoot(
+function rebootSuppressionReason(
   { source, target, lastTryS }: Replication,
   { boots, stops, model }: RuleContext,
 ): string | undefined {
@@ -148,7 +149,8 @@ function waitsForBoot(
   for (const node of [source, target]) {
     if (stops[node]?.kind === 'rebooting') return `${node} is being rebooted.`
     const bootedS = boots[node]?.bootedS ?? 0
-    if (lastTryS < bootedS && nowS - bootedS < AFTER_BOOT_S) return `${node} has booted, and the job has not run since.`
+    if (lastTryS < bootedS && nowS - bootedS < REPLICATION_BOOT_GRACE_S)
+      return `${node} has booted, and the job has not run since.`
   }
   return undefined
 }
@@ -157,32 +159,37 @@ function waitsForBoot(
  * Proxmox waits up to half an hour before it retries a failed job (pve-guest-common, PVE/ReplicationState.pm,
  * job_status).
  */
-const AFTER_BOOT_S = 2_400
+const REPLICATION_BOOT_GRACE_S = 2_400
 const STALE_INTERVALS = 3
-const GRACE_S = 900
+const REPLICATION_GRACE_S = 900
 
-const replicationStale: Rule = {
+const replicationStaleRule: Rule = {
   name: 'PveReplicationStale',
   holding: (context) =>
-    jobs(context.model)
+    activeReplicationJobs(context.model)
       // If a job has never succeeded, compare the current time with its scheduled time instead.
       .filter(({ lastSyncS, nextSyncS, schedule }) => {
         const nowS = context.model.at.wallMs / 1000
-        if (lastSyncS === 0) return nextSyncS > 0 && nowS > nextSyncS + GRACE_S
-        return nowS > lastSyncS + STALE_INTERVALS * intervalS(schedule) + GRACE_S
+        if (lastSyncS === 0) return nextSyncS > 0 && nowS > nextSyncS + REPLICATION_GRACE_S
+        return nowS > lastSyncS + STALE_INTERVALS * scheduleIntervalS(schedule) + REPLICATION_GRACE_S
       })
       .map((job) => ({
         subject: job.id,
-        sentence: `Replication job ${job.id} of ${replicatedGuest(job, context)} to ${job.target} is overdue: ${job.lastSyncS === 0 ? 'it has never succeeded' : 'the last sync was more than three intervals ago'}.`,
+        sentence: `Replication job ${job.id} of ${replicatedGuestName(job, context)} to ${job.target} is overdue: ${job.lastSyncS === 0 ? 'it has never succeeded' : 'the last sync was more than three intervals ago'}.`,
         suppressedBy:
           whyNotReplicated(job, context.model, context.clues.inHands) ??
-          waitsForBoot(job, context) ??
+          rebootSuppressionReason(job, context) ??
           (context.model.guests.find(({ vmid }) => vmid === job.guest)?.task === undefined
             ? undefined
             : 'A task is running on the guest.'),
       })),
-  isKnown: knowsJob,
-  over: jobOutcome('is up to date again'),
+  isKnown: isReplicationJobKnown,
+  over: replicationResolutionMessage('is up to date again'),
 }
 
-export const backupRules: readonly Rule[] = [backupFailed, notBackedUp, replicationFailed, replicationStale]
+export const backupRules: readonly Rule[] = [
+  backupFailedRule,
+  notBackedUpRule,
+  replicationFailedRule,
+  replicationStaleRule,
+]

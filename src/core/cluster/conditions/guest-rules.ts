@@ -1,22 +1,22 @@
 import { list } from '../../phrase.ts'
 import { waitsForFirstStart } from '../boots.ts'
 import { guestName, isManagedByHa, isSilenced, shouldRun } from '../guest-duty.ts'
-import { missedOn } from '../missed-starts.ts'
+import { guestsNotStartedAtBoot } from '../missed-starts.ts'
 import type { GuestModel } from '../model-types.ts'
 import type { ActiveCondition, Rule, RuleContext } from './rule.ts'
-import { findGuestById, guestOutcome, isGuestListFresh, nodeOutcome } from './rule.ts'
+import { findGuestById, guestResolutionMessage, isGuestListFresh, nodeResolutionMessage } from './rule.ts'
 
-const guestDown: Rule = {
+const guestDownRule: Rule = {
   name: 'PveGuestDown',
   holding: (context) =>
     context.model.guests
       .filter((guest) => guest.running === false && shouldRun(guest) === true && !isSilenced(guest))
       .filter((guest) => !isHibernated(guest))
-      .filter((guest) => !isYetToStart(guest, context))
+      .filter((guest) => !isAwaitingFirstStart(guest, context))
       .map(
         (guest): ActiveCondition => ({
           subject: guest.id,
-          sentence: describeDown(guest),
+          sentence: describeStoppedGuest(guest),
           suppressedBy: suppressionReason(guest, context),
         }),
       ),
@@ -25,10 +25,11 @@ const guestDown: Rule = {
     const guest = findGuestById(context.model, subject)
     if (guest === undefined || isSilenced(guest) || guest.template || guest.running === true) return true
     return (
-      guest.running === false && (shouldRun(guest) === false || isHibernated(guest) || isYetToStart(guest, context))
+      guest.running === false &&
+      (shouldRun(guest) === false || isHibernated(guest) || isAwaitingFirstStart(guest, context))
     )
   },
-  over: guestOutcome((name, guest) => {
+  over: guestResolutionMessage((name, guest) => {
     if (guest.running === true) return `${name} is running again.`
     if (isSilenced(guest)) return `Alerts are now silenced by a tag for ${name}.`
     return isHibernated(guest) ? `${name} is hibernated.` : `${name} is no longer expected to run.`
@@ -43,12 +44,12 @@ function isHibernated(guest: GuestModel): boolean {
 /**
  * Reports whether a guest is waiting for its first start. HA starts guests at once, but a node does so only at boot.
  */
-function isYetToStart(guest: GuestModel, { boots }: RuleContext): boolean {
+function isAwaitingFirstStart(guest: GuestModel, { boots }: RuleContext): boolean {
   const boot = boots[guest.node]
   return boot !== undefined && !isManagedByHa(guest) && waitsForFirstStart(guest, boot)
 }
 
-function describeDown(guest: GuestModel): string {
+function describeStoppedGuest(guest: GuestModel): string {
   const why = isManagedByHa(guest) ? 'HA should keep it running' : 'it is set to start at boot'
   const locked = guest.lock === undefined ? '' : ` It is locked (${guest.lock}).`
   return `${guestName(guest)} is stopped on ${guest.node}, although ${why}.${locked}`
@@ -67,16 +68,16 @@ function suppressionReason(
   if (model.nodes.some(({ name, inMaintenance }) => name === node && inMaintenance)) return `${node} is in maintenance.`
   if (stops[node] !== undefined) return `${node} is shutting down.`
   if (boots[node]?.settled === false) return `${node} is starting its guests.`
-  return ha !== undefined && MOVING.has(ha.state) ? `Its HA state is ${ha.state}.` : undefined
+  return ha !== undefined && TRANSITIONAL_HA_STATES.has(ha.state) ? `Its HA state is ${ha.state}.` : undefined
 }
 
-const MOVING = new Set(['migrate', 'relocate', 'recovery', 'fence', 'request_stop'])
+const TRANSITIONAL_HA_STATES = new Set(['migrate', 'relocate', 'recovery', 'fence', 'request_stop'])
 
 /**
  * Reports guests that have the `maintenance` tag. The tag's age need not be stored, because the alert fires only after
  * a day.
  */
-const maintenanceTagStale: Rule = {
+const maintenanceTagStaleRule: Rule = {
   name: 'PveGuestMaintenanceTagStale',
   holding: (context) =>
     (isGuestListFresh(context) ? context.model.guests : [])
@@ -86,18 +87,18 @@ const maintenanceTagStale: Rule = {
         sentence: `${guestName(guest)} still has the maintenance tag, so no alert fires if it goes down. Remove the tag when you are done.`,
       })),
   isKnown: isGuestListFresh,
-  over: guestOutcome((name, { template }) =>
+  over: guestResolutionMessage((name, { template }) =>
     template ? `${name} is now a template.` : `${name} no longer has the maintenance tag.`,
   ),
 }
 
-const notStarted: Rule = {
+const guestNotStartedRule: Rule = {
   name: 'PveGuestNotStarted',
   holding: ({ model, boots, clues }) =>
     model.nodes.flatMap(({ name, inMaintenance }): ActiveCondition[] => {
       const boot = boots[name]
       if (boot === undefined || !boot.caught || !boot.settled) return []
-      const missed = missedOn(name, boot, model)
+      const missed = guestsNotStartedAtBoot(name, boot, model)
       if (missed.length === 0) return []
       const names = missed.slice(0, 8).map(guestName)
       const more = missed.length > 8 ? ` and ${missed.length - 8} more` : ''
@@ -120,23 +121,23 @@ const notStarted: Rule = {
       onIt.every(({ running, onboot }) => running !== undefined && onboot !== undefined)
     )
   },
-  over: nodeOutcome(({ name }) => `No guest on ${name} is still waiting to be started.`),
+  over: nodeResolutionMessage(({ name }) => `No guest on ${name} is still waiting to be started.`),
 }
 
 /** A guest that is suspended to disk stays locked without a task. */
-const NO_TASK_NEEDED = new Set(['suspended'])
+const LOCKS_WITHOUT_TASK = new Set(['suspended'])
 
-const lockStuck: Rule = {
+const stuckLockRule: Rule = {
   name: 'PveGuestLockStuck',
   holding: (context) =>
     (isGuestListFresh(context) && context.model.sections.tasks?.fresh === true ? context.model.guests : [])
-      .filter(({ lock, task }) => lock !== undefined && !NO_TASK_NEEDED.has(lock) && task === undefined)
+      .filter(({ lock, task }) => lock !== undefined && !LOCKS_WITHOUT_TASK.has(lock) && task === undefined)
       .map((guest) => ({
         subject: guest.id,
         sentence: `${guestName(guest)} on ${guest.node} is locked (${guest.lock}), but no task is running on it. If nothing else is using it, run ${guest.type === 'lxc' ? 'pct' : 'qm'} unlock ${guest.vmid}.`,
       })),
   isKnown: (context) => isGuestListFresh(context) && context.model.sections.tasks?.fresh === true,
-  over: guestOutcome((name, { lock, task }) => {
+  over: guestResolutionMessage((name, { lock, task }) => {
     if (lock === undefined) return `${name} is no longer locked.`
     return task === undefined
       ? `${name} is hibernated.`
@@ -144,4 +145,4 @@ const lockStuck: Rule = {
   }),
 }
 
-export const guestRules: readonly Rule[] = [guestDown, maintenanceTagStale, notStarted, lockStuck]
+export const guestRules: readonly Rule[] = [guestDownRule, maintenanceTagStaleRule, guestNotStartedRule, stuckLockRule]

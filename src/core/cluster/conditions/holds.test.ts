@@ -1,17 +1,29 @@
 import { describe, expect, it } from 'vitest'
 import type { QDevice } from '../../state/features/update-observation.ts'
-import { ago, config, guest, job, type LabSpec, NOW, NOW_S, nodeStatus, read, storage, task } from '../testing/lab.ts'
-import { findingsIn, held } from '../testing/scene.ts'
 import {
-  allAlone,
-  allOld,
-  cutOff3,
-  dead3,
-  dead5,
-  failedDump,
-  five,
-  onboot,
-  stopped,
+  ago,
+  config,
+  guest,
+  job,
+  NOW,
+  NOW_S,
+  nodeStatus,
+  read,
+  storage,
+  type TestClusterSpec,
+  task,
+} from '../testing/lab.ts'
+import { activeAlertKeys, findingsIn } from '../testing/scene.ts'
+import {
+  allNodesIsolated,
+  allViewsStale,
+  failedBackupTask,
+  fiveNodes,
+  onbootConfigs,
+  pve3Dead,
+  pve3Isolated,
+  pve5Dead,
+  stoppedGuest,
   verdict,
 } from '../testing/situations.ts'
 import type { ApiFailure, Backups, Certificate, Updates } from '../types.ts'
@@ -21,29 +33,29 @@ const backups = (...ids: number[]): Backups => ({
   jobs: [{ id: 'b', enabled: true }],
   notBackedUp: ids.map((vmid) => ({ id: `qemu/${vmid}`, vmid, name: `g${vmid}` })),
 })
-const updates = (more: Partial<Updates>): LabSpec => ({ view: { updates: read({ pending: [], ...more }) } })
-const certificates = (days: number): LabSpec => {
+const updates = (more: Partial<Updates>): TestClusterSpec => ({ view: { updates: read({ pending: [], ...more }) } })
+const certificates = (days: number): TestClusterSpec => {
   const certificate: Certificate = { file: 'pve-ssl.pem', notAfterS: NOW_S + days * 86_400 }
   return { view: { certificates: read([certificate]) } }
 }
-const qdevice = (state: QDevice['state']): LabSpec => ({
+const qdevice = (state: QDevice['state']): TestClusterSpec => ({
   view: { qdevice: read({ state, words: `${state}, last poll x` }) },
 })
 const error = (code: ApiFailure) => ({ errors: { tasks: { at: NOW, code, sentence: 'Refused.' } } })
-type Case = [string, LabSpec, string[], ExternalFacts?]
+type Case = [string, TestClusterSpec, string[], ExternalFacts?]
 
 describe('cluster conditions', () => {
   it.each<Case>([
-    ['nothing, where all is healthy', { guests: [guest(100, 'pve1')], configs: onboot }, []],
-    ['a dead node', { nodes: five, specs: dead5 }, ['PveVotesMissing home', 'PveNodeOffline home/pve5']],
+    ['nothing, where all is healthy', { guests: [guest(100, 'pve1')], configs: onbootConfigs }, []],
+    ['a dead node', { nodes: fiveNodes, specs: pve5Dead }, ['PveVotesMissing home', 'PveNodeOffline home/pve5']],
     [
       'a dead node that leaves no margin',
-      { specs: dead3 },
+      { specs: pve3Dead },
       ['PveMarginZero home', 'PveVotesMissing home', 'PveNodeOffline home/pve3'],
     ],
     [
       'a node that is cut off',
-      { specs: cutOff3 },
+      { specs: pve3Isolated },
       [
         'PveQuorumLost home/pve3',
         'PveMarginZero home',
@@ -52,9 +64,14 @@ describe('cluster conditions', () => {
         'PveNodeOffline home/pve3',
       ],
     ],
-    ['what the plan for power failures brings with it', { specs: cutOff3 }, [], { powerFailure: 'It is at work.' }],
-    ['no quorum anywhere', { specs: allAlone }, ['PveQuorumLost home', 'PveViewsDisagree home']],
-    ['no view at all', { specs: allOld }, ['PveViewStale home']],
+    [
+      'what the plan for power failures brings with it',
+      { specs: pve3Isolated },
+      [],
+      { powerFailure: 'It is at work.' },
+    ],
+    ['no quorum anywhere', { specs: allNodesIsolated }, ['PveQuorumLost home', 'PveViewsDisagree home']],
+    ['no view at all', { specs: allViewsStale }, ['PveViewStale home']],
     ['a start, before any node was asked', { nodes: [] }, []],
     ['a member that reports no view', { specs: { pve2: { ageS: 200 } } }, ['PveViewStale home/pve2']],
     ['two nodes alone, which never have more', { nodes: ['pve1', 'pve2'] }, []],
@@ -64,12 +81,16 @@ describe('cluster conditions', () => {
       ['PveMarginZero home', 'PveQDeviceDown home', 'PveVotesMissing home'],
     ],
     ['a node alone', { nodes: ['pve1'] }, []],
-    ['a QDevice that is lost', { nodes: five, ...qdevice('failed') }, ['PveQDeviceDown home', 'PveVotesMissing home']],
-    ['a QDevice that is healthy', { nodes: five, ...qdevice('connected') }, []],
-    ['a guest that should run', { guests: [stopped], configs: onboot }, ['PveGuestDown home/qemu/100']],
-    ['a guest that need not run', { guests: [stopped], configs: { 'qemu/100': config({ onboot: false }) } }, []],
-    ['a guest of which that is not known', { guests: [stopped] }, []],
-    ['a template', { guests: [{ ...stopped, template: true }], configs: onboot }, []],
+    [
+      'a QDevice that is lost',
+      { nodes: fiveNodes, ...qdevice('failed') },
+      ['PveQDeviceDown home', 'PveVotesMissing home'],
+    ],
+    ['a QDevice that is healthy', { nodes: fiveNodes, ...qdevice('connected') }, []],
+    ['a guest that should run', { guests: [stoppedGuest], configs: onbootConfigs }, ['PveGuestDown home/qemu/100']],
+    ['a guest that need not run', { guests: [stoppedGuest], configs: { 'qemu/100': config({ onboot: false }) } }, []],
+    ['a guest of which that is not known', { guests: [stoppedGuest] }, []],
+    ['a template', { guests: [{ ...stoppedGuest, template: true }], configs: onbootConfigs }, []],
     ['a full storage', { storages: [storage('pve1', 'local', { usedBytes: 91 })] }, ['PveStorageFull home/pve1/local']],
     ['a storage at the limit', { storages: [storage('pve1', 'local', { usedBytes: 90 })] }, []],
     [
@@ -89,12 +110,16 @@ describe('cluster conditions', () => {
     ],
     [
       'a storage of a node that is away',
-      { nodes: five, specs: dead5, storages: [storage('pve5', 'x', { status: 'unknown', usedBytes: 99 })] },
+      { nodes: fiveNodes, specs: pve5Dead, storages: [storage('pve5', 'x', { status: 'unknown', usedBytes: 99 })] },
       ['PveVotesMissing home', 'PveNodeOffline home/pve5'],
     ],
-    ['a failed backup', { guests: [guest(100, 'pve1')], tasks: [failedDump] }, ['PveBackupFailed home/qemu/100']],
-    ['a failed job of several', { tasks: [{ ...failedDump, id: '' }] }, ['PveBackupFailed home/pve1']],
-    ['a backup with warnings', { guests: [guest(100, 'pve1')], tasks: [{ ...failedDump, status: 'WARNINGS: 2' }] }, []],
+    ['a failed backup', { guests: [guest(100, 'pve1')], tasks: [failedBackupTask] }, ['PveBackupFailed home/qemu/100']],
+    ['a failed job of several', { tasks: [{ ...failedBackupTask, id: '' }] }, ['PveBackupFailed home/pve1']],
+    [
+      'a backup with warnings',
+      { guests: [guest(100, 'pve1')], tasks: [{ ...failedBackupTask, status: 'WARNINGS: 2' }] },
+      [],
+    ],
     ['a backup that runs', { guests: [guest(100, 'pve1')], tasks: [task('vzdump', 'pve1', '100')] }, []],
     [
       'a guest in no job',
@@ -201,7 +226,7 @@ describe('cluster conditions', () => {
     ],
     [
       'a node that is fenced',
-      { nodes: five, specs: dead5, ha: { nodeStates: { pve5: 'fence' } } },
+      { nodes: fiveNodes, specs: pve5Dead, ha: { nodeStates: { pve5: 'fence' } } },
       ['PveVotesMissing home', 'PveNodeOffline home/pve5', 'PveHaFence home/pve5'],
     ],
     [
@@ -249,7 +274,7 @@ describe('cluster conditions', () => {
     ['a reboot of our own', {}, [], { reboots: { pve1: { at: ago(60), verdict: verdict('own-cycle') } } }],
     ['a reboot that is no news', {}, [], { reboots: { pve1: { at: ago(4000), verdict: verdict('panic') } } }],
   ])('the expected cluster alerts are raised: %s', (_, spec, expected, clues = {}) => {
-    expect(held(findingsIn(spec, [], clues))).toEqual(expected)
+    expect(activeAlertKeys(findingsIn(spec, [], clues))).toEqual(expected)
   })
 })
 
@@ -269,14 +294,20 @@ describe('a guest managed by HA', () => {
   ])(
     'a stopped guest in HA state %s with the requested state %s is down only if it should run',
     (state, requestState, down) => {
-      const names = held(findingsIn({ guests: [stopped], configs: onboot, ha: ha(state, requestState) }))
+      const names = activeAlertKeys(
+        findingsIn({ guests: [stoppedGuest], configs: onbootConfigs, ha: ha(state, requestState) }),
+      )
       expect(names.includes('PveGuestDown home/qemu/100')).toBe(down)
     },
   )
 
   it('a stopped HA guest is reported as down even without onboot', () => {
-    const spec = { guests: [stopped], configs: { 'qemu/100': config({ onboot: false }) }, ha: ha('started', 'started') }
-    expect(held(findingsIn(spec))).toEqual(['PveGuestDown home/qemu/100'])
+    const spec = {
+      guests: [stoppedGuest],
+      configs: { 'qemu/100': config({ onboot: false }) },
+      ha: ha('started', 'started'),
+    }
+    expect(activeAlertKeys(findingsIn(spec))).toEqual(['PveGuestDown home/qemu/100'])
   })
 })
 
@@ -289,14 +320,14 @@ describe('tags that silence', () => {
     [['no', 'alert'], false],
     [[], false],
   ])('the tags %j silence a guest only if they include a silencing tag', (tags, silenced) => {
-    const names = held(findingsIn({ guests: [{ ...stopped, tags }], configs: onboot }))
+    const names = activeAlertKeys(findingsIn({ guests: [{ ...stoppedGuest, tags }], configs: onbootConfigs }))
     expect(names.includes('PveGuestDown home/qemu/100')).toBe(!silenced)
   })
 })
 
 describe('alert descriptions', () => {
   it('alert descriptions name the subject, the problem and the remaining margin', () => {
-    const said = Object.fromEntries(findingsIn({ specs: cutOff3 }).map(({ name, sentence }) => [name, sentence]))
+    const said = Object.fromEntries(findingsIn({ specs: pve3Isolated }).map(({ name, sentence }) => [name, sentence]))
     expect(said.PveQuorumLost).toBe(
       'pve3 has lost quorum: it sees no other node. If HA is active on it, its watchdog resets it.',
     )

@@ -3,29 +3,39 @@ import { describe, expect, it } from 'vitest'
 import { CLUSTER_ALERTS } from '../../alert-catalog/cluster-table.ts'
 import {
   ago,
+  buildClusterViews,
   config,
   guest,
   haStatus,
   job,
-  type LabSpec,
-  lab,
   lrm,
   NOW_S,
   nodeStatus,
   read,
   storage,
+  type TestClusterSpec,
   task,
 } from '../testing/lab.ts'
-import { contextOf, findingsIn, held, open, over } from '../testing/scene.ts'
-import { allAlone, allOld, dead3, dead5, failedDump, five, onboot, stopped, verdict } from '../testing/situations.ts'
+import { activeAlertKeys, clearedAlertKeys, findingsIn, open, ruleContextOf } from '../testing/scene.ts'
+import {
+  allNodesIsolated,
+  allViewsStale,
+  failedBackupTask,
+  fiveNodes,
+  onbootConfigs,
+  pve3Dead,
+  pve5Dead,
+  stoppedGuest,
+  verdict,
+} from '../testing/situations.ts'
 import type { GuestRow, TaskLog } from '../types.ts'
-import { judgeConditions } from './judge.ts'
+import { evaluateClusterRules } from './judge.ts'
 import type { ExternalFacts } from './rule.ts'
 
-type Case = [string, LabSpec, string[], ExternalFacts?]
+type Case = [string, TestClusterSpec, string[], ExternalFacts?]
 
 describe('suppression of expected conditions', () => {
-  const down = { guests: [stopped], configs: onboot }
+  const down = { guests: [stoppedGuest], configs: onbootConfigs }
   const booting = { specs: { pve1: { view: { own: read(nodeStatus({ uptimeS: 60 })) } } } }
   const quiet: Case[] = [
     ['a backup in mode stop', { ...down, tasks: [task('vzdump', 'pve1', '100')] }, []],
@@ -40,44 +50,46 @@ describe('suppression of expected conditions', () => {
     ['maintenance of ours', down, [], { inHands: ['pve1'] }],
   ]
   it.each<Case>(quiet)('%s raises no alert', (_, spec, _expected, clues = {}) => {
-    expect(held(findingsIn(spec, [], clues))).toEqual([])
+    expect(activeAlertKeys(findingsIn(spec, [], clues))).toEqual([])
   })
 
   it.each<Case>(quiet)('%s resets a pending alert and leaves a firing one alone', (_, spec, _expected, clues = {}) => {
-    expect(over(findingsIn(spec, [open('PveGuestDown', 'home/qemu/100', false)], clues))).toEqual([
+    expect(clearedAlertKeys(findingsIn(spec, [open('PveGuestDown', 'home/qemu/100', false)], clues))).toEqual([
       'PveGuestDown home/qemu/100',
     ])
     expect(findingsIn(spec, [open('PveGuestDown', 'home/qemu/100', true)], clues)).toEqual([])
   })
 
   it('a backup of another guest does not suppress the alert for a stopped guest', () => {
-    expect(held(findingsIn({ ...down, tasks: [task('vzdump', 'pve1', '101')] }))).toEqual([
+    expect(activeAlertKeys(findingsIn({ ...down, tasks: [task('vzdump', 'pve1', '101')] }))).toEqual([
       'PveGuestDown home/qemu/100',
     ])
   })
 
   it('a node that is rebooted on purpose is not reported for ten minutes', () => {
-    const going = contextOf(lab({ nodes: five, tasks: [task('stopall', 'pve5')] }))
-    const gone = lab({ nodes: five, specs: dead5 })
-    const context = contextOf(gone, {}, { stops: going.stops })
-    expect(held(judgeConditions(context, []).findings)).not.toContain('PveNodeOffline home/pve5')
-    const late = contextOf(gone, {}, { stops: { pve5: { kind: 'rebooting', at: ago(601), gone: true } } })
-    expect(held(judgeConditions(late, []).findings)).toContain('PveNodeOffline home/pve5')
+    const going = ruleContextOf(buildClusterViews({ nodes: fiveNodes, tasks: [task('stopall', 'pve5')] }))
+    const gone = buildClusterViews({ nodes: fiveNodes, specs: pve5Dead })
+    const context = ruleContextOf(gone, {}, { stops: going.stops })
+    expect(activeAlertKeys(evaluateClusterRules(context, []).findings)).not.toContain('PveNodeOffline home/pve5')
+    const late = ruleContextOf(gone, {}, { stops: { pve5: { kind: 'rebooting', at: ago(601), gone: true } } })
+    expect(activeAlertKeys(evaluateClusterRules(late, []).findings)).toContain('PveNodeOffline home/pve5')
   })
 
   it('a node in maintenance is not reported as offline', () => {
-    expect(held(findingsIn({ nodes: five, specs: dead5 }, [], { inHands: ['pve5'] }))).toEqual(['PveVotesMissing home'])
+    expect(activeAlertKeys(findingsIn({ nodes: fiveNodes, specs: pve5Dead }, [], { inHands: ['pve5'] }))).toEqual([
+      'PveVotesMissing home',
+    ])
   })
 })
 
 describe('stale data', () => {
-  const guests = [stopped]
+  const guests = [stoppedGuest]
   it.each([
-    ['no view', { specs: allOld, guests, configs: onboot }],
-    ['no quorum', { specs: allAlone, guests, configs: onboot }],
+    ['no view', { specs: allViewsStale, guests, configs: onbootConfigs }],
+    ['no quorum', { specs: allNodesIsolated, guests, configs: onbootConfigs }],
     [
       'old rows',
-      { guests, configs: onboot, view: { resources: undefined, tasks: undefined, ha: read(haStatus([]), 500) } },
+      { guests, configs: onbootConfigs, view: { resources: undefined, tasks: undefined, ha: read(haStatus([]), 500) } },
     ],
   ])('alerts neither fire nor resolve without fresh data: %s', (_, spec) => {
     const opened = [
@@ -91,8 +103,8 @@ describe('stale data', () => {
       opened.map((each) => open(...(each.split(' ') as [string, string]))),
     )
     for (const each of opened) {
-      expect(held(findings)).not.toContain(each)
-      expect(over(findings)).not.toContain(each)
+      expect(activeAlertKeys(findings)).not.toContain(each)
+      expect(clearedAlertKeys(findings)).not.toContain(each)
     }
   })
 
@@ -101,9 +113,9 @@ describe('stale data', () => {
   })
 
   it('a guest on an offline node counts as neither down nor healthy', () => {
-    const spec = { nodes: five, specs: dead5, guests: [guest(100, 'pve5')], configs: onboot }
+    const spec = { nodes: fiveNodes, specs: pve5Dead, guests: [guest(100, 'pve5')], configs: onbootConfigs }
     const findings = findingsIn(spec, [open('PveGuestDown', 'home/qemu/100')])
-    expect([...held(findings), ...over(findings)]).not.toContain('PveGuestDown home/qemu/100')
+    expect([...activeAlertKeys(findings), ...clearedAlertKeys(findings)]).not.toContain('PveGuestDown home/qemu/100')
   })
 
   it('an alert stays unchanged if only an unresponsive node could report on it', () => {
@@ -112,7 +124,7 @@ describe('stale data', () => {
       open('PveUpdatesPending', 'home/pve2'),
       open('PveApiUnreadable', 'home/pve2'),
     ]
-    expect(over(findingsIn({ specs: { pve2: { ageS: 300 } } }, opened))).toEqual([])
+    expect(clearedAlertKeys(findingsIn({ specs: { pve2: { ageS: 300 } } }, opened))).toEqual([])
   })
 })
 
@@ -137,9 +149,9 @@ describe('resolution', () => {
     ['PveFenceCountdown', 'home/pve1'],
     ['PveNodeRebooted', 'home/pve1'],
   ])('%s resolves for %s in a healthy cluster', (name, subject) => {
-    const spec = { guests: [guest(100, 'pve1')], configs: onboot, storages: [storage('pve1', 'local')] }
+    const spec = { guests: [guest(100, 'pve1')], configs: onbootConfigs, storages: [storage('pve1', 'local')] }
     expect(
-      over(
+      clearedAlertKeys(
         findingsIn(spec, [open(name, subject)], {
           fences: {},
           reboots: { pve1: { at: ago(4000), verdict: verdict('panic') } },
@@ -148,18 +160,18 @@ describe('resolution', () => {
     ).toEqual([`${name} ${subject}`])
   })
 
-  const running = { guests: [guest(100, 'pve1')], configs: onboot }
-  const stoppedWith = (more: Partial<GuestRow>) => ({ guests: [{ ...stopped, ...more }], configs: onboot })
+  const running = { guests: [guest(100, 'pve1')], configs: onbootConfigs }
+  const stoppedWith = (more: Partial<GuestRow>) => ({ guests: [{ ...stoppedGuest, ...more }], configs: onbootConfigs })
   const connected = { view: { qdevice: read({ state: 'connected' as const, words: 'Connected' }) } }
   const backingUp = { ...stoppedWith({ lock: 'backup' }), tasks: [task('vzdump', 'pve1', '100')] }
   const local = (status: string) => ({ storages: [storage('pve1', 'local', { status })] })
-  it.each<[string, string, string, LabSpec]>([
+  it.each<[string, string, string, TestClusterSpec]>([
     ['PveNodeOffline', 'home/pve3', 'pve3 is back online.', {}],
     ['PveNodeOffline', 'home/pve9', 'pve9 was removed from the cluster.', {}],
     ['PveQuorumLost', 'home/pve3', 'pve3 has quorum again.', {}],
-    ['PveQuorumLost', 'home/pve3', 'pve3 is now offline.', { specs: dead3 }],
+    ['PveQuorumLost', 'home/pve3', 'pve3 is now offline.', { specs: pve3Dead }],
     ['PveViewStale', 'home/pve3', 'pve3 reports its status again.', {}],
-    ['PveViewStale', 'home/pve3', 'pve3 is now offline.', { specs: dead3 }],
+    ['PveViewStale', 'home/pve3', 'pve3 is now offline.', { specs: pve3Dead }],
     ['PveMarginZero', 'home', 'The cluster can survive a node failure again.', {}],
     [
       'PveMarginZero',
@@ -173,7 +185,7 @@ describe('resolution', () => {
       'PveFenceCountdown',
       'home/pve3',
       'The fence countdown on pve3 is over, and the node is offline.',
-      { specs: dead3 },
+      { specs: pve3Dead },
     ],
     [
       'PveFenceCountdown',
@@ -220,7 +232,7 @@ describe('resolution', () => {
 
   it('a later successful backup resolves PveBackupFailed', () => {
     const good = task('vzdump', 'pve2', '100', { startS: NOW_S - 5, endS: NOW_S - 1, status: 'OK' })
-    const findings = findingsIn({ guests: [guest(100, 'pve2')], tasks: [failedDump, good] }, [
+    const findings = findingsIn({ guests: [guest(100, 'pve2')], tasks: [failedBackupTask, good] }, [
       open('PveBackupFailed', 'home/qemu/100'),
     ])
     expect(findings).toEqual([
@@ -236,7 +248,7 @@ describe('resolution', () => {
   it('the alert for a failing replication job resolves when the job is disabled', () => {
     const idle = job('100-0', 'pve1', { lastSyncS: NOW_S - 400_000, failures: 3, error: 'no route', idle: 'disabled' })
     const opened = [open('PveReplicationFailed', 'home/100-0'), open('PveReplicationStale', 'home/100-0')]
-    expect(over(findingsIn({ replication: [idle] }, opened))).toEqual([
+    expect(clearedAlertKeys(findingsIn({ replication: [idle] }, opened))).toEqual([
       'PveReplicationFailed home/100-0',
       'PveReplicationStale home/100-0',
     ])
@@ -248,31 +260,34 @@ describe('resolution', () => {
 })
 
 describe('guests that a boot did not start', () => {
-  const uptime = (uptimeS: number): LabSpec => ({
-    guests: [stopped, guest(101, 'pve1')],
+  const uptime = (uptimeS: number): TestClusterSpec => ({
+    guests: [stoppedGuest, guest(101, 'pve1')],
     configs: { 'qemu/100': config(), 'qemu/101': config() },
     specs: { pve1: { view: { own: read(nodeStatus({ uptimeS })) } } },
   })
 
   it('guests that did not start at boot are reported once the node has finished its starts', () => {
-    expect(held(findingsIn(uptime(400)))).toEqual(['PveGuestDown home/qemu/100', 'PveGuestNotStarted home/pve1'])
-    expect(held(findingsIn(uptime(120)))).toEqual([])
+    expect(activeAlertKeys(findingsIn(uptime(400)))).toEqual([
+      'PveGuestDown home/qemu/100',
+      'PveGuestNotStarted home/pve1',
+    ])
+    expect(activeAlertKeys(findingsIn(uptime(120)))).toEqual([])
     const done = task('startall', 'pve1', '', { startS: NOW_S - 60, endS: NOW_S - 1, status: 'OK' })
-    expect(held(findingsIn({ ...uptime(120), tasks: [done] }))).toContain('PveGuestNotStarted home/pve1')
-    expect(held(findingsIn({ ...uptime(900), tasks: [task('startall', 'pve1')] }))).toEqual([])
+    expect(activeAlertKeys(findingsIn({ ...uptime(120), tasks: [done] }))).toContain('PveGuestNotStarted home/pve1')
+    expect(activeAlertKeys(findingsIn({ ...uptime(900), tasks: [task('startall', 'pve1')] }))).toEqual([])
   })
 
   it('guests are not reported as not started after an unobserved boot, or if they ran or were stopped by hand', () => {
-    expect(held(findingsIn(uptime(100_000)))).toEqual(['PveGuestDown home/qemu/100'])
+    expect(activeAlertKeys(findingsIn(uptime(100_000)))).toEqual(['PveGuestDown home/qemu/100'])
     const byHand = task('qmstop', 'pve1', '100', { startS: NOW_S - 60, endS: NOW_S - 50, status: 'OK' })
-    expect(held(findingsIn({ ...uptime(400), tasks: [byHand] }))).toEqual(['PveGuestDown home/qemu/100'])
+    expect(activeAlertKeys(findingsIn({ ...uptime(400), tasks: [byHand] }))).toEqual(['PveGuestDown home/qemu/100'])
   })
 })
 
 describe('a stopped onboot guest', () => {
   const made = (type: string, more = {}) => task(type, 'pve1', '100', { startS: NOW_S - 90, endS: NOW_S - 80, ...more })
-  const copy = (tasks: LabSpec['tasks'] = [], createdS?: number): LabSpec => ({
-    guests: [stopped],
+  const copy = (tasks: TestClusterSpec['tasks'] = [], createdS?: number): TestClusterSpec => ({
+    guests: [stoppedGuest],
     configs: { 'qemu/100': config({ createdS }) },
     tasks,
   })
@@ -285,29 +300,33 @@ describe('a stopped onboot guest', () => {
       log: { whole: true, guests: log },
     })
 
-  it.each<[string, LabSpec]>([
+  it.each<[string, TestClusterSpec]>([
     ['was created since, by its settings', copy([], NOW_S - 80)],
     ['was restored since', copy([made('qmrestore')], NOW_S - 90_000_000)],
     ['has the number of one that ran before', copy([made('qmstop', { startS: NOW_S - 95 }), made('qmrestore')])],
     ['was not to start when its node booted', copy([startall({})])],
   ])('a guest that waits for its first start is not down: it %s', (_, spec) => {
-    expect(held(findingsIn(spec))).toEqual([])
-    expect(over(findingsIn(spec, [open('PveGuestDown', 'home/qemu/100')]))).toEqual(['PveGuestDown home/qemu/100'])
+    expect(activeAlertKeys(findingsIn(spec))).toEqual([])
+    expect(clearedAlertKeys(findingsIn(spec, [open('PveGuestDown', 'home/qemu/100')]))).toEqual([
+      'PveGuestDown home/qemu/100',
+    ])
   })
 
-  it.each<[string, LabSpec]>([
+  it.each<[string, TestClusterSpec]>([
     ['ran since', copy([made('qmrestore'), made('qmstart', { startS: NOW_S - 60 })])],
     ['may have run since, for the list of tasks is cut short', copy(many, NOW_S - 80)],
     ['was started when its node booted', copy([startall({ 100: { ok: true } })])],
     ['was moved since', copy([made('qmigrate')], NOW_S - 900_000)],
   ])('a stopped onboot guest is down if it %s', (_, spec) => {
-    expect(held(findingsIn(spec))).toEqual(['PveGuestDown home/qemu/100'])
+    expect(activeAlertKeys(findingsIn(spec))).toEqual(['PveGuestDown home/qemu/100'])
   })
 
   it('a stopped guest is classified by earlier observations once its tasks have dropped off the list', () => {
-    const later = (spec: LabSpec, first: LabSpec) => {
-      const { boots } = contextOf(lab(first))
-      return held(judgeConditions(contextOf(lab(spec), {}, { boots }), [], {}).findings)
+    const later = (spec: TestClusterSpec, first: TestClusterSpec) => {
+      const { boots } = ruleContextOf(buildClusterViews(first))
+      return activeAlertKeys(
+        evaluateClusterRules(ruleContextOf(buildClusterViews(spec), {}, { boots }), [], {}).findings,
+      )
     }
     expect(later(copy(many), copy([made('qmrestore')]))).toEqual([])
     expect(later(copy(many), { guests: [] })).toEqual([])
@@ -315,8 +334,12 @@ describe('a stopped onboot guest', () => {
       ['PveGuestDown home/qemu/100'],
     )
     expect(later(copy(many), { view: { resources: undefined } })).toEqual(['PveGuestDown home/qemu/100'])
-    expect(later(copy(many), { guests: [guest(100, 'pve1')], configs: onboot })).toEqual(['PveGuestDown home/qemu/100'])
-    expect(later(copy(many), { guests: [guest(100, 'pve2')], configs: onboot })).toEqual(['PveGuestDown home/qemu/100'])
+    expect(later(copy(many), { guests: [guest(100, 'pve1')], configs: onbootConfigs })).toEqual([
+      'PveGuestDown home/qemu/100',
+    ])
+    expect(later(copy(many), { guests: [guest(100, 'pve2')], configs: onbootConfigs })).toEqual([
+      'PveGuestDown home/qemu/100',
+    ])
   })
 })
 
@@ -356,7 +379,7 @@ describe('for any state', () => {
           open(name, 'home/pve1'),
           open(name, 'home/qemu/100'),
         ])
-        const findings = findingsIn({ specs: each, guests: [stopped], configs: onboot }, opens)
+        const findings = findingsIn({ specs: each, guests: [stoppedGuest], configs: onbootConfigs }, opens)
         const keys = findings.map(({ name, subject }) => `${name} ${subject}`)
         expect(new Set(keys).size).toBe(keys.length)
         for (const { sentence } of findings) expect(sentence).not.toBe('')

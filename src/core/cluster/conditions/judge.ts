@@ -5,7 +5,7 @@ import { nodeRules } from './node-rules.ts'
 import { quorumRules } from './quorum-rules.ts'
 import type { ActiveCondition, Rule, RuleContext } from './rule.ts'
 import { storageRules } from './storage-rules.ts'
-import { upkeepRules } from './upkeep-rules.ts'
+import { nodeUpkeepRules } from './upkeep-rules.ts'
 
 const RULES: readonly Rule[] = [
   ...quorumRules,
@@ -13,7 +13,7 @@ const RULES: readonly Rule[] = [
   ...guestRules,
   ...storageRules,
   ...backupRules,
-  ...upkeepRules,
+  ...nodeUpkeepRules,
 ]
 
 /** The current status of one cluster alert, as it is passed to the alerting code. */
@@ -30,15 +30,19 @@ export type AlertObservation = {
 export type OpenAlert = { readonly name: string; readonly subject: string; readonly firing: boolean }
 
 /** The ID of the latest occurrence, by alert and subject, for alerts that are reported again on each occurrence. */
-export type Episodes = Readonly<Record<string, string>>
+export type OccurrenceIds = Readonly<Record<string, string>>
 
-export type Findings = { readonly findings: readonly AlertObservation[]; readonly episodes: Episodes }
+export type RuleEvaluation = { readonly findings: readonly AlertObservation[]; readonly episodes: OccurrenceIds }
 
 /**
  * Returns the conditions that are true now, and the `open` alerts whose conditions are known to be false. Alerts that
  * cannot be evaluated for lack of fresh data are omitted and so stay unchanged.
  */
-export function judgeConditions(context: RuleContext, open: readonly OpenAlert[], episodes: Episodes = {}): Findings {
+export function evaluateClusterRules(
+  context: RuleContext,
+  open: readonly OpenAlert[],
+  episodes: OccurrenceIds = {},
+): RuleEvaluation {
   const { cluster } = context.model
   const mine = open.filter(({ subject }) => subject === cluster || subject.startsWith(`${cluster}/`))
   const known = new Map(mine.map((alert) => [`${alert.name}/${alert.subject}`, alert]))
@@ -52,7 +56,13 @@ export function judgeConditions(context: RuleContext, open: readonly OpenAlert[]
       const key = `${rule.name}/${subject}`
       if (each.episode !== undefined) current[key] = each.episode
       findings.push(
-        ...findingsOf(rule, subject, withPowerFailureSuppression(context, rule, each), known.get(key), episodes[key]),
+        ...observationsOf(
+          rule,
+          subject,
+          withPowerFailureSuppression(context, rule, each),
+          known.get(key),
+          episodes[key],
+        ),
       )
     }
     for (const { name, subject } of mine) {
@@ -85,7 +95,7 @@ function withPowerFailureSuppression({ clues }: RuleContext, { name }: Rule, hel
   return suppressedBy === undefined ? held : { ...held, suppressedBy }
 }
 
-function findingsOf(
+function observationsOf(
   rule: Rule,
   subject: string,
   held: ActiveCondition,

@@ -1,23 +1,23 @@
 import { durationText } from '../../phrase.ts'
 import type { RebootVerdict } from '../../reboots/types.ts'
 import { elapsedMs } from '../../time.ts'
-import { SHUT_DOWN_MS } from '../clean-stops.ts'
+import { CLEAN_SHUTDOWN_GRACE_MS } from '../clean-stops.ts'
 import { guestName } from '../guest-duty.ts'
 import type { NodeModel } from '../model-types.ts'
 import {
   type ActiveCondition,
   findGuestById,
-  guestOutcome,
+  guestResolutionMessage,
   hasTrustedView,
-  nodeOutcome,
+  nodeResolutionMessage,
   type Rule,
   type RuleContext,
 } from './rule.ts'
 
 /** A node that was rebooted on purpose has this long to come back before an alert fires. */
-const REBOOT_MS = 600_000
+const REBOOT_GRACE_MS = 600_000
 
-const nodeOffline: Rule = {
+const nodeOfflineRule: Rule = {
   name: 'PveNodeOffline',
   holding(context) {
     return context.model.nodes
@@ -25,24 +25,24 @@ const nodeOffline: Rule = {
       .map(
         (node): ActiveCondition => ({
           subject: node.name,
-          sentence: offline(node, context),
+          sentence: describeOfflineNode(node, context),
           suppressedBy: plannedAbsenceReason(node, context),
         }),
       )
   },
   isKnown: hasTrustedView,
-  over: nodeOutcome(({ name }) => `${name} is back online.`),
+  over: nodeResolutionMessage(({ name }) => `${name} is back online.`),
 }
 
-function offline({ name, standing }: NodeModel, { model, stops }: RuleContext): string {
+function describeOfflineNode({ name, standing }: NodeModel, { model, stops }: RuleContext): string {
   const { agreement, margin } = model
-  const left = margin === undefined ? '' : ` ${marginLeft(margin.survivesFailures)}`
+  const left = margin === undefined ? '' : ` ${describeRemainingMargin(margin.survivesFailures)}`
   const how = stops[name]?.kind === 'shut-down' ? ' It was shut down cleanly.' : ''
   const says = standing === 'no-quorum' ? ' It still responds, but has no quorum.' : ''
   return `${name} is offline in cluster ${model.cluster}, according to ${agreement.believed}.${how}${says}${left}`
 }
 
-function marginLeft(failures: number): string {
+function describeRemainingMargin(failures: number): string {
   if (failures === 0) return 'The cluster may lose quorum if one more node fails.'
   return `The cluster can lose ${failures} more ${failures === 1 ? 'node' : 'nodes'} and keep quorum.`
 }
@@ -56,30 +56,30 @@ export function plannedAbsenceReason(
   const stop = stops[name]
   if (stop === undefined) return undefined
   const isReboot = stop.kind === 'rebooting'
-  if (elapsedMs(stop.at, model.at) > (isReboot ? REBOOT_MS : SHUT_DOWN_MS)) return undefined
+  if (elapsedMs(stop.at, model.at) > (isReboot ? REBOOT_GRACE_MS : CLEAN_SHUTDOWN_GRACE_MS)) return undefined
   return isReboot ? `${name} is being rebooted.` : `${name} was shut down cleanly.`
 }
 
 /** Converts an HA service ID such as `vm:100` to a guest ID, so that the alert is about the guest. */
-function guestOf(sid: string): string {
+function guestIdOfHaService(sid: string): string {
   const [, kind, vmid] = /^(vm|ct):(\d+)$/.exec(sid) ?? []
   return vmid === undefined ? sid : `${kind === 'ct' ? 'lxc' : 'qemu'}/${vmid}`
 }
 
-const haError: Rule = {
+const haErrorRule: Rule = {
   name: 'PveHaError',
   holding: ({ model }) =>
     (model.ha?.fresh === true ? model.ha.value.services : [])
       .filter(({ state }) => state === 'error')
       .map(({ sid, node }) => ({
-        subject: guestOf(sid),
-        sentence: `HA has given up on ${guestName(findGuestById(model, guestOf(sid)) ?? { id: sid, name: '' })} on ${node} (state error). Fix the cause, then set its HA state to disabled and back to started.`,
+        subject: guestIdOfHaService(sid),
+        sentence: `HA has given up on ${guestName(findGuestById(model, guestIdOfHaService(sid)) ?? { id: sid, name: '' })} on ${node} (state error). Fix the cause, then set its HA state to disabled and back to started.`,
       })),
   isKnown: ({ model: { ha, trusted } }) => trusted && ha?.fresh === true,
-  over: guestOutcome((name) => `HA no longer reports an error for ${name}.`),
+  over: guestResolutionMessage((name) => `HA no longer reports an error for ${name}.`),
 }
 
-const haFence: Rule = {
+const haFenceRule: Rule = {
   name: 'PveHaFence',
   holding({ model: { ha } }) {
     if (ha?.fresh !== true) return []
@@ -98,17 +98,17 @@ const haFence: Rule = {
 }
 
 /** A node is reset within two minutes of the first watchdog warning, so older warnings are ignored. */
-const COUNTDOWN_MS = 150_000
+const FENCE_COUNTDOWN_MS = 150_000
 
-const fenceCountdown: Rule = {
+const fenceCountdownRule: Rule = {
   name: 'PveFenceCountdown',
   holding: ({ model, clues }) =>
     Object.entries(clues.fences ?? {})
-      .filter(([, { at }]) => elapsedMs(at, model.at) <= COUNTDOWN_MS)
+      .filter(([, { at }]) => elapsedMs(at, model.at) <= FENCE_COUNTDOWN_MS)
       .map(([subject, { sentence }]) => ({ subject, sentence })),
   // If the caller provides no data on fence countdowns, another component is responsible for this alert.
   isKnown: ({ clues }) => clues.fences !== undefined,
-  over: nodeOutcome(({ name, online, own }) => {
+  over: nodeResolutionMessage(({ name, online, own }) => {
     const over = `The fence countdown on ${name} is over`
     if (online === false) return `${over}, and the node is offline.`
     // The uptime shows whether the node was reset, but only if it is current.
@@ -122,7 +122,7 @@ const REBOOT_ALERT_MS = 3_600_000
 /** Intentional reboots trigger no alert. */
 const INTENTIONAL_CAUSES = new Set(['clean-reboot', 'clean-shutdown', 'update', 'own-cycle'])
 
-const nodeRebooted: Rule = {
+const nodeRebootedRule: Rule = {
   name: 'PveNodeRebooted',
   holding: ({ model, clues }) =>
     Object.entries(clues.reboots ?? {})
@@ -131,7 +131,7 @@ const nodeRebooted: Rule = {
       )
       .map(([node, { at, verdict }]) => ({
         subject: node,
-        sentence: rebooted(node, verdict),
+        sentence: describeUnexpectedReboot(node, verdict),
         episode: String(at.wallMs),
       })),
   // Right after the watchdog starts, earlier reboots are not known yet.
@@ -141,9 +141,15 @@ const nodeRebooted: Rule = {
 }
 
 /** Describes an unexpected reboot. The node name is removed from the start of the explanation to avoid repeating it. */
-function rebooted(node: string, { sentence }: RebootVerdict): string {
+function describeUnexpectedReboot(node: string, { sentence }: RebootVerdict): string {
   const cause = sentence.replace(`${node}: `, '')
   return `${node} rebooted unexpectedly. ${cause} For details, run proxmox-watchdog why ${node}.`
 }
 
-export const nodeRules: readonly Rule[] = [nodeOffline, haError, haFence, fenceCountdown, nodeRebooted]
+export const nodeRules: readonly Rule[] = [
+  nodeOfflineRule,
+  haErrorRule,
+  haFenceRule,
+  fenceCountdownRule,
+  nodeRebootedRule,
+]

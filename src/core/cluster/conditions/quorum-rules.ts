@@ -1,15 +1,15 @@
 import { list } from '../../phrase.ts'
 import type { QuorumMargin } from '../../state/features/update-observation.ts'
-import { reportedMargin } from '../margin.ts'
+import { clusterWideMargin } from '../margin.ts'
 import type { ClusterModel, NodeModel } from '../model-types.ts'
-import { DAEMON_STOPPED } from '../qdevice.ts'
+import { QDEVICE_DAEMON_STOPPED } from '../qdevice.ts'
 import { plannedAbsenceReason } from './node-rules.ts'
-import { type ActiveCondition, hasTrustedView, nodeOutcome, type Rule, type RuleContext } from './rule.ts'
+import { type ActiveCondition, hasTrustedView, nodeResolutionMessage, type Rule, type RuleContext } from './rule.ts'
 
-const CLUSTER = ''
+const CLUSTER_SUBJECT = ''
 
 /** Fires for the whole cluster if no node has quorum, and otherwise for each node without quorum. */
-const quorumLost: Rule = {
+const quorumLostRule: Rule = {
   name: 'PveQuorumLost',
   holding({ model }) {
     const without = Object.values(model.agreement.views).filter(({ standing }) => standing === 'no-quorum')
@@ -18,7 +18,7 @@ const quorumLost: Rule = {
       const who = list(without.map(({ node }) => node))
       return [
         {
-          subject: CLUSTER,
+          subject: CLUSTER_SUBJECT,
           sentence: `Cluster ${model.cluster} has no quorum, according to ${who}. Nothing can be changed or started, and nodes with active HA reset themselves.`,
           suppressedBy: without.every(({ node }) => hasJustBooted(model, node))
             ? 'The nodes have just booted.'
@@ -33,22 +33,23 @@ const quorumLost: Rule = {
     }))
   },
   isKnown: ({ model }, subject) =>
-    subject === CLUSTER
+    subject === CLUSTER_SUBJECT
       ? model.trusted
-      : model.agreement.views[subject]?.standing === 'fresh' || (model.trusted && isAway(model, subject)),
+      : model.agreement.views[subject]?.standing === 'fresh' ||
+        (model.trusted && isOfflineAndUnreachable(model, subject)),
   over: (subject, context) =>
-    subject === CLUSTER
+    subject === CLUSTER_SUBJECT
       ? 'The cluster has quorum again.'
-      : nodeOutcome(({ name, standing }) =>
+      : nodeResolutionMessage(({ name, standing }) =>
           standing === 'fresh' ? `${name} has quorum again.` : `${name} is now offline.`,
         )(subject, context),
 }
 
 /** After a boot, the API of a node responds before corosync has found the other nodes. */
-const JOINING_S = 180
+const JOIN_GRACE_S = 180
 
 function hasJustBooted({ nodes }: ClusterModel, node: string): boolean {
-  return (nodes.find(({ name }) => name === node)?.uptimeS ?? JOINING_S) < JOINING_S
+  return (nodes.find(({ name }) => name === node)?.uptimeS ?? JOIN_GRACE_S) < JOIN_GRACE_S
 }
 
 function describePeersSeen(node: string, sees: readonly string[]): string {
@@ -64,16 +65,16 @@ function describeFenceRisk({ nodes }: ClusterModel, node: string): string {
 }
 
 /** Reports whether a node is offline and not responding. A separate alert covers that case. */
-function isAway({ nodes, agreement }: ClusterModel, node: string): boolean {
+function isOfflineAndUnreachable({ nodes, agreement }: ClusterModel, node: string): boolean {
   const standing = agreement.views[node]?.standing
   return nodes.find(({ name }) => name === node)?.online !== true && standing !== 'no-quorum'
 }
 
-const marginZero: Rule = {
+const zeroMarginRule: Rule = {
   name: 'PveMarginZero',
   holding(context) {
     const { nodes } = context.model
-    const margin = reportedMargin(context.model)
+    const margin = clusterWideMargin(context.model)
     // A single node, or a two-node cluster without a QDevice, can never survive a node failure. The audit reports that
     // instead.
     if (
@@ -87,16 +88,17 @@ const marginZero: Rule = {
     const votes = `it has ${margin.presentVotes} of ${margin.expectedVotes} votes and needs ${margin.neededVotes}`
     return [
       {
-        subject: CLUSTER,
+        subject: CLUSTER_SUBJECT,
         sentence: `Cluster ${context.model.cluster} loses quorum if one more node fails: ${votes}.`,
         // Do not alert during planned reboots, because the operator already knows that votes are missing.
-        suppressedBy: away.length === 0 ? qdeviceAwayOnPurpose(context) : allOnPurpose(away, context),
+        suppressedBy:
+          away.length === 0 ? plannedQdeviceOutageReason(context) : reasonIfAllAbsencesPlanned(away, context),
       },
     ]
   },
   isKnown: hasTrustedView,
   over: (_subject, { model }) =>
-    (reportedMargin(model)?.survivesFailures ?? 0) > 0
+    (clusterWideMargin(model)?.survivesFailures ?? 0) > 0
       ? 'The cluster can survive a node failure again.'
       : 'All votes are present, but the cluster is too small to survive a node failure.',
 }
@@ -105,12 +107,12 @@ function isCompleteTwoNodeCluster({ qdevice, missingVotes }: QuorumMargin, nodes
   return qdevice === 'none' && missingVotes === 0 && nodes.length === 2
 }
 
-function allOnPurpose(away: readonly NodeModel[], context: RuleContext): string | undefined {
+function reasonIfAllAbsencesPlanned(away: readonly NodeModel[], context: RuleContext): string | undefined {
   const reasons = away.map((node) => plannedAbsenceReason(node, context))
   return reasons.every((reason) => reason !== undefined) ? reasons.join(' ') : undefined
 }
 
-const qdeviceDown: Rule = {
+const qdeviceDownRule: Rule = {
   name: 'PveQDeviceDown',
   holding(context) {
     const { qdevice, trusted, margin } = context.model
@@ -122,9 +124,9 @@ const qdeviceDown: Rule = {
         : `Other nodes still count its votes, but ${qdevice.node} does not and would lose quorum before them.`
     return [
       {
-        subject: CLUSTER,
+        subject: CLUSTER_SUBJECT,
         sentence: `${qdevice.node} has no connection to the QDevice${host === undefined ? '' : ` at ${host}`}: ${withoutPollTime(words)}. ${effect}`,
-        suppressedBy: qdeviceAwayOnPurpose(context),
+        suppressedBy: plannedQdeviceOutageReason(context),
       },
     ]
   },
@@ -134,11 +136,11 @@ const qdeviceDown: Rule = {
 }
 
 /** A node stops corosync-qdevice early in its shutdown, and reconnects only some time after it boots. */
-function qdeviceAwayOnPurpose({ model, stops, clues }: RuleContext): string | undefined {
+function plannedQdeviceOutageReason({ model, stops, clues }: RuleContext): string | undefined {
   if (model.qdevice?.value.state !== 'failed') return undefined
   const { node, value } = model.qdevice
   if (hasJustBooted(model, node)) return `${node} has just booted.`
-  const isInHands = value.words === DAEMON_STOPPED && clues.inHands?.includes(node) === true
+  const isInHands = value.words === QDEVICE_DAEMON_STOPPED && clues.inHands?.includes(node) === true
   return stops[node] !== undefined || isInHands ? `${node} is shutting down or in maintenance.` : undefined
 }
 
@@ -147,18 +149,18 @@ function withoutPollTime(words: string): string {
   return words.split(',')[0] ?? words
 }
 
-const votesMissing: Rule = {
+const votesMissingRule: Rule = {
   name: 'PveVotesMissing',
   holding({ model }) {
     const { cluster, nodes } = model
-    const margin = reportedMargin(model)
+    const margin = clusterWideMargin(model)
     if (margin === undefined || margin.missingVotes <= 0) return []
     const away = nodes.filter(({ online }) => online === false).map(({ name }) => name)
     const whose = [...away, ...(margin.qdevice === 'failed' ? ['the QDevice'] : [])]
     const of = whose.length === 0 ? '' : ` (${list(whose)})`
     return [
       {
-        subject: CLUSTER,
+        subject: CLUSTER_SUBJECT,
         sentence: `Cluster ${cluster} is missing ${margin.missingVotes} of ${margin.expectedVotes} votes${of}.`,
       },
     ]
@@ -167,7 +169,7 @@ const votesMissing: Rule = {
   over: () => 'All votes are present.',
 }
 
-const viewsDisagree: Rule = {
+const viewsDisagreeRule: Rule = {
   name: 'PveViewsDisagree',
   holding({ model }): ActiveCondition[] {
     const { agreement, nodes } = model
@@ -176,7 +178,7 @@ const viewsDisagree: Rule = {
     const sentences = agreement.differences.slice(0, 5).map(({ sentence }) => sentence)
     return [
       {
-        subject: CLUSTER,
+        subject: CLUSTER_SUBJECT,
         sentence: [...(agreement.splitBrain === undefined ? [] : [agreement.splitBrain]), ...sentences].join(' '),
         suppressedBy: isJoining ? 'A node that has just booted is joining.' : undefined,
       },
@@ -191,7 +193,7 @@ function hasBeenPolled({ agreement, unreached }: ClusterModel): boolean {
   return Object.keys(agreement.views).length + Object.keys(unreached).length > 0
 }
 
-const viewStale: Rule = {
+const staleViewRule: Rule = {
   name: 'PveViewStale',
   holding({ model, stops, clues }) {
     if (!hasBeenPolled(model)) return []
@@ -201,7 +203,7 @@ const viewStale: Rule = {
     if (!fresh) {
       return [
         {
-          subject: CLUSTER,
+          subject: CLUSTER_SUBJECT,
           sentence: `No node of cluster ${model.cluster} reports its status. Power cycles and other actions that depend on it are blocked.`,
         },
       ]
@@ -217,10 +219,10 @@ const viewStale: Rule = {
         }
       })
   },
-  isKnown: ({ model }, subject) => (subject === CLUSTER ? hasBeenPolled(model) : model.trusted),
+  isKnown: ({ model }, subject) => (subject === CLUSTER_SUBJECT ? hasBeenPolled(model) : model.trusted),
   over(subject, context) {
-    if (subject === CLUSTER) return 'The cluster reports its status again.'
-    return nodeOutcome(({ name, online, standing }) => {
+    if (subject === CLUSTER_SUBJECT) return 'The cluster reports its status again.'
+    return nodeResolutionMessage(({ name, online, standing }) => {
       if (standing === 'fresh' || standing === 'no-quorum') return `${name} reports its status again.`
       return online === true ? `${name} is no longer polled.` : `${name} is now offline.`
     })(subject, context)
@@ -230,16 +232,16 @@ const viewStale: Rule = {
 /** Reports whether a node has an endpoint that is not responding. Nodes without an endpoint are not polled. */
 function isNotResponding(node: NodeModel, model: ClusterModel): boolean {
   if (node.standing === 'fresh' || node.standing === 'no-quorum') return false
-  return node.asked || endpointOf(node, model) !== undefined
+  return node.asked || unreachableEndpointOf(node, model) !== undefined
 }
 
 function whyNotResponding(node: NodeModel, model: ClusterModel): string {
-  const why = node.errors.status ?? model.unreached[endpointOf(node, model) ?? '']
+  const why = node.errors.status ?? model.unreached[unreachableEndpointOf(node, model) ?? '']
   return why === undefined ? '.' : `: ${why.sentence}`
 }
 
 /** Finds a node's endpoint by address, because an endpoint that never responded has no known node name. */
-function endpointOf({ name, ip }: NodeModel, { unreached }: ClusterModel): string | undefined {
+function unreachableEndpointOf({ name, ip }: NodeModel, { unreached }: ClusterModel): string | undefined {
   return Object.keys(unreached).find((endpoint) => {
     const host = /^(?:\w+:\/\/)?\[?([^\]/]+?)\]?(?::\d+)?(?:\/|$)/.exec(endpoint)?.[1]
     return host !== undefined && (host === ip || host === name)
@@ -247,10 +249,10 @@ function endpointOf({ name, ip }: NodeModel, { unreached }: ClusterModel): strin
 }
 
 export const quorumRules: readonly Rule[] = [
-  quorumLost,
-  marginZero,
-  qdeviceDown,
-  votesMissing,
-  viewsDisagree,
-  viewStale,
+  quorumLostRule,
+  zeroMarginRule,
+  qdeviceDownRule,
+  votesMissingRule,
+  viewsDisagreeRule,
+  staleViewRule,
 ]

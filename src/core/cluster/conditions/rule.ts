@@ -2,8 +2,8 @@ import type { ClusterAlert } from '../../alert-catalog/cluster-table.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
 import type { RebootVerdict } from '../../reboots/types.ts'
 import type { At } from '../../time.ts'
-import type { BootMemory } from '../boots.ts'
-import type { StopSigns } from '../clean-stops.ts'
+import type { BootsByNode } from '../boots.ts'
+import type { CleanStopIndicators } from '../clean-stops.ts'
 import { guestName } from '../guest-duty.ts'
 import type { ClusterModel, GuestModel, NodeModel } from '../model-types.ts'
 
@@ -25,8 +25,8 @@ export type ExternalFacts = {
 /** All inputs that a rule may use. */
 export type RuleContext = {
   readonly model: ClusterModel
-  readonly boots: BootMemory
-  readonly stops: StopSigns
+  readonly boots: BootsByNode
+  readonly stops: CleanStopIndicators
   readonly clues: ExternalFacts
 }
 
@@ -75,7 +75,7 @@ export function isGuestListFresh({ model }: RuleContext): boolean {
 }
 
 /** Builds the function that describes how a guest alert ended. `describe` is called only if the guest still exists. */
-export function guestOutcome(describe: (name: string, guest: GuestModel) => string): Rule['over'] {
+export function guestResolutionMessage(describe: (name: string, guest: GuestModel) => string): Rule['over'] {
   return (id, context) => {
     const guest = findGuestById(context.model, id)
     if (guest !== undefined) return describe(guestName(guest), guest)
@@ -89,7 +89,7 @@ export function guestOutcome(describe: (name: string, guest: GuestModel) => stri
  * Builds the function that describes how a node alert ended. `describe` is called only if the node is still in the
  * cluster.
  */
-export function nodeOutcome(describe: (node: NodeModel, context: RuleContext) => string): Rule['over'] {
+export function nodeResolutionMessage(describe: (node: NodeModel, context: RuleContext) => string): Rule['over'] {
   return (name, context) => {
     const node = context.model.nodes.find((each) => each.name === name)
     return node?.nodeId === undefined ? `${name} was removed from the cluster.` : describe(node, context)

@@ -9,9 +9,9 @@ const DEFAULT_SCHEDULE = '*/15'
  * Estimates the longest gap in seconds between two runs of a Proxmox calendar event, to decide when a job is overdue.
  * Unrecognized schedules count as daily.
  */
-export function intervalS(schedule = DEFAULT_SCHEDULE): number {
+export function scheduleIntervalS(schedule = DEFAULT_SCHEDULE): number {
   const words = schedule.trim().toLowerCase()
-  const named = NAMED[words]
+  const named = NAMED_SCHEDULE_INTERVALS_S[words]
   if (named !== undefined) return named
   // A schedule that names weekdays can have a gap of up to a week.
   if (/\b(?:mon|tue|wed|thu|fri|sat|sun)/.test(words)) return 7 * DAY_S
@@ -23,7 +23,7 @@ export function intervalS(schedule = DEFAULT_SCHEDULE): number {
   return DAY_S
 }
 
-const NAMED: Readonly<Record<string, number | undefined>> = {
+const NAMED_SCHEDULE_INTERVALS_S: Readonly<Record<string, number | undefined>> = {
   minutely: MINUTE_S,
   hourly: HOUR_S,
   daily: DAY_S,

@@ -4,13 +4,13 @@ import type { ActiveCondition, Rule, RuleContext } from './rule.ts'
 const FULL_RATIO = 0.9
 
 /** Returns the alert subject for a storage. A shared storage has one subject for all nodes. */
-function subjectOf({ storage, node, shared }: StorageModel): string {
+function storageSubjectOf({ storage, node, shared }: StorageModel): string {
   return shared ? storage : `${node}/${storage}`
 }
 
 function storagesOfSubject({ storages }: ClusterModel, subject: string): readonly StorageModel[] {
   return storages.filter(
-    (storage) => subjectOf(storage) === subject || `${storage.node}/${storage.storage}` === subject,
+    (storage) => storageSubjectOf(storage) === subject || `${storage.node}/${storage.storage}` === subject,
   )
 }
 
@@ -20,7 +20,7 @@ const storageLabel = ({ storage, node, shared }: StorageModel) =>
 /**
  * Builds the function that describes how a storage alert ended. `recovered` is the text for a storage that is active.
  */
-function storageOutcome(recovered: string): Rule['over'] {
+function storageResolutionMessage(recovered: string): Rule['over'] {
   return (subject, { model }) => {
     const storages = storagesOfSubject(model, subject)
     if (storages.length === 0) return `Storage ${subject} is no longer enabled.`
@@ -28,23 +28,26 @@ function storageOutcome(recovered: string): Rule['over'] {
   }
 }
 
-const storageFull: Rule = {
+const storageFullRule: Rule = {
   name: 'PveStorageFull',
   holding({ model: { storages } }) {
     const full = new Map<string, ActiveCondition>()
     for (const each of storages) {
       const ratio = each.totalBytes > 0 ? each.usedBytes / each.totalBytes : 0
-      if (each.active !== true || ratio <= FULL_RATIO || full.has(subjectOf(each))) continue
+      if (each.active !== true || ratio <= FULL_RATIO || full.has(storageSubjectOf(each))) continue
       const percent = Math.floor(ratio * 100)
-      full.set(subjectOf(each), { subject: subjectOf(each), sentence: `${storageLabel(each)} is ${percent} % full.` })
+      full.set(storageSubjectOf(each), {
+        subject: storageSubjectOf(each),
+        sentence: `${storageLabel(each)} is ${percent} % full.`,
+      })
     }
     return [...full.values()]
   },
-  isKnown: ({ model }, subject) => isReported(model, subject),
-  over: storageOutcome('no longer over 90 % full'),
+  isKnown: ({ model }, subject) => isStorageStateKnown(model, subject),
+  over: storageResolutionMessage('no longer over 90 % full'),
 }
 
-const storageInactive: Rule = {
+const storageInactiveRule: Rule = {
   name: 'PveStorageInactive',
   holding(context) {
     const { model } = context
@@ -61,8 +64,8 @@ const storageInactive: Rule = {
     }
     return [...held.values()]
   },
-  isKnown: ({ model }, subject) => isReported(model, subject),
-  over: storageOutcome('active again'),
+  isKnown: ({ model }, subject) => isStorageStateKnown(model, subject),
+  over: storageResolutionMessage('active again'),
 }
 
 /**
@@ -89,10 +92,10 @@ function suppressionReason(
 }
 
 /** Reports whether some node recently reported the state of a storage, or no node lists it any more. */
-function isReported(model: ClusterModel, subject: string): boolean {
+function isStorageStateKnown(model: ClusterModel, subject: string): boolean {
   if (!model.trusted || model.sections.resources?.fresh !== true) return false
   const those = storagesOfSubject(model, subject)
   return those.length === 0 || those.some(({ active }) => active !== undefined)
 }
 
-export const storageRules: readonly Rule[] = [storageFull, storageInactive]
+export const storageRules: readonly Rule[] = [storageFullRule, storageInactiveRule]

@@ -1,7 +1,7 @@
 import { durationText, list } from '../../phrase.ts'
 import type { ClusterModel, NodeModel } from '../model-types.ts'
 import type { ApiFailure } from '../types.ts'
-import { type ActiveCondition, nodeOutcome, type Rule } from './rule.ts'
+import { type ActiveCondition, nodeResolutionMessage, type Rule } from './rule.ts'
 
 /** Returns an active condition for each node for which the callback returns a description. */
 function conditionsPerNode(
@@ -14,17 +14,17 @@ function conditionsPerNode(
   })
 }
 
-const nodeOf = ({ nodes }: ClusterModel, name: string) => nodes.find((node) => node.name === name)
+const findNodeByName = ({ nodes }: ClusterModel, name: string) => nodes.find((node) => node.name === name)
 
 /** Builds a check that passes if a node has recently reported the given field, or has been removed from the cluster. */
 function isFieldFresh(field: 'updates' | 'certificates'): Rule['isKnown'] {
   return ({ model }, subject) => {
-    const node = nodeOf(model, subject)
+    const node = findNodeByName(model, subject)
     return node === undefined ? model.trusted : node[field]?.fresh === true
   }
 }
 
-const rebootRequired: Rule = {
+const rebootRequiredRule: Rule = {
   name: 'PveRebootRequired',
   holding: ({ model }) =>
     conditionsPerNode(model.nodes, ({ name, updates, rebootRequired: needed }) =>
@@ -33,10 +33,10 @@ const rebootRequired: Rule = {
         : undefined,
     ),
   isKnown: isFieldFresh('updates'),
-  over: nodeOutcome(({ name }) => `${name} is running the newest installed kernel.`),
+  over: nodeResolutionMessage(({ name }) => `${name} is running the newest installed kernel.`),
 }
 
-const updatesPending: Rule = {
+const updatesPendingRule: Rule = {
   name: 'PveUpdatesPending',
   holding: ({ model }) =>
     conditionsPerNode(model.nodes, ({ name, updates }) => {
@@ -46,14 +46,15 @@ const updatesPending: Rule = {
       return `${name} has ${pending.length} pending ${pending.length === 1 ? 'update' : 'updates'}.`
     }),
   isKnown: (context, subject) =>
-    isFieldFresh('updates')(context, subject) && nodeOf(context.model, subject)?.updates?.value.pendingUnknown !== true,
-  over: nodeOutcome(({ name }) => `${name} has no pending updates.`),
+    isFieldFresh('updates')(context, subject) &&
+    findNodeByName(context.model, subject)?.updates?.value.pendingUnknown !== true,
+  over: nodeResolutionMessage(({ name }) => `${name} has no pending updates.`),
 }
 
 /** The tolerated clock skew. Clocks are reported in whole seconds, and requests take time. */
-const SKEW_S = 3
+const MAX_CLOCK_SKEW_S = 3
 
-const timeSkew: Rule = {
+const timeSkewRule: Rule = {
   name: 'PveTimeSkew',
   holding({ model }) {
     const reported = model.nodes.filter(({ clockOffsetS }) => clockOffsetS !== undefined)
@@ -62,15 +63,15 @@ const timeSkew: Rule = {
     const middle = median([0, ...reported.map(({ clockOffsetS = 0 }) => clockOffsetS)])
     return conditionsPerNode(reported, ({ name, clockOffsetS = 0 }) => {
       const off = clockOffsetS - middle
-      if (Math.abs(off) <= SKEW_S) return undefined
-      return `The clock of ${name} is ${off > 0 ? 'ahead of' : 'behind'} the others by more than ${durationText(SKEW_S * 1000)}. Check its time service (chrony).`
+      if (Math.abs(off) <= MAX_CLOCK_SKEW_S) return undefined
+      return `The clock of ${name} is ${off > 0 ? 'ahead of' : 'behind'} the others by more than ${durationText(MAX_CLOCK_SKEW_S * 1000)}. Check its time service (chrony).`
     })
   },
   isKnown: ({ model }, subject) => {
-    const node = nodeOf(model, subject)
+    const node = findNodeByName(model, subject)
     return node === undefined ? model.trusted : node.clockOffsetS !== undefined
   },
-  over: nodeOutcome(({ name }) => `The clock of ${name} is back in sync with the other nodes.`),
+  over: nodeResolutionMessage(({ name }) => `The clock of ${name} is back in sync with the other nodes.`),
 }
 
 export function median(numbers: readonly number[]): number {
@@ -81,15 +82,15 @@ export function median(numbers: readonly number[]): number {
 }
 
 /** Proxmox checks daily and renews its own certificates when less than two weeks are left. */
-const EXPIRING_S = 12 * 86_400
+const CERTIFICATE_WARNING_S = 12 * 86_400
 
-const certificateExpiring: Rule = {
+const certificateExpiringRule: Rule = {
   name: 'PveCertificateExpiring',
   holding: ({ model }) =>
     conditionsPerNode(model.nodes, ({ name, certificates }) => {
       const nowS = model.at.wallMs / 1000
       const soon = (certificates?.fresh === true ? certificates.value : []).filter(
-        ({ notAfterS }) => notAfterS - nowS < EXPIRING_S,
+        ({ notAfterS }) => notAfterS - nowS < CERTIFICATE_WARNING_S,
       )
       if (soon.length === 0) return undefined
       const files = soon.map(
@@ -98,7 +99,7 @@ const certificateExpiring: Rule = {
       return `On ${name}, certificate ${list(files)}. Renew with pvecm updatecerts or ACME.`
     }),
   isKnown: isFieldFresh('certificates'),
-  over: nodeOutcome(({ name }) => `The certificates of ${name} are no longer about to expire.`),
+  over: nodeResolutionMessage(({ name }) => `The certificates of ${name} are no longer about to expire.`),
 }
 
 /** The API failures that persist until an operator fixes them. */
@@ -113,7 +114,7 @@ const PERSISTENT_FAILURES: ReadonlySet<ApiFailure> = new Set([
   'too-large',
 ])
 
-const apiUnreadable: Rule = {
+const apiUnreadableRule: Rule = {
   name: 'PveApiUnreadable',
   holding({ model }) {
     const endpoints = Object.entries(model.unreached)
@@ -131,7 +132,7 @@ const apiUnreadable: Rule = {
     return [...endpoints, ...nodes]
   },
   isKnown({ model }, subject) {
-    const node = nodeOf(model, subject)
+    const node = findNodeByName(model, subject)
     if (node === undefined) return model.unreached[subject] === undefined
     // If the node is unreachable, it is unknown whether it would deny access.
     return node.standing === 'fresh' || node.standing === 'no-quorum'
@@ -139,10 +140,10 @@ const apiUnreadable: Rule = {
   over: (subject) => `The API of ${subject} can be read again.`,
 }
 
-export const upkeepRules: readonly Rule[] = [
-  rebootRequired,
-  updatesPending,
-  timeSkew,
-  certificateExpiring,
-  apiUnreadable,
+export const nodeUpkeepRules: readonly Rule[] = [
+  rebootRequiredRule,
+  updatesPendingRule,
+  timeSkewRule,
+  certificateExpiringRule,
+  apiUnreadableRule,
 ]

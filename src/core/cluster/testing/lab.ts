@@ -8,10 +8,10 @@ import type {
   NodeRow,
   NodeStatus,
   NodeView,
-  Read,
   Replication,
   StorageRow,
   Task,
+  TimedReading,
 } from '../types.ts'
 
 /** The current time in all cluster tests. */
@@ -22,7 +22,7 @@ export function ago(seconds: number, now = NOW): At {
   return later(now, -seconds * 1000)
 }
 
-export function read<T>(value: T, ageS = 5, now = NOW): Read<T> {
+export function read<T>(value: T, ageS = 5, now = NOW): TimedReading<T> {
   return { at: ago(ageS, now), value }
 }
 
@@ -38,7 +38,7 @@ export type NodeSpec = {
   readonly view?: Partial<NodeView>
 }
 
-export type LabSpec = {
+export type TestClusterSpec = {
   readonly nodes?: readonly string[]
   readonly specs?: Readonly<Record<string, NodeSpec>>
   readonly guests?: readonly GuestRow[]
@@ -53,7 +53,7 @@ export type LabSpec = {
 }
 
 /** Builds the views of a healthy three-node cluster, modified by `spec`. */
-export function lab(spec: LabSpec = {}): ClusterViews {
+export function buildClusterViews(spec: TestClusterSpec = {}): ClusterViews {
   const { nodes = ['pve1', 'pve2', 'pve3'], specs = {} } = spec
   const views = nodes.filter((node) => specs[node]?.noReply !== true).map((node) => viewOf(node, nodes, spec))
   return {
@@ -64,7 +64,7 @@ export function lab(spec: LabSpec = {}): ClusterViews {
   }
 }
 
-function viewOf(node: string, nodes: readonly string[], spec: LabSpec): NodeView {
+function viewOf(node: string, nodes: readonly string[], spec: TestClusterSpec): NodeView {
   const own: NodeSpec = spec.specs?.[node] ?? {}
   const { ageS = 5, sees = nodes, quorate = sees.length * 2 > nodes.length } = own
   const { now = NOW, guests = [], tasks = [], storages = [], ha = {}, configs = {}, replication = [] } = spec

@@ -1,35 +1,40 @@
-import { watchBoots } from '../boots.ts'
-import { watchStops } from '../clean-stops.ts'
-import { type AlertObservation, type Episodes, judgeConditions, type OpenAlert } from '../conditions/judge.ts'
+import { updateBootRecords } from '../boots.ts'
+import { updateCleanStopIndicators } from '../clean-stops.ts'
+import { type AlertObservation, evaluateClusterRules, type OccurrenceIds, type OpenAlert } from '../conditions/judge.ts'
 import type { ExternalFacts, RuleContext } from '../conditions/rule.ts'
-import { judgeCluster } from '../model.ts'
+import { buildClusterModel } from '../model.ts'
 import type { ClusterViews } from '../types.ts'
-import { type LabSpec, lab, NOW } from './lab.ts'
+import { buildClusterViews, NOW, type TestClusterSpec } from './lab.ts'
 
-export function contextOf(
+export function ruleContextOf(
   views: ClusterViews,
   clues: ExternalFacts = {},
   before: Partial<RuleContext> = {},
 ): RuleContext {
-  const model = judgeCluster(views, before.model?.at ?? NOW)
-  return { model, boots: watchBoots(before.boots ?? {}, model), stops: watchStops(before.stops ?? {}, model), clues }
+  const model = buildClusterModel(views, before.model?.at ?? NOW)
+  return {
+    model,
+    boots: updateBootRecords(before.boots ?? {}, model),
+    stops: updateCleanStopIndicators(before.stops ?? {}, model),
+    clues,
+  }
 }
 
 export function findingsIn(
-  spec: LabSpec,
+  spec: TestClusterSpec,
   open: readonly OpenAlert[] = [],
   clues: ExternalFacts = {},
-  episodes: Episodes = {},
+  episodes: OccurrenceIds = {},
 ) {
-  return judgeConditions(contextOf(lab(spec), clues), open, episodes).findings
+  return evaluateClusterRules(ruleContextOf(buildClusterViews(spec), clues), open, episodes).findings
 }
 
 /** Returns `NAME SUBJECT` for each condition that is true. */
-export function held(findings: readonly AlertObservation[]): string[] {
+export function activeAlertKeys(findings: readonly AlertObservation[]): string[] {
   return findings.filter(({ holds }) => holds).map(({ name, subject }) => `${name} ${subject}`)
 }
 
-export function over(findings: readonly AlertObservation[]): string[] {
+export function clearedAlertKeys(findings: readonly AlertObservation[]): string[] {
   return findings.filter(({ holds }) => !holds).map(({ name, subject }) => `${name} ${subject}`)
 }
 

@@ -6,7 +6,7 @@ import type { DisarmObservation } from '../types.ts'
 export const NOW: At = { wallMs: 1_800_000_000_000, bootId: 'ours', monoMs: 10_000_000 }
 
 /** Returns the facts of a freshly installed node, on which watchdog-mux holds softdog and has no clients. */
-export function inside(more: Partial<NodeWatchdogFacts> = {}): NodeWatchdogFacts {
+export function nodeFactsFixture(more: Partial<NodeWatchdogFacts> = {}): NodeWatchdogFacts {
   return {
     root: true,
     marker: false,
@@ -19,9 +19,9 @@ export function inside(more: Partial<NodeWatchdogFacts> = {}): NodeWatchdogFacts
   }
 }
 
-export const masked = (pid: number) => ({ 'watchdog-mux': { enabled: 'masked', active: 'inactive', pid } })
+export const maskedMuxUnit = (pid: number) => ({ 'watchdog-mux': { enabled: 'masked', active: 'inactive', pid } })
 
-export function observation(more: Partial<DisarmObservation> = {}): DisarmObservation {
+export function disarmObservationFixture(more: Partial<DisarmObservation> = {}): DisarmObservation {
   return {
     now: NOW,
     trusted: true,
@@ -37,7 +37,7 @@ export function observation(more: Partial<DisarmObservation> = {}): DisarmObserv
   }
 }
 
-export function row(more: Partial<DisarmRow> = {}): DisarmRow {
+export function disarmRowFixture(more: Partial<DisarmRow> = {}): DisarmRow {
   const forGood = more.forGood ?? false
   return {
     cluster: 'home',

@@ -11,10 +11,10 @@ import { SiteModel } from './site-model.ts'
 import type { ForecastAssumptions } from './types.ts'
 
 const SECOND = 1_000
-const READ_EVERY_MS = 5 * SECOND
-const SITE_EVERY_MS = 15 * SECOND
+const UPS_POLL_INTERVAL_MS = 5 * SECOND
+const CLUSTER_POLL_INTERVAL_MS = 15 * SECOND
 const SWITCHING_MS = 2 * SECOND
-const MAX_TURNS = 50
+const MAX_WAKEUPS_PER_STEP = 50
 
 type ScheduledInput = { readonly atMs: number; readonly input: () => Input }
 
@@ -25,169 +25,179 @@ export class ForecastRun {
   readonly events: (Event & { readonly afterMs: number })[] = []
   state: State
   nowMs = 0
-  readonly #start: At
+  readonly #startTime: At
   readonly #policy: UpsPolicy
-  readonly #own: string | undefined
+  readonly #watchdogHost: string | undefined
   /** The readings from before the simulation, which give the power draw of a host after it has been restarted. */
   readonly #devices: State['devicesNow']
   #bootedAtMs = 0
-  #boots = 0
-  #away = false
+  #bootCount = 0
+  #isWatchdogDown = false
   #round: number
   #wakeAtMs: number | undefined
-  #later: ScheduledInput[] = []
-  #every: { readonly ms: number; nextMs: number; readonly run: () => void }[]
+  #scheduledInputs: ScheduledInput[] = []
+  #periodicTasks: { readonly ms: number; nextMs: number; readonly run: () => void }[]
 
   constructor(state: State, policy: UpsPolicy, at: At, supposed: ForecastAssumptions) {
     this.state = state
-    this.#start = at
+    this.#startTime = at
     this.#policy = policy
     this.#devices = state.devicesNow
-    this.#own = state.policy.hosts.find(({ runsHere }) => runsHere)?.name
+    this.#watchdogHost = state.policy.hosts.find(({ runsHere }) => runsHere)?.name
     this.#round = roundOf(state).round
     this.site = new SiteModel(state, policy)
     this.batteries = policy.units.map(({ name }) => new BatteryModel(state, policy, name, supposed.runtimeMs))
     const { intervalMs, deviceCheckMs } = state.policy
-    this.#every = [
-      { ms: READ_EVERY_MS, nextMs: 0, run: () => this.#read() },
-      { ms: SITE_EVERY_MS, nextMs: 0, run: () => this.#show() },
+    this.#periodicTasks = [
+      { ms: UPS_POLL_INTERVAL_MS, nextMs: 0, run: () => this.#pollUpses() },
+      { ms: CLUSTER_POLL_INTERVAL_MS, nextMs: 0, run: () => this.#pollClusters() },
       // Intervals below one second add no accuracy, and would make simulating a day take minutes.
       ...[
-        { ms: Math.max(SECOND, intervalMs), run: () => this.#ask() },
-        { ms: Math.max(SECOND, deviceCheckMs), run: () => this.#look() },
+        { ms: Math.max(SECOND, intervalMs), run: () => this.#runProbeRound() },
+        { ms: Math.max(SECOND, deviceCheckMs), run: () => this.#pollPowerDevices() },
       ].map((each) => ({ ...each, nextMs: each.ms })),
     ]
   }
 
   /** Whether the watchdog is down because its own host is down. */
-  get isAway(): boolean {
-    return this.#away
+  get isWatchdogDown(): boolean {
+    return this.#isWatchdogDown
   }
 
   get own(): string | undefined {
-    return this.#own
+    return this.#watchdogHost
   }
 
-  fail(units: readonly string[] | undefined): void {
+  failMains(units: readonly string[] | undefined): void {
     for (const battery of this.batteries) battery.onBattery = units === undefined || units.includes(battery.unit)
   }
 
-  restore(): void {
+  restoreMains(): void {
     for (const battery of this.batteries) battery.onBattery = false
-    for (const { name } of this.state.policy.hosts) this.site.powered(name, this.nowMs)
-    if (this.#away && this.#own !== undefined && !this.site.runs(this.#own)) this.site.boot(this.#own, this.nowMs)
+    for (const { name } of this.state.policy.hosts) this.site.bootAfterBlackout(name, this.nowMs)
+    if (this.#isWatchdogDown && this.#watchdogHost !== undefined && !this.site.runs(this.#watchdogHost))
+      this.site.boot(this.#watchdogHost, this.nowMs)
   }
 
   /** Advances to the next scheduled event and processes it. */
   step(): void {
     const next = Math.min(
-      ...this.#every.map(({ nextMs }) => nextMs),
-      ...this.#later.map(({ atMs }) => atMs),
+      ...this.#periodicTasks.map(({ nextMs }) => nextMs),
+      ...this.#scheduledInputs.map(({ atMs }) => atMs),
       this.site.nextMs(),
       this.#wakeAtMs ?? Number.POSITIVE_INFINITY,
     )
-    this.#pass(Math.max(next, this.nowMs))
-    this.#followOwn()
-    const due = this.#later.filter(({ atMs }) => atMs <= this.nowMs)
-    this.#later = this.#later.filter(({ atMs }) => atMs > this.nowMs)
-    for (const { input } of due) this.#deliver(input())
-    for (const each of this.#every) {
+    this.#advanceTimeTo(Math.max(next, this.nowMs))
+    this.#followWatchdogHost()
+    const due = this.#scheduledInputs.filter(({ atMs }) => atMs <= this.nowMs)
+    this.#scheduledInputs = this.#scheduledInputs.filter(({ atMs }) => atMs > this.nowMs)
+    for (const { input } of due) this.#deliverInput(input())
+    for (const each of this.#periodicTasks) {
       if (each.nextMs > this.nowMs) continue
       each.nextMs = this.nowMs + each.ms
       each.run()
     }
     for (let turns = 0; this.#wakeAtMs !== undefined && this.#wakeAtMs <= this.nowMs; turns += 1) {
-      if (turns > MAX_TURNS) throw new Error('the simulated plan is stuck in a loop of wake-ups')
+      if (turns > MAX_WAKEUPS_PER_STEP) throw new Error('the simulated plan is stuck in a loop of wake-ups')
       this.#wakeAtMs = undefined
-      this.#deliver({ kind: 'wake' })
+      this.#deliverInput({ kind: 'wake' })
     }
   }
 
   #now(): At {
-    const at = later(this.#start, this.nowMs)
-    if (this.#boots === 0) return at
-    return { wallMs: at.wallMs, bootId: `${this.#start.bootId}+${this.#boots}`, monoMs: this.nowMs - this.#bootedAtMs }
+    const at = later(this.#startTime, this.nowMs)
+    if (this.#bootCount === 0) return at
+    return {
+      wallMs: at.wallMs,
+      bootId: `${this.#startTime.bootId}+${this.#bootCount}`,
+      monoMs: this.nowMs - this.#bootedAtMs,
+    }
   }
 
-  #pass(toMs: number): void {
+  #advanceTimeTo(toMs: number): void {
     const runs = (host: string) => this.site.runs(host)
     for (const battery of this.batteries) battery.pass(toMs - this.nowMs, runs)
     this.nowMs = toMs
     for (const { host, units } of this.#policy.hosts) {
       const fed = this.batteries.filter(({ unit }) => units.includes(unit))
-      if (fed.length > 0 && fed.every(({ isEmpty }) => isEmpty)) this.site.cut(host, toMs)
+      if (fed.length > 0 && fed.every(({ isEmpty }) => isEmpty)) this.site.cutPower(host, toMs)
     }
     this.site.pass(toMs)
   }
 
   /** Stops the simulated watchdog when its host goes down, and restarts it when the host has booted. */
-  #followOwn(): void {
-    if (this.#own === undefined) return
-    const isAway = !this.site.answers(this.#own, this.nowMs)
-    if (this.#away && !isAway) this.#restart()
-    this.#away = isAway
-    if (isAway) this.#later = []
+  #followWatchdogHost(): void {
+    if (this.#watchdogHost === undefined) return
+    const isAway = !this.site.answers(this.#watchdogHost, this.nowMs)
+    if (this.#isWatchdogDown && !isAway) this.#restart()
+    this.#isWatchdogDown = isAway
+    if (isAway) this.#scheduledInputs = []
   }
 
   #restart(): void {
-    this.#boots += 1
+    this.#bootCount += 1
     this.#bootedAtMs = this.nowMs
-    this.#away = false
+    this.#isWatchdogDown = false
     const feeds = feedsOf(this.state)
     this.state = initialState(snapshotOf(this.state), this.state.policy, this.#now())
     this.#round = 0
-    this.#deliver({ kind: 'started', breadcrumbs: [] })
-    this.#deliver({ kind: 'fed', feeds })
+    this.#deliverInput({ kind: 'started', breadcrumbs: [] })
+    this.#deliverInput({ kind: 'fed', feeds })
   }
 
-  #deliver(input: Input): void {
-    if (this.#away) return
+  #deliverInput(input: Input): void {
+    if (this.#isWatchdogDown) return
     const now = this.#now()
     const decision = decide(this.state, input, now)
     this.state = decision.state
     for (const event of decision.events) this.events.push({ ...event, afterMs: this.nowMs })
     this.#wakeAtMs = decision.wakeAt === undefined ? undefined : this.nowMs + decision.wakeAt.monoMs - now.monoMs
-    for (const effect of decision.effects) this.#act(effect)
+    for (const effect of decision.effects) this.#simulateEffect(effect)
     // Probes that were requested together return their results in one batch, which keeps the simulation fast when many
     // hosts start.
     const asked = decision.effects.flatMap((effect) => (effect.kind === 'probe' ? effect.hosts : []))
-    if (asked.length > 0) this.#soon(SECOND, () => ({ kind: 'probed', evidence: this.#evidence(0, asked) }))
+    if (asked.length > 0)
+      this.#scheduleInput(SECOND, () => ({ kind: 'probed', evidence: this.#simulateProbeResults(0, asked) }))
   }
 
-  #act(effect: Effect): void {
+  #simulateEffect(effect: Effect): void {
     if (effect.kind === 'action') {
       const { action } = effect
       const { afterMs, end } = this.site.carryOut(action, this.nowMs)
-      this.#soon(afterMs, () => ({ kind: 'action-result', action: action.id, result: end() }))
+      this.#scheduleInput(afterMs, () => ({ kind: 'action-result', action: action.id, result: end() }))
     } else if (effect.kind === 'command') {
       const { command } = effect
-      this.#soon(SWITCHING_MS, () => ({ kind: 'command-result', command: command.id, result: this.#switch(command) }))
+      this.#scheduleInput(SWITCHING_MS, () => ({
+        kind: 'command-result',
+        command: command.id,
+        result: this.#simulateCommand(command),
+      }))
     }
   }
 
-  #soon(afterMs: number, input: () => Input): void {
-    this.#later.push({ atMs: this.nowMs + Math.max(SECOND, afterMs), input })
+  #scheduleInput(afterMs: number, input: () => Input): void {
+    this.#scheduledInputs.push({ atMs: this.nowMs + Math.max(SECOND, afterMs), input })
   }
 
-  #read(): void {
+  #pollUpses(): void {
     const runs = (host: string) => this.site.runs(host)
-    this.#deliver({ kind: 'ups-read', readings: this.batteries.map((each) => each.reading(this.#now(), runs)) })
+    this.#deliverInput({ kind: 'ups-read', readings: this.batteries.map((each) => each.reading(this.#now(), runs)) })
   }
 
-  #show(): void {
+  #pollClusters(): void {
     const feeds = feedsOf(this.state)
     for (const site of this.site.sites(this.#now(), this.nowMs)) {
-      if (site.nodes.some(({ online }) => online)) this.#deliver({ kind: 'power-site', site })
+      if (site.nodes.some(({ online }) => online)) this.#deliverInput({ kind: 'power-site', site })
     }
-    this.#deliver({ kind: 'fed', feeds: { ...feeds, peers: this.site.peers(this.#now(), this.nowMs) } })
+    this.#deliverInput({ kind: 'fed', feeds: { ...feeds, peers: this.site.peers(this.#now(), this.nowMs) } })
   }
 
-  #ask(): void {
+  #runProbeRound(): void {
     this.#round += 1
-    this.#deliver({ kind: 'round', round: this.#round, evidence: this.#evidence(this.#round) })
+    this.#deliverInput({ kind: 'round', round: this.#round, evidence: this.#simulateProbeResults(this.#round) })
   }
 
-  #evidence(round: number, only?: readonly string[]): readonly Evidence[] {
+  #simulateProbeResults(round: number, only?: readonly string[]): readonly Evidence[] {
     const { hosts, references } = this.state.policy
     const asked = [
       ...hosts.map(({ name, channels }) => ({ name, channels, lives: this.site.answers(name, this.nowMs) })),
@@ -209,19 +219,19 @@ export class ForecastRun {
   }
 
   /** Polls the power devices that were reachable before the simulation. */
-  #look(): void {
+  #pollPowerDevices(): void {
     for (const { device, readings, reachable } of Object.values(this.#devices)) {
       if (reachable !== true) continue
-      const now = Object.keys(readings).map((outlet) => [outlet, this.#reading(device, outlet)] as const)
+      const now = Object.keys(readings).map((outlet) => [outlet, this.#outletReading(device, outlet)] as const)
       const identity = this.state.pins[device]
       const read = { kind: 'device-read', device, readings: Object.fromEntries(now) } as const
-      this.#deliver(identity === undefined ? read : { ...read, identity })
+      this.#deliverInput(identity === undefined ? read : { ...read, identity })
     }
   }
 
-  #reading(device: string, outlet: string): Reading {
+  #outletReading(device: string, outlet: string): Reading {
     const before = this.#devices[device]?.readings[outlet]
-    const host = this.#hostOn(device, outlet)
+    const host = this.#hostOnOutlet(device, outlet)
     const at = this.#now()
     if (host === undefined) return { ...(before ?? { state: 'unknown' }), at }
     const isOn = this.site.isOutletOn(host)
@@ -230,15 +240,15 @@ export class ForecastRun {
     return { state: isOn ? 'on' : 'off', watts: this.site.runs(host) ? runningWatts : 0, at }
   }
 
-  #switch({ op, ref }: Command): CommandResult {
-    const host = this.#hostOn(ref.device, ref.outlet)
+  #simulateCommand({ op, ref }: Command): CommandResult {
+    const host = this.#hostOnOutlet(ref.device, ref.outlet)
     if (host !== undefined && (op === 'off' || op === 'on')) this.site.switchOutlet(host, op === 'on', this.nowMs)
     const identity = this.state.pins[ref.device]
-    const result = { outcome: 'ok', reading: this.#reading(ref.device, ref.outlet) } as const
+    const result = { outcome: 'ok', reading: this.#outletReading(ref.device, ref.outlet) } as const
     return identity === undefined ? result : { ...result, identity }
   }
 
-  #hostOn(device: string, outlet: string): string | undefined {
+  #hostOnOutlet(device: string, outlet: string): string | undefined {
     const isIt = (ref: { device: string; outlet: string }) => ref.device === device && ref.outlet === outlet
     return this.state.policy.hosts.find(({ levels }) => levels.some((level) => level.some(isIt)))?.name
   }

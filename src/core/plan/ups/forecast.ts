@@ -1,8 +1,8 @@
 import { durationText, list } from '../../phrase.ts'
 import { isIdle, isShutdownOver } from '../../queries/plan-progress.ts'
-import { liveOutage } from '../../queries/supply.ts'
+import { activePowerOutage } from '../../queries/supply.ts'
 import type { PowerOutage } from '../../state/features/ups.ts'
-import type { PowerSite } from '../../state/features/ups-site.ts'
+import type { PowerPlanCluster } from '../../state/features/ups-site.ts'
 import { metaOf, modeOf } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
@@ -19,14 +19,14 @@ import type {
   ForecastAssumptions,
   ForecastCluster,
   ForecastHost,
-  ForecastMoment,
-  ForecastUnit,
+  ForecastTimelineEntry,
+  UpsForecast,
 } from './types.ts'
 
 const HORIZON_MS = 24 * 3_600_000
 /** By default, mains is assumed to return this long after the plan's last action. */
-const BACK_AFTER_MS = 5 * 60_000
-const IN_TIMELINE = /^(?:power-|ups-low|cycle-failed|switched-on|cycle-done)/
+const MAINS_RETURN_DELAY_MS = 5 * 60_000
+const TIMELINE_EVENT_PATTERN = /^(?:power-|ups-low|cycle-failed|switched-on|cycle-done)/
 
 /**
  * Simulates a power failure that begins now, or the rest of the current one. It uses the real decision code, but
@@ -35,7 +35,7 @@ const IN_TIMELINE = /^(?:power-|ups-low|cycle-failed|switched-on|cycle-done)/
 export function forecastOutage(state: State, at: At, supposed: ForecastAssumptions = {}): Forecast | undefined {
   const { ups } = state.policy
   if (ups === undefined) return undefined
-  const live = liveOutage(state)
+  const live = activePowerOutage(state)
   const run = new ForecastRun(inActMode(state), ups, at, supposed)
   const backs = simulateOutage(run, live, supposed)
   return {
@@ -43,7 +43,7 @@ export function forecastOutage(state: State, at: At, supposed: ForecastAssumptio
     mode: modeOf(state),
     units: run.batteries.map((battery) => forecastUnitOf(state, battery, backs)),
     hosts: ups.hosts.map(({ host }) => forecastHostOf(state, ups, run, host)),
-    clusters: clustersOf(state, ups),
+    clusters: forecastClustersOf(state, ups),
     timeline: timelineOf(run, backs),
     mainsBackAfterMs: backs.backAtMs,
     ends: backs.isOver ? 'over' : 'horizon',
@@ -86,27 +86,27 @@ function simulateOutage(
   let left: Record<string, number | undefined> = {}
   let backAtMs: number | undefined
   let quietSinceMs: number | undefined
-  if (live?.phase !== 'returning') run.fail(supposed.units)
+  if (live?.phase !== 'returning') run.failMains(supposed.units)
   while (run.nowMs < HORIZON_MS) {
     run.step()
     for (const { unit, isEmpty } of run.batteries) if (isEmpty) empty[unit] ??= run.nowMs
-    const outage = liveOutage(run.state)
+    const outage = activePowerOutage(run.state)
     if (backAtMs !== undefined) {
       if (outage === undefined) return { isOver: true, backAtMs, left, empty }
       continue
     }
-    quietSinceMs = isAllDown(run, outage) ? (quietSinceMs ?? run.nowMs) : undefined
-    const dueMs = supposed.mainsBackAfterMs ?? (quietSinceMs ?? Number.POSITIVE_INFINITY) + BACK_AFTER_MS
+    quietSinceMs = isShutdownComplete(run, outage) ? (quietSinceMs ?? run.nowMs) : undefined
+    const dueMs = supposed.mainsBackAfterMs ?? (quietSinceMs ?? Number.POSITIVE_INFINITY) + MAINS_RETURN_DELAY_MS
     if (run.nowMs < dueMs) continue
     backAtMs = run.nowMs
     left = Object.fromEntries(run.batteries.map(({ unit, chargePercent }) => [unit, chargePercent]))
-    run.restore()
+    run.restoreMains()
   }
   return { isOver: false, left, empty, backAtMs }
 }
 
-function isAllDown(run: ForecastRun, outage: PowerOutage | undefined): boolean {
-  if (run.isAway) return true
+function isShutdownComplete(run: ForecastRun, outage: PowerOutage | undefined): boolean {
+  if (run.isWatchdogDown) return true
   if (outage === undefined) return false
   const going = Object.values(outage.hosts).filter(({ stage }) => stage >= 0)
   if (going.length === 0) return outage.stages.every(({ begunAt }) => begunAt !== undefined)
@@ -122,7 +122,7 @@ function forecastUnitOf(
   state: State,
   battery: ForecastRun['batteries'][number],
   course: SimulationResult,
-): ForecastUnit {
+): UpsForecast {
   const { unit, loads } = battery
   const { chargePercent, runtimeMs } = state.upsNow[unit]?.heard ?? {}
   const leftPercent = course.left[unit]
@@ -149,24 +149,24 @@ function forecastHostOf(state: State, policy: UpsPolicy, run: ForecastRun, host:
     ...shutdownEstimateOf(state, policy, fed as NonNullable<typeof fed>),
     stage,
     offAfterMs,
-    lostPowerAfterMs: run.site.lostAtMs(host),
+    lostPowerAfterMs: run.site.powerLostAtMs(host),
     backAfterMs,
   }
 }
 
-function timelineOf(run: ForecastRun, { backAtMs, empty }: SimulationResult): readonly ForecastMoment[] {
+function timelineOf(run: ForecastRun, { backAtMs, empty }: SimulationResult): readonly ForecastTimelineEntry[] {
   const reported = run.events
-    .filter(({ code }) => IN_TIMELINE.test(code))
-    .map(({ afterMs, code, sentence, host }): ForecastMoment => {
+    .filter(({ code }) => TIMELINE_EVENT_PATTERN.test(code))
+    .map(({ afterMs, code, sentence, host }): ForecastTimelineEntry => {
       return { afterMs, code, sentence, host }
     })
-  const lost = run.site.lost.map(({ host, atMs }): ForecastMoment => {
+  const lost = run.site.lost.map(({ host, atMs }): ForecastTimelineEntry => {
     return { afterMs: atMs, code: 'supposed', sentence: `The battery is empty and ${host} loses its power.`, host }
   })
-  const emptied = Object.entries(empty).map(([unit, afterMs]): ForecastMoment => {
+  const emptied = Object.entries(empty).map(([unit, afterMs]): ForecastTimelineEntry => {
     return { afterMs, code: 'supposed', sentence: `The battery of UPS ${unit} is empty.` }
   })
-  const back: ForecastMoment[] =
+  const back: ForecastTimelineEntry[] =
     backAtMs === undefined ? [] : [{ afterMs: backAtMs, code: 'supposed', sentence: 'Mains is back (assumed).' }]
   // At equal times, an assumed event is listed before the plan's reaction to it.
   return [...emptied, ...lost, ...back, ...reported].sort((a, b) => a.afterMs - b.afterMs)
@@ -190,7 +190,7 @@ function describeAssumptions(
     .filter(({ cluster, guest }) => measuredMs(state, guestDurationKey(cluster, guest.guest)) === undefined)
   return [
     supposed.mainsBackAfterMs === undefined
-      ? `mains is back ${durationText(BACK_AFTER_MS)} after the last shutdown`
+      ? `mains is back ${durationText(MAINS_RETURN_DELAY_MS)} after the last shutdown`
       : `mains is back ${durationText(supposed.mainsBackAfterMs)} after it failed`,
     ...(supposed.runtimeMs === undefined
       ? withoutRuntime.map(({ unit }) => `UPS ${unit} reports no runtime, and its battery does not run out`)
@@ -210,19 +210,19 @@ function describeAssumptions(
 }
 
 /** Returns, for each cluster, the votes left after each stage and the way in which HA can release its watchdogs. */
-function clustersOf(state: State, policy: UpsPolicy): readonly ForecastCluster[] {
+function forecastClustersOf(state: State, policy: UpsPolicy): readonly ForecastCluster[] {
   return Object.values(state.powerSites).map((site) => {
     const { ha } = site
     return {
       cluster: site.cluster,
       ha: ha.quiet ? 'nothing-managed' : ha.way,
       ...(ha.quiet || ha.why === undefined ? {} : { why: ha.why }),
-      stages: stagesOf(site, policy),
+      stages: forecastStagesOf(site, policy),
     }
   })
 }
 
-function stagesOf(site: PowerSite, policy: UpsPolicy): ForecastCluster['stages'] {
+function forecastStagesOf(site: PowerPlanCluster, policy: UpsPolicy): ForecastCluster['stages'] {
   const gone: string[] = []
   return policy.stages.flatMap(({ name, hosts }) => {
     const own = site.nodes.filter(({ host }) => host !== undefined && hosts.includes(host))

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { NightOptions, PowerNight } from '../../../../test/sim/power/power-night.ts'
 import { haTwo, night, three } from '../../../../test/sim/power/story.ts'
-import type { PowerSite } from '../../state/features/ups-site.ts'
+import type { PowerPlanCluster } from '../../state/features/ups-site.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
 import { planRisks } from '../../ups/risks.ts'
 
@@ -29,7 +29,7 @@ describe('risks of the power failure plan', () => {
   it('a missing API privilege is reported as a risk', () => {
     const site = night()
     const lacks = [{ for: 'nodes', sentence: 'the API token lacks Sys.PowerMgmt on /nodes' }] as const
-    site.deliver({ kind: 'power-site', site: { ...(site.state.powerSites.main as PowerSite), lacks } })
+    site.deliver({ kind: 'power-site', site: { ...(site.state.powerSites.main as PowerPlanCluster), lacks } })
     expect(risksOf(site)).toEqual([
       {
         code: 'no-access',
@@ -70,7 +70,7 @@ describe('risks of the power failure plan', () => {
     expect(codes({ fed: all, runsHere: 'pve1' })).toEqual(['carries-us pve1'])
 
     const site = night({ fed: { pve2: wake } })
-    const main = site.state.powerSites.main as PowerSite
+    const main = site.state.powerSites.main as PowerPlanCluster
     const nodes = main.nodes.map((node) => ({ ...node, wakeable: false }))
     site.deliver({ kind: 'power-site', site: { ...main, nodes } })
     expect(risksOf(site)).toMatchObject([{ code: 'no-way-up', subject: 'pve2', grave: true }])

@@ -1,6 +1,6 @@
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
 import type { ActionResult, PlanAction } from '../../state/features/cluster-actions.ts'
-import type { PowerSite, SiteGuest } from '../../state/features/ups-site.ts'
+import type { PowerPlanCluster, PowerPlanGuest } from '../../state/features/ups-site.ts'
 import { feedsOf } from '../../state/initial.ts'
 import type { PeersView, State } from '../../state/types.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
@@ -10,33 +10,33 @@ import { bootDurationKey, guestDurationKey, measuredMs, nodeDurationKey } from '
 /** The assumed time from power-on to the first reply, for a host whose boot has not been measured. */
 export const ASSUMED_BOOT_MS = 3 * 60_000
 const COMMAND_MS = 1_000
-const HA_MS = 15_000
+const HA_COMMAND_DURATION_MS = 15_000
 const GUEST_START_MS = 10_000
 /** Guests with `onboot` start this long after their node responds. */
-const ONBOOT_MS = 30_000
+const ONBOOT_DELAY_MS = 30_000
 /** A host still responds for this long after its shutdown begins. */
-const STILL_ANSWERS_MS = 5_000
+const RESPONDS_AFTER_SHUTDOWN_MS = 5_000
 
-type Host = { state: 'up' | 'going-down' | 'off' | 'booting'; changesAtMs?: number; outlet: boolean }
-type Guest = SiteGuest & { running?: boolean; startsAtMs?: number }
+type SimulatedHost = { state: 'up' | 'going-down' | 'off' | 'booting'; changesAtMs?: number; outlet: boolean }
+type SimulatedGuest = PowerPlanGuest & { running?: boolean; startsAtMs?: number }
 
 export type SimulatedAction = { readonly afterMs: number; readonly end: () => ActionResult }
 
-const DONE: ActionResult = { outcome: 'done', code: 'done', sentence: 'It is done.' }
-const LOCKED: ActionResult = { outcome: 'failed', code: 'not-stopped', sentence: 'It is locked.' }
+const SUCCESS_RESULT: ActionResult = { outcome: 'done', code: 'done', sentence: 'It is done.' }
+const GUEST_LOCKED_RESULT: ActionResult = { outcome: 'failed', code: 'not-stopped', sentence: 'It is locked.' }
 
 /** Simulates hosts, guests and HA for a forecast. Actions succeed, and take as long as they did when last measured. */
 export class SiteModel {
   readonly #state: State
   readonly #policy: UpsPolicy
-  readonly #hosts = new Map<string, Host>()
-  readonly #sites = new Map<string, PowerSite>()
-  readonly #guests = new Map<string, Guest[]>()
+  readonly #hosts = new Map<string, SimulatedHost>()
+  readonly #sites = new Map<string, PowerPlanCluster>()
+  readonly #guests = new Map<string, SimulatedGuest[]>()
   /**
    * The time at which all LRMs of each cluster have released their watchdogs. A cluster has no entry while HA manages
    * its services.
    */
-  readonly #quietFromMs = new Map<string, number>()
+  readonly #haReleasedAtMs = new Map<string, number>()
   /** The hosts that lost power while running because their battery ran out. */
   readonly lost: { readonly host: string; readonly atMs: number }[] = []
 
@@ -53,7 +53,7 @@ export class SiteModel {
         site.cluster,
         site.guests.map((guest) => ({ ...guest })),
       )
-      if (site.ha.quiet) this.#quietFromMs.set(site.cluster, 0)
+      if (site.ha.quiet) this.#haReleasedAtMs.set(site.cluster, 0)
     }
   }
 
@@ -65,7 +65,7 @@ export class SiteModel {
   answers(host: string, nowMs: number): boolean {
     const known = this.#hosts.get(host)
     if (known?.state !== 'going-down') return known?.state === 'up'
-    return nowMs < this.#wentAtMs(host, known) + STILL_ANSWERS_MS
+    return nowMs < this.#shutdownStartMs(host, known) + RESPONDS_AFTER_SHUTDOWN_MS
   }
 
   isOutletOn(host: string): boolean {
@@ -77,31 +77,31 @@ export class SiteModel {
     if (known === undefined || known.outlet === on) return
     known.outlet = on
     if (on) this.boot(host, nowMs)
-    else this.#off(host)
+    else this.#powerOff(host)
   }
 
   /** Cuts the power of a host whose UPS battery is empty. */
-  cut(host: string, atMs: number): void {
+  cutPower(host: string, atMs: number): void {
     if (!this.runs(host)) return
     this.lost.push({ host, atMs })
-    this.#off(host)
+    this.#powerOff(host)
   }
 
-  lostAtMs(host: string): number | undefined {
+  powerLostAtMs(host: string): number | undefined {
     return this.lost.find((each) => each.host === host)?.atMs
   }
 
   /** When mains returns, boots a host that had lost power, as its firmware is assumed to do. */
-  powered(host: string, nowMs: number): void {
-    if (this.lostAtMs(host) !== undefined && !this.runs(host)) this.boot(host, nowMs)
+  bootAfterBlackout(host: string, nowMs: number): void {
+    if (this.powerLostAtMs(host) !== undefined && !this.runs(host)) this.boot(host, nowMs)
   }
 
   pass(nowMs: number): void {
     for (const [name, host] of this.#hosts) {
       if (host.changesAtMs === undefined || host.changesAtMs > nowMs) continue
       host.changesAtMs = undefined
-      if (host.state === 'going-down') this.#off(name)
-      else if (host.state === 'booting') this.#up(name, host, nowMs)
+      if (host.state === 'going-down') this.#powerOff(name)
+      else if (host.state === 'booting') this.#finishBoot(name, host, nowMs)
     }
     for (const guests of this.#guests.values()) {
       for (const guest of guests) {
@@ -123,10 +123,10 @@ export class SiteModel {
     switch (action.do) {
       case 'quiet-ha':
       case 'arm-ha':
-        return succeedAfter(HA_MS, () => this.#setHa(action, nowMs + HA_MS))
+        return succeedAfter(HA_COMMAND_DURATION_MS, () => this.#setHa(action, nowMs + HA_COMMAND_DURATION_MS))
       case 'stop-guest': {
         const locked = this.#guests.get(action.cluster)?.find(({ guest }) => guest === action.guest)?.locked
-        if (locked === true) return { afterMs: COMMAND_MS, end: () => LOCKED }
+        if (locked === true) return { afterMs: COMMAND_MS, end: () => GUEST_LOCKED_RESULT }
         const tookMs = measuredMs(this.#state, guestDurationKey(action.cluster, action.guest)) ?? action.timeoutMs
         return succeedAfter(Math.min(tookMs, action.timeoutMs), () =>
           this.#setGuest(action.cluster, action.guest, false),
@@ -162,14 +162,14 @@ export class SiteModel {
     const site = [...this.#sites.values()].find(({ nodes }) => nodes.some((node) => node.host === host))
     const own = site?.nodes.find((node) => node.host === host)
     if (own === undefined || own.wakeable === false) return false
-    const lives = (node: PowerSite['nodes'][number]) =>
+    const lives = (node: PowerPlanCluster['nodes'][number]) =>
       node.host === undefined ? node.online : this.#hosts.get(node.host)?.state === 'up'
     return site?.nodes.some((node) => node !== own && lives(node)) === true
   }
 
   /** Returns the simulated state of each cluster. */
-  sites(at: At, nowMs: number): readonly PowerSite[] {
-    return [...this.#sites.values()].map((site) => this.#site(site, at, nowMs))
+  sites(at: At, nowMs: number): readonly PowerPlanCluster[] {
+    return [...this.#sites.values()].map((site) => this.#simulatedCluster(site, at, nowMs))
   }
 
   /** Returns the simulated membership view of each cluster. */
@@ -178,13 +178,13 @@ export class SiteModel {
     for (const [cluster, view] of Object.entries(feedsOf(this.#state).peers)) {
       const isUp = (host: string) => this.#hosts.get(host)?.state === 'up'
       const site = this.#sites.get(cluster)
-      const quorate = site === undefined ? view.quorate : this.#site(site, at, nowMs).trusted
+      const quorate = site === undefined ? view.quorate : this.#simulatedCluster(site, at, nowMs).trusted
       views[cluster] = { ...view, at, quorate, members: view.nodes.filter(isUp), cleanStops: {}, tasks: {} }
     }
     return views
   }
 
-  #site(site: PowerSite, at: At, nowMs: number): PowerSite {
+  #simulatedCluster(site: PowerPlanCluster, at: At, nowMs: number): PowerPlanCluster {
     const isUp = (host: string | undefined, online: boolean) =>
       host === undefined ? online : this.#hosts.get(host)?.state === 'up'
     const nodes = site.nodes.map((node) => ({ ...node, online: isUp(node.host, node.online) }))
@@ -193,7 +193,7 @@ export class SiteModel {
       return all + (isOnline === node.online ? 0 : isOnline ? node.votes : -node.votes)
     }, 0)
     const quorum = site.quorum === undefined ? undefined : { ...site.quorum, present: site.quorum.present + change }
-    const quietFromMs = this.#quietFromMs.get(site.cluster)
+    const quietFromMs = this.#haReleasedAtMs.get(site.cluster)
     const isQuiet = quietFromMs !== undefined && quietFromMs <= nowMs
     const trusted = quorum === undefined ? site.trusted : quorum.present >= quorum.needed
     return {
@@ -201,7 +201,7 @@ export class SiteModel {
       at,
       nodes,
       trusted,
-      guests: (this.#guests.get(site.cluster) ?? []).map((guest) => guestOf(guest, trusted ? nodes : [])),
+      guests: (this.#guests.get(site.cluster) ?? []).map((guest) => reportedGuestOf(guest, trusted ? nodes : [])),
       quorum,
       ha: {
         ...site.ha,
@@ -213,11 +213,11 @@ export class SiteModel {
     }
   }
 
-  #wentAtMs(host: string, { changesAtMs = 0 }: Host): number {
-    return changesAtMs - this.#downMs(host)
+  #shutdownStartMs(host: string, { changesAtMs = 0 }: SimulatedHost): number {
+    return changesAtMs - this.#shutdownDurationMs(host)
   }
 
-  #downMs(host: string): number {
+  #shutdownDurationMs(host: string): number {
     return measuredMs(this.#state, nodeDurationKey(host)) ?? this.#policy.nodeDownMs
   }
 
@@ -225,7 +225,7 @@ export class SiteModel {
     const known = this.#hosts.get(host)
     if (known?.state !== 'up') return
     known.state = 'going-down'
-    known.changesAtMs = nowMs + COMMAND_MS + this.#downMs(host)
+    known.changesAtMs = nowMs + COMMAND_MS + this.#shutdownDurationMs(host)
   }
 
   /** Starts booting a host after an ON or a Wake-on-LAN packet. It responds once its boot time has passed. */
@@ -236,14 +236,14 @@ export class SiteModel {
     known.changesAtMs = nowMs + (measuredMs(this.#state, bootDurationKey(host)) ?? ASSUMED_BOOT_MS)
   }
 
-  #up(name: string, host: Host, nowMs: number): void {
+  #finishBoot(name: string, host: SimulatedHost, nowMs: number): void {
     host.state = 'up'
     for (const guest of this.#guestsOn(name)) {
-      if (guest.onboot && !guest.ha) guest.startsAtMs = nowMs + ONBOOT_MS
+      if (guest.onboot && !guest.ha) guest.startsAtMs = nowMs + ONBOOT_DELAY_MS
     }
   }
 
-  #off(name: string): void {
+  #powerOff(name: string): void {
     const host = this.#hosts.get(name)
     if (host === undefined) return
     host.state = 'off'
@@ -260,11 +260,11 @@ export class SiteModel {
    */
   #setHa({ do: what, cluster, way }: Extract<PlanAction, { do: 'quiet-ha' | 'arm-ha' }>, nowMs: number): void {
     if (what === 'quiet-ha') {
-      this.#quietFromMs.set(cluster, nowMs + (way === 'ignore' ? LRM_IDLE_MS : 0))
+      this.#haReleasedAtMs.set(cluster, nowMs + (way === 'ignore' ? LRM_IDLE_MS : 0))
       return
     }
-    this.#quietFromMs.delete(cluster)
-    for (const guest of this.#guests.get(cluster) ?? []) if (guest.ha) guest.startsAtMs = nowMs + ONBOOT_MS
+    this.#haReleasedAtMs.delete(cluster)
+    for (const guest of this.#guests.get(cluster) ?? []) if (guest.ha) guest.startsAtMs = nowMs + ONBOOT_DELAY_MS
   }
 
   #setGuest(cluster: string, id: string, running: boolean): void {
@@ -272,8 +272,8 @@ export class SiteModel {
     if (guest !== undefined) Object.assign(guest, { running })
   }
 
-  #guestsOn(host: string): readonly Guest[] {
-    const found: Guest[] = []
+  #guestsOn(host: string): readonly SimulatedGuest[] {
+    const found: SimulatedGuest[] = []
     for (const site of this.#sites.values()) {
       const node = site.nodes.find((each) => each.host === host)?.node
       for (const guest of this.#guests.get(site.cluster) ?? []) if (guest.node === node) found.push(guest)
@@ -287,13 +287,16 @@ function succeedAfter(afterMs: number, act: () => void): SimulatedAction {
     afterMs,
     end: () => {
       act()
-      return DONE
+      return SUCCESS_RESULT
     },
   }
 }
 
 /** The state of a guest is not reported while its node is offline or lacks quorum. */
-function guestOf({ startsAtMs: _, running, ...guest }: Guest, nodes: PowerSite['nodes']): SiteGuest {
+function reportedGuestOf(
+  { startsAtMs: _, running, ...guest }: SimulatedGuest,
+  nodes: PowerPlanCluster['nodes'],
+): PowerPlanGuest {
   const isUp = nodes.find(({ node }) => node === guest.node)?.online === true
   return isUp && running !== undefined ? { ...guest, running } : guest
 }

@@ -17,10 +17,10 @@ export type Forecast = {
   readonly isLive: boolean
   /** The current mode of the watchdog. */
   readonly mode: 'act' | 'dry-run'
-  readonly units: readonly ForecastUnit[]
+  readonly units: readonly UpsForecast[]
   readonly hosts: readonly ForecastHost[]
   readonly clusters: readonly ForecastCluster[]
-  readonly timeline: readonly ForecastMoment[]
+  readonly timeline: readonly ForecastTimelineEntry[]
   /** The assumed time at which mains returns. */
   readonly mainsBackAfterMs?: number
   /** The value `horizon` means that the simulation had not finished after one day. */
@@ -29,7 +29,7 @@ export type Forecast = {
   readonly supposed: readonly string[]
 }
 
-export type ForecastMoment = {
+export type ForecastTimelineEntry = {
   readonly afterMs: number
   /** The code `supposed` marks an assumed external event, as opposed to one that the plan reports. */
   readonly code: EventCode | 'supposed'
@@ -37,7 +37,7 @@ export type ForecastMoment = {
   readonly host?: string
 }
 
-export type ForecastUnit = {
+export type UpsForecast = {
   readonly unit: string
   /** The values that the UPS currently reports. */
   readonly chargePercent?: number

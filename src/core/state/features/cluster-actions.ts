@@ -65,10 +65,10 @@ export type CephFlag = 'pause' | 'nodown' | 'nobackfill' | 'norebalance' | 'nore
 export type ActionOf<Kind extends ClusterAction['do']> = Extract<ClusterAction, { readonly do: Kind }>
 
 /** An action of the power failure plan, which never migrates guests. */
-export type AddressedAction = Exclude<ClusterAction, ActionOf<'migrate-guest'>> & { readonly cluster: string }
+export type ActionWithCluster = Exclude<ClusterAction, ActionOf<'migrate-guest'>> & { readonly cluster: string }
 
 /** An action as it is sent after its ID has been committed. After `limitMs`, its outcome counts as unclear. */
-export type PlanAction = AddressedAction & { readonly id: string; readonly limitMs: number }
+export type PlanAction = ActionWithCluster & { readonly id: string; readonly limitMs: number }
 
 /**
  * The result of an action. `failed` means that it definitely had no effect; `unclear` means that it may have had one,

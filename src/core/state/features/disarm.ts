@@ -36,6 +36,6 @@ export type DisarmRow = {
   readonly note: string
 }
 
-export function keyOf({ cluster, node }: { readonly cluster: string; readonly node: string }): string {
+export function disarmKeyOf({ cluster, node }: { readonly cluster: string; readonly node: string }): string {
   return `${cluster}/${node}`
 }

@@ -126,9 +126,9 @@ export type GuestObservations = {
   readonly excusedAt?: At
 }
 
-export type GuestTrack = { readonly record: GuestRecord; readonly signs: GuestObservations }
+export type GuestMonitorState = { readonly record: GuestRecord; readonly signs: GuestObservations }
 
-export const NEW_TRACK: GuestTrack = {
+export const INITIAL_GUEST_MONITOR_STATE: GuestMonitorState = {
   record: { counts: { watchdog: 0, probable: 0, recovery: 0 }, lines: [], resets: [], outageResets: 0, run: {} },
   signs: {},
 }

@@ -27,7 +27,7 @@ export type SharedVerdict = {
 export type SharedVerdicts = Readonly<Record<string, SharedVerdict>>
 
 /** The current state of the other instances. It is not persisted. */
-export type PairNow = {
+export type MultiInstanceStatus = {
   readonly role: Role
   readonly policy: WitnessPolicy
   /** The reason why this instance may not act. It is undefined on a leader that etcd has confirmed. */
@@ -39,4 +39,4 @@ export type PairNow = {
 }
 
 /** An outlet that a former leader turned off, and may still turn back on. */
-export type FormerLeaderPendingOn = { readonly operation: string; readonly until: At }
+export type FormerLeaderPendingPowerOn = { readonly operation: string; readonly until: At }

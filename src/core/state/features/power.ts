@@ -69,15 +69,15 @@ export type Reading = {
   readonly at: At
 }
 
-export type LegStep = 'planned' | 'arming' | 'turning-off' | 'off' | 'turning-on' | 'settling' | 'on'
+export type OutletStep = 'planned' | 'arming' | 'turning-off' | 'off' | 'turning-on' | 'settling' | 'on'
 
 /** The progress of one outlet in a power operation. */
-export type Leg = {
+export type OutletProgress = {
   readonly ref: DeviceRef
   /** The reading from before the operation switched the outlet, or undefined until it has been read. */
   readonly before?: Reading
   readonly last?: Reading
-  readonly step: LegStep
+  readonly step: OutletStep
   readonly identityOk?: boolean
   /** The number of attempts of the current step. */
   readonly attempts: number
@@ -115,7 +115,7 @@ export type PowerOperation = {
   readonly claim: { readonly id: string; readonly revision: number }
   /** A hash of the target's outlets when the operation was created, so that a reload cannot retarget it. */
   readonly mappingHash: string
-  readonly legs: readonly Leg[]
+  readonly legs: readonly OutletProgress[]
   /** Descriptions of the evidence that led to the operation. */
   readonly basis: readonly string[]
   readonly barrier: OperationPhase

@@ -2,10 +2,10 @@ import type { Result } from '../../result.ts'
 import type { At } from '../../time.ts'
 import type { HaRequestedState } from './cluster-actions.ts'
 import type { HostFacts, PendingUpgrade } from './update-host.ts'
-import type { SiteGuest } from './ups-site.ts'
+import type { PowerPlanGuest } from './ups-site.ts'
 
 /** The hosts whose state an update needs for its next step. The cluster of each host is read as well. */
-export type WantedObservation = readonly {
+export type ObservationRequest = readonly {
   readonly host: string
   readonly cluster: string
   readonly unit?: string
@@ -26,7 +26,7 @@ export type UpdateObservation = {
   /** Whether Ansible is patching guests. */
   readonly patching: boolean
   /** The state of each cluster. An entry is undefined if no node with quorum has just responded. */
-  readonly sites: Readonly<Record<string, UpdateSite | undefined>>
+  readonly sites: Readonly<Record<string, UpdateClusterState | undefined>>
   readonly hosts: Readonly<Record<string, HostObservation>>
 }
 
@@ -89,7 +89,7 @@ export type QuorumMargin = {
 }
 
 /** The state of a quorate cluster, limited to what a rolling update needs. */
-export type UpdateSite = {
+export type UpdateClusterState = {
   readonly margin: QuorumMargin
   /** A description of any disagreement between the nodes' views. */
   readonly doubt?: string
@@ -153,7 +153,7 @@ export type UpdateStorage = {
   readonly confirmed?: boolean
 }
 
-export type UpdateGuest = SiteGuest & {
+export type UpdateGuest = PowerPlanGuest & {
   /** The configured memory, regardless of how much is in use. */
   readonly memoryBytes: number
   readonly replicatedTo: readonly string[]

@@ -63,16 +63,16 @@ export type UpsReading = {
 }
 
 /** The state of a Proxmox cluster, limited to what the power failure plan needs. Hosts have their configured names. */
-export type PowerSite = {
+export type PowerPlanCluster = {
   readonly cluster: string
   readonly at: At
   /** Whether the data comes from a fresh view with quorum. Otherwise it is the last known state. */
   readonly trusted: boolean
-  readonly nodes: readonly SiteNode[]
-  readonly guests: readonly SiteGuest[]
+  readonly nodes: readonly PowerPlanNode[]
+  readonly guests: readonly PowerPlanGuest[]
   /** The guests that were running when the cluster last had quorum. It is set only if `trusted` is false. */
-  readonly lastRunning?: readonly SiteGuest[]
-  readonly ha: SiteHa
+  readonly lastRunning?: readonly PowerPlanGuest[]
+  readonly ha: PowerPlanHaState
   readonly quorum?: { readonly present: number; readonly needed: number; readonly qdeviceVotes: number }
   /** Whether Ceph is installed and its status can be read. */
   readonly ceph: boolean
@@ -90,7 +90,7 @@ export type PowerSite = {
   }[]
 }
 
-export type SiteNode = {
+export type PowerPlanNode = {
   readonly node: string
   /** The configured host for this node, if there is one. */
   readonly host?: string
@@ -100,7 +100,7 @@ export type SiteNode = {
   readonly wakeable?: boolean
 }
 
-export type SiteGuest = {
+export type PowerPlanGuest = {
   /** The guest ID, such as `qemu/100` or `lxc/101`. */
   readonly guest: string
   readonly name: string
@@ -120,7 +120,7 @@ export type SiteGuest = {
   readonly lock?: string
 }
 
-export type SiteHa = {
+export type PowerPlanHaState = {
   /** Whether no node can fence itself, because HA manages nothing or is disarmed in a mode other than `freeze`. */
   readonly quiet: boolean
   /** The nodes whose LRM may hold the watchdog. */

@@ -3,13 +3,13 @@ import type { StagePolicy, UpsHostPolicy } from '../ups-policy.ts'
 import type { Attempt, CephFlag, HaRequestedState } from './cluster-actions.ts'
 import type { UpsReading } from './ups-site.ts'
 
-export type Supply = 'mains' | 'battery' | 'unknown'
+export type UpsPowerSource = 'mains' | 'battery' | 'unknown'
 
 /** The stored state of one UPS. It is written on each significant change and periodically, more often on battery. */
-export type UnitRow = {
+export type StoredUpsState = {
   readonly unit: string
   /** The last reported power source. */
-  readonly supply: Supply
+  readonly supply: UpsPowerSource
   /** The time at which the power source last changed. */
   readonly since: At
   readonly heardAt: At
@@ -34,7 +34,7 @@ export type UnitRow = {
 }
 
 /** The current state of one UPS. It is deliberately not persisted. */
-export type UnitNow = {
+export type LiveUpsState = {
   readonly unit: string
   /** The most recent poll, whether or not it returned a usable status. */
   readonly reading: UpsReading
@@ -75,7 +75,7 @@ export type PowerOutage = {
   readonly endedAt?: At
   /** The number of times that mains failed again during the restart. */
   readonly relapses: number
-  readonly units: Readonly<Record<string, OutageUnit>>
+  readonly units: Readonly<Record<string, UpsOutageUsage>>
   readonly stages: readonly StageProgress[]
   readonly hosts: Readonly<Record<string, HostProgress>>
   readonly clusters: Readonly<Record<string, ClusterProgress>>
@@ -86,7 +86,7 @@ export type PowerOutage = {
   readonly toldNotBack?: boolean
 }
 
-export type OutageUnit = {
+export type UpsOutageUsage = {
   readonly unit: string
   /** The time on battery before `since`, or in total if `since` is undefined. It restarts when mains fails again. */
   readonly onBatteryMs: number

@@ -7,25 +7,31 @@ import type { UpdateObservation } from '../../state/features/update-observation.
 import type { HostUpdate, Placement, UpdateRun, UpdatesPolicy } from '../../state/features/updates.ts'
 import type { State } from '../../state/types.ts'
 import { type At, elapsedMs, later } from '../../time.ts'
-import { busyObjections, clusterObjections, powerObjection, serviceObjections, startObjections } from '../checks.ts'
-import { hostsWatchdog, type InspectedHostContext, inspectedHostContextOf } from '../host-context.ts'
+import {
+  clusterBlockers,
+  packageManagerBlockers,
+  powerFailureBlocker,
+  serviceBlockers,
+  updateStartBlockers,
+} from '../checks.ts'
+import { type InspectedHostContext, inspectedHostContextOf, isWatchdogHost } from '../host-context.ts'
 import { placeGuests } from '../placement.ts'
 import { describeWork, SETTLE_MS, UpdateRunEditor, withResult } from '../run-edit.ts'
-import { survivorOf } from '../site.ts'
-import { advance } from '../step.ts'
-import { startedByReboot, triesKernel } from '../steps/reboot.ts'
-import { opensInMs } from '../windows.ts'
+import { otherNodeOfTwoNodeCluster } from '../site.ts'
+import { advanceHostUpdate } from '../step.ts'
+import { guestsStartedByReboot, usesKernelTrialBoot } from '../steps/reboot.ts'
+import { msUntilNextWindow } from '../windows.ts'
 import { HostModel } from './model.ts'
 import type { HostForecast, UpdateForecast } from './types.ts'
 
 /** Generous limits on the number of simulated decisions, per host and per guest. */
-const TURNS_PER_HOST = 100
-const TURNS_PER_GUEST = 10
+const MAX_DECISIONS_PER_HOST = 100
+const MAX_DECISIONS_PER_GUEST = 10
 /**
  * An update recomputes the migration targets of all remaining guests after each migration, which takes quadratic time
  * to simulate. Above this number of guests, the forecast keeps the first targets.
  */
-const MAX_GUESTS_PLACED_AGAIN = 20
+const MAX_GUESTS_FOR_REPLANNING = 20
 
 /**
  * The input of an update forecast. `observation` must include the packages and migration constraints of every host in `run`.
@@ -57,13 +63,13 @@ export function forecastUpdate(question: UpdateForecastInput): UpdateForecast {
   }
   const all = hosts.flatMap(({ objections }) => objections)
   const bySentence = Map.groupBy(all, ({ sentence }) => sentence)
-  const power = powerObjection(state, now)
+  const power = powerFailureBlocker(state, now)
   const isShared = ({ sentence }: Hold) => sentence === power?.sentence || (bySentence.get(sentence)?.length ?? 0) > 1
   return {
     securityOnly: run.securityOnly,
-    startsInMs: run.ignoresWindows ? 0 : opensInMs(policy.windows, observation.minuteOfWeek),
+    startsInMs: run.ignoresWindows ? 0 : msUntilNextWindow(policy.windows, observation.minuteOfWeek),
     takesMs,
-    objections: distinct([...(power === undefined ? [] : [power]), ...all.filter(isShared)]),
+    objections: uniqueByMessage([...(power === undefined ? [] : [power]), ...all.filter(isShared)]),
     hosts: hosts.map((host) => ({ ...host, objections: host.objections.filter((each) => !isShared(each)) })),
   }
 }
@@ -71,10 +77,10 @@ export function forecastUpdate(question: UpdateForecastInput): UpdateForecast {
 function forecastHost(question: UpdateForecastInput, update: HostUpdate, startMs: number): HostForecast {
   const { state, policy, observation, now } = question
   const { host } = update
-  const about = { host, canary: policy.canary?.host === host, runsWatchdog: hostsWatchdog(state, host) }
+  const about = { host, canary: policy.canary?.host === host, runsWatchdog: isWatchdogHost(state, host) }
   const unplayed = { ...about, rebootReasons: [], guests: [], steps: [], takesMs: 0, warnings: [] }
   const seen = inspectedHostContextOf(state, observation, update)
-  if (!seen.ok) return { ...unplayed, objections: distinct([seen]) }
+  if (!seen.ok) return { ...unplayed, objections: uniqueByMessage([seen]) }
   const { context } = seen
   if (context.checked?.ok !== true) {
     return { ...unplayed, objections: [{ code: 'apt', sentence: context.checked?.sentence ?? '', lasting: true }] }
@@ -83,27 +89,28 @@ function forecastHost(question: UpdateForecastInput, update: HostUpdate, startMs
   const { boot, objections, ...played } = simulateHostUpdate(question, update, context, pending, startMs)
   // The model omits temporary conditions, so they are checked against the real cluster.
   const passing = [
-    ...clusterObjections(state, context, now),
-    ...startObjections(state, policy, context, now),
-    ...busyObjections(context),
-    ...serviceObjections(context),
+    ...clusterBlockers(state, context, now),
+    ...updateStartBlockers(state, policy, context, now),
+    ...packageManagerBlockers(context),
+    ...serviceBlockers(context),
   ]
-  const survivor = policy.twoNodes === 'disarm-ha' ? survivorOf(context.site, context.node.node) : undefined
+  const survivor =
+    policy.twoNodes === 'disarm-ha' ? otherNodeOfTwoNodeCluster(context.site, context.node.node) : undefined
   const warnings = [...context.facts.problems, ...pending.problems].filter(({ blocks }) => blocks === 'nothing')
   return {
     ...about,
     ...played,
     packages: pending.packages,
-    ifRebootHangs: boot && ifRebootHangs(question, context, boot),
-    objections: distinct([...objections, ...(played.steps.length > 0 ? passing : [])]),
+    ifRebootHangs: boot && describeHungRebootOutcome(question, context, boot),
+    objections: uniqueByMessage([...objections, ...(played.steps.length > 0 ? passing : [])]),
     warnings: [
-      ...distinct(warnings).map(({ sentence }) => sentence),
+      ...uniqueByMessage(warnings).map(({ sentence }) => sentence),
       ...(boot === undefined || survivor === undefined
         ? []
         : [
             `While ${host} reboots, ${survivor} has no quorum: its guests keep running, but none can start, and HA protects nothing. A QDevice avoids this (docs/rolling-updates.md).`,
           ]),
-      ...(boot === undefined ? [] : startedByReboot(context)).map(
+      ...(boot === undefined ? [] : guestsStartedByReboot(context)).map(
         ({ name, guest }) =>
           `${name} (${guest}) is stopped, but the reboot starts it because of onboot. It is then shut down again. Turn onboot off if it must not start.`,
       ),
@@ -115,10 +122,10 @@ function forecastHost(question: UpdateForecastInput, update: HostUpdate, startMs
  * An update editor for forecasts. It records blocking conditions instead of waiting or stopping, so that the simulation
  * continues.
  */
-class ForecastRunEdit extends UpdateRunEditor {
+class ForecastRunEditor extends UpdateRunEditor {
   readonly objections: Hold[] = []
 
-  override isHeldBy(objections: readonly Hold[]): boolean {
+  override isBlockedBy(objections: readonly Hold[]): boolean {
     this.objections.push(...objections)
     return false
   }
@@ -140,21 +147,23 @@ function simulateHostUpdate(
   let { now } = question
   let blocked: readonly Placement[] | undefined
   let boot: BootFacts | undefined
-  const maxTurns = TURNS_PER_HOST + TURNS_PER_GUEST * context.site.guests.length
+  const maxTurns = MAX_DECISIONS_PER_HOST + MAX_DECISIONS_PER_GUEST * context.site.guests.length
   for (let turn = 0; turn < maxTurns && run.ended === undefined && run.paused === undefined; turn += 1) {
     const { step, work } = run.hosts[0] as HostUpdate
     if (step === 'entering-maintenance')
       blocked ??= removeBlockingGuests(policy, context, model, work?.rebootReasons.length !== 0)
-    const edit = new ForecastRunEdit(new Draft({ ...onMains, updateRuns: { [run.id]: run } }, now), policy, run.id)
+    const edit = new ForecastRunEditor(new Draft({ ...onMains, updateRuns: { [run.id]: run } }, now), policy, run.id)
     const hosts = { [context.host]: { ...context, inspected: { ok: true, facts: model.facts } as const } }
-    advance(edit, { ...observation, sites: { [update.cluster]: model.site }, hosts })
+    advanceHostUpdate(edit, { ...observation, sites: { [update.cluster]: model.site }, hosts })
     objections.push(...edit.objections)
     const [effect] = edit.draft.effects
     const { lastAction } = edit.run
     if (effect?.kind === 'update-action' && lastAction !== undefined) {
       const next = effect.action.work
       const batch =
-        'guest' in next && edit.host.guests.length > MAX_GUESTS_PLACED_AGAIN ? model.guestWork(edit.host) : []
+        'guest' in next && edit.host.guests.length > MAX_GUESTS_FOR_REPLANNING
+          ? model.remainingGuestActions(edit.host)
+          : []
       const isInBatch = batch.some((work) => describeWork(work, update) === lastAction.what)
       if (next.do === 'reboot') boot = model.facts.boot
       for (const work of isInBatch ? batch : [next]) {
@@ -194,12 +203,16 @@ function removeBlockingGuests(
   return placements.filter(({ way }) => way === 'blocked')
 }
 
-function ifRebootHangs({ state, policy }: UpdateForecastInput, context: InspectedHostContext, boot: BootFacts): string {
+function describeHungRebootOutcome(
+  { state, policy }: UpdateForecastInput,
+  context: InspectedHostContext,
+  boot: BootFacts,
+): string {
   const why = boot.noOneShot === undefined ? '' : `: ${asClause(boot.noOneShot)}`
   const kernel =
     boot.runningKernel === boot.nextKernel
       ? ''
-      : triesKernel(policy, boot)
+      : usesKernelTrialBoot(policy, boot)
         ? ` A power cycle brings it back with kernel ${boot.runningKernel}.`
         : ` Only a person at the console can go back to kernel ${boot.runningKernel}${why}.`
   if (context.runsWatchdog)
@@ -209,6 +222,6 @@ function ifRebootHangs({ state, policy }: UpdateForecastInput, context: Inspecte
   return `If the reboot hangs, ${then} after ${durationText(policy.rebootDeadlineMs)}.${kernel}`
 }
 
-function distinct(objections: readonly Hold[]): Hold[] {
+function uniqueByMessage(objections: readonly Hold[]): Hold[] {
   return [...new Map(objections.map(({ code, sentence, lasting }) => [sentence, { code, sentence, lasting }])).values()]
 }

@@ -1,26 +1,26 @@
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
 import type { ActionOf } from '../../state/features/cluster-actions.ts'
 import type { HostFacts, PendingUpgrade } from '../../state/features/update-host.ts'
-import type { UpdateGuest, UpdateSite } from '../../state/features/update-observation.ts'
+import type { UpdateClusterState, UpdateGuest } from '../../state/features/update-observation.ts'
 import type { GuestMove, HostUpdate, UpdateWork } from '../../state/features/updates.ts'
 import type { InspectedHostContext } from '../host-context.ts'
-import { guestsOn, runningOn, survivorOf } from '../site.ts'
-import { GUEST_DOWN_MS } from '../steps/drain.ts'
+import { guestsOn, otherNodeOfTwoNodeCluster, runningGuestsOnNode } from '../site.ts'
+import { DEFAULT_GUEST_SHUTDOWN_MS } from '../steps/drain.ts'
 
 const COMMAND_MS = 15_000
-const GUEST_MS = 30_000
+const GUEST_START_STOP_MS = 30_000
 const UPGRADE_MS = 60_000
-const PACKAGE_MS = 3_000
+const UPGRADE_PER_PACKAGE_MS = 3_000
 const REBOOT_MS = 3 * 60_000
 /** The assumed migration speed, which is that of Gigabit Ethernet. The time to copy local disks is not included. */
-const BYTES_PER_MS = 110_000
+const MIGRATION_BYTES_PER_MS = 110_000
 /** Matches the reboot reason for a new kernel. */
-const NEW_KERNEL = /^kernel (\S+)/
+const NEW_KERNEL_PATTERN = /^kernel (\S+)/
 
 /** Simulates one host and its cluster, assuming that nothing blocks the update and every action succeeds. */
 export class HostModel {
   facts: HostFacts
-  #site: UpdateSite
+  #site: UpdateClusterState
   readonly #guests: Map<string, UpdateGuest>
   /** Whether the guests have changed since the cached cluster state was built. */
   #isChanged = true
@@ -41,7 +41,7 @@ export class HostModel {
     }
   }
 
-  get site(): UpdateSite {
+  get site(): UpdateClusterState {
     if (this.#isChanged) this.#site = { ...this.#site, guests: [...this.#guests.values()] }
     this.#isChanged = false
     return this.#site
@@ -49,18 +49,18 @@ export class HostModel {
 
   /** Removes the guests that an operator would have to deal with first. */
   remove(isInTheWay: (guest: UpdateGuest) => boolean): void {
-    for (const { guest } of runningOn(this.site, this.#node).filter(isInTheWay)) this.#guests.delete(guest)
+    for (const { guest } of runningGuestsOnNode(this.site, this.#node).filter(isInTheWay)) this.#guests.delete(guest)
     this.#isChanged = true
   }
 
   /** Returns the remaining guest actions of the current step, in the order in which the update would run them. */
-  guestWork({ step, guests: moves }: HostUpdate): readonly UpdateWork[] {
+  remainingGuestActions({ step, guests: moves }: HostUpdate): readonly UpdateWork[] {
     const isLeaving = step === 'entering-maintenance' || step === 'draining'
     return (isLeaving ? moves : moves.toReversed()).flatMap((move): UpdateWork[] => {
       const { guest, target } = move
       const found = this.#guest(guest)
       if (found === undefined || move.step !== (isLeaving ? 'leaving' : 'away')) return []
-      const about = { node: found.node, guest, timeoutMs: found.downMs ?? GUEST_DOWN_MS }
+      const about = { node: found.node, guest, timeoutMs: found.downMs ?? DEFAULT_GUEST_SHUTDOWN_MS }
       if (isLeaving) {
         if (move.way === 'ha' || (step === 'entering-maintenance' && !found.ha)) return []
         return [target === undefined ? { do: 'stop-guest', ...about } : { do: 'migrate-guest', ...about, target }]
@@ -84,19 +84,23 @@ export class HostModel {
       case 'stop-guest':
       case 'start-guest':
         this.#setGuest(work.guest, { running: work.do === 'start-guest' })
-        return GUEST_MS
+        return GUEST_START_STOP_MS
       case 'upgrade': {
         const { packages, rebootReasons } = this.#pending
         const { boot } = this.facts
-        const nextKernel = rebootReasons.flatMap((reason) => NEW_KERNEL.exec(reason)?.[1] ?? [])[0] ?? boot.nextKernel
-        const reasons = [...this.facts.rebootReasons, ...rebootReasons.filter((reason) => !NEW_KERNEL.test(reason))]
+        const nextKernel =
+          rebootReasons.flatMap((reason) => NEW_KERNEL_PATTERN.exec(reason)?.[1] ?? [])[0] ?? boot.nextKernel
+        const reasons = [
+          ...this.facts.rebootReasons,
+          ...rebootReasons.filter((reason) => !NEW_KERNEL_PATTERN.test(reason)),
+        ]
         this.facts = {
           ...this.facts,
           boot: { ...boot, nextKernel },
           rebootReasons: reasons,
           upgrade: { state: 'done' },
         }
-        return UPGRADE_MS + packages.length * PACKAGE_MS
+        return UPGRADE_MS + packages.length * UPGRADE_PER_PACKAGE_MS
       }
       case 'reboot': {
         const { boot } = this.facts
@@ -106,7 +110,7 @@ export class HostModel {
           boot: { ...boot, runningKernel: boot.nextKernel },
           rebootReasons: [],
         }
-        const isHaReleased = survivorOf(this.site, this.#node) !== undefined
+        const isHaReleased = otherNodeOfTwoNodeCluster(this.site, this.#node) !== undefined
         for (const { guest, onboot, ha, isStoppedInHa } of guestsOn(this.site, this.#node)) {
           // While HA is disarmed, the boot also starts HA guests. Those that the update has shut down still have to be
           // started through HA.
@@ -138,7 +142,7 @@ export class HostModel {
 
   #migrate(guest: string, node: string): number {
     this.#setGuest(guest, { node, running: true })
-    return COMMAND_MS + Math.round((this.#guest(guest)?.memoryBytes ?? 0) / BYTES_PER_MS)
+    return COMMAND_MS + Math.round((this.#guest(guest)?.memoryBytes ?? 0) / MIGRATION_BYTES_PER_MS)
   }
 
   #guest(id: string): UpdateGuest | undefined {

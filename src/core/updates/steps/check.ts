@@ -3,20 +3,20 @@ import { list } from '../../phrase.ts'
 import type { UpdateObservation } from '../../state/features/update-observation.ts'
 import type { HostUpdate, UpdatesPolicy } from '../../state/features/updates.ts'
 import {
-  busyObjections,
-  clusterObjections,
-  problemObjections,
+  clusterBlockers,
+  hostProblemBlockers,
+  packageManagerBlockers,
   rebootReasonsOf,
-  serviceObjections,
-  startObjections,
+  serviceBlockers,
+  updateStartBlockers,
 } from '../checks.ts'
 import { type InspectedHostContext, inspectedHostContextOf } from '../host-context.ts'
 import { placeGuests } from '../placement.ts'
 import type { UpdateRunEditor } from '../run-edit.ts'
-import { opensInMs } from '../windows.ts'
+import { msUntilNextWindow } from '../windows.ts'
 import { finishHost } from './finish.ts'
 
-type Work = NonNullable<HostUpdate['work']>
+type PackageCheckResult = NonNullable<HostUpdate['work']>
 
 /** Upgrading these packages restarts services that an active LRM needs to feed its watchdog. */
 const CLUSTER_PACKAGES = /^(?:corosync|libknet|pve-ha-manager|pve-cluster|ifupdown2|openvswitch-switch|frr)/
@@ -27,31 +27,31 @@ export function checkAllHosts(edit: UpdateRunEditor, observation: UpdateObservat
     const seen = inspectedHostContextOf(edit.draft.state, observation, host)
     if (!seen.ok) return [seen]
     const unchecked = recordPackageCheck(edit, seen.context)
-    return unchecked.length > 0 ? unchecked : hostObjections(edit, seen.context).filter(({ lasting }) => lasting)
+    return unchecked.length > 0 ? unchecked : hostUpdateBlockers(edit, seen.context).filter(({ lasting }) => lasting)
   })
-  if (!edit.isHeldBy(objections)) edit.set({ surveyed: true, turn: edit.run.turn + 1, waiting: undefined })
+  if (!edit.isBlockedBy(objections)) edit.set({ surveyed: true, turn: edit.run.turn + 1, waiting: undefined })
 }
 
 export function isWindowOpen({ run, policy }: UpdateRunEditor, { minuteOfWeek }: UpdateObservation): boolean {
-  return run.ignoresWindows || opensInMs(policy.windows, minuteOfWeek) === 0
+  return run.ignoresWindows || msUntilNextWindow(policy.windows, minuteOfWeek) === 0
 }
 
 export function awaitWindow(edit: UpdateRunEditor, observation: UpdateObservation): void {
-  if (isWindowOpen(edit, observation)) return edit.go('checking')
+  if (isWindowOpen(edit, observation)) return edit.goToStep('checking')
   const windows = list(edit.policy.windows.map(({ text }) => text))
   edit.rest('window', `${edit.host.host} waits for the next window: ${windows}.`)
 }
 
-export function check(edit: UpdateRunEditor, context: InspectedHostContext): void {
-  if (edit.isHeldBy(recordPackageCheck(edit, context)) || edit.isHeldBy(hostObjections(edit, context))) return
-  const work = edit.host.work as Work
+export function checkHost(edit: UpdateRunEditor, context: InspectedHostContext): void {
+  if (edit.isBlockedBy(recordPackageCheck(edit, context)) || edit.isBlockedBy(hostUpdateBlockers(edit, context))) return
+  const work = edit.host.work as PackageCheckResult
   if (!hasWork(work)) {
     edit.setHost({ result: 'up-to-date' })
     return finishHost(edit)
   }
   const storages = context.node.storages.map(({ storage }) => storage)
   const hadFallback = context.facts.boot.fallbackKernel !== undefined
-  edit.go(drains(edit.policy, work) ? 'entering-maintenance' : 'upgrading', {
+  edit.goToStep(needsDrain(edit.policy, work) ? 'entering-maintenance' : 'upgrading', {
     startedAt: edit.draft.now,
     storages,
     hadFallback,
@@ -62,37 +62,37 @@ export function check(edit: UpdateRunEditor, context: InspectedHostContext): voi
 function recordPackageCheck(edit: UpdateRunEditor, context: InspectedHostContext): Hold[] {
   const { checked, facts, host } = context
   // Another apt process makes the check fail, and leaves packages half-configured for a moment.
-  if (facts.packagesBusy) return busyObjections(context)
+  if (facts.packagesBusy) return packageManagerBlockers(context)
   if (checked === undefined) return []
   if (!checked.ok) return [{ code: 'apt', sentence: checked.sentence, lasting: true }]
   const { packages, problems } = checked.pending
   const rebootReasons = [...new Set([...checked.pending.rebootReasons, ...rebootReasonsOf(facts)])]
   const restartsCluster = packages.some(({ name }) => CLUSTER_PACKAGES.test(name))
   edit.setHost({ work: { at: edit.draft.now, packages: packages.length, rebootReasons, restartsCluster } }, host)
-  return problemObjections(problems, rebootReasons.length > 0)
+  return hostProblemBlockers(problems, rebootReasons.length > 0)
 }
 
-function hostObjections(
+function hostUpdateBlockers(
   { draft: { state, now }, policy, run }: UpdateRunEditor,
   context: InspectedHostContext,
 ): Hold[] {
-  const work = run.hosts.find(({ host }) => host === context.host)?.work as Work
+  const work = run.hosts.find(({ host }) => host === context.host)?.work as PackageCheckResult
   const reboots = work.rebootReasons.length > 0
-  const problems = problemObjections(context.facts.problems, reboots)
+  const problems = hostProblemBlockers(context.facts.problems, reboots)
   if (!hasWork(work)) return problems
   return [
     ...problems,
-    ...clusterObjections(state, context, now),
-    ...startObjections(state, policy, context, now),
-    ...serviceObjections(context),
-    ...(drains(policy, work) ? placeGuests(policy, context, reboots).objections : []),
+    ...clusterBlockers(state, context, now),
+    ...updateStartBlockers(state, policy, context, now),
+    ...serviceBlockers(context),
+    ...(needsDrain(policy, work) ? placeGuests(policy, context, reboots).objections : []),
   ]
 }
 
-function hasWork({ packages, rebootReasons }: Work): boolean {
+function hasWork({ packages, rebootReasons }: PackageCheckResult): boolean {
   return packages > 0 || rebootReasons.length > 0
 }
 
-function drains(policy: UpdatesPolicy, { rebootReasons, restartsCluster }: Work): boolean {
+function needsDrain(policy: UpdatesPolicy, { rebootReasons, restartsCluster }: PackageCheckResult): boolean {
   return policy.drain === 'always' || rebootReasons.length > 0 || restartsCluster
 }

@@ -4,17 +4,17 @@ import type { GuestMove, Placement } from '../../state/features/updates.ts'
 import type { HostContext } from '../host-context.ts'
 import { placeGuests } from '../placement.ts'
 import { MAX_ATTEMPTS, type UpdateRunEditor } from '../run-edit.ts'
-import { guestIn, runningOn } from '../site.ts'
+import { findGuestById, runningGuestsOnNode } from '../site.ts'
 
 /** The shutdown timeout that Proxmox uses for a guest without a `down=` setting. */
-export const GUEST_DOWN_MS = 180_000
+export const DEFAULT_GUEST_SHUTDOWN_MS = 180_000
 
 /**
  * Puts the node into HA maintenance. HA guests that cannot move, or that HA might place badly, are handled first,
  * because HA chooses the targets during maintenance.
  */
 export function enterMaintenance(edit: UpdateRunEditor, context: HostContext): void {
-  if (!context.site.ha.inUse || context.node.inMaintenance) return edit.go('draining')
+  if (!context.site.ha.inUse || context.node.inMaintenance) return edit.goToStep('draining')
   const leaving = planGuestMoves(edit, context)
   if (leaving === undefined) return
   const first = leaving.find((move) => move.way !== 'ha' && guestOf(context, move)?.ha && !isLeftToHa(edit, move))
@@ -22,7 +22,7 @@ export function enterMaintenance(edit: UpdateRunEditor, context: HostContext): v
     const failure = evacuateGuest(edit, context, first)
     if (failure === undefined) return
     if (first.way === 'shut-down') return edit.stop('guest-not-moved', failure)
-    return edit.note(leftToHa(first))
+    return edit.note(haChoseTargetNote(first))
   }
   edit.send({ do: 'maintenance', target: context.node.node, enable: true }, { maintenance: true })
 }
@@ -32,10 +32,10 @@ export function enterMaintenance(edit: UpdateRunEditor, context: HostContext): v
  * migration, or undo it.
  */
 function isLeftToHa({ host }: UpdateRunEditor, move: GuestMove): boolean {
-  return move.way === 'migrate' && (move.returns > 0 || host.notes.includes(leftToHa(move)))
+  return move.way === 'migrate' && (move.returns > 0 || host.notes.includes(haChoseTargetNote(move)))
 }
 
-function leftToHa({ name }: GuestMove): string {
+function haChoseTargetNote({ name }: GuestMove): string {
   return `HA did not move ${name} on request, so it chose the node itself.`
 }
 
@@ -49,7 +49,7 @@ export function drain(edit: UpdateRunEditor, context: HostContext): void {
     const names = list(ofHa.map(({ name }) => name))
     return edit.wait('ha-moving', `HA has not moved ${names} off ${context.host} yet.${failures}`)
   }
-  if (leaving[0] === undefined) return edit.go('upgrading')
+  if (leaving[0] === undefined) return edit.goToStep('upgrading')
   const failure = evacuateGuest(edit, context, leaving[0])
   if (failure !== undefined) edit.stop('guest-not-moved', failure)
 }
@@ -66,11 +66,11 @@ export function lastFailureOf(guest: UpdateGuest | undefined): string {
 export function isDrained({ host }: UpdateRunEditor, { site, node }: HostContext): boolean {
   if (site.ha.inUse && !node.inMaintenance) return false
   const goAlong = new Set(host.guests.filter(({ way }) => way === 'with-host').map(({ guest }) => guest))
-  return runningOn(site, node.node).every(({ guest }) => goAlong.has(guest))
+  return runningGuestsOnNode(site, node.node).every(({ guest }) => goAlong.has(guest))
 }
 
 export function guestOf({ site }: HostContext, { guest }: Placement): UpdateGuest | undefined {
-  return guestIn(site, guest)
+  return findGuestById(site, guest)
 }
 
 /**
@@ -78,9 +78,9 @@ export function guestOf({ site }: HostContext, { guest }: Placement): UpdateGues
  * stopped.
  */
 function planGuestMoves(edit: UpdateRunEditor, context: HostContext): readonly GuestMove[] | undefined {
-  if (!haveArrived(edit, context)) return undefined
+  if (!haveMigratedGuestsArrived(edit, context)) return undefined
   const { placements, objections } = placeGuests(edit.policy, context, edit.host.work?.rebootReasons.length !== 0)
-  if (edit.isHeldBy(objections)) return undefined
+  if (edit.isBlockedBy(objections)) return undefined
   const known = new Map(edit.host.guests.map((move) => [move.guest, move]))
   const moves = placements.map((placement) => moveOf(placement, known.get(placement.guest)))
   edit.setGuests(moves.filter((move) => move !== known.get(move.guest)))
@@ -101,7 +101,7 @@ function moveOf(placement: Placement, known: GuestMove | undefined): GuestMove {
 }
 
 /** Reports whether the migrated guests are running again. No further guest is moved until they are. */
-function haveArrived(edit: UpdateRunEditor, context: HostContext): boolean {
+function haveMigratedGuestsArrived(edit: UpdateRunEditor, context: HostContext): boolean {
   const arrived: GuestMove[] = []
   for (const move of edit.host.guests.filter(({ step }) => step === 'leaving')) {
     const guest = guestOf(context, move)
@@ -123,8 +123,10 @@ function evacuateGuest(edit: UpdateRunEditor, context: HostContext, move: GuestM
   const about = {
     node: context.node.node,
     guest: move.guest,
-    timeoutMs: guestOf(context, move)?.downMs ?? GUEST_DOWN_MS,
+    timeoutMs: guestOf(context, move)?.downMs ?? DEFAULT_GUEST_SHUTDOWN_MS,
   }
   const { target } = move
-  return edit.tryTo(target === undefined ? { do: 'stop-guest', ...about } : { do: 'migrate-guest', ...about, target })
+  return edit.trySendAction(
+    target === undefined ? { do: 'stop-guest', ...about } : { do: 'migrate-guest', ...about, target },
+  )
 }

@@ -3,20 +3,20 @@ import { changesToUndo, currentHost } from '../../queries/live-update.ts'
 import type { Draft } from '../../state/draft.ts'
 import type { HostUpdate, UpdateRun } from '../../state/features/updates.ts'
 import { elapsedMs } from '../../time.ts'
-import { serviceObjections } from '../checks.ts'
+import { serviceBlockers } from '../checks.ts'
 import type { InspectedHostContext } from '../host-context.ts'
 import type { UpdateRunEditor } from '../run-edit.ts'
 
 const MAX_KEPT_RUNS = 20
 
-const RESULTS: Readonly<Record<HostUpdate['result'], string>> = {
+const HOST_RESULT_LABELS: Readonly<Record<HostUpdate['result'], string>> = {
   updated: 'updated',
   'up-to-date': 'already up to date',
   incomplete: 'not fully updated',
   'not-updated': 'not updated',
 }
 
-export function observesCanary({ policy, host, run }: UpdateRunEditor): boolean {
+export function needsCanaryObservation({ policy, host, run }: UpdateRunEditor): boolean {
   return policy.canary?.host === host.host && run.hosts.at(-1) !== host
 }
 
@@ -31,7 +31,7 @@ export function observeCanary(edit: UpdateRunEditor, context: InspectedHostConte
     return edit.stop('canary-failed', `The canary ${host} has rebooted or left the cluster since its update.`)
   }
   if (edit.host.observedBootId === undefined) edit.setHost({ observedBootId })
-  if (edit.isHeldBy(serviceObjections(context))) return
+  if (edit.isBlockedBy(serviceBlockers(context))) return
   if (edit.sinceMs(since) >= pauseMs) finishHost(edit)
   else edit.rest('canary', `The canary ${host} is being observed for ${durationText(pauseMs)}.`)
 }
@@ -44,9 +44,9 @@ export function finishHost(edit: UpdateRunEditor): void {
     edit.setHost({ trouble: undefined })
     return edit.stop(trouble.code, trouble.sentence)
   }
-  edit.go('finished', { finishedAt: draft.now })
+  edit.goToStep('finished', { finishedAt: draft.now })
   edit.set({ lastAction: undefined })
-  draft.report('update-progress', `${host} is ${RESULTS[result]}.`, { host })
+  draft.report('update-progress', `${host} is ${HOST_RESULT_LABELS[result]}.`, { host })
   if (edit.run.abortedBy !== undefined || currentHost(edit.run) === undefined) endRun(draft, edit.run)
 }
 
@@ -54,10 +54,10 @@ export function finishHost(edit: UpdateRunEditor): void {
 export function endRun(draft: Draft, run: UpdateRun): string {
   const left = changesToUndo(run)
   const installing = run.hosts.filter(({ upgrade }) => upgrade?.state === 'running')
-  const isUndone = left.length > 0 || run.hosts.some(isLeftChanged)
+  const isUndone = left.length > 0 || run.hosts.some(hasUnrevertedChanges)
   const finished = isUndone ? 'has ended with work left undone' : 'has finished'
   const how = run.abortedBy === undefined ? finished : `was aborted by ${run.abortedBy}`
-  const results = Object.entries(RESULTS).flatMap(([result, words]) => {
+  const results = Object.entries(HOST_RESULT_LABELS).flatMap(([result, words]) => {
     const hosts = run.hosts.filter((host) => host.result === result).map(({ host }) => host)
     return hosts.length === 0 ? [] : [`${list(hosts)} ${words}`]
   })
@@ -78,6 +78,6 @@ export function endRun(draft: Draft, run: UpdateRun): string {
   return sentence
 }
 
-function isLeftChanged({ result, guests, leftRunning }: HostUpdate): boolean {
+function hasUnrevertedChanges({ result, guests, leftRunning }: HostUpdate): boolean {
   return result === 'incomplete' || leftRunning === true || guests.some(({ step }) => step === 'left')
 }

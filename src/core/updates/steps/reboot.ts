@@ -1,16 +1,16 @@
 import { refusalsFor } from '../../guards/evaluate.ts'
 import { asClause, durationText, list } from '../../phrase.ts'
-import { hostOf, operationOn } from '../../power/arbiter.ts'
+import { hostOf, operationOnTarget } from '../../power/arbiter.ts'
 import { makeRequest } from '../../power/requests.ts'
 import type { BootFacts } from '../../state/features/update-host.ts'
 import type { UpdateGuest, UpdateObservation } from '../../state/features/update-observation.ts'
 import type { HostUpdate, UpdatesPolicy } from '../../state/features/updates.ts'
 import { later } from '../../time.ts'
-import { busyObjections, problemObjections, rebootReasonsOf, serviceObjections } from '../checks.ts'
+import { hostProblemBlockers, packageManagerBlockers, rebootReasonsOf, serviceBlockers } from '../checks.ts'
 import { type HostContext, type InspectedHostContext, inspectedHostContextOf } from '../host-context.ts'
 import { areOtherNodesOffline } from '../other-nodes.ts'
 import type { UpdateRunEditor } from '../run-edit.ts'
-import { guestsOn, survivorOf } from '../site.ts'
+import { guestsOn, otherNodeOfTwoNodeCluster } from '../site.ts'
 import { isDrained } from './drain.ts'
 import { releaseWatchdogs } from './two-nodes.ts'
 
@@ -23,7 +23,7 @@ const GUARD_WAIT_MS = 2 * 60_000
  * Reports whether the new kernel is booted as a one-time trial. A fallback from an earlier run requires a trial
  * regardless of the current policy.
  */
-export function triesKernel(policy: UpdatesPolicy, boot: BootFacts): boolean {
+export function usesKernelTrialBoot(policy: UpdatesPolicy, boot: BootFacts): boolean {
   const isWanted = policy.onHungReboot === 'cycle' || boot.fallbackKernel !== undefined
   return isWanted && boot.noOneShot === undefined && boot.runningKernel !== boot.nextKernel
 }
@@ -32,26 +32,32 @@ export function reboot(edit: UpdateRunEditor, context: InspectedHostContext): vo
   const { facts, site } = context
   const { bootId, boot } = facts
   // The host has already been rebooted by a person or a power failure, which also uses up a one-shot boot entry.
-  if (edit.host.reboot !== undefined && edit.host.reboot.bootId !== bootId) return edit.go('booting')
-  if (rebootReasonsOf(facts).length === 0) return edit.go('starting-guests', { result: 'updated' })
-  if (!isDrained(edit, context)) return edit.go('entering-maintenance')
-  if (edit.isHeldBy(busyObjections(context)) || edit.isHeldBy(problemObjections(facts.problems, true))) return
+  if (edit.host.reboot !== undefined && edit.host.reboot.bootId !== bootId) return edit.goToStep('booting')
+  if (rebootReasonsOf(facts).length === 0) return edit.goToStep('starting-guests', { result: 'updated' })
+  if (!isDrained(edit, context)) return edit.goToStep('entering-maintenance')
+  if (edit.isBlockedBy(packageManagerBlockers(context)) || edit.isBlockedBy(hostProblemBlockers(facts.problems, true)))
+    return
   if (!releaseWatchdogs(edit, context)) return
   if (site.ceph?.noout === false && edit.host.noout !== 'set') {
     const work = { do: 'ceph-flags', set: true, flags: ['noout'] } as const
-    if (!edit.hasDone(work)) return edit.send(work, { noout: 'requested' })
+    if (!edit.wasActionAccepted(work)) return edit.send(work, { noout: 'requested' })
     edit.setHost({ noout: 'set' })
   }
   const marks = {
-    reboot: { bootId, kernel: boot.nextKernel, cycles: 0, survivor: survivorOf(site, context.node.node) },
+    reboot: {
+      bootId,
+      kernel: boot.nextKernel,
+      cycles: 0,
+      survivor: otherNodeOfTwoNodeCluster(site, context.node.node),
+    },
   }
-  if (triesKernel(edit.policy, boot) && edit.host.trial !== 'set') {
+  if (usesKernelTrialBoot(edit.policy, boot) && edit.host.trial !== 'set') {
     const work = { do: 'try-kernel', kernel: boot.nextKernel, fallback: boot.runningKernel } as const
-    if (!edit.hasDone(work)) return edit.send(work, { ...marks, trial: 'requested' })
+    if (!edit.wasActionAccepted(work)) return edit.send(work, { ...marks, trial: 'requested' })
     edit.setHost({ trial: 'set' })
   }
   const moved = new Set(edit.host.guests.map(({ guest }) => guest))
-  const keptStopped = startedByReboot(context).flatMap(({ guest }) => (moved.has(guest) ? [] : [guest]))
+  const keptStopped = guestsStartedByReboot(context).flatMap(({ guest }) => (moved.has(guest) ? [] : [guest]))
   const booting = { result: 'incomplete', step: 'booting', since: edit.draft.now } as const
   edit.send({ do: 'reboot', bootId }, { ...marks, ...booting, keptStopped })
 }
@@ -60,8 +66,8 @@ export function reboot(edit: UpdateRunEditor, context: InspectedHostContext): vo
  * Returns the stopped guests that Proxmox starts at boot. It skips HA guests (`startall` in PVE/API2/Nodes.pm), except
  * while HA ignores them, as it does during a reboot in a two-node cluster.
  */
-export function startedByReboot({ site, node }: Pick<HostContext, 'site' | 'node'>): readonly UpdateGuest[] {
-  const isHaReleased = survivorOf(site, node.node) !== undefined
+export function guestsStartedByReboot({ site, node }: Pick<HostContext, 'site' | 'node'>): readonly UpdateGuest[] {
+  const isHaReleased = otherNodeOfTwoNodeCluster(site, node.node) !== undefined
   return guestsOn(site, node.node).filter(
     ({ running, onboot, ha }) => running === false && onboot && (!ha || isHaReleased),
   )
@@ -81,7 +87,7 @@ export function awaitBoot(edit: UpdateRunEditor, observation: UpdateObservation)
   const missesSurvivor = expected.survivor !== undefined && !site.nodes.some((each) => each.node === expected.survivor)
   if (!node.online || areOtherNodesOffline(site, host) || missesSurvivor)
     return edit.wait('not-member', `${host} has booted, but has not rejoined the cluster.`)
-  if (edit.isHeldBy(serviceObjections(seen.context))) return
+  if (edit.isBlockedBy(serviceBlockers(seen.context))) return
   // The cluster is read after the new boot ID, so the confirmed storages are from this boot.
   const confirmed = node.storages.filter((storage) => storage.confirmed).map(({ storage }) => storage)
   const missing = storages.filter((name) => !confirmed.includes(name))
@@ -92,28 +98,29 @@ export function awaitBoot(edit: UpdateRunEditor, observation: UpdateObservation)
   const { runningKernel, fallbackKernel } = facts.boot
   if (runningKernel === expected.kernel) {
     if (expected.cycles > 0)
-      edit.noteTrouble('reboot-hung', `The reboot of ${host} was overdue, and a power cycle was requested.`)
-    return edit.go('starting-guests', { result: 'updated' })
+      edit.recordDeferredProblem('reboot-hung', `The reboot of ${host} was overdue, and a power cycle was requested.`)
+    return edit.goToStep('starting-guests', { result: 'updated' })
   }
   const kept = fallbackKernel === runningKernel ? ', and keeps it as its default' : ''
   const cause = expected.cycles > 0 ? ' Its reboot hung.' : kept === '' ? '' : ' It may have crashed, or lost power.'
   const sentence = `${host} runs kernel ${runningKernel} instead of ${expected.kernel}${kept}.${cause} Find out why before other hosts get the new kernel.`
-  edit.noteTrouble('wrong-kernel', sentence)
-  edit.go('starting-guests', { trial: undefined })
+  edit.recordDeferredProblem('wrong-kernel', sentence)
+  edit.goToStep('starting-guests', { trial: undefined })
 }
 
 function handleNotRebooted(edit: UpdateRunEditor, { bootId }: Reboot): void {
-  if (edit.hasDone({ do: 'reboot', bootId })) {
+  if (edit.wasActionAccepted({ do: 'reboot', bootId })) {
     edit.wait('not-rebooted', `${edit.host.host} has accepted the reboot, but has not gone down.`)
-  } else if (!edit.isSettling()) edit.go('rebooting')
+  } else if (!edit.isSettling()) edit.goToStep('rebooting')
 }
 
 function handleHostUnreachable(edit: UpdateRunEditor, expected: Reboot, sshError: string): void {
   const { draft, policy, run } = edit
   const { host, trial } = edit.host
-  if (operationOn(draft.state, host) !== undefined) return edit.rest('power-cycle', `${host} is being power-cycled.`)
+  if (operationOnTarget(draft.state, host) !== undefined)
+    return edit.rest('power-cycle', `${host} is being power-cycled.`)
   const since = run.waiting?.since
-  if (since === undefined || !edit.isPast(since, policy.rebootDeadlineMs)) {
+  if (since === undefined || !edit.isDeadlineExceeded(since, policy.rebootDeadlineMs)) {
     return edit.wait('booting', `${host} is rebooting.`)
   }
   const late = `${host} is not back ${durationText(policy.rebootDeadlineMs)} after its ${expected.cycles > 0 ? 'power cycle' : 'reboot'}`
@@ -137,5 +144,5 @@ function handleHostUnreachable(edit: UpdateRunEditor, expected: Reboot, sshError
   }
   const until = { at: later(draft.now, GUARD_WAIT_MS) }
   makeRequest(draft, { target: host, purpose: 'update', by: run.id, reason: late, goal: 'cycle', blocks: [], until })
-  edit.go('booting', { reboot: { ...expected, cycles: expected.cycles + 1 } })
+  edit.goToStep('booting', { reboot: { ...expected, cycles: expected.cycles + 1 } })
 }

@@ -1,18 +1,18 @@
-import { ownersOf, type SharedSetting } from '../../actions/shared-settings.ts'
+import { type SharedSetting, settingOwnersOf } from '../../actions/shared-settings.ts'
 import type { UpdateGuest } from '../../state/features/update-observation.ts'
 import type { GuestMove } from '../../state/features/updates.ts'
-import { cephObjections } from '../checks.ts'
+import { cephBlockers } from '../checks.ts'
 import type { HostContext } from '../host-context.ts'
 import type { UpdateRunEditor } from '../run-edit.ts'
-import { guestIn } from '../site.ts'
-import { GUEST_DOWN_MS, guestOf, lastFailureOf } from './drain.ts'
-import { finishHost, observesCanary } from './finish.ts'
+import { findGuestById } from '../site.ts'
+import { DEFAULT_GUEST_SHUTDOWN_MS, guestOf, lastFailureOf } from './drain.ts'
+import { finishHost, needsCanaryObservation } from './finish.ts'
 import { rearmHa } from './two-nodes.ts'
 
 /** HA moves its guests back once a node leaves maintenance, so a migration is requested only after this time. */
 const HA_RETURN_MS = 90_000
 /** Proxmox begins to start guests a little after its services are up. */
-const ONBOOT_MS = 90_000
+const ONBOOT_WAIT_MS = 90_000
 
 /** Starts the guests that were shut down, unless Proxmox already has. HA guests follow after the maintenance ends. */
 export function startGuests(edit: UpdateRunEditor, context: HostContext): void {
@@ -20,32 +20,32 @@ export function startGuests(edit: UpdateRunEditor, context: HostContext): void {
   // again.
   if (edit.host.haRelease !== undefined && edit.host.keptStopped?.length) {
     if (!stopGuestsStartedByReboot(edit, context)) return
-    if (context.node.startsGuests || mayStillStart(edit)) return waitForOnboot(edit, context)
+    if (context.node.startsGuests || mayStillAutostartGuests(edit)) return waitForOnboot(edit, context)
   }
   if (!rearmHa(edit)) return
   if (edit.host.trial !== undefined) {
     if (edit.host.hadFallback && edit.host.result !== 'updated') {
       edit.note(`${context.host} keeps its previous kernel as the default. Its next boot may try the new one once.`)
-    } else if (!edit.hasDone({ do: 'end-trial' })) {
-      const failure = edit.tryTo({ do: 'end-trial' })
+    } else if (!edit.wasActionAccepted({ do: 'end-trial' })) {
+      const failure = edit.trySendAction({ do: 'end-trial' })
       if (failure === undefined) return
-      edit.noteTrouble('end-trial-failed', failure)
+      edit.recordDeferredProblem('end-trial-failed', failure)
     }
     edit.setHost({ trial: undefined })
   }
   if (context.node.startsGuests) return waitForOnboot(edit, context)
   if (!stopGuestsStartedByReboot(edit, context)) return
-  if (context.site.ha.busy === undefined) noteReturned(edit, context)
+  if (context.site.ha.busy === undefined) recordReturnedGuests(edit, context)
   for (const move of guestsNotBack(edit)) {
     const guest = guestOf(context, move)
-    if (guest?.node === context.node.node && !guest.ha && !bringBack(edit, context, move, guest)) return
+    if (guest?.node === context.node.node && !guest.ha && !restoreGuest(edit, context, move, guest)) return
   }
-  if (mayStillStart(edit)) return waitForOnboot(edit, context)
-  edit.go('leaving-maintenance')
+  if (mayStillAutostartGuests(edit)) return waitForOnboot(edit, context)
+  edit.goToStep('leaving-maintenance')
 }
 
-function mayStillStart(edit: UpdateRunEditor): boolean {
-  return Boolean(edit.host.keptStopped?.length) && edit.sinceMs(edit.host.since) < ONBOOT_MS
+function mayStillAutostartGuests(edit: UpdateRunEditor): boolean {
+  return Boolean(edit.host.keptStopped?.length) && edit.sinceMs(edit.host.since) < ONBOOT_WAIT_MS
 }
 
 function waitForOnboot(edit: UpdateRunEditor, { host }: HostContext): void {
@@ -58,13 +58,21 @@ function waitForOnboot(edit: UpdateRunEditor, { host }: HostContext): void {
  */
 function stopGuestsStartedByReboot(edit: UpdateRunEditor, { site, node }: HostContext): boolean {
   for (const id of edit.host.keptStopped ?? []) {
-    const guest = guestIn(site, id)
-    const work = { do: 'stop-guest', node: node.node, guest: id, timeoutMs: guest?.downMs ?? GUEST_DOWN_MS } as const
-    if (guest?.node === node.node && !edit.hasDone(work)) {
+    const guest = findGuestById(site, id)
+    const work = {
+      do: 'stop-guest',
+      node: node.node,
+      guest: id,
+      timeoutMs: guest?.downMs ?? DEFAULT_GUEST_SHUTDOWN_MS,
+    } as const
+    if (guest?.node === node.node && !edit.wasActionAccepted(work)) {
       if (guest.running !== true || guest.runsWatchdog) continue
-      const failure = edit.tryTo(work)
+      const failure = edit.trySendAction(work)
       if (failure === undefined) return false
-      edit.noteTrouble('guest-not-back', `${guest.name} was stopped before the reboot, but is now running. ${failure}`)
+      edit.recordDeferredProblem(
+        'guest-not-back',
+        `${guest.name} was stopped before the reboot, but is now running. ${failure}`,
+      )
       edit.setHost({ leftRunning: true })
     } else if (guest?.node === node.node) {
       edit.note(`${guest.name} was stopped. The reboot started it because of onboot, so it was shut down again.`)
@@ -75,14 +83,14 @@ function stopGuestsStartedByReboot(edit: UpdateRunEditor, { site, node }: HostCo
 }
 
 /** Records, in a single change, the guests that are already running on their host again. */
-function noteReturned(edit: UpdateRunEditor, context: HostContext): void {
+function recordReturnedGuests(edit: UpdateRunEditor, context: HostContext): void {
   const returned = edit.host.guests.filter(
-    (move) => move.step === 'away' && isBack(context, move, guestOf(context, move)),
+    (move) => move.step === 'away' && isGuestBack(context, move, guestOf(context, move)),
   )
   edit.setGuests(returned.map((move) => ({ ...move, step: 'back' })))
 }
 
-function isBack({ node }: HostContext, { way }: GuestMove, guest: UpdateGuest | undefined): boolean {
+function isGuestBack({ node }: HostContext, { way }: GuestMove, guest: UpdateGuest | undefined): boolean {
   // If the host rebooted while HA was disarmed, the guest started without HA's knowledge, and HA would shut it down
   // again.
   if (way === 'shut-down' && guest?.isStoppedInHa) return false
@@ -95,35 +103,35 @@ function isBack({ node }: HostContext, { way }: GuestMove, guest: UpdateGuest | 
  */
 export function leaveMaintenance(edit: UpdateRunEditor, { node, host }: HostContext): void {
   const work = { do: 'maintenance', target: node.node, enable: false } as const
-  if (hasToUndo(edit, 'ha-maintenance') && !edit.hasDone(work)) {
-    const failure = edit.tryTo(work)
+  if (hasToUndo(edit, 'ha-maintenance') && !edit.wasActionAccepted(work)) {
+    const failure = edit.trySendAction(work)
     if (failure === undefined) return
     if (node.inMaintenance) return edit.stop('maintenance-failed', failure)
   }
   if (node.inMaintenance) return edit.waitBriefly('maintenance', `${host} is still in HA maintenance.`)
-  edit.go('returning-guests', { maintenance: undefined })
+  edit.goToStep('returning-guests', { maintenance: undefined })
 }
 
 export function returnGuests(edit: UpdateRunEditor, context: HostContext): void {
   const { site } = context
   if (!stopGuestsStartedByReboot(edit, context)) return
-  if (site.ha.busy === undefined) noteReturned(edit, context)
+  if (site.ha.busy === undefined) recordReturnedGuests(edit, context)
   for (const move of guestsNotBack(edit)) {
     const guest = guestOf(context, move)
     if (guest?.ha && site.ha.busy !== undefined) return edit.wait('ha-transition', site.ha.busy)
     if (guest?.ha && site.ha.disarmed)
       return edit.wait('ha-disarmed', `HA is disarmed, so it cannot bring ${move.name} back.`)
     if (guest === undefined) leaveGuestAsIs(edit, move, `${move.name} no longer exists.`)
-    else if (!bringBack(edit, context, move, guest)) return
+    else if (!restoreGuest(edit, context, move, guest)) return
   }
   const goesOn = edit.run.abortedBy === undefined && edit.host.trouble === undefined
   if (hasToUndo(edit, 'noout')) {
-    if (goesOn && edit.isHeldBy(cephObjections(site))) return
+    if (goesOn && edit.isBlockedBy(cephBlockers(site))) return
     const work = { do: 'ceph-flags', set: false, flags: ['noout'] } as const
-    if (!edit.hasDone(work)) return edit.send(work)
+    if (!edit.wasActionAccepted(work)) return edit.send(work)
     edit.setHost({ noout: undefined })
   }
-  if (goesOn && observesCanary(edit)) edit.go('observing')
+  if (goesOn && needsCanaryObservation(edit)) edit.goToStep('observing')
   else finishHost(edit)
 }
 
@@ -132,7 +140,7 @@ export function returnGuests(edit: UpdateRunEditor, context: HostContext): void 
  * and is kept. No other feature can own one while an update is active.
  */
 function hasToUndo({ draft, host }: UpdateRunEditor, setting: SharedSetting): boolean {
-  return ownersOf(draft.state, host.cluster, setting).some(({ id }) => id === 'update')
+  return settingOwnersOf(draft.state, host.cluster, setting).some(({ id }) => id === 'update')
 }
 
 /** Returns the guests that are not back yet, in the order in which Proxmox would start them. */
@@ -144,46 +152,55 @@ function guestsNotBack({ host }: UpdateRunEditor): readonly GuestMove[] {
  * Takes the next step to restore one guest. Returns true once the guest is back or restoring it has failed for good, so
  * that one failure does not block the others.
  */
-function bringBack(edit: UpdateRunEditor, context: HostContext, move: GuestMove, guest: UpdateGuest): boolean {
+function restoreGuest(edit: UpdateRunEditor, context: HostContext, move: GuestMove, guest: UpdateGuest): boolean {
   const isHome = guest.node === context.node.node
   const isNodeUp = context.site.nodes.some(({ node, online }) => node === guest.node && online)
-  if (!isNodeUp) return giveUp(edit, move, `${guest.name} is on ${guest.node}, which is offline.`)
+  if (!isNodeUp) return giveUpOnGuest(edit, move, `${guest.name} is on ${guest.node}, which is offline.`)
   // After an abort, an earlier migration or shutdown may not be visible yet.
   if (move.step === 'leaving' && edit.isSettling()) return false
-  if (isBack(context, move, guest)) {
+  if (isGuestBack(context, move, guest)) {
     edit.setGuests([{ ...move, step: 'back' }])
     return true
   }
   if (guest.locked) edit.wait('guest-locked', `${guest.name} is locked (${guest.lock}).`)
   else if (guest.running === undefined) edit.waitBriefly('guest-unknown', `The state of ${guest.name} is not known.`)
-  else return isHome ? start(edit, move, guest) : migrateBack(edit, context, move, guest)
+  else return isHome ? startGuestAgain(edit, move, guest) : migrateBack(edit, context, move, guest)
   return false
 }
 
-function start(edit: UpdateRunEditor, move: GuestMove, guest: UpdateGuest): boolean {
+function startGuestAgain(edit: UpdateRunEditor, move: GuestMove, guest: UpdateGuest): boolean {
   // A container that has just been migrated is listed as stopped for a moment.
   if (move.target !== undefined && edit.isSettling()) return false
-  const failure = edit.tryTo({ do: 'start-guest', node: guest.node, guest: guest.guest })
-  return failure !== undefined && giveUp(edit, move, failure + lastFailureOf(guest))
+  const failure = edit.trySendAction({ do: 'start-guest', node: guest.node, guest: guest.guest })
+  return failure !== undefined && giveUpOnGuest(edit, move, failure + lastFailureOf(guest))
 }
 
 function migrateBack(edit: UpdateRunEditor, context: HostContext, move: GuestMove, guest: UpdateGuest): boolean {
-  const { name, node, running, downMs: timeoutMs = GUEST_DOWN_MS } = guest
+  const { name, node, running, downMs: timeoutMs = DEFAULT_GUEST_SHUTDOWN_MS } = guest
   if (guest.ha && edit.sinceMs(edit.host.since) < HA_RETURN_MS) {
     edit.wait('ha-moving', `HA has not moved ${name} back to ${context.host} yet.`)
     return false
   }
   // A person may have stopped the guest on the other node, so it is not started.
-  if (!running) return !edit.isSettling() && giveUp(edit, move, `${name} was moved to ${node}, and is not running.`)
-  if (isNewer(edit, context, node) && guest.guest.startsWith('qemu/')) {
+  if (!running)
+    return !edit.isSettling() && giveUpOnGuest(edit, move, `${name} was moved to ${node}, and is not running.`)
+  if (hasNewerPackages(edit, context, node) && guest.guest.startsWith('qemu/')) {
     return leaveGuestAsIs(edit, move, `${name} stays on ${node}: a VM cannot safely migrate back to an older QEMU.`)
   }
-  const failure = edit.tryTo({ do: 'migrate-guest', node, guest: guest.guest, target: context.node.node, timeoutMs })
-  return failure !== undefined && giveUp(edit, move, `${name} stays on ${node}. ${failure}${lastFailureOf(guest)}`)
+  const failure = edit.trySendAction({
+    do: 'migrate-guest',
+    node,
+    guest: guest.guest,
+    target: context.node.node,
+    timeoutMs,
+  })
+  return (
+    failure !== undefined && giveUpOnGuest(edit, move, `${name} stays on ${node}. ${failure}${lastFailureOf(guest)}`)
+  )
 }
 
 /** Reports whether the named node has the new packages while the current host does not. */
-function isNewer({ run, host: own }: UpdateRunEditor, { site }: HostContext, name: string): boolean {
+function hasNewerPackages({ run, host: own }: UpdateRunEditor, { site }: HostContext, name: string): boolean {
   if (own.work?.packages === 0 || own.upgrade?.state === 'done') return false
   const host = site.nodes.find(({ node }) => node === name)?.host
   return run.hosts.some((each) => each.host === host && (each.upgrade !== undefined || each.work?.packages === 0))
@@ -196,7 +213,7 @@ function leaveGuestAsIs(edit: UpdateRunEditor, move: GuestMove, sentence: string
   return true
 }
 
-function giveUp(edit: UpdateRunEditor, move: GuestMove, sentence: string): true {
-  edit.noteTrouble('guest-not-back', sentence)
+function giveUpOnGuest(edit: UpdateRunEditor, move: GuestMove, sentence: string): true {
+  edit.recordDeferredProblem('guest-not-back', sentence)
   return leaveGuestAsIs(edit, move, sentence)
 }

@@ -1,10 +1,10 @@
-import { decideRelease, ownersOf } from '../../actions/shared-settings.ts'
+import { decideSettingRelease, settingOwnersOf } from '../../actions/shared-settings.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
 import { list } from '../../phrase.ts'
 import type { HostUpdate } from '../../state/features/updates.ts'
 import type { HostContext } from '../host-context.ts'
 import type { UpdateRunEditor } from '../run-edit.ts'
-import { survivorOf } from '../site.ts'
+import { otherNodeOfTwoNodeCluster } from '../site.ts'
 
 type HaRelease = NonNullable<HostUpdate['haRelease']>
 
@@ -14,10 +14,10 @@ type HaRelease = NonNullable<HostUpdate['haRelease']>
  * HA to release the watchdogs, or waits.
  */
 export function releaseWatchdogs(edit: UpdateRunEditor, { site, node }: HostContext): boolean {
-  if (survivorOf(site, node.node) === undefined) return true
+  if (otherNodeOfTwoNodeCluster(site, node.node) === undefined) return true
   const { disarmed, services, holding } = site.ha
   if ((disarmed || services.length === 0) && holding.length === 0) return true
-  const release = releaseFor(edit, site.ha)
+  const release = chooseHaReleaseMethod(edit, site.ha)
   if (!disarmed && (release.way === 'disarm' || services.length > 0)) {
     edit.send({ do: 'quiet-ha', ...release }, { haRelease: release })
   } else {
@@ -27,7 +27,10 @@ export function releaseWatchdogs(edit: UpdateRunEditor, { site, node }: HostCont
   return false
 }
 
-function releaseFor({ host, run }: UpdateRunEditor, { canDisarm, services }: HostContext['site']['ha']): HaRelease {
+function chooseHaReleaseMethod(
+  { host, run }: UpdateRunEditor,
+  { canDisarm, services }: HostContext['site']['ha'],
+): HaRelease {
   const known = host.haRelease
   // The Proxmox API client refuses to disarm HA while one node still has an older version, such as after the first
   // host's upgrade.
@@ -48,11 +51,11 @@ function releaseFor({ host, run }: UpdateRunEditor, { canDisarm, services }: Hos
 export function rearmHa(edit: UpdateRunEditor): boolean {
   const { haRelease, cluster } = edit.host
   if (haRelease === undefined) return true
-  const others = haRelease.way === 'disarm' ? ownersOf(edit.draft.state, cluster, 'ha-disarmed', 'update') : []
-  const next = decideRelease(others)
+  const others = haRelease.way === 'disarm' ? settingOwnersOf(edit.draft.state, cluster, 'ha-disarmed', 'update') : []
+  const next = decideSettingRelease(others)
   const { isUndoing: _, ...way } = haRelease
   const work = { do: 'arm-ha', ...way } as const
-  if (next.do === 'leave' || edit.hasDone(work)) {
+  if (next.do === 'leave' || edit.wasActionAccepted(work)) {
     edit.setHost({ haRelease: undefined })
     edit.set({ turn: edit.run.turn + 1 })
   } else if (next.do === 'wait') edit.rest('ha-disarmed', `HA stays disarmed for ${next.reason}.`)

@@ -1,7 +1,7 @@
 import { durationText } from '../../phrase.ts'
 import type { HostObservation } from '../../state/features/update-observation.ts'
 import type { HostUpdate, UpdateRun } from '../../state/features/updates.ts'
-import { busyObjections, problemObjections, rebootReasonsOf, serviceObjections } from '../checks.ts'
+import { hostProblemBlockers, packageManagerBlockers, rebootReasonsOf, serviceBlockers } from '../checks.ts'
 import type { InspectedHostContext } from '../host-context.ts'
 import type { UpdateRunEditor } from '../run-edit.ts'
 import { releaseWatchdogs } from './two-nodes.ts'
@@ -19,7 +19,7 @@ export function upgradeUnitName({ id, startedS }: UpdateRun, attempt: number): s
 
 export function upgrade(edit: UpdateRunEditor, context: InspectedHostContext): void {
   const { host, run, policy } = edit
-  if (edit.isHeldBy(busyObjections(context))) return
+  if (edit.isBlockedBy(packageManagerBlockers(context))) return
   if (host.work?.packages === 0 || host.upgrade?.state === 'done') return afterUpgrade(edit, context)
   if (host.work?.restartsCluster === true || host.work?.rebootReasons.length !== 0) {
     if (!releaseWatchdogs(edit, context)) return
@@ -38,10 +38,10 @@ export function upgrade(edit: UpdateRunEditor, context: InspectedHostContext): v
 function afterUpgrade(edit: UpdateRunEditor, context: InspectedHostContext): void {
   const rebootReasons = rebootReasonsOf(context.facts)
   const reboots = rebootReasons.length > 0
-  if (edit.isHeldBy([...problemObjections(context.facts.problems, reboots), ...serviceObjections(context)])) return
+  if (edit.isBlockedBy([...hostProblemBlockers(context.facts.problems, reboots), ...serviceBlockers(context)])) return
   const work = edit.host.work && { ...edit.host.work, rebootReasons }
-  if (reboots) edit.go('rebooting', { work })
-  else edit.go('starting-guests', { work, result: 'updated' })
+  if (reboots) edit.goToStep('rebooting', { work })
+  else edit.goToStep('starting-guests', { work, result: 'updated' })
 }
 
 /** Monitors a running upgrade, even during a pause or a power failure, because other features wait for it to end. */
@@ -53,7 +53,7 @@ export function watchUpgrade(
   const { host } = edit.host
   if (!inspected.ok) {
     if (known.unreachableSince === undefined) edit.setHost({ upgrade: { ...known, unreachableSince: edit.draft.now } })
-    else if (edit.isPast(known.unreachableSince, UNREACHABLE_MS)) {
+    else if (edit.isDeadlineExceeded(known.unreachableSince, UNREACHABLE_MS)) {
       const sentence = `${host} has not been reachable for ${durationText(UNREACHABLE_MS)} during its upgrade. It is not power-cycled, since dpkg may be running; check its console.`
       edit.stop('upgrade-unreachable', `${sentence} ${inspected.sentence}`)
     }
@@ -61,7 +61,7 @@ export function watchUpgrade(
   }
   if (known.unreachableSince !== undefined) edit.setHost({ upgrade: { ...known, unreachableSince: undefined } })
   const { state = 'running', sentence } = inspected.facts.upgrade ?? {}
-  if (state === 'running') return whileRunning(edit, known, sentence)
+  if (state === 'running') return handleUpgradeRunning(edit, known, sentence)
   if (state === 'missing' && edit.isSettling()) return
   edit.setHost({ upgrade: { attempt: known.attempt, since: known.since, state } })
   edit.set({ turn: edit.run.turn + 1, waiting: undefined })
@@ -69,10 +69,14 @@ export function watchUpgrade(
   else if (state === 'done' && sentence !== undefined) edit.note(sentence)
 }
 
-function whileRunning(edit: UpdateRunEditor, { since, attempt }: NonNullable<HostUpdate['upgrade']>, doing = ''): void {
+function handleUpgradeRunning(
+  edit: UpdateRunEditor,
+  { since, attempt }: NonNullable<HostUpdate['upgrade']>,
+  doing = '',
+): void {
   const { host } = edit.host
   const { upgradeDeadlineMs } = edit.policy
-  if (edit.isPast(since, upgradeDeadlineMs)) {
+  if (edit.isDeadlineExceeded(since, upgradeDeadlineMs)) {
     const sentence = `The upgrade of ${host} is still running after ${durationText(upgradeDeadlineMs)}, in unit ${upgradeUnitName(edit.run, attempt)}. It will not be interrupted.`
     edit.stop('upgrade-overdue', `${sentence} ${doing}`.trim())
   } else edit.rest('upgrade-running', `${host} is installing packages. ${doing}`.trim())

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { POLICY } from '../../../../test/faces/situation.ts'
 import { UPS } from '../../../../test/faces/ups-situation.ts'
 import { decide } from '../../decide.ts'
-import { supplyOf, unknownUnits } from '../../queries/supply.ts'
+import { powerSourceOf, upsesInUnknownState } from '../../queries/supply.ts'
 import { apply } from '../../state/apply.ts'
 import type { UpsReading } from '../../state/features/ups-site.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../state/initial.ts'
@@ -61,7 +61,7 @@ class Site {
   }
 
   supply(name: string): string {
-    return supplyOf(this.state, { name, deadMs: 15 * SECOND }, this.now)
+    return powerSourceOf(this.state, { name, deadMs: 15 * SECOND }, this.now)
   }
 }
 
@@ -189,7 +189,7 @@ describe('OL DISCHRG', () => {
 describe('UPS states that block recovery', () => {
   const held = (is: string, seconds = 10) => {
     const site = new Site().says({ left: { is } }, seconds)
-    return unknownUnits(site.state, site.now)
+    return upsesInUnknownState(site.state, site.now)
   }
 
   test.each(['OL', 'BYPASS', 'OL BYPASS', 'OFF', 'ALARM OFF', 'OL OFF', 'CAL', 'OB CAL LB', 'OL ECO', 'OL TEST LB'])(
@@ -217,7 +217,7 @@ describe('UPS states that block recovery', () => {
     const RUNTIME_MS = 15 * MINUTE * SECOND
     const unresponsive = (right: Words, seconds: number) =>
       new Site().says({ left: { ...OUT, runtimeMs: RUNTIME_MS }, right }, 10).says({ left: undefined, right }, seconds)
-    const waitedFor = ({ state, now }: Site) => unknownUnits(state, now)
+    const waitedFor = ({ state, now }: Site) => upsesInUnknownState(state, now)
 
     test('an unreachable UPS stops blocking recovery once its battery must be empty, if another UPS is on mains', () => {
       const site = unresponsive(FULL, 39 * MINUTE)

@@ -1,4 +1,4 @@
-import type { Supply, UnitNow, UnitRow } from '../../state/features/ups.ts'
+import type { LiveUpsState, StoredUpsState, UpsPowerSource } from '../../state/features/ups.ts'
 import type { UpsReading } from '../../state/features/ups-site.ts'
 import { type At, elapsedMs } from '../../time.ts'
 
@@ -9,10 +9,10 @@ const NO_INPUT_VOLTS = 50
  * reported as `DISCHRG`.
  */
 const DRAINED_PERCENT = 5
-const DRAINED_WITHIN_MS = 30 * 60_000
+const DRAIN_DETECTION_WINDOW_MS = 30 * 60_000
 /** A runtime this short is implausible for a battery that is at least half full, unless the UPS reports `LB`. */
 const IMPLAUSIBLE_RUNTIME_MS = 60_000
-const HALF_PERCENT = 50
+const HALF_CHARGE_PERCENT = 50
 /** Some UPSes never report `OL` again, so one on bypass counts as on mains after this long without `OB`. */
 const BYPASS_ASSUME_MAINS_MS = 10 * 60_000
 
@@ -20,9 +20,9 @@ const BYPASS_ASSUME_MAINS_MS = 10 * 60_000
 export type InterpretedReading = {
   readonly reading: UpsReading
   /** The power source, or undefined if the status flags do not show it. */
-  readonly supply: Supply | undefined
-  readonly tells: NonNullable<UnitRow['tells']>
-  readonly discharging: UnitNow['discharging']
+  readonly supply: UpsPowerSource | undefined
+  readonly tells: NonNullable<StoredUpsState['tells']>
+  readonly discharging: LiveUpsState['discharging']
 }
 
 /**
@@ -39,20 +39,20 @@ export type InterpretedReading = {
  */
 export function interpretReading(
   raw: UpsReading,
-  row: UnitRow | undefined,
-  before: UnitNow | undefined,
+  row: StoredUpsState | undefined,
+  before: LiveUpsState | undefined,
 ): InterpretedReading {
-  const tells = sensors(raw, row)
+  const tells = detectWorkingSensors(raw, row)
   const reading = dropImplausibleValues(raw, tells)
-  const hasInput = inputOf(reading, tells)
+  const hasInput = hasMainsInput(reading, tells)
   const discharging = dischargingSince(reading, before)
-  const isDraining = hasInput === undefined && drains(reading, row, before, discharging)
+  const isDraining = hasInput === undefined && isBatteryDraining(reading, row, before, discharging)
   return { reading, supply: supplyFromFlags(reading, row, hasInput, isDraining), tells, discharging }
 }
 
-function sensors(
+function detectWorkingSensors(
   { chargePercent = 0, inputVolts = 0 }: UpsReading,
-  row: UnitRow | undefined,
+  row: StoredUpsState | undefined,
 ): InterpretedReading['tells'] {
   const before = row?.tells ?? ((row?.chargePercent ?? 0) > 0 ? (['charge'] as const) : [])
   const isNew = { charge: chargePercent > 0, volts: inputVolts >= NO_INPUT_VOLTS }
@@ -72,7 +72,7 @@ function dropImplausibleValues(raw: UpsReading, tells: InterpretedReading['tells
   const isCharge =
     chargePercent !== undefined && (chargePercent > 0 || (isOnBattery ? isLow : tells.includes('charge')))
   const charge = isCharge ? Math.min(100, chargePercent) : undefined
-  const isOdd = runtimeMs !== undefined && runtimeMs <= IMPLAUSIBLE_RUNTIME_MS && (charge ?? 0) >= HALF_PERCENT
+  const isOdd = runtimeMs !== undefined && runtimeMs <= IMPLAUSIBLE_RUNTIME_MS && (charge ?? 0) >= HALF_CHARGE_PERCENT
   const isRuntime = runtimeMs !== undefined && ((isOnBattery && isLow) || (runtimeMs > 0 && !isOdd))
   return {
     ...rest,
@@ -82,19 +82,19 @@ function dropImplausibleValues(raw: UpsReading, tells: InterpretedReading['tells
 }
 
 /** Reports whether mains is present at the input, or returns undefined if the UPS does not say. */
-function inputOf({ status, inputVolts }: UpsReading, tells: InterpretedReading['tells']): boolean | undefined {
+function hasMainsInput({ status, inputVolts }: UpsReading, tells: InterpretedReading['tells']): boolean | undefined {
   if (status.includes('ACFAIL')) return false
   return inputVolts === undefined || !tells.includes('volts') ? undefined : inputVolts >= NO_INPUT_VOLTS
 }
 
 function dischargingSince(
   { at, status, chargePercent }: UpsReading,
-  before: UnitNow | undefined,
-): UnitNow['discharging'] {
+  before: LiveUpsState | undefined,
+): LiveUpsState['discharging'] {
   if (!status.includes('OL') || !status.includes('DISCHRG') || chargePercent === undefined) return undefined
   const since = before?.discharging
   const isFalling = (before?.heard?.chargePercent ?? 0) >= chargePercent
-  const isSame = since !== undefined && isFalling && elapsedMs(since.at, at) <= DRAINED_WITHIN_MS
+  const isSame = since !== undefined && isFalling && elapsedMs(since.at, at) <= DRAIN_DETECTION_WINDOW_MS
   return isSame ? since : { at, chargePercent }
 }
 
@@ -102,11 +102,11 @@ function dischargingSince(
  * Reports whether a falling charge shows that the battery is powering the load. That stays true until the charge rises
  * again.
  */
-function drains(
+function isBatteryDraining(
   { status, chargePercent }: UpsReading,
-  row: UnitRow | undefined,
-  before: UnitNow | undefined,
-  since: UnitNow['discharging'],
+  row: StoredUpsState | undefined,
+  before: LiveUpsState | undefined,
+  since: LiveUpsState['discharging'],
 ): boolean {
   if (since === undefined || chargePercent === undefined || status.includes('TEST')) return false
   if (since.chargePercent - chargePercent >= DRAINED_PERCENT) return true
@@ -121,10 +121,10 @@ function drains(
  */
 function supplyFromFlags(
   { status, at }: UpsReading,
-  row: UnitRow | undefined,
+  row: StoredUpsState | undefined,
   hasInput: boolean | undefined,
   isDraining: boolean,
-): Supply | undefined {
+): UpsPowerSource | undefined {
   const says = (word: string) => status.includes(word)
   if (says('OB') && (!says('CAL') || hasInput === false)) return 'battery'
   if (says('DISCHRG') && hasInput === false) return 'battery'
@@ -137,7 +137,7 @@ function supplyFromFlags(
  * Returns the power source during bypass or calibration without `OL`. After a power failure, the return of mains is not
  * assumed at once.
  */
-function supplyWithoutOlFlag(row: UnitRow | undefined, at: At): Supply {
+function supplyWithoutOlFlag(row: StoredUpsState | undefined, at: At): UpsPowerSource {
   if (row === undefined || row.supply === 'mains') return 'mains'
   const isLong = row.supply === 'unknown' && elapsedMs(row.since, at) >= BYPASS_ASSUME_MAINS_MS
   return isLong ? 'mains' : 'unknown'

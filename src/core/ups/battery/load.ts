@@ -1,5 +1,5 @@
-import { hasFreshStatus, statusReadingOf, supplyOf, unitOf } from '../../queries/supply.ts'
-import type { OutageUnit } from '../../state/features/ups.ts'
+import { hasFreshStatus, powerSourceOf, statusReadingOf, upsPolicyOf } from '../../queries/supply.ts'
+import type { UpsOutageUsage } from '../../state/features/ups.ts'
 import type { State } from '../../state/types.ts'
 import type { UpsHostPolicy, UpsPolicy } from '../../state/ups-policy.ts'
 import { type At, elapsedMs } from '../../time.ts'
@@ -14,7 +14,7 @@ const ASSUMED_OTHER_LOAD_RATIO = 0.2
 /** The interval at which the energy is summed up. Each update costs a write. */
 const METER_EVERY_MS = 15_000
 
-export type UnitLoads = {
+export type UpsLoadShares = {
   readonly unit: string
   readonly watts?: number
   /** Each host's share of the load. The shares and `restRatio` add up to 1. */
@@ -23,7 +23,7 @@ export type UnitLoads = {
 }
 
 /** Splits the load of a UPS among its hosts, by their outlet meters if available and otherwise equally. */
-export function loadsOf(state: State, policy: UpsPolicy, unit: string): UnitLoads {
+export function upsLoadSharesOf(state: State, policy: UpsPolicy, unit: string): UpsLoadShares {
   const fed = policy.hosts.filter(({ units }) => units.includes(unit))
   const metered = fed.map(({ host, units }) => {
     const watts = wattsOf(state, host)
@@ -50,7 +50,7 @@ export function loadsOf(state: State, policy: UpsPolicy, unit: string): UnitLoad
 
 /** Returns the load of a UPS in percent of its capacity, or undefined if it reports none or is not responding. */
 export function loadPercentOf(state: State, policy: UpsPolicy, name: string, now: At): number | undefined {
-  const unit = unitOf(policy, name)
+  const unit = upsPolicyOf(policy, name)
   const heard = state.upsNow[name]?.heard
   if (unit === undefined || heard === undefined || !hasFreshStatus(state, unit, now)) return undefined
   const { loadPercent, watts, nominalWatts = unit.nominalWatts } = heard
@@ -70,7 +70,7 @@ export function hostLoadPercent(
 ): number | undefined {
   const parts = units.flatMap((unit) => {
     const load = loadPercentOf(state, policy, unit, now)
-    const own = loadsOf(state, policy, unit).hosts.find((each) => each.host === host)
+    const own = upsLoadSharesOf(state, policy, unit).hosts.find((each) => each.host === host)
     return load === undefined || own === undefined ? [] : [load * own.ratio]
   })
   return parts.length === 0 ? undefined : Math.max(...parts)
@@ -90,30 +90,30 @@ function wattsOf(state: State, host: string): number | undefined {
 }
 
 /** Records each UPS's time on battery, lowest charge and delivered energy. */
-export function meterUnits(edit: OutageEditor): void {
+export function recordBatteryUsage(edit: OutageEditor): void {
   const { policy, state, now } = edit
   for (const unit of policy.units) {
-    const isDraining = supplyOf(state, unit, now) === 'battery'
+    const isDraining = powerSourceOf(state, unit, now) === 'battery'
     const before = edit.outage.units[unit.name]
     if (!isDraining && before?.since === undefined) continue
     const metered = isDraining ? meterDischarge(edit, unit.name, before) : stopMetering(edit, before)
-    const isSeen = !isDraining || (hasFreshStatus(state, unit, now) && !isOff(state, unit.name))
+    const isSeen = !isDraining || (hasFreshStatus(state, unit, now) && !isUpsOutputOff(state, unit.name))
     const after = metered === undefined || isSeen || metered.unseen ? metered : { ...metered, unseen: true as const }
     if (after !== undefined && after !== before) edit.set({ units: { ...edit.outage.units, [unit.name]: after } })
   }
 }
 
-function isOff(state: State, unit: string): boolean {
+function isUpsOutputOff(state: State, unit: string): boolean {
   return statusReadingOf(state.upsNow[unit])?.status.includes('OFF') === true
 }
 
-function stopMetering({ now }: OutageEditor, before: OutageUnit | undefined): OutageUnit | undefined {
+function stopMetering({ now }: OutageEditor, before: UpsOutageUsage | undefined): UpsOutageUsage | undefined {
   if (before?.since === undefined) return before
   const { since, meteredAt: _metered, ...rest } = before
   return { ...rest, onBatteryMs: before.onBatteryMs + elapsedMs(since, now) }
 }
 
-function meterDischarge(edit: OutageEditor, unit: string, before: OutageUnit | undefined): OutageUnit {
+function meterDischarge(edit: OutageEditor, unit: string, before: UpsOutageUsage | undefined): UpsOutageUsage {
   const { now, state } = edit
   if (before?.since === undefined) {
     const since = state.upsUnits[unit]?.since ?? now

@@ -1,19 +1,32 @@
 import { list } from '../../phrase.ts'
-import { batteriesOf, hasFreshStatus, reportsOutputOff, statusReadingOf, unitOf } from '../../queries/supply.ts'
-import type { PowerOutage, UnitRow } from '../../state/features/ups.ts'
+import {
+  hasFreshStatus,
+  reportsOutputOff,
+  statusReadingOf,
+  upsesOnBatteryOf,
+  upsPolicyOf,
+} from '../../queries/supply.ts'
+import type { PowerOutage, StoredUpsState } from '../../state/features/ups.ts'
 import { roundOf } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
-import type { UnitPolicy, UpsHostPolicy, UpsPolicy } from '../../state/ups-policy.ts'
+import type { UpsHostPolicy, UpsPolicy, UpsUnitPolicy } from '../../state/ups-policy.ts'
 import { type At, elapsedMs } from '../../time.ts'
 
 /** A new process waits this long for its own reading of a UPS before it acts on the stored one. */
 const FIRST_READING_WAIT_MS = 30_000
 
 /** Returns the UPSes that put the host on battery and whose status is reliable enough to act on. */
-export function drainingUnits(state: State, policy: UpsPolicy, host: UpsHostPolicy, now: At): readonly UnitRow[] {
+export function dischargingUpses(
+  state: State,
+  policy: UpsPolicy,
+  host: UpsHostPolicy,
+  now: At,
+): readonly StoredUpsState[] {
   const isAwaited =
     host.onBatteryWhen === 'all' && host.units.some((name) => isFirstReadingPending(state, policy, name, now))
-  return isAwaited ? [] : batteriesOf(state, policy, host, now).filter((row) => mayActOn(state, row, now))
+  return isAwaited
+    ? []
+    : upsesOnBatteryOf(state, policy, host, now).filter((row) => isBatteryStatusReliable(state, row, now))
 }
 
 /**
@@ -21,7 +34,7 @@ export function drainingUnits(state: State, policy: UpsPolicy, host: UpsHostPoli
  * short wait. One from an earlier boot is not, because mains may have returned long ago, and shutting down again would
  * cause a boot loop.
  */
-function mayActOn(state: State, row: UnitRow, now: At): boolean {
+function isBatteryStatusReliable(state: State, row: StoredUpsState, now: At): boolean {
   if (state.upsNow[row.unit]?.heard !== undefined) return true
   if (row.heardAt.bootId !== now.bootId) return false
   return elapsedMs(roundOf(state).startedAt, now) >= FIRST_READING_WAIT_MS
@@ -31,7 +44,7 @@ function mayActOn(state: State, row: UnitRow, now: At): boolean {
 function isFirstReadingPending(state: State, policy: UpsPolicy, name: string, now: At): boolean {
   const known = state.upsNow[name]
   if (statusReadingOf(known) !== undefined || known?.heard !== undefined) return false
-  const patienceMs = unitOf(policy, name)?.deadMs ?? 0
+  const patienceMs = upsPolicyOf(policy, name)?.deadMs ?? 0
   return elapsedMs(known?.silentSince ?? roundOf(state).startedAt, now) <= patienceMs
 }
 
@@ -54,13 +67,13 @@ export function batteryOf(
   host: UpsHostPolicy,
   now: At,
 ): Battery | undefined {
-  const rows = drainingUnits(state, policy, host, now)
+  const rows = dischargingUpses(state, policy, host, now)
   if (rows.length === 0) return undefined
   const isAll = host.onBatteryWhen === 'all'
   // The last reported charge of a UPS that is off or unreachable is ignored while another UPS is draining.
-  const alive = isAll ? rows.filter(({ unit }) => isAlive(state, policy, unit, now)) : []
+  const alive = isAll ? rows.filter(({ unit }) => isUpsDeliveringPower(state, policy, unit, now)) : []
   const each = (alive.length === 0 ? rows : alive).map((row) =>
-    remainingBattery(state, unitOf(policy, row.unit), outage, row, now),
+    remainingBattery(state, upsPolicyOf(policy, row.unit), outage, row, now),
   )
   const times = each.map(({ onBatteryMs }) => onBatteryMs)
   const chargePercent = bestOrWorst(
@@ -79,8 +92,8 @@ export function batteryOf(
   }
 }
 
-function isAlive(state: State, policy: UpsPolicy, name: string, now: At): boolean {
-  const unit = unitOf(policy, name)
+function isUpsDeliveringPower(state: State, policy: UpsPolicy, name: string, now: At): boolean {
+  const unit = upsPolicyOf(policy, name)
   return unit !== undefined && hasFreshStatus(state, unit, now) && !reportsOutputOff(state.upsNow[name])
 }
 
@@ -93,9 +106,9 @@ function bestOrWorst(numbers: readonly (number | undefined)[], best: boolean): n
 /** Returns the remaining battery of one UPS. If it is not responding, its last reported runtime is counted down. */
 function remainingBattery(
   state: State,
-  unit: UnitPolicy | undefined,
+  unit: UpsUnitPolicy | undefined,
   outage: PowerOutage,
-  row: UnitRow,
+  row: StoredUpsState,
   now: At,
 ): Battery & { readonly unit: string } {
   const part = outage.units[row.unit]

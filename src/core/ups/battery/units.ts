@@ -1,10 +1,10 @@
 import type { EventCode } from '../../codes.ts'
 import { durationText } from '../../phrase.ts'
-import { reportsOutputOff, statusReadingOf, unitOf, whyUpsNoLongerBlocks } from '../../queries/supply.ts'
+import { reportsOutputOff, statusReadingOf, upsPolicyOf, whyUpsNoLongerBlocks } from '../../queries/supply.ts'
 import type { Draft } from '../../state/draft.ts'
-import type { Supply, UnitNow, UnitRow } from '../../state/features/ups.ts'
+import type { LiveUpsState, StoredUpsState, UpsPowerSource } from '../../state/features/ups.ts'
 import type { UpsReading } from '../../state/features/ups-site.ts'
-import type { UnitPolicy, UpsPolicy } from '../../state/ups-policy.ts'
+import type { UpsPolicy, UpsUnitPolicy } from '../../state/ups-policy.ts'
 import { elapsedMs } from '../../time.ts'
 import { type InterpretedReading, interpretReading } from './interpret.ts'
 
@@ -17,16 +17,20 @@ export function recordUpsReadings(draft: Draft, readings: readonly UpsReading[])
   const { ups } = draft.state.policy
   if (ups === undefined) return
   for (const reading of readings) {
-    if (unitOf(ups, reading.ups) === undefined) continue
+    if (upsPolicyOf(ups, reading.ups) === undefined) continue
     const before = draft.state.upsNow[reading.ups]
     const row = draft.state.upsUnits[reading.ups]
     const meaning = reading.hearing === 'heard' ? interpretReading(reading, row, before) : undefined
     if (meaning !== undefined) recordStatus(draft, meaning, row)
-    draft.put('upsNow', reading.ups, unitNow(reading, meaning, before))
+    draft.put('upsNow', reading.ups, nextLiveUpsState(reading, meaning, before))
   }
 }
 
-function unitNow(raw: UpsReading, meaning: InterpretedReading | undefined, before: UnitNow | undefined): UnitNow {
+function nextLiveUpsState(
+  raw: UpsReading,
+  meaning: InterpretedReading | undefined,
+  before: LiveUpsState | undefined,
+): LiveUpsState {
   const isHeard = meaning?.supply !== undefined
   const reading = meaning === undefined || isHeard ? (meaning?.reading ?? raw) : markUnclear(meaning.reading)
   const heard = isHeard ? reading : before?.heard
@@ -46,12 +50,16 @@ function markUnclear(reading: UpsReading): UpsReading {
 }
 
 /** Stores the status of a UPS. If it does not show the power source, the last known source is kept. */
-function recordStatus(draft: Draft, { reading, supply, tells }: InterpretedReading, before: UnitRow | undefined): void {
+function recordStatus(
+  draft: Draft,
+  { reading, supply, tells }: InterpretedReading,
+  before: StoredUpsState | undefined,
+): void {
   const isLow = reading.status.includes('LB')
   const fsd = classifyFsd(draft, reading, before, supply)
   if (supply === undefined && before === undefined && fsd === 'none') return
   const isSame = before !== undefined && (supply === undefined || before.supply === supply)
-  const row: UnitRow = {
+  const row: StoredUpsState = {
     unit: reading.ups,
     supply: supply ?? before?.supply ?? 'unknown',
     since: isSame ? before.since : reading.at,
@@ -59,10 +67,10 @@ function recordStatus(draft: Draft, { reading, supply, tells }: InterpretedReadi
     restoredAt: supply === 'mains' && wasInterrupted(draft, before) ? reading.at : before?.restoredAt,
     low: supply === undefined ? before?.supply === 'battery' && (before.low || isLow) : supply === 'battery' && isLow,
     fsd,
-    ...numbersOf(supply === undefined ? before : reading),
+    ...chargeAndRuntimeOf(supply === undefined ? before : reading),
     ...(tells.length === 0 ? {} : { tells }),
   }
-  report(draft, row, before, reading)
+  reportUpsChanges(draft, row, before, reading)
   if (before === undefined || needsPersisting(row, before)) draft.put('upsUnits', row.unit, row)
 }
 
@@ -70,13 +78,13 @@ function recordStatus(draft: Draft, { reading, supply, tells }: InterpretedReadi
  * Reports whether the hosts may have lost power. A worn battery drops its load at once, possibly before upsd reports
  * anything.
  */
-function wasInterrupted({ state }: Draft, before: UnitRow | undefined): boolean {
+function wasInterrupted({ state }: Draft, before: StoredUpsState | undefined): boolean {
   if (before === undefined) return false
   const reported = state.upsNow[before.unit]?.told ?? []
   return before.supply !== 'mains' || reported.includes('silent') || reported.includes('off')
 }
 
-function numbersOf(from: Pick<UnitRow, 'chargePercent' | 'runtimeMs'> | undefined) {
+function chargeAndRuntimeOf(from: Pick<StoredUpsState, 'chargePercent' | 'runtimeMs'> | undefined) {
   const { chargePercent, runtimeMs } = from ?? {}
   return {
     chargePercent,
@@ -84,7 +92,7 @@ function numbersOf(from: Pick<UnitRow, 'chargePercent' | 'runtimeMs'> | undefine
   }
 }
 
-function needsPersisting(row: UnitRow, before: UnitRow): boolean {
+function needsPersisting(row: StoredUpsState, before: StoredUpsState): boolean {
   if (row.supply !== before.supply || row.low !== before.low || row.fsd !== before.fsd) return true
   if (row.tells?.length !== before.tells?.length || row.restoredAt !== before.restoredAt) return true
   const keptMs = row.supply === 'battery' ? PERSIST_ON_BATTERY_MS : PERSIST_ON_MAINS_MS
@@ -99,9 +107,9 @@ function needsPersisting(row: UnitRow, before: UnitRow): boolean {
 function classifyFsd(
   draft: Draft,
   reading: UpsReading,
-  before: UnitRow | undefined,
-  supply: Supply | undefined,
-): UnitRow['fsd'] {
+  before: StoredUpsState | undefined,
+  supply: UpsPowerSource | undefined,
+): StoredUpsState['fsd'] {
   if (!reading.status.includes('FSD')) return 'none'
   if (before !== undefined && before.fsd !== 'none') return before.fsd
   const last = draft.state.upsNow[reading.ups]?.heard
@@ -110,7 +118,12 @@ function classifyFsd(
   return seenToCome || onBatteryAllAlong ? 'ordered' : 'latched'
 }
 
-function report(draft: Draft, row: UnitRow, before: UnitRow | undefined, { status }: UpsReading): void {
+function reportUpsChanges(
+  draft: Draft,
+  row: StoredUpsState,
+  before: StoredUpsState | undefined,
+  { status }: UpsReading,
+): void {
   const { unit } = row
   if (row.supply === 'battery' && before?.supply !== 'battery') {
     draft.report('ups-on-battery', `UPS ${unit} is on battery${describeRemaining(row)}.`)
@@ -134,7 +147,7 @@ function report(draft: Draft, row: UnitRow, before: UnitRow | undefined, { statu
   }
 }
 
-function describeRemaining({ chargePercent, runtimeMs }: UnitRow): string {
+function describeRemaining({ chargePercent, runtimeMs }: StoredUpsState): string {
   const parts = [
     ...(chargePercent === undefined ? [] : [`${Math.round(chargePercent)} % charge`]),
     ...(runtimeMs === undefined ? [] : [`${durationText(runtimeMs)} of runtime left`]),
@@ -142,18 +155,18 @@ function describeRemaining({ chargePercent, runtimeMs }: UnitRow): string {
   return parts.length === 0 ? '' : `: ${parts.join(', ')}`
 }
 
-type Trouble = UnitNow['told'][number]
+type ReportedUpsProblem = LiveUpsState['told'][number]
 
-export type UnitTrouble = Exclude<Trouble, 'silent' | 'not-awaited'>
+export type UpsProblem = Exclude<ReportedUpsProblem, 'silent' | 'not-awaited'>
 
-type TroubleDefinition = {
+type UpsProblemDefinition = {
   readonly code: EventCode
   readonly holds: (words: UpsReading) => boolean
   readonly say: (words: UpsReading) => string
 }
 
 /** The problems that a UPS can report about itself. Each has its own alert. */
-export const UNIT_TROUBLES: Readonly<Record<UnitTrouble, TroubleDefinition>> = {
+export const UPS_PROBLEMS: Readonly<Record<UpsProblem, UpsProblemDefinition>> = {
   'replace-battery': {
     code: 'ups-replace-battery',
     holds: ({ status }) => status.includes('RB'),
@@ -193,18 +206,18 @@ function trimPunctuation(words: string): string {
 }
 
 /** Reports each problem of a UPS once, and reports when a UPS responds again. */
-export function watchUnits(draft: Draft, policy: UpsPolicy): void {
+export function reportUpsProblems(draft: Draft, policy: UpsPolicy): void {
   for (const unit of policy.units) {
     const now = draft.state.upsNow[unit.name]
     if (now === undefined) continue
-    const reported = [...watchReplies(draft, unit, now), ...troubles(draft, now)]
+    const reported = [...trackUpsResponsiveness(draft, unit, now), ...reportStatusProblems(draft, now)]
     if (reported.length !== now.told.length || reported.some((one) => !now.told.includes(one))) {
       draft.put('upsNow', unit.name, { ...now, told: reported })
     }
   }
 }
 
-function watchReplies(draft: Draft, unit: UnitPolicy, now: UnitNow): Trouble[] {
+function trackUpsResponsiveness(draft: Draft, unit: UpsUnitPolicy, now: LiveUpsState): ReportedUpsProblem[] {
   const { silentSince, told: reported, reading } = now
   // A UPS that reports `OFF` has its own event.
   if (silentSince === undefined || reportsOutputOff(now)) {
@@ -234,12 +247,12 @@ function watchReplies(draft: Draft, unit: UnitPolicy, now: UnitNow): Trouble[] {
   return ['silent', 'not-awaited']
 }
 
-function troubles(draft: Draft, now: UnitNow): Trouble[] {
+function reportStatusProblems(draft: Draft, now: LiveUpsState): ReportedUpsProblem[] {
   const words = statusReadingOf(now) ?? now.heard
   if (words === undefined) return []
-  const holding = (Object.keys(UNIT_TROUBLES) as UnitTrouble[]).filter((trouble) => UNIT_TROUBLES[trouble].holds(words))
+  const holding = (Object.keys(UPS_PROBLEMS) as UpsProblem[]).filter((trouble) => UPS_PROBLEMS[trouble].holds(words))
   for (const trouble of holding) {
-    const { code, say } = UNIT_TROUBLES[trouble]
+    const { code, say } = UPS_PROBLEMS[trouble]
     if (!now.told.includes(trouble)) draft.report(code, `UPS ${now.unit} ${say(words)}.`)
   }
   return holding

@@ -1,7 +1,7 @@
 import { asClause } from '../../phrase.ts'
-import { derived } from '../../state/derived.ts'
+import { cachedPerCollection } from '../../state/derived.ts'
 import type { GuestProgress } from '../../state/features/ups.ts'
-import type { PowerSite, SiteGuest } from '../../state/features/ups-site.ts'
+import type { PowerPlanCluster, PowerPlanGuest } from '../../state/features/ups-site.ts'
 import type { State } from '../../state/types.ts'
 import type { OutageEditor } from '../outage-edit.ts'
 
@@ -11,34 +11,36 @@ export function guestKey({ cluster, guest }: Pick<GuestProgress, 'cluster' | 'gu
 }
 
 /** Adds the previously running guests to a report, because a cluster without quorum does not say which are running. */
-export function withLastRunning(site: PowerSite, { powerSites }: State): PowerSite {
+export function withLastRunning(site: PowerPlanCluster, { powerSites }: State): PowerPlanCluster {
   const before = powerSites[site.cluster]
   if (site.trusted || before === undefined) return site
   return { ...site, lastRunning: before.trusted ? before.guests.filter(({ running }) => running) : before.lastRunning }
 }
 
-type RunningGuest = { readonly cluster: string; readonly guest: SiteGuest }
+type RunningGuest = { readonly cluster: string; readonly guest: PowerPlanGuest }
 
 export function runningGuestsOfHost(state: State, host: string): readonly RunningGuest[] {
-  return runningIn(state.powerSites).get(host) ?? []
+  return runningGuestsByHost(state.powerSites).get(host) ?? []
 }
 
 /** Indexes the running guests by host. */
-const runningIn = derived((sites: State['powerSites']): ReadonlyMap<string, readonly RunningGuest[]> => {
-  const found = new Map<string, RunningGuest[]>()
-  for (const { cluster, nodes, guests } of Object.values(sites)) {
-    const onNode = Map.groupBy(
-      guests.filter(({ running }) => running === true),
-      ({ node }) => node,
-    )
-    for (const { host, node } of nodes) {
-      if (host === undefined) continue
-      const here = (onNode.get(node) ?? []).map((guest) => ({ cluster, guest }))
-      found.set(host, [...(found.get(host) ?? []), ...here])
+const runningGuestsByHost = cachedPerCollection(
+  (sites: State['powerSites']): ReadonlyMap<string, readonly RunningGuest[]> => {
+    const found = new Map<string, RunningGuest[]>()
+    for (const { cluster, nodes, guests } of Object.values(sites)) {
+      const onNode = Map.groupBy(
+        guests.filter(({ running }) => running === true),
+        ({ node }) => node,
+      )
+      for (const { host, node } of nodes) {
+        if (host === undefined) continue
+        const here = (onNode.get(node) ?? []).map((guest) => ({ cluster, guest }))
+        found.set(host, [...(found.get(host) ?? []), ...here])
+      }
     }
-  }
-  return found
-})
+    return found
+  },
+)
 
 /**
  * Groups guests in shutdown order. As in Proxmox, guests without an order go first, then the highest order. They start
@@ -79,6 +81,6 @@ export function recordGuestBlocked(edit: OutageEditor, key: string, why: string)
  * Returns a message if the guest is locked. Proxmox then refuses even a forced action (`check_lock`,
  * PVE/AbstractConfig.pm).
  */
-export function lockSentence({ lock, locked }: SiteGuest): string | undefined {
+export function describeGuestLock({ lock, locked }: PowerPlanGuest): string | undefined {
   return locked ? `it is locked${lock === undefined ? '' : ` (${lock})`}` : undefined
 }

@@ -2,10 +2,10 @@ import { isInFlight, mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/
 import { asClause, durationText } from '../../phrase.ts'
 import { memoized } from '../../state/derived.ts'
 import type { GuestProgress } from '../../state/features/ups.ts'
-import type { SiteGuest } from '../../state/features/ups-site.ts'
+import type { PowerPlanGuest } from '../../state/features/ups-site.ts'
 import { elapsedMs, later } from '../../time.ts'
 import type { OutageEditor } from '../outage-edit.ts'
-import { groupByShutdownOrder, guestKey, lockSentence, recordGuestBlocked } from './progress.ts'
+import { describeGuestLock, groupByShutdownOrder, guestKey, recordGuestBlocked } from './progress.ts'
 
 const START_LIMIT_MS = 2 * 60_000
 /** The time that Proxmox (at boot) or HA (once armed) gets to start a guest before the watchdog does. */
@@ -28,13 +28,13 @@ export function startGuests(edit: OutageEditor): boolean {
       if (!isDone) areAllDone = false
       if (!isDone && edit.outage.guests[key]?.heldUp !== 'start') isClear = false
     }
-    if (isClear && !hasSettled(edit, group)) isClear = false
+    if (isClear && !hasStartupDelayPassed(edit, group)) isClear = false
   }
   return areAllDone
 }
 
 /** Reports whether the `up=` delay of every guest in the group has passed. */
-function hasSettled(edit: OutageEditor, group: readonly GuestProgress[]): boolean {
+function hasStartupDelayPassed(edit: OutageEditor, group: readonly GuestProgress[]): boolean {
   return group.every((guest) => {
     const { startedAt, upMs } = edit.outage.guests[guestKey(guest)] ?? guest
     return upMs === 0 || startedAt === undefined || edit.draft.hasReached(later(startedAt, upMs))
@@ -47,17 +47,17 @@ function stepGuest(edit: OutageEditor, key: string, isItsTurn: boolean): void {
   // A stop command that is still in flight may yet take effect.
   if (guest.step === 'stopping' && isInFlight(edit.draft, guest.ask)) return
   const site = edit.site(guest.cluster)
-  const seen = site && guestsIn(site.guests).get(guest.guest)
-  const since = upSince(edit, guest)
+  const seen = site && indexGuestsById(site.guests).get(guest.guest)
+  const since = nodeUpSince(edit, guest)
   // Data from before the guest's node came up is stale.
   const isFresh = site?.trusted === true && since !== undefined && elapsedMs(since, site.at) > 0
   if (isFresh && seen?.running === true) return edit.setGuest(key, { ...guest, step: 'running', startedAt: edit.now })
   if (since === undefined) return
   const waitedMs = elapsedMs(since, edit.now)
-  if (waitedMs >= GUEST_START_DEADLINE_MS) return giveUp(edit, key, guest)
+  if (waitedMs >= GUEST_START_DEADLINE_MS) return giveUpStartingGuest(edit, key, guest)
   edit.draft.wakeIn(GUEST_START_DEADLINE_MS - waitedMs)
   if (!isFresh || seen === undefined || !isItsTurn) return
-  const locked = startLock(guest, seen)
+  const locked = describeStartBlockingLock(guest, seen)
   if (locked !== undefined) return recordGuestBlocked(edit, key, locked)
   if (startsByItself(edit, guest) && waitedMs < AUTOSTART_WAIT_MS)
     return edit.draft.wakeIn(AUTOSTART_WAIT_MS - waitedMs)
@@ -68,17 +68,19 @@ function stepGuest(edit: OutageEditor, key: string, isItsTurn: boolean): void {
  * Returns a message if a lock prevents the start. Hibernated guests and HA guests start despite a lock. A lock from a
  * backup that was interrupted by the shutdown stays until root removes it.
  */
-function startLock({ ha, guest }: GuestProgress, seen: SiteGuest): string | undefined {
+function describeStartBlockingLock({ ha, guest }: GuestProgress, seen: PowerPlanGuest): string | undefined {
   if (ha || seen.lock === 'suspended') return undefined
   const [type, id] = guest.split('/')
-  const locked = lockSentence(seen)
+  const locked = describeGuestLock(seen)
   return locked && `${locked}; if no task is using it, run ${type === 'lxc' ? 'pct' : 'qm'} unlock ${id}`
 }
 
-const guestsIn = memoized((guests: readonly SiteGuest[]) => new Map(guests.map((guest) => [guest.guest, guest])))
+const indexGuestsById = memoized(
+  (guests: readonly PowerPlanGuest[]) => new Map(guests.map((guest) => [guest.guest, guest])),
+)
 
 /** Returns the time since which the guest could run again, because its node is up. */
-function upSince(edit: OutageEditor, { host }: GuestProgress): GuestProgress['startedAt'] {
+function nodeUpSince(edit: OutageEditor, { host }: GuestProgress): GuestProgress['startedAt'] {
   const part = host === undefined ? undefined : edit.outage.hosts[host]
   if (part?.step === 'on') return part.onAt ?? part.since
   return part?.step === 'running' ? edit.outage.returningAt : undefined
@@ -89,7 +91,7 @@ function startsByItself(edit: OutageEditor, guest: GuestProgress): boolean {
   return guest.ha || (guest.onboot && isDown)
 }
 
-function requestGuestStart(edit: OutageEditor, key: string, guest: GuestProgress, seen: SiteGuest): void {
+function requestGuestStart(edit: OutageEditor, key: string, guest: GuestProgress, seen: PowerPlanGuest): void {
   if (!mayRetry(edit.draft, guest.ask)) return
   // An accepted start is not repeated for a while, even if the guest is not seen running yet.
   const before = guest.step === 'starting' ? guest.ask : NO_ATTEMPT
@@ -97,10 +99,10 @@ function requestGuestStart(edit: OutageEditor, key: string, guest: GuestProgress
   edit.setGuest(key, { ...guest, step: 'starting', ask: sendPlanAction(edit.draft, before, work, START_LIMIT_MS) })
 }
 
-function giveUp(edit: OutageEditor, key: string, guest: GuestProgress): void {
+function giveUpStartingGuest(edit: OutageEditor, key: string, guest: GuestProgress): void {
   edit.setGuest(key, { ...guest, step: 'given-up' })
-  const seen = guestsIn(edit.site(guest.cluster)?.guests ?? []).get(guest.guest)
-  const error = (seen && startLock(guest, seen)) ?? guest.ask.lastError
+  const seen = indexGuestsById(edit.site(guest.cluster)?.guests ?? []).get(guest.guest)
+  const error = (seen && describeStartBlockingLock(guest, seen)) ?? guest.ask.lastError
   const why = error === undefined ? '' : `: ${asClause(error)}`
   edit.report(
     'power-guest-not-back',

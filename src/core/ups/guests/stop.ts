@@ -1,16 +1,22 @@
 import { mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
 import { asClause, durationText } from '../../phrase.ts'
 import type { GuestProgress, HostProgress } from '../../state/features/ups.ts'
-import type { SiteGuest } from '../../state/features/ups-site.ts'
+import type { PowerPlanGuest } from '../../state/features/ups-site.ts'
 import { elapsedMs, later } from '../../time.ts'
 import { batteryOf, urgencyOf } from '../battery/runtime.ts'
 import type { OutageEditor } from '../outage-edit.ts'
 import { guestDurationKey, measuredMs, nodeDurationKey, recordDuration } from '../timing/learned.ts'
-import { groupByShutdownOrder, guestKey, lockSentence, recordGuestBlocked, runningGuestsOfHost } from './progress.ts'
+import {
+  describeGuestLock,
+  groupByShutdownOrder,
+  guestKey,
+  recordGuestBlocked,
+  runningGuestsOfHost,
+} from './progress.ts'
 
 /** The time allowed for a forced stop, after the guest's own shutdown timeout. */
 const HARD_STOP_MS = 30_000
-const MIN_DOWN_MS = 20_000
+const MIN_GUEST_SHUTDOWN_MS = 20_000
 
 /**
  * Records the running guests of all hosts that the plan will shut down, before the first node of a cluster goes down.
@@ -24,7 +30,7 @@ export function rememberGuests(edit: OutageEditor, name: string): void {
     for (const { cluster, guest } of known) {
       const key = guestKey({ cluster, guest: guest.guest })
       if (edit.outage.guests[key] !== undefined) continue
-      edit.setGuest(key, { ...freshGuest(edit, cluster, guest, host.host), step: 'running' })
+      edit.setGuest(key, { ...newGuestProgress(edit, cluster, guest, host.host), step: 'running' })
     }
   }
 }
@@ -33,7 +39,7 @@ export function rememberGuests(edit: OutageEditor, name: string): void {
  * Records the running guests of a host that is about to shut down, so that they can be stopped now and restarted later.
  */
 export function collectGuests(edit: OutageEditor, host: HostProgress): void {
-  leaveUnknown(edit, host)
+  skipGuestsInUnknownState(edit, host)
   const isRefused = edit.cluster(host.cluster).ha === 'refused'
   for (const { cluster, guest } of runningGuestsOfHost(edit.state, host.host)) {
     const key = guestKey({ cluster, guest: guest.guest })
@@ -41,12 +47,12 @@ export function collectGuests(edit: OutageEditor, host: HostProgress): void {
     if (before !== undefined && before.step !== 'running' && before.step !== 'given-up') continue
     // HA would restart a guest that the plan stops. It stops its guests itself when their node shuts down.
     const step = guest.ha && isRefused ? 'left' : 'to-stop'
-    edit.setGuest(key, { ...freshGuest(edit, cluster, guest, host.host), step })
+    edit.setGuest(key, { ...newGuestProgress(edit, cluster, guest, host.host), step })
   }
 }
 
 /** Skips guests whose state is unknown, such as on a node without quorum. They stop when their node shuts down. */
-function leaveUnknown(edit: OutageEditor, host: HostProgress): void {
+function skipGuestsInUnknownState(edit: OutageEditor, host: HostProgress): void {
   const site = edit.site(host.cluster)
   for (const guest of edit.guestsOn(host.host)) {
     if (guest.step !== 'running' || guest.shed) continue
@@ -65,12 +71,17 @@ export function shedGuests(edit: OutageEditor, tags: readonly string[]): void {
       // HA guests are skipped, because an armed HA would restart them at once.
       const step = edit.outage.guests[key]?.step ?? 'running'
       if (guest.ha || step !== 'running' || !guest.tags.some((tag) => tags.includes(tag))) continue
-      edit.setGuest(key, { ...freshGuest(edit, cluster, guest, host.host), shed: true })
+      edit.setGuest(key, { ...newGuestProgress(edit, cluster, guest, host.host), shed: true })
     }
   }
 }
 
-function freshGuest(edit: OutageEditor, cluster: string, guest: SiteGuest, host: string | undefined): GuestProgress {
+function newGuestProgress(
+  edit: OutageEditor,
+  cluster: string,
+  guest: PowerPlanGuest,
+  host: string | undefined,
+): GuestProgress {
   return {
     cluster,
     guest: guest.guest,
@@ -95,14 +106,14 @@ export function stopGuests(edit: OutageEditor, host: HostProgress): boolean {
     return true
   }
   edit.draft.wakeIn(guestDeadlineMs(edit, host) - elapsedMs(host.since, edit.now))
-  return stopGroups(edit, edit.guestsOn(host.host))
+  return stopGuestsInOrder(edit, edit.guestsOn(host.host))
 }
 
 /** Shuts guests down group by group, each after the previous one has stopped. Returns true once all are down. */
-export function stopGroups(edit: OutageEditor, guests: readonly GuestProgress[]): boolean {
+export function stopGuestsInOrder(edit: OutageEditor, guests: readonly GuestProgress[]): boolean {
   const now = (guest: GuestProgress) => edit.outage.guests[guestKey(guest)]
   for (const group of groupByShutdownOrder(guests)) {
-    for (const guest of group) stopOne(edit, guest)
+    for (const guest of group) stopSingleGuest(edit, guest)
     if (group.some((guest) => isBeingStopped(now(guest)) && now(guest)?.heldUp !== 'stop')) return false
   }
   return !guests.some((guest) => isBeingStopped(now(guest)))
@@ -112,25 +123,25 @@ function isBeingStopped(guest: GuestProgress | undefined): boolean {
   return guest?.step === 'to-stop' || guest?.step === 'stopping'
 }
 
-function stopOne(edit: OutageEditor, guest: GuestProgress): void {
+function stopSingleGuest(edit: OutageEditor, guest: GuestProgress): void {
   if (!isBeingStopped(guest)) return
   const seen = trustedGuestState(edit, guest)
-  if (seen !== undefined && seen.node !== guest.node) return followMove(edit, guest, seen)
-  if (hasStopped(edit, guest)) return noteStopped(edit, guest)
+  if (seen !== undefined && seen.node !== guest.node) return trackMigratedGuest(edit, guest, seen)
+  if (hasStopped(edit, guest)) return recordGuestStopped(edit, guest)
   const { stopAskedAt, ask } = guest
   if (stopAskedAt !== undefined) {
     const leftMs = guest.downMs + HARD_STOP_MS - elapsedMs(stopAskedAt, edit.now)
     if (leftMs <= 0) return leaveGuestToNode(edit, guest)
     edit.draft.wakeIn(leftMs)
   }
-  const locked = seen === undefined ? undefined : lockSentence(seen)
+  const locked = seen === undefined ? undefined : describeGuestLock(seen)
   if (locked !== undefined && ask.errand === undefined) {
     edit.setGuest(guestKey(guest), { ...guest, stopAskedAt: stopAskedAt ?? edit.now })
     return recordGuestBlocked(edit, guestKey(guest), locked)
   }
   const force = isTimeToForce(edit, guest)
   if (!force && !mayRetry(edit.draft, ask)) return
-  const timeoutMs = timeoutOf(edit, guest)
+  const timeoutMs = guestShutdownTimeoutMs(edit, guest)
   const work = {
     do: 'stop-guest',
     cluster: guest.cluster,
@@ -157,13 +168,13 @@ function isTimeToForce(edit: OutageEditor, { heldUp, stopAskedAt, downMs, ask }:
   return edit.draft.hasReached(endsAt) && (ask.askedAt === undefined || elapsedMs(ask.askedAt, endsAt) > 0)
 }
 
-function trustedGuestState(edit: OutageEditor, { cluster, guest }: GuestProgress): SiteGuest | undefined {
+function trustedGuestState(edit: OutageEditor, { cluster, guest }: GuestProgress): PowerPlanGuest | undefined {
   const site = edit.site(cluster)
   return site?.trusted === true ? site.guests.find((each) => each.guest === guest) : undefined
 }
 
 /** Tracks a guest that migrated during the shutdown. It now follows the stage of its new node. */
-function followMove(edit: OutageEditor, guest: GuestProgress, { node }: SiteGuest): void {
+function trackMigratedGuest(edit: OutageEditor, guest: GuestProgress, { node }: PowerPlanGuest): void {
   const host = edit.site(guest.cluster)?.nodes.find((each) => each.node === node)?.host
   const step = guest.shed ? 'to-stop' : 'running'
   const fresh = { ask: NO_ATTEMPT, stopAskedAt: undefined, heldUp: undefined }
@@ -179,7 +190,7 @@ function hasStopped(edit: OutageEditor, { cluster, guest, ask, stopAskedAt }: Gu
   return isSince && site.guests.find((each) => each.guest === guest)?.running === false
 }
 
-export function noteStopped(edit: OutageEditor, guest: GuestProgress): void {
+export function recordGuestStopped(edit: OutageEditor, guest: GuestProgress): void {
   edit.setGuest(guestKey(guest), { ...guest, ask: NO_ATTEMPT, step: 'stopped', stoppedAt: edit.now })
   const { stopAskedAt, ask } = guest
   // Only a shutdown that succeeded at the first attempt is a valid measurement.
@@ -193,17 +204,20 @@ export function noteStopped(edit: OutageEditor, guest: GuestProgress): void {
  * Returns a guest's shutdown timeout. In an urgent shutdown, it is shortened so that enough battery remains for the
  * node's own shutdown.
  */
-function timeoutOf(edit: OutageEditor, { downMs, host }: GuestProgress): number {
+function guestShutdownTimeoutMs(edit: OutageEditor, { downMs, host }: GuestProgress): number {
   const part = host === undefined ? undefined : edit.outage.hosts[host]
   if (part === undefined || !isUrgent(edit, part)) return downMs
-  return Math.min(downMs, Math.max(MIN_DOWN_MS, runtimeForGuestsMs(edit, part) - HARD_STOP_MS))
+  return Math.min(downMs, Math.max(MIN_GUEST_SHUTDOWN_MS, runtimeForGuestsMs(edit, part) - HARD_STOP_MS))
 }
 
 function guestDeadlineMs(edit: OutageEditor, host: HostProgress): number {
   const { guestDeadlineMs } = edit.policy
   if (!isUrgent(edit, host)) return guestDeadlineMs
   const passedMs = elapsedMs(host.since, edit.now)
-  return Math.min(guestDeadlineMs, Math.max(MIN_DOWN_MS + HARD_STOP_MS, passedMs + runtimeForGuestsMs(edit, host)))
+  return Math.min(
+    guestDeadlineMs,
+    Math.max(MIN_GUEST_SHUTDOWN_MS + HARD_STOP_MS, passedMs + runtimeForGuestsMs(edit, host)),
+  )
 }
 
 function isUrgent({ state, policy, outage, now }: OutageEditor, { fed }: HostProgress): boolean {
@@ -227,7 +241,7 @@ function leaveGuestToNode(edit: OutageEditor, guest: GuestProgress): void {
     return edit.report('power-guest-left', sentence)
   }
   const seen = trustedGuestState(edit, guest)
-  const error = (seen === undefined ? undefined : lockSentence(seen)) ?? guest.ask.lastError
+  const error = (seen === undefined ? undefined : describeGuestLock(seen)) ?? guest.ask.lastError
   const why = error === undefined ? '' : `: ${asClause(error)}`
   edit.report(
     'power-guest-left',

@@ -1,18 +1,18 @@
 import { isInFlight, mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
-import { decideRelease, ownersOf } from '../../actions/shared-settings.ts'
+import { decideSettingRelease, settingOwnersOf } from '../../actions/shared-settings.ts'
 import type { CephFlag } from '../../state/features/cluster-actions.ts'
 import type { ClusterProgress } from '../../state/features/ups.ts'
 import type { OutageEditor } from '../outage-edit.ts'
 
-const LIMIT_MS = 30_000
-const TRIES = 3
+const CEPH_ACTION_TIMEOUT_MS = 30_000
+const MAX_CEPH_FLAG_ATTEMPTS = 3
 
 /**
  * Only `noout` is set, once a node's guests are down, so that Ceph does not rebalance while its OSDs are offline
  * (pve-docs, pveceph.adoc, "Shutdown Proxmox VE + Ceph HCI Cluster"). Other flags do more harm: `pause` stops all I/O,
  * even of running guests. A flag that was set by hand is left alone.
  */
-const FLAG: CephFlag = 'noout'
+const NOOUT_FLAG: CephFlag = 'noout'
 
 /**
  * The Ceph flags that earlier versions set, in the order in which they are cleared. `pause` is first because it stops
@@ -26,44 +26,44 @@ export function setCephFlag(edit: OutageEditor, name: string): 'wait' | 'go' {
   const { ceph, cephAsk } = cluster
   const site = edit.site(name)
   if (site?.ceph !== true || ceph === 'set') return 'go'
-  if (ceph === 'clear' && site.cephFlags?.includes(FLAG) === true) return 'go'
-  if (ceph === 'setting' && cephAsk.attempts >= TRIES && cephAsk.errand === undefined) return 'go'
-  if (oldFlagsOf(cluster).length > 0 || !mayRetry(edit.draft, cephAsk)) return 'wait'
-  const work = { do: 'ceph-flags', cluster: name, set: true, flags: [FLAG] } as const
-  const ask = sendPlanAction(edit.draft, ceph === 'setting' ? cephAsk : NO_ATTEMPT, work, LIMIT_MS)
-  edit.setCluster(name, { ceph: 'setting', cephFlags: [FLAG], cephAsk: ask })
+  if (ceph === 'clear' && site.cephFlags?.includes(NOOUT_FLAG) === true) return 'go'
+  if (ceph === 'setting' && cephAsk.attempts >= MAX_CEPH_FLAG_ATTEMPTS && cephAsk.errand === undefined) return 'go'
+  if (legacyCephFlagsOf(cluster).length > 0 || !mayRetry(edit.draft, cephAsk)) return 'wait'
+  const work = { do: 'ceph-flags', cluster: name, set: true, flags: [NOOUT_FLAG] } as const
+  const ask = sendPlanAction(edit.draft, ceph === 'setting' ? cephAsk : NO_ATTEMPT, work, CEPH_ACTION_TIMEOUT_MS)
+  edit.setCluster(name, { ceph: 'setting', cephFlags: [NOOUT_FLAG], cephAsk: ask })
   return 'wait'
 }
 
 /** Returns the flags that the plan has to clear. An earlier version set six flags without recording them. */
-export function flagsOf({ ceph, cephFlags }: ClusterProgress): readonly CephFlag[] {
+export function cephFlagsToClear({ ceph, cephFlags }: ClusterProgress): readonly CephFlag[] {
   return cephFlags ?? (ceph === 'clear' ? [] : OLD_CEPH_FLAGS)
 }
 
-function oldFlagsOf(cluster: ClusterProgress): readonly CephFlag[] {
-  return flagsOf(cluster).filter((flag) => flag !== FLAG)
+function legacyCephFlagsOf(cluster: ClusterProgress): readonly CephFlag[] {
+  return cephFlagsToClear(cluster).filter((flag) => flag !== NOOUT_FLAG)
 }
 
 /**
  * Clears the additional Ceph flags that an earlier version set, if the watchdog was upgraded during a power failure, so
  * that running guests regain their storage.
  */
-export function releaseOldFlags(edit: OutageEditor): void {
+export function clearLegacyCephFlags(edit: OutageEditor): void {
   for (const cluster of Object.values(edit.outage.clusters)) {
     const { cluster: name, ceph, cephAsk } = cluster
-    const flags = oldFlagsOf(cluster)
+    const flags = legacyCephFlagsOf(cluster)
     if (flags.length === 0 || ceph === 'clearing' || !mayRetry(edit.draft, cephAsk)) continue
     const work = { do: 'ceph-flags', cluster: name, set: false, flags } as const
-    edit.setCluster(name, { cephAsk: sendPlanAction(edit.draft, cephAsk, work, LIMIT_MS) })
+    edit.setCluster(name, { cephAsk: sendPlanAction(edit.draft, cephAsk, work, CEPH_ACTION_TIMEOUT_MS) })
   }
 }
 
 /** Records that the last Ceph action has succeeded. */
-export function noteCephFlags(edit: OutageEditor, name: string): void {
+export function recordCephFlagsChanged(edit: OutageEditor, name: string): void {
   const cluster = edit.cluster(name)
   const done = { cephAsk: NO_ATTEMPT }
   if (cluster.ceph === 'clearing') edit.setCluster(name, { ...done, ceph: 'clear', cephFlags: undefined })
-  else if (oldFlagsOf(cluster).length > 0) edit.setCluster(name, { ...done, cephFlags: [FLAG] })
+  else if (legacyCephFlagsOf(cluster).length > 0) edit.setCluster(name, { ...done, cephFlags: [NOOUT_FLAG] })
   else edit.setCluster(name, { ...done, ceph: 'set' })
 }
 
@@ -75,8 +75,8 @@ export function clearCephFlags(edit: OutageEditor, name: string, isPatient: bool
   const cluster = edit.cluster(name)
   const { ceph, cephAsk } = cluster
   if (ceph === 'clear') return true
-  if (ceph !== 'clearing' && oldFlagsOf(cluster).length === 0) {
-    const next = decideRelease(ownersOf(edit.state, name, 'noout', 'ups'))
+  if (ceph !== 'clearing' && legacyCephFlagsOf(cluster).length === 0) {
+    const next = decideSettingRelease(settingOwnersOf(edit.state, name, 'noout', 'ups'))
     if (next.do === 'leave' && !isInFlight(edit.draft, cephAsk)) {
       edit.setCluster(name, { ceph: 'clear', cephFlags: undefined, cephAsk: NO_ATTEMPT })
       return true
@@ -86,9 +86,9 @@ export function clearCephFlags(edit: OutageEditor, name: string, isPatient: bool
     if (next.do !== 'undo' || (isPatient && !isHealthy)) return false
   }
   if (mayRetry(edit.draft, cephAsk)) {
-    const work = { do: 'ceph-flags', cluster: name, set: false, flags: flagsOf(cluster) } as const
-    const ask = sendPlanAction(edit.draft, ceph === 'clearing' ? cephAsk : NO_ATTEMPT, work, LIMIT_MS)
-    edit.setCluster(name, { ceph: 'clearing', cephFlags: flagsOf(cluster), cephAsk: ask })
+    const work = { do: 'ceph-flags', cluster: name, set: false, flags: cephFlagsToClear(cluster) } as const
+    const ask = sendPlanAction(edit.draft, ceph === 'clearing' ? cephAsk : NO_ATTEMPT, work, CEPH_ACTION_TIMEOUT_MS)
+    edit.setCluster(name, { ceph: 'clearing', cephFlags: cephFlagsToClear(cluster), cephAsk: ask })
   }
   return false
 }

@@ -1,5 +1,5 @@
 import type { HostProgress } from '../../state/features/ups.ts'
-import type { PowerSite } from '../../state/features/ups-site.ts'
+import type { PowerPlanCluster } from '../../state/features/ups-site.ts'
 import type { OutageEditor } from '../outage-edit.ts'
 
 /** Reports whether the cluster would lose quorum without these hosts. Unknown vote counts are treated as a loss. */
@@ -15,7 +15,7 @@ export function costsQuorum(edit: OutageEditor, cluster: string, going: readonly
 
 /** Returns the votes left without these nodes. Offline nodes have no votes to lose, and a QDevice keeps its votes. */
 export function votesWithout(
-  { quorum, nodes }: PowerSite,
+  { quorum, nodes }: PowerPlanCluster,
   going: readonly string[],
 ): { readonly left: number; readonly needed: number } | undefined {
   if (quorum === undefined) return undefined

@@ -1,17 +1,17 @@
 import { isInFlight, mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
-import { decideRelease, ownersOf } from '../../actions/shared-settings.ts'
+import { decideSettingRelease, settingOwnersOf } from '../../actions/shared-settings.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
 import { asClause, durationText, list } from '../../phrase.ts'
 import type { Attempt } from '../../state/features/cluster-actions.ts'
 import type { ClusterProgress } from '../../state/features/ups.ts'
-import type { PowerSite } from '../../state/features/ups-site.ts'
+import type { PowerPlanCluster } from '../../state/features/ups-site.ts'
 import { feedsOf } from '../../state/initial.ts'
 import { type At, elapsedMs } from '../../time.ts'
 import { urgencyOf } from '../battery/runtime.ts'
 import type { OutageEditor } from '../outage-edit.ts'
 import { HA_RELEASE_MS } from '../timing/budget.ts'
 
-const HA_LIMIT_MS = 60_000
+const HA_ACTION_TIMEOUT_MS = 60_000
 
 /**
  * The state of HA for the plan. With `quiet`, no node fences itself. With `holding`, HA ignores its services, but the
@@ -41,16 +41,16 @@ export function releaseHaWatchdogs(edit: OutageEditor, name: string): HaReleaseS
   if (site === undefined) {
     const isAsked = feedsOf(edit.state).peersConfigured.includes(name)
     if (!isAsked && cluster.haWay === undefined) return recordNothingToRelease(edit, name)
-    return isLate(edit, cluster.haSince)
+    return isHaReleaseOverdue(edit, cluster.haSince)
       ? recordReleaseFailed(edit, name, 'the HA status was never read')
-      : waitFor(edit, cluster)
+      : waitForHaRelease(edit, cluster)
   }
   // If the plan has rearmed HA itself, that may not be visible yet, so HA is disarmed again.
   if (cluster.ha === 'armed' && site.ha.quiet && cluster.haWay === undefined) return recordNothingToRelease(edit, name)
   if (cluster.ha === 'quieting' && site.ha.quiet && wasReadAfterRequest(cluster.haAsk, site))
     return recordHaReleased(edit, name)
   if (cluster.haFollowedAt !== undefined) return awaitLrms(edit, cluster, cluster.haFollowedAt)
-  if (isLate(edit, cluster.haSince)) {
+  if (isHaReleaseOverdue(edit, cluster.haSince)) {
     return recordReleaseFailed(edit, name, cluster.haAsk.lastError ?? site.ha.busy ?? 'timed out')
   }
   return requestHaRelease(edit, cluster, site)
@@ -60,7 +60,7 @@ export function releaseHaWatchdogs(edit: OutageEditor, name: string): HaReleaseS
  * Reports whether HA is active although the plan recorded it as disarmed: it was recorded too early, or HA was armed
  * since.
  */
-function isHaActiveAgain({ ha, haSince }: ClusterProgress, site: PowerSite | undefined): boolean {
+function isHaActiveAgain({ ha, haSince }: ClusterProgress, site: PowerPlanCluster | undefined): boolean {
   if (ha !== 'free' && ha !== 'quiet') return false
   return site?.trusted === true && !site.ha.quiet && haSince !== undefined && elapsedMs(haSince, site.at) > 0
 }
@@ -69,7 +69,7 @@ function isHaActiveAgain({ ha, haSince }: ClusterProgress, site: PowerSite | und
  * Reports whether the wait for HA is over. An urgent shutdown waits less, because nodes that shut down together do not
  * need HA disarmed.
  */
-function isLate(edit: OutageEditor, since: At): boolean {
+function isHaReleaseOverdue(edit: OutageEditor, since: At): boolean {
   const { state, policy, outage, now } = edit
   const isInHurry = edit.hosts().some(({ fed }) => urgencyOf(state, policy, outage, fed, now) !== undefined)
   const limitMs = isInHurry ? Math.min(policy.haDeadlineMs, HA_RELEASE_MS) : policy.haDeadlineMs
@@ -77,7 +77,7 @@ function isLate(edit: OutageEditor, since: At): boolean {
 }
 
 /** Reports whether the cluster was read after the request, which also covers a lost response. */
-function wasReadAfterRequest({ askedAt }: Attempt, { at, trusted }: PowerSite): boolean {
+function wasReadAfterRequest({ askedAt }: Attempt, { at, trusted }: PowerPlanCluster): boolean {
   return trusted && (askedAt === undefined || elapsedMs(askedAt, at) > 0)
 }
 
@@ -87,23 +87,24 @@ function wasReadAfterRequest({ askedAt }: Attempt, { at, trusted }: PowerSite): 
  */
 function awaitLrms(edit: OutageEditor, { cluster }: ClusterProgress, followedAt: At): HaReleaseState {
   const leftMs = LRM_IDLE_MS + edit.policy.haDeadlineMs - elapsedMs(followedAt, edit.now)
-  if (leftMs <= 0) return recordReleaseFailed(edit, cluster, `${holdersOf(edit, cluster)} longer than expected`)
+  if (leftMs <= 0)
+    return recordReleaseFailed(edit, cluster, `${describeWatchdogHolders(edit, cluster)} longer than expected`)
   edit.draft.wakeIn(leftMs)
   return 'holding'
 }
 
-function holdersOf(edit: OutageEditor, cluster: string): string {
+function describeWatchdogHolders(edit: OutageEditor, cluster: string): string {
   const holding = edit.site(cluster)?.ha.holding ?? []
   if (holding.length === 0) return 'LRMs hold their watchdogs'
   return `${list(holding)} ${holding.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'}`
 }
 
-function requestHaRelease(edit: OutageEditor, cluster: ClusterProgress, site: PowerSite): HaReleaseState {
+function requestHaRelease(edit: OutageEditor, cluster: ClusterProgress, site: PowerPlanCluster): HaReleaseState {
   const { ha } = site
   const name = cluster.cluster
   if (ha.way === 'none') return recordReleaseFailed(edit, name, ha.why ?? 'there is no way to do it')
   const isBusy = ha.busy !== undefined && cluster.ha === 'armed'
-  if (isBusy || !mayRetry(edit.draft, cluster.haAsk)) return waitFor(edit, cluster)
+  if (isBusy || !mayRetry(edit.draft, cluster.haAsk)) return waitForHaRelease(edit, cluster)
   // The HA resources are recorded before they are changed, so that they can be restored.
   const services = cluster.haWay === undefined ? ha.services : cluster.haServices
   // Services that were set to `ignored` must be restored the same way, even if a freeze has ended since.
@@ -112,12 +113,17 @@ function requestHaRelease(edit: OutageEditor, cluster: ClusterProgress, site: Po
     recordServicesIgnored(edit, name)
     return releaseHaWatchdogs(edit, name)
   }
-  const haAsk = sendPlanAction(edit.draft, cluster.haAsk, { do: 'quiet-ha', cluster: name, way, services }, HA_LIMIT_MS)
+  const haAsk = sendPlanAction(
+    edit.draft,
+    cluster.haAsk,
+    { do: 'quiet-ha', cluster: name, way, services },
+    HA_ACTION_TIMEOUT_MS,
+  )
   edit.setCluster(name, { ha: 'quieting', haWay: way, haServices: services, haAsk })
-  return waitFor(edit, cluster)
+  return waitForHaRelease(edit, cluster)
 }
 
-function waitFor(edit: OutageEditor, { haSince }: ClusterProgress): 'wait' {
+function waitForHaRelease(edit: OutageEditor, { haSince }: ClusterProgress): 'wait' {
   const leftMs = edit.policy.haDeadlineMs - (haSince === undefined ? 0 : elapsedMs(haSince, edit.now))
   edit.draft.wakeIn(Math.max(0, leftMs))
   return 'wait'
@@ -146,7 +152,7 @@ export function recordServicesIgnored(edit: OutageEditor, name: string): void {
   if (edit.site(name)?.ha.disarmed === true) return
   edit.report(
     'power-ha-letting-go',
-    `HA in cluster ${name} ignores its resources for now, but ${holdersOf(edit, name)} for up to ${durationText(LRM_IDLE_MS)} more. Until then, nodes will shut down all at once, unless the remaining nodes keep quorum.`,
+    `HA in cluster ${name} ignores its resources for now, but ${describeWatchdogHolders(edit, name)} for up to ${durationText(LRM_IDLE_MS)} more. Until then, nodes will shut down all at once, unless the remaining nodes keep quorum.`,
   )
 }
 
@@ -170,8 +176,10 @@ export function armHa(edit: OutageEditor, name: string): boolean {
   if (!mustRearmHa(cluster) || cluster.haWay === undefined) return true
   const site = edit.site(name)
   if (site?.trusted !== true) return false
-  const next = decideRelease(cluster.haWay === 'disarm' ? ownersOf(edit.state, name, 'ha-disarmed', 'ups') : [])
-  if (next.do === 'wait' || isStartingPastFreeze(edit, cluster, site)) return false
+  const next = decideSettingRelease(
+    cluster.haWay === 'disarm' ? settingOwnersOf(edit.state, name, 'ha-disarmed', 'ups') : [],
+  )
+  if (next.do === 'wait' || isStartingGuestsWhileHaFrozen(edit, cluster, site)) return false
   if (next.do === 'leave') {
     edit.setCluster(name, { ha: 'rearmed', haAsk: NO_ATTEMPT })
     edit.report(
@@ -181,20 +189,20 @@ export function armHa(edit: OutageEditor, name: string): boolean {
     return true
   }
   if (cluster.ha === 'arming' && isHaRestored(cluster, site) && wasReadAfterRequest(cluster.haAsk, site))
-    return noteArmed(edit, name)
+    return recordHaArmed(edit, name)
   if (!mayRetry(edit.draft, cluster.haAsk)) return false
   const before = cluster.ha === 'arming' ? cluster.haAsk : NO_ATTEMPT
   const { haWay: way, haServices: services } = cluster
-  const haAsk = sendPlanAction(edit.draft, before, { do: 'arm-ha', cluster: name, way, services }, HA_LIMIT_MS)
+  const haAsk = sendPlanAction(edit.draft, before, { do: 'arm-ha', cluster: name, way, services }, HA_ACTION_TIMEOUT_MS)
   edit.setCluster(name, { ha: 'arming', haAsk })
   return false
 }
 
 /** HA starts no guests in `freeze` mode, so its guests stay `ignored` until the plan has started them itself. */
-function isStartingPastFreeze(
+function isStartingGuestsWhileHaFrozen(
   { outage }: OutageEditor,
   { cluster, ha, haWay }: ClusterProgress,
-  site: PowerSite,
+  site: PowerPlanCluster,
 ): boolean {
   if (haWay !== 'ignore' || ha === 'arming' || site.ha.disarmed !== true) return false
   return Object.values(outage.guests).some(
@@ -206,12 +214,12 @@ function isStartingPastFreeze(
  * Reports whether HA's settings are restored. The watchdogs are no indication, because an LRM may hold one regardless
  * of what HA manages.
  */
-function isHaRestored({ haWay, haServices }: ClusterProgress, { ha }: PowerSite): boolean {
+function isHaRestored({ haWay, haServices }: ClusterProgress, { ha }: PowerPlanCluster): boolean {
   if (haWay === 'disarm') return ha.disarmed !== true
   return haServices.every(({ sid }) => ha.services.some((each) => each.sid === sid))
 }
 
-export function noteArmed(edit: OutageEditor, name: string): true {
+export function recordHaArmed(edit: OutageEditor, name: string): true {
   edit.setCluster(name, { ha: 'rearmed', haAsk: NO_ATTEMPT, haFollowedAt: undefined })
   edit.report('power-ha-armed', `HA in cluster ${name} is armed again.`)
   return true

@@ -1,13 +1,13 @@
-import { hasFreshStatus, unitOf } from '../../queries/supply.ts'
-import type { HostProgress, UnitRow } from '../../state/features/ups.ts'
+import { hasFreshStatus, upsPolicyOf } from '../../queries/supply.ts'
+import type { HostProgress, StoredUpsState } from '../../state/features/ups.ts'
 import { roundOf } from '../../state/initial.ts'
 import { type At, elapsedMs, later } from '../../time.ts'
 import { mayShutDown } from '../battery/runtime.ts'
 import type { OutageEditor } from '../outage-edit.ts'
-import { bootOf } from './signs-of-life.ts'
+import { bootTimeOf } from './signs-of-life.ts'
 
 /** Machines that regain power at the same moment report boot times that differ by at most this much. */
-const BOOTED_TOGETHER_MS = 5 * 60_000
+const BOOT_TIME_TOLERANCE_MS = 5 * 60_000
 
 /**
  * Whether an earlier decision to shut a host down still applies, given that it may have lost power since. `booted`
@@ -21,15 +21,16 @@ export type ShutdownValidity = 'applies' | 'booted' | 'unsure'
  */
 export function shutdownValidityOf(edit: OutageEditor, host: HostProgress, decidedAt: At): ShutdownValidity {
   const { state, policy, outage, now } = edit
-  if (mayShutDown(state, policy, outage, host.fed, now)) return isBatteryInDoubt(edit, host) ? 'unsure' : 'applies'
-  const boot = bootOf(state, host.host)
+  if (mayShutDown(state, policy, outage, host.fed, now))
+    return isBatteryStatusOutdated(edit, host) ? 'unsure' : 'applies'
+  const boot = bootTimeOf(state, host.host)
   // If the host's uptime is unknown, a reboot can be ruled out only if the watchdog has been running since it decided
   // on the shutdown.
   if (boot === undefined) return isAfter(roundOf(state).startedAt, decidedAt) ? 'unsure' : 'applies'
   if (isAfter(boot.at, decidedAt)) return 'booted'
   // A host that lost power cannot respond before mains is back, so an uptime that was read before then does not rule
   // out a reboot.
-  return unitsOf(edit, host).every(({ since }) => elapsedMs(since, boot.readAt) >= 0) ? 'applies' : 'unsure'
+  return upsStatesOfHost(edit, host).every(({ since }) => elapsedMs(since, boot.readAt) >= 0) ? 'applies' : 'unsure'
 }
 
 /**
@@ -37,7 +38,7 @@ export function shutdownValidityOf(edit: OutageEditor, host: HostProgress, decid
  * return of mains or the start of this process, whichever is later.
  */
 export function hasWaitedForUptime(edit: OutageEditor, host: HostProgress): boolean {
-  const changes = unitsOf(edit, host).flatMap(({ since }) => (since.bootId === edit.now.bootId ? [since] : []))
+  const changes = upsStatesOfHost(edit, host).flatMap(({ since }) => (since.bootId === edit.now.bootId ? [since] : []))
   return [roundOf(edit.state).startedAt, ...changes].every((at) =>
     edit.draft.hasReached(later(at, edit.policy.nodeDeadlineMs)),
   )
@@ -48,7 +49,7 @@ export function hasWaitedForUptime(edit: OutageEditor, host: HostProgress): bool
  * shutdown command could then reach the host just as it comes up.
  */
 export function mayBeBooting(edit: OutageEditor, host: HostProgress): boolean {
-  const readAt = bootOf(edit.state, host.host)?.readAt
+  const readAt = bootTimeOf(edit.state, host.host)?.readAt
   const lostAt = edit.state.hosts[host.host]?.outage?.startedAt
   if (readAt === undefined || isBatteryReported(edit, host)) return false
   return edit.state.hostsNow[host.host]?.verdict === 'down' || (lostAt !== undefined && isAfter(lostAt, readAt))
@@ -56,17 +57,17 @@ export function mayBeBooting(edit: OutageEditor, host: HostProgress): boolean {
 
 /** Reports whether a UPS of the host is currently reporting that it is on battery or in forced shutdown. */
 export function isBatteryReported(edit: OutageEditor, host: HostProgress): boolean {
-  return unitsOf(edit, host).some((row) => {
-    const unit = unitOf(edit.policy, row.unit)
+  return upsStatesOfHost(edit, host).some((row) => {
+    const unit = upsPolicyOf(edit.policy, row.unit)
     const isDraining = row.supply === 'battery' || row.fsd === 'ordered'
     return isDraining && unit !== undefined && hasFreshStatus(edit.state, unit, edit.now)
   })
 }
 
 /** Returns when a UPS of the host last reported being on battery, or undefined if one still does or none has. */
-export function staleBatteryAt(edit: OutageEditor, host: HostProgress): At | undefined {
+export function lastBatteryReportAt(edit: OutageEditor, host: HostProgress): At | undefined {
   if (isBatteryReported(edit, host)) return undefined
-  return unitsOf(edit, host)
+  return upsStatesOfHost(edit, host)
     .filter(({ supply, fsd }) => supply === 'battery' || fsd === 'ordered')
     .map(({ unit, heardAt }) => edit.state.upsNow[unit]?.heard?.at ?? heardAt)
     .toSorted((one, other) => elapsedMs(one, edit.now) - elapsedMs(other, edit.now))[0]
@@ -76,9 +77,9 @@ export function staleBatteryAt(edit: OutageEditor, host: HostProgress): At | und
  * A UPS that stopped responding on battery still counts as on battery. But upsd often starts later than the nodes after a
  * blackout, so that status says nothing about a host that has booted since it was read.
  */
-export function isBatteryInDoubt(edit: OutageEditor, host: HostProgress): boolean {
-  const boot = bootOf(edit.state, host.host)
-  const heardAt = staleBatteryAt(edit, host)
+export function isBatteryStatusOutdated(edit: OutageEditor, host: HostProgress): boolean {
+  const boot = bootTimeOf(edit.state, host.host)
+  const heardAt = lastBatteryReportAt(edit, host)
   return boot !== undefined && heardAt !== undefined && isAfter(boot.at, heardAt)
 }
 
@@ -87,9 +88,9 @@ export function isBatteryInDoubt(edit: OutageEditor, host: HostProgress): boolea
  * with a date in the past, so any time around or after this boot counts as later than all times from earlier boots.
  */
 function isAfter(at: At, stored: At): boolean {
-  return elapsedMs(stored, at) > 0 || (stored.bootId !== at.bootId && at.monoMs > -BOOTED_TOGETHER_MS)
+  return elapsedMs(stored, at) > 0 || (stored.bootId !== at.bootId && at.monoMs > -BOOT_TIME_TOLERANCE_MS)
 }
 
-function unitsOf({ state }: OutageEditor, { fed }: HostProgress): readonly UnitRow[] {
+function upsStatesOfHost({ state }: OutageEditor, { fed }: HostProgress): readonly StoredUpsState[] {
   return fed.units.flatMap((unit) => state.upsUnits[unit] ?? [])
 }

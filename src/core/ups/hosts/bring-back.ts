@@ -2,7 +2,7 @@ import { isInFlight, mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/
 import { asClause, durationText } from '../../phrase.ts'
 import { endRequest, makeRequest } from '../../power/requests.ts'
 import { isShutdownOver } from '../../queries/plan-progress.ts'
-import { hasFreshStatus, supplyOf, unitOf } from '../../queries/supply.ts'
+import { hasFreshStatus, powerSourceOf, upsPolicyOf } from '../../queries/supply.ts'
 import type { PowerRequest } from '../../state/features/power.ts'
 import type { HostProgress } from '../../state/features/ups.ts'
 import type { HostPolicy } from '../../state/policy.ts'
@@ -12,21 +12,27 @@ import { type At, elapsedMs, later } from '../../time.ts'
 import type { OutageEditor } from '../outage-edit.ts'
 import { bootDurationKey, measuredMs, recordDuration } from '../timing/learned.ts'
 import { drawsOnlyStandby, hasRepliedSince, isVerifiedOff, probeHostNow } from './signs-of-life.ts'
-import { cycleOf, keptPower, powerSentAt, untilTurnMs, untilUpsCanStartMs } from './switching-on.ts'
+import {
+  hadUninterruptedPower,
+  lastPowerOnSentAt,
+  msUntilOutletMayCycle,
+  msUntilUpsesHaveCapacity,
+  powerCycleOfHost,
+} from './switching-on.ts'
 
 const WAKE_LIMIT_MS = 20_000
 /** The interval at which a Wake-on-LAN packet is resent. */
-const WAKE_AGAIN_MS = 60_000
+const WAKE_RETRY_MS = 60_000
 const WAKE_TRIES = 5
 
 /** If a host still draws only standby power after this time, it has not received the Wake-on-LAN packets. */
 const WAKE_TIMEOUT_MS = 2 * 60_000
 const RECHECK_MS = 5_000
 const WRITE_INTERVAL_MS = 15_000
-const CYCLE_AGAIN_MS = 30_000
+const CYCLE_RETRY_MS = 30_000
 const MAX_PAUSE_MS = 30 * 60_000
 /** A reply this long after a host went off cannot be a delayed packet from its shutdown. */
-const ALIVE_MS = 5_000
+const LATE_REPLY_MARGIN_MS = 5_000
 
 /**
  * Starts the hosts in reverse order of their stages. Each stage waits for the previous one, up to a deadline. Hosts of
@@ -66,14 +72,14 @@ function bootTimeoutMs(edit: OutageEditor, host: string): number {
 function stepHost(edit: OutageEditor, name: string): void {
   const host = edit.outage.hosts[name]
   if (host === undefined) return
-  if (isShutdownOver(host)) return begin(edit, host)
-  if (host.step === 'starting') return start(edit, host)
-  if (host.step === 'on' && edit.state.hostsNow[name]?.verdict === 'down') begin(edit, host)
+  if (isShutdownOver(host)) return beginHostStart(edit, host)
+  if (host.step === 'starting') return continueHostStart(edit, host)
+  if (host.step === 'on' && edit.state.hostsNow[name]?.verdict === 'down') beginHostStart(edit, host)
 }
 
-function begin(edit: OutageEditor, host: HostProgress): void {
+function beginHostStart(edit: OutageEditor, host: HostProgress): void {
   // The firmware or a person has already started the host.
-  if (host.step !== 'on' && isAlive(edit, host)) return noteOn(edit, host)
+  if (host.step !== 'on' && isAlive(edit, host)) return recordHostBackOnline(edit, host)
   if (!mayStart(edit, host.fed)) return
   edit.setHost(host.host, {
     step: 'starting',
@@ -86,7 +92,7 @@ function begin(edit: OutageEditor, host: HostProgress): void {
   })
   edit.report('power-node-starting', `Starting ${host.host}.`, { host: host.host, severity: 'info' })
   const begun = edit.outage.hosts[host.host]
-  if (begun !== undefined) start(edit, begun)
+  if (begun !== undefined) continueHostStart(edit, begun)
 }
 
 /**
@@ -95,22 +101,24 @@ function begin(edit: OutageEditor, host: HostProgress): void {
  */
 export function mayStart({ state, policy, now }: OutageEditor, { units, onBatteryWhen }: UpsHostPolicy): boolean {
   const isGood = (name: string): boolean => {
-    const unit = unitOf(policy, name)
+    const unit = upsPolicyOf(policy, name)
     if (unit === undefined) return true
     // The charge of an unreachable UPS is not checked, because its upsd may run on the host that has to be started.
     const charge = hasFreshStatus(state, unit, now) ? state.upsNow[name]?.heard?.chargePercent : undefined
-    return supplyOf(state, unit, now) !== 'battery' && (charge === undefined || charge >= policy.returnChargePercent)
+    return (
+      powerSourceOf(state, unit, now) !== 'battery' && (charge === undefined || charge >= policy.returnChargePercent)
+    )
   }
   return units.length === 0 || (onBatteryWhen === 'all' ? units.some(isGood) : units.every(isGood))
 }
 
-function start(edit: OutageEditor, host: HostProgress): void {
-  if (isAlive(edit, host)) return noteOn(edit, host)
+function continueHostStart(edit: OutageEditor, host: HostProgress): void {
+  if (isAlive(edit, host)) return recordHostBackOnline(edit, host)
   probeHostNow(edit, host.host)
   const current = edit.outage.hosts[host.host] ?? host
   const ways = current.fed.startBy
   const way = ways[current.way ?? 0]
-  if (way === undefined) return pause(edit, current)
+  if (way === undefined) return backOffAfterFailedStart(edit, current)
   const wayAt = current.wayAt ?? edit.now
   const limitMs = startMethodTimeoutMs(edit, current, way)
   const leftMs = limitMs - elapsedMs(wayAt, edit.now)
@@ -120,8 +128,8 @@ function start(edit: OutageEditor, host: HostProgress): void {
     return
   }
   edit.draft.wakeIn(leftMs)
-  if (way === 'wake') wake(edit, current)
-  else if (way === 'outlet') cycle(edit, current, wayAt)
+  if (way === 'wake') wakeHost(edit, current)
+  else if (way === 'outlet') powerCycleToStart(edit, current, wayAt)
 }
 
 function startMethodTimeoutMs(
@@ -130,7 +138,7 @@ function startMethodTimeoutMs(
   way: UpsHostPolicy['startBy'][number],
 ): number {
   const { host } = current
-  if (way === 'firmware') return firmwareMs(edit, current)
+  if (way === 'firmware') return firmwareStartTimeoutMs(edit, current)
   if (way === 'wake' && drawsOnlyStandby(edit.state, host, edit.now)) return WAKE_TIMEOUT_MS
   return bootTimeoutMs(edit, host)
 }
@@ -139,8 +147,8 @@ function startMethodTimeoutMs(
  * Returns how long to wait for the firmware to start a host. It is 0 if the host never lost power, and a full boot time
  * if the next method would cut power without a meter reading.
  */
-function firmwareMs(edit: OutageEditor, host: HostProgress): number {
-  if (keptPower(edit, host)) return 0
+function firmwareStartTimeoutMs(edit: OutageEditor, host: HostProgress): number {
+  if (hadUninterruptedPower(edit, host)) return 0
   const { firmwareWaitMs, bootPatienceMs } = edit.policy
   const next = host.fed.startBy[(host.way ?? 0) + 1]
   const isSeenOff = next !== 'outlet' || host.offAt === undefined || drawsOnlyStandby(edit.state, host.host, edit.now)
@@ -158,11 +166,11 @@ function isAlive(edit: OutageEditor, host: HostProgress): boolean {
   const from =
     host.offAt ?? (host.shutdownAt === undefined ? undefined : later(host.shutdownAt, edit.policy.nodeDeadlineMs))
   if (from === undefined) return verdict === 'up'
-  return verdict === 'up' && hasRepliedSince(edit.state, host.host, later(from, ALIVE_MS))
+  return verdict === 'up' && hasRepliedSince(edit.state, host.host, later(from, LATE_REPLY_MARGIN_MS))
 }
 
-function noteOn(edit: OutageEditor, host: HostProgress): void {
-  endOwnRequests(edit, host.host)
+function recordHostBackOnline(edit: OutageEditor, host: HostProgress): void {
+  endPlanCycleRequests(edit, host.host)
   const way = host.fed.startBy[host.way ?? 0]
   if (host.wayAt !== undefined && (way === 'wake' || way === 'outlet')) {
     recordDuration(edit.draft, bootDurationKey(host.host), elapsedMs(host.wayAt, edit.now))
@@ -172,13 +180,13 @@ function noteOn(edit: OutageEditor, host: HostProgress): void {
 }
 
 function tryNextStartMethod(edit: OutageEditor, host: HostProgress): void {
-  endOwnRequests(edit, host.host)
+  endPlanCycleRequests(edit, host.host)
   edit.setHost(host.host, { way: (host.way ?? 0) + 1, wayAt: edit.now, ask: NO_ATTEMPT })
   edit.draft.wakeIn(0)
 }
 
 /** Reports that all start methods have failed, and retries them after a backoff, indefinitely. */
-function pause(edit: OutageEditor, host: HostProgress): void {
+function backOffAfterFailedStart(edit: OutageEditor, host: HostProgress): void {
   const rounds = host.rounds ?? 0
   if (host.toldLate !== true) {
     edit.setHost(host.host, { toldLate: true })
@@ -196,10 +204,10 @@ function pause(edit: OutageEditor, host: HostProgress): void {
   edit.draft.wakeIn(0)
 }
 
-function wake(edit: OutageEditor, host: HostProgress): void {
+function wakeHost(edit: OutageEditor, host: HostProgress): void {
   if (host.ask.attempts >= WAKE_TRIES || !mayRetry(edit.draft, host.ask)) return
-  const waitMs = untilSwitchedOnMs(edit, host)
-  if (waitMs > 0) return mayBoot(edit, host) ? edit.draft.wakeIn(waitMs) : waitForTurn(edit, host, waitMs)
+  const waitMs = msUntilHostMayStart(edit, host)
+  if (waitMs > 0) return mayHaveBeenWoken(edit, host) ? edit.draft.wakeIn(waitMs) : waitForTurn(edit, host, waitMs)
   const { cluster, node, fed } = host
   const work = {
     do: 'wake',
@@ -209,15 +217,15 @@ function wake(edit: OutageEditor, host: HostProgress): void {
     mac: fed.mac,
   } as const
   const ask = sendPlanAction(edit.draft, host.ask, work, WAKE_LIMIT_MS)
-  edit.draft.wakeIn(WAKE_AGAIN_MS)
-  edit.setHost(host.host, { ask, ...(mayBoot(edit, host) ? {} : { wayAt: edit.now }) })
+  edit.draft.wakeIn(WAKE_RETRY_MS)
+  edit.setHost(host.host, { ask, ...(mayHaveBeenWoken(edit, host) ? {} : { wayAt: edit.now }) })
 }
 
 /**
  * Reports whether a Wake-on-LAN packet may have started the host. If there is no further start method, a host that is
  * still in standby gets a second packet.
  */
-function mayBoot({ state, now }: OutageEditor, { host, ask, fed, way }: HostProgress): boolean {
+function mayHaveBeenWoken({ state, now }: OutageEditor, { host, ask, fed, way }: HostProgress): boolean {
   if (ask.attempts === 0) return false
   return ask.attempts > 1 || fed.startBy[(way ?? 0) + 1] !== undefined || !drawsOnlyStandby(state, host, now)
 }
@@ -227,14 +235,14 @@ function mayBoot({ state, now }: OutageEditor, { host, ask, fed, way }: HostProg
  * This happens once per attempt and one host at a time. A cycle that was cancelled before cutting power is requested
  * again.
  */
-function cycle(edit: OutageEditor, host: HostProgress, wayAt: At): void {
+function powerCycleToStart(edit: OutageEditor, host: HostProgress, wayAt: At): void {
   const { state, now, policy } = edit
-  notePower(edit, host)
+  recordPowerOnTime(edit, host)
   const own = hostPolicy(state, host.host)
   const cycled = state.hosts[host.host]?.bootGraceUntil
   const wasCycled = cycled !== undefined && elapsedMs(wayAt, cycled) > (own?.bootGraceMs ?? 0)
-  if (wasCycled || ownRequests(edit, host.host).length > 0 || !mayRetry(edit.draft, host.ask)) return
-  const waitMs = Math.max(untilTurnMs(edit, host, own), untilSwitchedOnMs(edit, host))
+  if (wasCycled || planCycleRequests(edit, host.host).length > 0 || !mayRetry(edit.draft, host.ask)) return
+  const waitMs = Math.max(msUntilOutletMayCycle(edit, host, own), msUntilHostMayStart(edit, host))
   if (waitMs > 0) return waitForTurn(edit, host, waitMs)
   // A host that is down but was never verified off is hung, so its power draw does not matter.
   const isDead = host.offAt === undefined && state.hostsNow[host.host]?.verdict === 'down'
@@ -250,22 +258,22 @@ function cycle(edit: OutageEditor, host: HostProgress, wayAt: At): void {
     holdMs: policy.outletHoldMs,
   })
   edit.setHost(host.host, {
-    ask: { attempts: host.ask.attempts + 1, nextAt: later(now, CYCLE_AGAIN_MS) },
+    ask: { attempts: host.ask.attempts + 1, nextAt: later(now, CYCLE_RETRY_MS) },
     wayAt: now,
     switchedOnAt: now,
   })
 }
 
 /** Records when the cycle turned the outlet on, so that other starts are staggered even after the cycle ends. */
-function notePower(edit: OutageEditor, { host, switchedOnAt }: HostProgress): void {
-  const cycle = cycleOf(edit.state, host)
-  const at = cycle === undefined ? undefined : powerSentAt(cycle)
+function recordPowerOnTime(edit: OutageEditor, { host, switchedOnAt }: HostProgress): void {
+  const cycle = powerCycleOfHost(edit.state, host)
+  const at = cycle === undefined ? undefined : lastPowerOnSentAt(cycle)
   if (at !== undefined && at !== switchedOnAt) edit.setHost(host, { switchedOnAt: at })
 }
 
 /** Returns the time until the host may be switched on. The UPS is rechecked, because mains may have failed again. */
-function untilSwitchedOnMs(edit: OutageEditor, host: HostProgress): number {
-  return mayStart(edit, host.fed) ? untilUpsCanStartMs(edit, host) : RECHECK_MS
+function msUntilHostMayStart(edit: OutageEditor, host: HostProgress): number {
+  return mayStart(edit, host.fed) ? msUntilUpsesHaveCapacity(edit, host) : RECHECK_MS
 }
 
 /**
@@ -282,12 +290,12 @@ function hostPolicy(state: State, host: string): HostPolicy | undefined {
   return state.policy.hosts.find(({ name }) => name === host)
 }
 
-function ownRequests({ state }: OutageEditor, host: string): readonly PowerRequest[] {
+function planCycleRequests({ state }: OutageEditor, host: string): readonly PowerRequest[] {
   return Object.values(state.claims).filter(
     ({ target, purpose, goal }) => target === host && purpose === 'ups' && goal === 'cycle',
   )
 }
 
-export function endOwnRequests(edit: OutageEditor, host: string): void {
-  for (const { id } of ownRequests(edit, host)) endRequest(edit.draft, id)
+export function endPlanCycleRequests(edit: OutageEditor, host: string): void {
+  for (const { id } of planCycleRequests(edit, host)) endRequest(edit.draft, id)
 }

@@ -5,7 +5,7 @@ import type { PowerRequest, Purpose } from '../../state/features/power.ts'
 import type { State } from '../../state/types.ts'
 import type { OutageEditor } from '../outage-edit.ts'
 
-const BLOCKS: readonly Purpose[] = ['recovery', 'update', 'maintenance']
+const BLOCKED_PURPOSES: readonly Purpose[] = ['recovery', 'update', 'maintenance']
 
 /** Renews the leases that keep recovery, updates and maintenance from acting on the hosts that the plan controls. */
 export function renewLeases(edit: OutageEditor): void {
@@ -20,7 +20,7 @@ export function renewLeases(edit: OutageEditor): void {
       continue
     }
     const reason = 'a power failure is in progress'
-    holdLease(draft, lease, { target: host.host, purpose: 'ups', by: 'ups', reason, blocks: BLOCKS })
+    holdLease(draft, lease, { target: host.host, purpose: 'ups', by: 'ups', reason, blocks: BLOCKED_PURPOSES })
   }
 }
 

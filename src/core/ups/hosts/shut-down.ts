@@ -1,7 +1,7 @@
 import { mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
 import { asClause, durationText, list } from '../../phrase.ts'
-import { hasStopped, installingOn } from '../../queries/live-update.ts'
+import { hasStopped, updateInstallingOnHost } from '../../queries/live-update.ts'
 import { isIdle, isShutdownOver, runsWatchdog } from '../../queries/plan-progress.ts'
 import type { HostProgress } from '../../state/features/ups.ts'
 import { feedsOf, roundOf } from '../../state/initial.ts'
@@ -24,24 +24,24 @@ import {
 import { hasRepliedSince, isVerifiedOff, lastLifeAt, probeHostNow } from './signs-of-life.ts'
 
 const SHUTDOWN_LIMIT_MS = 30_000
-const SITE_WAIT_MS = 45_000
+const CLUSTER_STATUS_WAIT_MS = 45_000
 /** The number of attempts with one shutdown method before the next is tried. */
 const TRIES_PER_METHOD = 2
 /** A reply this long after a host was verified off cannot be a delayed packet. */
-const ALIVE_AGAIN_MS = 10_000
+const LATE_REPLY_MARGIN_MS = 10_000
 
 /** Advances the shutdown of one host by one step. */
 export function shutHostDown(edit: OutageEditor, name: string): void {
   const host = edit.outage.hosts[name]
   switch (host?.step) {
     case 'preparing':
-      return prepare(edit, host)
+      return prepareHostShutdown(edit, host)
     case 'stopping-guests':
-      return emptyHost(edit, host)
+      return stopGuestsThenHost(edit, host)
     case 'shutting-down':
-      return watchOff(edit, host)
+      return waitForHostOff(edit, host)
     case 'off':
-      return watchAlive(edit, host)
+      return shutDownAgainIfRestarted(edit, host)
     case 'not-off':
       return watchOverdueShutdown(edit, host)
   }
@@ -71,11 +71,11 @@ function currentShutdownValidity(edit: OutageEditor, host: HostProgress): Shutdo
  * Reports whether to suspend a host's shutdown, because the battery may have run out during the stage and the host may
  * have rebooted.
  */
-function isHeldByBlackout(edit: OutageEditor, host: HostProgress): boolean {
+function isShutdownSuspendedByBlackout(edit: OutageEditor, host: HostProgress): boolean {
   const stands = currentShutdownValidity(edit, host)
   if (stands === 'applies') return false
-  if (stands === 'booted') noteBooted(edit, host)
-  else if (isVerifiedOff(edit.state, host.host, edit.now)) noteOff(edit, host)
+  if (stands === 'booted') recordHostRebooted(edit, host)
+  else if (isVerifiedOff(edit.state, host.host, edit.now)) recordHostOff(edit, host)
   // The plan does not wait for an unresponsive UPS, because that would delay the later stages.
   else if (isShutdownWarranted(edit, host) || hasWaitedForUptime(edit, host)) cancelShutdown(edit, host)
   else probeHostNow(edit, host.host)
@@ -83,16 +83,16 @@ function isHeldByBlackout(edit: OutageEditor, host: HostProgress): boolean {
 }
 
 /** Leaves a rebooted host running. Its guests that did not start with it are still started when mains is stable. */
-function noteBooted(edit: OutageEditor, host: HostProgress): void {
+function recordHostRebooted(edit: OutageEditor, host: HostProgress): void {
   edit.setHost(host.host, { step: 'running', since: edit.now, onAt: edit.now, ready: undefined, ask: NO_ATTEMPT })
   const sentence = `${host.host} has booted since its stage began and is no longer on battery, so it is left running.`
   edit.report('power-node-back', sentence, { host: host.host })
 }
 
-function prepare(edit: OutageEditor, host: HostProgress): void {
+function prepareHostShutdown(edit: OutageEditor, host: HostProgress): void {
   if (!mayContinue(edit, host)) return cancelShutdown(edit, host)
-  if (isHeldByBlackout(edit, host)) return
-  if (isSiteAwaited(edit, host)) return
+  if (isShutdownSuspendedByBlackout(edit, host)) return
+  if (isWaitingForClusterStatus(edit, host)) return
   const ha = releaseHaWatchdogs(edit, host.cluster)
   if (ha === 'wait') return
   if ((ha === 'refused' || ha === 'holding') && isDeferred(edit, host, ha)) return
@@ -100,7 +100,7 @@ function prepare(edit: OutageEditor, host: HostProgress): void {
     edit.setStage(host.stage, { deferred: undefined })
   }
   const isAlone = runsWatchdog(edit.state, host) && ha === 'quiet'
-  if (isAlone && !isLastLeft(edit, host)) return
+  if (isAlone && !isLastHostToShutDown(edit, host)) return
   rememberGuests(edit, host.cluster)
   edit.setHost(host.host, { step: 'stopping-guests', since: edit.now })
   collectGuests(edit, host)
@@ -111,14 +111,14 @@ function prepare(edit: OutageEditor, host: HostProgress): void {
  * Reports whether to wait for the first cluster report after a start. Without it, the plan would not know which guests
  * to restart, and the remaining nodes might fence themselves.
  */
-function isSiteAwaited(edit: OutageEditor, host: HostProgress): boolean {
+function isWaitingForClusterStatus(edit: OutageEditor, host: HostProgress): boolean {
   const { cluster, since } = host
   // The list of configured clusters is not available right after a start. But if the plan has already sent an HA action
   // to a cluster, that cluster must be configured.
   const isAsked = feedsOf(edit.state).peersConfigured.includes(cluster) || edit.cluster(cluster).haWay !== undefined
   if (edit.site(cluster) !== undefined || !isAsked) return false
   const waitedMs = Math.min(elapsedMs(since, edit.now), elapsedMs(roundOf(edit.state).startedAt, edit.now))
-  const leftMs = isOutOfTime(edit, host) ? 0 : SITE_WAIT_MS - waitedMs
+  const leftMs = isOutOfTime(edit, host) ? 0 : CLUSTER_STATUS_WAIT_MS - waitedMs
   if (leftMs > 0) edit.draft.wakeIn(leftMs)
   return leftMs > 0
 }
@@ -136,14 +136,15 @@ function isDeferred(
   const going = rest.filter((one) => !isIdle(one))
   if (!costsQuorum(edit, host.cluster, going)) return false
   const allGo = rest.every((one) => one.step !== 'running' || one.stage < 0)
-  if (allGo && (ha === 'refused' || !hasNodeStayingUp(edit, host.cluster) || cannotWait(edit, host))) return false
+  if (allGo && (ha === 'refused' || !hasNodeStayingUp(edit, host.cluster) || isBatteryTooShortToWait(edit, host)))
+    return false
   const stage = edit.outage.stages[host.stage]
   if (stage !== undefined && stage.deferred === undefined) {
     const without = `without ${list(going.map((one) => one.host))} the rest would lose quorum and fence itself`
     const sentence =
       ha === 'refused'
         ? `Stage ${stage.name} is delayed until the last stage: HA in cluster ${host.cluster} stays armed, and ${without}.`
-        : `Stage ${stage.name} waits up to ${durationText(lrmsLeftMs(edit, host.cluster))} for every LRM in cluster ${host.cluster} to release its watchdog, or until the last stage: ${without}.`
+        : `Stage ${stage.name} waits up to ${durationText(msUntilLrmsIdle(edit, host.cluster))} for every LRM in cluster ${host.cluster} to release its watchdog, or until the last stage: ${without}.`
     edit.setStage(host.stage, { deferred: sentence })
     edit.report('power-stage-deferred', sentence)
   }
@@ -162,24 +163,24 @@ function hasNodeStayingUp(edit: OutageEditor, cluster: string): boolean {
 }
 
 /** Reports whether waiting longer would leave too little battery for an orderly shutdown. */
-function cannotWait({ state, policy, outage, now }: OutageEditor, host: HostProgress): boolean {
+function isBatteryTooShortToWait({ state, policy, outage, now }: OutageEditor, host: HostProgress): boolean {
   return isOutOfBudget({ state, policy, outage, host, now }, host.stage)
 }
 
-function lrmsLeftMs(edit: OutageEditor, name: string): number {
+function msUntilLrmsIdle(edit: OutageEditor, name: string): number {
   const { haFollowedAt } = edit.cluster(name)
   return Math.max(0, LRM_IDLE_MS - (haFollowedAt === undefined ? 0 : elapsedMs(haFollowedAt, edit.now)))
 }
 
-function emptyHost(edit: OutageEditor, host: HostProgress): void {
+function stopGuestsThenHost(edit: OutageEditor, host: HostProgress): void {
   if (!mayContinue(edit, host)) return cancelShutdown(edit, host)
-  if (isHeldByBlackout(edit, host) || isSiteAwaited(edit, host)) return
+  if (isShutdownSuspendedByBlackout(edit, host) || isWaitingForClusterStatus(edit, host)) return
   collectGuests(edit, host)
   if (!stopGuests(edit, host)) return
   if (awaitsUpgrade(edit, host)) return
   if (host.ready !== true) edit.setHost(host.host, { ready: true })
-  if (!isTurnOf(edit, host) || setCephFlag(edit, host.cluster) === 'wait') return
-  commit(edit, host)
+  if (!isHostsTurnToShutDown(edit, host) || setCephFlag(edit, host.cluster) === 'wait') return
+  commitStage(edit, host)
   edit.setHost(host.host, {
     step: 'shutting-down',
     since: edit.now,
@@ -198,8 +199,10 @@ function emptyHost(edit: OutageEditor, host: HostProgress): void {
  * back, only the update's own deadlines end the wait.
  */
 function awaitsUpgrade(edit: OutageEditor, host: HostProgress): boolean {
-  const run = installingOn(edit.state, host.host)
-  return run !== undefined && !cannotWait(edit, host) && (isShutdownWarranted(edit, host) || !hasStopped(run))
+  const run = updateInstallingOnHost(edit.state, host.host)
+  return (
+    run !== undefined && !isBatteryTooShortToWait(edit, host) && (isShutdownWarranted(edit, host) || !hasStopped(run))
+  )
 }
 
 function describeGuestOutcome(edit: OutageEditor, { host }: HostProgress): string {
@@ -213,7 +216,7 @@ function describeGuestOutcome(edit: OutageEditor, { host }: HostProgress): strin
  * Marks the stage as irreversible, so that it completes even if mains returns. If nodes shut down together, this
  * applies to all their stages.
  */
-function commit(edit: OutageEditor, host: HostProgress): void {
+function commitStage(edit: OutageEditor, host: HostProgress): void {
   const stages = mustShutDownTogether(edit, host)
     ? hostsStillToShutDown(edit, host).map(({ stage }) => stage)
     : [host.stage]
@@ -243,13 +246,13 @@ function hostsStillToShutDown(edit: OutageEditor, { cluster }: HostProgress): re
  * Reports whether it is a host's turn to shut down. Hosts go in stage order, with the watchdog's host last, unless the
  * battery is about to run out.
  */
-function isTurnOf(edit: OutageEditor, host: HostProgress): boolean {
+function isHostsTurnToShutDown(edit: OutageEditor, host: HostProgress): boolean {
   if (mustShutDownTogether(edit, host)) {
     return hostsStillToShutDown(edit, host).every(({ ready, step }) => ready === true || step === 'shutting-down')
   }
   const before = edit.hosts().filter(({ stage }) => stage >= 0 && stage < host.stage)
   const isFirst = before.every((one) => isShutdownOver(one) || isIdle(one) || runsWatchdog(edit.state, one))
-  return (isFirst && (!runsWatchdog(edit.state, host) || isLastLeft(edit, host))) || isOutOfTime(edit, host)
+  return (isFirst && (!runsWatchdog(edit.state, host) || isLastHostToShutDown(edit, host))) || isOutOfTime(edit, host)
 }
 
 function isOutOfTime(edit: OutageEditor, host: HostProgress): boolean {
@@ -260,7 +263,7 @@ function isOutOfTime(edit: OutageEditor, host: HostProgress): boolean {
 }
 
 /** Reports whether all other hosts that have to shut down have done so. */
-function isLastLeft(edit: OutageEditor, own: HostProgress): boolean {
+function isLastHostToShutDown(edit: OutageEditor, own: HostProgress): boolean {
   return edit
     .hosts()
     .filter(({ host, stage }) => host !== own.host && stage >= 0)
@@ -272,23 +275,23 @@ function isLastLeft(edit: OutageEditor, own: HostProgress): boolean {
     )
 }
 
-function watchOff(edit: OutageEditor, host: HostProgress): void {
-  if (isVerifiedOff(edit.state, host.host, edit.now)) return noteOff(edit, host)
+function waitForHostOff(edit: OutageEditor, host: HostProgress): void {
+  if (isVerifiedOff(edit.state, host.host, edit.now)) return recordHostOff(edit, host)
   const from = host.shutdownAt ?? host.since
   const stands = currentShutdownValidity(edit, host)
-  if (stands === 'booted') return noteBooted(edit, host)
+  if (stands === 'booted') return recordHostRebooted(edit, host)
   const { nodeDeadlineMs } = edit.policy
   const leftMs = nodeDeadlineMs - elapsedMs(from, edit.now)
   // The deadline may have passed during a blackout, and then the host did not fail to shut down.
   if (leftMs > 0) edit.draft.wakeIn(leftMs)
   else if (stands === 'applies' || edit.draft.hasReached(later(roundOf(edit.state).startedAt, nodeDeadlineMs))) {
-    return noteNotOff(edit, host, from)
+    return recordShutdownOverdue(edit, host, from)
   }
-  orderShutdown(edit, host)
+  sendShutdownCommand(edit, host)
   probeHostNow(edit, host.host)
 }
 
-function noteOff(edit: OutageEditor, host: HostProgress): void {
+function recordHostOff(edit: OutageEditor, host: HostProgress): void {
   edit.setHost(host.host, { step: 'off', since: edit.now, offAt: edit.now, ask: NO_ATTEMPT })
   const from = host.shutdownAt
   const tookMs = from === undefined ? undefined : elapsedMs(from, edit.now)
@@ -298,7 +301,7 @@ function noteOff(edit: OutageEditor, host: HostProgress): void {
   edit.report('power-node-off', `${host.host} is verified off${after}.`, { host: host.host })
 }
 
-function noteNotOff(edit: OutageEditor, host: HostProgress, from: At): void {
+function recordShutdownOverdue(edit: OutageEditor, host: HostProgress, from: At): void {
   edit.setHost(host.host, { step: 'not-off', since: edit.now })
   const why = host.ask.lastError === undefined ? '' : ` The command failed: ${asClause(host.ask.lastError)}.`
   const way = host.fed.shutdownBy.length === 0 ? ' No way to shut it down is configured.' : why
@@ -313,7 +316,7 @@ function noteNotOff(edit: OutageEditor, host: HostProgress, from: At): void {
  * Sends the shutdown command. An accepted command is repeated only while on battery, so that a rebooted host is not
  * shut down again.
  */
-function orderShutdown(edit: OutageEditor, host: HostProgress): void {
+function sendShutdownCommand(edit: OutageEditor, host: HostProgress): void {
   const { ask, fed } = host
   const ways = fed.shutdownBy
   if (ways.length === 0 || !mayRetry(edit.draft, ask)) return
@@ -334,14 +337,14 @@ function isSameBoot({ shutdownAt }: HostProgress, now: At): boolean {
 }
 
 /** Shuts a host down again if a person or its firmware has started it while it is still on battery. */
-function watchAlive(edit: OutageEditor, host: HostProgress): void {
+function shutDownAgainIfRestarted(edit: OutageEditor, host: HostProgress): void {
   const { offAt } = host
   const { state, policy, outage, now } = edit
   if (offAt === undefined || batteryOf(state, policy, outage, host.fed, now) === undefined) return
   // If the UPS is not responding, a host that starts is more likely a sign that mains is back.
   if (!isBatteryReported(edit, host)) return
   const life = lastLifeAt(edit.state, host.host)
-  if (life === undefined || elapsedMs(offAt, life) < ALIVE_AGAIN_MS) return
+  if (life === undefined || elapsedMs(offAt, life) < LATE_REPLY_MARGIN_MS) return
   // A host that was starting when mains failed again keeps running until its stage begins.
   const isDue = host.stage < 0 || outage.stages[host.stage]?.begunAt !== undefined
   const step = isDue ? 'preparing' : 'running'
@@ -350,8 +353,8 @@ function watchAlive(edit: OutageEditor, host: HostProgress): void {
 }
 
 function watchOverdueShutdown(edit: OutageEditor, host: HostProgress): void {
-  if (isVerifiedOff(edit.state, host.host, edit.now)) return noteOff(edit, host)
+  if (isVerifiedOff(edit.state, host.host, edit.now)) return recordHostOff(edit, host)
   if (!isShutdownWarranted(edit, host)) return
-  if (hasRepliedSince(edit.state, host.host, host.since)) orderShutdown(edit, host)
+  if (hasRepliedSince(edit.state, host.host, host.since)) sendShutdownCommand(edit, host)
   probeHostNow(edit, host.host)
 }

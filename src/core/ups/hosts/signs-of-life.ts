@@ -1,4 +1,4 @@
-import { liveOutage } from '../../queries/supply.ts'
+import { activePowerOutage } from '../../queries/supply.ts'
 import { type DeviceRef, outletKey, type Reading } from '../../state/features/power.ts'
 import { feedsOf, roundOf } from '../../state/initial.ts'
 import type { HostPolicy } from '../../state/policy.ts'
@@ -10,9 +10,9 @@ import type { OutageEditor } from '../outage-edit.ts'
  * A host counts as off only after it has been unresponsive for this long, because its network stack drops packets
  * during shutdown.
  */
-const OFF_PROOF_MS = 15_000
+const MIN_UNRESPONSIVE_MS = 15_000
 /** The maximum age of the data that proves a host to be off. */
-const FRESH_MS = 45_000
+const MAX_EVIDENCE_AGE_MS = 45_000
 /** The maximum wait for a meter reading taken after the host's last reply. */
 const METER_WAIT_MS = 90_000
 
@@ -21,13 +21,13 @@ const PROBE_INTERVAL_MS = 5_000
 /** Returns when the host last replied to a probe or an uptime query, as far as this process knows. */
 export function lastLifeAt(state: State, host: string): At | undefined {
   const answeredAt = state.hostsNow[host]?.lastLifeAt
-  const readAt = bootOf(state, host)?.readAt
+  const readAt = bootTimeOf(state, host)?.readAt
   if (answeredAt === undefined || readAt === undefined) return answeredAt ?? readAt
   return elapsedMs(answeredAt, readAt) > 0 ? readAt : answeredAt
 }
 
 /** Returns when the host booted according to its own uptime, and when that was read. */
-export function bootOf(state: State, host: string): NonNullable<PeersView['boots']>[string] | undefined {
+export function bootTimeOf(state: State, host: string): NonNullable<PeersView['boots']>[string] | undefined {
   return peersOf(state, host)?.boots?.[host]
 }
 
@@ -50,11 +50,11 @@ export function hasRepliedSince(state: State, host: string, since: At): boolean 
 export function isVerifiedOff(state: State, host: string, now: At): boolean {
   const policy = state.policy.hosts.find(({ name }) => name === host)
   if (policy === undefined) return true
-  const refs = refsOf(policy)
-  const readings = metersOf(state, refs)
+  const refs = primaryOutletsOf(policy)
+  const readings = outletReadingsOf(state, refs)
   const isCut = readings.length === refs.length && readings.every(({ state: outlet }) => outlet === 'off')
   if (refs.length > 0 && isCut) return true
-  if (isMember(state, host, now) || isRebooting(state, host, now)) return false
+  if (isStillClusterMember(state, host, now) || isRebooting(state, host, now)) return false
   const probes = policy.channels.filter(({ proves }) => proves !== 'none')
   const watts = classifyPowerDraw(state, policy.name, readings, now)
   if (probes.length === 0) return watts === 'idle'
@@ -65,25 +65,29 @@ export function isVerifiedOff(state: State, host: string, now: At): boolean {
  * Reports whether the quorate cluster still lists the host well after its last reply, which means that only the
  * watchdog cannot reach it.
  */
-function isMember(state: State, host: string, now: At): boolean {
+function isStillClusterMember(state: State, host: string, now: At): boolean {
   const view = peersOf(state, host)
-  if (view?.quorate !== true || !view.members.includes(host) || elapsedMs(view.at, now) > FRESH_MS) return false
+  if (view?.quorate !== true || !view.members.includes(host) || elapsedMs(view.at, now) > MAX_EVIDENCE_AGE_MS)
+    return false
   const life = lastLifeAt(state, host)
-  return life === undefined || elapsedMs(life, view.at) >= OFF_PROOF_MS
+  return life === undefined || elapsedMs(life, view.at) >= MIN_UNRESPONSIVE_MS
 }
 
 /** Reports whether the host began to reboot before its shutdown command, in which case it will come back. */
 function isRebooting(state: State, host: string, now: At): boolean {
   const stop = peersOf(state, host)?.cleanStops[host]
   if (stop?.kind !== 'rebooting' || elapsedMs(stop.at, now) > (state.policy.ups?.bootPatienceMs ?? 0)) return false
-  const orderedAt = liveOutage(state)?.hosts[host]?.shutdownAt
+  const orderedAt = activePowerOutage(state)?.hosts[host]?.shutdownAt
   return orderedAt === undefined || elapsedMs(stop.at, orderedAt) > 0
 }
 
 /** Reports whether the host's meters show only standby power. Returns false if it has no meter. */
 export function drawsOnlyStandby(state: State, host: string, now: At): boolean {
   const policy = state.policy.hosts.find(({ name }) => name === host)
-  return policy !== undefined && classifyPowerDraw(state, host, metersOf(state, refsOf(policy)), now) === 'idle'
+  return (
+    policy !== undefined &&
+    classifyPowerDraw(state, host, outletReadingsOf(state, primaryOutletsOf(policy)), now) === 'idle'
+  )
 }
 
 function isNotResponding(state: State, policy: HostPolicy, probes: HostPolicy['channels'], now: At): boolean {
@@ -94,8 +98,9 @@ function isNotResponding(state: State, policy: HostPolicy, probes: HostPolicy['c
   const life = lastLifeAt(state, policy.name)
   return probes.every(({ name }) => {
     const latest = seen.latest[name]
-    if (latest === undefined || latest.says !== 'silence' || elapsedMs(latest.sentAt, now) > FRESH_MS) return false
-    return life === undefined || elapsedMs(life, latest.sentAt) >= OFF_PROOF_MS
+    if (latest === undefined || latest.says !== 'silence' || elapsedMs(latest.sentAt, now) > MAX_EVIDENCE_AGE_MS)
+      return false
+    return life === undefined || elapsedMs(life, latest.sentAt) >= MIN_UNRESPONSIVE_MS
   })
 }
 
@@ -106,7 +111,7 @@ function classifyPowerDraw(state: State, host: string, readings: readonly Readin
   const metered = readings.filter(({ watts }) => watts !== undefined)
   if (metered.length === 0 || state.policy.standbyWatts === 0) return 'unknown'
   const life = lastLifeAt(state, host)
-  const fresh = metered.filter(({ at }) => life === undefined || elapsedMs(life, at) > OFF_PROOF_MS)
+  const fresh = metered.filter(({ at }) => life === undefined || elapsedMs(life, at) > MIN_UNRESPONSIVE_MS)
   if (fresh.length < metered.length) {
     return life !== undefined && elapsedMs(life, now) < METER_WAIT_MS ? 'wait' : 'unknown'
   }
@@ -114,7 +119,7 @@ function classifyPowerDraw(state: State, host: string, readings: readonly Readin
   return sum <= state.policy.standbyWatts ? 'idle' : 'draws'
 }
 
-function metersOf(state: State, refs: readonly DeviceRef[]): readonly Reading[] {
+function outletReadingsOf(state: State, refs: readonly DeviceRef[]): readonly Reading[] {
   const readings: Reading[] = []
   for (const ref of refs) {
     const device = state.devicesNow[ref.device]
@@ -125,7 +130,7 @@ function metersOf(state: State, refs: readonly DeviceRef[]): readonly Reading[] 
 }
 
 /** Returns the host's primary outlets. Its fallback devices only switch the same power by other means. */
-function refsOf(policy: HostPolicy): readonly DeviceRef[] {
+function primaryOutletsOf(policy: HostPolicy): readonly DeviceRef[] {
   const known = new Set<string>()
   return (policy.levels[0] ?? []).filter((ref) => {
     const key = outletKey(ref)

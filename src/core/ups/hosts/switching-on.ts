@@ -1,6 +1,6 @@
-import { letsOthersStart } from '../../guards/power.ts'
+import { allowsConcurrentStart } from '../../guards/power.ts'
 import { isIdle } from '../../queries/plan-progress.ts'
-import { derived, memoized } from '../../state/derived.ts'
+import { cachedPerCollection, memoized } from '../../state/derived.ts'
 import type { PowerOperation } from '../../state/features/power.ts'
 import type { HostProgress, PowerOutage } from '../../state/features/ups.ts'
 import { metaOf } from '../../state/initial.ts'
@@ -18,17 +18,17 @@ import type { OutageEditor } from '../outage-edit.ts'
 const START_GAP_MS = 15_000
 const UNMETERED_START_GAP_MS = 60_000
 /** A machine's power draw while booting, relative to its draw before the failure. */
-const BOOT_RATIO = 1.5
-const FULL_PERCENT = 85
+const BOOT_POWER_RATIO = 1.5
+const MAX_UPS_LOAD_PERCENT = 85
 const RECHECK_MS = 15_000
 const WAIT_FOR_TURN_MS = 5_000
 /**
  * The extra delay per earlier attempt, so that hosts with fewer attempts go first. A host that was already tried may
  * just be booting slowly.
  */
-const YIELD_MS = 5_000
+const DELAY_PER_ATTEMPT_MS = 5_000
 /** If a node confirms a Wake-on-LAN request within this time, the packet counts as sent at the time of the request. */
-const PROMPT_MS = 5_000
+const PROMPT_RESPONSE_MS = 5_000
 /** A battery whose charge fell this low may have run out between two polls. */
 const EMPTY_PERCENT = 5
 
@@ -37,33 +37,33 @@ const EMPTY_PERCENT = 5
  * load includes hosts that are already booting. Every attempt waits, because any Wake-on-LAN packet may be the one that
  * starts the host.
  */
-export function untilUpsCanStartMs(edit: OutageEditor, host: HostProgress): number {
-  return Math.max(0, ...host.fed.units.map((unit) => untilUnitCanStartMs(edit, host, unit)))
+export function msUntilUpsesHaveCapacity(edit: OutageEditor, host: HostProgress): number {
+  return Math.max(0, ...host.fed.units.map((unit) => msUntilUpsHasCapacity(edit, host, unit)))
 }
 
-function untilUnitCanStartMs(edit: OutageEditor, host: HostProgress, unit: string): number {
-  const { fed = 1, started = [] } = startsIn(edit.outage.hosts).get(unit) ?? {}
+function msUntilUpsHasCapacity(edit: OutageEditor, host: HostProgress, unit: string): number {
+  const { fed = 1, started = [] } = hostStartsByUps(edit.outage.hosts).get(unit) ?? {}
   const others = started.filter((one) => one.host !== host.host)
   const load = loadPercentOf(edit.state, edit.policy, unit, edit.now)
   // The outlet only delivers power again after its off time.
   const pauseMs = host.fed.startBy[host.way ?? 0] === 'outlet' ? edit.policy.outletHoldMs : 0
   const apartMs = Math.max(...others.map((one) => remainingGapMs(edit, one, load))) - pauseMs
-  const waitMs = apartMs + host.ask.attempts * YIELD_MS
+  const waitMs = apartMs + host.ask.attempts * DELAY_PER_ATTEMPT_MS
   if (waitMs > 0) return waitMs
   if (load === undefined) return 0
   // The UPS powered all of these hosts before, so a host that is the only one booting is never refused.
-  const isAnyBooting = others.some(isTried)
-  const takes = host.takesPercent ?? FULL_PERCENT / fed
-  return isAnyBooting && load + BOOT_RATIO * takes > FULL_PERCENT ? RECHECK_MS : 0
+  const isAnyBooting = others.some(hasStartAttempt)
+  const takes = host.takesPercent ?? MAX_UPS_LOAD_PERCENT / fed
+  return isAnyBooting && load + BOOT_POWER_RATIO * takes > MAX_UPS_LOAD_PERCENT ? RECHECK_MS : 0
 }
 
-type Starts = { readonly fed: number; readonly started: readonly HostProgress[] }
+type UpsHostStarts = { readonly fed: number; readonly started: readonly HostProgress[] }
 
 /**
  * Returns, for each UPS, the number of hosts that it powers and the recently started hosts that delay the next start.
  * Of the hosts that are already up, only the last one started counts.
  */
-const startsIn = memoized((hosts: PowerOutage['hosts']): ReadonlyMap<string, Starts> => {
+const hostStartsByUps = memoized((hosts: PowerOutage['hosts']): ReadonlyMap<string, UpsHostStarts> => {
   const found = new Map<string, { fed: number; started: HostProgress[]; up?: HostProgress }>()
   for (const host of Object.values(hosts)) {
     for (const unit of host.fed.units) {
@@ -71,8 +71,8 @@ const startsIn = memoized((hosts: PowerOutage['hosts']): ReadonlyMap<string, Sta
       found.set(unit, starts)
       starts.fed += 1
       if (!isIdle(host)) {
-        if (isTried(host) || host.switchedOnAt !== undefined) starts.started.push(host)
-      } else if (isLater(host, starts.up)) starts.up = host
+        if (hasStartAttempt(host) || host.switchedOnAt !== undefined) starts.started.push(host)
+      } else if (wasStartedLater(host, starts.up)) starts.up = host
     }
   }
   return new Map(
@@ -83,7 +83,7 @@ const startsIn = memoized((hosts: PowerOutage['hosts']): ReadonlyMap<string, Sta
   )
 })
 
-function isLater({ switchedOnAt }: HostProgress, than: HostProgress | undefined): boolean {
+function wasStartedLater({ switchedOnAt }: HostProgress, than: HostProgress | undefined): boolean {
   if (switchedOnAt === undefined) return false
   return than?.switchedOnAt === undefined || elapsedMs(than.switchedOnAt, switchedOnAt) > 0
 }
@@ -102,23 +102,23 @@ function remainingGapMs(edit: OutageEditor, one: HostProgress, load: number | un
  * Returns the latest time at which the plan may have switched the host on. A start that is in progress counts as now.
  */
 function switchedOnAt({ state, now }: OutageEditor, one: HostProgress): At | undefined {
-  const cycle = cycleOf(state, one.host)
-  const poweredAt = cycle === undefined ? undefined : powerSentAt(cycle)
+  const cycle = powerCycleOfHost(state, one.host)
+  const poweredAt = cycle === undefined ? undefined : lastPowerOnSentAt(cycle)
   if (poweredAt !== undefined) return poweredAt
-  if (!isTried(one)) return one.switchedOnAt
+  if (!hasStartAttempt(one)) return one.switchedOnAt
   if (cycle !== undefined) return now
   return one.ask.errand === undefined ? one.switchedOnAt : wokenAt(one, now)
 }
 
-function isTried({ step, ask }: HostProgress): boolean {
+function hasStartAttempt({ step, ask }: HostProgress): boolean {
   return step === 'starting' && ask.attempts > 0
 }
 
-export function cycleOf({ intents: operations }: State, host: string): PowerOperation | undefined {
-  return cyclesIn(operations).get(host)
+export function powerCycleOfHost({ intents: operations }: State, host: string): PowerOperation | undefined {
+  return powerCyclesByHost(operations).get(host)
 }
 
-const cyclesIn = derived(
+const powerCyclesByHost = cachedPerCollection(
   (operations: State['intents']): ReadonlyMap<string, PowerOperation> =>
     new Map(
       Object.values(operations).flatMap((operation) =>
@@ -128,7 +128,7 @@ const cyclesIn = derived(
 )
 
 /** Returns when a cycle last turned an outlet on, or undefined if it has not yet. */
-export function powerSentAt({ legs }: PowerOperation): At | undefined {
+export function lastPowerOnSentAt({ legs }: PowerOperation): At | undefined {
   return legs.map(({ onSentAt }) => onSentAt).findLast((at) => at !== undefined)
 }
 
@@ -138,7 +138,7 @@ export function powerSentAt({ legs }: PowerOperation): At | undefined {
  */
 export function wokenAt({ fed, ask }: HostProgress, now: At): At {
   const { askedAt = now } = ask
-  return fed.mac !== undefined || elapsedMs(askedAt, now) <= PROMPT_MS ? askedAt : now
+  return fed.mac !== undefined || elapsedMs(askedAt, now) <= PROMPT_RESPONSE_MS ? askedAt : now
 }
 
 /**
@@ -146,11 +146,15 @@ export function wokenAt({ fed, ask }: HostProgress, now: At): At {
  * a wrong outlet is noticed. A host that is already off loses nothing, so it only waits until the previous host has
  * power again.
  */
-export function untilTurnMs({ state, now }: OutageEditor, host: HostProgress, policy: HostPolicy | undefined): number {
+export function msUntilOutletMayCycle(
+  { state, now }: OutageEditor,
+  host: HostProgress,
+  policy: HostPolicy | undefined,
+): number {
   const isOff = host.offAt !== undefined
   const refs = policy?.levels.flat() ?? []
   const cycles = Object.values(state.intents).filter(({ kind }) => kind === 'cycle')
-  const isBusy = cycles.some((operation) => !isOff || !letsOthersStart(operation, refs))
+  const isBusy = cycles.some((operation) => !isOff || !allowsConcurrentStart(operation, refs))
   const isPlanned = Object.values(state.claims).some(
     ({ id, purpose, goal }) =>
       purpose === 'ups' && goal === 'cycle' && !cycles.some(({ claim: request }) => request.id === id),
@@ -161,7 +165,7 @@ export function untilTurnMs({ state, now }: OutageEditor, host: HostProgress, po
 }
 
 /** Reports whether the host has had power ever since its shutdown, in which case its firmware will not start it. */
-export function keptPower({ state, outage }: OutageEditor, { offAt, fed }: HostProgress): boolean {
+export function hadUninterruptedPower({ state, outage }: OutageEditor, { offAt, fed }: HostProgress): boolean {
   const isKept = (name: string): boolean => {
     const part = outage.units[name]
     const row = state.upsUnits[name]

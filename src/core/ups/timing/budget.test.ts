@@ -5,12 +5,12 @@ import { haTwo, MINUTE, night } from '../../../../test/sim/power/story.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
 import { Draft } from '../../state/draft.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
-import { budgetOf, shutdownEstimateOf } from './budget.ts'
+import { batteryBudgetOf, shutdownEstimateOf } from './budget.ts'
 import { nodeDurationKey, recordDuration } from './learned.ts'
 
 const needMs = (batteryS: number, haWay: 'disarm' | 'ignore', more: Partial<NightOptions> = {}) => {
   const { state, policy } = night({ world: { ...haTwo, batteryS, haWay }, ...more })
-  return budgetOf(state, policy.ups as UpsPolicy, 'rack')?.needMs ?? 0
+  return batteryBudgetOf(state, policy.ups as UpsPolicy, 'rack')?.needMs ?? 0
 }
 
 it('an HA that can only ignore its services adds ten minutes if a stage has to wait for it', () => {

@@ -1,6 +1,6 @@
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
-import { derived, memoized } from '../../state/derived.ts'
-import type { PowerSite, SiteNode } from '../../state/features/ups-site.ts'
+import { cachedPerCollection, memoized } from '../../state/derived.ts'
+import type { PowerPlanCluster, PowerPlanNode } from '../../state/features/ups-site.ts'
 import type { State } from '../../state/types.ts'
 import type { StagePolicy, UpsHostPolicy, UpsPolicy } from '../../state/ups-policy.ts'
 import { groupByShutdownOrder, runningGuestsOfHost } from '../guests/progress.ts'
@@ -10,7 +10,7 @@ import { guestDurationKey, measuredMs, nodeDurationKey } from './learned.ts'
 /** The time allowed for disarming HA and setting the Ceph flag. */
 export const HA_RELEASE_MS = 30_000
 
-export type Budget = {
+export type BatteryBudget = {
   /**
    * The time needed to run all stages on this UPS. If HA cannot be disarmed, it includes ten minutes for the LRMs to
    * become idle, provided that the battery allows that; otherwise the stages run together.
@@ -26,7 +26,7 @@ export type Budget = {
  * Compares the runtime of a UPS with the time needed to shut down its hosts. Returns undefined if the plan shuts none
  * of them down.
  */
-export function budgetOf(state: State, policy: UpsPolicy, unit: string): Budget | undefined {
+export function batteryBudgetOf(state: State, policy: UpsPolicy, unit: string): BatteryBudget | undefined {
   const fed = policy.hosts.filter(({ units }) => units.includes(unit))
   let needMs = 0
   for (const { hosts } of policy.stages) {
@@ -37,16 +37,16 @@ export function budgetOf(state: State, policy: UpsPolicy, unit: string): Budget 
   if (needMs === 0) return undefined
   needMs += HA_RELEASE_MS
   const runtimeMs = state.upsNow[unit]?.heard?.runtimeMs
-  const waitMs = Math.max(0, ...sitesOn(state, fed).flatMap((site) => waitsOf(site, policy)))
+  const waitMs = Math.max(0, ...clustersOfHosts(state, fed).flatMap((site) => lrmWaitsByStage(site, policy)))
   if (runtimeMs === undefined || runtimeMs >= needMs + waitMs + policy.marginMs) needMs += waitMs
   return runtimeMs === undefined ? { needMs } : { needMs, runtimeMs, marginMs: runtimeMs - needMs - policy.marginMs }
 }
 
-function sitesOn({ powerSites }: State, fed: readonly UpsHostPolicy[]): readonly PowerSite[] {
+function clustersOfHosts({ powerSites }: State, fed: readonly UpsHostPolicy[]): readonly PowerPlanCluster[] {
   return Object.values(powerSites).filter(({ nodes }) => nodes.some(({ host }) => fed.some((one) => one.host === host)))
 }
 
-function waitsOf(site: PowerSite, { stages }: UpsPolicy): readonly number[] {
+function lrmWaitsByStage(site: PowerPlanCluster, { stages }: UpsPolicy): readonly number[] {
   return stages.map((_stage, index) => lrmWaitMs(site, stages, index))
 }
 
@@ -54,10 +54,10 @@ function waitsOf(site: PowerSite, { stages }: UpsPolicy): readonly number[] {
  * Returns how long a stage waits for the LRMs if HA can only ignore its services. Only a stage that leaves nodes
  * without quorum waits; nodes that shut down together do not.
  */
-export function lrmWaitMs(site: PowerSite | undefined, stages: readonly StagePolicy[], upTo: number): number {
+export function lrmWaitMs(site: PowerPlanCluster | undefined, stages: readonly StagePolicy[], upTo: number): number {
   if (site === undefined || site.ha.quiet || site.ha.way !== 'ignore') return 0
   const hosts = stages.slice(0, upTo + 1).flatMap((stage) => stage.hosts)
-  const isGone = (node: SiteNode) => node.host !== undefined && hosts.includes(node.host)
+  const isGone = (node: PowerPlanNode) => node.host !== undefined && hosts.includes(node.host)
   const isLeft = site.nodes.some((node) => node.online && !isGone(node))
   const votes = votesWithout(
     site,
@@ -77,18 +77,18 @@ export type ShutdownEstimate = {
 
 /** Returns how long it takes to shut down a host's guests, group by group, and then the host itself. */
 export function shutdownEstimateOf(state: State, policy: UpsPolicy, fed: UpsHostPolicy): ShutdownEstimate {
-  const known = estimateCache(state.powerSites)(versionOf(state.learnedTimes))(policy)
+  const known = estimateCache(state.powerSites)(measuredTimesCacheKey(state.learnedTimes))(policy)
   const need = known.get(fed.host) ?? computeEstimate(state, policy, fed)
   known.set(fed.host, need)
   return need
 }
 
 /** The estimates are cached, because each host needs those of all hosts that share its UPS. */
-const estimateCache = derived((_sites: State['powerSites']) =>
+const estimateCache = cachedPerCollection((_sites: State['powerSites']) =>
   memoized((_version: object) => memoized((_policy: UpsPolicy) => new Map<string, ShutdownEstimate>())),
 )
 /** Returns a cache key that changes whenever the measured times do, even within one decision. */
-const versionOf = derived((_learned: State['learnedTimes']) => ({}))
+const measuredTimesCacheKey = cachedPerCollection((_learned: State['learnedTimes']) => ({}))
 
 function computeEstimate(state: State, policy: UpsPolicy, fed: UpsHostPolicy): ShutdownEstimate {
   const guests = runningGuestsOfHost(state, fed.host)

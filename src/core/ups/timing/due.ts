@@ -10,7 +10,7 @@ import { HA_RELEASE_MS, lrmWaitMs, shutdownEstimateOf, stageDurationMs } from '.
  * A stage that begins early because of the battery runtime has a window of at least this length, because the runtime
  * that a UPS reports fluctuates.
  */
-const MIN_BAND_MS = 2 * 60_000
+const MIN_EARLY_START_WINDOW_MS = 2 * 60_000
 
 export type DueReason = {
   readonly because: 'time' | 'charge' | 'runtime' | 'budget' | 'low-battery' | 'forced-shutdown'
@@ -27,7 +27,7 @@ export type StageDueInput = {
 }
 
 /** Returns why a stage is due for this host, or undefined if it is not due or the host is not on battery. */
-export function dueFor(question: StageDueInput, index: number): DueReason | undefined {
+export function stageDueReason(question: StageDueInput, index: number): DueReason | undefined {
   const { outage, host, policy, state, now } = question
   const stage = outage.stages[index]
   const battery = batteryOf(state, policy, outage, host.fed, now)
@@ -65,7 +65,8 @@ function dueByBudget(question: StageDueInput, index: number, { runtimeMs }: Batt
   const waitMs = remainingLrmWaitMs(question, index)
   // A stage begins early to give HA time to release the watchdogs, but only if the battery lasts long enough for that.
   // Otherwise the nodes shut down together without waiting.
-  const isTimeToWait = runtimeMs >= needMs + waitMs && runtimeMs <= needMs + waitMs + Math.max(marginMs, MIN_BAND_MS)
+  const isTimeToWait =
+    runtimeMs >= needMs + waitMs && runtimeMs <= needMs + waitMs + Math.max(marginMs, MIN_EARLY_START_WINDOW_MS)
   if (runtimeMs > needMs + marginMs && (waitMs === 0 || !isTimeToWait)) return undefined
   const ha = waitMs === 0 || !isTimeToWait ? '' : `, HA takes ${durationText(waitMs)} to release the node watchdogs`
   return {
@@ -79,7 +80,7 @@ function dueByBudget(question: StageDueInput, index: number, { runtimeMs }: Batt
  * if the host is not on battery.
  */
 function dueInMs(question: StageDueInput, index: number): number | undefined {
-  if (dueFor(question, index) !== undefined) return 0
+  if (stageDueReason(question, index) !== undefined) return 0
   const { outage, host, policy, state, now } = question
   const stage = outage.stages[index]
   const battery = batteryOf(state, policy, outage, host.fed, now)
@@ -99,7 +100,9 @@ function dueByBatteryInMs(question: StageDueInput, index: number, { chargePercen
     plan.runtimeBelowMs ?? 0,
     chargePercent ? (runtimeMs * (plan.chargeBelowPercent ?? 0)) / chargePercent : 0,
     needMs + policy.marginMs,
-    waitMs > 0 && runtimeMs >= needMs + waitMs ? needMs + waitMs + Math.max(policy.marginMs, MIN_BAND_MS) : 0,
+    waitMs > 0 && runtimeMs >= needMs + waitMs
+      ? needMs + waitMs + Math.max(policy.marginMs, MIN_EARLY_START_WINDOW_MS)
+      : 0,
   )
   return runtimeMs - dueAtRuntimeMs
 }
@@ -108,7 +111,7 @@ function dueByBatteryInMs(question: StageDueInput, index: number, { chargePercen
  * Returns how long a stage can still be postponed, or 0 if the runtime is unknown. The shutdown must finish before the
  * UPS reports a low battery, because upsmon then forces a shutdown and cuts the power.
  */
-export function spareMs(question: StageDueInput, index: number): number {
+export function spareRuntimeMs(question: StageDueInput, index: number): number {
   const { outage, host, policy, state, now } = question
   const battery = batteryOf(state, policy, outage, host.fed, now)
   if (battery?.runtimeMs === undefined) return 0
@@ -123,7 +126,7 @@ export function spareMs(question: StageDueInput, index: number): number {
 }
 
 /** A stage that has not begun yet, with the inputs for each group of hosts on battery that can trigger it. */
-export type StageAhead = {
+export type UpcomingStage = {
   readonly index: number
   readonly stage: StageProgress
   readonly questions: readonly StageDueInput[]
@@ -131,7 +134,7 @@ export type StageAhead = {
   readonly inMs: number
 }
 
-export function stagesAhead(state: State, outage: PowerOutage, now: At): readonly StageAhead[] {
+export function upcomingStages(state: State, outage: PowerOutage, now: At): readonly UpcomingStage[] {
   const policy = state.policy.ups
   if (policy === undefined || outage.phase !== 'on-battery') return []
   return outage.stages.flatMap((stage, index) => {

@@ -1,16 +1,16 @@
 import { durationText } from '../../phrase.ts'
-import { hasFreshStatus, unitOf } from '../../queries/supply.ts'
+import { hasFreshStatus, upsPolicyOf } from '../../queries/supply.ts'
 import { type CodedFailure, failure, type Result } from '../../result.ts'
 import type { PowerOutage, StageProgress } from '../../state/features/ups.ts'
 import { feedsOf, roundOf } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
 import { type At, elapsedMs } from '../../time.ts'
-import { batteryOf, drainingUnits, urgencyOf } from '../battery/runtime.ts'
+import { batteryOf, dischargingUpses, urgencyOf } from '../battery/runtime.ts'
 import type { OutageEditor } from '../outage-edit.ts'
-import { type StageAhead, type StageDueInput, spareMs, stagesAhead, stageTriggerMs } from './due.ts'
+import { type StageDueInput, spareRuntimeMs, stageTriggerMs, type UpcomingStage, upcomingStages } from './due.ts'
 
 /** After a restart or a change of leader, a postponement ends unless the cluster's guests are read within this time. */
-const SITE_WAIT_MS = 60_000
+const CLUSTER_STATUS_WAIT_MS = 60_000
 const MIN_DELAY_MS = 1_000
 
 export type Postponement = {
@@ -28,14 +28,14 @@ export type Postponement = {
  * Delays the next time-triggered stage by `forMs`, or by as much as the battery allows. Later stages that would then
  * come first are delayed too, so that the order of the stages is kept.
  */
-export function postponement(
+export function computePostponement(
   state: State,
   outage: PowerOutage,
   now: At,
   forMs: number,
 ): Result<Postponement, CodedFailure> {
-  const ahead = stagesAhead(state, outage, now)
-  const obstacle = stageInProgress(outage) ?? batteryObstacle(ahead, true)
+  const ahead = upcomingStages(state, outage, now)
+  const obstacle = stageInProgress(outage) ?? whyBatteryForbidsDelay(ahead, true)
   if (obstacle !== undefined) return obstacle
   const timed = ahead.flatMap(({ index, stage, questions }) => {
     const onBatteryMs = Math.max(...questions.map(timeOnBatteryMs))
@@ -66,35 +66,36 @@ export function reviewPostponement(edit: OutageEditor): void {
   const postponed = outage.stages.filter(({ postponedToMs }) => postponedToMs !== undefined)
   const [first] = postponed
   if (first === undefined) return
-  const ahead = stagesAhead(state, outage, now)
+  const ahead = upcomingStages(state, outage, now)
   const begun = postponed.find(({ begunAt }) => begunAt !== undefined)
-  const obstacle = begun === undefined ? (stageInProgress(outage) ?? batteryObstacle(ahead, false)) : hasBegun(begun)
+  const obstacle =
+    begun === undefined ? (stageInProgress(outage) ?? whyBatteryForbidsDelay(ahead, false)) : stageBegunFailure(begun)
   if (obstacle === undefined && maxDelayMs(ahead) > 0) return
   edit.set({ stages: outage.stages.map(({ postponedToMs: _ended, ...stage }) => stage) })
   const why = obstacle?.sentence ?? 'There is not enough battery left to wait any longer.'
   edit.report('power-postponement-ended', `The postponement of stage ${first.name} has ended. ${why}`)
 }
 
-function hasBegun({ name }: StageProgress): CodedFailure {
+function stageBegunFailure({ name }: StageProgress): CodedFailure {
   return failure('stage-begun', `Stage ${name} has begun.`)
 }
 
 /** In dry-run a stage is only reported, so it never finishes. */
 function stageInProgress({ stages, dryRun }: PowerOutage): CodedFailure | undefined {
   const stage = stages.find(({ begunAt, finishedAt }) => begunAt !== undefined && finishedAt === undefined)
-  return stage === undefined || dryRun ? undefined : hasBegun(stage)
+  return stage === undefined || dryRun ? undefined : stageBegunFailure(stage)
 }
 
 /**
  * Returns why the battery cannot be relied on for a delay. A new postponement needs fresh data. An existing one stays
  * in effect while a restarted process or a new leader is still reading the UPS and the cluster.
  */
-function batteryObstacle(ahead: readonly StageAhead[], isNew: boolean): CodedFailure | undefined {
+function whyBatteryForbidsDelay(ahead: readonly UpcomingStage[], isNew: boolean): CodedFailure | undefined {
   for (const { state, policy, outage, host, now } of ahead.flatMap(({ questions }) => questions)) {
     const hurry = urgencyOf(state, policy, outage, host.fed, now)
     if (hurry !== undefined) return failure(hurry.because, `There is no time to wait: ${hurry.sentence}.`)
-    for (const row of drainingUnits(state, policy, host.fed, now)) {
-      const unit = unitOf(policy, row.unit)
+    for (const row of dischargingUpses(state, policy, host.fed, now)) {
+      const unit = upsPolicyOf(policy, row.unit)
       const known = state.upsNow[row.unit]
       const isLost = isNew || known?.told.some((trouble) => trouble === 'silent' || trouble === 'off') === true
       if (unit === undefined || (isLost && !hasFreshStatus(state, unit, now))) {
@@ -105,7 +106,7 @@ function batteryObstacle(ahead: readonly StageAhead[], isNew: boolean): CodedFai
       }
     }
     const isUnread = feedsOf(state).peersConfigured.includes(host.cluster) && !state.powerSites[host.cluster]
-    if (isUnread && (isNew || elapsedMs(roundOf(state).graceFrom, now) > SITE_WAIT_MS)) {
+    if (isUnread && (isNew || elapsedMs(roundOf(state).graceFrom, now) > CLUSTER_STATUS_WAIT_MS)) {
       const sentence = `The guests of cluster ${host.cluster} could not be read, so the time to shut them down is unknown.`
       return failure('peers-unknown', sentence)
     }
@@ -117,8 +118,10 @@ function batteryObstacle(ahead: readonly StageAhead[], isNew: boolean): CodedFai
  * Returns the longest possible delay. Every remaining stage limits it, because otherwise a later stage could be
  * triggered by low charge and run before the postponed one.
  */
-function maxDelayMs(ahead: readonly StageAhead[]): number {
-  return Math.min(...ahead.flatMap(({ index, questions }) => questions.map((question) => spareMs(question, index))))
+function maxDelayMs(ahead: readonly UpcomingStage[]): number {
+  return Math.min(
+    ...ahead.flatMap(({ index, questions }) => questions.map((question) => spareRuntimeMs(question, index))),
+  )
 }
 
 function timeOnBatteryMs({ state, policy, outage, host, now }: StageDueInput): number {

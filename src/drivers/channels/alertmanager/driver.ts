@@ -1,10 +1,10 @@
 import { z } from 'zod'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
-import { pinning } from '../../../io/tls/pinning.ts'
+import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
 import type { SettingsOf } from '../../../ports/settings.ts'
-import { serverAddress, tryDecode } from '../addresses.ts'
+import { serverUrlSchema, tryDecode } from '../addresses.ts'
 import { invalidShortUrl } from '../short-url.ts'
 
 const MINUTE_MS = 60_000
@@ -14,7 +14,7 @@ const MAX_SERVERS = 8
 /** The settings that are not secret. They are also used to validate a short URL. */
 const publicSettings = {
   servers: z
-    .array(serverAddress())
+    .array(serverUrlSchema())
     .min(1, 'at least one address is expected')
     .max(MAX_SERVERS)
     .refine((all) => new Set(all).size === all.length, 'an address is listed twice')
@@ -29,7 +29,7 @@ const publicSettings = {
     .regex(/^[^:]*$/, 'a user without a colon is expected')
     .optional()
     .describe('The user name for basic authentication.'),
-  tls: pinning().optional(),
+  tls: tlsSchema().optional(),
   timeout: duration(100, 60_000).default(10_000).describe('The timeout for each server.'),
   firingFor: duration(2 * MINUTE_MS, 168 * HOUR_MS)
     .default(5 * MINUTE_MS)

@@ -2,14 +2,21 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { SecretMissing } from '../../../config/secret.ts'
 import { parseJson, parseJsonObject } from '../../../core/json.ts'
 import { type HttpCall, type HttpFailure, type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
-import type { Notifier, ReadBack, SendOutcome, SendRequest, StatefulServer } from '../../../ports/notifier.ts'
-import { failureFromStatus, finalIfPlain, noResponse, redactedExcerpt, refused, withSecrets } from '../outcome.ts'
+import type { Notifier, ReadBackResult, SendOutcome, SendRequest, StatefulServer } from '../../../ports/notifier.ts'
+import {
+  catchMissingSecret,
+  failureFromStatus,
+  noResponseFailure,
+  permanentIfAlreadyPlain,
+  redactedExcerpt,
+  sendFailure,
+} from '../outcome.ts'
 import type { AlertmanagerSettings } from './driver.ts'
 import { identityOf, type PostableAlert, toPostableAlerts } from './postable.ts'
 
-type Refused = Extract<SendOutcome, { ok: false }>
+type SendFailure = Extract<SendOutcome, { ok: false }>
 
-const ADVICE_PRIORITY: readonly Refused['advice'][] = ['later', 'plain', 'anew', 'never']
+const RETRY_ADVICE_PRIORITY: readonly SendFailure['advice'][] = ['later', 'plain', 'anew', 'never']
 /** How long to wait for the other healthy servers after one server has accepted the alerts. */
 const OTHER_SERVERS_WAIT_MS = 250
 
@@ -26,13 +33,15 @@ export class AlertmanagerNotifier implements Notifier {
   readonly servers: readonly AlertmanagerServer[]
   readonly #settings: AlertmanagerSettings
   readonly #dependencies: Dependencies
-  readonly #closing = new AbortController()
+  readonly #closeController = new AbortController()
 
   constructor(name: string, settings: AlertmanagerSettings, around: Dependencies = REAL_DEPENDENCIES) {
     this.name = name
     this.#settings = settings
     this.#dependencies = around
-    this.servers = settings.servers.map((url) => new AlertmanagerServer(url, settings, around, this.#closing.signal))
+    this.servers = settings.servers.map(
+      (url) => new AlertmanagerServer(url, settings, around, this.#closeController.signal),
+    )
   }
 
   /** Sends the message. The returned `ref` identifies its first alert. */
@@ -62,15 +71,15 @@ export class AlertmanagerNotifier implements Notifier {
   }
 
   /** Checks whether any server has the alert. Alertmanager forgets resolved alerts quickly. */
-  async readBack(ref: string, signal: AbortSignal): Promise<ReadBack> {
+  async readBack(ref: string, signal: AbortSignal): Promise<ReadBackResult> {
     const { alertname, fingerprint } = parseJsonObject(ref) ?? {}
     if (typeof alertname !== 'string') return { ok: false, sentence: 'the message has no usable id' }
     try {
-      const filter = encodeURIComponent(`alertname=${quoted(alertname)}`)
+      const filter = encodeURIComponent(`alertname=${quoteMatcherValue(alertname)}`)
       const answers = await Promise.all(
         this.servers.map((server) => server.ask(`/alerts?filter=${filter}`, { signal })),
       )
-      const lists = answers.map(fingerprintsIn)
+      const lists = answers.map(parseFingerprints)
       if (lists.some((alerts) => alerts?.includes(fingerprint))) return { ok: true, found: true }
       if (lists.some((alerts) => alerts !== undefined)) return { ok: true, found: false }
       return { ok: false, sentence: 'no Alertmanager listed its alerts' }
@@ -82,7 +91,7 @@ export class AlertmanagerNotifier implements Notifier {
 
   /** Cancels the requests that are in flight. */
   close(): Promise<void> {
-    this.#closing.abort()
+    this.#closeController.abort()
     return Promise.resolve()
   }
 
@@ -97,7 +106,7 @@ export class AlertmanagerNotifier implements Notifier {
     )
     const late = outcomes.flatMap((outcome, at) => (outcome === undefined ? [`${of(at)}no response yet`] : []))
     const [first, ...others] = [...refusals].sort(
-      (a, b) => ADVICE_PRIORITY.indexOf(a.advice) - ADVICE_PRIORITY.indexOf(b.advice),
+      (a, b) => RETRY_ADVICE_PRIORITY.indexOf(a.advice) - RETRY_ADVICE_PRIORITY.indexOf(b.advice),
     )
     const sentence = [...[first, ...others].flatMap((refusal) => refusal?.sentence ?? []), ...late].join('; ')
     const without = refusals.length + late.length
@@ -116,7 +125,7 @@ function firstSuccess(calls: readonly Promise<SendOutcome>[]): Promise<unknown> 
 }
 
 /** Returns the alert fingerprints in a response to `GET /alerts`. */
-function fingerprintsIn(answer: HttpResponse | HttpFailure): readonly unknown[] | undefined {
+function parseFingerprints(answer: HttpResponse | HttpFailure): readonly unknown[] | undefined {
   if (!answer.ok || answer.status !== 200) return undefined
   const alerts = parseJson(answer.text)
   if (!Array.isArray(alerts)) return undefined
@@ -124,7 +133,7 @@ function fingerprintsIn(answer: HttpResponse | HttpFailure): readonly unknown[] 
 }
 
 /** Quotes a value for use in an Alertmanager matcher. */
-function quoted(value: string): string {
+function quoteMatcherValue(value: string): string {
   return `"${value.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`
 }
 
@@ -145,7 +154,7 @@ const MAX_RESPONSE_BYTES = 4 * 1024 * 1024
  * The number of requests that may queue behind a slow one. Further requests are counted as missed, and their alerts are
  * pushed once the server responds again.
  */
-const MAX_WAITING = 2
+const MAX_QUEUED_REQUESTS = 2
 /** Smaller clock differences are ignored, because the `Date` header has whole seconds and responses take time. */
 const CLOCK_TOLERANCE_MS = 30_000
 
@@ -158,19 +167,19 @@ class AlertmanagerServer implements StatefulServer {
   readonly name: string
   readonly #url: string
   readonly #settings: AlertmanagerSettings
-  readonly #around: Dependencies
+  readonly #deps: Dependencies
   readonly #closing: AbortSignal
-  #missed = 0
-  #trouble: StatefulServer['trouble']
-  #waiting = 0
-  #last: Promise<unknown> = Promise.resolve()
+  #missedCount = 0
+  #lastError: StatefulServer['trouble']
+  #pendingCount = 0
+  #lastRequest: Promise<unknown> = Promise.resolve()
   #clockOffsetMs = 0
 
   constructor(url: string, settings: AlertmanagerSettings, around: Dependencies, closing: AbortSignal) {
     this.name = new URL(url).host
     this.#url = url
     this.#settings = settings
-    this.#around = around
+    this.#deps = around
     this.#closing = closing
   }
 
@@ -179,37 +188,37 @@ class AlertmanagerServer implements StatefulServer {
   }
 
   get missed(): number {
-    return this.#missed
+    return this.#missedCount
   }
 
   get trouble(): StatefulServer['trouble'] {
-    return this.#trouble
+    return this.#lastError
   }
 
   /** Whether no request is in flight and the last request succeeded. */
   get isReady(): boolean {
-    return this.#waiting === 0 && this.#trouble === undefined
+    return this.#pendingCount === 0 && this.#lastError === undefined
   }
 
   async send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
-    if (this.#waiting > MAX_WAITING) {
-      this.#missed += 1
-      return refused('timeout', 'later', 'the server has not responded to earlier requests yet')
+    if (this.#pendingCount > MAX_QUEUED_REQUESTS) {
+      this.#missedCount += 1
+      return sendFailure('timeout', 'later', 'the server has not responded to earlier requests yet')
     }
-    this.#waiting += 1
-    const sent = this.#last
-      .then(() => withSecrets(() => this.#post(request, AbortSignal.any([signal, this.#closing]))))
+    this.#pendingCount += 1
+    const sent = this.#lastRequest
+      .then(() => catchMissingSecret(() => this.#post(request, AbortSignal.any([signal, this.#closing]))))
       // An internal error becomes an outcome, because the caller may no longer be awaiting this request.
       .catch((error) =>
-        refused('agent-failed', 'later', `the integration failed: ${error?.name}`, { mayHaveArrived: true }),
+        sendFailure('agent-failed', 'later', `the integration failed: ${error?.name}`, { mayHaveArrived: true }),
       )
-    this.#last = sent
+    this.#lastRequest = sent
     const outcome = await sent
-    this.#waiting -= 1
+    this.#pendingCount -= 1
     const isMissed = !outcome.ok && !isCausedByAlert(outcome, request)
-    if (isMissed) this.#missed += 1
+    if (isMissed) this.#missedCount += 1
     const isTrouble = isMissed && outcome.code !== 'aborted'
-    this.#trouble = isTrouble ? { code: outcome.code, sentence: outcome.sentence } : undefined
+    this.#lastError = isTrouble ? { code: outcome.code, sentence: outcome.sentence } : undefined
     return outcome
   }
 
@@ -218,7 +227,7 @@ class AlertmanagerServer implements StatefulServer {
     call: Pick<HttpCall, 'method' | 'body' | 'headers' | 'signal'>,
   ): Promise<HttpResponse | HttpFailure> {
     const { timeout, tls } = this.#settings
-    return this.#around.call({
+    return this.#deps.call({
       url: `${this.#url}/api/v2${path}`,
       timeoutMs: timeout,
       maxAnswerBytes: MAX_RESPONSE_BYTES,
@@ -237,7 +246,7 @@ class AlertmanagerServer implements StatefulServer {
   }
 
   #push({ message, plain }: SendRequest, signal: AbortSignal): Promise<HttpResponse | HttpFailure> {
-    const nowMs = this.#around.nowMs() + this.#clockOffsetMs
+    const nowMs = this.#deps.nowMs() + this.#clockOffsetMs
     const alerts: readonly PostableAlert[] = toPostableAlerts(message, {
       nowMs,
       firingForMs: this.#settings.firingFor,
@@ -250,7 +259,7 @@ class AlertmanagerServer implements StatefulServer {
   /** Updates the estimate of the server's clock offset and reports whether it changed. */
   #updateClockOffset(answer: HttpResponse | HttpFailure): boolean {
     const date = answer.ok ? answer.headers.date : undefined
-    const aheadMs = typeof date === 'string' ? Date.parse(date) - this.#around.nowMs() : Number.NaN
+    const aheadMs = typeof date === 'string' ? Date.parse(date) - this.#deps.nowMs() : Number.NaN
     if (Number.isNaN(aheadMs)) return false
     const before = this.#clockOffsetMs
     this.#clockOffsetMs = Math.abs(aheadMs) < CLOCK_TOLERANCE_MS ? 0 : aheadMs
@@ -258,10 +267,10 @@ class AlertmanagerServer implements StatefulServer {
   }
 
   #outcomeOf(answer: HttpResponse | HttpFailure, { plain }: SendRequest): SendOutcome {
-    if (!answer.ok) return noResponse(answer)
+    if (!answer.ok) return noResponseFailure(answer)
     if (answer.status === 200) return { ok: true }
     const { secrets } = credentialsOf(this.#settings)
-    return finalIfPlain(failureFromStatus(answer, redactedExcerpt(answer.text, secrets)), plain)
+    return permanentIfAlreadyPlain(failureFromStatus(answer, redactedExcerpt(answer.text, secrets)), plain)
   }
 }
 

@@ -1,5 +1,5 @@
 import type { Labels } from '../../../core/alert-catalog/types.ts'
-import { withOccurrence } from '../../../core/alerts/delivery/states.ts'
+import { withOccurrenceLabel } from '../../../core/alerts/delivery/states.ts'
 import { fingerprintOf } from '../../../core/alerts/fingerprint.ts'
 import type { Message, MessageAlert } from '../../../ports/notifier.ts'
 import { safeWebUrl } from '../links.ts'
@@ -18,8 +18,8 @@ export type PostableAlert = {
  * How long a one-off notice stays firing. Alertmanager has no concept of notices, so each is sent as an alert that
  * expires after the next evaluation of its group (`group_interval`, 5 min by default).
  */
-const NOTICE_MS = 900_000
-const MAX_PLAIN = 200
+const NOTICE_DURATION_MS = 900_000
+const MAX_PLAIN_SUMMARY_LENGTH = 200
 /** The clock skew that is tolerated for start times in the future. */
 const MAX_CLOCK_SKEW_MS = 30_000
 
@@ -39,8 +39,9 @@ export type PostOptions = {
 export function toPostableAlerts(message: Message, options: PostOptions): readonly PostableAlert[] {
   const { kind, key, severity } = message
   if (kind === 'drill')
-    return [markerAlert({ alertname: 'WatchdogDrill', drill_id: key, severity: 'drill' }, message, options)]
-  if (kind === 'test') return [markerAlert({ alertname: 'WatchdogTest', test_id: key, severity }, message, options)]
+    return [drillOrTestAlert({ alertname: 'WatchdogDrill', drill_id: key, severity: 'drill' }, message, options)]
+  if (kind === 'test')
+    return [drillOrTestAlert({ alertname: 'WatchdogTest', test_id: key, severity }, message, options)]
   return message.alerts.map((alert) => toPostableAlert(alert, message, options))
 }
 
@@ -49,9 +50,9 @@ export function identityOf({ labels }: PostableAlert): { readonly alertname: str
   return { alertname: labels.alertname ?? '', fingerprint: fingerprintOf(labels) }
 }
 
-function markerAlert(labels: Labels, { title, sender }: Message, { nowMs }: PostOptions): PostableAlert {
+function drillOrTestAlert(labels: Labels, { title, sender }: Message, { nowMs }: PostOptions): PostableAlert {
   const summary = `${oneLine(title)} (from ${oneLine(sender)})`
-  return { labels, annotations: { summary }, startsAt: iso(nowMs), endsAt: iso(nowMs + NOTICE_MS) }
+  return { labels, annotations: { summary }, startsAt: toIsoTime(nowMs), endsAt: toIsoTime(nowMs + NOTICE_DURATION_MS) }
 }
 
 function toPostableAlert(
@@ -63,7 +64,7 @@ function toPostableAlert(
   const isOnce = state?.isMoment ?? status === 'notice'
   const begunMs = isValidTimestamp(alert.startsMs) ? alert.startsMs : nowMs
   const startsMs = begunMs > nowMs + MAX_CLOCK_SKEW_MS ? nowMs : begunMs
-  const forMs = state?.forMs ?? (isOnce ? NOTICE_MS : firingForMs)
+  const forMs = state?.forMs ?? (isOnce ? NOTICE_DURATION_MS : firingForMs)
   const fires = isOnce || status === 'firing'
   // Alertmanager rejects an end before the start, and treats an end in the future as still firing.
   const endsMs = Math.max(startsMs, fires ? nowMs + forMs : Math.min(alert.endsMs ?? nowMs, nowMs))
@@ -72,10 +73,12 @@ function toPostableAlert(
   const summary = isLate ? `${alert.summary} (${formatAlertTimes(alert, message.timeZone)})` : alert.summary
   const labels = sanitizeLabels(alert.labels)
   return {
-    labels: isOnce ? withOccurrence(labels, iso(begunMs)) : labels,
-    annotations: plain ? { summary: truncate(oneLine(summary), MAX_PLAIN) } : annotationsOf({ ...alert, summary }),
-    startsAt: iso(startsMs),
-    endsAt: iso(isValidTimestamp(endsMs) ? endsMs : nowMs),
+    labels: isOnce ? withOccurrenceLabel(labels, toIsoTime(begunMs)) : labels,
+    annotations: plain
+      ? { summary: truncate(oneLine(summary), MAX_PLAIN_SUMMARY_LENGTH) }
+      : annotationsOf({ ...alert, summary }),
+    startsAt: toIsoTime(startsMs),
+    endsAt: toIsoTime(isValidTimestamp(endsMs) ? endsMs : nowMs),
     generatorURL: address,
   }
 }
@@ -89,7 +92,7 @@ function annotationsOf({ annotations, summary, description, runbookUrl }: Messag
   })
 }
 
-function iso(ms: number): string {
+function toIsoTime(ms: number): string {
   return new Date(ms).toISOString()
 }
 
@@ -101,18 +104,19 @@ function iso(ms: number): string {
 export function sanitizeLabels(labels: Labels): Record<string, string> {
   const taken = new Map<string, string>()
   const valid = Object.entries(labels).filter(([, value]) => value !== '')
-  for (const [name, value] of valid) if (isName(name)) taken.set(name, value)
-  for (const [name, value] of valid) if (!isName(name)) taken.set(unusedName(nameOf(name), taken), value)
+  for (const [name, value] of valid) if (isValidLabelName(name)) taken.set(name, value)
+  for (const [name, value] of valid)
+    if (!isValidLabelName(name)) taken.set(unusedName(sanitizeLabelName(name), taken), value)
   return Object.fromEntries(taken)
 }
 
-function isName(name: string): boolean {
+function isValidLabelName(name: string): boolean {
   return /^[A-Za-z_][A-Za-z0-9_]*$/.test(name)
 }
 
-function nameOf(text: string): string {
+function sanitizeLabelName(text: string): string {
   const name = text.replace(/[^A-Za-z0-9_]/g, '_')
-  return isName(name) ? name : `_${name}`
+  return isValidLabelName(name) ? name : `_${name}`
 }
 
 /** Returns an unused name, so that no value is lost if two names are equal after sanitizing. */

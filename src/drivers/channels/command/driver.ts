@@ -3,14 +3,17 @@ import { duration, secret } from '../../../config/values.ts'
 import type { ChannelDriver } from '../../../ports/notifier.ts'
 import type { SettingsOf } from '../../../ports/settings.ts'
 
-const NO_NUL = /^[^\0]*$/
-const PROGRAM = /^(?:\/[^\0]+|[^/\0\s][^/\0]*)$/
+const NO_NUL_BYTES = /^[^\0]*$/
+const PROGRAM_PATTERN = /^(?:\/[^\0]+|[^/\0\s][^/\0]*)$/
 
 export const schema = z.strictObject({
   command: z
-    .array(z.string().regex(NO_NUL))
+    .array(z.string().regex(NO_NUL_BYTES))
     .min(1, 'the program and its arguments are expected, such as [/usr/local/bin/page, --loud]')
-    .refine((words) => PROGRAM.test(words[0] ?? ''), 'the program is expected as a full path or as a name in the PATH')
+    .refine(
+      (words) => PROGRAM_PATTERN.test(words[0] ?? ''),
+      'the program is expected as a full path or as a name in the PATH',
+    )
     .describe(
       'The program to run and its arguments, as a list (no shell), for example a script that controls a modem. It gets the ' +
         'message as JSON on its standard input, and in the environment WATCHDOG_ALERT_TITLE, WATCHDOG_ALERT_STATUS ' +
@@ -24,7 +27,7 @@ export const schema = z.strictObject({
         .string()
         .regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'the name of a variable is expected')
         .refine((name) => !name.startsWith('WATCHDOG_'), 'variables named WATCHDOG_... are set by the watchdog'),
-      z.union([z.string().regex(NO_NUL), secret()]),
+      z.union([z.string().regex(NO_NUL_BYTES), secret()]),
     )
     .prefault({})
     .describe(

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { z } from 'zod'
 import { InMemorySecret } from '../../../config/secret.ts'
 import type { SendRequest } from '../../../ports/notifier.ts'
-import { never, refusalOf } from '../testing/faults.ts'
+import { expectFailure, neverAborted } from '../testing/faults.ts'
 import { hostileMessage } from '../testing/hostile-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
 import type { CommandSettings } from './driver.ts'
@@ -42,7 +42,7 @@ describe('a program that works', () => {
     const siren = await channel(
       'cat > $dir/stdin; printf "%s|" "$@" > $dir/args; env | grep ^WATCHDOG_ | sort > $dir/env',
     )
-    expect(await siren.send(rich, never)).toEqual({ ok: true })
+    expect(await siren.send(rich, neverAborted)).toEqual({ ok: true })
     expect(JSON.parse(written('stdin'))).toMatchObject({
       version: '1',
       key: 'n42-mail',
@@ -62,14 +62,16 @@ describe('a program that works', () => {
 
   it('the program does not have to read its input, however large it is', async () => {
     const alerts = Array.from({ length: 500 }, () => sampleAlert({ description: 'x'.repeat(10_000) }))
-    expect(await (await channel('exit 0')).send({ message: sampleMessage({ alerts }), plain: false }, never)).toEqual({
+    expect(
+      await (await channel('exit 0')).send({ message: sampleMessage({ alerts }), plain: false }, neverAborted),
+    ).toEqual({
       ok: true,
     })
   })
 
   it('the program may print any amount of output', async () => {
     expect(
-      await (await channel('head -c 5000000 /dev/urandom; head -c 5000000 /dev/urandom >&2')).send(rich, never),
+      await (await channel('head -c 5000000 /dev/urandom; head -c 5000000 /dev/urandom >&2')).send(rich, neverAborted),
     ).toEqual({
       ok: true,
     })
@@ -81,7 +83,7 @@ describe('a program that works', () => {
       title: 'a\u0000b\nc',
       alerts: [sampleAlert({ summary: 'x\u0000'.repeat(200_000) })],
     })
-    expect(await siren.send({ message, plain: false }, never)).toEqual({ ok: true })
+    expect(await siren.send({ message, plain: false }, neverAborted)).toEqual({ ok: true })
     expect(written('title')).toBe('🔥 CRITICAL a b c')
   })
 })
@@ -110,7 +112,9 @@ describe('a failing program', () => {
     [1, 'agent-failed', 'later'],
     [127, 'agent-failed', 'later'],
   ])('exit code %i of the program is classified', async (exitCode, code, advice) => {
-    expect(await (await channel(`cat > /dev/null; echo 'no modem' >&2; exit ${exitCode}`)).send(rich, never)).toEqual({
+    expect(
+      await (await channel(`cat > /dev/null; echo 'no modem' >&2; exit ${exitCode}`)).send(rich, neverAborted),
+    ).toEqual({
       ok: false,
       code,
       advice,
@@ -121,12 +125,16 @@ describe('a failing program', () => {
 
   it('a hanging program is killed together with its children', async () => {
     const siren = await channel('(sleep 600; printf x > $dir/late) & sleep 600', { timeout: 300 })
-    expect(await siren.send(rich, never)).toMatchObject({ code: 'timeout', advice: 'later', mayHaveArrived: true })
+    expect(await siren.send(rich, neverAborted)).toMatchObject({
+      code: 'timeout',
+      advice: 'later',
+      mayHaveArrived: true,
+    })
     expect(existsSync(join(dir, 'late'))).toBe(false)
   })
 
   it('a program that kills itself is reported with the signal', async () => {
-    const outcome = await (await channel('kill -9 $$')).send(rich, never)
+    const outcome = await (await channel('kill -9 $$')).send(rich, neverAborted)
     expect(outcome).toMatchObject({
       code: 'agent-failed',
       advice: 'later',
@@ -148,11 +156,11 @@ describe('a failing program', () => {
   it('a missing or non-executable program is reported', async () => {
     const siren = await channel('exit 0')
     chmodSync(script, 0o644)
-    const forbidden = refusalOf(await siren.send(rich, never))
+    const forbidden = expectFailure(await siren.send(rich, neverAborted))
     expect(forbidden).toMatchObject({ code: 'agent-failed', advice: 'later', mayHaveArrived: false })
     expect(forbidden.sentence).toContain('cannot be executed')
     rmSync(script)
-    expect(refusalOf(await siren.send(rich, never)).sentence).toContain('not installed')
+    expect(expectFailure(await siren.send(rich, neverAborted)).sentence).toContain('not installed')
   })
 })
 
@@ -160,17 +168,17 @@ describe('secrets', () => {
   it('secrets reach the program as variables and appear in no error message', async () => {
     const env = { PIN: new InMemorySecret('hunter2'), MODEM: '/dev/ttyUSB0' }
     const siren = await channel('printf "%s" "$PIN $MODEM" > $dir/got; echo "wrong pin $PIN" >&2; exit 77', { env })
-    const outcome = refusalOf(await siren.send(rich, never))
+    const outcome = expectFailure(await siren.send(rich, neverAborted))
     expect(outcome.sentence).toBe('the program exited with code 77: wrong pin ***')
     expect(written('got')).toBe('hunter2 /dev/ttyUSB0')
   })
 
   it('a missing or invalid secret prevents the program from running', async () => {
     const { env } = schema.parse({ command: ['a'], env: { PIN: { env: 'NO_SUCH_PIN' } } })
-    const missing = await (await channel('printf x > $dir/ran', { env })).send(rich, never)
+    const missing = await (await channel('printf x > $dir/ran', { env })).send(rich, neverAborted)
     const odd = await (await channel('printf x > $dir/ran', { env: { PIN: new InMemorySecret('a\0b') } })).send(
       rich,
-      never,
+      neverAborted,
     )
     for (const outcome of [missing, odd]) expect(outcome).toMatchObject({ code: 'secret-missing', advice: 'later' })
     expect(existsSync(join(dir, 'ran'))).toBe(false)

@@ -3,7 +3,7 @@ import { secretArguments } from '../../../io/process/configured-words.ts'
 import { lastOutputLine } from '../../../io/process/last-words.ts'
 import { type ChildOutcome, runChild } from '../../../io/process/run-child.ts'
 import type { Message, Notifier, NotifyFailure, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
-import { refused, withSecrets } from '../outcome.ts'
+import { catchMissingSecret, sendFailure } from '../outcome.ts'
 import { payloadText } from '../payload.ts'
 import { plainText, titleLine, truncateBytes } from '../wording.ts'
 import type { CommandSettings } from './driver.ts'
@@ -12,7 +12,7 @@ const MAX_OUTPUT_BYTES = 64 * 1024
 const KILL_GRACE_MS = 1000
 
 /** These exit codes come from sysexits.h: EX_USAGE, EX_DATAERR, EX_UNAVAILABLE, EX_TEMPFAIL and EX_NOPERM. */
-const BY_EXIT_CODE: Readonly<Record<number, readonly [NotifyFailure, 'later' | 'never']>> = {
+const FAILURE_BY_EXIT_CODE: Readonly<Record<number, readonly [NotifyFailure, 'later' | 'never']>> = {
   64: ['rejected', 'never'],
   65: ['rejected', 'never'],
   69: ['unreachable', 'later'],
@@ -33,7 +33,7 @@ export class CommandNotifier implements Notifier {
   }
 
   send({ message, plain }: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
-    return withSecrets(async () => {
+    return catchMissingSecret(async () => {
       const { command, timeout } = this.#settings
       const [program = '', ...args] = command
       const env: Record<string, string> = {}
@@ -41,7 +41,11 @@ export class CommandNotifier implements Notifier {
       for (const [name, value] of Object.entries(this.#settings.env)) {
         env[name] = typeof value === 'string' ? value : value.reveal()
         if (env[name].includes('\0')) {
-          return refused('secret-missing', 'later', `the program was not run: the variable ${name} contains a NUL byte`)
+          return sendFailure(
+            'secret-missing',
+            'later',
+            `the program was not run: the variable ${name} contains a NUL byte`,
+          )
         }
         if (typeof value !== 'string') secrets.push(env[name])
       }
@@ -68,10 +72,10 @@ function classifyExit(outcome: ChildOutcome, secrets: readonly string[]): SendOu
   const { end } = outcome
   const failed = (code: NotifyFailure, advice: 'later' | 'never', what: string, mayHaveArrived: boolean) => {
     const words = lastOutputLine(outcome, secrets)
-    return refused(code, advice, words === '' ? what : `${what}: ${words}`, { mayHaveArrived })
+    return sendFailure(code, advice, words === '' ? what : `${what}: ${words}`, { mayHaveArrived })
   }
   if (end.kind === 'not-started') {
-    return refused(outcome.aborted ? 'aborted' : 'agent-failed', 'later', end.sentence)
+    return sendFailure(outcome.aborted ? 'aborted' : 'agent-failed', 'later', end.sentence)
   }
   if (outcome.aborted) return failed('aborted', 'later', 'the program was stopped before it finished', true)
   if (outcome.timedOut) {
@@ -82,7 +86,7 @@ function classifyExit(outcome: ChildOutcome, secrets: readonly string[]): SendOu
     return failed('agent-failed', 'later', `the program was killed${by}`, true)
   }
   if (end.exitCode === 0) return { ok: true }
-  const [code, advice] = BY_EXIT_CODE[end.exitCode] ?? ['agent-failed', 'later']
+  const [code, advice] = FAILURE_BY_EXIT_CODE[end.exitCode] ?? ['agent-failed', 'later']
   return failed(code, advice, `the program exited with code ${end.exitCode}`, false)
 }
 

@@ -3,11 +3,11 @@ import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
 import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
 import type { SettingsOf } from '../../../ports/settings.ts'
-import { optionsOf } from '../short-url.ts'
+import { parseUrlOptions } from '../short-url.ts'
 
 /** The ID must be quoted, because YAML would round a long number to a different thread ID. */
-const ID_EXPECTED = 'a Discord ID is expected, as quoted digits such as "1234567890123456789"'
-const MENTION_EXPECTED = 'everyone, here, role:ID or user:ID is expected'
+const INVALID_ID_MESSAGE = 'a Discord ID is expected, as quoted digits such as "1234567890123456789"'
+const INVALID_MENTION_MESSAGE = 'everyone, here, role:ID or user:ID is expected'
 
 /**
  * The configuration of a `discord` channel. For the limits, see https://docs.discord.com/developers/resources/webhook
@@ -17,12 +17,16 @@ export const schema = z.strictObject({
     'The webhook URL, as shown in Discord under Integrations > Webhooks. Keep the whole URL secret: anyone who has it can post.',
   ),
   thread: z
-    .string({ error: ID_EXPECTED })
-    .regex(/^\d{15,20}$/, ID_EXPECTED)
+    .string({ error: INVALID_ID_MESSAGE })
+    .regex(/^\d{15,20}$/, INVALID_ID_MESSAGE)
     .optional()
     .describe("The ID of the thread to post in. It is required if the webhook's channel is a forum."),
   mention: z
-    .array(z.string({ error: MENTION_EXPECTED }).regex(/^(?:everyone|here|(?:role|user):\d{15,20})$/, MENTION_EXPECTED))
+    .array(
+      z
+        .string({ error: INVALID_MENTION_MESSAGE })
+        .regex(/^(?:everyone|here|(?:role|user):\d{15,20})$/, INVALID_MENTION_MESSAGE),
+    )
     .max(10)
     .default([])
     .describe(
@@ -60,8 +64,17 @@ export const discordDriver = {
   },
 } satisfies ChannelDriver<DiscordSettings>
 
-const NAMES = { thread_id: 'thread', username: 'username', avatar: 'avatar', avatarurl: 'avatar' }
-const IGNORED = ['title', 'color', 'colorerror', 'colorwarn', 'colorinfo', 'colordebug', 'splitlines', 'json']
+const URL_PARAMETER_ALIASES = { thread_id: 'thread', username: 'username', avatar: 'avatar', avatarurl: 'avatar' }
+const IGNORED_URL_PARAMETERS = [
+  'title',
+  'color',
+  'colorerror',
+  'colorwarn',
+  'colorinfo',
+  'colordebug',
+  'splitlines',
+  'json',
+]
 
 /** Parses shoutrrr's `discord://TOKEN@ID?thread_id=...`, with the optional parameters `username` and `avatar`. */
 export function fromUrl(url: URL): ShortUrlResult<DiscordSettings> {
@@ -69,7 +82,7 @@ export function fromUrl(url: URL): ShortUrlResult<DiscordSettings> {
   if (!/^\d+$/.test(id) || !/^[\w-]+$/.test(token)) {
     return { ok: false, sentence: 'discord://TOKEN@ID is expected, the two parts of the URL of a webhook' }
   }
-  const options = optionsOf(url, NAMES, IGNORED)
+  const options = parseUrlOptions(url, URL_PARAMETER_ALIASES, IGNORED_URL_PARAMETERS)
   if (options === undefined) return { ok: false, sentence: 'only thread_id, username and avatar may follow the ?' }
   const [thread, username, avatar] = [options.get('thread')?.trim(), options.get('username'), options.get('avatar')]
   const parsed = schema.omit({ webhook: true }).safeParse({ thread, username, avatar })

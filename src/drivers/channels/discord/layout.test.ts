@@ -1,11 +1,11 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { formError } from '../../../lab/servers/channels/discord-form.ts'
-import { MARKUP } from '../testing/markup.ts'
-import { numberedMessage, tokenOf, tokensIn } from '../testing/numbered-message.ts'
+import { MARKUP_INJECTIONS } from '../testing/markup.ts'
+import { alertMarker, findAlertMarkers, numberedMessage } from '../testing/numbered-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
 import { oneLine } from '../wording.ts'
-import { embedOf, partsFrom, sizeOf } from './layout.ts'
+import { embedLength, embedOf, splitIntoPosts } from './layout.ts'
 
 const MENTION = ['everyone', ...Array.from({ length: 9 }, (_, nth) => `role:12345678901234567${nth}`)]
 
@@ -22,14 +22,15 @@ describe('the posts of a message', () => {
   it('Discord posts respect every limit, keep all alerts in order and are the same when resumed', () => {
     fc.assert(
       fc.property(numberedMessage, fc.boolean(), (message, plain) => {
-        const parts = [...partsFrom(0, { message, plain, mention: MENTION })]
+        const parts = [...splitIntoPosts(0, { message, plain, mention: MENTION })]
         expect(parts.length).toBeGreaterThan(0)
         let from = 0
         for (const [index, { alerts, body }] of parts.entries()) {
           expect(formError({ ...body, embeds: [...body.embeds] })).toBeUndefined()
           expect(body.content.trim() !== '' || body.embeds.length > 0).toBe(true)
-          if (index > 0) expect([...partsFrom(from, { message, plain, mention: MENTION })]).toEqual(parts.slice(index))
-          expect(tokensIn(body)).toEqual(Array.from({ length: alerts }, (_, nth) => tokenOf(from + nth)))
+          if (index > 0)
+            expect([...splitIntoPosts(from, { message, plain, mention: MENTION })]).toEqual(parts.slice(index))
+          expect(findAlertMarkers(body)).toEqual(Array.from({ length: alerts }, (_, nth) => alertMarker(from + nth)))
           from += alerts
         }
         expect(from).toBe(message.alerts.length)
@@ -43,8 +44,8 @@ describe('the posts of a message', () => {
     const runbookUrl = `https://example.org/${'x'.repeat(350)}`
     const alert = sampleAlert({ labels, runbookUrl, link: runbookUrl, description: 'd'.repeat(9000) })
     const embed = embedOf(alert, sampleMessage(), max)
-    expect(sizeOf(embed)).toBeLessThanOrEqual(max)
-    expect(sizeOf(embed)).toBeGreaterThan(max * 0.6)
+    expect(embedLength(embed)).toBeLessThanOrEqual(max)
+    expect(embedLength(embed)).toBeGreaterThan(max * 0.6)
     expect(embed.description.length).toBeGreaterThan(max / 5)
     expect(embed.fields.length).toBeGreaterThan(0)
   })
@@ -53,17 +54,17 @@ describe('the posts of a message', () => {
     const alert = sampleAlert({ description: '*'.repeat(10_000), labels: { host: 'x'.repeat(2000) } })
     const posts = (count: number, plain: boolean) => {
       const message = sampleMessage({ alerts: Array.from({ length: count }, () => alert) })
-      return [...partsFrom(0, { message, plain, mention: [] })].length
+      return [...splitIntoPosts(0, { message, plain, mention: [] })].length
     }
     expect([1, 5, 10, 100, 1000].map((count) => posts(count, false))).toEqual([1, 5, 5, 10, 100])
     expect(posts(100, true)).toBeLessThanOrEqual(25)
   })
 
-  it.each(MARKUP)('Discord posts show %j literally', (text) => {
+  it.each(MARKUP_INJECTIONS)('Discord posts show %j literally', (text) => {
     const alert = sampleAlert({ summary: `x ${text}`, description: text, labels: { [text]: text }, runbookUrl: text })
     const message = sampleMessage({ title: text, late: text, alerts: [alert] })
     for (const plain of [false, true]) {
-      const [post] = partsFrom(0, { message, plain, mention: [] })
+      const [post] = splitIntoPosts(0, { message, plain, mention: [] })
       const { content = '', embeds = [] } = post?.body ?? {}
       const [head = '', ...lines] = content.split('\n')
       expect(markupIn(head)).toBe('****')
@@ -88,7 +89,7 @@ describe('the posts of a message', () => {
   it('a link in a Discord post is rendered as a link and cannot inject markup', () => {
     const runbookUrl = 'https://example.org/a_b) [evil](https://evil.example/*'
     const message = sampleMessage({ alerts: [sampleAlert({ runbookUrl, link: 'https://example.org/g' })] })
-    const [post] = partsFrom(0, { message, plain: false, mention: [] })
+    const [post] = splitIntoPosts(0, { message, plain: false, mention: [] })
     expect(post?.body.embeds[0]?.description.split('\n').at(-1)).toBe(
       '[Runbook](https://example.org/a_b%29%20[evil]%28https://evil.example/%2A) · [Source](https://example.org/g)',
     )

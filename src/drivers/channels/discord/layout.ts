@@ -1,12 +1,20 @@
 import type { Message, MessageAlert } from '../../../ports/notifier.ts'
-import { type Escape, escapeAndTruncate, noEscape, startsLine } from '../fit.ts'
-import { linesWithoutLinks, links } from '../links.ts'
-import { mapLazily, type Part, packIntoGroups, sizePerAlert } from '../parts.ts'
-import { alertLines, COLOURS, isAllInTitle, isValidTimestamp, oneLine, severityLabel, titleLine } from '../wording.ts'
+import { type EscapeFunction, escapeAndTruncate, noEscape, startsLine } from '../fit.ts'
+import { alertLinks, linesWithoutLinks } from '../links.ts'
+import { type MessagePart, mapLazily, packIntoGroups, sizePerAlert } from '../parts.ts'
+import {
+  alertLines,
+  COLOURS,
+  isValidTimestamp,
+  oneLine,
+  severityLabel,
+  titleContainsSummary,
+  titleLine,
+} from '../wording.ts'
 
 const MAX_EMBEDS = 10
 const MAX_TOTAL_EMBED_LENGTH = 6000
-const MAX_CONTENT = 2000
+const MAX_CONTENT_LENGTH = 2000
 
 /** The body of a post. In an edit, an empty `content` or `embeds` clears the previous value. */
 export type Post = {
@@ -15,37 +23,45 @@ export type Post = {
   readonly allowed_mentions: AllowedMentions
 }
 
-export type Layout = { readonly message: Message; readonly plain: boolean; readonly mention: readonly string[] }
+export type LayoutOptions = { readonly message: Message; readonly plain: boolean; readonly mention: readonly string[] }
 
 /**
  * Splits the alerts from index `from` onward into posts. The more alerts there are, the more each is truncated, but
  * none is omitted. Resuming at a later post yields the same grouping.
  */
-export function partsFrom(from: number, layout: Layout): Iterable<Part<Post>> {
-  return layout.plain ? plainParts(from, layout) : richParts(from, layout)
+export function splitIntoPosts(from: number, layout: LayoutOptions): Iterable<MessagePart<Post>> {
+  return layout.plain ? plainTextPosts(from, layout) : embedPosts(from, layout)
 }
 
-function* richParts(from: number, { message, mention }: Layout): Generator<Part<Post>> {
+function* embedPosts(from: number, { message, mention }: LayoutOptions): Generator<MessagePart<Post>> {
   const max = sizePerAlert(message.alerts.length, { total: 30_000, min: 580, max: 5900 })
   const embeds = mapLazily(message.alerts.slice(from), (alert) => embedOf(alert, message, max))
   let isFirst = from === 0
-  for (const group of packIntoGroups(embeds, { count: MAX_EMBEDS, size: MAX_TOTAL_EMBED_LENGTH, sizeOf })) {
-    const { text, mentions } = headOf(message, mention, isFirst, false)
+  for (const group of packIntoGroups(embeds, {
+    count: MAX_EMBEDS,
+    size: MAX_TOTAL_EMBED_LENGTH,
+    sizeOf: embedLength,
+  })) {
+    const { text, mentions } = renderHeading(message, mention, isFirst, false)
     yield { alerts: group.length, body: { content: text, embeds: group, allowed_mentions: mentions } }
     isFirst = false
   }
 }
 
-function* plainParts(from: number, { message, mention }: Layout): Generator<Part<Post>> {
-  const first = headOf(message, mention, true, true)
-  const next = headOf(message, mention, false, true)
-  const room = MAX_CONTENT - Math.max(first.text.length, next.text.length)
+function* plainTextPosts(from: number, { message, mention }: LayoutOptions): Generator<MessagePart<Post>> {
+  const first = renderHeading(message, mention, true, true)
+  const next = renderHeading(message, mention, false, true)
+  const room = MAX_CONTENT_LENGTH - Math.max(first.text.length, next.text.length)
   const max = sizePerAlert(message.alerts.length, { total: 10_000, min: 300, max: room - 2 })
   const texts = mapLazily(message.alerts.slice(from), (alert) => {
     return escapeAndTruncate(plainAlert(alert, message), max, escapeMarkdown)
   })
   let head = from === 0 ? first : next
-  for (const group of packIntoGroups(texts, { count: MAX_CONTENT, size: room, sizeOf: (text) => text.length + 2 })) {
+  for (const group of packIntoGroups(texts, {
+    count: MAX_CONTENT_LENGTH,
+    size: room,
+    sizeOf: (text) => text.length + 2,
+  })) {
     const content = [head.text, ...group].join('\n\n')
     yield { alerts: group.length, body: { content, embeds: [], allowed_mentions: head.mentions } }
     head = next
@@ -53,11 +69,11 @@ function* plainParts(from: number, { message, mention }: Layout): Generator<Part
 }
 
 function plainAlert(alert: MessageAlert, message: Message): string {
-  const head = isAllInTitle(message) ? [] : [oneLine(`${severityLabel(alert)} ${alert.summary}`)]
+  const head = titleContainsSummary(message) ? [] : [oneLine(`${severityLabel(alert)} ${alert.summary}`)]
   return [...head, ...alertLines(alert, message)].join('\n')
 }
 
-const MAX_TITLE = 300
+const MAX_TITLE_LENGTH = 300
 const MAX_DELAY_NOTE_LENGTH = 300
 
 /**
@@ -71,21 +87,21 @@ type AllowedMentions = {
 
 export const NO_MENTIONS: AllowedMentions = { parse: [], roles: [], users: [] }
 
-export type Head = { readonly text: string; readonly mentions: AllowedMentions }
+export type PostHeading = { readonly text: string; readonly mentions: AllowedMentions }
 
 /** Returns the heading of a post. Only the first post carries the mentions and the note about late delivery. */
-function headOf(message: Message, mention: readonly string[], isFirst: boolean, titled: boolean): Head {
-  const title = titled || !isAllInTitle(message) || message.kind !== 'alerts' ? titleLine(message) : ''
+function renderHeading(message: Message, mention: readonly string[], isFirst: boolean, titled: boolean): PostHeading {
+  const title = titled || !titleContainsSummary(message) || message.kind !== 'alerts' ? titleLine(message) : ''
   if (!isFirst)
     return {
-      text: `**${escapeAndTruncate(titleLine(message), MAX_TITLE, escapeMarkdown)}** (continued)`,
+      text: `**${escapeAndTruncate(titleLine(message), MAX_TITLE_LENGTH, escapeMarkdown)}** (continued)`,
       mentions: NO_MENTIONS,
     }
   const pinged = shouldMention(message) ? [...new Set(mention)] : []
-  const bold = title === '' ? '' : `**${escapeAndTruncate(title, MAX_TITLE, escapeMarkdown)}**`
+  const bold = title === '' ? '' : `**${escapeAndTruncate(title, MAX_TITLE_LENGTH, escapeMarkdown)}**`
   const late =
     message.late === undefined ? '' : escapeAndTruncate(oneLine(message.late), MAX_DELAY_NOTE_LENGTH, escapeMarkdown)
-  const first = [...pinged.map(pingOf), bold].filter((word) => word !== '').join(' ')
+  const first = [...pinged.map(formatMention), bold].filter((word) => word !== '').join(' ')
   return { text: [first, late].filter((line) => line !== '').join('\n'), mentions: allowedMentions(pinged) }
 }
 
@@ -93,7 +109,7 @@ function shouldMention({ kind, status }: Message): boolean {
   return kind === 'test' || (kind === 'alerts' && status === 'firing')
 }
 
-function pingOf(mention: string): string {
+function formatMention(mention: string): string {
   const [kind, id] = mention.split(':')
   if (id === undefined) return `@${kind}`
   return kind === 'role' ? `<@&${id}>` : `<@${id}>`
@@ -108,8 +124,8 @@ function allowedMentions(mentions: readonly string[]): AllowedMentions {
 /**
  * The embed limits are documented at https://docs.discord.com/developers/resources/message#embed-object-embed-limits
  */
-const MAX = { title: 256, description: 4096, fields: 25, name: 256, value: 1024 }
-const MAX_FOOTER = 80
+const EMBED_LIMITS = { title: 256, description: 4096, fields: 25, name: 256, value: 1024 }
+const MAX_FOOTER_LENGTH = 80
 
 type Field = { readonly name: string; readonly value: string; readonly inline: true }
 /** An embed. It has no `url`, because Discord shows only the first of several embeds with the same URL. */
@@ -124,17 +140,25 @@ type Embed = {
 
 /** Renders one alert as an embed with at most `max` characters in total. `max` must be at least 500. */
 export function embedOf(alert: MessageAlert, message: Message, max: number): Embed {
-  const title = escapeAndTruncate(oneLine(`${severityLabel(alert)} ${alert.summary}`), MAX.title, escapeMarkdown)
-  const footer = escapeAndTruncate(oneLine(`${message.sender} · incident ${alert.incident}`), MAX_FOOTER, noEscape)
+  const title = escapeAndTruncate(
+    oneLine(`${severityLabel(alert)} ${alert.summary}`),
+    EMBED_LIMITS.title,
+    escapeMarkdown,
+  )
+  const footer = escapeAndTruncate(
+    oneLine(`${message.sender} · incident ${alert.incident}`),
+    MAX_FOOTER_LENGTH,
+    noEscape,
+  )
   const left = max - title.length - footer.length
   const linked = linkLine(alert, left / 3)
-  const fields = fieldsOf(alert, Math.floor(left / 3))
-  const used = sizeOfFields(fields) + linked.length
+  const fields = labelFields(alert, Math.floor(left / 3))
+  const used = fieldsLength(fields) + linked.length
   const lines = linesWithoutLinks(alert, message).join('\n')
   const atMs = alert.endsMs ?? alert.startsMs
   return {
     title,
-    description: `${escapeAndTruncate(lines, Math.min(left - used, MAX.description - linked.length), escapeMarkdown)}${linked}`,
+    description: `${escapeAndTruncate(lines, Math.min(left - used, EMBED_LIMITS.description - linked.length), escapeMarkdown)}${linked}`,
     color: alert.status === 'resolved' ? COLOURS.resolved : COLOURS[alert.severity],
     fields,
     footer: { text: footer },
@@ -143,32 +167,36 @@ export function embedOf(alert: MessageAlert, message: Message, max: number): Emb
 }
 
 /** Returns the number of characters that count towards the limit for all embeds of a post. */
-export function sizeOf({ title, description, fields, footer }: Embed): number {
-  return title.length + description.length + footer.text.length + sizeOfFields(fields)
+export function embedLength({ title, description, fields, footer }: Embed): number {
+  return title.length + description.length + footer.text.length + fieldsLength(fields)
 }
 
-function sizeOfFields(fields: readonly Field[]): number {
+function fieldsLength(fields: readonly Field[]): number {
   return fields.reduce((sum, { name, value }) => sum + name.length + value.length, 0)
 }
 
 /** Returns the line of links, or an empty string if it would leave too little room for the text. */
 function linkLine(alert: MessageAlert, max: number): string {
-  const line = links(alert).map(({ word, address }) => `[${word}](${address})`)
+  const line = alertLinks(alert).map(({ word, address }) => `[${word}](${address})`)
   const text = line.length === 0 ? '' : `\n${line.join(' · ')}`
   return text.length <= max ? text : ''
 }
 
 /** Renders as many labels as fit in `room` characters. */
-function fieldsOf({ labels }: MessageAlert, room: number): Field[] {
+function labelFields({ labels }: MessageAlert, room: number): Field[] {
   const fields: Field[] = []
   let used = 0
   for (const [label, content] of Object.entries(labels)) {
     if (label === 'alertname' || label === 'severity') continue
-    const name = escapeAndTruncate(oneLine(label), Math.min(MAX.name, Math.floor(room / 2)), escapeMarkdown)
-    const value = escapeAndTruncate(oneLine(content), Math.min(MAX.value, Math.floor(room / 2)), escapeMarkdown)
+    const name = escapeAndTruncate(oneLine(label), Math.min(EMBED_LIMITS.name, Math.floor(room / 2)), escapeMarkdown)
+    const value = escapeAndTruncate(
+      oneLine(content),
+      Math.min(EMBED_LIMITS.value, Math.floor(room / 2)),
+      escapeMarkdown,
+    )
     if (name === '' || value === '') continue
     used += name.length + value.length
-    if (used > room || fields.length === MAX.fields) break
+    if (used > room || fields.length === EMBED_LIMITS.fields) break
     fields.push({ name, value, inline: true })
   }
   return fields
@@ -182,7 +210,7 @@ const LINE_START_MARKUP = new Set('#-+')
 /**
  * Escapes untrusted text so that Discord shows it literally (https://support.discord.com/hc/en-us/articles/210298617).
  */
-const escapeMarkdown: Escape = (character, at, text) => {
+const escapeMarkdown: EscapeFunction = (character, at, text) => {
   if (MARKUP_CHARACTERS.has(character)) return `\\${character}`
   if (LINE_START_MARKUP.has(character) && startsLine(at, text)) return `\\${character}`
   // Escaping the colon prevents a URL from becoming a link.

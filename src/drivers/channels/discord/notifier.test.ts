@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { never, openWebhook, refusalIn, type WebhookBench } from '../../../../test/sockets/discord-webhook.ts'
 import { Secret } from '../../../config/secret.ts'
 import type { DiscordOptions } from '../../../lab/servers/channels/discord.ts'
-import { numberedMessage, tokenOf, tokensIn } from '../testing/numbered-message.ts'
+import { alertMarker, findAlertMarkers, numberedMessage } from '../testing/numbered-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
 import { schema } from './driver.ts'
 import { DiscordNotifier } from './notifier.ts'
@@ -108,7 +108,7 @@ describe('messages of every kind', () => {
     await fc.assert(
       fc.asyncProperty(numberedMessage, fc.boolean(), async (message, plain) => {
         expect(await send({ message, plain })).toMatchObject({ ok: true })
-        expect(tokensIn(manners.messages.slice(seen))).toEqual(message.alerts.map((_, nth) => tokenOf(nth)))
+        expect(findAlertMarkers(manners.messages.slice(seen))).toEqual(message.alerts.map((_, nth) => alertMarker(nth)))
         seen = manners.messages.length
       }),
       { numRuns: 30, endOnFailure: true },

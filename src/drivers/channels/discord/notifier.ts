@@ -1,26 +1,26 @@
 import { parseJsonObject } from '../../../core/json.ts'
 import { type HttpCall, type HttpFailure, type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
-import type { Notifier, ReadBack, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
+import type { Notifier, ReadBackResult, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import {
+  catchMissingSecret,
   failureFromStatus,
-  finalIfPlain,
-  noResponse,
+  noResponseFailure,
+  permanentIfAlreadyPlain,
   redactedExcerpt,
-  refused,
-  resendIfFinal,
-  withSecrets,
+  resendIfEditRejected,
+  sendFailure,
 } from '../outcome.ts'
 import {
   failureWithProgress,
   isAllSent,
+  type PostFailure,
   type PostResult,
-  type Refusal,
   readProgress,
   sendParts,
   waitForRateLimit,
 } from '../parts.ts'
 import type { DiscordSettings } from './driver.ts'
-import { type Post, partsFrom } from './layout.ts'
+import { type Post, splitIntoPosts } from './layout.ts'
 
 /**
  * Sends messages through a Discord webhook, and can edit, delete and read them back. A message with many alerts is
@@ -42,21 +42,21 @@ export class DiscordNotifier implements Notifier {
   }
 
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
-    return withSecrets(async () => {
+    return catchMissingSecret(async () => {
       const webhook = this.#webhook()
-      if (webhook === undefined) return refused('rejected', 'later', WEBHOOK_EXPECTED)
+      if (webhook === undefined) return sendFailure('rejected', 'later', INVALID_WEBHOOK_MESSAGE)
       const waiting = await waitForRateLimit(this.#client.restMs, signal)
       if (waiting !== undefined) return failureWithProgress(waiting, readProgress(request.progress))
       return this.#sendTo(webhook, request, signal)
     })
   }
 
-  async readBack(ref: string, signal: AbortSignal): Promise<ReadBack> {
+  async readBack(ref: string, signal: AbortSignal): Promise<ReadBackResult> {
     const { ids } = readProgress(ref)
     let found = true
-    const looked = await withSecrets(async () => {
+    const looked = await catchMissingSecret(async () => {
       const webhook = this.#webhook()
-      if (webhook === undefined) return refused('rejected', 'later', WEBHOOK_EXPECTED)
+      if (webhook === undefined) return sendFailure('rejected', 'later', INVALID_WEBHOOK_MESSAGE)
       for (const id of ids) {
         const there = await this.#client.find(webhook, id, signal)
         if (typeof there !== 'boolean') return there
@@ -75,16 +75,16 @@ export class DiscordNotifier implements Notifier {
     const before = readProgress(request.progress)
     const old = readProgress(edit).ids
     const isSent = isAllSent(before, message.alerts.length)
-    const parts = isSent ? [] : partsFrom(before.alerts, { message, plain, mention })
+    const parts = isSent ? [] : splitIntoPosts(before.alerts, { message, plain, mention })
     const post = async (body: Post, index: number) => {
       const id = old[index]
       if (id === undefined) return this.#client.post(webhook, body, signal)
       // Some edits can never succeed. For example, an archived thread is read-only until a new post reopens it
       // (resources/webhook).
-      return resendIfFinal(await this.#client.edit(webhook, id, body, signal), plain)
+      return resendIfEditRejected(await this.#client.edit(webhook, id, body, signal), plain)
     }
     const { progress, stopped } = await sendParts(parts, before, post, { withinMs: timeout, signal, now: this.#now })
-    if (stopped !== undefined) return failureWithProgress(finalIfPlain(stopped, plain), progress)
+    if (stopped !== undefined) return failureWithProgress(permanentIfAlreadyPlain(stopped, plain), progress)
     // The edited message may need fewer posts than the original, so the surplus posts are deleted.
     for (const id of old.slice(progress.ids.length)) {
       const kept = await this.#client.remove(webhook, id, signal)
@@ -105,9 +105,9 @@ type Webhook = {
   address(path: string, query?: Readonly<Record<string, string>>): string
 }
 
-const WEBHOOK_EXPECTED = 'the webhook is not of the form https://discord.com/api/webhooks/ID/TOKEN'
+const INVALID_WEBHOOK_MESSAGE = 'the webhook is not of the form https://discord.com/api/webhooks/ID/TOKEN'
 
-const PATH = /^(.*\/api)(?:\/v\d+)?\/webhooks\/(\d+)\/([\w-]+)\/?$/
+const WEBHOOK_PATH_PATTERN = /^(.*\/api)(?:\/v\d+)?\/webhooks\/(\d+)\/([\w-]+)\/?$/
 
 /**
  * Parses a Discord webhook URL, or returns undefined. It requests API version 10 explicitly, because the URL that
@@ -116,7 +116,7 @@ const PATH = /^(.*\/api)(?:\/v\d+)?\/webhooks\/(\d+)\/([\w-]+)\/?$/
  */
 export function parseWebhook(text: string, thread: string | undefined): Webhook | undefined {
   const url = URL.parse(text.trim())
-  const [, root, id, token] = PATH.exec(url?.pathname ?? '') ?? []
+  const [, root, id, token] = WEBHOOK_PATH_PATTERN.exec(url?.pathname ?? '') ?? []
   if (url === null || !/^https?:$/.test(url.protocol) || token === undefined) return undefined
   const threadId = thread ?? url.searchParams.get('thread_id') ?? undefined
   return {
@@ -164,15 +164,15 @@ class DiscordClient {
   }
 
   /** Deletes a post and returns the failure, if any. A post that is already gone counts as deleted. */
-  async remove(webhook: Webhook, id: string, signal: AbortSignal): Promise<Refusal | undefined> {
+  async remove(webhook: Webhook, id: string, signal: AbortSignal): Promise<PostFailure | undefined> {
     const answer = await this.#call({ method: 'DELETE', url: webhook.address(`/messages/${id}`) }, signal)
     return deletionFailure(answer, webhook.token)
   }
 
-  async find(webhook: Webhook, id: string, signal: AbortSignal): Promise<boolean | Refusal> {
+  async find(webhook: Webhook, id: string, signal: AbortSignal): Promise<boolean | PostFailure> {
     const answer = await this.#call({ method: 'GET', url: webhook.address(`/messages/${id}`) }, signal)
     const posted = toPostResult(answer, webhook.token)
-    return posted.ok || (isGone(posted) ? false : posted)
+    return posted.ok || (isMessageDeleted(posted) ? false : posted)
   }
 
   async #call(
@@ -182,13 +182,20 @@ class DiscordClient {
     const headers: Record<string, string> = { 'user-agent': USER_AGENT }
     if (call.body !== undefined) headers['content-type'] = 'application/json'
     const answer = await httpCall({ ...call, headers, timeoutMs: this.#settings.timeout, signal })
-    if (answer.ok) this.#rateLimitedUntil = this.#now() + restMs(answer)
+    if (answer.ok) this.#rateLimitedUntil = this.#now() + rateLimitDelayMs(answer)
     return answer
   }
 }
 
 /** The API's error codes are documented at https://docs.discord.com/developers/topics/opcodes-and-status-codes#json */
-const CODE = { channel: 10_003, message: 10_008, edits: 30_046, announced: 20_022, forum: 220_001, archived: 50_083 }
+const ERROR_CODES = {
+  channel: 10_003,
+  message: 10_008,
+  edits: 30_046,
+  announced: 20_022,
+  forum: 220_001,
+  archived: 50_083,
+}
 
 type DiscordResponse = {
   readonly id?: unknown
@@ -201,50 +208,51 @@ type DiscordResponse = {
  * Interprets the response to a post or an edit. A 200 without a message ID is a failure, because delivery is uncertain.
  */
 function toPostResult(answer: HttpResponse | HttpFailure, token: string): PostResult {
-  if (!answer.ok) return noResponse(answer)
+  if (!answer.ok) return noResponseFailure(answer)
   const said = bodyOf(answer)
-  if (answer.status !== 200) return refusalOf(answer, said, token)
+  if (answer.status !== 200) return failureFromResponse(answer, said, token)
   if (typeof said?.id !== 'string' || !/^\d+$/.test(said.id)) {
     const sentence = 'the response (HTTP 200) is not from Discord: check the webhook URL'
-    return refused('malformed-answer', 'later', sentence, { mayHaveArrived: true })
+    return sendFailure('malformed-answer', 'later', sentence, { mayHaveArrived: true })
   }
-  return { ok: true, id: said.id, restMs: restMs(answer) }
+  return { ok: true, id: said.id, restMs: rateLimitDelayMs(answer) }
 }
 
 /** Interprets the response to a deletion. Returns undefined if the post no longer exists. */
-function deletionFailure(answer: HttpResponse | HttpFailure, token: string): Refusal | undefined {
-  if (!answer.ok) return noResponse(answer)
+function deletionFailure(answer: HttpResponse | HttpFailure, token: string): PostFailure | undefined {
+  if (!answer.ok) return noResponseFailure(answer)
   if (answer.status === 204) return undefined
-  const refusal = refusalOf(answer, bodyOf(answer), token)
-  return isGone(refusal) ? undefined : refusal
+  const refusal = failureFromResponse(answer, bodyOf(answer), token)
+  return isMessageDeleted(refusal) ? undefined : refusal
 }
 
 /** Reports whether the failure means that the message no longer exists. A missing webhook does not count. */
-function isGone({ code, advice }: Refusal): boolean {
+function isMessageDeleted({ code, advice }: PostFailure): boolean {
   return code === 'not-found' && advice === 'anew'
 }
 
 /** Returns how long to wait after this response, either because of a 429 or because the rate limit bucket is empty. */
-function restMs(answer: HttpResponse): number {
-  if (answer.status === 429) return retryMs(answer, bodyOf(answer))
+function rateLimitDelayMs(answer: HttpResponse): number {
+  if (answer.status === 429) return retryDelayMs(answer, bodyOf(answer))
   const isEmpty = header(answer, 'x-ratelimit-remaining') === '0'
   return isEmpty ? (secondsAsMs(Number(header(answer, 'x-ratelimit-reset-after') ?? 0)) ?? 0) : 0
 }
 
-function refusalOf(answer: HttpResponse, said: DiscordResponse | undefined, token: string): Refusal {
+function failureFromResponse(answer: HttpResponse, said: DiscordResponse | undefined, token: string): PostFailure {
   const code = typeof said?.code === 'number' ? said.code : undefined
   const words = redactedExcerpt(errorTextOf(said, answer.text), [token])
   const sentence = `the server returned HTTP ${answer.status}: ${words}`
-  if (code === CODE.message) return refused('not-found', 'anew', sentence)
+  if (code === ERROR_CODES.message) return sendFailure('not-found', 'anew', sentence)
   // Discord strictly limits edits of messages that are older than an hour or that other servers follow.
-  if (code === CODE.edits || code === CODE.announced) return refused('rate-limited', 'anew', sentence)
+  if (code === ERROR_CODES.edits || code === ERROR_CODES.announced) return sendFailure('rate-limited', 'anew', sentence)
   if (answer.status === 429) {
-    return refused('rate-limited', 'later', sentence, { retryAfterMs: retryMs(answer, said) })
+    return sendFailure('rate-limited', 'later', sentence, { retryAfterMs: retryDelayMs(answer, said) })
   }
-  if (code === CODE.channel) return refused('not-found', 'never', `${sentence}: its channel has no such thread`)
-  if (code === CODE.forum || code === CODE.archived) return refused('rejected', 'never', sentence)
+  if (code === ERROR_CODES.channel)
+    return sendFailure('not-found', 'never', `${sentence}: its channel has no such thread`)
+  if (code === ERROR_CODES.forum || code === ERROR_CODES.archived) return sendFailure('rejected', 'never', sentence)
   // A temporarily banned IP address gets an HTML error page from the proxy in front of Discord.
-  if (answer.status === 403 && said === undefined) return refused('rejected', 'later', sentence)
+  if (answer.status === 403 && said === undefined) return sendFailure('rejected', 'later', sentence)
   return failureFromStatus(answer, words)
 }
 
@@ -252,7 +260,7 @@ function refusalOf(answer: HttpResponse, said: DiscordResponse | undefined, toke
  * Returns the retry delay. The body has fractional seconds, the header has whole seconds, and a proxy sends only the
  * header.
  */
-function retryMs(answer: HttpResponse, said: DiscordResponse | undefined): number {
+function retryDelayMs(answer: HttpResponse, said: DiscordResponse | undefined): number {
   const askedMs = typeof said?.retry_after === 'number' ? secondsAsMs(said.retry_after) : undefined
   return askedMs ?? answer.retryAfterMs ?? secondsAsMs(Number(header(answer, 'x-ratelimit-reset-after') ?? 1)) ?? 1000
 }

@@ -3,12 +3,12 @@ import { describe, expect, it } from 'vitest'
 import { parseMail } from '../../../../test/peers/mail.ts'
 import type { Message } from '../../../ports/notifier.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
-import { compose, idsOf } from './compose.ts'
+import { composeMail, messageIdsOf } from './compose.ts'
 
 const ADDRESSES = { from: 'watchdog@example.org', to: ['anna@example.org', 'ben@example.net'] }
 
 async function mailOf(message: Message, plain = false) {
-  return parseMail((await compose(message, ADDRESSES, plain)).toString('utf8'))
+  return parseMail((await composeMail(message, ADDRESSES, plain)).toString('utf8'))
 }
 
 describe('the mail of a message', () => {
@@ -50,9 +50,11 @@ describe('the mail of a message', () => {
   })
 
   it('any key yields a valid Message-ID', () => {
-    const { messageId, threadId } = idsOf({ key: 'a b>\r\nX: y', thread: 'ü'.repeat(400) }, 'me@example.org')
+    const { messageId, threadId } = messageIdsOf({ key: 'a b>\r\nX: y', thread: 'ü'.repeat(400) }, 'me@example.org')
     for (const id of [messageId, threadId]) expect(id).toMatch(/^<[\w-]{32,39}@example\.org>$/)
-    expect(idsOf({ key: 'a>b', thread: 't' }, 'me@e.org')).not.toEqual(idsOf({ key: 'a<b', thread: 't' }, 'me@e.org'))
+    expect(messageIdsOf({ key: 'a>b', thread: 't' }, 'me@e.org')).not.toEqual(
+      messageIdsOf({ key: 'a<b', thread: 't' }, 'me@e.org'),
+    )
   })
 })
 

@@ -1,29 +1,29 @@
 import { createHash } from 'node:crypto'
 import MailComposer from 'nodemailer/lib/mail-composer'
 import type { Message, MessageAlert } from '../../../ports/notifier.ts'
-import { linesWithoutLinks, links } from '../links.ts'
+import { alertLinks, linesWithoutLinks } from '../links.ts'
 import { COLOURS, oneLine, plainText, severityLabel, titleLine, truncateBytes } from '../wording.ts'
 import type { EmailSettings } from './driver.ts'
 
 /** Mail clients truncate longer subjects anyway. */
-const MAX_SUBJECT = 180
+const MAX_SUBJECT_LENGTH = 180
 /** The size limit of the plain-text fallback, which is sent after the server rejects a message as too large. */
 const MAX_PLAIN_BYTES = 64 * 1024
 
 /**
  * Builds the complete MIME message for the DATA command. With `plain`, it omits the HTML and truncates very long text.
  */
-export async function compose(
+export async function composeMail(
   message: Message,
   { from, to }: Pick<EmailSettings, 'from' | 'to'>,
   plain: boolean,
 ): Promise<Buffer> {
-  const { messageId, threadId } = idsOf(message, from)
+  const { messageId, threadId } = messageIdsOf(message, from)
   const text = `${titleLine(message)}\n\n${plainText(message)}\n\n-- \n${oneLine(message.sender)}\n`
   const composer = new MailComposer({
     from: { name: oneLine(message.sender), address: from },
     to: [...to],
-    subject: titleLine(message, MAX_SUBJECT),
+    subject: titleLine(message, MAX_SUBJECT_LENGTH),
     text: plain ? truncateBytes(text, MAX_PLAIN_BYTES) : text,
     ...(plain ? {} : { html: htmlOf(message) }),
     messageId,
@@ -58,7 +58,7 @@ function headersOf(message: Message): Record<string, string> {
 
 const SAFE_ID_PART = /^[A-Za-z0-9-]{1,120}$/
 
-export type Ids = {
+export type MessageIds = {
   /** The ID of the message. It is the same for every attempt, so that recipients can detect duplicates. */
   readonly messageId: string
   /**
@@ -70,7 +70,7 @@ export type Ids = {
 }
 
 /** Returns the Message-IDs (RFC 5322, 3.6.4) of a message and its thread, in the sender's domain. */
-export function idsOf({ key, thread }: Pick<Message, 'key' | 'thread'>, from: string): Ids {
+export function messageIdsOf({ key, thread }: Pick<Message, 'key' | 'thread'>, from: string): MessageIds {
   const domain = from.slice(from.lastIndexOf('@') + 1)
   return { messageId: `<${safeIdPart(key)}@${domain}>`, threadId: `<thread-${safeIdPart(thread)}@${domain}>` }
 }
@@ -79,7 +79,7 @@ function safeIdPart(text: string): string {
   return SAFE_ID_PART.test(text) ? text : createHash('sha256').update(text).digest('hex').slice(0, 32)
 }
 
-const FONT = 'font-family:system-ui,-apple-system,Segoe UI,Roboto,sans-serif;font-size:15px;line-height:1.45'
+const FONT_STYLE = 'font-family:system-ui,-apple-system,Segoe UI,Roboto,sans-serif;font-size:15px;line-height:1.45'
 const MUTED_STYLE = 'margin:6px 0 0;font-size:12px;opacity:.75'
 
 /**
@@ -91,7 +91,7 @@ function htmlOf(message: Message): string {
   return [
     '<!doctype html><html><head><meta charset="utf-8"><meta name="color-scheme" content="light dark">',
     `<meta name="supported-color-schemes" content="light dark"><title>${escapeHtml(titleLine(message))}</title></head>`,
-    `<body style="margin:0;padding:12px;${FONT}">`,
+    `<body style="margin:0;padding:12px;${FONT_STYLE}">`,
     `<h1 style="margin:0 0 12px;font-size:18px">${escapeHtml(titleLine(message))}</h1>`,
     late,
     ...message.alerts.map((alert) => alertHtml(alert, message)),
@@ -106,7 +106,7 @@ function alertHtml(alert: MessageAlert, message: Message): string {
     `<div style="margin:0 0 12px;padding:2px 0 2px 12px;border-left:4px solid #${colour.toString(16).padStart(6, '0')}">`,
     `<p style="margin:0;font-weight:600">${escapeHtml(`${severityLabel(alert)} ${alert.summary}`)}</p>`,
     ...linesWithoutLinks(alert, message).map((line) => `<p style="margin:4px 0 0">${escapeHtml(line)}</p>`),
-    ...links(alert).map(({ word, address }) => {
+    ...alertLinks(alert).map(({ word, address }) => {
       const url = escapeHtml(address)
       return `<p style="margin:4px 0 0">${word}: <a href="${url}">${url}</a></p>`
     }),

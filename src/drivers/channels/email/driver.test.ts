@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { z } from 'zod'
 import { InMemorySecret, Secret } from '../../../config/secret.ts'
-import { fromUrl, schema, securityOf } from './driver.ts'
+import { effectiveSecurity, fromUrl, schema } from './driver.ts'
 
 const MIN = { host: 'mail.example.org', from: 'watchdog@example.org', to: ['anna@example.org'] }
 
@@ -19,7 +19,7 @@ describe('settings', () => {
     ['tls', 2465, 'tls'],
     ['none', 465, 'none'],
   ] as const)('security %s on port %s is effectively %s', (security, port, real) => {
-    expect(securityOf({ security, port })).toBe(real)
+    expect(effectiveSecurity({ security, port })).toBe(real)
   })
 
   it.each([

@@ -1,11 +1,11 @@
 import { z } from 'zod'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, networkAddress, port, secret } from '../../../config/values.ts'
-import { pinning } from '../../../io/tls/pinning.ts'
+import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
 import type { SettingsOf } from '../../../ports/settings.ts'
 import { tryDecode } from '../addresses.ts'
-import { invalidShortUrl, type Options, optionsOf } from '../short-url.ts'
+import { invalidShortUrl, parseUrlOptions, type UrlOptions } from '../short-url.ts'
 
 export const SECURITY_MODES = ['starttls', 'tls', 'none'] as const
 type Security = (typeof SECURITY_MODES)[number]
@@ -19,16 +19,17 @@ const TLS_PORT = DEFAULT_PORTS.tls
 /**
  * Returns the effective security mode. STARTTLS on the implicit TLS port would leave both ends waiting for each other.
  */
-export function securityOf({ security, port }: Pick<EmailSettings, 'security' | 'port'>): Security {
+export function effectiveSecurity({ security, port }: Pick<EmailSettings, 'security' | 'port'>): Security {
   return security === 'starttls' && port === TLS_PORT ? 'tls' : security
 }
 
 /** Matches a bare envelope address in plain ASCII, without a display name or quoting. */
-const ADDRESS = /^[\w.!#$%&'*+/=?^`{|}~-]{1,64}@[A-Za-z0-9](?:[A-Za-z0-9.-]{0,251}[A-Za-z0-9])?$/
-const ADDRESS_EXPECTED = 'an e-mail address is expected, such as admin@example.org'
+const ADDRESS_PATTERN = /^[\w.!#$%&'*+/=?^`{|}~-]{1,64}@[A-Za-z0-9](?:[A-Za-z0-9.-]{0,251}[A-Za-z0-9])?$/
+const INVALID_ADDRESS_MESSAGE = 'an e-mail address is expected, such as admin@example.org'
 const MAX_RECIPIENTS = 50
 
-const address = () => z.string({ error: ADDRESS_EXPECTED }).regex(ADDRESS, ADDRESS_EXPECTED)
+const emailAddressSchema = () =>
+  z.string({ error: INVALID_ADDRESS_MESSAGE }).regex(ADDRESS_PATTERN, INVALID_ADDRESS_MESSAGE)
 
 /** The settings that are not secret. They are also used to validate a short URL. */
 const publicSettings = {
@@ -52,11 +53,11 @@ const publicSettings = {
     .max(320)
     .optional()
     .describe('The user to log in as. Omit it if the server requires no login.'),
-  from: address().describe(
+  from: emailAddressSchema().describe(
     'The sender address. Its domain is also used in the Message-IDs that group mails into threads.',
   ),
   to: z
-    .array(address())
+    .array(emailAddressSchema())
     .min(1, 'at least one address is expected')
     .max(MAX_RECIPIENTS)
     .refine((all) => new Set(all).size === all.length, 'an address is listed twice')
@@ -66,7 +67,7 @@ const publicSettings = {
         'reached a separate channel.',
     ),
   helo: networkAddress().optional().describe('The name to send in EHLO. The default is the name of this machine.'),
-  tls: pinning().optional(),
+  tls: tlsSchema().optional(),
   timeout: duration(1_000, 600_000).default(60_000).describe('The timeout for the whole SMTP session of one message.'),
 }
 
@@ -106,12 +107,12 @@ export const emailDriver = {
   async create(name, settings) {
     const { EmailNotifier } = await import('./notifier.ts')
     const port = settings.port ?? DEFAULT_PORTS[settings.security]
-    return new EmailNotifier(name, { ...settings, port, security: securityOf(settings) })
+    return new EmailNotifier(name, { ...settings, port, security: effectiveSecurity(settings) })
   },
 } satisfies ChannelDriver<EmailSettings>
 
 /** The query parameters of a short URL, including shoutrrr's names (pkg/services/email/smtp/smtp_config.go). */
-const NAMES = {
+const URL_PARAMETER_ALIASES = {
   from: 'from',
   fromaddress: 'from',
   to: 'to',
@@ -127,8 +128,12 @@ const NAMES = {
   timeout: 'timeout',
 }
 /** `requirestarttls` can be ignored because STARTTLS is always mandatory when it is used. */
-const IGNORED = ['fromname', 'subject', 'title', 'usehtml', 'requirestarttls']
-const ENCRYPTIONS: Readonly<Record<string, Security>> = { none: 'none', explicittls: 'starttls', implicittls: 'tls' }
+const IGNORED_URL_PARAMETERS = ['fromname', 'subject', 'title', 'usehtml', 'requirestarttls']
+const SECURITY_BY_ENCRYPTION: Readonly<Record<string, Security>> = {
+  none: 'none',
+  explicittls: 'starttls',
+  implicittls: 'tls',
+}
 
 /**
  * Parses `smtp://user:password@host:587/?from=watchdog@example.org&to=anna@example.org,ben@example.org`, which uses
@@ -136,9 +141,10 @@ const ENCRYPTIONS: Readonly<Record<string, Security>> = { none: 'none', explicit
  * password.
  */
 export function fromUrl(url: URL): ShortUrlResult<EmailSettings> {
-  const options = optionsOf(url, NAMES, IGNORED)
+  const options = parseUrlOptions(url, URL_PARAMETER_ALIASES, IGNORED_URL_PARAMETERS)
   // The unknown parameter is not quoted, because a missing `&` could make a password part of its name.
-  if (options === undefined) return invalidShortUrl(`only ${Object.keys(NAMES).join(', ')} may follow the ?`)
+  if (options === undefined)
+    return invalidShortUrl(`only ${Object.keys(URL_PARAMETER_ALIASES).join(', ')} may follow the ?`)
   if (url.protocol === 'smtps:' && options.get('security'))
     return invalidShortUrl('security cannot be set with smtps://, which always uses TLS')
   if (url.pathname !== '' && url.pathname !== '/')
@@ -152,10 +158,10 @@ export function fromUrl(url: URL): ShortUrlResult<EmailSettings> {
   const parsed = publicSchema.safeParse({
     host: url.hostname.replace(/^\[(.*)\]$/, '$1'),
     ...(url.port === '' ? {} : { port: Number(url.port) }),
-    security: securityIn(url, options),
+    security: securityFromUrl(url, options),
     ...(user === '' ? {} : { user }),
-    from: addressesIn(options.all('from'))[0],
-    to: addressesIn(options.all('to')),
+    from: splitAddressLists(options.all('from'))[0],
+    to: splitAddressLists(options.all('to')),
     helo: helo?.toLowerCase() === 'auto' ? undefined : helo,
     ...(options.isYes('unverified', false) ? { tls: { verify: false } } : {}),
     timeout: options.get('timeout'),
@@ -171,10 +177,10 @@ export function fromUrl(url: URL): ShortUrlResult<EmailSettings> {
 }
 
 /** Returns the security mode of a short URL. An unknown value is passed on for the schema to reject. */
-function securityIn({ protocol, port }: URL, options: Options): string {
+function securityFromUrl({ protocol, port }: URL, options: UrlOptions): string {
   if (protocol === 'smtps:') return 'tls'
   const encryption = options.get('encryption')?.toLowerCase() ?? 'auto'
-  const given = options.get('security') ?? ENCRYPTIONS[encryption]
+  const given = options.get('security') ?? SECURITY_BY_ENCRYPTION[encryption]
   if (given !== undefined || encryption !== 'auto') return given ?? encryption
   if (Number(port) === TLS_PORT) return 'tls'
   return options.isYes('starttls', true) === false ? 'none' : 'starttls'
@@ -184,6 +190,6 @@ function securityIn({ protocol, port }: URL, options: Options): string {
  * Splits lists of addresses. An unescaped plus in a query decodes to a space, so spaces are turned back into plus
  * signs.
  */
-function addressesIn(lists: readonly string[]): string[] {
+function splitAddressLists(lists: readonly string[]): string[] {
   return lists.flatMap((list) => list.split(',')).map((one) => one.trim().replaceAll(' ', '+'))
 }

@@ -7,8 +7,8 @@ import { parseJson } from '../../../core/json.ts'
 import { durationText } from '../../../core/phrase.ts'
 import { loadPin, type Pin } from '../../../io/tls/pinning.ts'
 import type { Notifier, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
-import { redactedExcerpt, refused, withSecrets } from '../outcome.ts'
-import { compose, idsOf } from './compose.ts'
+import { catchMissingSecret, redactedExcerpt, sendFailure } from '../outcome.ts'
+import { composeMail, messageIdsOf } from './compose.ts'
 import type { SmtpSettings } from './driver.ts'
 
 /** Sends each message to all recipients over a new SMTP connection. All attempts use the same Message-ID. */
@@ -27,21 +27,22 @@ export class EmailNotifier implements Notifier {
    * Sends the message. `ref` is the Message-ID and is only informational. `progress` lists the remaining recipients.
    */
   send({ message, plain, progress }: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
-    return withSecrets(async () => {
+    return catchMissingSecret(async () => {
       const settings = this.#settings
       const left = remainingRecipients(progress)
       const to = settings.to.filter((address) => left?.includes(address) ?? true)
       if (to.length === 0) return { ok: true }
       const login = loginOf(settings)
-      const bytes = await compose(message, settings, plain)
+      const bytes = await composeMail(message, settings, plain)
       const ended = await runSmtpSession({ ...settings, to }, login, bytes, signal)
       const secrets = login === undefined ? [] : passwordEncodings(login)
       // If all remaining recipients are rejected, that is a failure only if no recipient got the message earlier.
       const refused = ended.ok || left !== undefined ? ended.refused : undefined
-      if (refused === undefined) return outcomeOf(ended as SmtpFailure, { plain, timeoutMs: settings.timeout, secrets })
-      const note = noteOf(refused, settings.to.length, secrets)
+      if (refused === undefined)
+        return classifySmtpFailure(ended as SmtpFailure, { plain, timeoutMs: settings.timeout, secrets })
+      const note = describeRejectedRecipients(refused, settings.to.length, secrets)
       const again = refused.filter(({ reply }) => isTemporary(reply)).map(({ recipient }) => recipient)
-      const { messageId } = idsOf(message, settings.from)
+      const { messageId } = messageIdsOf(message, settings.from)
       return {
         ok: true,
         ref: messageId,
@@ -72,7 +73,7 @@ function passwordEncodings({ user, pass }: Login): string[] {
   return [pass, base64(pass), base64(`\0${user}\0${pass}`)]
 }
 
-const CLOSING_MS = 1_000
+const CLOSE_TIMEOUT_MS = 1_000
 
 type Login = { readonly user: string; readonly pass: string }
 
@@ -112,7 +113,7 @@ async function runSmtpSession(
       at.stage = 'body'
       at.handed = true
     })
-    server.leave()
+    server.sendQuit()
     return taken
   } catch (error) {
     if (signal.aborted) return { ok: false, ...at, why: 'stopped' }
@@ -149,7 +150,7 @@ class SmtpSession {
       connectionTimeout: timeout,
       greetingTimeout: timeout,
       socketTimeout: timeout,
-      socketCloseTimeout: CLOSING_MS,
+      socketCloseTimeout: CLOSE_TIMEOUT_MS,
     })
     const { promise, reject } = this.#failure
     promise.catch(() => {})
@@ -162,7 +163,7 @@ class SmtpSession {
 
   /** Runs the session up to the EHLO response, over TLS if configured. No secrets have been sent at that point. */
   async greet(): Promise<void> {
-    await this.#step((done) => this.#connection.connect((error) => done(error)))
+    await this.#runStep((done) => this.#connection.connect((error) => done(error)))
   }
 
   /** Returns why the connection cannot be trusted, or undefined if it can. */
@@ -175,21 +176,21 @@ class SmtpSession {
   async login(login: Login): Promise<void> {
     const connection = this.#connection
     if (!connection.allowsAuth) throw Object.assign(new Error(), { code: 'ENOAUTH' })
-    await this.#step((done) => connection.login({ user: login.user, pass: login.pass }, (error) => done(error)))
+    await this.#runStep((done) => connection.login({ user: login.user, pass: login.pass }, (error) => done(error)))
   }
 
   /** Sends the mail. `begun` is called after the server accepts the envelope, when the whole body is written. */
   async send({ from, to }: SmtpSettings, message: Buffer, begun: () => void): Promise<SmtpSuccess> {
     const body = Readable.from(bodyWithCallback(message, begun), { objectMode: false })
     const envelope = { from, to: [...to], size: message.length }
-    const info = await this.#step<SMTPConnection.SentMessageInfo | undefined>((done) =>
+    const info = await this.#runStep<SMTPConnection.SentMessageInfo | undefined>((done) =>
       this.#connection.send(envelope, body, (error, result) => done(error, result)),
     )
-    return { ok: true, refused: refusalsOf((info?.rejectedErrors ?? []) as readonly LibraryRefusal[]) }
+    return { ok: true, refused: toRejectedRecipients((info?.rejectedErrors ?? []) as readonly LibraryRecipientError[]) }
   }
 
   /** Sends QUIT without waiting for the reply. */
-  leave(): void {
+  sendQuit(): void {
     this.#hasQuit = true
     this.#connection.quit()
     this.#connection.close()
@@ -203,7 +204,7 @@ class SmtpSession {
     if (socket) socket.destroy()
   }
 
-  #step<T = unknown>(begin: (done: (error: unknown, value?: T) => void) => void): Promise<T | undefined> {
+  #runStep<T = unknown>(begin: (done: (error: unknown, value?: T) => void) => void): Promise<T | undefined> {
     const step = new Promise<T | undefined>((resolve, reject) =>
       begin((error, value) => (error === null || error === undefined ? resolve(value) : reject(error))),
     )
@@ -217,8 +218,8 @@ function* bodyWithCallback(message: Buffer, begun: () => void): Generator<Buffer
 }
 
 /** The stages of an SMTP session. */
-export const STAGES = ['connect', 'greeting', 'login', 'envelope', 'body'] as const
-type Stage = (typeof STAGES)[number]
+export const SMTP_STAGES = ['connect', 'greeting', 'login', 'envelope', 'body'] as const
+type Stage = (typeof SMTP_STAGES)[number]
 
 /** The details of a failed SMTP session. The reply comes from the server and is untrusted. */
 type SmtpFailure = {
@@ -245,9 +246,9 @@ type SmtpFailure = {
 type RejectedRecipient = { readonly recipient: string; readonly reply: string }
 type SmtpSuccess = { readonly ok: true; readonly refused: readonly RejectedRecipient[] }
 
-type LibraryRefusal = { readonly recipient?: string; readonly response?: string }
+type LibraryRecipientError = { readonly recipient?: string; readonly response?: string }
 
-function refusalsOf(errors: readonly LibraryRefusal[]): readonly RejectedRecipient[] {
+function toRejectedRecipients(errors: readonly LibraryRecipientError[]): readonly RejectedRecipient[] {
   return errors.map(({ recipient = '', response = '' }) => ({ recipient, reply: response }))
 }
 
@@ -259,7 +260,7 @@ type LibraryError = {
   readonly response?: string | false
   readonly responseCode?: number | false
   readonly command?: string | false
-  readonly rejectedErrors?: readonly LibraryRefusal[]
+  readonly rejectedErrors?: readonly LibraryRecipientError[]
   /** The failed system call. Only system errors have this field. */
   readonly syscall?: string
 }
@@ -277,17 +278,17 @@ function toSmtpFailure(error: unknown, at: Pick<SmtpFailure, 'stage' | 'handed'>
     ...(typeof responseCode === 'number' ? { replyCode: responseCode } : {}),
     ...(maxBytes === undefined ? {} : { maxBytes: Number(maxBytes) }),
     ...(typeof command === 'string' ? { command } : {}),
-    ...(rejectedErrors === undefined ? {} : { refused: refusalsOf(rejectedErrors) }),
+    ...(rejectedErrors === undefined ? {} : { refused: toRejectedRecipients(rejectedErrors) }),
   }
 }
 
-type Refused = Extract<SendOutcome, { ok: false }>
+type SendFailure = Extract<SendOutcome, { ok: false }>
 
-const TLS_CODE = /^(?:ETLS|ERR_TLS|ERR_SSL|CERT_|UNABLE_TO|DEPTH_ZERO|SELF_SIGNED|EPROTO$)/
+const TLS_ERROR_PATTERN = /^(?:ETLS|ERR_TLS|ERR_SSL|CERT_|UNABLE_TO|DEPTH_ZERO|SELF_SIGNED|EPROTO$)/
 /** These reply codes mean that authentication is required, too weak or rejected (RFC 4954). */
 const AUTH_REPLY_CODES = new Set([530, 534, 535, 538])
 /** Matches Postfix and Exim replies that reject the client's HELO name or IP address rather than the message. */
-const CLIENT_REJECTED = /\b(?:helo|ehlo|client host)\b/i
+const CLIENT_REJECTED_PATTERN = /\b(?:helo|ehlo|client host)\b/i
 const STAGE_PHRASES: Readonly<Record<Stage, string>> = {
   connect: 'while connecting',
   greeting: 'before the greeting',
@@ -303,61 +304,68 @@ export type Attempt = { readonly plain: boolean; readonly timeoutMs: number; rea
  * Classifies a failed session. A 4yz reply is retried. A 5yz reply is permanent (RFC 5321, 4.2.1) only if it rejects
  * the message itself, because a login, greeting or certificate problem can be fixed while messages are queued.
  */
-function outcomeOf(trouble: SmtpFailure, tried: Attempt): Refused {
+function classifySmtpFailure(trouble: SmtpFailure, tried: Attempt): SendFailure {
   const { stage, why, handed, replyCode } = trouble
   const arrived = { mayHaveArrived: handed }
-  if (why === 'stopped') return refused('aborted', 'later', 'the call was cancelled', arrived)
+  if (why === 'stopped') return sendFailure('aborted', 'later', 'the call was cancelled', arrived)
   if (why === 'timeout') {
     const sentence = `the mail server timed out after ${durationText(tried.timeoutMs)}, ${STAGE_PHRASES[stage]}`
-    return refused('timeout', 'later', sentence, arrived)
+    return sendFailure('timeout', 'later', sentence, arrived)
   }
-  if (why === 'untrusted') return refused('tls', 'later', trouble.sentence ?? 'the mail server cannot be trusted')
+  if (why === 'untrusted') return sendFailure('tls', 'later', trouble.sentence ?? 'the mail server cannot be trusted')
   return replyCode === undefined ? classifyConnectionError(trouble, tried) : classifyReply(replyCode, trouble, tried)
 }
 
 function classifyConnectionError(
   { stage, code = 'UNKNOWN', handed, maxBytes }: SmtpFailure,
   { plain }: Attempt,
-): Refused {
-  if (TLS_CODE.test(code)) return refused('tls', 'later', `the secure connection to the mail server failed (${code})`)
+): SendFailure {
+  if (TLS_ERROR_PATTERN.test(code))
+    return sendFailure('tls', 'later', `the secure connection to the mail server failed (${code})`)
   if (code === 'ENOAUTH')
-    return refused('credentials-refused', 'later', 'the mail server does not support authentication')
+    return sendFailure('credentials-refused', 'later', 'the mail server does not support authentication')
   if (code === 'EAUTH')
-    return refused('credentials-refused', 'later', 'the mail server offers no supported login method')
+    return sendFailure('credentials-refused', 'later', 'the mail server offers no supported login method')
   if (code === 'EMESSAGE') {
     const max = maxBytes === undefined ? '' : `, which is ${maxBytes.toLocaleString('en')} bytes`
-    return refused('too-large', plain ? 'never' : 'plain', `the mail exceeds the size limit of the mail server${max}`)
+    return sendFailure(
+      'too-large',
+      plain ? 'never' : 'plain',
+      `the mail exceeds the size limit of the mail server${max}`,
+    )
   }
   if (code === 'EPROTOCOL') {
-    return refused('malformed-answer', 'later', 'the mail server does not speak SMTP', { mayHaveArrived: handed })
+    return sendFailure('malformed-answer', 'later', 'the mail server does not speak SMTP', { mayHaveArrived: handed })
   }
   const sentence = stage === 'connect' ? 'the mail server is unreachable' : 'the mail server closed the connection'
-  return refused('unreachable', 'later', `${sentence} (${code}), ${STAGE_PHRASES[stage]}`, { mayHaveArrived: handed })
+  return sendFailure('unreachable', 'later', `${sentence} (${code}), ${STAGE_PHRASES[stage]}`, {
+    mayHaveArrived: handed,
+  })
 }
 
 function classifyReply(
   replyCode: number,
   { stage, reply = '', command }: SmtpFailure,
   { plain, secrets }: Attempt,
-): Refused {
+): SendFailure {
   const said = `the mail server replied ${redactedExcerpt(reply, secrets)}`
   const degrade = plain ? 'never' : 'plain'
-  if (command === 'STARTTLS') return refused('tls', 'later', `STARTTLS is not available: ${said}`)
-  if (stage === 'login') return refused(replyCode < 500 ? 'server-error' : 'credentials-refused', 'later', said)
-  if (stage === 'connect' || stage === 'greeting' || replyCode < 500) return refused('server-error', 'later', said)
+  if (command === 'STARTTLS') return sendFailure('tls', 'later', `STARTTLS is not available: ${said}`)
+  if (stage === 'login') return sendFailure(replyCode < 500 ? 'server-error' : 'credentials-refused', 'later', said)
+  if (stage === 'connect' || stage === 'greeting' || replyCode < 500) return sendFailure('server-error', 'later', said)
   // Many mail servers do not reject a HELO name until the first RCPT TO command.
-  if (CLIENT_REJECTED.test(reply)) return refused('server-error', 'later', said)
-  if (AUTH_REPLY_CODES.has(replyCode)) return refused('credentials-refused', 'later', said)
+  if (CLIENT_REJECTED_PATTERN.test(reply)) return sendFailure('server-error', 'later', said)
+  if (AUTH_REPLY_CODES.has(replyCode)) return sendFailure('credentials-refused', 'later', said)
   // A 503 means that the session was in the wrong state, which a new session will fix.
-  if (replyCode === 503) return refused('server-error', 'later', said)
+  if (replyCode === 503) return sendFailure('server-error', 'later', said)
   if (replyCode === 552 || /^\d{3}[ -]5\.(?:2\.3|3\.4)\b/.test(reply)) {
     // In reply to RCPT TO, 552 is the obsolete form of 452 (RFC 5321, 4.5.3.1.10).
-    if (command === 'RCPT TO' && replyCode === 552) return refused('server-error', 'later', said)
-    return refused('too-large', degrade, said)
+    if (command === 'RCPT TO' && replyCode === 552) return sendFailure('server-error', 'later', said)
+    return sendFailure('too-large', degrade, said)
   }
   // A rejection after the body has been sent is about the content. An earlier rejection is about the sender or the
   // recipients.
-  return refused('rejected', stage === 'body' ? degrade : 'never', said)
+  return sendFailure('rejected', stage === 'body' ? degrade : 'never', said)
 }
 
 /**
@@ -365,11 +373,15 @@ function classifyReply(
  * 4.5.3.1.10).
  */
 function isTemporary(reply: string): boolean {
-  return /^(?:4\d\d|552)\b/.test(reply) || CLIENT_REJECTED.test(reply)
+  return /^(?:4\d\d|552)\b/.test(reply) || CLIENT_REJECTED_PATTERN.test(reply)
 }
 
 /** Returns a note that lists the recipients that the server rejected. */
-function noteOf(refusals: readonly RejectedRecipient[], all: number, secrets: readonly string[]): string | undefined {
+function describeRejectedRecipients(
+  refusals: readonly RejectedRecipient[],
+  all: number,
+  secrets: readonly string[],
+): string | undefined {
   const [first] = refusals
   if (first === undefined) return undefined
   const whom = refusals.map(({ recipient }) => recipient).join(', ')

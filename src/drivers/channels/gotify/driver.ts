@@ -1,21 +1,21 @@
 import { z } from 'zod'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
-import { pinning } from '../../../io/tls/pinning.ts'
+import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
 import type { SettingsOf } from '../../../ports/settings.ts'
-import { serverAddress, tryDecode } from '../addresses.ts'
-import { optionsOf } from '../short-url.ts'
+import { serverUrlSchema, tryDecode } from '../addresses.ts'
+import { parseUrlOptions } from '../short-url.ts'
 
 export const schema = z.strictObject({
-  server: serverAddress().describe('The URL of the Gotify server, including any base path.'),
+  server: serverUrlSchema().describe('The URL of the Gotify server, including any base path.'),
   token: secret('token').describe('The token of the Gotify application that sends the messages.'),
   clientToken: secret('token')
     .optional()
     .describe(
       'A client token for the same Gotify user. It lets the watchdog verify that its test messages (drills) were delivered.',
     ),
-  tls: pinning().optional(),
+  tls: tlsSchema().optional(),
   timeout: duration(100, 60_000).prefault('10s').describe('The timeout for sending one message.'),
 })
 
@@ -23,9 +23,9 @@ export type GotifySettings = SettingsOf<typeof schema>
 
 const URL_FORMAT = 'gotify://HOST/TOKEN, with any base path before the token, and ?disabletls=yes without TLS'
 
-const NAMES = { disabletls: 'disabletls', insecureskipverify: 'insecureskipverify' }
+const URL_PARAMETER_ALIASES = { disabletls: 'disabletls', insecureskipverify: 'insecureskipverify' }
 /** `useheader` can be ignored because the token is always sent in a header. */
-const IGNORED = ['priority', 'title', 'useheader', 'date', 'extras']
+const IGNORED_URL_PARAMETERS = ['priority', 'title', 'useheader', 'date', 'extras']
 
 /** The channel driver for Gotify. */
 export const gotifyDriver = {
@@ -45,7 +45,7 @@ function fromUrl(url: URL): ShortUrlResult<GotifySettings> {
   const wrong = (why: string) => ({ ok: false, sentence: `${why}; expected ${URL_FORMAT}` }) as const
   const segments = url.pathname.split('/').filter((segment) => segment !== '')
   const token = tryDecode(segments.at(-1) ?? '')
-  const options = optionsOf(url, NAMES, IGNORED)
+  const options = parseUrlOptions(url, URL_PARAMETER_ALIASES, IGNORED_URL_PARAMETERS)
   if (url.host === '') return wrong('the host is missing')
   if (url.username !== '' || url.password !== '') return wrong('no user or password may come before the host')
   if (token === undefined || !/^[\x21-\x7e]{1,200}$/.test(token))

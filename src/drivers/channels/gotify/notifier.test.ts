@@ -4,8 +4,8 @@ import { InMemorySecret, Secret } from '../../../config/secret.ts'
 import { ChannelServer } from '../../../lab/servers/channels/channel-server.ts'
 import { GotifyEmulator, type GotifyOptions } from '../../../lab/servers/channels/gotify.ts'
 import type { SendRequest } from '../../../ports/notifier.ts'
-import { FAULTS, never, refusalOf } from '../testing/faults.ts'
-import { hostileMessage, missingIn } from '../testing/hostile-message.ts'
+import { expectFailure, FAULTS, neverAborted } from '../testing/faults.ts'
+import { hostileMessage, missingAlertIndexes } from '../testing/hostile-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
 import type { GotifySettings } from './driver.ts'
 import { gotifyDriver } from './driver.ts'
@@ -27,7 +27,7 @@ async function lab(options: GotifyOptions = {}, own: Partial<GotifySettings> = {
     ...own,
   }
   const notifier = await gotifyDriver.create('gotify', settings)
-  return { manners, server, notifier, send: (request: SendRequest) => notifier.send(request, never) }
+  return { manners, server, notifier, send: (request: SendRequest) => notifier.send(request, neverAborted) }
 }
 
 const rich = (message = sampleMessage()): SendRequest => ({ message, plain: false })
@@ -104,7 +104,7 @@ describe('a message', () => {
         manners.messages.length = 0
         expect(await send({ message, plain })).toMatchObject({ ok: true })
         expect(
-          missingIn(
+          missingAlertIndexes(
             manners.messages.map(({ message }) => message),
             message,
           ),
@@ -120,10 +120,10 @@ describe('a message of several posts', () => {
     const { manners, server, send } = await lab()
     const stop = server.watch(() => {
       server.mode = 'error'
-      server.modeCalls = 1
+      server.requestsLeftInMode = 1
       stop()
     })
-    const outcome = refusalOf(await send(rich(many)))
+    const outcome = expectFailure(await send(rich(many)))
     expect(outcome).toMatchObject({ code: 'server-error', advice: 'later' })
     expect(manners.messages).toHaveLength(1)
     expect(await send({ ...rich(many), progress: outcome.progress ?? '' })).toMatchObject({ ok: true })
@@ -137,7 +137,7 @@ describe('server failures', () => {
   it.each(FAULTS)('the Gotify fault $mode is classified', async ({ mode, code, advice, mayHaveArrived }) => {
     const { server, manners, send } = await lab({}, { timeout: mode === 'hang' ? 200 : 20_000 })
     server.mode = mode
-    const outcome = refusalOf(await send(rich()))
+    const outcome = expectFailure(await send(rich()))
     expect(outcome).toMatchObject({ code, advice, mayHaveArrived })
     expect(outcome.retryAfterMs).toBe(mode === 'ratelimit' ? 2000 : undefined)
     expect(JSON.stringify(outcome)).not.toContain(TOKEN)
@@ -154,7 +154,7 @@ describe('server failures', () => {
   it('a client token or an unknown token is rejected', async () => {
     for (const token of ['client', 'nobody']) {
       const { send } = await lab({ clientToken: 'client' }, { token: new InMemorySecret(token) })
-      const outcome = refusalOf(await send(rich()))
+      const outcome = expectFailure(await send(rich()))
       expect(outcome).toMatchObject({ code: 'credentials-refused', advice: 'never' })
       expect(outcome.sentence).toMatch(/to access this api$/)
     }
@@ -179,22 +179,22 @@ describe('reading back', () => {
       { clientToken: new InMemorySecret('client') },
     )
     for (let count = 0; count < 3; count += 1) await send(rich())
-    expect(await notifier.readBack?.('2', never)).toEqual({ ok: true, found: true })
+    expect(await notifier.readBack?.('2', neverAborted)).toEqual({ ok: true, found: true })
     manners.messages.splice(1, 1)
-    expect(await notifier.readBack?.('2', never)).toEqual({ ok: true, found: false })
-    expect(await notifier.readBack?.('what?', never)).toMatchObject({ ok: false })
+    expect(await notifier.readBack?.('2', neverAborted)).toEqual({ ok: true, found: false })
+    expect(await notifier.readBack?.('what?', neverAborted)).toMatchObject({ ok: false })
   })
 
   it('Gotify readBack explains its failures', async () => {
     const { server, notifier } = await lab({ clientToken: 'client' }, { clientToken: new InMemorySecret('s3cret') })
-    const answer = await notifier.readBack?.('1', never)
+    const answer = await notifier.readBack?.('1', neverAborted)
     expect(answer).toMatchObject({ ok: false, sentence: expect.stringContaining('401') })
     server.mode = 'garbage'
-    expect(await notifier.readBack?.('1', never)).toEqual({
+    expect(await notifier.readBack?.('1', neverAborted)).toEqual({
       ok: false,
       sentence: 'the response is not a list of messages',
     })
     server.mode = 'reset'
-    expect(JSON.stringify(await notifier.readBack?.('1', never))).not.toContain('s3cret')
+    expect(JSON.stringify(await notifier.readBack?.('1', neverAborted))).not.toContain('s3cret')
   })
 })

@@ -1,9 +1,16 @@
 import { SecretMissing } from '../../../config/secret.ts'
 import { parseJsonObject } from '../../../core/json.ts'
 import { type HttpCall, type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
-import type { Message, Notifier, ReadBack, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
+import type { Message, Notifier, ReadBackResult, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import { safeWebUrl } from '../links.ts'
-import { failureFromStatus, finalIfPlain, noResponse, redactedExcerpt, refused, withSecrets } from '../outcome.ts'
+import {
+  catchMissingSecret,
+  failureFromStatus,
+  noResponseFailure,
+  permanentIfAlreadyPlain,
+  redactedExcerpt,
+  sendFailure,
+} from '../outcome.ts'
 import type { PostResult } from '../parts.ts'
 import { sendText } from '../send-text.ts'
 import type { TextLimits, TextPart } from '../text-parts.ts'
@@ -19,7 +26,7 @@ export class GotifyNotifier implements Notifier {
   readonly type = 'gotify'
   readonly edits = false
   /** This method is available only with a client token, because an application token cannot read messages. */
-  readonly readBack?: (ref: string, signal: AbortSignal) => Promise<ReadBack>
+  readonly readBack?: (ref: string, signal: AbortSignal) => Promise<ReadBackResult>
   readonly #settings: GotifySettings
 
   constructor(name: string, settings: GotifySettings) {
@@ -29,14 +36,14 @@ export class GotifyNotifier implements Notifier {
   }
 
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
-    return withSecrets(async () => {
+    return catchMissingSecret(async () => {
       const { timeout } = this.#settings
       const token = this.#settings.token.reveal()
       const { message, plain } = request
       return await sendText(request, plain ? PLAIN_LIMITS : LIMITS, { withinMs: timeout, signal }, async (part) => {
         const body = JSON.stringify(bodyOf(message, part, plain))
         const answer = await this.#call('/message', token, signal, { body })
-        return answer.ok ? toPostResult(answer, token, plain) : noResponse(answer)
+        return answer.ok ? toPostResult(answer, token, plain) : noResponseFailure(answer)
       })
     })
   }
@@ -45,7 +52,7 @@ export class GotifyNotifier implements Notifier {
     return Promise.resolve()
   }
 
-  async #findMessage(ref: string, signal: AbortSignal): Promise<ReadBack> {
+  async #findMessage(ref: string, signal: AbortSignal): Promise<ReadBackResult> {
     const id = Number(ref)
     if (!Number.isSafeInteger(id)) return { ok: false, sentence: 'the message has no usable id' }
     try {
@@ -104,12 +111,18 @@ function priorityOf({ kind, status, severity }: Message, { first }: TextPart): n
 }
 
 function toPostResult(answer: HttpResponse, token: string, plain: boolean): PostResult {
-  if (answer.status !== 200) return finalIfPlain(failureFromStatus(answer, errorTextOf(answer, token)), plain)
+  if (answer.status !== 200)
+    return permanentIfAlreadyPlain(failureFromStatus(answer, errorTextOf(answer, token)), plain)
   const { id } = parseJsonObject(answer.text) ?? {}
   if (typeof id === 'number') return { ok: true, id: String(id) }
-  return refused('malformed-answer', 'later', 'the response has no message ID: check that this is a Gotify server', {
-    mayHaveArrived: true,
-  })
+  return sendFailure(
+    'malformed-answer',
+    'later',
+    'the response has no message ID: check that this is a Gotify server',
+    {
+      mayHaveArrived: true,
+    },
+  )
 }
 
 function errorTextOf({ text }: HttpResponse, token: string): string {

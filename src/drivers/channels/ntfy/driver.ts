@@ -1,24 +1,27 @@
 import { z } from 'zod'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
-import { pinning } from '../../../io/tls/pinning.ts'
+import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
 import type { SettingsOf } from '../../../ports/settings.ts'
-import { serverAddress, tryDecode } from '../addresses.ts'
-import { type Options, optionsOf } from '../short-url.ts'
+import { serverUrlSchema, tryDecode } from '../addresses.ts'
+import { parseUrlOptions, type UrlOptions } from '../short-url.ts'
 
-export const TOPIC = /^[-_A-Za-z0-9]{1,64}$/
+export const TOPIC_PATTERN = /^[-_A-Za-z0-9]{1,64}$/
 
 export const schema = z
   .strictObject({
-    server: serverAddress().prefault('https://ntfy.sh').describe('The ntfy server.'),
+    server: serverUrlSchema().prefault('https://ntfy.sh').describe('The ntfy server.'),
     topic: z
-      .union([z.string().regex(TOPIC, 'a topic has 1 to 64 letters, digits, dashes and underscores'), secret('token')])
+      .union([
+        z.string().regex(TOPIC_PATTERN, 'a topic has 1 to 64 letters, digits, dashes and underscores'),
+        secret('token'),
+      ])
       .describe('The topic. On a public server, anyone who knows it can read the messages, so give it as a secret.'),
     token: secret('token').optional().describe('An access token, if the server requires one.'),
     username: z.string().min(1).optional().describe('A user name to use with `password` instead of a token.'),
     password: secret().optional().describe('Password of the user.'),
-    tls: pinning().optional(),
+    tls: tlsSchema().optional(),
     timeout: duration(100, 60_000).prefault('10s').describe('The timeout for sending one message.'),
   })
   .refine(({ username, password }) => (username === undefined) === (password === undefined), {
@@ -38,7 +41,7 @@ export type NtfySettings = SettingsOf<typeof schema> & {
 const URL_FORMAT =
   'ntfy://HOST/TOPIC, with USER:PASSWORD@ before the host or ?token=TOKEN, and ?scheme=http without TLS'
 
-const NAMES = {
+const URL_PARAMETER_ALIASES = {
   scheme: 'scheme',
   token: 'token',
   disabletls: 'disabletls',
@@ -48,7 +51,17 @@ const NAMES = {
   email: 'email',
 }
 /** `delay` is rejected rather than ignored, because an alert must not be delayed on purpose. */
-const IGNORED = ['title', 'tags', 'priority', 'actions', 'click', 'attach', 'filename', 'icon', 'markdown']
+const IGNORED_URL_PARAMETERS = [
+  'title',
+  'tags',
+  'priority',
+  'actions',
+  'click',
+  'attach',
+  'filename',
+  'icon',
+  'markdown',
+]
 
 /** The channel driver for ntfy.sh and self-hosted ntfy servers. */
 export const ntfyDriver = {
@@ -69,9 +82,9 @@ function fromUrl(url: URL): ShortUrlResult<NtfySettings> {
   const wrong = (why: string) => ({ ok: false, sentence: `${why}; expected ${URL_FORMAT}` }) as const
   const [username, password] = [tryDecode(url.username), tryDecode(url.password)]
   const topic = tryDecode(url.pathname.replace(/^\/|\/$/g, ''))
-  const options = optionsOf(url, NAMES, IGNORED)
+  const options = parseUrlOptions(url, URL_PARAMETER_ALIASES, IGNORED_URL_PARAMETERS)
   if (url.host === '') return wrong('the host is missing')
-  if (topic === undefined || !TOPIC.test(topic)) return wrong('exactly one topic must follow the host')
+  if (topic === undefined || !TOPIC_PATTERN.test(topic)) return wrong('exactly one topic must follow the host')
   if (options === undefined) {
     return wrong('only scheme, token, disabletls, disabletlsverification, cache, firebase and email may follow the ?')
   }
@@ -102,7 +115,7 @@ function fromUrl(url: URL): ShortUrlResult<NtfySettings> {
  * Returns the fields for the options that disable caching, disable Firebase or forward by email. It would be unsafe to
  * ignore these options.
  */
-function extraFieldsOf(options: Options): Pick<NtfySettings, 'also'> {
+function extraFieldsOf(options: UrlOptions): Pick<NtfySettings, 'also'> {
   const disabledField = (name: 'cache' | 'firebase') => (options.isYes(name, true) === true ? {} : { [name]: 'no' })
   const email = options.get('email')
   const also = { ...disabledField('cache'), ...disabledField('firebase'), ...(email === undefined ? {} : { email }) }

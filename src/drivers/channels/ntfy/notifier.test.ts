@@ -8,8 +8,8 @@ import { InMemorySecret, Secret } from '../../../config/secret.ts'
 import { ChannelServer } from '../../../lab/servers/channels/channel-server.ts'
 import { NtfyEmulator, type NtfyOptions } from '../../../lab/servers/channels/ntfy.ts'
 import type { SendRequest } from '../../../ports/notifier.ts'
-import { FAULTS, never, refusalOf } from '../testing/faults.ts'
-import { hostileMessage, missingIn } from '../testing/hostile-message.ts'
+import { expectFailure, FAULTS, neverAborted } from '../testing/faults.ts'
+import { hostileMessage, missingAlertIndexes } from '../testing/hostile-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
 import type { NtfySettings } from './driver.ts'
 import { ntfyDriver } from './driver.ts'
@@ -31,7 +31,7 @@ async function lab(options: NtfyOptions = {}, own: Partial<NtfySettings> = {}) {
   open.push(server)
   const settings = { server: server.url, topic: new InMemorySecret(TOPIC), timeout: 5_000, ...own }
   const notifier = await ntfyDriver.create('phone', settings)
-  return { manners, server, notifier, send: (request: SendRequest) => notifier.send(request, never) }
+  return { manners, server, notifier, send: (request: SendRequest) => notifier.send(request, neverAborted) }
 }
 
 async function listening(server: Server): Promise<string> {
@@ -171,7 +171,7 @@ describe('a message', () => {
         manners.messages.length = 0
         expect(await send({ message, plain })).toMatchObject({ ok: true })
         const sent = manners.messages.map(({ message }) => message)
-        expect(missingIn(sent, message)).toEqual([])
+        expect(missingAlertIndexes(sent, message)).toEqual([])
         expect(new Set(manners.messages.map(({ sequence_id, id }) => sequence_id ?? id)).size).toBe(sent.length)
       }),
       { numRuns: 60 },
@@ -225,8 +225,8 @@ describe('a message of several posts', () => {
   it('a post that is resent after a lost response is shown once', async () => {
     const { manners, server, send } = await lab()
     server.mode = 'lost'
-    server.modeCalls = 1
-    const outcome = refusalOf(await send(plainOrNot()))
+    server.requestsLeftInMode = 1
+    const outcome = expectFailure(await send(plainOrNot()))
     expect(outcome).toMatchObject({ mayHaveArrived: true })
     expect(await send(plainOrNot())).toMatchObject({ ok: true })
     expect(manners.shown).toHaveLength(1)
@@ -237,7 +237,7 @@ describe('server failures', () => {
   it.each(FAULTS)('the ntfy fault $mode is classified', async ({ mode, code, advice, mayHaveArrived }) => {
     const { server, manners, send } = await lab({}, { timeout: mode === 'hang' ? 200 : 20_000 })
     server.mode = mode
-    const outcome = refusalOf(await send(plainOrNot()))
+    const outcome = expectFailure(await send(plainOrNot()))
     expect(outcome).toMatchObject({ code, advice, mayHaveArrived })
     expect(outcome.progress).toBeUndefined()
     expect(JSON.stringify(outcome)).not.toContain(TOPIC)
@@ -293,7 +293,7 @@ describe('credentials', () => {
     const wrong = await lab({ authorization: 'Bearer other' }, { token: new InMemorySecret(token) })
     const missing = await lab({ authorization: bearer })
     for (const { send } of [wrong, missing]) {
-      const outcome = refusalOf(await send(plainOrNot()))
+      const outcome = expectFailure(await send(plainOrNot()))
       expect(outcome).toMatchObject({ code: 'credentials-refused', advice: 'never' })
       expect(JSON.stringify(outcome)).not.toMatch(/tk_Ag|s3cret/)
     }
@@ -302,7 +302,7 @@ describe('credentials', () => {
   it('unreadable ntfy credentials are a retryable failure', async () => {
     const { send, notifier, server } = await lab({}, { token: new Secret({ env: 'NO_SUCH_NTFY_TOKEN' }) })
     expect(await send(plainOrNot())).toMatchObject({ code: 'secret-missing', advice: 'later', mayHaveArrived: false })
-    expect(await notifier.readBack('m00000000000 1', never)).toMatchObject({ ok: false })
+    expect(await notifier.readBack('m00000000000 1', neverAborted)).toMatchObject({ ok: false })
     expect(server.requests).toEqual([])
   })
 })
@@ -313,27 +313,27 @@ describe('reading back', () => {
     const outcome = await send(plainOrNot())
     const ref = outcome.ok ? (outcome.ref ?? '') : ''
     await send(plainOrNot())
-    expect(await notifier.readBack(ref, never)).toEqual({ ok: true, found: true })
+    expect(await notifier.readBack(ref, neverAborted)).toEqual({ ok: true, found: true })
     manners.messages.length = 0
-    expect(await notifier.readBack(ref, never)).toEqual({ ok: true, found: false })
-    expect(await notifier.readBack('what?', never)).toMatchObject({ ok: false })
+    expect(await notifier.readBack(ref, neverAborted)).toEqual({ ok: true, found: false })
+    expect(await notifier.readBack('what?', neverAborted)).toMatchObject({ ok: false })
   })
 
   it('ntfy readBack explains its failures', async () => {
     const { server, send, notifier } = await lab({ readable: false })
     const outcome = await send(plainOrNot())
     const ref = outcome.ok ? (outcome.ref ?? '') : ''
-    expect(await notifier.readBack(ref, never)).toEqual({
+    expect(await notifier.readBack(ref, neverAborted)).toEqual({
       ok: false,
       sentence: 'the server returned HTTP 403: forbidden',
     })
     server.mode = 'garbage'
-    expect(await notifier.readBack(ref, never)).toEqual({
+    expect(await notifier.readBack(ref, neverAborted)).toEqual({
       ok: false,
       sentence: 'the response is not a list of messages',
     })
     server.mode = 'reset'
-    const answer = await notifier.readBack(ref, never)
+    const answer = await notifier.readBack(ref, neverAborted)
     expect(answer).toMatchObject({ ok: false })
     expect(JSON.stringify(answer)).not.toContain(TOPIC)
   })

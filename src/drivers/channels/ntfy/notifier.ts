@@ -3,9 +3,16 @@ import { SecretMissing } from '../../../config/secret.ts'
 import { fullBucket, takeToken, untilNextTokenMs } from '../../../core/alerts/delivery/rate.ts'
 import { parseJsonObject } from '../../../core/json.ts'
 import { type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
-import type { Message, Notifier, ReadBack, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
+import type { Message, Notifier, ReadBackResult, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import { safeWebUrl } from '../links.ts'
-import { failureFromStatus, finalIfPlain, noResponse, redactedExcerpt, refused, withSecrets } from '../outcome.ts'
+import {
+  catchMissingSecret,
+  failureFromStatus,
+  noResponseFailure,
+  permanentIfAlreadyPlain,
+  redactedExcerpt,
+  sendFailure,
+} from '../outcome.ts'
 import type { PostResult } from '../parts.ts'
 import { sendText } from '../send-text.ts'
 import type { TextLimits, TextPart } from '../text-parts.ts'
@@ -15,7 +22,7 @@ import type { NtfySettings } from './driver.ts'
 /** How long ntfy makes a client wait for the next request once its burst allowance is used up. */
 const REFILL_MS = 5_000
 /** The error code for an exhausted daily quota, which resets at midnight UTC. */
-const QUOTA_CODE = 42_908
+const QUOTA_EXCEEDED_CODE = 42_908
 const QUOTA_WAIT_MS = 15 * 60_000
 
 /**
@@ -24,7 +31,7 @@ const QUOTA_WAIT_MS = 15 * 60_000
  */
 const CLEAR_RATE = { burst: 8, refillMs: 60_000 }
 
-type Access = {
+type TopicCredentials = {
   readonly topic: string
   readonly headers: Readonly<Record<string, string>>
   readonly secrets: readonly string[]
@@ -41,7 +48,7 @@ export class NtfyNotifier implements Notifier {
   readonly type = 'ntfy'
   readonly edits = 'end'
   readonly #settings: NtfySettings
-  #clears = fullBucket(CLEAR_RATE, performance.now())
+  #clearTokenBucket = fullBucket(CLEAR_RATE, performance.now())
 
   constructor(name: string, settings: NtfySettings) {
     this.name = name
@@ -49,11 +56,11 @@ export class NtfyNotifier implements Notifier {
   }
 
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
-    return withSecrets(async () => {
-      const access = this.#access()
+    return catchMissingSecret(async () => {
+      const access = this.#credentials()
       const { plain, edit, update } = request
       if (edit !== undefined && update === true) {
-        await this.#clear(edit, access, signal)
+        await this.#clearNotification(edit, access, signal)
         return { ok: true }
       }
       const message = withEscapedTitle(request.message)
@@ -61,10 +68,10 @@ export class NtfyNotifier implements Notifier {
       const way = { withinMs: this.#settings.timeout, signal }
       const outcome = await sendText({ ...request, message }, limits, way, async (part) => {
         const form = { topic: access.topic, also: this.#settings.also, plain }
-        const answer = await this.#call('/', access, signal, JSON.stringify(publication(message, part, form)))
-        return answer.ok ? toPostResult(answer, access, plain) : noResponse(answer)
+        const answer = await this.#call('/', access, signal, JSON.stringify(buildPublishBody(message, part, form)))
+        return answer.ok ? toPostResult(answer, access, plain) : noResponseFailure(answer)
       })
-      if (outcome.ok && edit !== undefined) await this.#clear(edit, access, signal)
+      if (outcome.ok && edit !== undefined) await this.#clearNotification(edit, access, signal)
       // For alerts, the message reference is kept only if the notification can be cleared later. For other messages, it
       // is needed to verify delivery.
       const isRemembered = !outcome.ok || message.kind !== 'alerts' || outcome.ref?.split(' ').length === 3
@@ -73,15 +80,15 @@ export class NtfyNotifier implements Notifier {
   }
 
   /** Clears an outdated notification on a best-effort basis. A stale one is harmless and must not delay a message. */
-  async #clear(ref: string, access: Access, signal: AbortSignal): Promise<void> {
+  async #clearNotification(ref: string, access: TopicCredentials, signal: AbortSignal): Promise<void> {
     const [, , sequence] = ref.split(' ')
     const nowMs = performance.now()
-    if (sequence === undefined || untilNextTokenMs(this.#clears, CLEAR_RATE, nowMs) > 0) return
-    this.#clears = takeToken(this.#clears, CLEAR_RATE, nowMs)
+    if (sequence === undefined || untilNextTokenMs(this.#clearTokenBucket, CLEAR_RATE, nowMs) > 0) return
+    this.#clearTokenBucket = takeToken(this.#clearTokenBucket, CLEAR_RATE, nowMs)
     await this.#call(`/${access.topic}/${sequence}/clear`, access, signal, '', 'PUT')
   }
 
-  #call(path: string, { headers }: Access, signal: AbortSignal, body?: string, method?: 'PUT') {
+  #call(path: string, { headers }: TopicCredentials, signal: AbortSignal, body?: string, method?: 'PUT') {
     const { server, timeout, tls } = this.#settings
     return httpCall({
       url: `${server}${path}`,
@@ -98,11 +105,11 @@ export class NtfyNotifier implements Notifier {
    * Checks whether the message arrived. It needs read access to the topic, and finds nothing on a server without a
    * cache.
    */
-  async readBack(ref: string, signal: AbortSignal): Promise<ReadBack> {
+  async readBack(ref: string, signal: AbortSignal): Promise<ReadBackResult> {
     const [, id, time] = /^([A-Za-z0-9]+) (\d+)(?: [A-Za-z0-9]+)?$/.exec(ref) ?? []
     if (id === undefined || time === undefined) return { ok: false, sentence: 'the message has no usable id' }
     try {
-      const access = this.#access()
+      const access = this.#credentials()
       const { topic, secrets } = access
       // `since` is a time, because a message ID would return only the later messages.
       const answer = await this.#call(`/${topic}/json?poll=1&since=${time}&id=${id}`, access, signal)
@@ -122,7 +129,7 @@ export class NtfyNotifier implements Notifier {
     return Promise.resolve()
   }
 
-  #access(): Access {
+  #credentials(): TopicCredentials {
     const { topic, token, username, password } = this.#settings
     const revealed = typeof topic === 'string' ? topic : topic.reveal()
     const secrets = typeof topic === 'string' ? [] : [revealed]
@@ -138,7 +145,7 @@ export class NtfyNotifier implements Notifier {
   }
 }
 
-function toPostResult(answer: HttpResponse, { secrets }: Access, plain: boolean): PostResult {
+function toPostResult(answer: HttpResponse, { secrets }: TopicCredentials, plain: boolean): PostResult {
   const { id, time, code, sequence_id: sequence } = parseJsonObject(answer.text) ?? {}
   if (answer.status === 200) {
     if (typeof id === 'string' && /^[A-Za-z0-9]{1,64}$/.test(id)) {
@@ -146,13 +153,18 @@ function toPostResult(answer: HttpResponse, { secrets }: Access, plain: boolean)
       const known = typeof sequence === 'string' && /^[A-Za-z0-9]{1,64}$/.test(sequence) ? ` ${sequence}` : ''
       return { ok: true, id: `${id} ${Number(time) || 0}${known}` }
     }
-    return refused('malformed-answer', 'later', 'the response has no message ID: check that this is an ntfy server', {
-      mayHaveArrived: true,
-    })
+    return sendFailure(
+      'malformed-answer',
+      'later',
+      'the response has no message ID: check that this is an ntfy server',
+      {
+        mayHaveArrived: true,
+      },
+    )
   }
-  const refusal = finalIfPlain(failureFromStatus(answer, errorTextOf(answer, secrets)), plain)
+  const refusal = permanentIfAlreadyPlain(failureFromStatus(answer, errorTextOf(answer, secrets)), plain)
   if (answer.status !== 429 || refusal.retryAfterMs !== undefined) return refusal
-  return { ...refusal, retryAfterMs: code === QUOTA_CODE ? QUOTA_WAIT_MS : REFILL_MS }
+  return { ...refusal, retryAfterMs: code === QUOTA_EXCEEDED_CODE ? QUOTA_WAIT_MS : REFILL_MS }
 }
 
 function errorTextOf({ text }: HttpResponse, secrets: readonly string[]): string {
@@ -160,7 +172,7 @@ function errorTextOf({ text }: HttpResponse, secrets: readonly string[]): string
   return typeof error === 'string' ? redactedExcerpt(error, secrets) : ''
 }
 
-const ACTIONS_MAX = 3
+const MAX_ACTIONS = 3
 
 /**
  * According to ntfy's documentation, a message over 4096 bytes becomes an attachment, and the JSON body may be twice
@@ -180,7 +192,7 @@ const PLAIN_LIMITS: TextLimits = { ...LIMITS, maxText: 1000 }
  * Builds the JSON body that is posted to the server's root. ntfy renders Markdown only on request, so text is not
  * escaped.
  */
-function publication(
+function buildPublishBody(
   message: Message,
   part: TextPart,
   { topic, also, plain }: { readonly topic: string; readonly also?: NtfySettings['also']; readonly plain: boolean },
@@ -189,13 +201,13 @@ function publication(
   const basic = { ...also, topic, title, message: text, priority: priorityOf(message, part) }
   if (plain) return basic
   const click = linkOf(part)
-  const actions = runbooksOf(part)
+  const actions = runbookActions(part)
   return {
     ...basic,
     tags: [message.status, `severity-${message.severity}`, ...(message.kind === 'alerts' ? [] : [message.kind])],
     click,
     ...(actions.length === 0 ? {} : { actions }),
-    sequence_id: sequenceOf(message, part),
+    sequence_id: sequenceIdOf(message, part),
   }
 }
 
@@ -212,7 +224,7 @@ function priorityOf({ kind, status, severity }: Message, { first }: TextPart): n
  * Returns a sequence ID of at most 64 letters and digits. With it, a message that is resent after a lost response
  * replaces the first copy on the phone. Servers older than ntfy 2.16 ignore it.
  */
-function sequenceOf({ key }: Message, { first }: TextPart): string {
+function sequenceIdOf({ key }: Message, { first }: TextPart): string {
   return createHash('sha256').update(`${key} ${first}`).digest('hex').slice(0, 32)
 }
 
@@ -231,13 +243,13 @@ function linkOf({ alerts }: TextPart): string | undefined {
   return undefined
 }
 
-function runbooksOf({ alerts }: TextPart): object[] {
+function runbookActions({ alerts }: TextPart): object[] {
   const found = new Map<string, string>()
   for (const { runbookUrl, labels } of alerts) {
     const url = safeWebUrl(runbookUrl)
     if (url !== undefined && !found.has(url)) found.set(url, oneLine(labels.alertname ?? ''))
   }
-  return [...found].slice(0, ACTIONS_MAX).map(([url, name]) => ({
+  return [...found].slice(0, MAX_ACTIONS).map(([url, name]) => ({
     action: 'view',
     label: found.size === 1 || name === '' ? 'Runbook' : truncate(`Runbook ${name}`, 40),
     url,

@@ -3,17 +3,17 @@ import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
 import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
 import type { SettingsOf } from '../../../ports/settings.ts'
-import { serverAddress, tryDecode } from '../addresses.ts'
-import { optionsOf } from '../short-url.ts'
+import { serverUrlSchema, tryDecode } from '../addresses.ts'
+import { parseUrlOptions } from '../short-url.ts'
 
-const DEVICES = /^[A-Za-z0-9_-]{1,25}(?:,[A-Za-z0-9_-]{1,25})*$/
+const DEVICE_LIST_PATTERN = /^[A-Za-z0-9_-]{1,25}(?:,[A-Za-z0-9_-]{1,25})*$/
 
 export const schema = z.strictObject({
   token: secret('token').describe('The API token of your Pushover application.'),
   user: secret('token').describe('Key of the user or group to notify.'),
   device: z
     .string()
-    .regex(DEVICES, 'names of devices, separated by commas, are expected')
+    .regex(DEVICE_LIST_PATTERN, 'names of devices, separated by commas, are expected')
     .optional()
     .describe('The devices to notify, separated by commas. By default, all devices of the user are notified.'),
   sound: z
@@ -33,14 +33,14 @@ export const schema = z.strictObject({
   repeatFor: duration(30_000, 10_800_000)
     .prefault('1h')
     .describe('How long Pushover keeps repeating an unacknowledged message.'),
-  apiUrl: serverAddress().prefault('https://api.pushover.net').describe('The base URL of the Pushover API.'),
+  apiUrl: serverUrlSchema().prefault('https://api.pushover.net').describe('The base URL of the Pushover API.'),
   timeout: duration(100, 60_000).prefault('10s').describe('The timeout for sending one message.'),
 })
 
 export type PushoverSettings = SettingsOf<typeof schema>
 
-const FORM = 'pushover://shoutrrr:TOKEN@USER, with ?devices=ONE,OTHER for some of the devices only'
-const KEY = /^[A-Za-z0-9]{1,64}$/
+const URL_FORMAT = 'pushover://shoutrrr:TOKEN@USER, with ?devices=ONE,OTHER for some of the devices only'
+const KEY_PATTERN = /^[A-Za-z0-9]{1,64}$/
 
 /** The channel driver for Pushover, which repeats the most urgent messages until they are acknowledged. */
 export const pushoverDriver = {
@@ -57,15 +57,16 @@ export const pushoverDriver = {
 } satisfies ChannelDriver<PushoverSettings>
 
 function fromUrl(url: URL): ShortUrlResult<PushoverSettings> {
-  const wrong = (why: string) => ({ ok: false, sentence: `${why}; expected ${FORM}` }) as const
+  const wrong = (why: string) => ({ ok: false, sentence: `${why}; expected ${URL_FORMAT}` }) as const
   const token = tryDecode(url.password)
-  const options = optionsOf(url, { devices: 'device' }, ['priority', 'title'])
-  if (token === undefined || !KEY.test(token)) return wrong('the token of the application is missing')
-  if (!KEY.test(url.host)) return wrong('the key of the user is missing')
+  const options = parseUrlOptions(url, { devices: 'device' }, ['priority', 'title'])
+  if (token === undefined || !KEY_PATTERN.test(token)) return wrong('the token of the application is missing')
+  if (!KEY_PATTERN.test(url.host)) return wrong('the key of the user is missing')
   if (url.pathname !== '' && url.pathname !== '/') return wrong('a path is not allowed')
   if (options === undefined) return wrong('only devices is allowed after the question mark')
   const device = options.get('device') ?? ''
-  if (device !== '' && !DEVICES.test(device)) return wrong('devices must be a comma-separated list of names')
+  if (device !== '' && !DEVICE_LIST_PATTERN.test(device))
+    return wrong('devices must be a comma-separated list of names')
   return {
     ok: true,
     settings: {

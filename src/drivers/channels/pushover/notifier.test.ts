@@ -4,8 +4,8 @@ import { InMemorySecret, Secret } from '../../../config/secret.ts'
 import { ChannelServer } from '../../../lab/servers/channels/channel-server.ts'
 import { PushoverEmulator, type PushoverOptions } from '../../../lab/servers/channels/pushover.ts'
 import type { Message, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
-import { FAULTS, never, refusalOf } from '../testing/faults.ts'
-import { hostileMessage, missingIn } from '../testing/hostile-message.ts'
+import { expectFailure, FAULTS, neverAborted } from '../testing/faults.ts'
+import { hostileMessage, missingAlertIndexes } from '../testing/hostile-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
 import type { PushoverSettings } from './driver.ts'
 import { pushoverDriver } from './driver.ts'
@@ -32,7 +32,7 @@ async function lab(options: PushoverOptions = {}, own: Partial<PushoverSettings>
     ...own,
   }
   const notifier = await pushoverDriver.create('pager', settings)
-  return { manners, server, notifier, send: (request: SendRequest) => notifier.send(request, never) }
+  return { manners, server, notifier, send: (request: SendRequest) => notifier.send(request, neverAborted) }
 }
 
 const rich = (message: Message = sampleMessage()): SendRequest => ({ message, plain: false })
@@ -51,21 +51,21 @@ describe('repeating messages', () => {
   it('a repeating message is cancelled when its resolution is sent', async () => {
     const { manners, send } = await lab()
     const edit = refOf(await send(rich(emergency)))
-    expect(manners.repeated.size).toBe(1)
+    expect(manners.repeatingEmergencies.size).toBe(1)
     expect(await send({ ...rich(over), edit })).toEqual({ ok: true })
-    expect(manners.repeated.size).toBe(0)
+    expect(manners.repeatingEmergencies.size).toBe(0)
     expect(manners.messages.map(({ priority }) => priority)).toEqual(['2', '0'])
   })
 
   it('an update silently cancels a repeating message, including a duplicate from a lost response', async () => {
     const { manners, server, send } = await lab()
     server.mode = 'lost'
-    server.modeCalls = 1
+    server.requestsLeftInMode = 1
     await send(rich(emergency))
     const edit = refOf(await send(rich(emergency)))
-    expect(manners.repeated.size).toBe(2)
+    expect(manners.repeatingEmergencies.size).toBe(2)
     expect(await send({ ...rich(emergency), edit, update: true })).toEqual({ ok: true })
-    expect([manners.repeated.size, manners.messages.length]).toEqual([0, 2])
+    expect([manners.repeatingEmergencies.size, manners.messages.length]).toEqual([0, 2])
     expect(await send({ ...rich(emergency), edit, update: true })).toEqual({ ok: true })
   })
 
@@ -178,7 +178,7 @@ describe('a message', () => {
         manners.messages.length = 0
         expect(await send({ message, plain })).toMatchObject({ ok: true })
         expect(
-          missingIn(
+          missingAlertIndexes(
             manners.messages.map(({ message = '' }) => message),
             message,
           ),
@@ -194,10 +194,10 @@ describe('a message of several posts', () => {
     const { manners, server, send } = await lab()
     const stop = server.watch(() => {
       server.mode = 'error'
-      server.modeCalls = 1
+      server.requestsLeftInMode = 1
       stop()
     })
-    const outcome = refusalOf(await send(rich(many)))
+    const outcome = expectFailure(await send(rich(many)))
     expect(outcome).toMatchObject({ code: 'server-error', advice: 'later', retryAfterMs: 5000 })
     expect(await send({ ...rich(many), progress: outcome.progress ?? '' })).toMatchObject({ ok: true })
     expect(manners.messages.map(({ priority }) => priority)).toEqual([
@@ -213,7 +213,7 @@ describe('service failures', () => {
   it.each(FAULTS)('the Pushover fault $mode is classified', async ({ mode, code, advice, mayHaveArrived }) => {
     const { server, manners, send } = await lab({}, { timeout: mode === 'hang' ? 200 : 20_000 })
     server.mode = mode
-    const outcome = refusalOf(await send(rich()))
+    const outcome = expectFailure(await send(rich()))
     expect(outcome).toMatchObject({ code, advice, mayHaveArrived })
     expect(JSON.stringify(outcome)).not.toMatch(/azGDORePK|uQiRzpo4/)
     expect(manners.messages).toHaveLength(mode === 'lost' ? 1 : 0)
@@ -246,7 +246,7 @@ describe('service failures', () => {
     ['user', { user: new InMemorySecret('s3cretWrong') }],
   ])('an unknown Pushover %s is a permanent credentials failure', async (_, own) => {
     const { send } = await lab({}, own)
-    const outcome = refusalOf(await send(rich()))
+    const outcome = expectFailure(await send(rich()))
     expect(outcome).toMatchObject({ code: 'credentials-refused', advice: 'never', mayHaveArrived: false })
     expect(JSON.stringify(outcome)).not.toContain('s3cret')
   })

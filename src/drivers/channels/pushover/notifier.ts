@@ -3,19 +3,26 @@ import { parseJsonObject } from '../../../core/json.ts'
 import { type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
 import type { Message, Notifier, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import { safeWebUrl } from '../links.ts'
-import { failureFromStatus, finalIfPlain, noResponse, redactedExcerpt, refused, withSecrets } from '../outcome.ts'
+import {
+  catchMissingSecret,
+  failureFromStatus,
+  noResponseFailure,
+  permanentIfAlreadyPlain,
+  redactedExcerpt,
+  sendFailure,
+} from '../outcome.ts'
 import { type PostResult, readProgress } from '../parts.ts'
 import { sendText } from '../send-text.ts'
 import type { TextLimits, TextPart } from '../text-parts.ts'
 import type { PushoverSettings } from './driver.ts'
 
 /** The delay after a server error, as Pushover's documentation requires. */
-const PAUSE_MS = 5_000
+const SERVER_ERROR_DELAY_MS = 5_000
 /** How often to retry while the monthly quota is exhausted. The user may buy more messages before the month ends. */
 const QUOTA_WAIT_MS = 3_600_000
 
 /** A receipt has 30 letters and digits, which distinguishes it from a request ID. */
-const RECEIPT = /^[A-Za-z0-9]{30}$/
+const RECEIPT_PATTERN = /^[A-Za-z0-9]{30}$/
 
 /**
  * Sends messages to a Pushover user or group. It cancels the repetition of an emergency message once the alert is
@@ -37,7 +44,7 @@ export class PushoverNotifier implements Notifier {
    * tag and its receipts.
    */
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
-    return withSecrets(async () => {
+    return catchMissingSecret(async () => {
       const { timeout } = this.#settings
       const [token, user] = [this.#settings.token.reveal(), this.#settings.user.reveal()]
       const { message, plain, edit, update, progress } = request
@@ -47,16 +54,16 @@ export class PushoverNotifier implements Notifier {
       let isRepeated = false
       const ids = [...readProgress(progress).ids]
       const outcome = await sendText(request, LIMITS, { withinMs: timeout, signal }, async (part) => {
-        const form = formOf(message, part, this.#settings, plain)
+        const form = buildFormFields(message, part, this.#settings, plain)
         const answer = await this.#call('messages.json', { token, user, ...form }, signal)
-        const posted = answer.ok ? toPostResult(answer, [token, user], plain) : noResponse(answer)
+        const posted = answer.ok ? toPostResult(answer, [token, user], plain) : noResponseFailure(answer)
         if (posted.ok) ids.push(posted.id)
         isRepeated ||= form.tags !== undefined
         return posted
       })
-      const receipts = ids.filter((id) => RECEIPT.test(id))
+      const receipts = ids.filter((id) => RECEIPT_PATTERN.test(id))
       if (!outcome.ok || (!isRepeated && receipts.length === 0)) return outcome.ok ? { ok: true } : outcome
-      return { ok: true, ref: [tagOf(message), ...receipts].join(' ') }
+      return { ok: true, ref: [cancellationTag(message), ...receipts].join(' ') }
     })
   }
 
@@ -71,7 +78,7 @@ export class PushoverNotifier implements Notifier {
   async #cancelRepeats([tag = '', ...receipts]: readonly string[], token: string, signal: AbortSignal) {
     for (const path of [...receipts.map((receipt) => `${receipt}/cancel`), `cancel_by_tag/${tag}`]) {
       const answer = await this.#call(`receipts/${path}.json`, { token }, signal)
-      if (!answer.ok) return noResponse(answer)
+      if (!answer.ok) return noResponseFailure(answer)
       if (answer.status === 429 || answer.status >= 500) return failureFromStatus(answer)
     }
     return undefined
@@ -96,24 +103,25 @@ function toPostResult(answer: HttpResponse, secrets: readonly string[], plain: b
   const sentence =
     words === '' ? `the server returned HTTP ${answer.status}` : `the server returned HTTP ${answer.status}: ${words}`
   if (answer.status === 200) {
-    return refused('malformed-answer', 'later', 'the response does not confirm that the message was accepted', {
+    return sendFailure('malformed-answer', 'later', 'the response does not confirm that the message was accepted', {
       mayHaveArrived: true,
     })
   }
   const refusal = failureFromStatus(answer, words)
   // The quota is checked first, because Pushover has also reported the token as invalid when the quota was exhausted.
   const usedUp = answer.status === 429 || (answer.status === 400 && /exceeded .*limit/i.test(words))
-  if (usedUp) return refused('rate-limited', 'later', sentence, { retryAfterMs: waitOf(answer) })
-  if (answer.status >= 500) return { ...refusal, retryAfterMs: Math.max(PAUSE_MS, refusal.retryAfterMs ?? 0) }
-  if (token === 'invalid' || user === 'invalid') return refused('credentials-refused', 'never', sentence)
-  return finalIfPlain(refusal, plain)
+  if (usedUp) return sendFailure('rate-limited', 'later', sentence, { retryAfterMs: quotaRetryDelayMs(answer) })
+  if (answer.status >= 500)
+    return { ...refusal, retryAfterMs: Math.max(SERVER_ERROR_DELAY_MS, refusal.retryAfterMs ?? 0) }
+  if (token === 'invalid' || user === 'invalid') return sendFailure('credentials-refused', 'never', sentence)
+  return permanentIfAlreadyPlain(refusal, plain)
 }
 
-function waitOf({ headers, retryAfterMs }: HttpResponse): number {
+function quotaRetryDelayMs({ headers, retryAfterMs }: HttpResponse): number {
   if (retryAfterMs !== undefined) return retryAfterMs
   const resetMs = Number(headers['x-limit-app-reset']) * 1000
-  if (!Number.isFinite(resetMs)) return PAUSE_MS
-  return Math.min(Math.max(PAUSE_MS, resetMs - Date.now()), QUOTA_WAIT_MS)
+  if (!Number.isFinite(resetMs)) return SERVER_ERROR_DELAY_MS
+  return Math.min(Math.max(SERVER_ERROR_DELAY_MS, resetMs - Date.now()), QUOTA_WAIT_MS)
 }
 
 /** Pushover documents its limits in characters. Counting UTF-16 code units never gives a smaller number. */
@@ -123,7 +131,7 @@ const LIMITS: TextLimits = { maxTitle: 250, maxText: 1024, size: (text) => text.
  * Builds the form fields, except for the token and user. The plain form omits optional fields, so that an unknown
  * device or sound cannot block an alert. `html` is not set, so HTML is shown as text.
  */
-function formOf(
+function buildFormFields(
   message: Message,
   part: TextPart,
   settings: PushoverSettings,
@@ -136,7 +144,7 @@ function formOf(
   const repeat = {
     retry: String(Math.ceil(repeatEvery / 1000)),
     expire: String(Math.ceil(repeatFor / 1000)),
-    tags: tagOf(message),
+    tags: cancellationTag(message),
   }
   const form = priority === 2 ? { ...basic, ...repeat } : basic
   if (plain) return form
@@ -152,7 +160,7 @@ function formOf(
  * Returns the tag that is used to stop Pushover from repeating a message. Unlike a receipt, the tag is known even if
  * the response was lost.
  */
-function tagOf({ key }: Pick<Message, 'key'>): string {
+function cancellationTag({ key }: Pick<Message, 'key'>): string {
   return createHash('sha256').update(key).digest('hex').slice(0, 32)
 }
 

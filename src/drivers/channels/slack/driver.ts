@@ -3,10 +3,11 @@ import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
 import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
 import type { SettingsOf } from '../../../ports/settings.ts'
-import { optionsOf } from '../short-url.ts'
+import { parseUrlOptions } from '../short-url.ts'
 
-const THREAD_EXPECTED = 'the timestamp of a message is expected, in quotes, such as "1503435956.000247"'
-const MENTION_EXPECTED = 'channel, here, user:ID or group:ID is expected, with the id of a member or a user group'
+const INVALID_THREAD_MESSAGE = 'the timestamp of a message is expected, in quotes, such as "1503435956.000247"'
+const INVALID_MENTION_MESSAGE =
+  'channel, here, user:ID or group:ID is expected, with the id of a member or a user group'
 
 /** The configuration of a `slack` channel. */
 export const schema = z.strictObject({
@@ -15,7 +16,9 @@ export const schema = z.strictObject({
   ),
   mention: z
     .array(
-      z.string({ error: MENTION_EXPECTED }).regex(/^(?:channel|here|(?:user|group):[A-Z0-9]{5,20})$/, MENTION_EXPECTED),
+      z
+        .string({ error: INVALID_MENTION_MESSAGE })
+        .regex(/^(?:channel|here|(?:user|group):[A-Z0-9]{5,20})$/, INVALID_MENTION_MESSAGE),
     )
     .max(10)
     .default([])
@@ -23,8 +26,8 @@ export const schema = z.strictObject({
       'Who to mention when an alert fires: `user:ID`, `group:ID`, `channel`, `here`. By default no one is mentioned, even if an alert contains a mention.',
     ),
   thread: z
-    .string({ error: THREAD_EXPECTED })
-    .regex(/^\d{1,12}\.\d{1,9}$/, THREAD_EXPECTED)
+    .string({ error: INVALID_THREAD_MESSAGE })
+    .regex(/^\d{1,12}\.\d{1,9}$/, INVALID_THREAD_MESSAGE)
     .optional()
     .describe("The timestamp (`ts`) of a message in the webhook's channel. All messages are posted as replies to it."),
   timeout: duration(100).default(10_000).describe('The timeout for one request.'),
@@ -47,7 +50,7 @@ export const slackDriver = {
 } satisfies ChannelDriver<SlackSettings>
 
 /** The name and icon are ignored because a webhook always uses those of its app. */
-const IGNORED = ['botname', 'username', 'icon', 'icon_emoji', 'icon_url', 'color', 'title']
+const IGNORED_URL_PARAMETERS = ['botname', 'username', 'icon', 'icon_emoji', 'icon_url', 'color', 'title']
 
 /**
  * Parses shoutrrr's `slack://hook:T-B-X@webhook` or `slack://NAME@T/B/X`. T, B and X are the parts of the webhook URL.
@@ -60,7 +63,7 @@ export function fromUrl(url: URL): ShortUrlResult<SlackSettings> {
     const sentence = 'slack://hook:T-B-X@webhook is expected, with the three parts of the URL of an incoming webhook'
     return { ok: false, sentence }
   }
-  const options = optionsOf(url, { thread_ts: 'thread' }, IGNORED)
+  const options = parseUrlOptions(url, { thread_ts: 'thread' }, IGNORED_URL_PARAMETERS)
   if (options === undefined) return { ok: false, sentence: 'only thread_ts may follow the ?' }
   const parsed = schema.omit({ webhook: true }).safeParse({ thread: options.get('thread') })
   if (!parsed.success) return { ok: false, sentence: `thread_ts: ${parsed.error.issues[0]?.message}` }

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { slackErrorOf } from '../../../lab/servers/channels/slack-form.ts'
-import { MARKUP } from '../testing/markup.ts'
+import { MARKUP_INJECTIONS } from '../testing/markup.ts'
 import { numberedMessage } from '../testing/numbered-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
 import { oneLine } from '../wording.ts'
@@ -52,7 +52,7 @@ describe('the posts of a message', () => {
     }
   })
 
-  it.each(MARKUP)('Slack posts show %j literally', (text) => {
+  it.each(MARKUP_INJECTIONS)('Slack posts show %j literally', (text) => {
     const message = sampleMessage({
       title: text,
       late: text,

@@ -1,18 +1,18 @@
 import type { Message, MessageAlert } from '../../../ports/notifier.ts'
-import { type Escape, escapeAndTruncate } from '../fit.ts'
-import { linesWithoutLinks, links } from '../links.ts'
-import { mapLazily, type Part, packIntoGroups, sizePerAlert } from '../parts.ts'
-import { alertLines, isAllInTitle, oneLine, severityLabel, titleLine } from '../wording.ts'
+import { type EscapeFunction, escapeAndTruncate } from '../fit.ts'
+import { alertLinks, linesWithoutLinks } from '../links.ts'
+import { type MessagePart, mapLazily, packIntoGroups, sizePerAlert } from '../parts.ts'
+import { alertLines, oneLine, severityLabel, titleContainsSummary, titleLine } from '../wording.ts'
 
 /** A message may have 50 blocks. Each alert takes up to three, and the heading takes the rest. */
 const MAX_ALERTS = 15
 /** Slack has an undocumented limit of just over 13,000 characters for all blocks (`msg_blocks_too_long`). */
 const MAX_TOTAL_BLOCK_LENGTH = 9000
 /** Slack displays longer text poorly (https://docs.slack.dev/changelog/2018-truncating-really-long-messages). */
-const MAX_PLAIN = 4000
+const MAX_PLAIN_TEXT_LENGTH = 4000
 /** A section may have 3000 characters. This slightly lower limit lets three alerts fit in one post. */
 const MAX_ALERT_LENGTH = 2900
-const MAX_TITLE = 400
+const MAX_TITLE_LENGTH = 400
 const MAX_DELAY_NOTE_LENGTH = 400
 
 /**
@@ -21,36 +21,40 @@ const MAX_DELAY_NOTE_LENGTH = 400
  */
 export type Post = { readonly text: string; readonly mrkdwn: false; readonly blocks?: readonly Block[] }
 
-export type Layout = { readonly message: Message; readonly plain: boolean; readonly mention: readonly string[] }
+export type LayoutOptions = { readonly message: Message; readonly plain: boolean; readonly mention: readonly string[] }
 
 /**
  * Splits the alerts from index `from` onward into posts. The more alerts there are, the more each is truncated, but
  * none is omitted. Resuming at a later post yields the same grouping.
  */
-export function partsFrom(from: number, layout: Layout): Iterable<Part<Post>> {
-  return layout.plain ? plainParts(from, layout) : richParts(from, layout)
+export function partsFrom(from: number, layout: LayoutOptions): Iterable<MessagePart<Post>> {
+  return layout.plain ? plainTextPosts(from, layout) : blockPosts(from, layout)
 }
 
-function* richParts(from: number, layout: Layout): Generator<Part<Post>> {
+function* blockPosts(from: number, layout: LayoutOptions): Generator<MessagePart<Post>> {
   const { message } = layout
   const max = sizePerAlert(message.alerts.length, { total: 40_000, min: 400, max: MAX_ALERT_LENGTH })
   const bodies = mapLazily(message.alerts.slice(from), (alert) => blocksOf(alert, message, max))
-  const text = escapeAndTruncate(titleLine(message), MAX_TITLE, escapeText)
+  const text = escapeAndTruncate(titleLine(message), MAX_TITLE_LENGTH, escapeText)
   let isFirst = from === 0
-  for (const group of packIntoGroups(bodies, { count: MAX_ALERTS, size: MAX_TOTAL_BLOCK_LENGTH, sizeOf })) {
+  for (const group of packIntoGroups(bodies, {
+    count: MAX_ALERTS,
+    size: MAX_TOTAL_BLOCK_LENGTH,
+    sizeOf: blocksLength,
+  })) {
     const body = group.flatMap((blocks, nth) => (nth === 0 ? blocks : [DIVIDER, ...blocks]))
-    yield { alerts: group.length, body: { text, mrkdwn: false, blocks: [...headOf(layout, isFirst), ...body] } }
+    yield { alerts: group.length, body: { text, mrkdwn: false, blocks: [...headingBlocks(layout, isFirst), ...body] } }
     isFirst = false
   }
 }
 
-function headOf({ message, mention }: Layout, isFirst: boolean): Block[] {
+function headingBlocks({ message, mention }: LayoutOptions, isFirst: boolean): Block[] {
   const title = titleLine(message)
   if (!isFirst) return [header(title, ' (continued)')]
-  const pinged = mentions(message, mention)
+  const pinged = formatMentions(message, mention)
   return [
     header(title),
-    ...(pinged === '' ? [] : [markup(pinged)]),
+    ...(pinged === '' ? [] : [markupSection(pinged)]),
     ...(message.late === undefined || oneLine(message.late) === ''
       ? []
       : [section(oneLine(message.late), MAX_DELAY_NOTE_LENGTH)]),
@@ -61,37 +65,41 @@ function headOf({ message, mention }: Layout, isFirst: boolean): Block[] {
  * Renders one alert in at most `max` characters. Links are rendered as text if they would take too much of the room.
  */
 function blocksOf(alert: MessageAlert, message: Message, max: number): Block[] {
-  const head = isAllInTitle(message) ? [] : [oneLine(`${severityLabel(alert)} ${alert.summary}`)]
-  const found = links(alert)
+  const head = titleContainsSummary(message) ? [] : [oneLine(`${severityLabel(alert)} ${alert.summary}`)]
+  const found = alertLinks(alert)
   const row = found.length === 0 ? [] : [linkRow(found)]
-  if (sizeOf(row) > max / 3) return [section([...head, ...alertLines(alert, message)].join('\n'), max)]
-  return [section([...head, ...linesWithoutLinks(alert, message)].join('\n'), max - sizeOf(row)), ...row]
+  if (blocksLength(row) > max / 3) return [section([...head, ...alertLines(alert, message)].join('\n'), max)]
+  return [section([...head, ...linesWithoutLinks(alert, message)].join('\n'), max - blocksLength(row)), ...row]
 }
 
-function* plainParts(from: number, { message, mention }: Layout): Generator<Part<Post>> {
-  const title = escapeAndTruncate(titleLine(message), MAX_TITLE, escapeText)
+function* plainTextPosts(from: number, { message, mention }: LayoutOptions): Generator<MessagePart<Post>> {
+  const title = escapeAndTruncate(titleLine(message), MAX_TITLE_LENGTH, escapeText)
   const late = escapeAndTruncate(oneLine(message.late ?? ''), MAX_DELAY_NOTE_LENGTH, escapeText)
-  const first = [mentions(message, mention), title, late].filter((line) => line !== '').join('\n')
+  const first = [formatMentions(message, mention), title, late].filter((line) => line !== '').join('\n')
   const next = `${title} (continued)`
-  const room = MAX_PLAIN - Math.max(first.length, next.length)
+  const room = MAX_PLAIN_TEXT_LENGTH - Math.max(first.length, next.length)
   const max = sizePerAlert(message.alerts.length, { total: 20_000, min: 400, max: room - 2 })
   const texts = mapLazily(message.alerts.slice(from), (alert) => {
-    const head = isAllInTitle(message) ? [] : [oneLine(`${severityLabel(alert)} ${alert.summary}`)]
+    const head = titleContainsSummary(message) ? [] : [oneLine(`${severityLabel(alert)} ${alert.summary}`)]
     return escapeAndTruncate([...head, ...alertLines(alert, message)].join('\n'), max, escapeText)
   })
   let head = from === 0 ? first : next
-  for (const group of packIntoGroups(texts, { count: MAX_PLAIN, size: room, sizeOf: (text) => text.length + 2 })) {
+  for (const group of packIntoGroups(texts, {
+    count: MAX_PLAIN_TEXT_LENGTH,
+    size: room,
+    sizeOf: (text) => text.length + 2,
+  })) {
     yield { alerts: group.length, body: { text: [head, ...group].join('\n\n'), mrkdwn: false } }
     head = next
   }
 }
 
-function mentions({ kind, status }: Message, mention: readonly string[]): string {
+function formatMentions({ kind, status }: Message, mention: readonly string[]): string {
   const rings = kind === 'test' || (kind === 'alerts' && status === 'firing')
-  return rings ? [...new Set(mention)].map(pingOf).join(' ') : ''
+  return rings ? [...new Set(mention)].map(formatMention).join(' ') : ''
 }
 
-function pingOf(mention: string): string {
+function formatMention(mention: string): string {
   const [kind, id] = mention.split(':')
   if (id === undefined) return `<!${kind}>`
   return kind === 'user' ? `<@${id}>` : `<!subteam^${id}>`
@@ -109,11 +117,11 @@ type Block =
   | { readonly type: 'context'; readonly elements: readonly Markup[] }
   | { readonly type: 'divider' }
 
-const MAX_HEADER = 150
+const MAX_HEADER_LENGTH = 150
 const DIVIDER: Block = { type: 'divider' }
 
 export function header(text: string, ending = ''): Block {
-  const beginning = escapeAndTruncate(text, MAX_HEADER - ending.length, escapeText)
+  const beginning = escapeAndTruncate(text, MAX_HEADER_LENGTH - ending.length, escapeText)
   return { type: 'header', text: { type: 'plain_text', text: `${beginning}${ending}`, emoji: false } }
 }
 
@@ -123,7 +131,7 @@ export function section(text: string, max: number): Block {
 }
 
 /** Builds a section from trusted markup that the watchdog generated. */
-export function markup(text: string): Block {
+export function markupSection(text: string): Block {
   return { type: 'section', text: { type: 'mrkdwn', text, verbatim: true } }
 }
 
@@ -136,7 +144,7 @@ function linkRow(links: readonly { readonly word: string; readonly address: stri
 }
 
 /** Returns the number of text characters in the blocks. */
-function sizeOf(blocks: readonly Block[]): number {
+function blocksLength(blocks: readonly Block[]): number {
   return blocks.reduce((sum, block) => {
     if (block.type === 'divider') return sum
     const texts = block.type === 'context' ? block.elements : [block.text]
@@ -150,4 +158,4 @@ const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', 
  * Escapes untrusted text. Slack recognises mentions, links and other control sequences only between `<` and `>`
  * (https://docs.slack.dev/messaging/formatting-message-text#escaping).
  */
-const escapeText: Escape = (character) => ENTITIES[character] ?? character
+const escapeText: EscapeFunction = (character) => ENTITIES[character] ?? character

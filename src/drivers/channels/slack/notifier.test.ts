@@ -4,8 +4,8 @@ import { InMemorySecret } from '../../../config/secret.ts'
 import { ChannelServer } from '../../../lab/servers/channels/channel-server.ts'
 import { SlackEmulator, type SlackOptions } from '../../../lab/servers/channels/slack.ts'
 import type { SendOutcome, SendRequest } from '../../../ports/notifier.ts'
-import { FAULTS, never } from '../testing/faults.ts'
-import { numberedMessage, tokenOf, tokensIn } from '../testing/numbered-message.ts'
+import { FAULTS, neverAborted } from '../testing/faults.ts'
+import { alertMarker, findAlertMarkers, numberedMessage } from '../testing/numbered-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
 import { schema } from './driver.ts'
 import { SlackNotifier } from './notifier.ts'
@@ -25,7 +25,7 @@ async function bench(options: SlackOptions = {}, settings: Record<string, unknow
   const parsed = schema.omit({ webhook: true }).parse(settings)
   const notifier = new SlackNotifier('ops', { ...parsed, webhook })
   const send = (request: Partial<SendRequest> = {}) =>
-    notifier.send({ message: sampleMessage(), plain: false, ...request }, never)
+    notifier.send({ message: sampleMessage(), plain: false, ...request }, neverAborted)
   return { manners, server, notifier, send }
 }
 
@@ -39,7 +39,7 @@ function refusalIn(outcome: SendOutcome) {
 const long = sampleMessage({
   title: 'much is down',
   alerts: Array.from({ length: 7 }, (_, nth) =>
-    sampleAlert({ incident: nth, summary: `${tokenOf(nth)} is down`, description: 'long '.repeat(2000) }),
+    sampleAlert({ incident: nth, summary: `${alertMarker(nth)} is down`, description: 'long '.repeat(2000) }),
   ),
 })
 
@@ -90,8 +90,8 @@ describe('a message', () => {
       fc.asyncProperty(numberedMessage, fc.boolean(), async (message, plain) => {
         manners.messages.length = 0
         expect(await send({ message, plain })).toEqual({ ok: true })
-        expect(tokensIn(manners.messages.map(({ shown }) => shown))).toEqual(
-          message.alerts.map((_, nth) => tokenOf(nth)),
+        expect(findAlertMarkers(manners.messages.map(({ shown }) => shown))).toEqual(
+          message.alerts.map((_, nth) => alertMarker(nth)),
         )
         expect(manners.messages.flatMap(({ pinged }) => pinged)).toEqual([])
         for (const link of manners.messages.flatMap(({ links }) => links)) expect(link).toMatch(/\|(?:Runbook|Source)$/)
@@ -133,7 +133,7 @@ describe('service failures', () => {
     const webhook = new InMemorySecret(`${server.url}/services/T12345678/B12345678/hunter2hunter2old`)
     const outcome = await new SlackNotifier('ops', { webhook, mention: [], timeout: 5000 }).send(
       { message: sampleMessage(), plain: false },
-      never,
+      neverAborted,
     )
     expect(refusalIn(outcome)).toMatchObject({
       code: 'not-found',
@@ -157,13 +157,13 @@ describe('service failures', () => {
 
   it.each(['', 'not a url hunter2', 'ftp://hunter2/x'])('the invalid Slack webhook %j is rejected', async (text) => {
     const notifier = new SlackNotifier('ops', { webhook: new InMemorySecret(text), mention: [], timeout: 5000 })
-    const outcome = await notifier.send({ message: sampleMessage(), plain: false }, never)
+    const outcome = await notifier.send({ message: sampleMessage(), plain: false }, neverAborted)
     expect(refusalIn(outcome)).toMatchObject({ code: 'rejected', advice: 'later' })
   })
 
   it('an unreadable Slack secret is a retryable failure', async () => {
     const notifier = new SlackNotifier('ops', schema.parse({ webhook: { env: 'NO_SUCH_WEBHOOK' } }))
-    const outcome = await notifier.send({ message: sampleMessage(), plain: false }, never)
+    const outcome = await notifier.send({ message: sampleMessage(), plain: false }, neverAborted)
     expect(refusalIn(outcome)).toMatchObject({ code: 'secret-missing', advice: 'later' })
   })
 })
@@ -185,7 +185,9 @@ describe('a message of several posts', () => {
     }
     expect(waits).toEqual([7000, 7000])
     expect(manners.messages).toHaveLength(3)
-    expect(tokensIn(manners.messages.map(({ shown }) => shown))).toEqual(long.alerts.map((_, nth) => tokenOf(nth)))
+    expect(findAlertMarkers(manners.messages.map(({ shown }) => shown))).toEqual(
+      long.alerts.map((_, nth) => alertMarker(nth)),
+    )
   })
 
   it('a Slack message can switch to the plain form between posts', async () => {
@@ -197,7 +199,9 @@ describe('a message of several posts', () => {
     manners.reply = reply
     expect(refusal.advice).toBe('plain')
     expect(await send({ message: long, plain: true, progress: refusal.progress ?? '' })).toEqual({ ok: true })
-    expect(tokensIn(manners.messages.map(({ shown }) => shown))).toEqual(long.alerts.map((_, nth) => tokenOf(nth)))
+    expect(findAlertMarkers(manners.messages.map(({ shown }) => shown))).toEqual(
+      long.alerts.map((_, nth) => alertMarker(nth)),
+    )
   })
 
   it('a fully sent Slack message is not sent again', async () => {

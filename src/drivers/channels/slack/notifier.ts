@@ -1,6 +1,13 @@
 import { httpCall } from '../../../io/http-client/call.ts'
 import type { Notifier, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
-import { failureFromStatus, finalIfPlain, noResponse, redactedExcerpt, refused, withSecrets } from '../outcome.ts'
+import {
+  catchMissingSecret,
+  failureFromStatus,
+  noResponseFailure,
+  permanentIfAlreadyPlain,
+  redactedExcerpt,
+  sendFailure,
+} from '../outcome.ts'
 import { failureWithProgress, isAllSent, type PostResult, readProgress, sendParts } from '../parts.ts'
 import type { SlackSettings } from './driver.ts'
 import { type Post, partsFrom } from './layout.ts'
@@ -18,11 +25,11 @@ export class SlackNotifier implements Notifier {
   }
 
   send({ message, plain, progress }: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
-    return withSecrets(async () => {
+    return catchMissingSecret(async () => {
       const { mention, timeout, webhook } = this.#settings
       const url = URL.parse(webhook.reveal().trim())
       if (url === null || !/^https?:$/.test(url.protocol)) {
-        return refused('rejected', 'later', 'the webhook is not of the form https://hooks.slack.com/services/T/B/X')
+        return sendFailure('rejected', 'later', 'the webhook is not of the form https://hooks.slack.com/services/T/B/X')
       }
       const before = readProgress(progress)
       const isSent = isAllSent(before, message.alerts.length)
@@ -31,7 +38,7 @@ export class SlackNotifier implements Notifier {
       const end = await sendParts(parts, before, (post) => this.#post(url, post, signal), way)
       return end.stopped === undefined
         ? { ok: true }
-        : failureWithProgress(finalIfPlain(end.stopped, plain), end.progress)
+        : failureWithProgress(permanentIfAlreadyPlain(end.stopped, plain), end.progress)
     })
   }
 
@@ -47,7 +54,7 @@ export class SlackNotifier implements Notifier {
       timeoutMs: timeout,
       signal,
     })
-    if (!answer.ok) return noResponse(answer)
+    if (!answer.ok) return noResponseFailure(answer)
     const words = redactedExcerpt(answer.text, [
       url.pathname,
       ...url.pathname.split('/').filter((part) => part.length > 7),
@@ -55,6 +62,6 @@ export class SlackNotifier implements Notifier {
     if (answer.status !== 200) return failureFromStatus(answer, words)
     if (answer.text.trim() === 'ok') return { ok: true, id: 'ok' }
     const sentence = 'the response (HTTP 200) is not from Slack: check the webhook URL'
-    return refused('malformed-answer', 'later', sentence, { mayHaveArrived: true })
+    return sendFailure('malformed-answer', 'later', sentence, { mayHaveArrived: true })
   }
 }

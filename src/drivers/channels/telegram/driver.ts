@@ -3,19 +3,24 @@ import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
 import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
 import type { SettingsOf } from '../../../ports/settings.ts'
-import { optionsOf } from '../short-url.ts'
+import { parseUrlOptions } from '../short-url.ts'
 
-const CHAT_EXPECTED =
+const INVALID_CHAT_MESSAGE =
   'the id of a chat such as -1001234567890 or the name of a channel such as @my_alerts is expected, followed by :THREAD for a topic'
-const CHAT = /^(?:-?\d{1,16}|@[A-Za-z]\w{3,31})(?::\d{1,10})?$/
+const CHAT_PATTERN = /^(?:-?\d{1,16}|@[A-Za-z]\w{3,31})(?::\d{1,10})?$/
 
-const chat = () => z.union([z.int().transform(String), z.string().regex(CHAT, CHAT_EXPECTED)], { error: CHAT_EXPECTED })
+const chatSchema = () =>
+  z.union([z.int().transform(String), z.string().regex(CHAT_PATTERN, INVALID_CHAT_MESSAGE)], {
+    error: INVALID_CHAT_MESSAGE,
+  })
 
 /** The configuration of a `telegram` channel. */
 export const schema = z.strictObject({
   token: secret('token').describe('The bot token issued by BotFather.'),
   chats: z
-    .union([chat().transform((one) => [one]), z.array(chat()).min(1).max(20)], { error: CHAT_EXPECTED })
+    .union([chatSchema().transform((one) => [one]), z.array(chatSchema()).min(1).max(20)], {
+      error: INVALID_CHAT_MESSAGE,
+    })
     .describe(
       'The chat or list of chats to send to. Each is the ID of a user, group or channel, or the `@name` of a public channel. Use `ID:THREAD` for a topic in a group.',
     ),
@@ -46,8 +51,8 @@ export const telegramDriver = {
   },
 } satisfies ChannelDriver<TelegramSettings>
 
-const NAMES = { chats: 'chats', channels: 'chats', notification: 'notification' }
-const IGNORED = ['preview', 'parsemode', 'title']
+const URL_PARAMETER_ALIASES = { chats: 'chats', channels: 'chats', notification: 'notification' }
+const IGNORED_URL_PARAMETERS = ['preview', 'parsemode', 'title']
 
 /** Parses shoutrrr's `telegram://TOKEN@telegram?chats=ID,ID:THREAD,@name`. `notification=no` turns off the sound. */
 export function fromUrl(url: URL): ShortUrlResult<TelegramSettings> {
@@ -55,7 +60,7 @@ export function fromUrl(url: URL): ShortUrlResult<TelegramSettings> {
   if (hostname !== 'telegram' || !/^\d+$/.test(username) || !/^[\w-]+$/.test(password)) {
     return { ok: false, sentence: 'telegram://TOKEN@telegram?chats=ID is expected, with the token of the bot' }
   }
-  const options = optionsOf(url, NAMES, IGNORED)
+  const options = parseUrlOptions(url, URL_PARAMETER_ALIASES, IGNORED_URL_PARAMETERS)
   const chats = (options?.get('chats') ?? '').split(',').filter((chat) => chat !== '')
   if (options === undefined || url.search === '') {
     return { ok: false, sentence: 'only chats and notification may follow the ?' }

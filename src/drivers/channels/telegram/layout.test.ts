@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { parseHtml } from '../../../lab/servers/channels/telegram-html.ts'
-import { MARKUP } from '../testing/markup.ts'
-import { numberedMessage, tokenOf, tokensIn } from '../testing/numbered-message.ts'
+import { MARKUP_INJECTIONS } from '../testing/markup.ts'
+import { alertMarker, findAlertMarkers, numberedMessage } from '../testing/numbered-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
 import { oneLine } from '../wording.ts'
 import { type Post, partsFrom } from './layout.ts'
@@ -24,7 +24,7 @@ describe('the posts of a message', () => {
           const shown = shownBy(body)
           expect(shown.length).toBeGreaterThan(0)
           expect(shown.length).toBeLessThanOrEqual(4096)
-          expect(tokensIn(shown)).toEqual(Array.from({ length: alerts }, (_, nth) => tokenOf(from + nth)))
+          expect(findAlertMarkers(shown)).toEqual(Array.from({ length: alerts }, (_, nth) => alertMarker(from + nth)))
           if (index > 0) expect([...partsFrom(from, message, plain)]).toEqual(parts.slice(index))
           from += alerts
         }
@@ -49,7 +49,7 @@ describe('the posts of a message', () => {
     expect([1, 5, 10, 100, 1000].map(posts)).toEqual([1, 5, 5, 13, 125])
   })
 
-  it.each(MARKUP)('Telegram posts show %j literally', (text) => {
+  it.each(MARKUP_INJECTIONS)('Telegram posts show %j literally', (text) => {
     const alert = sampleAlert({ summary: `x ${text}`, description: text })
     const message = sampleMessage({ title: text, late: text, alerts: [alert] })
     for (const plain of [false, true]) {

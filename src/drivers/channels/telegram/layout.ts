@@ -1,16 +1,16 @@
 import type { Message, MessageAlert } from '../../../ports/notifier.ts'
-import { type Escape, escapeAndTruncate } from '../fit.ts'
-import { linesWithoutLinks, links } from '../links.ts'
-import { mapLazily, type Part, packIntoGroups, sizePerAlert } from '../parts.ts'
-import { isAllInTitle, oneLine, severityLabel, titleLine } from '../wording.ts'
+import { type EscapeFunction, escapeAndTruncate } from '../fit.ts'
+import { alertLinks, linesWithoutLinks } from '../links.ts'
+import { type MessagePart, mapLazily, packIntoGroups, sizePerAlert } from '../parts.ts'
+import { oneLine, severityLabel, titleContainsSummary, titleLine } from '../wording.ts'
 
 /**
  * The maximum number of characters in a message, not counting markup (https://core.telegram.org/bots/api#sendmessage).
  */
-const MAX_TEXT = 4096
-const MAX_TITLE = 300
+const MAX_TEXT_LENGTH = 4096
+const MAX_TITLE_LENGTH = 300
 const MAX_DELAY_NOTE_LENGTH = 300
-const MAX_HEADLINE = 300
+const MAX_HEADLINE_LENGTH = 300
 
 export type Post = { readonly text: string; readonly parse_mode?: 'HTML' }
 
@@ -18,17 +18,21 @@ export type Post = { readonly text: string; readonly parse_mode?: 'HTML' }
  * Splits the alerts from index `from` onward into posts. The more alerts there are, the more each is truncated, but
  * none is omitted. Resuming at a later post yields the same grouping.
  */
-export function* partsFrom(from: number, message: Message, plain: boolean): Generator<Part<Post>> {
-  const form = plain ? PLAIN : HTML
-  const title = form.bold(form.text(titleLine(message), MAX_TITLE))
+export function* partsFrom(from: number, message: Message, plain: boolean): Generator<MessagePart<Post>> {
+  const form = plain ? PLAIN_FORMAT : HTML_FORMAT
+  const title = form.bold(form.text(titleLine(message), MAX_TITLE_LENGTH))
   const late = form.text(oneLine(message.late ?? ''), MAX_DELAY_NOTE_LENGTH)
   const first = late === '' ? title : `${title}\n${late}`
   const next = `${title} (continued)`
-  const room = MAX_TEXT - Math.max(form.sizeOf(first), form.sizeOf(next))
+  const room = MAX_TEXT_LENGTH - Math.max(form.sizeOf(first), form.sizeOf(next))
   const max = sizePerAlert(message.alerts.length, { total: 20_000, min: 500, max: room - 2 })
-  const texts = mapLazily(message.alerts.slice(from), (alert) => textOf(alert, message, form, max))
+  const texts = mapLazily(message.alerts.slice(from), (alert) => renderAlert(alert, message, form, max))
   let head = from === 0 ? first : next
-  for (const group of packIntoGroups(texts, { count: MAX_TEXT, size: room, sizeOf: (text) => form.sizeOf(text) + 2 })) {
+  for (const group of packIntoGroups(texts, {
+    count: MAX_TEXT_LENGTH,
+    size: room,
+    sizeOf: (text) => form.sizeOf(text) + 2,
+  })) {
     const text = [head, ...group].join('\n\n')
     yield { alerts: group.length, body: plain ? { text } : { text, parse_mode: 'HTML' } }
     head = next
@@ -36,12 +40,12 @@ export function* partsFrom(from: number, message: Message, plain: boolean): Gene
 }
 
 /** Renders one alert in at most `max` characters. Links are omitted if they would take too much of the room. */
-function textOf(alert: MessageAlert, message: Message, form: TextFormat, max: number): string {
-  const head = isAllInTitle(message)
+function renderAlert(alert: MessageAlert, message: Message, form: TextFormat, max: number): string {
+  const head = titleContainsSummary(message)
     ? ''
-    : `${form.bold(form.text(oneLine(`${severityLabel(alert)} ${alert.summary}`), MAX_HEADLINE))}\n`
-  const found = links(alert).map(({ word, address }) => form.link(word, address))
-  const row = found.length === 0 ? '' : `\n${found.join(form === HTML ? ' · ' : '\n')}`
+    : `${form.bold(form.text(oneLine(`${severityLabel(alert)} ${alert.summary}`), MAX_HEADLINE_LENGTH))}\n`
+  const found = alertLinks(alert).map(({ word, address }) => form.link(word, address))
+  const row = found.length === 0 ? '' : `\n${found.join(form === HTML_FORMAT ? ' · ' : '\n')}`
   const left = max - form.sizeOf(head)
   const kept = form.sizeOf(row) <= left / 2 ? row : ''
   const lines = linesWithoutLinks(alert, message).join('\n')
@@ -56,10 +60,10 @@ const WORD_JOINER = '\u2060'
  * Escapes untrusted text for `parse_mode` HTML (https://core.telegram.org/bots/api#html-style). Telegram treats `@name`
  * as a mention in every mode and has no escape for it, so a word joiner is inserted.
  */
-const escapeHtml: Escape = (character, at, text) => ENTITIES[character] ?? escapeMention(character, at, text)
+const escapeHtml: EscapeFunction = (character, at, text) => ENTITIES[character] ?? escapeMention(character, at, text)
 
 /** Neutralizes mentions in untrusted text. */
-const escapeMention: Escape = (character, at, text) => {
+const escapeMention: EscapeFunction = (character, at, text) => {
   if (character !== '@' || !/[A-Za-z]/.test(text[at + 1] ?? '') || /\w/.test(text[at - 1] ?? '')) return character
   return `@${WORD_JOINER}`
 }
@@ -75,14 +79,14 @@ type TextFormat = {
   sizeOf(written: string): number
 }
 
-const HTML: TextFormat = {
+const HTML_FORMAT: TextFormat = {
   text: (from, max) => escapeAndTruncate(from, max, escapeHtml, (piece) => (piece.startsWith('&') ? 1 : piece.length)),
   bold: (written) => `<b>${written}</b>`,
   link: (word, address) => `<a href="${address.replaceAll('&', '&amp;')}">${word}</a>`,
   sizeOf: (written) => written.replace(/<[^>]*>/g, '').replace(/&\w+;/g, '&').length,
 }
 
-const PLAIN: TextFormat = {
+const PLAIN_FORMAT: TextFormat = {
   text: (from, max) => escapeAndTruncate(from, max, escapeMention),
   bold: (written) => written,
   link: (word, address) => `${word}: ${address.replace(MENTION_IN_URL, '%40')}`,

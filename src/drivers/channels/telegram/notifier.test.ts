@@ -4,8 +4,8 @@ import { InMemorySecret } from '../../../config/secret.ts'
 import { ChannelServer } from '../../../lab/servers/channels/channel-server.ts'
 import { TelegramEmulator, type TelegramOptions } from '../../../lab/servers/channels/telegram.ts'
 import type { SendOutcome, SendRequest } from '../../../ports/notifier.ts'
-import { FAULTS, never } from '../testing/faults.ts'
-import { numberedMessage, tokenOf, tokensIn } from '../testing/numbered-message.ts'
+import { FAULTS, neverAborted } from '../testing/faults.ts'
+import { alertMarker, findAlertMarkers, numberedMessage } from '../testing/numbered-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
 import { schema } from './driver.ts'
 import { TelegramNotifier } from './notifier.ts'
@@ -33,7 +33,7 @@ async function bench(options: TelegramOptions = {}, settings: Record<string, unk
   const make = () => new TelegramNotifier('ops', { ...parsed, token }, clock)
   const notifier = make()
   const send = (request: Partial<SendRequest> = {}, by = notifier) =>
-    by.send({ message: sampleMessage(), plain: false, ...request }, never)
+    by.send({ message: sampleMessage(), plain: false, ...request }, neverAborted)
   const pass = (ms: number) => {
     now += ms
   }
@@ -53,7 +53,7 @@ function refIn(outcome: SendOutcome): string {
 
 function longMessage(count: number) {
   const alerts = Array.from({ length: count }, (_, nth) =>
-    sampleAlert({ incident: nth, summary: `${tokenOf(nth)} is down`, description: 'long '.repeat(2000) }),
+    sampleAlert({ incident: nth, summary: `${alertMarker(nth)} is down`, description: 'long '.repeat(2000) }),
   )
   return sampleMessage({ title: 'much is down', alerts })
 }
@@ -117,7 +117,7 @@ describe('a message', () => {
         expect(await send({ message, plain })).toMatchObject({ ok: true })
         const sent = manners.messages.slice(seen)
         seen = manners.messages.length
-        expect(tokensIn(sent.map(({ text }) => text))).toEqual(message.alerts.map((_, nth) => tokenOf(nth)))
+        expect(findAlertMarkers(sent.map(({ text }) => text))).toEqual(message.alerts.map((_, nth) => alertMarker(nth)))
         expect(sent.flatMap(({ called }) => called)).toEqual([])
         for (const { links } of sent) for (const link of links) expect(link).toMatch(/^https?:/)
       }),
@@ -182,7 +182,7 @@ describe('service failures', () => {
       const { server } = await bench()
       const settings = schema.omit({ token: true }).parse({ chats: A, apiUrl: server.url })
       const notifier = new TelegramNotifier('ops', { ...settings, token: new InMemorySecret(text) })
-      const outcome = await notifier.send({ message: sampleMessage(), plain: false }, never)
+      const outcome = await notifier.send({ message: sampleMessage(), plain: false }, neverAborted)
       expect(refusalIn(outcome)).toMatchObject({ code: 'rejected', advice: 'later' })
       expect(server.requests).toEqual([])
     },
@@ -190,7 +190,7 @@ describe('service failures', () => {
 
   it('an unreadable Telegram token is a retryable failure', async () => {
     const notifier = new TelegramNotifier('ops', schema.parse({ token: { env: 'NO_SUCH_TOKEN' }, chats: 1 }))
-    const outcome = await notifier.send({ message: sampleMessage(), plain: false }, never)
+    const outcome = await notifier.send({ message: sampleMessage(), plain: false }, neverAborted)
     expect(refusalIn(outcome)).toMatchObject({ code: 'secret-missing', advice: 'later' })
   })
 
@@ -261,7 +261,7 @@ describe('several chats', () => {
     }
     for (const chat of [A, B]) {
       const texts = manners.messages.filter((sent) => sent.chat === chat).map(({ text }) => text)
-      expect(tokensIn(texts)).toEqual(message.alerts.map((_, nth) => tokenOf(nth)))
+      expect(findAlertMarkers(texts)).toEqual(message.alerts.map((_, nth) => alertMarker(nth)))
     }
   })
 })
@@ -279,7 +279,9 @@ describe('a message of several posts', () => {
       stop()
       server.mode = 'up'
       expect(await send({ message, progress: refusal.progress ?? '' })).toMatchObject({ ok: true })
-      expect(tokensIn(manners.messages.map(({ text }) => text))).toEqual(message.alerts.map((_, nth) => tokenOf(nth)))
+      expect(findAlertMarkers(manners.messages.map(({ text }) => text))).toEqual(
+        message.alerts.map((_, nth) => alertMarker(nth)),
+      )
     },
   )
 })

@@ -2,21 +2,21 @@ import { parseJsonObject } from '../../../core/json.ts'
 import { type HttpFailure, type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
 import type { Notifier, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import {
+  catchMissingSecret,
   failureFromStatus,
-  finalIfPlain,
-  noResponse,
+  noResponseFailure,
+  permanentIfAlreadyPlain,
   redactedExcerpt,
-  refused,
-  resendIfFinal,
-  withSecrets,
+  resendIfEditRejected,
+  sendFailure,
 } from '../outcome.ts'
 import {
   isAllSent,
   NO_PROGRESS,
+  type PostFailure,
   type PostResult,
   type Progress,
   parseProgress,
-  type Refusal,
   sendParts,
   waitForRateLimit,
 } from '../parts.ts'
@@ -26,10 +26,10 @@ import { type Post, partsFrom } from './layout.ts'
 /** The delivery progress of a message in each chat. */
 type ProgressByChat = Readonly<Record<string, Progress>>
 
-type Refused = { readonly chat: string; readonly refusal: Refusal }
+type ChatFailure = { readonly chat: string; readonly refusal: PostFailure }
 
 /** If sending fails for several chats, the retry strategy that comes first in this list is used. */
-const ADVICE_PRIORITY = ['anew', 'later', 'plain', 'never'] as const
+const RETRY_ADVICE_PRIORITY = ['anew', 'later', 'plain', 'never'] as const
 
 /**
  * Sends messages through a Telegram bot. It can edit them but not read them back, because bots cannot read chat
@@ -53,12 +53,13 @@ export class TelegramNotifier implements Notifier {
   }
 
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
-    return withSecrets(async () => {
-      if (!this.#client.hasToken()) return refused('rejected', 'later', 'the token is not of the form 123456:ABC-DEF')
+    return catchMissingSecret(async () => {
+      if (!this.#client.hasValidToken())
+        return sendFailure('rejected', 'later', 'the token is not of the form 123456:ABC-DEF')
       const before = parseChatProgress(request.progress)
       const old = parseChatProgress(request.edit)
       let reached: ProgressByChat = before
-      const refusals: Refused[] = []
+      const refusals: ChatFailure[] = []
       for (const chat of this.#settings.chats) {
         const { progress, stopped } = await this.#sendTo(chat, request, before[chat], old[chat], signal)
         reached = { ...reached, [chat]: progress }
@@ -66,7 +67,7 @@ export class TelegramNotifier implements Notifier {
         // The service itself is failing, so the remaining chats would fail too.
         if (stopped !== undefined && isServiceFailure(stopped)) break
       }
-      return this.#outcome(reached, refusals, request)
+      return this.#combineOutcomes(reached, refusals, request)
     })
   }
 
@@ -78,7 +79,7 @@ export class TelegramNotifier implements Notifier {
     before = NO_PROGRESS,
     { ids: old } = NO_PROGRESS,
     signal: AbortSignal,
-  ): Promise<{ readonly progress: Progress; readonly stopped?: Refusal }> {
+  ): Promise<{ readonly progress: Progress; readonly stopped?: PostFailure }> {
     if (isAllSent(before, message.alerts.length)) return { progress: before }
     const waiting = await waitForRateLimit((this.#rateLimitedUntil.get(chat) ?? 0) - this.#now(), signal)
     if (waiting !== undefined) return { progress: before, stopped: waiting }
@@ -88,7 +89,7 @@ export class TelegramNotifier implements Notifier {
       const edited = await this.#client.edit(chat, id, body, signal)
       // If the chat has blocked the bot, the message is not sent again. That would fail too, and the other chats would
       // get a duplicate.
-      return !edited.ok && edited.advice === 'never' ? edited : resendIfFinal(edited, plain)
+      return !edited.ok && edited.advice === 'never' ? edited : resendIfEditRejected(edited, plain)
     }
     const way = { withinMs: this.#settings.timeout, signal, now: this.#now }
     const end = await sendParts(partsFrom(before.alerts, message, plain), before, post, way)
@@ -102,13 +103,17 @@ export class TelegramNotifier implements Notifier {
     return end
   }
 
-  #outcome(reached: ProgressByChat, refusals: readonly Refused[], { message, plain }: SendRequest): SendOutcome {
+  #combineOutcomes(
+    reached: ProgressByChat,
+    refusals: readonly ChatFailure[],
+    { message, plain }: SendRequest,
+  ): SendOutcome {
     const written = Object.fromEntries(Object.entries(reached).filter(([, { ids }]) => ids.length > 0))
-    const advice = ADVICE_PRIORITY.find((wanted) => refusals.some(({ refusal }) => refusal.advice === wanted))
+    const advice = RETRY_ADVICE_PRIORITY.find((wanted) => refusals.some(({ refusal }) => refusal.advice === wanted))
     const first = refusals.find(({ refusal }) => refusal.advice === advice)
     if (first === undefined) return { ok: true, ref: JSON.stringify(written) }
     const waits = refusals.flatMap(({ refusal }) => refusal.retryAfterMs ?? [])
-    const refusal = finalIfPlain(first.refusal, plain)
+    const refusal = permanentIfAlreadyPlain(first.refusal, plain)
     const all = this.#settings.chats.length
     const sent = Object.values(reached).filter((progress) => isAllSent(progress, message.alerts.length)).length
     return {
@@ -123,7 +128,7 @@ export class TelegramNotifier implements Notifier {
   }
 }
 
-function isServiceFailure({ code, advice }: Refusal): boolean {
+function isServiceFailure({ code, advice }: PostFailure): boolean {
   return (advice === 'later' && code !== 'rate-limited') || code === 'credentials-refused'
 }
 
@@ -148,7 +153,7 @@ class TelegramClient {
     this.#settings = settings
   }
 
-  hasToken(): boolean {
+  hasValidToken(): boolean {
     return /^\d+:[\w-]+$/.test(this.#token())
   }
 
@@ -163,27 +168,27 @@ class TelegramClient {
       ...NO_LINK_PREVIEW,
     }
     const token = this.#token()
-    return toPostResult(await this.#toChat('sendMessage', token, id, { ...post, ...options }, signal), token)
+    return toPostResult(await this.#callWithMigration('sendMessage', token, id, { ...post, ...options }, signal), token)
   }
 
   async edit(chat: string, message: string, post: Post, signal: AbortSignal): Promise<PostResult> {
     const [id = ''] = chat.split(':')
     const token = this.#token()
     const body = { ...post, message_id: Number(message), ...NO_LINK_PREVIEW }
-    return toPostResult(await this.#toChat('editMessageText', token, id, body, signal), token, message)
+    return toPostResult(await this.#callWithMigration('editMessageText', token, id, body, signal), token, message)
   }
 
   /** Deletes a post and ignores failures. For example, Telegram does not delete messages older than two days. */
   async remove(chat: string, message: string, signal: AbortSignal): Promise<void> {
     const [id = ''] = chat.split(':')
-    await this.#toChat('deleteMessage', this.#token(), id, { message_id: Number(message) }, signal)
+    await this.#callWithMigration('deleteMessage', this.#token(), id, { message_id: Number(message) }, signal)
   }
 
   #token(): string {
     return this.#settings.token.reveal().trim()
   }
 
-  async #toChat(method: string, token: string, id: string, body: object, signal: AbortSignal) {
+  async #callWithMigration(method: string, token: string, id: string, body: object, signal: AbortSignal) {
     const answer = await this.#call(method, token, this.#migratedChats.get(id) ?? id, body, signal)
     const moved = migratedChatId(answer)
     if (moved === undefined) return answer
@@ -232,17 +237,17 @@ const MESSAGE_NOT_EDITABLE =
  * succeeds.
  */
 function toPostResult(answer: HttpResponse | HttpFailure, token: string, edited?: string): PostResult {
-  if (!answer.ok) return noResponse(answer)
+  if (!answer.ok) return noResponseFailure(answer)
   const said = bodyOf(answer)
   if (answer.status !== 200) {
     if (edited !== undefined && /message is not modified/i.test(String(said?.description)))
       return { ok: true, id: edited }
-    return refusalOf(answer, said, token)
+    return failureFromResponse(answer, said, token)
   }
   const id = typeof said?.result === 'object' && said.ok === true ? said.result?.message_id : undefined
   if (typeof id !== 'number') {
     const sentence = 'the response (HTTP 200) is not from Telegram: check apiUrl'
-    return refused('malformed-answer', 'later', sentence, { mayHaveArrived: true })
+    return sendFailure('malformed-answer', 'later', sentence, { mayHaveArrived: true })
   }
   return { ok: true, id: String(id) }
 }
@@ -253,7 +258,7 @@ export function migratedChatId(answer: HttpResponse | HttpFailure): string | und
   return Number.isInteger(id) ? String(id) : undefined
 }
 
-function refusalOf(answer: HttpResponse, said: TelegramResponse | undefined, token: string): Refusal {
+function failureFromResponse(answer: HttpResponse, said: TelegramResponse | undefined, token: string): PostFailure {
   const { status } = answer
   const secrets = [token, token.split(':')[1] ?? '']
   const words = redactedExcerpt(typeof said?.description === 'string' ? said.description : answer.text, secrets)
@@ -262,14 +267,14 @@ function refusalOf(answer: HttpResponse, said: TelegramResponse | undefined, tok
     const seconds = said?.parameters?.retry_after
     const askedMs =
       typeof seconds === 'number' && seconds >= 0 && seconds <= 86_400 ? Math.ceil(seconds * 1000) : undefined
-    return refused('rate-limited', 'later', sentence, { retryAfterMs: askedMs ?? answer.retryAfterMs ?? 1000 })
+    return sendFailure('rate-limited', 'later', sentence, { retryAfterMs: askedMs ?? answer.retryAfterMs ?? 1000 })
   }
-  if (status === 400 && MESSAGE_NOT_EDITABLE.test(words)) return refused('not-found', 'anew', sentence)
-  if (status === 400 && CHAT_NOT_FOUND.test(words)) return refused('not-found', 'never', sentence)
+  if (status === 400 && MESSAGE_NOT_EDITABLE.test(words)) return sendFailure('not-found', 'anew', sentence)
+  if (status === 400 && CHAT_NOT_FOUND.test(words)) return sendFailure('not-found', 'never', sentence)
   // The bot was removed from this chat or blocked in it. Other chats may still work.
-  if (status === 403) return refused('rejected', 'never', sentence)
+  if (status === 403) return sendFailure('rejected', 'never', sentence)
   if (status === 404)
-    return refused('not-found', 'never', `${sentence}: there is no such bot, or no Bot API at its address`)
+    return sendFailure('not-found', 'never', `${sentence}: there is no such bot, or no Bot API at its address`)
   return failureFromStatus(answer, words)
 }
 

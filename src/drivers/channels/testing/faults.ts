@@ -1,6 +1,6 @@
 import type { NotifyFailure, SendOutcome } from '../../../ports/notifier.ts'
 
-export const never: AbortSignal = new AbortController().signal
+export const neverAborted: AbortSignal = new AbortController().signal
 
 type Fault = {
   readonly mode: 'ratelimit' | 'error' | 'not-found' | 'reset' | 'hang' | 'garbage' | 'lost'
@@ -20,10 +20,10 @@ export const FAULTS: readonly Fault[] = [
   { mode: 'lost', code: 'unreachable', advice: 'later', mayHaveArrived: true },
 ]
 
-export type Refusal = Extract<SendOutcome, { ok: false }>
+export type SendFailure = Extract<SendOutcome, { ok: false }>
 
 /** Returns the failure of an attempt, and throws if the attempt succeeded. */
-export function refusalOf(outcome: SendOutcome): Refusal {
+export function expectFailure(outcome: SendOutcome): SendFailure {
   if (outcome.ok) throw new Error('a refusal was expected')
   return outcome
 }

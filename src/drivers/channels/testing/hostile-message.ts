@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import type { Message, MessageAlert } from '../../../ports/notifier.ts'
-import { isAllInTitle, oneLine, severityLabel } from '../wording.ts'
+import { oneLine, severityLabel, titleContainsSummary } from '../wording.ts'
 
-const NASTY = [
+const MALICIOUS_STRINGS = [
   '<b>bold</b><script>alert(1)</script>',
   '*bold* _it_ [link](javascript:alert(1)) `code` ```',
   '@everyone <!channel> <@123>',
@@ -16,18 +16,18 @@ const NASTY = [
 ]
 
 /** Generates arbitrary label text of up to a few thousand characters. */
-const text = fc.oneof(
+const arbitraryText = fc.oneof(
   fc.string({ maxLength: 60 }),
   fc.string({ unit: 'binary', maxLength: 60 }),
-  fc.constantFrom(...NASTY),
+  fc.constantFrom(...MALICIOUS_STRINGS),
   fc
-    .tuple(fc.constantFrom(...NASTY, '"', '\\', '漢', '🔥', 'x '), fc.integer({ min: 1, max: 1500 }))
+    .tuple(fc.constantFrom(...MALICIOUS_STRINGS, '"', '\\', '漢', '🔥', 'x '), fc.integer({ min: 1, max: 1500 }))
     .map(([word, times]) => {
       return word.repeat(Math.min(times, Math.ceil(3000 / word.length)))
     }),
 )
 
-const address = fc.oneof(
+const arbitraryUrl = fc.oneof(
   fc.constantFrom(
     'https://example.org/runbook#a',
     'javascript:alert(1)',
@@ -36,31 +36,34 @@ const address = fc.oneof(
     'http://[::1]/"\\',
   ),
   fc.webUrl({ size: 'large', withQueryParameters: true }),
-  text,
+  arbitraryText,
 )
 
 /** Generates timestamps, including invalid ones, because they come from other machines' clocks. */
-const moment = fc.oneof(fc.integer({ min: 1_700_000_000_000, max: 1_900_000_000_000 }), fc.constantFrom(0, -1, 9e15))
-const severity = fc.constantFrom('info', 'warning', 'critical', 'emergency')
-const status = fc.constantFrom('firing', 'resolved', 'notice')
+const arbitraryTimestamp = fc.oneof(
+  fc.integer({ min: 1_700_000_000_000, max: 1_900_000_000_000 }),
+  fc.constantFrom(0, -1, 9e15),
+)
+const arbitrarySeverity = fc.constantFrom('info', 'warning', 'critical', 'emergency')
+const arbitraryStatus = fc.constantFrom('firing', 'resolved', 'notice')
 
-const alert: fc.Arbitrary<MessageAlert> = fc.record(
+const arbitraryAlert: fc.Arbitrary<MessageAlert> = fc.record(
   {
     incident: fc.nat(),
     fingerprint: fc.constant('a1b2c3d4e5f60718'),
     event: fc.constantFrom('firing', 'escalated', 'reminder', 'resolved', 'notice'),
-    status,
-    severity,
-    summary: text,
-    description: text,
-    labels: fc.dictionary(fc.string({ minLength: 1, maxLength: 10 }), text, { maxKeys: 4 }),
-    annotations: fc.dictionary(fc.string({ minLength: 1, maxLength: 10 }), text, { maxKeys: 2 }),
-    startsMs: moment,
-    endsMs: moment,
-    runbookUrl: address,
-    link: address,
-    acknowledgedBy: text,
-    timeline: fc.array(fc.record({ atMs: moment, sentence: text }), { maxLength: 4 }),
+    status: arbitraryStatus,
+    severity: arbitrarySeverity,
+    summary: arbitraryText,
+    description: arbitraryText,
+    labels: fc.dictionary(fc.string({ minLength: 1, maxLength: 10 }), arbitraryText, { maxKeys: 4 }),
+    annotations: fc.dictionary(fc.string({ minLength: 1, maxLength: 10 }), arbitraryText, { maxKeys: 2 }),
+    startsMs: arbitraryTimestamp,
+    endsMs: arbitraryTimestamp,
+    runbookUrl: arbitraryUrl,
+    link: arbitraryUrl,
+    acknowledgedBy: arbitraryText,
+    timeline: fc.array(fc.record({ atMs: arbitraryTimestamp, sentence: arbitraryText }), { maxLength: 4 }),
     folded: fc.nat({ max: 500 }),
   },
   {
@@ -87,21 +90,24 @@ export const hostileMessage: fc.Arbitrary<Message> = fc.record(
     key: fc.stringMatching(/^[A-Za-z0-9-]{1,80}$/),
     thread: fc.stringMatching(/^[A-Za-z0-9-]{1,80}$/),
     kind: fc.constantFrom('alerts', 'digest', 'drill', 'test'),
-    status,
-    severity,
-    title: text,
-    alerts: fc.oneof(fc.array(alert, { maxLength: 3 }), fc.array(alert, { minLength: 20, maxLength: 60, size: 'max' })),
-    late: text,
+    status: arbitraryStatus,
+    severity: arbitrarySeverity,
+    title: arbitraryText,
+    alerts: fc.oneof(
+      fc.array(arbitraryAlert, { maxLength: 3 }),
+      fc.array(arbitraryAlert, { minLength: 20, maxLength: 60, size: 'max' }),
+    ),
+    late: arbitraryText,
     createdMs: fc.constant(1_772_331_060_000),
-    sender: text,
+    sender: arbitraryText,
     timeZone: fc.constantFrom('Europe/Berlin', 'UTC', 'Nowhere/Land'),
   },
   { requiredKeys: ['key', 'thread', 'kind', 'status', 'severity', 'title', 'alerts', 'createdMs', 'sender'] },
 )
 
 /** Returns the indexes of the alerts whose summaries do not appear in the texts in the expected order. */
-export function missingIn(texts: readonly string[], message: Message): readonly number[] {
-  if (isAllInTitle(message)) return []
+export function missingAlertIndexes(texts: readonly string[], message: Message): readonly number[] {
+  if (titleContainsSummary(message)) return []
   const all = texts.join('\n')
   let from = 0
   return message.alerts.flatMap(({ status, severity, summary }, index) => {

@@ -1,5 +1,5 @@
 /** Label values that could break out of a channel's text format, deliberately or by accident. */
-export const MARKUP = [
+export const MARKUP_INJECTIONS = [
   '@everyone @here <@1> <@&2> <#3> <!channel> <!here|x> <@U123> @channel',
   '**bold** *it* _it_ ~~no~~ ~no~ ||spoiler|| `code` ```js\nblock```',
   '# heading\n## heading\n-# small\n- list\n+ list\n> quote\n>>> quotes\n1. one',

@@ -3,17 +3,17 @@ import type { Message } from '../../../ports/notifier.ts'
 import { hostileMessage } from './hostile-message.ts'
 
 /** Returns the marker that starts the summary of the `nth` alert. It survives escaping and truncation. */
-export function tokenOf(nth: number): string {
+export function alertMarker(nth: number): string {
   return `alert${nth}of`
 }
 
 /** Returns the alert markers in the sent data, in order. */
-export function tokensIn(sent: unknown): string[] {
+export function findAlertMarkers(sent: unknown): string[] {
   return JSON.stringify(sent).match(/\balert\d+of\b/g) ?? []
 }
 
 /** Generates worst-case messages in which each alert has a unique marker. */
 export const numberedMessage: fc.Arbitrary<Message> = hostileMessage.map((message) => ({
   ...message,
-  alerts: message.alerts.map((alert, nth) => ({ ...alert, summary: `${tokenOf(nth)} ${alert.summary}` })),
+  alerts: message.alerts.map((alert, nth) => ({ ...alert, summary: `${alertMarker(nth)} ${alert.summary}` })),
 }))

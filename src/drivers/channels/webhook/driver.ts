@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { InMemorySecret, type Revealable } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
-import { pinning } from '../../../io/tls/pinning.ts'
+import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
 import type { SettingsOf } from '../../../ports/settings.ts'
 import { invalidShortUrl, parseYesNo } from '../short-url.ts'
@@ -9,7 +9,7 @@ import { invalidShortUrl, parseYesNo } from '../short-url.ts'
 const HEADER_NAME = /^[A-Za-z0-9!#$%&'*+.^_`|~-]{1,100}$/
 const HEADER_VALUE = /^[\t\x20-\x7e]*$/
 /** Matches the headers that the watchdog or the HTTP client sets. */
-const RESERVED =
+const RESERVED_HEADERS =
   /^(?:content-type|content-length|host|connection|transfer-encoding|expect|upgrade|te|trailer|user-agent|x-watchdog-.*)$/i
 
 export const schema = z
@@ -28,7 +28,7 @@ export const schema = z
         z
           .string()
           .regex(HEADER_NAME, 'the name of a header is expected')
-          .refine((name) => !RESERVED.test(name), 'this header is set by the program itself'),
+          .refine((name) => !RESERVED_HEADERS.test(name), 'this header is set by the program itself'),
         z.union([
           z.string().regex(HEADER_VALUE, 'a header value must be one line of printable ASCII'),
           secret('header'),
@@ -41,7 +41,7 @@ export const schema = z
       .describe(
         'The secret for signing each message with `X-Watchdog-Signature: t=SECONDS,v1=HEX`, the HMAC-SHA256 of the seconds, a dot and the body.',
       ),
-    tls: pinning().optional(),
+    tls: tlsSchema().optional(),
     timeout: duration(100, 60_000).prefault('10s').describe('The timeout for one request.'),
   })
   .refine(({ token, headers }) => token === undefined || !Object.keys(headers).some(isAuthorization), {
@@ -59,7 +59,7 @@ const METHODS = ['POST', 'PUT', 'PATCH', 'GET'] as const
 export type Method = (typeof METHODS)[number]
 
 /** The body format that a short URL specifies. */
-export type BodyForm = {
+export type BodyFormat = {
   /** Whether to send only these fields, as shoutrrr does with `template=json`. */
   readonly only: boolean
   readonly titleKey?: string | undefined
@@ -71,7 +71,7 @@ export type BodyForm = {
 export type WebhookSettings = SettingsOf<typeof schema> & {
   /** Only a short URL can set the method and the body format. */
   readonly method?: Method
-  readonly form?: BodyForm
+  readonly form?: BodyFormat
 }
 
 /** The channel driver that posts each message as JSON over HTTP. The format of the body is documented in payload.ts. */
@@ -90,7 +90,7 @@ export const webhookDriver = {
 /**
  * These parameters configure the channel. To keep one in the target URL, prefix it with two underscores (`__title`).
  */
-const OPTIONS = ['contenttype', 'disabletls', 'template', 'title', 'titlekey', 'messagekey', 'method']
+const CHANNEL_URL_PARAMETERS = ['contenttype', 'disabletls', 'template', 'title', 'titlekey', 'messagekey', 'method']
 /** Matches the headers that a short URL may not set, because they belong to HTTP or to the watchdog. */
 const FORBIDDEN_URL_HEADERS =
   /^(?:content-length|host|connection|transfer-encoding|expect|upgrade|te|trailer|x-watchdog-.*)$/i
@@ -133,7 +133,7 @@ export function fromUrl(url: URL): ShortUrlResult<WebhookSettings> {
   ) {
     return invalidShortUrl('a header (@NAME=VALUE) cannot be sent: it is reserved or contains invalid characters')
   }
-  const form = formOf(options, extra)
+  const form = bodyFormatOf(options, extra)
   return {
     ok: true,
     settings: {
@@ -157,22 +157,23 @@ function classifyQuery(search: string): Query {
   }
   for (const part of search.slice(1).split('&')) {
     const [name = '', value = ''] = [...new URLSearchParams(part)][0] ?? []
-    if (/^@./.test(name)) put(headers, headerName(name.slice(1)), value)
+    if (/^@./.test(name)) put(headers, toHeaderName(name.slice(1)), value)
     else if (/^\$./.test(name)) put(extra, name.slice(1), value)
-    else if (OPTIONS.includes(name.toLowerCase())) put(options, name.toLowerCase(), value)
-    else if (name.startsWith('__') && OPTIONS.includes(name.slice(2).toLowerCase())) kept.push(part.replace('__', ''))
+    else if (CHANNEL_URL_PARAMETERS.includes(name.toLowerCase())) put(options, name.toLowerCase(), value)
+    else if (name.startsWith('__') && CHANNEL_URL_PARAMETERS.includes(name.slice(2).toLowerCase()))
+      kept.push(part.replace('__', ''))
     else if (part !== '') kept.push(part)
   }
   return { kept, headers, extra, options }
 }
 
 /** Converts a name such as `acceptLanguage` to `accept-language`. A name that contains a dash is only lowercased. */
-function headerName(name: string): string {
+function toHeaderName(name: string): string {
   const dashed = name.includes('-') ? name : name.replace(/(?<=[a-z0-9])(?=[A-Z])/g, '-')
   return dashed.toLowerCase()
 }
 
-function formOf(options: Query['options'], extra: Query['extra']): BodyForm | undefined {
+function bodyFormatOf(options: Query['options'], extra: Query['extra']): BodyFormat | undefined {
   const only = (options.get('template') ?? '') !== ''
   const [titleKey, messageKey] = [options.get('titlekey') || undefined, options.get('messagekey') || undefined]
   if (!only && titleKey === undefined && messageKey === undefined && extra.size === 0) return undefined

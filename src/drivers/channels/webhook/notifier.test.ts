@@ -6,7 +6,7 @@ import { InMemorySecret, Secret } from '../../../config/secret.ts'
 import { ChannelServer } from '../../../lab/servers/channels/channel-server.ts'
 import { WebhookEmulator, type WebhookOptions } from '../../../lab/servers/channels/webhook.ts'
 import type { Message, SendRequest } from '../../../ports/notifier.ts'
-import { FAULTS, never, refusalOf } from '../testing/faults.ts'
+import { expectFailure, FAULTS, neverAborted } from '../testing/faults.ts'
 import { hostileMessage } from '../testing/hostile-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
 import type { WebhookSettings } from './driver.ts'
@@ -23,7 +23,7 @@ async function lab(options: WebhookOptions = {}, own: (url: string) => Partial<W
   open.push(server)
   const settings: WebhookSettings = { url: `${server.url}/hook`, headers: {}, timeout: 5_000, ...own(server.url) }
   const notifier = await webhookDriver.create('hook', settings)
-  return { manners, server, notifier, send: (request: SendRequest) => notifier.send(request, never) }
+  return { manners, server, notifier, send: (request: SendRequest) => notifier.send(request, neverAborted) }
 }
 
 /** Creates a notifier from a short URL in which `generic://` replaces the server's `http://`. */
@@ -32,7 +32,7 @@ async function byShortUrl(query: string, options: WebhookOptions = {}) {
   const made = webhookDriver.fromUrl(new URL(`${server.url.replace('http:', 'generic+http:')}/hook?${query}`))
   if (!made.ok) throw new Error(made.sentence)
   const notifier = await webhookDriver.create('hook', made.settings)
-  return { server, manners, send: (request: SendRequest) => notifier.send(request, never) }
+  return { server, manners, send: (request: SendRequest) => notifier.send(request, neverAborted) }
 }
 
 const rich = (message: Message = sampleMessage()): SendRequest => ({ message, plain: false })
@@ -96,7 +96,7 @@ describe('a message', () => {
   it('a webhook message has a delivery key that lets the receiver deduplicate', async () => {
     const { manners, server, send } = await lab()
     server.mode = 'lost'
-    server.modeCalls = 1
+    server.requestsLeftInMode = 1
     expect(await send(rich())).toMatchObject({ ok: false, mayHaveArrived: true })
     expect(await send(rich())).toEqual({ ok: true })
     expect([...manners.deliveries.values()]).toMatchObject([{ key: 'n42-mail', times: 2 }])
@@ -193,7 +193,7 @@ describe('receiver failures', () => {
         timeout: mode === 'hang' ? 200 : 20_000,
       }))
       server.mode = mode
-      const outcome = refusalOf(await send(rich()))
+      const outcome = expectFailure(await send(rich()))
       expect(outcome).toMatchObject({ code, advice, mayHaveArrived })
       expect(outcome.retryAfterMs).toBe(mode === 'ratelimit' ? 3000 : undefined)
       expect(JSON.stringify(outcome)).not.toMatch(/s3cret|127\.0/)
@@ -225,7 +225,7 @@ describe('receiver failures', () => {
     const server = await ChannelServer.open({ name: 'redirect', reply, rateLimited: reply })
     open.push(server)
     const notifier = await webhookDriver.create('hook', { url: server.url, headers: {}, timeout: 5_000 })
-    expect(await notifier.send(rich(), never)).toMatchObject({ code: 'rejected', advice: 'never' })
+    expect(await notifier.send(rich(), neverAborted)).toMatchObject({ code: 'rejected', advice: 'never' })
     expect(target.server.requests).toEqual([])
   })
 
@@ -237,7 +237,7 @@ describe('receiver failures', () => {
 
   it('nothing is sent if a secret is not a valid header value', async () => {
     const { send, server } = await lab({}, () => ({ token: new InMemorySecret('s3cret\r\nX-Evil: 1') }))
-    const outcome = refusalOf(await send(rich()))
+    const outcome = expectFailure(await send(rich()))
     expect(outcome).toMatchObject({ code: 'unreachable', mayHaveArrived: false })
     expect(JSON.stringify(outcome)).not.toContain('s3cret')
     expect(server.requests).toEqual([])

@@ -3,10 +3,16 @@ import type { Revealable } from '../../../config/secret.ts'
 import { type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
 import type { Message, Notifier, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import { tryDecode } from '../addresses.ts'
-import { failureFromStatus, finalIfPlain, noResponse, redactedExcerpt, withSecrets } from '../outcome.ts'
+import {
+  catchMissingSecret,
+  failureFromStatus,
+  noResponseFailure,
+  permanentIfAlreadyPlain,
+  redactedExcerpt,
+} from '../outcome.ts'
 import { payloadText } from '../payload.ts'
 import { plainText, titleLine, truncate } from '../wording.ts'
-import type { BodyForm, WebhookSettings } from './driver.ts'
+import type { BodyFormat, WebhookSettings } from './driver.ts'
 
 /** Shorter URL segments are ordinary words such as `hooks`, and are not redacted. */
 const MIN_SECRET_LENGTH = 6
@@ -27,7 +33,7 @@ export class WebhookNotifier implements Notifier {
   }
 
   send({ message, plain }: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
-    return withSecrets(async () => {
+    return catchMissingSecret(async () => {
       const { timeout, tls, method, form } = this.#settings
       const secrets: string[] = []
       const revealed = (value: string | Revealable) => {
@@ -50,9 +56,9 @@ export class WebhookNotifier implements Notifier {
         signal,
         tls,
       })
-      if (!answer.ok) return noResponse(answer)
+      if (!answer.ok) return noResponseFailure(answer)
       if (answer.status >= 200 && answer.status < 300) return { ok: true }
-      return finalIfPlain(failureFromStatus(answer, errorTextOf(answer, secrets)), plain)
+      return permanentIfAlreadyPlain(failureFromStatus(answer, errorTextOf(answer, secrets)), plain)
     })
   }
 
@@ -94,14 +100,14 @@ function errorTextOf({ text, headers }: HttpResponse, secrets: readonly string[]
   return /html/i.test(type) || text.trimStart().startsWith('<') ? '' : redactedExcerpt(text, secrets)
 }
 
-const SHORT_TEXT = 2000
+const SHORT_FORM_TEXT_LENGTH = 2000
 
 /**
  * Builds the body that a short URL specifies: the standard payload with extra fields, or only the fields that shoutrrr
  * would send. The message text repeats the title, because such a receiver may display nothing else.
  */
 function customBody(
-  { only, titleKey, messageKey, extra }: BodyForm,
+  { only, titleKey, messageKey, extra }: BodyFormat,
   message: Message,
   plain: boolean,
   revealed: (value: Revealable) => string,
@@ -110,7 +116,7 @@ function customBody(
   const text = `${title}\n${plainText(message)}`.toWellFormed()
   const fields = [
     ...(titleKey === undefined ? [] : [[titleKey, title]]),
-    ...(messageKey === undefined ? [] : [[messageKey, plain ? truncate(text, SHORT_TEXT) : text]]),
+    ...(messageKey === undefined ? [] : [[messageKey, plain ? truncate(text, SHORT_FORM_TEXT_LENGTH) : text]]),
     ...Object.entries(extra).map(([name, value]) => [name, revealed(value)]),
   ]
   const payload = only ? {} : (JSON.parse(payloadText(message, plain)) as object)

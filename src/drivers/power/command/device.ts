@@ -38,8 +38,8 @@ export class CommandDevice implements PowerDevice {
     if (!Array.isArray(command) && command.identify !== undefined) {
       const run = await runCommand(this.name, this.#settings, 'identify', '', signal)
       if ('error' in run) return deviceFailure(run.error)
-      const printed = identityOf(run.stdout)
-      if (printed === undefined) return malformed('the identify command did not print one line')
+      const printed = parseIdentifyOutput(run.stdout)
+      if (printed === undefined) return malformedOutputFailure('the identify command did not print one line')
       if (id !== undefined && printed !== id) {
         const sentence = `the identify command printed ${printed}, but ${id} is configured`
         return deviceFailure({ code: 'identity-mismatch', sentence, mayHaveLanded: false })
@@ -62,12 +62,14 @@ export class CommandDevice implements PowerDevice {
   }
 
   async read(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
-    const unknown = this.#unknownOutlet(outlet)
+    const unknown = this.#unknownOutletError(outlet)
     if (unknown) return deviceFailure(unknown)
     const run = await runCommand(this.name, this.#settings, 'status', outlet, signal)
     if ('error' in run) return deviceFailure(run.error)
-    const reading = readingOf(run.stdout, outlet)
-    return reading ? { ok: true, value: reading } : malformed('the status command printed neither on nor off')
+    const reading = parseStatusOutput(run.stdout, outlet)
+    return reading
+      ? { ok: true, value: reading }
+      : malformedOutputFailure('the status command printed neither on nor off')
   }
 
   turnOff(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
@@ -87,7 +89,7 @@ export class CommandDevice implements PowerDevice {
     outlet: string,
     signal: AbortSignal,
   ): Promise<DeviceOutcome<OutletReading>> {
-    const unknown = this.#unknownOutlet(outlet)
+    const unknown = this.#unknownOutletError(outlet)
     if (unknown) return deviceFailure(unknown)
     const run = await runCommand(this.name, this.#settings, wanted, outlet, signal)
     if ('error' in run) return deviceFailure(run.error)
@@ -103,7 +105,7 @@ export class CommandDevice implements PowerDevice {
     }
   }
 
-  #unknownOutlet(outlet: string): DeviceError | undefined {
+  #unknownOutletError(outlet: string): DeviceError | undefined {
     const names = this.#settings.outletNames ?? ['']
     if (names.includes(outlet)) return undefined
     const known = this.#settings.outletNames?.join(', ') ?? 'none (set outletNames)'
@@ -120,23 +122,23 @@ function stateUnchangedError(wanted: 'on' | 'off', state: OutletReading['state']
   return { code: 'refused', sentence, mayHaveLanded: true }
 }
 
-function malformed(sentence: string): DeviceOutcome<never> {
+function malformedOutputFailure(sentence: string): DeviceOutcome<never> {
   return deviceFailure({ code: 'malformed-answer', sentence, mayHaveLanded: false })
 }
 
 /** Matches `on`, `off` or `unknown`, optionally followed by the watts, as in `on 61.5` or `on 61.5 W`. */
-const STATUS = /^(on|off|unknown)(?:\s+(\d{1,6}(?:\.\d+)?)(?:\s*W)?)?$/i
+const STATUS_PATTERN = /^(on|off|unknown)(?:\s+(\d{1,6}(?:\.\d+)?)(?:\s*W)?)?$/i
 
 /** Parses the output of a status command. Returns undefined unless it is one line in the expected format. */
-function readingOf(stdout: string, outlet: string): OutletReading | undefined {
-  const match = STATUS.exec(stdout.trim())
+function parseStatusOutput(stdout: string, outlet: string): OutletReading | undefined {
+  const match = STATUS_PATTERN.exec(stdout.trim())
   if (!match?.[1]) return undefined
   const state = match[1].toLowerCase() as OutletReading['state']
   return match[2] === undefined ? { outlet, state } : { outlet, state, watts: Number(match[2]) }
 }
 
 /** Parses the output of an identify command. Returns undefined unless it is exactly one line. */
-function identityOf(stdout: string): string | undefined {
+function parseIdentifyOutput(stdout: string): string | undefined {
   const line = stdout.trim()
   return /^[\x20-\x7e\u00a0-\uffff]{1,200}$/.test(line) ? line : undefined
 }

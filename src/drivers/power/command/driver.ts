@@ -2,23 +2,37 @@ import { z } from 'zod'
 import { duration, secret } from '../../../config/values.ts'
 import type { PowerDriver } from '../../../ports/power-device.ts'
 
-const NO_NUL = /^[^\0]*$/
-const PROGRAM = /^(?:\/[^\0]+|[^/\0\s][^/\0]*)$/
+const NO_NUL_BYTES = /^[^\0]*$/
+const PROGRAM_PATTERN = /^(?:\/[^\0]+|[^/\0\s][^/\0]*)$/
 
-const argv = () =>
+const argvSchema = () =>
   z
-    .array(z.string().regex(NO_NUL))
+    .array(z.string().regex(NO_NUL_BYTES))
     .min(1, 'the program and its arguments are expected, such as [/usr/local/bin/outlet, --quiet]')
-    .refine((words) => PROGRAM.test(words[0] ?? ''), 'the program is expected as a full path or as a name in the PATH')
+    .refine(
+      (words) => PROGRAM_PATTERN.test(words[0] ?? ''),
+      'the program is expected as a full path or as a name in the PATH',
+    )
 
-const oneLine = () => z.string().regex(/^[^\r\n\0]+$/, 'one line of text is expected')
+const singleLineSchema = () => z.string().regex(/^[^\r\n\0]+$/, 'one line of text is expected')
 
 /** The configuration of a `command` power device. Outlet labels and limits are configured outside the driver. */
 export const schema = z.strictObject({
   command: z
-    .union([argv(), z.strictObject({ status: argv(), off: argv(), on: argv(), identify: argv().optional() })], {
-      error: 'a program with its arguments is expected, or one for each of status, off and on',
-    })
+    .union(
+      [
+        argvSchema(),
+        z.strictObject({
+          status: argvSchema(),
+          off: argvSchema(),
+          on: argvSchema(),
+          identify: argvSchema().optional(),
+        }),
+      ],
+      {
+        error: 'a program with its arguments is expected, or one for each of status, off and on',
+      },
+    )
     .describe(
       'The program to run and its arguments, as a list (no shell). A single list is run with the action (status, off or on) and ' +
         'the outlet as its last two arguments. Alternatively, give one list each for status, off, on and optionally identify. These are ' +
@@ -29,7 +43,7 @@ export const schema = z.strictObject({
         'identity of the device.',
     ),
   outletNames: z
-    .array(oneLine())
+    .array(singleLineSchema())
     .min(1)
     .refine((names) => new Set(names).size === names.length, 'an outlet is listed twice')
     .optional()
@@ -42,13 +56,13 @@ export const schema = z.strictObject({
         .string()
         .regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'the name of a variable is expected')
         .refine((name) => !name.startsWith('WATCHDOG_'), 'variables named WATCHDOG_... are set by the watchdog'),
-      z.union([z.string().regex(NO_NUL), secret()]),
+      z.union([z.string().regex(NO_NUL_BYTES), secret()]),
     )
     .default({})
     .describe(
       'Environment variables for the program, such as a password given as a secret. It inherits PATH, HOME and TZ from the watchdog.',
     ),
-  id: oneLine()
+  id: singleLineSchema()
     .max(200)
     .optional()
     .describe('The expected ID of the device. If an identify command is configured, its output must match this ID.'),
@@ -61,7 +75,7 @@ export const schema = z.strictObject({
 export type CommandSettings = z.output<typeof schema>
 
 /** The time needed to stop a program that timed out: SIGTERM, then SIGKILL, then reading its remaining output. */
-const MARGIN_MS = 3000
+const KILL_MARGIN_MS = 3000
 
 /** The power driver that runs a user's program. */
 export const commandDriver = {
@@ -73,7 +87,7 @@ export const commandDriver = {
   },
   endpoint: ({ command }) => JSON.stringify(command),
   // The worst case is the command, the verification period and a status check that starts just before that period ends.
-  slowestCommandMs: (settings) => 2 * (settings.timeout + MARGIN_MS) + settings.verifyWithin,
+  slowestCommandMs: (settings) => 2 * (settings.timeout + KILL_MARGIN_MS) + settings.verifyWithin,
   async create(name, settings) {
     const { CommandDevice } = await import('./device.ts')
     return new CommandDevice(name, settings)

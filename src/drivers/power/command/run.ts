@@ -15,7 +15,7 @@ const MAX_OUTPUT_BYTES = 64 * 1024
 const KILL_GRACE_MS = 1000
 
 /** Scripts can use the exit codes EX_UNAVAILABLE and EX_NOPERM from sysexits.h. */
-const BY_EXIT_CODE: Readonly<Record<number, DeviceErrorCode>> = { 69: 'unreachable', 77: 'credentials-refused' }
+const ERROR_BY_EXIT_CODE: Readonly<Record<number, DeviceErrorCode>> = { 69: 'unreachable', 77: 'credentials-refused' }
 
 /**
  * Runs the program for one action. Once an on or off command has started, it may have taken effect even if it fails.
@@ -34,10 +34,10 @@ export async function runCommand(
       env[name] = value instanceof Secret ? value.reveal() : value
     } catch (error) {
       if (!(error instanceof SecretMissing)) throw error
-      return refused(`the ${action} command was not run: the variable ${name}: ${error.message}`)
+      return notRunError(`the ${action} command was not run: the variable ${name}: ${error.message}`)
     }
     if (env[name].includes('\0'))
-      return refused(`the ${action} command was not run: the variable ${name} contains a NUL byte`)
+      return notRunError(`the ${action} command was not run: the variable ${name} contains a NUL byte`)
     if (value instanceof Secret) secrets.push(env[name])
   }
   const [program = '', ...args] = argvOf(settings.command, action, outlet)
@@ -52,17 +52,17 @@ export async function runCommand(
   })
   return classifyRun(outcome, action, [
     ...secrets,
-    ...secretArguments(configuredFor(settings.command, action).slice(1)),
+    ...secretArguments(configuredArgv(settings.command, action).slice(1)),
   ])
 }
 
 function argvOf(command: CommandSettings['command'], action: CommandAction, outlet: string): readonly string[] {
   if (Array.isArray(command)) return [...command, action, outlet]
-  const [program = '', ...args] = configuredFor(command, action)
+  const [program = '', ...args] = configuredArgv(command, action)
   return [program, ...args.map((argument) => argument.replaceAll('{outlet}', () => outlet))]
 }
 
-const configuredFor = (command: CommandSettings['command'], action: CommandAction): readonly string[] =>
+const configuredArgv = (command: CommandSettings['command'], action: CommandAction): readonly string[] =>
   Array.isArray(command) ? command : (command[action] ?? [])
 
 function classifyRun(outcome: ChildOutcome, action: CommandAction, secrets: readonly string[]): CommandRun {
@@ -85,7 +85,7 @@ function classifyRun(outcome: ChildOutcome, action: CommandAction, secrets: read
     )
   }
   if (end.exitCode !== 0) {
-    const code = BY_EXIT_CODE[end.exitCode] ?? 'agent-failed'
+    const code = ERROR_BY_EXIT_CODE[end.exitCode] ?? 'agent-failed'
     return error(code, `the ${action} command failed with exit code ${end.exitCode}`)
   }
   if (outcome.truncated)
@@ -96,6 +96,6 @@ function classifyRun(outcome: ChildOutcome, action: CommandAction, secrets: read
   return { stdout: outcome.stdout }
 }
 
-function refused(sentence: string): CommandRun {
+function notRunError(sentence: string): CommandRun {
   return { error: { code: 'refused', sentence, mayHaveLanded: false } }
 }

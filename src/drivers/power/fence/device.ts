@@ -1,5 +1,5 @@
 import { basename } from 'node:path'
-import { publicAddress } from '../../../io/process/configured-words.ts'
+import { addressWithoutSecrets } from '../../../io/process/configured-words.ts'
 import { runChild } from '../../../io/process/run-child.ts'
 import {
   type DeviceError,
@@ -12,17 +12,17 @@ import {
 } from '../../../ports/power-device.ts'
 import type { FenceSettings } from './driver.ts'
 import { type AgentAction, agentInput } from './input.ts'
-import { type AgentRun, agentError, outletsOf, stateOf, unknownOptions } from './output.ts'
+import { type AgentRun, agentError, parseOutletList, parseOutletState, unknownOptions } from './output.ts'
 
 const MAX_OUTPUT_BYTES = 256 * 1024
 const KILL_GRACE_MS = 1000
 /** The time limit for querying outlets one by one in `identify`. A power cycle or a user is waiting for the result. */
-const IDENTIFY_STATES_WITHIN_MS = 8000
+const IDENTIFY_TIME_LIMIT_MS = 8000
 /**
  * A device check calls `readAll` right after `identify`. Readings younger than this are reused, so that the outlets are
  * not queried twice.
  */
-const SAME_CHECK_WITHIN_MS = 1000
+const READING_REUSE_MS = 1000
 
 /** These failures affect the whole device, so the remaining outlets are not queried. */
 const DEVICE_WIDE_ERRORS: readonly DeviceErrorCode[] = ['unreachable', 'timeout', 'credentials-refused', 'aborted']
@@ -41,7 +41,7 @@ export class FenceDevice implements PowerDevice {
   /** The most recent outlet list, if the fence agent lists outlets without their states. Otherwise it is empty. */
   #outletsWithoutState: readonly OutletReading[] = []
   /** The states that `identify` has just read. Any further run of the agent discards them. */
-  #identified: { readonly outlets: readonly OutletReading[]; readonly atMs: number } | undefined
+  #recentReadings: { readonly outlets: readonly OutletReading[]; readonly atMs: number } | undefined
 
   constructor(name: string, settings: FenceSettings) {
     this.name = name
@@ -56,11 +56,13 @@ export class FenceDevice implements PowerDevice {
     const { agent, options } = this.#settings
     const address = ADDRESS_OPTIONS.flatMap((key) => {
       const value = options[key]
-      return typeof value === 'string' || typeof value === 'number' ? [`${key}=${publicAddress(String(value))}`] : []
+      return typeof value === 'string' || typeof value === 'number'
+        ? [`${key}=${addressWithoutSecrets(String(value))}`]
+        : []
     })
     const model = basename(agent)
-    const found = await this.#readOutlets(IDENTIFY_STATES_WITHIN_MS, signal)
-    if (found.ok) this.#identified = { outlets: found.value, atMs: performance.now() }
+    const found = await this.#readOutlets(IDENTIFY_TIME_LIMIT_MS, signal)
+    if (found.ok) this.#recentReadings = { outlets: found.value, atMs: performance.now() }
     else {
       // If the agent cannot list outlets and `status` requires one, `monitor` still shows whether the device responds.
       if (found.error.code !== 'refused') return found
@@ -73,10 +75,10 @@ export class FenceDevice implements PowerDevice {
   }
 
   readAll(signal: AbortSignal): Promise<DeviceOutcome<readonly OutletReading[]>> {
-    const identified = this.#identified
+    const identified = this.#recentReadings
     const { timeout } = this.#settings
-    this.#identified = undefined
-    const isSameCheck = identified !== undefined && performance.now() - identified.atMs < SAME_CHECK_WITHIN_MS
+    this.#recentReadings = undefined
+    const isSameCheck = identified !== undefined && performance.now() - identified.atMs < READING_REUSE_MS
     return isSameCheck && this.#outletsWithoutState.length > 0
       ? this.#readEachOutlet(identified.outlets, timeout, signal)
       : this.#readOutlets(timeout, signal)
@@ -97,7 +99,7 @@ export class FenceDevice implements PowerDevice {
         if (error.code === 'refused') continue
         return deviceFailure(error)
       }
-      const outlets = outletsOf(run.outcome.stdout)
+      const outlets = parseOutletList(run.outcome.stdout)
       if (outlets.length === 0) break
       if (outlets.some(({ state }) => state !== 'unknown')) return { ok: true, value: outlets }
       this.#outletsWithoutState = outlets
@@ -131,8 +133,8 @@ export class FenceDevice implements PowerDevice {
   async read(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
     const run = await this.#run('status', outlet, signal)
     if ('error' in run) return deviceFailure(run.error)
-    const state = stateOf(run.outcome)
-    if (state === 'off' && isMissingNumber(outlet, this.#outletsWithoutState)) {
+    const state = parseOutletState(run.outcome)
+    if (state === 'off' && isUnlistedOutletNumber(outlet, this.#outletsWithoutState)) {
       const sentence = `${basename(run.agent)} does not list an outlet ${outlet}: check the outlet's number`
       return deviceFailure({ code: 'no-such-outlet', sentence, mayHaveLanded: false })
     }
@@ -182,7 +184,7 @@ export class FenceDevice implements PowerDevice {
 
   async #run(action: AgentAction, outlet: string, signal: AbortSignal): Promise<AgentRun | { error: DeviceError }> {
     const { agent, plugOption, timeout } = this.#settings
-    this.#identified = undefined
+    this.#recentReadings = undefined
     const input = agentInput(this.#settings, action, outlet)
     if ('problem' in input) {
       return {
@@ -213,7 +215,7 @@ export class FenceDevice implements PowerDevice {
  * Reports whether a numbered outlet is missing from the list. `fence_apc_snmp` reports any value other than "on" as
  * OFF, including the "no such instance" of SNMP v2c and v3.
  */
-function isMissingNumber(outlet: string, listed: readonly OutletReading[]): boolean {
+function isUnlistedOutletNumber(outlet: string, listed: readonly OutletReading[]): boolean {
   const isNumber = (text: string) => /^\d+$/.test(text)
   const isAnotherNumber = (each: OutletReading) => isNumber(each.outlet) && Number(each.outlet) !== Number(outlet)
   return isNumber(outlet) && listed.length > 0 && listed.every(isAnotherNumber)

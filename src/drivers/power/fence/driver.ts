@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { duration, secret } from '../../../config/values.ts'
 import type { PowerDriver } from '../../../ports/power-device.ts'
-import { secretInClear } from './secret-in-clear.ts'
+import { findUnencryptedSecret } from './secret-in-clear.ts'
 
 const ONE_LINE = /^[^\r\n\0]*$/
 const OPTION_NAME = /^[a-z][a-z0-9_-]*$/i
@@ -46,7 +46,7 @@ export const schema = z.strictObject({
 export type FenceSettings = z.output<typeof schema>
 
 /** The time needed to stop an agent that timed out: SIGTERM, then SIGKILL, then reading its remaining output. */
-const MARGIN_MS = 3000
+const KILL_MARGIN_MS = 3000
 
 /**
  * The power driver for ClusterLabs fence agents, which cover about 80 kinds of BMC, power strip, hypervisor and cloud.
@@ -58,8 +58,8 @@ export const fenceDriver = {
   addressing: () => ({ outlet: 'optional' }),
   // The address option is called `ip`, or `ipaddr` in older agents.
   endpoint: ({ agent, options }) => `${agent} ${options.ip ?? options.ipaddr ?? ''}`.trim(),
-  secretInClear,
-  slowestCommandMs: (settings) => 2 * (settings.timeout + MARGIN_MS),
+  secretInClear: findUnencryptedSecret,
+  slowestCommandMs: (settings) => 2 * (settings.timeout + KILL_MARGIN_MS),
   async create(name, settings) {
     const { FenceDevice } = await import('./device.ts')
     return new FenceDevice(name, settings)

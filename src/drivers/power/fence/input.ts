@@ -23,21 +23,21 @@ export function agentInput(
   const secrets: string[] = []
   for (const [key, option] of Object.entries(settings.options)) {
     if (outlet !== '' && key === settings.plugOption) continue
-    const value = reveal(option)
+    const value = resolveOptionValue(option)
     if (typeof value !== 'string') return { problem: `the option ${key}: ${value.problem}` }
     if ((option instanceof Secret || SECRET_OPTION.test(key)) && value !== '') secrets.push(value)
     else secrets.push(...secretArguments([value].filter((word) => /[@?]/.test(word))))
     if (/[\r\n\0]/.test(value)) return { problem: `the option ${key} must be one line of text` }
-    lines.push(`${key}=${quoted(value)}`)
+    lines.push(`${key}=${quoteIfNeeded(value)}`)
   }
   if (outlet !== '') {
     if (/[\r\n\0]/.test(outlet)) return { problem: 'the outlet must be one line of text' }
-    lines.push(`${settings.plugOption}=${quoted(outlet)}`)
+    lines.push(`${settings.plugOption}=${quoteIfNeeded(outlet)}`)
   }
   return { text: `${lines.join('\n')}\n`, secrets }
 }
 
-function reveal(option: FenceSettings['options'][string]): string | { readonly problem: string } {
+function resolveOptionValue(option: FenceSettings['options'][string]): string | { readonly problem: string } {
   // A flag such as lanplus is sent as 1 or 0, because some agents accept only those values.
   if (typeof option === 'boolean') return option ? '1' : '0'
   if (!(option instanceof Secret)) return String(option)
@@ -52,6 +52,6 @@ function reveal(option: FenceSettings['options'][string]): string | { readonly p
 /**
  * Quotes a value that the agents' library would otherwise alter. It trims lines and strips one pair of double quotes.
  */
-function quoted(value: string): string {
+function quoteIfNeeded(value: string): string {
   return value !== value.trim() || /^".*"$/.test(value) ? `"${value}"` : value
 }

@@ -10,7 +10,7 @@ const MAX_OUTLETS = 1024
  * Interprets the result of `status`: exit code 0 means ON and 2 means OFF. Programs also exit with 2 on a usage error,
  * and a false OFF would count as verified, so this returns undefined if the output contradicts the exit code.
  */
-export function stateOf(outcome: ChildOutcome): OutletReading['state'] | undefined {
+export function parseOutletState(outcome: ChildOutcome): OutletReading['state'] | undefined {
   if (outcome.end.kind !== 'exited' || outcome.timedOut || outcome.aborted) return undefined
   const said = /\bstatus:\s*(on|off|unknown)\b/i.exec(outcome.stdout)?.[1]?.toLowerCase()
   if (said === 'unknown') return [0, 2].includes(outcome.end.exitCode) ? 'unknown' : undefined
@@ -25,7 +25,7 @@ export function stateOf(outcome: ChildOutcome): OutletReading['state'] | undefin
  * Parses the output of `list` (`outlet,alias`) or `list-status` (`outlet,alias,ON`). It is empty if there are no
  * outlets.
  */
-export function outletsOf(stdout: string): OutletReading[] {
+export function parseOutletList(stdout: string): OutletReading[] {
   const readings: OutletReading[] = []
   for (const line of stdout.split('\n').slice(0, MAX_OUTLETS)) {
     const match = /^\s*([^,\s][^,]*),(.*?)(?:,(on|off|unknown))?\s*$/i.exec(line)
@@ -51,7 +51,7 @@ export type AgentRun = {
 }
 
 /** The exit codes of fencing.py and the ClusterLabs API. For `status`, 2 means OFF and is handled separately. */
-const BY_EXIT_CODE: Readonly<Record<number, DeviceErrorCode>> = {
+const ERROR_BY_EXIT_CODE: Readonly<Record<number, DeviceErrorCode>> = {
   2: 'refused',
   3: 'credentials-refused',
   4: 'unreachable',
@@ -66,7 +66,7 @@ const BY_EXIT_CODE: Readonly<Record<number, DeviceErrorCode>> = {
 }
 
 /** Most agents exit with 1 for any error, so the error is classified by their message. */
-const BY_MESSAGE: readonly { readonly says: RegExp; readonly code: DeviceErrorCode; readonly hint?: string }[] = [
+const ERROR_BY_MESSAGE: readonly { readonly says: RegExp; readonly code: DeviceErrorCode; readonly hint?: string }[] = [
   { says: /have to set login password|correct privileges/i, code: 'credentials-refused' },
   // The SNMP agents print Net-SNMP's error, followed by the usage hint.
   {
@@ -111,7 +111,7 @@ export function agentError(run: AgentRun): DeviceError {
   const what = `${basename(run.agent)} (${run.action})`
   if (end.kind === 'not-started') {
     const code = end.code === 'ABORTED' ? 'aborted' : 'agent-failed'
-    return { code, sentence: missingSentence(run.agent, end), mayHaveLanded: false }
+    return { code, sentence: agentNotStartedMessage(run.agent, end), mayHaveLanded: false }
   }
   const words = agentErrorLine(run.outcome, run.secrets)
   const error = (code: DeviceErrorCode, sentence: string, mayHaveLanded = run.switches): DeviceError => {
@@ -125,14 +125,14 @@ export function agentError(run: AgentRun): DeviceError {
     return error('agent-failed', `${what} was killed${end.kind === 'signalled' ? ` by ${end.signal}` : ''}`)
   }
   const output = `${run.outcome.stdout}\n${run.outcome.stderr}`
-  const known = BY_MESSAGE.find(({ says }) => says.test(output))
-  const code = BY_EXIT_CODE[end.exitCode] ?? known?.code ?? 'agent-failed'
+  const known = ERROR_BY_MESSAGE.find(({ says }) => says.test(output))
+  const code = ERROR_BY_EXIT_CODE[end.exitCode] ?? known?.code ?? 'agent-failed'
   const hint = known?.hint === undefined ? '' : ` (${known.hint})`
   const mayHaveLanded = run.switches && !OPTION_ERROR.test(output)
   return error(code, `${what} failed with exit code ${end.exitCode}${hint}`, mayHaveLanded)
 }
 
-function missingSentence(agent: string, end: { readonly code: string; readonly sentence: string }): string {
+function agentNotStartedMessage(agent: string, end: { readonly code: string; readonly sentence: string }): string {
   if (end.code !== 'ENOENT') return end.sentence
   if (agent.startsWith('/')) return `${agent} or its script interpreter does not exist`
   const own = agent.replaceAll('_', '-').replace(/^fence-/, 'fence-agents-')
@@ -142,15 +142,16 @@ function missingSentence(agent: string, end: { readonly code: string; readonly s
 /**
  * Matches lines that do not explain a failure: Python warnings, the source line that follows them, and the usage hint.
  */
-const NOISE = /DeprecationWarning|SyntaxWarning|^\s*from \w+ import |Please use '-h' for usage/
-const PREFIX = /^(?:\d{4}-\d\d-\d\d \d\d:\d\d:\d\d[,.]\d+ )?(?:(?:ERROR|WARNING|CRITICAL|INFO):\s*)?(?:root:)?\s*/
+const IRRELEVANT_LINE_PATTERN = /DeprecationWarning|SyntaxWarning|^\s*from \w+ import |Please use '-h' for usage/
+const LOG_PREFIX_PATTERN =
+  /^(?:\d{4}-\d\d-\d\d \d\d:\d\d:\d\d[,.]\d+ )?(?:(?:ERROR|WARNING|CRITICAL|INFO):\s*)?(?:root:)?\s*/
 
 /** Returns the agent's last error line, or else its last line of output, with secrets redacted. */
 function agentErrorLine(outcome: ChildOutcome, secrets: readonly string[]): string {
   return lastOutputLine(outcome, secrets, (lines) => {
-    const relevant = lines.filter((line) => !NOISE.test(line))
+    const relevant = lines.filter((line) => !IRRELEVANT_LINE_PATTERN.test(line))
     const line = relevant.findLast((text) => /ERROR|Error:/.test(text)) ?? relevant.at(-1)
-    return line && withoutOptionValue(line).replace(PREFIX, '')
+    return line && withoutOptionValue(line).replace(LOG_PREFIX_PATTERN, '')
   })
 }
 

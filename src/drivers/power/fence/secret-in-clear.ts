@@ -6,17 +6,25 @@ type Options = Readonly<Record<string, unknown>>
 /**
  * The fence agents, grouped by their default protocol (agents/ and lib/fencing.py.py in ClusterLabs/fence-agents 4.17).
  */
-const TELNET = agentNames('apc bladecenter brocade drac5 hds_cb hpblade ilo_mp raritan_px3 rsa rsb wti')
-const TELNET_ONLY = agentNames('cdu drac netio raritan sanbox2')
-const HTTP = agentNames('cisco_ucs nutanix_ahv ovm rhevm shelly_gen2 skalar vmware_rest vmware_soap vmware_vcloud')
-const SNMP = agentNames('apc_snmp cisco_mds eaton_snmp emerson ibmblade ifmib intelmodular lindypdu')
-const IPMI = agentNames('ipmilan idrac imm')
+const TELNET_AGENTS = agentNames('apc bladecenter brocade drac5 hds_cb hpblade ilo_mp raritan_px3 rsa rsb wti')
+const TELNET_ONLY_AGENTS = agentNames('cdu drac netio raritan sanbox2')
+const HTTP_AGENTS = agentNames(
+  'cisco_ucs nutanix_ahv ovm rhevm shelly_gen2 skalar vmware_rest vmware_soap vmware_vcloud',
+)
+const SNMP_AGENTS = agentNames('apc_snmp cisco_mds eaton_snmp emerson ibmblade ifmib intelmodular lindypdu')
+const IPMI_AGENTS = agentNames('ipmilan idrac imm')
 
 function agentNames(text: string): ReadonlySet<string> {
   return new Set(text.split(' ').map((word) => `fence_${word}`))
 }
 
-export function secretInClear({ agent, options }: { agent: string; options: Options }): UnencryptedSecret | undefined {
+export function findUnencryptedSecret({
+  agent,
+  options,
+}: {
+  agent: string
+  options: Options
+}): UnencryptedSecret | undefined {
   const to = options.ip ?? options.ipaddr
   if (typeof to !== 'string' || [...secretsOf(options)].length === 0) return undefined
   const way = unencryptedTransport(agent, options)
@@ -33,15 +41,16 @@ function unencryptedTransport(
   const isOn = (...keys: string[]) => keys.some((key) => /^(?:1|true|yes|on)$/i.test(given.get(key) ?? ''))
   const isOff = (key: string) => /^(?:0|false|no|off)$/i.test(given.get(key) ?? '')
   const encrypted = isOn('ssl', 'ssl_secure', 'ssl_insecure')
-  if (TELNET_ONLY.has(name)) return { how: 'by telnet', remedy: 'Keep the device on an isolated network.' }
-  if (TELNET.has(name) && !isOn('ssh', 'secure')) return { how: 'by telnet', remedy: 'Set `ssh: true` in its options.' }
-  if ((HTTP.has(name) || isOff('ssl')) && !encrypted) {
+  if (TELNET_ONLY_AGENTS.has(name)) return { how: 'by telnet', remedy: 'Keep the device on an isolated network.' }
+  if (TELNET_AGENTS.has(name) && !isOn('ssh', 'secure'))
+    return { how: 'by telnet', remedy: 'Set `ssh: true` in its options.' }
+  if ((HTTP_AGENTS.has(name) || isOff('ssl')) && !encrypted) {
     return { how: 'over plain HTTP', remedy: 'Set `ssl: true` in its options.' }
   }
-  const version = given.get('snmp_version') ?? (SNMP.has(name) ? '1' : '3')
+  const version = given.get('snmp_version') ?? (SNMP_AGENTS.has(name) ? '1' : '3')
   if (version !== '3')
     return { how: `by SNMP ${version}`, remedy: 'Set `snmp_version: "3"` in its options, and configure an SNMP user.' }
-  if (IPMI.has(name) && !isOn('lanplus')) {
+  if (IPMI_AGENTS.has(name) && !isOn('lanplus')) {
     return { how: 'by IPMI 1.5, which encrypts nothing', remedy: 'Set `lanplus: true` in its options.' }
   }
   return undefined

@@ -8,22 +8,23 @@ import type { HomeAssistantSettings } from './driver.ts'
 // The settings for Home Assistant's REST API (homeassistant/components/api/__init__.py in home-assistant/core,
 // 01fae90).
 
-export type Hub = Pick<HomeAssistantSettings, 'url' | 'token' | 'tls' | 'timeout'>
+export type ApiSettings = Pick<HomeAssistantSettings, 'url' | 'token' | 'tls' | 'timeout'>
 
-export const TOKEN_REFUSED = 'it refuses the token: create a long-lived access token in your Home Assistant profile'
+export const TOKEN_REJECTED_MESSAGE =
+  'it refuses the token: create a long-lived access token in your Home Assistant profile'
 
-export const entityState = z.object({
+export const entityStateSchema = z.object({
   entity_id: z.string(),
   state: z.string(),
   last_changed: z.string(),
   attributes: z.record(z.string(), z.unknown()),
 })
 
-export type EntityState = z.output<typeof entityState>
+export type EntityState = z.output<typeof entityStateSchema>
 
 /** Sends a GET request, or a POST request if `body` is given. */
 export function request(
-  { url, token, tls, timeout: timeoutMs }: Hub,
+  { url, token, tls, timeout: timeoutMs }: ApiSettings,
   path: string,
   call: DeviceCall,
   { body, maxAnswerBytes }: { readonly body?: object; readonly maxAnswerBytes?: number } = {},

@@ -1,23 +1,23 @@
 import { z } from 'zod'
 import type { DeviceIdentity, DeviceOutcome, PowerDevice } from '../../../ports/power-device.ts'
-import { jsonOf } from '../http-request.ts'
+import { parseJsonResponse } from '../http-request.ts'
 import {
   type DeviceCall,
   type DeviceProtocol,
-  DONE,
-  deviceText,
   failed,
+  SUCCESS_OUTCOME,
   type SwitchCommand,
+  sanitizeDeviceText,
   VerifiedDevice,
 } from '../verified-device.ts'
-import { type EntityState, entityState, request, switchStateOf, TOKEN_REFUSED, wattsOf } from './api.ts'
+import { type EntityState, entityStateSchema, request, switchStateOf, TOKEN_REJECTED_MESSAGE, wattsOf } from './api.ts'
 import type { HomeAssistantSettings } from './driver.ts'
 
 /**
  * The number of new power readings needed to confirm a state. One is not enough, because it may have been sent before
  * the command.
  */
-const REPORTS_THAT_CONFIRM = 2
+const READINGS_NEEDED_TO_CONFIRM = 2
 const MIN_LOAD_WATTS = 1
 /**
  * The power draw of a running host fluctuates, so new readings are expected. Below this many watts, the reading may
@@ -25,8 +25,8 @@ const MIN_LOAD_WATTS = 1
  */
 const MIN_RUNNING_WATTS = 10
 
-const changedStates = z.array(z.unknown())
-const registryId = z
+const changedStatesSchema = z.array(z.unknown())
+const registryIdSchema = z
   .string()
   .regex(/^\w{1,64}$/)
   .nullable()
@@ -45,14 +45,14 @@ export function createHomeAssistant(name: string, settings: HomeAssistantSetting
  */
 class HomeAssistantProtocol implements DeviceProtocol {
   readonly #settings: HomeAssistantSettings
-  #last: EntityState | undefined
-  #watts: number | undefined
+  #lastState: EntityState | undefined
+  #lastWatts: number | undefined
   /**
    * Whether this process has seen the switch or its sensor change. Until then, the state may not yet reflect a
    * power-off sent before a restart.
    */
   #hasSeenChange = false
-  #unconfirmed: { readonly shown: EntityState; reports: number } | undefined
+  #unconfirmedCommand: { readonly shown: EntityState; reports: number } | undefined
 
   constructor(settings: HomeAssistantSettings) {
     this.#settings = settings
@@ -60,80 +60,90 @@ class HomeAssistantProtocol implements DeviceProtocol {
 
   async look(call: DeviceCall): Promise<DeviceOutcome<DeviceIdentity>> {
     const { entity, powerSensor } = this.#settings
-    const updated = await this.#service('homeassistant/update_entity', call)
-    const shown = updated.ok ? await this.#state(entity, call) : updated
+    const updated = await this.#callService('homeassistant/update_entity', call)
+    const shown = updated.ok ? await this.#fetchState(entity, call) : updated
     if (!shown.ok) return shown
     if (shown.value.attributes.assumed_state === true) {
       return failed('refused', `Home Assistant only assumes the state of ${entity}, so it cannot be read back`)
     }
     if (shown.value.state === 'unavailable') return failed('unreachable', `${entity} is unavailable in Home Assistant`)
-    const deviceId = await this.#deviceId(call)
+    const deviceId = await this.#fetchDeviceId(call)
     if (!deviceId.ok) return deviceId
     // Sensor errors are ignored, because a missing sensor must not prevent turning the power on.
-    const measured = powerSensor === undefined ? undefined : await this.#state(powerSensor, call)
+    const measured = powerSensor === undefined ? undefined : await this.#fetchState(powerSensor, call)
     const sensor = measured?.ok ? measured.value : undefined
-    this.#observe(shown.value, wattsOf(sensor))
+    this.#trackChanges(shown.value, wattsOf(sensor))
     const reading =
-      this.#unconfirmed === undefined
+      this.#unconfirmedCommand === undefined
         ? { state: switchStateOf(shown.value), watts: wattsOf(sensor) }
         : { state: 'unknown' as const }
-    const outlets = [{ outlet: '', alias: deviceText(shown.value.attributes.friendly_name), ...reading }]
+    const outlets = [{ outlet: '', alias: sanitizeDeviceText(shown.value.attributes.friendly_name), ...reading }]
     return { ok: true, value: { deviceId: deviceId.value, model: entity, transport: 'REST API', outlets } }
   }
 
   async switch({ state }: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<void>> {
     // The service must be in the entity's domain, because it ignores other entities and still reports success.
     const [domain] = this.#settings.entity.split('.')
-    const sent = await this.#service(`${domain}/turn_${state}`, call)
-    if (this.#last !== undefined && (sent.ok || sent.error.mayHaveLanded)) {
-      const doubt = { shown: this.#last, reports: 0 }
-      if (this.#last.state !== state) this.#unconfirmed = doubt
-      else if (state === 'on' && !this.#hasSeenChange && (this.#watts ?? 0) >= MIN_RUNNING_WATTS)
-        this.#unconfirmed ??= doubt
+    const sent = await this.#callService(`${domain}/turn_${state}`, call)
+    if (this.#lastState !== undefined && (sent.ok || sent.error.mayHaveLanded)) {
+      const doubt = { shown: this.#lastState, reports: 0 }
+      if (this.#lastState.state !== state) this.#unconfirmedCommand = doubt
+      else if (state === 'on' && !this.#hasSeenChange && (this.#lastWatts ?? 0) >= MIN_RUNNING_WATTS)
+        this.#unconfirmedCommand ??= doubt
     }
-    return sent.ok ? DONE : sent
+    return sent.ok ? SUCCESS_OUTCOME : sent
   }
 
   /**
    * Tracks changes by value, not by timestamp, because Home Assistant gives retained values new timestamps after a
    * restart.
    */
-  #observe(shown: EntityState, watts: number | undefined): void {
+  #trackChanges(shown: EntityState, watts: number | undefined): void {
     if (switchStateOf(shown) === 'unknown') return
-    const hasSwitched = this.#last !== undefined && this.#last.state !== shown.state
-    const isNewValue = watts !== undefined && this.#watts !== undefined && watts !== this.#watts
-    this.#last = shown
-    this.#watts = watts ?? this.#watts
+    const hasSwitched = this.#lastState !== undefined && this.#lastState.state !== shown.state
+    const isNewValue = watts !== undefined && this.#lastWatts !== undefined && watts !== this.#lastWatts
+    this.#lastState = shown
+    this.#lastWatts = watts ?? this.#lastWatts
     this.#hasSeenChange ||= hasSwitched || isNewValue
-    const doubt = this.#unconfirmed
+    const doubt = this.#unconfirmedCommand
     if (doubt === undefined) return
     if (isNewValue && shown.state === (watts >= MIN_LOAD_WATTS ? 'on' : 'off')) doubt.reports += 1
     // Without a sensor, reloading the integration is the only way for an operator to confirm the state.
-    const isReloaded = this.#watts === undefined && shown.last_changed !== doubt.shown.last_changed
-    if (hasSwitched || isReloaded || doubt.reports >= REPORTS_THAT_CONFIRM) this.#unconfirmed = undefined
+    const isReloaded = this.#lastWatts === undefined && shown.last_changed !== doubt.shown.last_changed
+    if (hasSwitched || isReloaded || doubt.reports >= READINGS_NEEDED_TO_CONFIRM) this.#unconfirmedCommand = undefined
   }
 
-  async #service(name: string, call: DeviceCall): Promise<DeviceOutcome<unknown>> {
+  async #callService(name: string, call: DeviceCall): Promise<DeviceOutcome<unknown>> {
     const body = { entity_id: this.#settings.entity }
-    return jsonOf(await request(this.#settings, `services/${name}`, call, { body }), changedStates, call, TOKEN_REFUSED)
+    return parseJsonResponse(
+      await request(this.#settings, `services/${name}`, call, { body }),
+      changedStatesSchema,
+      call,
+      TOKEN_REJECTED_MESSAGE,
+    )
   }
 
-  async #state(entity: string, call: DeviceCall): Promise<DeviceOutcome<EntityState>> {
+  async #fetchState(entity: string, call: DeviceCall): Promise<DeviceOutcome<EntityState>> {
     const answer = await request(this.#settings, `states/${entity}`, call)
     if (answer.ok && answer.value.status === 404) return failed('no-such-outlet', `it has no entity ${entity}`)
-    return jsonOf(answer, entityState, call, TOKEN_REFUSED)
+    return parseJsonResponse(answer, entityStateSchema, call, TOKEN_REJECTED_MESSAGE)
   }
 
   /**
    * Returns the ID of the entity's device, or the entity ID if it has none. Only a template can read the device
    * registry.
    */
-  async #deviceId(call: DeviceCall): Promise<DeviceOutcome<string>> {
+  async #fetchDeviceId(call: DeviceCall): Promise<DeviceOutcome<string>> {
     const { entity, pinDevice } = this.#settings
     if (!pinDevice) return { ok: true, value: entity }
     const body = { template: `{{ device_id('${entity}') | to_json }}` }
     const refused = 'the token lacks administrator rights: use an administrator token, or set `pinDevice: false`'
-    const id = jsonOf(await request(this.#settings, 'template', call, { body }), registryId, call, refused)
+    const id = parseJsonResponse(
+      await request(this.#settings, 'template', call, { body }),
+      registryIdSchema,
+      call,
+      refused,
+    )
     return id.ok ? { ok: true, value: id.value ?? entity } : id
   }
 }

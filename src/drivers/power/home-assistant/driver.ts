@@ -1,8 +1,8 @@
 import { z } from 'zod'
 import { secret } from '../../../config/values.ts'
-import { pinning } from '../../../io/tls/pinning.ts'
+import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { PowerDriver } from '../../../ports/power-device.ts'
-import { slowestCommandMs, timingKeys } from '../timing.ts'
+import { slowestCommandMs, timingSettings } from '../timing.ts'
 
 const schema = z.strictObject({
   url: z
@@ -30,8 +30,8 @@ const schema = z.strictObject({
     .describe(
       'Remember which device the entity belongs to, in order to detect if the entity ID is reassigned. Requires an administrator token.',
     ),
-  tls: pinning().optional(),
-  ...timingKeys('10s', '15s'),
+  tls: tlsSchema().optional(),
+  ...timingSettings('10s', '15s'),
 })
 
 export type HomeAssistantSettings = z.output<typeof schema>

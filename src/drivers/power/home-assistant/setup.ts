@@ -1,16 +1,24 @@
 import { z } from 'zod'
 import type { DeviceSetup, HubSwitch } from '../../../ports/power-device.ts'
-import { jsonOf, originOf } from '../http-request.ts'
+import { originOf, parseJsonResponse } from '../http-request.ts'
 import { searchMdns } from '../mdns.ts'
-import { deviceText } from '../verified-device.ts'
-import { type EntityState, entityState, type Hub, request, switchStateOf, TOKEN_REFUSED, wattsOf } from './api.ts'
+import { sanitizeDeviceText } from '../verified-device.ts'
+import {
+  type ApiSettings,
+  type EntityState,
+  entityStateSchema,
+  request,
+  switchStateOf,
+  TOKEN_REJECTED_MESSAGE,
+  wattsOf,
+} from './api.ts'
 
 const DEFAULT_PORT = 8123
 const MAX_STATES_BYTES = 32 * 1024 * 1024
 /** The suffixes that integrations append to a switch's ID to name its power sensor. */
 const SENSOR_SUFFIXES = ['power', 'current_consumption', 'active_power', 'energy_power']
 
-export const setup: DeviceSetup<Hub> = {
+export const setup: DeviceSetup<ApiSettings> = {
   name: 'plug',
   login: {
     variable: 'HOME_ASSISTANT_TOKEN',
@@ -32,7 +40,7 @@ export const setup: DeviceSetup<Hub> = {
   async inspect(hub) {
     const call = { signal: new AbortController().signal }
     const answer = await request(hub, 'states', call, { maxAnswerBytes: MAX_STATES_BYTES })
-    const states = jsonOf(answer, z.array(entityState), call, TOKEN_REFUSED)
+    const states = parseJsonResponse(answer, z.array(entityStateSchema), call, TOKEN_REJECTED_MESSAGE)
     if (!states.ok)
       return {
         ok: false,
@@ -62,7 +70,7 @@ function toHubSwitch(entity: EntityState, byId: ReadonlyMap<string, EntityState>
   return {
     outlet: entity.entity_id,
     state: switchStateOf(entity),
-    alias: deviceText(entity.attributes.friendly_name),
+    alias: sanitizeDeviceText(entity.attributes.friendly_name),
     watts: wattsOf(sensor),
     section: [
       { key: 'entity', value: entity.entity_id },

@@ -23,7 +23,7 @@ export type BroadcastOptions = {
   readonly signal?: AbortSignal
 }
 
-export type FoundKasa = {
+export type DiscoveredKasaDevice = {
   readonly address: string
   readonly model: string
   /**
@@ -40,28 +40,40 @@ export type FoundKasa = {
   readonly unusable?: string
 }
 
-const text = z.string().transform(sanitizeText).optional().catch(undefined)
+const optionalText = z.string().transform(sanitizeText).optional().catch(undefined)
 
-const sysinfo = z.looseObject({ model: z.string(), deviceId: text, alias: text, type: text, mic_type: text })
-
-const legacyAnswer = z.looseObject({
-  // Cameras nest the system information one level deeper.
-  system: z.looseObject({ get_sysinfo: sysinfo.or(z.object({ system: sysinfo }).transform(({ system }) => system)) }),
+const sysinfoSchema = z.looseObject({
+  model: z.string(),
+  deviceId: optionalText,
+  alias: optionalText,
+  type: optionalText,
+  mic_type: optionalText,
 })
 
-const scheme = z.looseObject({
+const legacyResponseSchema = z.looseObject({
+  // Cameras nest the system information one level deeper.
+  system: z.looseObject({
+    get_sysinfo: sysinfoSchema.or(z.object({ system: sysinfoSchema }).transform(({ system }) => system)),
+  }),
+})
+
+const encryptionSchemeSchema = z.looseObject({
   http_port: z.int().min(1).max(65_535).optional().catch(undefined),
-  encrypt_type: text,
+  encrypt_type: optionalText,
   is_support_https: z.unknown().optional(),
 })
 
-const answerV2 = z.looseObject({
-  result: z.looseObject({ device_type: z.string(), device_model: text, mgt_encrypt_schm: scheme.catch({}) }),
+const v2ResponseSchema = z.looseObject({
+  result: z.looseObject({
+    device_type: z.string(),
+    device_model: optionalText,
+    mgt_encrypt_schm: encryptionSchemeSchema.catch({}),
+  }),
 })
 
 /** Parses a legacy discovery response, which is an obfuscated get_sysinfo. Returns undefined for any other datagram. */
-export function readLegacyAnswer(datagram: Uint8Array, address: string): FoundKasa | undefined {
-  const info = legacyAnswer.safeParse(parseJsonObject(xorDecrypt(datagram))).data?.system.get_sysinfo
+export function parseLegacyResponse(datagram: Uint8Array, address: string): DiscoveredKasaDevice | undefined {
+  const info = legacyResponseSchema.safeParse(parseJsonObject(xorDecrypt(datagram))).data?.system.get_sysinfo
   if (info === undefined) return undefined
   const type = info.mic_type ?? info.type
   const unusable = type === undefined ? undefined : unsupportedTypeReason(type)
@@ -79,8 +91,9 @@ export function readLegacyAnswer(datagram: Uint8Array, address: string): FoundKa
  * Parses a newer discovery response, which every kind of TP-Link device sends. Returns undefined for any other
  * datagram.
  */
-export function readAnswerV2(datagram: Buffer, address: string): FoundKasa | undefined {
-  const result = answerV2.safeParse(parseJsonObject(datagram.subarray(HEADER_BYTES_V2).toString('utf8'))).data?.result
+export function parseV2Response(datagram: Buffer, address: string): DiscoveredKasaDevice | undefined {
+  const result = v2ResponseSchema.safeParse(parseJsonObject(datagram.subarray(HEADER_BYTES_V2).toString('utf8'))).data
+    ?.result
   if (result === undefined) return undefined
   const { device_type: type, device_model: model = 'unknown model', mgt_encrypt_schm: offered } = result
   const unusable = unsupportedTypeReason(type) ?? unsupportedProtocolReason(offered)
@@ -90,13 +103,13 @@ export function readAnswerV2(datagram: Buffer, address: string): FoundKasa | und
 function unsupportedProtocolReason({
   encrypt_type: protocol,
   is_support_https: https,
-}: z.output<typeof scheme>): string | undefined {
+}: z.output<typeof encryptionSchemeSchema>): string | undefined {
   if (protocol === undefined || (https !== true && ['KLAP', 'AES', 'TPAP'].includes(protocol))) return undefined
   return `its protocol (${protocol}${https === true ? ' over TLS' : ''}) is not supported: ${COMPATIBILITY_HINT}`
 }
 
 /** Merges two responses from one device. The legacy response has more detail and takes precedence. */
-function merge(before: FoundKasa | undefined, now: FoundKasa): FoundKasa {
+function merge(before: DiscoveredKasaDevice | undefined, now: DiscoveredKasaDevice): DiscoveredKasaDevice {
   return now.via === 'legacy' ? { ...before, ...now } : { ...now, ...before }
 }
 
@@ -104,9 +117,9 @@ function merge(before: FoundKasa | undefined, now: FoundKasa): FoundKasa {
  * Searches the local network with both discovery protocols and returns the Kasa devices that respond within `waitMs`.
  * Each address is listed once.
  */
-export function broadcastDiscover(options: BroadcastOptions): Promise<DeviceOutcome<readonly FoundKasa[]>> {
+export function broadcastDiscover(options: BroadcastOptions): Promise<DeviceOutcome<readonly DiscoveredKasaDevice[]>> {
   const { broadcastAddress: address, port = 9999, portV2 = DISCOVERY_PORT_V2 } = options
-  return searchByUdp<FoundKasa>({
+  return searchByUdp<DiscoveredKasaDevice>({
     ...options,
     what: 'Kasa devices',
     address,
@@ -115,7 +128,7 @@ export function broadcastDiscover(options: BroadcastOptions): Promise<DeviceOutc
       { port: portV2, datagram: PROBE_V2 },
     ],
     read(datagram, from, before) {
-      const device = (from.port === portV2 ? readAnswerV2 : readLegacyAnswer)(datagram, from.address)
+      const device = (from.port === portV2 ? parseV2Response : parseLegacyResponse)(datagram, from.address)
       return device === undefined ? [] : [merge(before, device)]
     },
   })

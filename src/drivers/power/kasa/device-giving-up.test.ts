@@ -1,8 +1,8 @@
 import { getEventListeners } from 'node:events'
 import { describe, expect, test } from 'vitest'
-import { connect, deviceBench, failure, signal } from './testing/device-bench.ts'
+import { connect, expectFailure, signal, useDeviceFixture } from './testing/device-bench.ts'
 
-const bench = deviceBench()
+const bench = useDeviceFixture()
 
 describe('cancellation', () => {
   test('the abort listener is removed when a call ends', async () => {
@@ -13,7 +13,7 @@ describe('cancellation', () => {
   })
 
   test('a call that is aborted in advance sends nothing', async () => {
-    expect(failure(await connect(bench).turnOff('0', AbortSignal.abort()))).toMatchObject({
+    expect(expectFailure(await connect(bench).turnOff('0', AbortSignal.abort()))).toMatchObject({
       code: 'aborted',
       mayHaveLanded: false,
     })
@@ -22,12 +22,12 @@ describe('cancellation', () => {
 
   test('an abort during a reading has switched nothing', async () => {
     const controller = new AbortController()
-    bench.device.always('request', 'no-reply')
+    bench.device.alwaysFail('request', 'no-reply')
     bench.device.answer = () => {
       controller.abort()
       return undefined
     }
-    expect(failure(await connect(bench).turnOff('0', controller.signal))).toMatchObject({
+    expect(expectFailure(await connect(bench).turnOff('0', controller.signal))).toMatchObject({
       code: 'aborted',
       mayHaveLanded: false,
     })
@@ -41,7 +41,7 @@ describe('cancellation', () => {
       if (JSON.stringify(message).includes('set_relay_state')) controller.abort()
       return undefined
     }
-    expect(failure(await connect(bench).turnOff('0', controller.signal))).toMatchObject({
+    expect(expectFailure(await connect(bench).turnOff('0', controller.signal))).toMatchObject({
       code: 'aborted',
       mayHaveLanded: true,
     })
@@ -49,9 +49,9 @@ describe('cancellation', () => {
 
   test('an abort between two attempts ends the call', async () => {
     const controller = new AbortController()
-    bench.device.always('handshake1', 'hang-up')
+    bench.device.alwaysFail('handshake1', 'hang-up')
     bench.atPause = () => controller.abort()
-    expect(failure(await connect(bench).turnOff('0', controller.signal)).code).toBe('aborted')
+    expect(expectFailure(await connect(bench).turnOff('0', controller.signal)).code).toBe('aborted')
     expect(bench.slept).toEqual([250])
   })
 
@@ -70,19 +70,19 @@ describe('cancellation', () => {
     const waiting = client.turnOff('0', second.signal)
     const third = client.identify(signal())
     second.abort()
-    expect(failure(await waiting)).toMatchObject({ code: 'aborted', mayHaveLanded: false })
+    expect(expectFailure(await waiting)).toMatchObject({ code: 'aborted', mayHaveLanded: false })
     first.abort()
-    expect(failure(await stuck).code).toBe('aborted')
+    expect(expectFailure(await stuck).code).toBe('aborted')
     expect(await third).toMatchObject({ ok: true })
   })
 
   test('closing the device aborts the calls in flight', async () => {
-    bench.device.always('request', 'no-reply')
+    bench.device.alwaysFail('request', 'no-reply')
     const client = connect(bench)
     const stuck = client.identify(signal())
     await client.close()
-    expect(failure(await stuck).code).toBe('aborted')
-    expect(failure(await client.identify(signal())).code).toBe('aborted')
+    expect(expectFailure(await stuck).code).toBe('aborted')
+    expect(expectFailure(await client.identify(signal())).code).toBe('aborted')
   })
 })
 
@@ -136,19 +136,25 @@ describe('the timer inside the device', () => {
       message.count_down === undefined
         ? undefined
         : { count_down: { delete_all_rules: { err_code: 0 }, add_rule: { err_code: -10, err_msg: 'table is full' } } }
-    const error = failure(await connect(bench).arm('1', 660, signal()))
+    const error = expectFailure(await connect(bench).arm('1', 660, signal()))
     expect(error.code).toBe('refused')
     expect(error.sentence).toContain('table is full')
   })
 
   test('arming fails if the rule is acknowledged but not listed', async () => {
     withTimers(new Map(), { forgets: true })
-    expect(failure(await connect(bench).arm('1', 660, signal())).code).toBe('refused')
+    expect(expectFailure(await connect(bench).arm('1', 660, signal())).code).toBe('refused')
   })
 
   test('firmware without timers reports them as not supported', async () => {
     const client = connect(bench)
-    expect(failure(await client.arm('1', 660, signal()))).toMatchObject({ code: 'not-supported', mayHaveLanded: false })
-    expect(failure(await client.disarm('1', signal()))).toMatchObject({ code: 'not-supported', mayHaveLanded: false })
+    expect(expectFailure(await client.arm('1', 660, signal()))).toMatchObject({
+      code: 'not-supported',
+      mayHaveLanded: false,
+    })
+    expect(expectFailure(await client.disarm('1', signal()))).toMatchObject({
+      code: 'not-supported',
+      mayHaveLanded: false,
+    })
   })
 })

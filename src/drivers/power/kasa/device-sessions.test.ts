@@ -1,25 +1,25 @@
 import { describe, expect, test } from 'vitest'
 import {
+  commandsWithoutOutlet,
   connect,
-  deviceBench,
-  failure,
+  expectFailure,
   PASSWORD,
   relayMessages,
   signal,
-  withoutContext,
+  useDeviceFixture,
 } from './testing/device-bench.ts'
 
-const bench = deviceBench()
+const bench = useDeviceFixture()
 
 describe('sessions', () => {
   test('a device that drops its session after every request still works', async () => {
-    bench.device.always('request', 'ends-session')
+    bench.device.alwaysFail('request', 'ends-session')
     const client = connect(bench)
     expect(await client.turnOff('2', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
     const outcome = await client.readAll(signal())
     expect(outcome.ok && outcome.value.map(({ watts }) => watts)).toEqual([1, 2, 3, 4, 5, 6])
     expect(bench.slept).toEqual([])
-    expect(withoutContext(bench)).toEqual([])
+    expect(commandsWithoutOutlet(bench)).toEqual([])
   })
 
   test('a session is renewed before the device expires it', async () => {
@@ -43,8 +43,8 @@ describe('sessions', () => {
   })
 
   test('a 403 in every new session fails after the last attempt', async () => {
-    bench.device.always('request', { status: 403 })
-    const error = failure(await connect(bench).turnOff('0', signal()))
+    bench.device.alwaysFail('request', { status: 403 })
+    const error = expectFailure(await connect(bench).turnOff('0', signal()))
     expect(error).toMatchObject({ code: 'refused', mayHaveLanded: false })
     expect(bench.device.handshakes).toBe(3)
   })
@@ -72,14 +72,14 @@ describe('sessions', () => {
     async (deed, code) => {
       const client = connect(bench)
       await client.identify(signal())
-      bench.device.always('request', deed)
-      const error = failure(await client.turnOff('1', signal()))
+      bench.device.alwaysFail('request', deed)
+      const error = expectFailure(await client.turnOff('1', signal()))
       expect(error).toMatchObject({ code, mayHaveLanded: true })
     },
   )
 
   test('a duplicated reply counts as one reply', async () => {
-    bench.device.always('request', 'doubled')
+    bench.device.alwaysFail('request', 'doubled')
     expect(await connect(bench).turnOff('1', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
     expect(bench.slept).toEqual([])
   })
@@ -92,14 +92,17 @@ describe('sessions', () => {
       asked += 1
       return asked === 1 ? undefined : { system: { set_relay_state: { err_code: -3 } } }
     }
-    expect(failure(await connect(bench).turnOff('1', signal()))).toMatchObject({ code: 'refused', mayHaveLanded: true })
+    expect(expectFailure(await connect(bench).turnOff('1', signal()))).toMatchObject({
+      code: 'refused',
+      mayHaveLanded: true,
+    })
   })
 })
 
 describe('timeouts', () => {
   test('an unanswered OFF is tried three times, a second apart, and may have taken effect', async () => {
     bench.device.script('request', 'ok', 'no-reply', 'no-reply', 'no-reply')
-    const error = failure(await connect(bench, { timeout: 500 }).turnOff('1', signal()))
+    const error = expectFailure(await connect(bench, { timeout: 500 }).turnOff('1', signal()))
     expect(error).toMatchObject({ code: 'timeout', mayHaveLanded: true })
     expect(error.sentence).toContain('within 1 s')
     expect(bench.slept).toEqual([1000, 1000])
@@ -107,15 +110,15 @@ describe('timeouts', () => {
   })
 
   test('a timeout while reading has switched nothing', async () => {
-    bench.device.always('request', 'no-reply')
-    const error = failure(await connect(bench, { timeout: 400 }).turnOff('1', signal()))
+    bench.device.alwaysFail('request', 'no-reply')
+    const error = expectFailure(await connect(bench, { timeout: 400 }).turnOff('1', signal()))
     expect(error).toMatchObject({ code: 'timeout', mayHaveLanded: false })
     expect(relayMessages(bench)).toEqual([])
   })
 
   test('an unanswered handshake is a timeout', async () => {
-    bench.device.always('handshake1', 'no-reply')
-    expect(failure(await connect(bench, { timeout: 400 }).identify(signal()))).toMatchObject({ code: 'timeout' })
+    bench.device.alwaysFail('handshake1', 'no-reply')
+    expect(expectFailure(await connect(bench, { timeout: 400 }).identify(signal()))).toMatchObject({ code: 'timeout' })
   })
 
   test('an OFF succeeds after a single timeout', async () => {
@@ -136,7 +139,7 @@ describe('credentials', () => {
 
   test('wrong credentials are reported only after several spaced handshakes', async () => {
     bench.device.credentials = { username: 'other@example.com', password: 'other' }
-    const error = failure(await connect(bench).turnOff('0', signal()))
+    const error = expectFailure(await connect(bench).turnOff('0', signal()))
     expect(error).toMatchObject({ code: 'credentials-refused', mayHaveLanded: false })
     expect(error.sentence).toContain('4 handshakes')
     expect(bench.slept).toEqual([1000, 2000, 4000])
@@ -146,13 +149,13 @@ describe('credentials', () => {
   test('a throttled handshake during an OFF keeps the outcome unknown', async () => {
     bench.device.script('request', 'ok', 'hang-up')
     bench.device.script('handshake1', 'ok', 'mismatch', 'mismatch', 'mismatch', 'mismatch')
-    const error = failure(await connect(bench).turnOff('0', signal()))
+    const error = expectFailure(await connect(bench).turnOff('0', signal()))
     expect(error).toMatchObject({ code: 'credentials-refused', mayHaveLanded: true })
   })
 
   test('a secret that is missing is named', async () => {
     delete process.env.KASA_TEST_PASSWORD
-    const error = failure(await connect(bench).identify(signal()))
+    const error = expectFailure(await connect(bench).identify(signal()))
     expect(error.code).toBe('credentials-refused')
     expect(error.sentence).toContain('KASA_TEST_PASSWORD')
   })
@@ -179,20 +182,20 @@ describe('protocol detection', () => {
     expect(await client.turnOn('4', signal())).toMatchObject({ ok: true, value: { state: 'on' } })
     expect(await client.identify(signal())).toMatchObject({ value: { transport: 'klap-v2' } })
     expect(bench.slept).toEqual([])
-    expect(withoutContext(bench)).toEqual([])
+    expect(commandsWithoutOutlet(bench)).toEqual([])
   })
 
   test.each(['garbage', 'hang-up', 'mismatch', { status: 400 }, { status: 404 }] as const)(
     'the client falls back to legacy if the KLAP port misbehaves (%j)',
     async (deed) => {
-      bench.device.always('handshake1', deed)
+      bench.device.alwaysFail('handshake1', deed)
       await bench.device.openLegacy()
       expect(await connect(bench).identify(signal())).toMatchObject({ value: { transport: 'legacy-xor' } })
     },
   )
 
   test('the transport that worked is tried first next time', async () => {
-    bench.device.always('handshake1', { status: 400 })
+    bench.device.alwaysFail('handshake1', { status: 400 })
     await bench.device.openLegacy()
     const client = connect(bench)
     for (let call = 0; call < 3; call += 1) expect(await client.identify(signal())).toMatchObject({ ok: true })
@@ -203,11 +206,11 @@ describe('protocol detection', () => {
     await bench.device.openLegacy()
     bench.device.script('request', 'ok', 'hang-up', 'garbage')
     expect(await connect(bench).turnOff('0', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
-    expect(bench.device.legacyAsked).toBe(0)
+    expect(bench.device.legacyRequestCount).toBe(0)
   })
 
   test('the client tries legacy on the next attempt if the KLAP port does not respond', async () => {
-    bench.device.always('handshake1', 'no-reply')
+    bench.device.alwaysFail('handshake1', 'no-reply')
     await bench.device.openLegacy()
     expect(await connect(bench, { timeout: 400 }).identify(signal())).toMatchObject({
       value: { transport: 'legacy-xor' },
@@ -224,7 +227,7 @@ describe('protocol detection', () => {
 
   test('a duplicated legacy reply counts as one reply', async () => {
     await bench.device.openLegacy()
-    bench.device.always('legacy', 'doubled')
+    bench.device.alwaysFail('legacy', 'doubled')
     expect(await connect(bench, { transport: 'legacy' }).turnOff('0', signal())).toMatchObject({
       value: { state: 'off' },
     })
@@ -233,20 +236,20 @@ describe('protocol detection', () => {
   test('an unanswered legacy OFF may have taken effect', async () => {
     await bench.device.openLegacy()
     bench.device.script('legacy', 'ok', 'no-reply', 'no-reply', 'no-reply')
-    const error = failure(await connect(bench, { transport: 'legacy', timeout: 400 }).turnOff('0', signal()))
+    const error = expectFailure(await connect(bench, { transport: 'legacy', timeout: 400 }).turnOff('0', signal()))
     expect(error).toMatchObject({ code: 'timeout', mayHaveLanded: true })
   })
 
   test('only the configured transport is tried', async () => {
     await bench.device.openLegacy()
     await bench.device.closeKlap()
-    expect(failure(await connect(bench, { transport: 'klap' }).identify(signal())).code).toBe('unreachable')
+    expect(expectFailure(await connect(bench, { transport: 'klap' }).identify(signal())).code).toBe('unreachable')
     expect(await connect(bench).identify(signal())).toMatchObject({ ok: true })
   })
 
   test('the error for an unreachable device names both ports', async () => {
     await bench.device.closeKlap()
-    const error = failure(await connect(bench).turnOff('0', signal()))
+    const error = expectFailure(await connect(bench).turnOff('0', signal()))
     expect(error).toMatchObject({ code: 'unreachable', mayHaveLanded: false })
     expect(error.sentence).toContain(`port ${bench.device.httpPort} is closed`)
     expect(error.sentence).toContain(`port ${bench.device.legacyPort} is closed`)

@@ -1,20 +1,28 @@
-import type { Dialect, QueryFailure, Target } from './dialects/dialect.ts'
+import type { Dialect, OutletTarget, QueryFailure } from './dialects/dialect.ts'
 import type { RequestQueue } from './query.ts'
 
 /** The handle for one outlet's countdown timer. */
-export type Countdown = { readonly line: RequestQueue; readonly timers: Dialect['timers']; readonly target: Target }
+export type Countdown = {
+  readonly line: RequestQueue
+  readonly timers: Dialect['timers']
+  readonly target: OutletTarget
+}
 
-type Done = { readonly ok: true } | QueryFailure
+type TimerResult = { readonly ok: true } | QueryFailure
 
-const done: Done = { ok: true }
+const SUCCESS: TimerResult = { ok: true }
 
 /** Reports whether the device responded, even with an error. Only then is it worth sending the next request. */
-const answered = (result: Done): boolean => result.ok || result.errorCode !== undefined
+const deviceResponded = (result: TimerResult): boolean => result.ok || result.errorCode !== undefined
 
 /** Deletes all countdown rules and then adds the new one. */
-async function replaceRule({ line, timers, target }: Countdown, seconds: number, signal: AbortSignal): Promise<Done> {
+async function replaceRule(
+  { line, timers, target }: Countdown,
+  seconds: number,
+  signal: AbortSignal,
+): Promise<TimerResult> {
   const cleared = await line.ask(timers.clear(target), signal)
-  if (!answered(cleared) || (!cleared.ok && cleared.code === 'not-supported')) return cleared as Done
+  if (!deviceResponded(cleared) || (!cleared.ok && cleared.code === 'not-supported')) return cleared as TimerResult
   return line.ask(timers.add(target, seconds), signal)
 }
 
@@ -22,14 +30,18 @@ async function replaceRule({ line, timers, target }: Countdown, seconds: number,
  * Verifies that the rule exists or is absent, as wanted. If the firmware cannot list its rules, its acknowledgement is
  * trusted.
  */
-async function verify({ line, timers, target }: Countdown, wanted: boolean, signal: AbortSignal): Promise<Done> {
+async function verifyTimerRule(
+  { line, timers, target }: Countdown,
+  wanted: boolean,
+  signal: AbortSignal,
+): Promise<TimerResult> {
   const listed = await line.ask(timers.list(target), signal)
   if (!listed.ok) {
     const unlisted = listed.errorCode !== undefined || listed.code === 'malformed-answer'
-    return unlisted ? done : { ...listed, mayHaveLanded: true }
+    return unlisted ? SUCCESS : { ...listed, mayHaveLanded: true }
   }
   const holds = timers.turnsOn(listed.value)
-  if (holds === undefined || holds === wanted) return done
+  if (holds === undefined || holds === wanted) return SUCCESS
   const what = wanted
     ? 'it acknowledged the timer, but lists none'
     : 'it acknowledged that its timers are deleted, but lists one'
@@ -40,23 +52,27 @@ async function verify({ line, timers, target }: Countdown, wanted: boolean, sign
  * Arms the device's countdown to turn the outlet on after `seconds`. An outlet holds one rule. If the rule table is
  * still full, it is cleared again, because the first attempt may have added the rule and lost the response.
  */
-export async function armTimer(countdown: Countdown, seconds: number, signal: AbortSignal): Promise<Done> {
+export async function armTimer(countdown: Countdown, seconds: number, signal: AbortSignal): Promise<TimerResult> {
   let added = await replaceRule(countdown, seconds, signal)
   if (!added.ok && countdown.timers.fullCodes.includes(added.errorCode ?? 0))
     added = await replaceRule(countdown, seconds, signal)
-  return added.ok ? verify(countdown, true, signal) : added
+  return added.ok ? verifyTimerRule(countdown, true, signal) : added
 }
 
-export async function disarmTimer(countdown: Countdown, signal: AbortSignal): Promise<Done> {
+export async function disarmTimer(countdown: Countdown, signal: AbortSignal): Promise<TimerResult> {
   const cleared = await countdown.line.ask(countdown.timers.clear(countdown.target), signal)
-  return cleared.ok ? verify(countdown, false, signal) : cleared
+  return cleared.ok ? verifyTimerRule(countdown, false, signal) : cleared
 }
 
 /**
  * Restarts the device's countdown timer if it is no longer running. Turning an outlet off has been reported to cancel
  * its timer (KP115, firmware 1.0.20).
  */
-export async function keepTimer(countdown: Countdown, seconds: number, signal: AbortSignal): Promise<Done> {
+export async function rearmTimerIfCancelled(
+  countdown: Countdown,
+  seconds: number,
+  signal: AbortSignal,
+): Promise<TimerResult> {
   const listed = await countdown.line.ask(countdown.timers.list(countdown.target), signal)
   return listed.ok && countdown.timers.turnsOn(listed.value) === false ? armTimer(countdown, seconds, signal) : listed
 }

@@ -1,7 +1,14 @@
 import { describe, expect, test } from 'vitest'
-import { connect, deviceBench, failure, relayMessages, signal, withoutContext } from './testing/device-bench.ts'
+import {
+  commandsWithoutOutlet,
+  connect,
+  expectFailure,
+  relayMessages,
+  signal,
+  useDeviceFixture,
+} from './testing/device-bench.ts'
 
-const bench = deviceBench()
+const bench = useDeviceFixture()
 
 describe('reading', () => {
   test('identify describes a strip', async () => {
@@ -54,7 +61,7 @@ describe('reading', () => {
     const client = connect(bench)
     expect(await client.read('5', signal())).toMatchObject({ value: { outlet: '5', alias: 'socket 5', watts: 6 } })
     for (const outlet of ['6', '-1', 'socket 5', '05', '']) {
-      expect(failure(await client.read(outlet, signal())).code).toBe('no-such-outlet')
+      expect(expectFailure(await client.read(outlet, signal())).code).toBe('no-such-outlet')
     }
   })
 
@@ -83,7 +90,7 @@ describe('reading', () => {
 
   test('a nonsensical reply is reported as malformed', async () => {
     bench.device.sysinfo = () => ({ model: 'HS300(US)' })
-    const error = failure(await connect(bench).readAll(signal()))
+    const error = expectFailure(await connect(bench).readAll(signal()))
     expect(error).toMatchObject({ code: 'malformed-answer', mayHaveLanded: false })
     expect(error.sentence).toContain('deviceId')
   })
@@ -125,7 +132,7 @@ describe('switching', () => {
       JSON.stringify(message).includes('set_relay_state')
         ? { system: { set_relay_state: { err_code: errorCode, err_msg: words } } }
         : undefined
-    const error = failure(await connect(bench).turnOff('0', signal()))
+    const error = expectFailure(await connect(bench).turnOff('0', signal()))
     expect(error).toMatchObject({ code, mayHaveLanded: false })
     expect(error.sentence).toContain(words)
   })
@@ -133,11 +140,11 @@ describe('switching', () => {
   test('a device that disappears after acknowledging leaves the outcome unknown', async () => {
     bench.device.answer = (message) => {
       if (!JSON.stringify(message).includes('set_relay_state')) return undefined
-      bench.device.always('request', 'hang-up')
+      bench.device.alwaysFail('request', 'hang-up')
       return { system: { set_relay_state: { err_code: 0 } } }
     }
     bench.device.script('request', 'ok', 'ok')
-    const error = failure(await connect(bench).turnOff('0', signal()))
+    const error = expectFailure(await connect(bench).turnOff('0', signal()))
     expect(error).toMatchObject({ code: 'unreachable', mayHaveLanded: true })
   })
 
@@ -147,7 +154,7 @@ describe('switching', () => {
       seen += 1
       return seen === 1 ? bench.device.stripSysinfo() : { ...bench.device.stripSysinfo(), deviceId: 'F'.repeat(40) }
     }
-    expect(failure(await connect(bench).turnOff('0', signal()))).toMatchObject({
+    expect(expectFailure(await connect(bench).turnOff('0', signal()))).toMatchObject({
       code: 'identity-mismatch',
       mayHaveLanded: true,
     })
@@ -189,12 +196,12 @@ describe('a plug', () => {
       value: { outlet: '0', state: 'off' },
     })
     expect(relayMessages(bench)).toEqual([{ system: { set_relay_state: { state: 0 } } }])
-    expect(failure(await connect(bench).turnOff('1', signal())).code).toBe('no-such-outlet')
+    expect(expectFailure(await connect(bench).turnOff('1', signal())).code).toBe('no-such-outlet')
   })
 
   test('a plug works with sessions that end after each request', async () => {
     bench.device.sysinfo = plug
-    bench.device.always('request', 'ends-session')
+    bench.device.alwaysFail('request', 'ends-session')
     expect(await connect(bench).turnOff('0', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
   })
 
@@ -210,21 +217,24 @@ describe('a plug', () => {
     }
     expect(await connect(bench).turnOff('0', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
     expect(relayMessages(bench)).toHaveLength(2)
-    expect(withoutContext(bench)).toHaveLength(1)
+    expect(commandsWithoutOutlet(bench)).toHaveLength(1)
     expect(bench.device.states).toEqual([0, 1, 1, 1, 1, 1])
   })
 
   test('a single handshake mismatch on a plug is not reported as wrong credentials', async () => {
     bench.device.sysinfo = plug
-    bench.device.always('request', 'ends-session')
+    bench.device.alwaysFail('request', 'ends-session')
     bench.device.script('handshake1', 'ok', 'ok', 'mismatch', 'ok', 'mismatch')
-    expect(failure(await connect(bench).turnOff('0', signal()))).toMatchObject({ code: 'refused', mayHaveLanded: true })
+    expect(expectFailure(await connect(bench).turnOff('0', signal()))).toMatchObject({
+      code: 'refused',
+      mayHaveLanded: true,
+    })
   })
 
   test('an unresponsive plug is identified before each attempt and leaves the outcome unknown', async () => {
     bench.device.sysinfo = plug
     bench.device.script('request', 'ok', 'hang-up', 'ok', 'hang-up', 'ok', 'hang-up')
-    expect(failure(await connect(bench).turnOff('0', signal()))).toMatchObject({
+    expect(expectFailure(await connect(bench).turnOff('0', signal()))).toMatchObject({
       code: 'unreachable',
       mayHaveLanded: true,
     })

@@ -8,7 +8,7 @@ import {
   type PowerDevice,
 } from '../../../ports/power-device.ts'
 import { BACKOFF_AFTER_TIMEOUT_MS, callBudgetMs, MAX_TRIES } from './budget.ts'
-import { armTimer, type Countdown, disarmTimer, keepTimer } from './device-timer.ts'
+import { armTimer, type Countdown, disarmTimer, rearmTimerIfCancelled } from './device-timer.ts'
 import { failed, type Outlet, type Result, type Sysinfo } from './dialects/dialect.ts'
 import type { KasaSettings } from './driver.ts'
 import { RequestQueue } from './query.ts'
@@ -22,7 +22,7 @@ import { klapHandshake } from './transports/klap/session.ts'
 import { XorTransport } from './transports/legacy/transport.ts'
 import { SessionTransport } from './transports/session.ts'
 import { tpapHandshake } from './transports/tpap/session.ts'
-import { wake } from './wake.ts'
+import { wakeDevice } from './wake.ts'
 
 /**
  * For this long, the outlet IDs from the last reading are reused, so that a power-off command can be sent immediately.
@@ -61,10 +61,10 @@ export class KasaDevice implements PowerDevice {
   readonly #settings: KasaSettings
   readonly #runtime: KasaRuntime
   readonly #queue: RequestQueue
-  readonly #closing = new AbortController()
+  readonly #closeController = new AbortController()
   readonly #reader: DeviceReader
   /** The timers that were armed but have not been confirmed as running since their outlet was turned off. */
-  readonly #armed = new Map<string, { readonly deviceId: string; readonly dueMonoMs: number }>()
+  readonly #unconfirmedTimers = new Map<string, { readonly deviceId: string; readonly dueMonoMs: number }>()
   /**
    * The device ID from the last `identify`, which the caller has compared with the expected ID. A device with a
    * different ID is never switched.
@@ -77,7 +77,7 @@ export class KasaDevice implements PowerDevice {
     this.#settings = settings
     this.#runtime = runtime
     this.#queue = new RequestQueue(new TransportDetector(transportsOf(settings, runtime)), runtime, () =>
-      wake(settings.address),
+      wakeDevice(settings.address),
     )
     this.#reader = new DeviceReader(this.#queue)
   }
@@ -86,7 +86,7 @@ export class KasaDevice implements PowerDevice {
     return this.#call('identifying it', signal, async (within) => {
       const seen = await this.#readSnapshot(within)
       if (!seen.ok) return seen
-      await this.#queue.makeReady(within)
+      await this.#queue.prepareSession(within)
       const info = seen.value
       this.#deviceId = info.deviceId
       const identity: DeviceIdentity = {
@@ -111,9 +111,9 @@ export class KasaDevice implements PowerDevice {
 
   read(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
     return this.#call(`reading outlet ${outlet}`, signal, async (within) => {
-      const found = await this.#find(outlet, within)
+      const found = await this.#readAndFindOutlet(outlet, within)
       if (!found.ok) return found
-      await this.#keepTimer(found.value, within)
+      await this.#rearmTimer(found.value, within)
       const [reading] = await this.#reader.meter(found.value.info, [found.value.outlet], within)
       return signal.aborted
         ? failed('aborted', 'the call was cancelled', false)
@@ -129,7 +129,7 @@ export class KasaDevice implements PowerDevice {
   }
 
   turnOn(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
-    this.#armed.delete(outlet)
+    this.#unconfirmedTimers.delete(outlet)
     return this.#call(`turning outlet ${outlet} on`, signal, async (within) => {
       const switched = await this.#switch(outlet, 'on', within)
       return switched.ok ? this.#readBack(outlet, within) : switched
@@ -139,30 +139,30 @@ export class KasaDevice implements PowerDevice {
   arm(outlet: string, seconds: number, signal: AbortSignal): Promise<DeviceOutcome<void>> {
     assert(Number.isInteger(seconds) && seconds > 0, 'a device-side timer runs for whole seconds')
     return this.#call(`arming the timer of outlet ${outlet}`, signal, async (within) => {
-      const found = await this.#find(outlet, within)
+      const found = await this.#readAndFindOutlet(outlet, within)
       if (!found.ok) return found
-      const armed = await armTimer(this.#countdown(found.value), seconds, within)
+      const armed = await armTimer(this.#countdownFor(found.value), seconds, within)
       const dueMonoMs = this.#runtime.monoMs() + seconds * 1000
-      if (armed.ok) this.#armed.set(outlet, { deviceId: found.value.info.deviceId, dueMonoMs })
+      if (armed.ok) this.#unconfirmedTimers.set(outlet, { deviceId: found.value.info.deviceId, dueMonoMs })
       // The power-off command comes next, so the session is opened now to avoid a delay.
-      await this.#queue.makeReady(within)
+      await this.#queue.prepareSession(within)
       return armed.ok ? { ok: true, value: undefined } : armed
     })
   }
 
   disarm(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<void>> {
-    this.#armed.delete(outlet)
+    this.#unconfirmedTimers.delete(outlet)
     return this.#call(`disarming the timer of outlet ${outlet}`, signal, async (within) => {
-      const found = await this.#find(outlet, within)
+      const found = await this.#readAndFindOutlet(outlet, within)
       if (!found.ok) return found
-      const disarmed = await disarmTimer(this.#countdown(found.value), within)
+      const disarmed = await disarmTimer(this.#countdownFor(found.value), within)
       return disarmed.ok ? { ok: true, value: undefined } : disarmed
     })
   }
 
   /** Aborts all calls that are in flight. */
   async close(): Promise<void> {
-    this.#closing.abort()
+    this.#closeController.abort()
     this.#queue.forget()
   }
 
@@ -173,7 +173,7 @@ export class KasaDevice implements PowerDevice {
     work: (within: AbortSignal) => Promise<Result<T>>,
   ): Promise<DeviceOutcome<T>> {
     const budgetMs = callBudgetMs(this.#settings)
-    const deadline = startDeadline(budgetMs, [signal, this.#closing.signal])
+    const deadline = startDeadline(budgetMs, [signal, this.#closeController.signal])
     const result = await work(deadline.signal).finally(() => deadline.end())
     if (result.ok) return result
     const { code, what, mayHaveLanded } = result
@@ -189,7 +189,7 @@ export class KasaDevice implements PowerDevice {
     return seen
   }
 
-  async #find(outlet: string, signal: AbortSignal): Promise<Result<FoundOutlet>> {
+  async #readAndFindOutlet(outlet: string, signal: AbortSignal): Promise<Result<FoundOutlet>> {
     const seen = await this.#readSnapshot(signal)
     if (!seen.ok) return seen
     this.#deviceId ??= seen.value.deviceId
@@ -200,7 +200,7 @@ export class KasaDevice implements PowerDevice {
     return found.ok ? { ok: true, value: { info: seen.value, outlet: found.value } } : found
   }
 
-  #countdown({ info, outlet }: FoundOutlet): Countdown {
+  #countdownFor({ info, outlet }: FoundOutlet): Countdown {
     return { line: this.#queue, timers: info.dialect.timers, target: outlet.target }
   }
 
@@ -208,21 +208,23 @@ export class KasaDevice implements PowerDevice {
    * Restarts an outlet's timer if turning the outlet off cancelled it. This is best effort and delays the caller by at
    * most one timeout.
    */
-  async #keepTimer(found: FoundOutlet, signal: AbortSignal): Promise<void> {
+  async #rearmTimer(found: FoundOutlet, signal: AbortSignal): Promise<void> {
     const { outlet, state } = found.outlet
-    const armed = this.#armed.get(outlet)
+    const armed = this.#unconfirmedTimers.get(outlet)
     if (state !== 'off' || armed?.deviceId !== found.info.deviceId) return
     const seconds = Math.ceil((armed.dueMonoMs - this.#runtime.monoMs()) / 1000)
     if (seconds <= 0) return
     const deadline = startDeadline(this.#settings.timeout, [signal])
-    const kept = await keepTimer(this.#countdown(found), seconds, deadline.signal).finally(() => deadline.end())
-    if (kept.ok) this.#armed.delete(outlet)
+    const kept = await rearmTimerIfCancelled(this.#countdownFor(found), seconds, deadline.signal).finally(() =>
+      deadline.end(),
+    )
+    if (kept.ok) this.#unconfirmedTimers.delete(outlet)
   }
 
   async #readBack(outlet: string, signal: AbortSignal): Promise<Result<OutletReading>> {
-    const after = await this.#find(outlet, signal)
+    const after = await this.#readAndFindOutlet(outlet, signal)
     if (!after.ok) return failed(after.code, `it acknowledged, but reading back failed: ${after.what}`, true)
-    await this.#keepTimer(after.value, signal)
+    await this.#rearmTimer(after.value, signal)
     // The meter is not read, because it lags behind the relay and would delay the result.
     return { ok: true, value: readingOf(after.value.outlet) }
   }
@@ -278,13 +280,13 @@ export class KasaDevice implements PowerDevice {
       mayHaveLanded = sent.mayHaveLanded
     }
     for (let attempt = 1; ; attempt += 1) {
-      const found = await this.#find(outlet, signal)
+      const found = await this.#readAndFindOutlet(outlet, signal)
       if (!found.ok) return { ...found, mayHaveLanded }
       const { target } = found.value.outlet
       const message = found.value.info.dialect.relay(target, state)
       if (target.kind === 'plug' && attempt > 1) this.#queue.forget()
       const sent = await (target.kind === 'plug'
-        ? this.#queue.askOnce(message, signal, mayLeave)
+        ? this.#queue.sendOnce(message, signal, mayLeave)
         : this.#queue.ask(message, signal, MAX_TRIES, mayLeave))
       if (sent.ok) return sent
       mayHaveLanded ||= sent.mayHaveLanded

@@ -1,7 +1,7 @@
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { broadcastDiscover, readAnswerV2, readLegacyAnswer } from './broadcast.ts'
+import { broadcastDiscover, parseLegacyResponse, parseV2Response } from './broadcast.ts'
 import { discoverKasa } from './discover.ts'
 import { ScriptedDevice } from './testing/scripted-device.ts'
 import { xorDecrypt, xorEncrypt } from './transports/legacy/cipher.ts'
@@ -45,7 +45,7 @@ describe('one address', () => {
 
 describe('discovery responses', () => {
   test('a legacy discovery response is parsed', () => {
-    expect(readLegacyAnswer(xorEncrypt(JSON.stringify(sysinfo)), '10.0.0.2')).toEqual({
+    expect(parseLegacyResponse(xorEncrypt(JSON.stringify(sysinfo)), '10.0.0.2')).toEqual({
       address: '10.0.0.2',
       model: 'HS300(US)',
       alias: 'rack [2J',
@@ -56,7 +56,7 @@ describe('discovery responses', () => {
 
   test('a newer discovery response is parsed without its unrelated device_id', () => {
     const found = { address: '10.0.0.2', model: 'HS300(US)', via: 'v2', port: 80, protocol: 'KLAP' }
-    expect(readAnswerV2(v2Datagram(v2), '10.0.0.2')).toEqual(found)
+    expect(parseV2Response(v2Datagram(v2), '10.0.0.2')).toEqual(found)
   })
 
   test.each([
@@ -69,18 +69,18 @@ describe('discovery responses', () => {
     ['SMART.TAPOPLUG', { encrypt_type: 'TPAP', is_support_https: true }, 'TPAP over TLS'],
   ])('a %s with %j is listed, with the reason if it cannot be used', (type, scheme, reason) => {
     const answer = v2Datagram({ result: { ...v2.result, device_type: type, mgt_encrypt_schm: scheme } })
-    expect(readAnswerV2(answer, '10.0.0.2')).toMatchObject({ unusable: reason && expect.stringContaining(reason) })
+    expect(parseV2Response(answer, '10.0.0.2')).toMatchObject({ unusable: reason && expect.stringContaining(reason) })
   })
 
   test('a bulb that answers the legacy discovery is not offered as a strip', () => {
     const bulb = { system: { get_sysinfo: { deviceId, model: 'KL130(US)', mic_type: 'IOT.SMARTBULB' } } }
-    expect(readLegacyAnswer(xorEncrypt(JSON.stringify(bulb)), '10.0.0.2')?.unusable).toContain('it is a bulb')
+    expect(parseLegacyResponse(xorEncrypt(JSON.stringify(bulb)), '10.0.0.2')?.unusable).toContain('it is a bulb')
   })
 
   test('invalid discovery responses are ignored', () => {
     for (const bytes of [Buffer.alloc(0), Buffer.alloc(16), Buffer.from('hello there, I am not JSON at all')]) {
-      expect(readAnswerV2(bytes, '10.0.0.2')).toBeUndefined()
-      expect(readLegacyAnswer(bytes, '10.0.0.2')).toBeUndefined()
+      expect(parseV2Response(bytes, '10.0.0.2')).toBeUndefined()
+      expect(parseLegacyResponse(bytes, '10.0.0.2')).toBeUndefined()
     }
   })
 })

@@ -4,9 +4,9 @@ import { LAB_CREDENTIALS, type Lab, startLab } from '../../../lab/servers/index.
 import { claimNetwork, FREE_PORTS } from '../../../lab/testing/network.ts'
 import { homeLab } from '../../../lab/world/index.ts'
 import { KasaDevice } from './device.ts'
-import { connect, deviceBench, failure, relayMessages, signal } from './testing/device-bench.ts'
+import { connect, expectFailure, relayMessages, signal, useDeviceFixture } from './testing/device-bench.ts'
 
-const bench = deviceBench()
+const bench = useDeviceFixture()
 
 afterEach(() => {
   Object.defineProperty(bench, 'monoMs', { configurable: true, writable: true, value: 1000 })
@@ -29,7 +29,7 @@ describe('a slow strip (handshake 4 s, answers 1 s)', () => {
 
   test('a slow strip is turned off in time even if it drops each session after one request', async () => {
     takesItsTime(4000, 1000)
-    bench.device.always('request', 'ends-session')
+    bench.device.alwaysFail('request', 'ends-session')
     const client = connect(bench)
     for (let look = 0; look < 3; look += 1) await client.identify(signal())
     const before = bench.device.handshakes
@@ -40,7 +40,7 @@ describe('a slow strip (handshake 4 s, answers 1 s)', () => {
 
   test('a slow strip is turned off in time after its timer was armed', async () => {
     takesItsTime(4000, 1000)
-    bench.device.always('request', 'ends-session')
+    bench.device.alwaysFail('request', 'ends-session')
     const client = connect(bench)
     for (let look = 0; look < 3; look += 1) await client.identify(signal())
     await client.arm('1', 660, signal())
@@ -49,7 +49,7 @@ describe('a slow strip (handshake 4 s, answers 1 s)', () => {
 
   test('a slow strip without a prepared session gets no OFF, because it would be too late', async () => {
     takesItsTime(4000, 1000)
-    const error = failure(await connect(bench).turnOff('1', signal()))
+    const error = expectFailure(await connect(bench).turnOff('1', signal()))
     expect(error).toMatchObject({ code: 'timeout', mayHaveLanded: false })
     expect(relayMessages(bench)).toEqual([])
   })
@@ -64,11 +64,11 @@ describe('an OFF', () => {
   test('an OFF is not retried after its deadline, and a sent attempt leaves the outcome unknown', async () => {
     const client = connect(bench)
     await client.identify(signal())
-    bench.device.always('request', 'hang-up')
+    bench.device.alwaysFail('request', 'hang-up')
     bench.atPause = () => {
       bench.monoMs += 5000
     }
-    expect(failure(await client.turnOff('1', signal()))).toMatchObject({ code: 'timeout', mayHaveLanded: true })
+    expect(expectFailure(await client.turnOff('1', signal()))).toMatchObject({ code: 'timeout', mayHaveLanded: true })
     // The second OFF was sent immediately in a new session, because the first had reused the session of the reading.
     expect(relayMessages(bench)).toHaveLength(2)
   })
@@ -86,7 +86,10 @@ describe('an OFF', () => {
       let looks = 0
       const monoMs = () => (++looks > looksAtTheClock ? 1e6 : 1000)
       Object.defineProperty(bench, 'monoMs', { configurable: true, get: monoMs })
-      expect(failure(await client.turnOff('1', signal()))).toMatchObject({ code: 'timeout', mayHaveLanded: false })
+      expect(expectFailure(await client.turnOff('1', signal()))).toMatchObject({
+        code: 'timeout',
+        mayHaveLanded: false,
+      })
       expect(relayMessages(bench)).toEqual([])
     },
   )
@@ -137,7 +140,10 @@ describe('on a bad network', () => {
   test('no OFF is sent if two lost requests use up its deadline', async () => {
     const { strip, client, isOn } = await open('klap')
     strip.plan({ kind: 'lose-command', how: 'silence', of: 'other', count: 2 })
-    expect(failure(await client.turnOff('0', signal(), 500))).toMatchObject({ code: 'timeout', mayHaveLanded: false })
+    expect(expectFailure(await client.turnOff('0', signal(), 500))).toMatchObject({
+      code: 'timeout',
+      mayHaveLanded: false,
+    })
     expect(strip.queries().map(({ methods }) => methods)).not.toContain('system.set_relay_state')
     expect(isOn()).toBe(true)
   })
@@ -148,7 +154,10 @@ describe('on a bad network', () => {
       const { strip, client, isOn } = await open(transport)
       expect(await client.identify(signal())).toMatchObject({ ok: true })
       strip.plan({ kind: 'held-command', delayMs: 3000, count: 1 })
-      expect(failure(await client.turnOff('0', signal(), 1000))).toMatchObject({ code: 'timeout', mayHaveLanded: true })
+      expect(expectFailure(await client.turnOff('0', signal(), 1000))).toMatchObject({
+        code: 'timeout',
+        mayHaveLanded: true,
+      })
       await expect.poll(() => strip.cancelledCommands(), { timeout: 60_000 }).toBe(1)
       expect(isOn()).toBe(true)
     },

@@ -20,8 +20,8 @@ const BACKOFF_AFTER_DISCONNECT_MS = 250
  * A device that throttles handshakes responds as if the password were wrong, so a failed authentication is retried
  * after these delays.
  */
-const BACKOFFS_AFTER_MISMATCH_MS = [1000, 2000, 4000]
-const MAX_MISMATCHES = BACKOFFS_AFTER_MISMATCH_MS.length + 1
+const AUTH_RETRY_DELAYS_MS = [1000, 2000, 4000]
+const MAX_AUTH_FAILURES = AUTH_RETRY_DELAYS_MS.length + 1
 
 /**
  * A message to send. For a read-only request, this may be a function that builds the message for the transport in use.
@@ -30,10 +30,10 @@ type MessageSource = Message | ((kind: TransportKind) => Message)
 
 export type QueryResult = { readonly ok: true; readonly value: JsonObject; readonly via: TransportLabel } | QueryFailure
 
-const UNANSWERED: readonly FailureCause[] = ['refused', 'timeout', 'disconnected']
+const NO_RESPONSE_CAUSES: readonly FailureCause[] = ['refused', 'timeout', 'disconnected']
 const NON_RETRYABLE_CAUSES: readonly FailureCause[] = ['aborted', 'late', 'denied']
 
-const CODE_OF: Record<FailureCause, DeviceErrorCode> = {
+const ERROR_CODE_BY_CAUSE: Record<FailureCause, DeviceErrorCode> = {
   refused: 'unreachable',
   unreachable: 'unreachable',
   disconnected: 'unreachable',
@@ -48,14 +48,14 @@ const CODE_OF: Record<FailureCause, DeviceErrorCode> = {
   late: 'timeout',
 }
 
-type Replied = {
+type DeviceReply = {
   readonly ok: true
   readonly answer: Exclude<ParsedReply, { kind: 'busy' }>
   readonly via: TransportLabel
 }
 
 /** Converts a device's reply to a result. `mayHaveLanded` says whether an earlier attempt may have taken effect. */
-function toQueryResult({ answer, via }: Replied, changes: boolean, mayHaveLanded: boolean): QueryResult {
+function toQueryResult({ answer, via }: DeviceReply, changes: boolean, mayHaveLanded: boolean): QueryResult {
   if (answer.kind === 'answer') return { ok: true, value: answer.value, via }
   if (answer.kind === 'malformed') {
     return { ...failed('malformed-answer', answer.odd, changes), otherDialect: answer.otherDialect }
@@ -73,11 +73,11 @@ export class RequestQueue {
   readonly #detector: TransportDetector
   readonly #runtime: KasaRuntime
   readonly #lock = new FifoLock()
-  readonly #wake: () => void
+  readonly #wakeDevice: () => void
 
   /** `wake` is called whenever the device does not respond. */
   constructor(detector: TransportDetector, runtime: KasaRuntime, wake: () => void) {
-    this.#wake = wake
+    this.#wakeDevice = wake
     this.#detector = detector
     this.#runtime = runtime
   }
@@ -87,10 +87,10 @@ export class RequestQueue {
   }
 
   /** Prepares a session so that the next message can be sent immediately. This is best effort. */
-  async makeReady(signal: AbortSignal): Promise<void> {
+  async prepareSession(signal: AbortSignal): Promise<void> {
     const release = await this.#lock.take(signal)
     if (typeof release === 'string') return
-    await this.#detector.makeReady(signal).finally(release)
+    await this.#detector.prepareSession(signal).finally(release)
   }
 
   /** Sends `message` with at most `maxTries` attempts, and stops as soon as `mayLeave` returns false. */
@@ -99,13 +99,13 @@ export class RequestQueue {
   }
 
   /** Sends `message` without retries, for callers that must identify the device again before each attempt. */
-  askOnce(message: Message, signal: AbortSignal, mayLeave = alwaysSend): Promise<QueryResult> {
+  sendOnce(message: Message, signal: AbortSignal, mayLeave = alwaysSend): Promise<QueryResult> {
     return this.#withLock(signal, async () => {
       const result = await this.#exchange(message, signal, mayLeave)
       if (result.ok) return toQueryResult(result, message.changes, false)
       // A single failed authentication does not prove that the credentials are wrong, because the device may be
       // throttling handshakes.
-      const code = result.cause === 'mismatch' ? 'refused' : CODE_OF[result.cause]
+      const code = result.cause === 'mismatch' ? 'refused' : ERROR_CODE_BY_CAUSE[result.cause]
       return { ok: false, code, what: result.what, mayHaveLanded: message.changes && result.sent }
     })
   }
@@ -114,11 +114,11 @@ export class RequestQueue {
     question: MessageSource,
     signal: AbortSignal,
     mayLeave: SendGuard,
-  ): Promise<Replied | ExchangeFailure> {
+  ): Promise<DeviceReply | ExchangeFailure> {
     const messageFor = typeof question === 'function' ? question : () => question
     const result = await this.#detector.exchange((kind) => messageFor(kind).text, signal, mayLeave)
     if (!result.ok) {
-      if (UNANSWERED.includes(result.cause)) this.#wake()
+      if (NO_RESPONSE_CAUSES.includes(result.cause)) this.#wakeDevice()
       return result
     }
     const answer = messageFor(result.kind).read(result.reply)
@@ -157,7 +157,7 @@ export class RequestQueue {
       mayHaveLanded ||= changes && result.sent
       const stop = (cause: FailureCause, what: string): QueryFailure => ({
         ok: false,
-        code: CODE_OF[cause],
+        code: ERROR_CODE_BY_CAUSE[cause],
         what,
         mayHaveLanded,
       })
@@ -169,16 +169,16 @@ export class RequestQueue {
       }
       if (result.cause === 'mismatch') count.mismatches += 1
       else count.failures += 1
-      if (count.mismatches >= MAX_MISMATCHES)
+      if (count.mismatches >= MAX_AUTH_FAILURES)
         return stop('mismatch', `in ${count.mismatches} handshakes, ${result.what}`)
       if (count.failures >= maxTries) return stop(result.cause, result.what)
-      await this.#runtime.sleep(pauseAfter(result, count.mismatches), signal)
+      await this.#runtime.sleep(retryDelayMs(result, count.mismatches), signal)
       if (signal.aborted) return stop('aborted', 'the call was cancelled')
     }
   }
 }
 
-function pauseAfter(failure: ExchangeFailure, mismatches: number): number {
-  if (failure.cause === 'mismatch') return BACKOFFS_AFTER_MISMATCH_MS[mismatches - 1] ?? 0
+function retryDelayMs(failure: ExchangeFailure, mismatches: number): number {
+  if (failure.cause === 'mismatch') return AUTH_RETRY_DELAYS_MS[mismatches - 1] ?? 0
   return failure.cause === 'timeout' ? BACKOFF_AFTER_TIMEOUT_MS : BACKOFF_AFTER_DISCONNECT_MS
 }

@@ -1,7 +1,7 @@
 import type { OutletReading } from '../../../ports/power-device.ts'
 import type { Dialect, Meter, Outlet, Result, Sysinfo } from './dialects/dialect.ts'
-import { iot } from './dialects/iot.ts'
-import { smart } from './dialects/smart.ts'
+import { iotDialect } from './dialects/iot.ts'
+import { smartDialect } from './dialects/smart.ts'
 import type { RequestQueue } from './query.ts'
 import type { TransportKind, TransportLabel } from './transports/exchange.ts'
 
@@ -26,12 +26,17 @@ export const readingOf = ({ outlet, state, alias, faults }: Outlet, watts?: numb
  * device's state.
  */
 export class DeviceReader {
-  readonly #line: RequestQueue
+  readonly #queue: RequestQueue
   /** The JSON protocol that last worked over each transport, initially the most common one. */
-  readonly #dialects: Record<TransportKind, Dialect> = { klap: iot, legacy: iot, aes: smart, tpap: smart }
+  readonly #dialects: Record<TransportKind, Dialect> = {
+    klap: iotDialect,
+    legacy: iotDialect,
+    aes: smartDialect,
+    tpap: smartDialect,
+  }
 
   constructor(line: RequestQueue) {
-    this.#line = line
+    this.#queue = line
   }
 
   async look(signal: AbortSignal): Promise<Result<DeviceSnapshot>> {
@@ -40,14 +45,14 @@ export class DeviceReader {
       carrier = kind
       return this.#dialects[kind].greeting()
     }
-    let greeted = await this.#line.ask(greeting, signal)
+    let greeted = await this.#queue.ask(greeting, signal)
     if (!greeted.ok && greeted.otherDialect === true) {
-      this.#dialects[carrier] = this.#dialects[carrier] === iot ? smart : iot
-      greeted = await this.#line.ask(greeting, signal)
+      this.#dialects[carrier] = this.#dialects[carrier] === iotDialect ? smartDialect : iotDialect
+      greeted = await this.#queue.ask(greeting, signal)
     }
     if (!greeted.ok) return greeted
     const dialect = this.#dialects[carrier]
-    const described = await dialect.describe(greeted.value, (message) => this.#line.ask(message, signal))
+    const described = await dialect.describe(greeted.value, (message) => this.#queue.ask(message, signal))
     return described.ok ? { ok: true, value: { ...described.value, via: greeted.via, dialect } } : described
   }
 
@@ -55,7 +60,7 @@ export class DeviceReader {
   async meter(seen: DeviceSnapshot, outlets: readonly Outlet[], signal: AbortSignal): Promise<OutletReading[]> {
     const meters = new Set(seen.metered ? seen.dialect.meters : [])
     const readings: OutletReading[] = []
-    for (const outlet of outlets) readings.push(readingOf(outlet, await this.#watts(outlet, meters, signal)))
+    for (const outlet of outlets) readings.push(readingOf(outlet, await this.#readWatts(outlet, meters, signal)))
     return readings
   }
 
@@ -63,9 +68,9 @@ export class DeviceReader {
    * Reads an outlet's watts. A method that fails for the whole device is removed from `meters`, so that other outlets
    * skip it.
    */
-  async #watts({ target }: Outlet, meters: Set<Meter>, signal: AbortSignal): Promise<number | undefined> {
+  async #readWatts({ target }: Outlet, meters: Set<Meter>, signal: AbortSignal): Promise<number | undefined> {
     for (const meter of meters) {
-      const queried = await this.#line.ask(meter.message(target), signal, METER_TRIES)
+      const queried = await this.#queue.ask(meter.message(target), signal, METER_TRIES)
       if (queried.ok) {
         const watts = meter.watts(queried.value)
         if (watts !== undefined) return watts

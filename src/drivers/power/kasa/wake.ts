@@ -19,7 +19,7 @@ let keyedProbe: Promise<Buffer> | undefined
  * 1.4.6 keeps its HTTP port closed until it has been discovered. Reports do not say which of the two probes it needs, so
  * both are sent.
  */
-export function wake(address: string): void {
+export function wakeDevice(address: string): void {
   send(PROBE_V2, address)
   keyedProbe ??= createKeyedProbe()
   keyedProbe.then((probe) => send(probe, address)).catch(() => {})

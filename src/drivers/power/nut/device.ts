@@ -11,10 +11,10 @@ import type {
 import {
   type DeviceCall,
   type DeviceProtocol,
-  DONE,
-  deviceText,
   failed,
+  SUCCESS_OUTCOME,
   type SwitchCommand,
+  sanitizeDeviceText,
   VerifiedDevice,
 } from '../verified-device.ts'
 import type { NutOutletSettings } from './driver.ts'
@@ -25,7 +25,7 @@ import type { NutOutletSettings } from './driver.ts'
 /** Outlet 0 and commands without a number are excluded, because they switch the whole device. */
 const OFF_COMMAND = /^outlet\.((?:group\.)?[1-9]\d*)\.load\.off$/
 
-const CODES: Readonly<Record<NutFailure, DeviceErrorCode>> = {
+const ERROR_CODE_BY_FAILURE: Readonly<Record<NutFailure, DeviceErrorCode>> = {
   unreachable: 'unreachable',
   timeout: 'timeout',
   tls: 'unreachable',
@@ -42,7 +42,7 @@ const CODES: Readonly<Record<NutFailure, DeviceErrorCode>> = {
  * Matches the reliable outlet states, including the variants of the bcmxcp driver, whose older versions write `On` and
  * `Off`. Any other state, such as `pendingOn`, `cycling`, `lockon` or `failed and closed`, counts as unknown.
  */
-const STATUS = /^(on|off)(?:\/closed|\/open| with pending)?$/
+const STATUS_PATTERN = /^(on|off)(?:\/closed|\/open| with pending)?$/
 
 type Variables = ReadonlyMap<string, string | undefined>
 
@@ -58,7 +58,7 @@ export function createNutOutlets(name: string, settings: NutOutletSettings): Pow
  */
 class NutProtocol implements DeviceProtocol {
   readonly #settings: NutOutletSettings
-  readonly #unconfirmed = new Map<string, { readonly status: string | undefined; readonly untilMs: number }>()
+  readonly #unconfirmedOutlets = new Map<string, { readonly status: string | undefined; readonly untilMs: number }>()
   #variables: Variables = new Map()
   #commands: ReadonlySet<string> = new Set()
 
@@ -68,25 +68,31 @@ class NutProtocol implements DeviceProtocol {
 
   async look(call: DeviceCall, only?: string): Promise<DeviceOutcome<DeviceIdentity>> {
     const { upsName, server, checkLogin } = this.#settings
-    const listed = await this.#withConnection(call, (upsd) => this.#list(upsd, checkLogin && only === undefined))
+    const listed = await this.#withConnection(call, (upsd) =>
+      this.#loadVariablesAndCommands(upsd, checkLogin && only === undefined),
+    )
     if (!listed.ok) return listed
     const outlets = [...this.#commands]
       .flatMap((command) => OFF_COMMAND.exec(command)?.[1] ?? [])
       .filter((outlet) => this.#commands.has(`outlet.${outlet}.load.on`))
       .sort((one, other) => one.length - other.length || (one < other ? -1 : 1))
-      .map((outlet) => this.#reading(outlet))
+      .map((outlet) => this.#outletReading(outlet))
     if (outlets.length === 0)
       return failed('refused', 'it has no outlet that can be switched off and on: see `upscmd -l`')
-    const model = this.#first('device.model', 'ups.model') ?? 'NUT device'
-    const deviceId = this.#first('device.serial', 'ups.serial', 'device.macaddr') ?? `${model} ${upsName}@${server}`
-    return { ok: true, value: { deviceId, model, firmware: this.#first('ups.firmware'), transport: 'NUT', outlets } }
+    const model = this.#firstDefinedVariable('device.model', 'ups.model') ?? 'NUT device'
+    const deviceId =
+      this.#firstDefinedVariable('device.serial', 'ups.serial', 'device.macaddr') ?? `${model} ${upsName}@${server}`
+    return {
+      ok: true,
+      value: { deviceId, model, firmware: this.#firstDefinedVariable('ups.firmware'), transport: 'NUT', outlets },
+    }
   }
 
   async switch({ outlet, state }: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<void>> {
     const sent = await this.#instantCommand(call, `outlet.${outlet}.load.${state}`)
     if (sent.ok || sent.error.mayHaveLanded) {
       const untilMs = performance.now() + this.#settings.verifyWithin
-      this.#unconfirmed.set(outlet, { status: this.#first(`outlet.${outlet}.status`), untilMs })
+      this.#unconfirmedOutlets.set(outlet, { status: this.#firstDefinedVariable(`outlet.${outlet}.status`), untilMs })
     }
     return sent
   }
@@ -104,7 +110,7 @@ class NutProtocol implements DeviceProtocol {
     return this.arm(outlet, -1, call)
   }
 
-  async #list(upsd: NutConnection, logsIn: boolean): Promise<DeviceOutcome<void>> {
+  async #loadVariablesAndCommands(upsd: NutConnection, logsIn: boolean): Promise<DeviceOutcome<void>> {
     const { upsName } = this.#settings
     // upsd checks a password only when it is used, and LOGIN is the only use that does not affect the device.
     const login = logsIn ? await upsd.ask('LOGIN', upsName) : undefined
@@ -120,22 +126,23 @@ class NutProtocol implements DeviceProtocol {
     if (!commands.ok) return failureOf(commands)
     this.#variables = new Map(variables.value.map(([, , name = '', value]) => [name, value]))
     this.#commands = new Set(commands.value.map(([, , name = '']) => name))
-    return DONE
+    return SUCCESS_OUTCOME
   }
 
-  #first(...names: readonly string[]): string | undefined {
-    return names.map((name) => deviceText(this.#variables.get(name))).find((value) => value !== undefined)
+  #firstDefinedVariable(...names: readonly string[]): string | undefined {
+    return names.map((name) => sanitizeDeviceText(this.#variables.get(name))).find((value) => value !== undefined)
   }
 
-  #reading(outlet: string): OutletReading {
-    const status = this.#first(`outlet.${outlet}.status`)
-    const doubt = this.#unconfirmed.get(outlet)
+  #outletReading(outlet: string): OutletReading {
+    const status = this.#firstDefinedVariable(`outlet.${outlet}.status`)
+    const doubt = this.#unconfirmedOutlets.get(outlet)
     if (doubt !== undefined && (doubt.status !== status || performance.now() >= doubt.untilMs))
-      this.#unconfirmed.delete(outlet)
-    const alias = this.#first(`outlet.${outlet}.desc`, `outlet.${outlet}.name`)
-    const state = STATUS.exec(status?.toLowerCase() ?? '')?.[1]
-    if (this.#unconfirmed.has(outlet) || (state !== 'on' && state !== 'off')) return { outlet, alias, state: 'unknown' }
-    const watts = Number(this.#first(`outlet.${outlet}.realpower`))
+      this.#unconfirmedOutlets.delete(outlet)
+    const alias = this.#firstDefinedVariable(`outlet.${outlet}.desc`, `outlet.${outlet}.name`)
+    const state = STATUS_PATTERN.exec(status?.toLowerCase() ?? '')?.[1]
+    if (this.#unconfirmedOutlets.has(outlet) || (state !== 'on' && state !== 'off'))
+      return { outlet, alias, state: 'unknown' }
+    const watts = Number(this.#firstDefinedVariable(`outlet.${outlet}.realpower`))
     return { outlet, alias, state, watts: Number.isFinite(watts) && watts >= 0 ? watts : undefined }
   }
 
@@ -144,7 +151,7 @@ class NutProtocol implements DeviceProtocol {
       if (call.mayLeave?.() === false) return failed('timeout', 'the command could not be sent in time')
       const sent = await upsd.ask('INSTCMD', this.#settings.upsName, ...words)
       // If the connection is still open, upsd replied with ERR and did not forward the command.
-      return sent.ok ? DONE : failureOf(sent, upsd.closed)
+      return sent.ok ? SUCCESS_OUTCOME : failureOf(sent, upsd.closed)
     })
   }
 
@@ -162,5 +169,5 @@ class NutProtocol implements DeviceProtocol {
 }
 
 function failureOf({ code, sentence }: NutOutcome<never> & { ok: false }, mayHaveLanded = false): DeviceOutcome<never> {
-  return failed(CODES[code], sanitizeLine(sentence.replace(/\.$/, '')), mayHaveLanded)
+  return failed(ERROR_CODE_BY_FAILURE[code], sanitizeLine(sentence.replace(/\.$/, '')), mayHaveLanded)
 }

@@ -1,10 +1,10 @@
 import { z } from 'zod'
 import { networkAddress, port, secret } from '../../../config/values.ts'
-import { pinning } from '../../../io/tls/pinning.ts'
+import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { PowerDriver } from '../../../ports/power-device.ts'
-import { slowestCommandMs, timingKeys } from '../timing.ts'
+import { slowestCommandMs, timingSettings } from '../timing.ts'
 
-const { timeout, verifyWithin } = timingKeys('5s', '60s')
+const { timeout, verifyWithin } = timingSettings('5s', '60s')
 
 const schema = z.strictObject({
   server: networkAddress().describe(
@@ -32,7 +32,7 @@ const schema = z.strictObject({
     .describe(
       'Use `outlet.N.load.on.delay` as the device’s built-in power-on timer. Enable this only if the model takes the delay in seconds and cancels the timer on -1.',
     ),
-  tls: pinning().optional(),
+  tls: tlsSchema().optional(),
   timeout,
   verifyWithin: verifyWithin.describe(
     "How long upsd may take to report a new state or a lost device. Make it longer than the `pollfreq` of NUT's driver.",

@@ -1,6 +1,6 @@
 import { NutConnection } from '../../../clients/nut/connection.ts'
 import type { DeviceOutcome, DeviceSetup } from '../../../ports/power-device.ts'
-import { deviceText, failed } from '../verified-device.ts'
+import { failed, sanitizeDeviceText } from '../verified-device.ts'
 
 const DEFAULT_PORT = 3493
 const TIMEOUT_MS = 10_000
@@ -21,7 +21,7 @@ export const setup: DeviceSetup = {
     const at = address.indexOf('@')
     const server = address.slice(at + 1)
     const given = at < 0 ? overrides.upsName : address.slice(0, at)
-    const found = given === undefined ? await onlyDevice(server, port) : undefined
+    const found = given === undefined ? await findSingleDevice(server, port) : undefined
     if (found?.ok === false) return found
     return {
       ok: true,
@@ -36,11 +36,11 @@ export const setup: DeviceSetup = {
   },
 }
 
-async function onlyDevice(host: string, port = DEFAULT_PORT): Promise<DeviceOutcome<string>> {
+async function findSingleDevice(host: string, port = DEFAULT_PORT): Promise<DeviceOutcome<string>> {
   const opened = await NutConnection.open({ name: host, host, port, upsName: '' }, TIMEOUT_MS)
   const rows = opened.ok ? await opened.value.list('UPS').finally(() => opened.value.close()) : opened
   if (!rows.ok) return failed('unreachable', rows.sentence)
-  const names = rows.value.flatMap(([, name]) => deviceText(name) ?? [])
+  const names = rows.value.flatMap(([, name]) => sanitizeDeviceText(name) ?? [])
   if (names[0] === undefined) return failed('refused', `upsd at ${host} has no device.`)
   if (names.length === 1) return { ok: true, value: names[0] }
   return failed('refused', `upsd at ${host} has ${names.join(', ')}. Name one, such as ${names[0]}@${host}.`)

@@ -2,15 +2,15 @@ import { posix } from 'node:path'
 import { z } from 'zod'
 import type { HttpResponse } from '../../../io/http-client/call.ts'
 import type { DeviceIdentity, DeviceOutcome, OutletReading, PowerDevice } from '../../../ports/power-device.ts'
-import { basicAuthorization, httpRequest, jsonOf, originOf } from '../http-request.ts'
+import { basicAuthorization, httpRequest, originOf, parseJsonResponse } from '../http-request.ts'
 import { LoginBackoff } from '../login-pause.ts'
 import {
   type DeviceCall,
   type DeviceProtocol,
-  DONE,
-  deviceText,
   failed,
+  SUCCESS_OUTCOME,
   type SwitchCommand,
+  sanitizeDeviceText,
   VerifiedDevice,
 } from '../verified-device.ts'
 import type { RedfishSettings } from './driver.ts'
@@ -22,27 +22,30 @@ import type { RedfishSettings } from './driver.ts'
 
 type Settings = RedfishSettings & { readonly port: number }
 
-const NO_RESET = failed('not-supported', 'its system has no ComputerSystem.Reset action')
-const LOGIN_REFUSED = 'it refuses the username and password'
-const MAX_SYSTEMS_NAMED = 16
+const NO_RESET_ACTION_FAILURE = failed('not-supported', 'its system has no ComputerSystem.Reset action')
+const LOGIN_REJECTED_MESSAGE = 'it refuses the username and password'
+const MAX_SYSTEMS_IN_MESSAGE = 16
 const MAX_REDIRECTS = 3
 
 /** Only links that are paths are followed, so that a response cannot direct the password to another server. */
-const path = z.string().regex(/^\/[!-~]*$/)
-const link = z.object({ '@odata.id': path }).transform((one) => one['@odata.id'])
-const text = z.unknown().transform(deviceText).optional()
+const pathSchema = z.string().regex(/^\/[!-~]*$/)
+const linkSchema = z.object({ '@odata.id': pathSchema }).transform((one) => one['@odata.id'])
+const optionalText = z.unknown().transform(sanitizeDeviceText).optional()
 
-const serviceRoot = z.object({ UUID: text, Systems: link })
-const collection = z.object({ Members: z.array(link) })
-const resetAction = z.object({ target: path, 'ResetType@Redfish.AllowableValues': z.array(z.string()).catch([]) })
-const computerSystem = z.object({
-  UUID: text,
-  SerialNumber: text,
-  Manufacturer: text,
-  Model: text,
-  BiosVersion: text,
-  PowerState: text,
-  Actions: z.object({ '#ComputerSystem.Reset': resetAction.optional() }).optional(),
+const serviceRootSchema = z.object({ UUID: optionalText, Systems: linkSchema })
+const collectionSchema = z.object({ Members: z.array(linkSchema) })
+const resetActionSchema = z.object({
+  target: pathSchema,
+  'ResetType@Redfish.AllowableValues': z.array(z.string()).catch([]),
+})
+const computerSystemSchema = z.object({
+  UUID: optionalText,
+  SerialNumber: optionalText,
+  Manufacturer: optionalText,
+  Model: optionalText,
+  BiosVersion: optionalText,
+  PowerState: optionalText,
+  Actions: z.object({ '#ComputerSystem.Reset': resetActionSchema.optional() }).optional(),
 })
 
 /** Maps a power state, ignoring case because firmware varies. `PoweringOn` and `PoweringOff` count as unknown. */
@@ -54,17 +57,17 @@ function stateOf(powerState: string | undefined): OutletReading['state'] {
 
 export function createRedfish(name: string, settings: Settings): PowerDevice {
   const facts = { name, driver: 'redfish', address: settings.address, timing: settings, readsSlowly: true }
-  return new VerifiedDevice(facts, new Redfish(settings))
+  return new VerifiedDevice(facts, new RedfishProtocol(settings))
 }
 
 /**
  * Controls a system over Redfish. It authenticates each request, because a BMC has few sessions and a crash would leak
  * one. It does not read watts, because a sensor that reports 0 would make a hung host look shut down.
  */
-class Redfish implements DeviceProtocol {
+class RedfishProtocol implements DeviceProtocol {
   readonly #settings: Settings
-  readonly #pause = new LoginBackoff(() => performance.now())
-  #reset: z.output<typeof resetAction> | undefined
+  readonly #loginBackoff = new LoginBackoff(() => performance.now())
+  #resetAction: z.output<typeof resetActionSchema> | undefined
 
   constructor(settings: Settings) {
     this.#settings = settings
@@ -73,15 +76,15 @@ class Redfish implements DeviceProtocol {
   async look(call: DeviceCall): Promise<DeviceOutcome<DeviceIdentity>> {
     const root = await this.#readRoot(call)
     if (!root.ok) return root
-    const systems = await this.#get(root.value.Systems, collection, call)
+    const systems = await this.#get(root.value.Systems, collectionSchema, call)
     if (!systems.ok) return systems
     const chosen = chooseSystem(systems.value.Members, this.#settings.system)
     if (!chosen.ok) return chosen
-    const read = await this.#get(chosen.value, computerSystem, call)
+    const read = await this.#get(chosen.value, computerSystemSchema, call)
     if (!read.ok) return read
     const system = read.value
-    this.#reset = system.Actions?.['#ComputerSystem.Reset']
-    if (this.#reset === undefined) return NO_RESET
+    this.#resetAction = system.Actions?.['#ComputerSystem.Reset']
+    if (this.#resetAction === undefined) return NO_RESET_ACTION_FAILURE
     // The BMC's own ID is preferred, because values from the host's firmware may be missing while the host is off.
     const owner = root.value.UUID ?? system.UUID ?? system.SerialNumber ?? this.#settings.address
     const value = {
@@ -99,24 +102,24 @@ class Redfish implements DeviceProtocol {
    * ignores.
    */
   async switch({ state }: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<void>> {
-    if (this.#reset === undefined) return NO_RESET
-    const { target, 'ResetType@Redfish.AllowableValues': allowed } = this.#reset
+    if (this.#resetAction === undefined) return NO_RESET_ACTION_FAILURE
+    const { target, 'ResetType@Redfish.AllowableValues': allowed } = this.#resetAction
     const on = allowed.includes('ForceOn') && !allowed.includes('On') ? 'ForceOn' : 'On'
     const type = state === 'on' ? on : 'ForceOff'
-    let answer = await this.#withLogin(target, call, JSON.stringify({ ResetType: type }))
+    let answer = await this.#authenticatedRequest(target, call, JSON.stringify({ ResetType: type }))
     // A BMC may list its reset types in a separate ActionInfo resource, or not at all.
     if (type === 'On' && allowed.length === 0 && answer.ok && answer.value.status === 400) {
-      answer = await this.#withLogin(target, call, JSON.stringify({ ResetType: 'ForceOn' }))
+      answer = await this.#authenticatedRequest(target, call, JSON.stringify({ ResetType: 'ForceOn' }))
     }
     if (!answer.ok) return answer
     const { status } = answer.value
-    if (status < 300) return DONE
-    if (status === 401) return failed('credentials-refused', LOGIN_REFUSED)
+    if (status < 300) return SUCCESS_OUTCOME
+    if (status === 401) return failed('credentials-refused', LOGIN_REJECTED_MESSAGE)
     if (status === 403)
       return failed('credentials-refused', 'its user may not control power: give it the role Operator')
     // A BMC may return an error if the system is already in the requested state.
     const now = await this.look({ signal: call.signal })
-    if (now.ok && now.value.outlets[0]?.state === state) return DONE
+    if (now.ok && now.value.outlets[0]?.state === state) return SUCCESS_OUTCOME
     const reason = /"MessageId"\s*:\s*"([\w.]{1,100})"/.exec(answer.value.text)?.[1]
     // 302 and 303 may point to the result of a command that was accepted.
     const mayHaveLanded = status >= 500 || status === 302 || status === 303
@@ -127,9 +130,9 @@ class Redfish implements DeviceProtocol {
    * Reads the service root without credentials first, so that the password is not sent to a server that is not a BMC.
    * The root is public, so a success does not validate the login.
    */
-  async #readRoot(call: DeviceCall): Promise<DeviceOutcome<z.output<typeof serviceRoot>>> {
+  async #readRoot(call: DeviceCall): Promise<DeviceOutcome<z.output<typeof serviceRootSchema>>> {
     const answer = await this.#request('/redfish/v1/', call)
-    if (answer.ok && answer.value.status === 401) return this.#get('/redfish/v1/', serviceRoot, call)
+    if (answer.ok && answer.value.status === 401) return this.#get('/redfish/v1/', serviceRootSchema, call)
     if (answer.ok && !this.#settings.https && String(answer.value.headers.location).startsWith('https:')) {
       return failed('refused', 'it redirects to HTTPS: remove `https: false`, and check the port')
     }
@@ -139,27 +142,27 @@ class Redfish implements DeviceProtocol {
         `${answer.error.sentence}. If the certificate is the BMC's, pin it with tls.fingerprint`,
       )
     }
-    return jsonOf(answer, serviceRoot, call, 'it denies access to Redfish')
+    return parseJsonResponse(answer, serviceRootSchema, call, 'it denies access to Redfish')
   }
 
   async #get<T>(resource: string, shape: z.ZodType<T>, call: DeviceCall): Promise<DeviceOutcome<T>> {
-    const answer = await this.#withLogin(resource, call)
+    const answer = await this.#authenticatedRequest(resource, call)
     const isForbidden = answer.ok && answer.value.status === 403
-    return jsonOf(
+    return parseJsonResponse(
       answer,
       shape,
       call,
-      isForbidden ? "it denies access: check the user's role and the BMC's license" : LOGIN_REFUSED,
+      isForbidden ? "it denies access: check the user's role and the BMC's license" : LOGIN_REJECTED_MESSAGE,
     )
   }
 
-  async #withLogin(resource: string, call: DeviceCall, body?: string): Promise<DeviceOutcome<HttpResponse>> {
+  async #authenticatedRequest(resource: string, call: DeviceCall, body?: string): Promise<DeviceOutcome<HttpResponse>> {
     const authorization = basicAuthorization(this.#settings.username, this.#settings.password.reveal())
-    const paused = this.#pause.holds(authorization)
+    const paused = this.#loginBackoff.holds(authorization)
     if (paused !== undefined) return failed('credentials-refused', paused)
     const answer = await this.#request(resource, call, { Authorization: authorization }, body)
-    if (answer.ok && answer.value.status === 401) this.#pause.refused(authorization)
-    else if (answer.ok && answer.value.status < 300) this.#pause.accepted()
+    if (answer.ok && answer.value.status === 401) this.#loginBackoff.refused(authorization)
+    else if (answer.ok && answer.value.status < 300) this.#loginBackoff.accepted()
     return answer
   }
 
@@ -179,7 +182,7 @@ class Redfish implements DeviceProtocol {
     }
     for (let redirects = 0; ; redirects += 1) {
       const answer = await httpRequest({ url, headers, body, tls, timeoutMs: timeout }, call)
-      const next = answer.ok && redirects < MAX_REDIRECTS && redirectOf(answer.value, url, body !== undefined)
+      const next = answer.ok && redirects < MAX_REDIRECTS && redirectTarget(answer.value, url, body !== undefined)
       if (!next) return answer
       url = next
     }
@@ -191,7 +194,7 @@ class Redfish implements DeviceProtocol {
  * result always has the configured scheme, address and port. A command is repeated only at the same resource, so that a
  * redirect cannot switch another system.
  */
-function redirectOf({ status, headers }: HttpResponse, url: string, isCommand: boolean): string | undefined {
+function redirectTarget({ status, headers }: HttpResponse, url: string, isCommand: boolean): string | undefined {
   if (![301, 302, 307, 308].includes(status) || typeof headers.location !== 'string') return undefined
   const [from, to] = [new URL(url), URL.parse(headers.location, url)]
   if (to === null || to.pathname === from.pathname) return undefined
@@ -199,7 +202,7 @@ function redirectOf({ status, headers }: HttpResponse, url: string, isCommand: b
   return isSameResource || (!isCommand && to.origin === from.origin) ? from.origin + to.pathname : undefined
 }
 
-const idOf = (resource: string) => deviceText(posix.basename(resource))
+const idOf = (resource: string) => sanitizeDeviceText(posix.basename(resource))
 
 /**
  * Selects the system to control. If there are several, one must be configured, because the first may be another host.
@@ -211,6 +214,6 @@ function chooseSystem(members: readonly string[], wanted: string | undefined): D
   const problem = wanted === undefined ? `it manages ${members.length} systems` : `it has no system ${wanted}`
   return failed(
     'refused',
-    `${problem}: set system to one of ${members.slice(0, MAX_SYSTEMS_NAMED).map(idOf).join(', ')}`,
+    `${problem}: set system to one of ${members.slice(0, MAX_SYSTEMS_IN_MESSAGE).map(idOf).join(', ')}`,
   )
 }

@@ -1,8 +1,8 @@
 import { z } from 'zod'
 import { networkAddress, port, secret } from '../../../config/values.ts'
-import { pinning } from '../../../io/tls/pinning.ts'
+import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { PowerDriver } from '../../../ports/power-device.ts'
-import { slowestCommandMs, timingKeys } from '../timing.ts'
+import { slowestCommandMs, timingSettings } from '../timing.ts'
 
 const schema = z
   .strictObject({
@@ -14,7 +14,7 @@ const schema = z
       .boolean()
       .default(true)
       .describe('Use HTTPS. Setting this to false sends the password unencrypted and is intended for virtual BMCs.'),
-    tls: pinning().optional(),
+    tls: tlsSchema().optional(),
     username: z
       .string()
       .regex(/^[^:]+$/, 'a user name without a colon is expected')
@@ -25,7 +25,7 @@ const schema = z
       .transform(String)
       .optional()
       .describe('The id of the system, such as System.Embedded.1. Needed only if the BMC manages several.'),
-    ...timingKeys('15s', '30s'),
+    ...timingSettings('15s', '30s'),
   })
   .refine(({ https, tls }) => https || tls === undefined, { error: 'tls has no effect without https', path: ['tls'] })
 

@@ -1,5 +1,5 @@
 import { isNetworkAddress } from '../../../config/values.ts'
-import type { DeviceOutcome, DeviceSetup, FoundDevice, SearchedNetwork } from '../../../ports/power-device.ts'
+import type { DeviceOutcome, DeviceSetup, DiscoveryNetwork, FoundDevice } from '../../../ports/power-device.ts'
 import { fetchCertificatePin } from '../learn-pin.ts'
 import { searchByUdp } from '../udp-search.ts'
 import { failed } from '../verified-device.ts'
@@ -34,7 +34,7 @@ export const setup: DeviceSetup = {
 }
 
 /** Searches by SSDP, based on rfSsdpServer.py in DMTF's Redfish-Mockup-Server 1.2.6. */
-async function search({ bindAddress, ssdp, waitMs }: SearchedNetwork): Promise<DeviceOutcome<readonly FoundDevice[]>> {
+async function search({ bindAddress, ssdp, waitMs }: DiscoveryNetwork): Promise<DeviceOutcome<readonly FoundDevice[]>> {
   if (ssdp === undefined) return { ok: true, value: [] }
   const { address, port } = ssdp
   const question = `M-SEARCH * HTTP/1.1\r\nHOST: ${address}:${port}\r\nMAN: "ssdp:discover"\r\nMX: 1\r\nST: ${SEARCH_TARGET}\r\n\r\n`

@@ -1,7 +1,7 @@
 import { hash, randomBytes } from 'node:crypto'
 import type { z } from 'zod'
 import type { DeviceOutcome } from '../../../ports/power-device.ts'
-import { basicAuthorization, httpRequest, httpsPortOf, jsonOf, originOf } from '../http-request.ts'
+import { basicAuthorization, httpRequest, httpsRedirectPort, originOf, parseJsonResponse } from '../http-request.ts'
 import type { DeviceCall } from '../verified-device.ts'
 import type { ShellySettings } from './driver.ts'
 
@@ -14,7 +14,7 @@ export type ResolvedSettings = ShellySettings & { readonly port: number }
 export class ShellyClient {
   readonly #settings: ResolvedSettings
   #challenge = ''
-  #uses = 0
+  #nonceCount = 0
   /** Whether digest authentication is required. Once it is, the password itself is never sent to this address. */
   #requiresDigest: boolean
 
@@ -26,16 +26,17 @@ export class ShellyClient {
   /** Sends a GET request, or a POST request if `body` is given. */
   async ask<T>(path: string, shape: z.ZodType<T>, call: DeviceCall, body?: object): Promise<DeviceOutcome<T>> {
     let answer = await this.#send(path, call, body)
-    if (this.#settings.password === undefined) return jsonOf(answer, shape, call, 'it asks for a login: set `password`')
+    if (this.#settings.password === undefined)
+      return parseJsonResponse(answer, shape, call, 'it asks for a login: set `password`')
     // The device returns 401 for the first request or an expired nonce. It has not executed the request, so a retry is
     // safe.
     if (answer.ok && answer.value.status === 401) {
       this.#challenge = String(answer.value.headers['www-authenticate'] ?? 'Basic')
       this.#requiresDigest ||= /^Digest /i.test(this.#challenge)
-      this.#uses = 0
+      this.#nonceCount = 0
       answer = await this.#send(path, call, body)
     }
-    return jsonOf(answer, shape, call, 'it refuses the login: check `password`')
+    return parseJsonResponse(answer, shape, call, 'it refuses the login: check `password`')
   }
 
   /**
@@ -47,7 +48,7 @@ export class ShellyClient {
     const { address, https, tls } = this.#settings
     const origin = originOf(address, this.#settings.port, https ? 'https' : 'http')
     const answer = await this.#request({ origin, tls }, path, call, body)
-    const port = answer.ok && !https ? httpsPortOf(answer.value) : undefined
+    const port = answer.ok && !https ? httpsRedirectPort(answer.value) : undefined
     if (port === undefined) return answer
     return this.#request({ origin: originOf(address, port, 'https'), tls: tls ?? { verify: false } }, path, call, body)
   }
@@ -70,8 +71,8 @@ export class ShellyClient {
     const { username, password } = this.#settings
     if (password === undefined || this.#challenge === '' || uri === '/shelly') return undefined
     if (!this.#requiresDigest) return basicAuthorization(username, password.reveal())
-    this.#uses += 1
-    const request = { method, uri, count: this.#uses, cnonce: randomBytes(12).toString('hex') }
+    this.#nonceCount += 1
+    const request = { method, uri, count: this.#nonceCount, cnonce: randomBytes(12).toString('hex') }
     return digestAuthorization(this.#challenge, 'admin', password.reveal(), request)
   }
 }

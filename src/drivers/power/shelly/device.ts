@@ -9,34 +9,34 @@ import {
 import {
   type DeviceCall,
   type DeviceProtocol,
-  DONE,
-  deviceText,
   failed,
+  SUCCESS_OUTCOME,
   type SwitchCommand,
+  sanitizeDeviceText,
   VerifiedDevice,
 } from '../verified-device.ts'
 import { type ResolvedSettings, ShellyClient } from './client.ts'
-import { GEN_1, GEN_2, type Relay, type RelaySettings, type Setup } from './generations.ts'
+import { GEN_1, GEN_2, type Relay, type RelaySettings, type ShellyConfig } from './generations.ts'
 
 /**
  * The maximum age of a relay state that may be sent back to the device. An older one could undo a change that someone
  * has made since.
  */
-const STATE_FRESH_MS = 2000
+const MAX_STATE_AGE_MS = 2000
 
-const text = z.string().nullish().transform(deviceText)
+const optionalText = z.string().nullish().transform(sanitizeDeviceText)
 
 /** The response of `/shelly`, which every generation serves without a login. */
-const deviceInfo = z.object({
+const deviceInfoSchema = z.object({
   mac: z.string().regex(/^[0-9a-f]{12}$/i),
   gen: z.int().default(1),
-  type: text,
-  model: text,
-  fw: text,
-  ver: text,
+  type: optionalText,
+  model: optionalText,
+  fw: optionalText,
+  ver: optionalText,
 })
 
-const PROTECTIONS = new Map([
+const PROTECTION_DESCRIPTIONS = new Map([
   ['overtemp', 'overheating'],
   ['overpower', 'an overload'],
   ['overcurrent', 'too much current'],
@@ -45,7 +45,7 @@ const PROTECTIONS = new Map([
 ])
 
 function faultsOf(errors: readonly string[], settings: RelaySettings | undefined): OutletReading['faults'] {
-  const trip = errors.map((error) => PROTECTIONS.get(error)).find((words) => words !== undefined)
+  const trip = errors.map((error) => PROTECTION_DESCRIPTIONS.get(error)).find((words) => words !== undefined)
   const initial = settings?.initialState
   const followsInput = initial === 'match_input' || initial === 'switch'
   return reportedFaults({
@@ -68,28 +68,28 @@ export function createShelly(name: string, settings: ResolvedSettings): PowerDev
 class ShellyProtocol implements DeviceProtocol {
   readonly #client: ShellyClient
   #generation = GEN_2
-  #setup: Setup | undefined
+  #deviceConfig: ShellyConfig | undefined
 
   constructor(client: ShellyClient) {
     this.#client = client
   }
 
   async look(call: DeviceCall, only?: string): Promise<DeviceOutcome<DeviceIdentity>> {
-    const info = await this.#client.ask('/shelly', deviceInfo, call)
+    const info = await this.#client.ask('/shelly', deviceInfoSchema, call)
     if (!info.ok) return info
     const { mac, gen, type, model = type ?? 'Shelly', fw, ver: firmware = fw } = info.value
     this.#generation = gen === 1 ? GEN_1 : GEN_2
     if (only === undefined) {
       const setup = await this.#generation.setup(this.#client, call)
       if (!setup.ok) return setup
-      this.#setup = setup.value
+      this.#deviceConfig = setup.value
     }
     const relays = await this.#generation.relays(this.#client, call)
     if (!relays.ok) return relays
     if (relays.value.length === 0) return failed('refused', `the ${model} has no relay, or is set up for a cover`)
-    const sharedName = relays.value.length === 1 ? this.#setup?.device : undefined
+    const sharedName = relays.value.length === 1 ? this.#deviceConfig?.device : undefined
     const outlets = relays.value.map(({ outlet, on, watts, errors }): OutletReading => {
-      const settings = this.#setup?.relays.get(outlet)
+      const settings = this.#deviceConfig?.relays.get(outlet)
       const faults = faultsOf(errors, settings)
       return { outlet, state: on ? 'on' : 'off', watts, alias: settings?.name ?? sharedName, faults }
     })
@@ -99,10 +99,10 @@ class ShellyProtocol implements DeviceProtocol {
   async switch(command: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<void>> {
     const sent = await this.#generation.set(this.#client, command, call)
     if (!sent.ok) return sent
-    if (command.state === 'off') return DONE
-    const after = await this.#relay(command.outlet, call)
+    if (command.state === 'off') return SUCCESS_OUTCOME
+    const after = await this.#readRelay(command.outlet, call)
     if (!after.ok) return failed(after.error.code, after.error.sentence, true)
-    if (!after.value.on || !after.value.hasTimer) return DONE
+    if (!after.value.on || !after.value.hasTimer) return SUCCESS_OUTCOME
     return failed(
       'refused',
       'it is on, but a timer in the device will turn it off again: disable "auto off" there',
@@ -111,28 +111,28 @@ class ShellyProtocol implements DeviceProtocol {
   }
 
   async arm(): Promise<DeviceOutcome<void>> {
-    return DONE
+    return SUCCESS_OUTCOME
   }
 
   /** Cancels the timer by setting the current state again without one, because the API has no cancel call. */
   async disarm(outlet: string, call: DeviceCall): Promise<DeviceOutcome<void>> {
-    const before = await this.#relay(outlet, call)
+    const before = await this.#readRelay(outlet, call)
     if (!before.ok) return before
-    if (!before.value.hasTimer) return DONE
+    if (!before.value.hasTimer) return SUCCESS_OUTCOME
     const command = { outlet, state: before.value.on ? 'on' : 'off' } as const
-    const staleAtMs = performance.now() + STATE_FRESH_MS
+    const staleAtMs = performance.now() + MAX_STATE_AGE_MS
     const sent = await this.#generation.set(this.#client, command, {
       ...call,
       mayLeave: () => performance.now() < staleAtMs,
     })
-    const after = sent.ok ? await this.#relay(outlet, call) : sent
+    const after = sent.ok ? await this.#readRelay(outlet, call) : sent
     if (!after.ok) return after
     return after.value.hasTimer
       ? failed('refused', 'its timer is still running: disable "auto on" and "auto off" there')
-      : DONE
+      : SUCCESS_OUTCOME
   }
 
-  async #relay(outlet: string, call: DeviceCall): Promise<DeviceOutcome<Relay>> {
+  async #readRelay(outlet: string, call: DeviceCall): Promise<DeviceOutcome<Relay>> {
     const relays = await this.#generation.relays(this.#client, call)
     if (!relays.ok) return relays
     const relay = relays.value.find((each) => each.outlet === outlet)

@@ -1,8 +1,8 @@
 import { z } from 'zod'
 import { networkAddress, port, secret } from '../../../config/values.ts'
-import { pinning } from '../../../io/tls/pinning.ts'
+import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { PowerDriver } from '../../../ports/power-device.ts'
-import { slowestCommandMs, timingKeys } from '../timing.ts'
+import { slowestCommandMs, timingSettings } from '../timing.ts'
 
 const schema = z.strictObject({
   address: networkAddress().describe('Host name or IP address of the Shelly. A DHCP reservation is advisable.'),
@@ -11,7 +11,7 @@ const schema = z.strictObject({
     .boolean()
     .default(false)
     .describe('Use HTTPS from the first request. Otherwise a redirect to HTTPS is followed.'),
-  tls: pinning().optional(),
+  tls: tlsSchema().optional(),
   username: z
     .string()
     .min(1)
@@ -24,7 +24,7 @@ const schema = z.strictObject({
     .describe(
       'Use only digest authentication, so that the password itself is never sent. Gen 1 devices do not support this.',
     ),
-  ...timingKeys(),
+  ...timingSettings(),
 })
 
 export type ShellySettings = z.output<typeof schema>

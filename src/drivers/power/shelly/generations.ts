@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import type { DeviceOutcome } from '../../../ports/power-device.ts'
-import { type DeviceCall, deviceText, failed, type SwitchCommand } from '../verified-device.ts'
+import { type DeviceCall, failed, type SwitchCommand, sanitizeDeviceText } from '../verified-device.ts'
 import type { ShellyClient } from './client.ts'
 
 // The state of a relay. This file is based on shelly-api-docs.shelly.cloud (Gen 2: Switch, Authentication) and on
@@ -23,32 +23,32 @@ export type RelaySettings = {
 }
 
 /** The settings made in the app: the name of the device, and the settings of each relay by outlet. */
-export type Setup = { readonly device?: string; readonly relays: ReadonlyMap<string, RelaySettings> }
+export type ShellyConfig = { readonly device?: string; readonly relays: ReadonlyMap<string, RelaySettings> }
 
 /** The operations that differ between the Gen 1 and Gen 2 APIs. */
-export interface Generation {
+export interface GenerationApi {
   relays(client: ShellyClient, call: DeviceCall): Promise<DeviceOutcome<readonly Relay[]>>
-  setup(client: ShellyClient, call: DeviceCall): Promise<DeviceOutcome<Setup>>
+  setup(client: ShellyClient, call: DeviceCall): Promise<DeviceOutcome<ShellyConfig>>
   set(client: ShellyClient, command: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<unknown>>
 }
 
-const watts = z.number().nonnegative().optional().catch(undefined)
-const named = z.object({ name: z.string().nullish().transform(deviceText) })
+const wattsSchema = z.number().nonnegative().optional().catch(undefined)
+const nameSchema = z.object({ name: z.string().nullish().transform(sanitizeDeviceText) })
 
 const optionalText = z.string().optional().catch(undefined)
-const flag = z.boolean().catch(false)
+const flagSchema = z.boolean().catch(false)
 
-const relay = z.object({
+const gen1RelaySchema = z.object({
   ison: z.boolean(),
   has_timer: z.boolean().default(false),
-  overpower: flag,
-  overtemperature: flag,
+  overpower: flagSchema,
+  overtemperature: flagSchema,
 })
-const gen1Relays = z
+const gen1StatusSchema = z
   .object({
-    relays: z.array(relay).default([]),
-    overtemperature: flag,
-    meters: z.array(z.object({ power: watts, is_valid: z.boolean().optional(), total: watts })).catch([]),
+    relays: z.array(gen1RelaySchema).default([]),
+    overtemperature: flagSchema,
+    meters: z.array(z.object({ power: wattsSchema, is_valid: z.boolean().optional(), total: wattsSchema })).catch([]),
   })
   .transform(({ relays, meters, overtemperature: isHot }) =>
     relays.map(({ ison, has_timer, overpower, overtemperature }, index): Relay => {
@@ -60,23 +60,25 @@ const gen1Relays = z
       return { outlet: String(index), on: ison, hasTimer: has_timer, errors, watts: measures ? meter.power : undefined }
     }),
   )
-const gen1RelaySettings = named
+const gen1RelaySettings = nameSchema
   .extend({ default_state: optionalText, auto_off: z.number().catch(0) })
   .transform(({ name, default_state, auto_off }) => ({ name, initialState: default_state, hasAutoOff: auto_off > 0 }))
-const gen1Setup = named.extend({ relays: z.array(gen1RelaySettings).default([]) }).transform(({ name, relays }) => {
-  return { device: name, relays: new Map(relays.map((each, index) => [String(index), each])) }
-})
+const gen1ConfigSchema = nameSchema
+  .extend({ relays: z.array(gen1RelaySettings).default([]) })
+  .transform(({ name, relays }) => {
+    return { device: name, relays: new Map(relays.map((each, index) => [String(index), each])) }
+  })
 
-export const GEN_1: Generation = {
-  relays: (client, call) => client.ask('/status', gen1Relays, call),
-  setup: (client, call) => client.ask('/settings', gen1Setup, call),
+export const GEN_1: GenerationApi = {
+  relays: (client, call) => client.ask('/status', gen1StatusSchema, call),
+  setup: (client, call) => client.ask('/settings', gen1ConfigSchema, call),
   set: (client, { outlet, state, onAfterSeconds }, call) => {
     const timer = onAfterSeconds === undefined ? '' : `&timer=${onAfterSeconds}`
-    return client.ask(`/relay/${outlet}?turn=${state}${timer}`, relay, call)
+    return client.ask(`/relay/${outlet}?turn=${state}${timer}`, gen1RelaySchema, call)
   },
 }
 
-const frame = z.union([
+const rpcResponseSchema = z.union([
   z.object({ error: z.object({ code: z.number(), message: z.string().optional() }) }),
   z.object({ result: z.record(z.string(), z.unknown()) }),
 ])
@@ -88,15 +90,15 @@ async function rpc(
   call: DeviceCall,
   params?: object,
 ): Promise<DeviceOutcome<Components>> {
-  const answer = await client.ask('/rpc', frame, call, { id: 1, method, params })
+  const answer = await client.ask('/rpc', rpcResponseSchema, call, { id: 1, method, params })
   if (!answer.ok) return answer
   if ('result' in answer.value) return { ok: true, value: answer.value.result }
   const { code, message } = answer.value.error
-  return failed('refused', `it refuses ${method}: ${deviceText(message) ?? code}`, call.mayLeave !== undefined)
+  return failed('refused', `it refuses ${method}: ${sanitizeDeviceText(message) ?? code}`, call.mayLeave !== undefined)
 }
 
 /** Returns the `switch:N` components that match the shape, each paired with its N. */
-function switches<T>(components: Components, shape: z.ZodType<T>): [string, T][] {
+function parseSwitchComponents<T>(components: Components, shape: z.ZodType<T>): [string, T][] {
   return Object.entries(components).flatMap(([key, component]) => {
     const id = /^switch:(\d{1,3})$/.exec(key)?.[1]
     const value = id === undefined ? undefined : shape.safeParse(component).data
@@ -106,21 +108,21 @@ function switches<T>(components: Components, shape: z.ZodType<T>): [string, T][]
 
 const switchStatus = z.object({
   output: z.boolean(),
-  apower: watts,
+  apower: wattsSchema,
   timer_duration: z.number().nullish(),
   errors: z.array(z.string()).catch([]),
   source: optionalText,
 })
-const switchSettings = named
-  .extend({ initial_state: optionalText, auto_off: flag })
+const switchSettings = nameSchema
+  .extend({ initial_state: optionalText, auto_off: flagSchema })
   .transform(({ name, initial_state, auto_off }) => ({ name, initialState: initial_state, hasAutoOff: auto_off }))
-const system = z.object({ device: named })
+const systemConfigSchema = z.object({ device: nameSchema })
 
-export const GEN_2: Generation = {
+export const GEN_2: GenerationApi = {
   async relays(client, call) {
     const status = await rpc(client, 'Shelly.GetStatus', call)
     if (!status.ok) return status
-    const relays = switches(status.value, switchStatus).map(
+    const relays = parseSwitchComponents(status.value, switchStatus).map(
       ([outlet, { output, apower, timer_duration, errors, source }]) => {
         // The error clears when the device has cooled down, but `source` still names what turned the relay off.
         const causes = output || source === undefined ? errors : [...errors, source]
@@ -132,8 +134,8 @@ export const GEN_2: Generation = {
   async setup(client, call) {
     const config = await rpc(client, 'Shelly.GetConfig', call)
     if (!config.ok) return config
-    const relays = new Map(switches(config.value, switchSettings))
-    return { ok: true, value: { device: system.safeParse(config.value.sys).data?.device.name, relays } }
+    const relays = new Map(parseSwitchComponents(config.value, switchSettings))
+    return { ok: true, value: { device: systemConfigSchema.safeParse(config.value.sys).data?.device.name, relays } }
   },
   set: (client, { outlet, state, onAfterSeconds }, call) =>
     rpc(client, 'Switch.Set', call, { id: Number(outlet), on: state === 'on', toggle_after: onAfterSeconds }),

@@ -2,11 +2,11 @@ import { isNetworkAddress } from '../../../config/values.ts'
 import { parseJsonObject } from '../../../core/json.ts'
 import { httpCall } from '../../../io/http-client/call.ts'
 import type { DeviceSetup, SetupTarget } from '../../../ports/power-device.ts'
-import { httpsPortOf, originOf } from '../http-request.ts'
+import { httpsRedirectPort, originOf } from '../http-request.ts'
 import { fetchCertificatePin } from '../learn-pin.ts'
 import { searchMdns } from '../mdns.ts'
 
-const PROBE_WITHIN_MS = 5000
+const PROBE_TIMEOUT_MS = 5000
 
 export const setup: DeviceSetup = {
   name: 'shelly',
@@ -19,7 +19,7 @@ export const setup: DeviceSetup = {
   numbering: 'Outlet numbers start at 0. Use outlet 0 for a plug or for output O1 of a relay.',
   async section(target) {
     const { address, username, secret, overrides } = target
-    const { port, https, tls, generation } = await webInterfaceOf(target)
+    const { port, https, tls, generation } = await detectWebInterface(target)
     const value = [
       { key: 'address', value: address },
       { key: 'port', value: port },
@@ -45,14 +45,14 @@ type WebInterface = { port?: number; https?: true; tls?: { fingerprint: string }
  * Detects whether the device serves HTTPS and fetches its certificate. Errors are ignored here, because they are
  * reported when the device is read afterwards.
  */
-async function webInterfaceOf({ address, port, overrides }: SetupTarget): Promise<WebInterface> {
+async function detectWebInterface({ address, port, overrides }: SetupTarget): Promise<WebInterface> {
   const plain = { port, generation: 0 }
   if (!isNetworkAddress(address)) return plain
   const given = overrides.port === undefined ? port : Number(overrides.port)
   let securePort = given ?? 443
   if (overrides.https !== true) {
-    const answer = await httpCall({ url: `${originOf(address, given ?? 80)}/shelly`, timeoutMs: PROBE_WITHIN_MS })
-    const redirected = answer.ok ? httpsPortOf(answer) : undefined
+    const answer = await httpCall({ url: `${originOf(address, given ?? 80)}/shelly`, timeoutMs: PROBE_TIMEOUT_MS })
+    const redirected = answer.ok ? httpsRedirectPort(answer) : undefined
     if (answer.ok && redirected === undefined)
       return { port, generation: Number(parseJsonObject(answer.text)?.gen ?? 1) }
     // If `--set` has fixed the scheme or the port, the detected values cannot be saved, so the driver has to follow the

@@ -6,14 +6,14 @@ import {
   type PowerDevice,
   reportedFaults,
 } from '../../../ports/power-device.ts'
-import { httpRequest, jsonOf, originOf } from '../http-request.ts'
+import { httpRequest, originOf, parseJsonResponse } from '../http-request.ts'
 import {
   type DeviceCall,
   type DeviceProtocol,
-  DONE,
-  deviceText,
   failed,
+  SUCCESS_OUTCOME,
   type SwitchCommand,
+  sanitizeDeviceText,
   VerifiedDevice,
 } from '../verified-device.ts'
 import type { TasmotaSettings } from './driver.ts'
@@ -22,10 +22,10 @@ import type { TasmotaSettings } from './driver.ts'
 // HttpCheckPriviledgedAccess. OpenBeken imitates this API but returns `{}` for every unknown command
 // (JSON_ProcessCommandReply).
 
-const fields = z.record(z.string(), z.unknown())
+const jsonObjectSchema = z.record(z.string(), z.unknown())
 
 /** A bit mask with one bit per relay, given as a number or as binary digits. */
-const bits = z.union([
+const bitMaskSchema = z.union([
   z.int(),
   z
     .string()
@@ -34,7 +34,7 @@ const bits = z.union([
 ])
 
 /** The response to `PulseTime`. Old firmware reports only the first relay. */
-const pulseTimes = z.union([
+const pulseTimeSchema = z.union([
   z.object({ PulseTime: z.object({ Set: z.array(z.number()) }) }).transform(({ PulseTime }) => PulseTime.Set),
   z.object({ PulseTime1: z.object({ Set: z.number() }) }).transform(({ PulseTime1 }) => [PulseTime1.Set]),
 ])
@@ -42,24 +42,24 @@ const pulseTimes = z.union([
 /**
  * The result of querying `PulseTime`. Every Tasmota version supports it, so an empty response indicates other firmware.
  */
-type Pulses = { readonly times: readonly number[]; readonly isIgnored: boolean }
+type PulseTimeSettings = { readonly times: readonly number[]; readonly isIgnored: boolean }
 
-const status = z.object({
+const statusSchema = z.object({
   Status: z.object({
     FriendlyName: z.array(z.unknown()).catch([]),
     // The bit mask is needed if `StateText` has replaced the words ON and OFF.
-    Power: bits,
-    PowerLock: bits.catch(0),
+    Power: bitMaskSchema,
+    PowerLock: bitMaskSchema.catch(0),
     PowerOnState: z.int().optional().catch(undefined),
     SaveState: z.int().optional().catch(undefined),
   }),
-  StatusFWR: fields,
+  StatusFWR: jsonObjectSchema,
   StatusNET: z.object({ Mac: z.string().regex(/^[0-9A-F:]{17}$/i) }),
   StatusSNS: z
     .object({ ENERGY: z.object({ Power: z.union([z.number(), z.array(z.number())]) }) })
     .optional()
     .catch(undefined),
-  StatusSTS: fields,
+  StatusSTS: jsonObjectSchema,
 })
 
 export function createTasmota(name: string, settings: TasmotaSettings): PowerDevice {
@@ -73,7 +73,7 @@ export function createTasmota(name: string, settings: TasmotaSettings): PowerDev
  */
 class TasmotaProtocol implements DeviceProtocol {
   readonly #settings: TasmotaSettings
-  #pulses: Pulses = { times: [], isIgnored: false }
+  #pulseTimes: PulseTimeSettings = { times: [], isIgnored: false }
 
   constructor(settings: TasmotaSettings) {
     this.#settings = settings
@@ -82,12 +82,12 @@ class TasmotaProtocol implements DeviceProtocol {
   async look(call: DeviceCall, only?: string): Promise<DeviceOutcome<DeviceIdentity>> {
     const answer = await this.#command('Status 0', call)
     if (!answer.ok) return answer
-    const { data } = status.safeParse(answer.value)
+    const { data } = statusSchema.safeParse(answer.value)
     if (data === undefined) return failed('malformed-answer', 'the response is not the status of a Tasmota device')
-    if (only === undefined) await this.#readPulses(call)
-    const outlets = outletsOf(data, this.#pulses)
+    if (only === undefined) await this.#readPulseTimes(call)
+    const outlets = outletsOf(data, this.#pulseTimes)
     if (outlets.length === 0) return failed('refused', 'it has no relay: check its template')
-    const firmware = deviceText(data.StatusFWR.Version)
+    const firmware = sanitizeDeviceText(data.StatusFWR.Version)
     return {
       ok: true,
       value: { deviceId: data.StatusNET.Mac.toUpperCase(), model: 'Tasmota', firmware, transport: 'HTTP', outlets },
@@ -98,7 +98,7 @@ class TasmotaProtocol implements DeviceProtocol {
     const plain = `Power${outlet} ${state === 'on' ? 1 : 0}`
     const command = onAfterSeconds === undefined ? plain : `TimedPower${outlet} ${onAfterSeconds * 1000},0`
     const sent = await this.#command(command, call)
-    return sent.ok ? DONE : sent
+    return sent.ok ? SUCCESS_OUTCOME : sent
   }
 
   /** Checks that the firmware has a timer by clearing it. The timer itself is set by the OFF command. */
@@ -112,21 +112,21 @@ class TasmotaProtocol implements DeviceProtocol {
     if (!cleared.ok) return cleared
     // Firmware that ignores `TimedPower` would also ignore a power-off that is sent with that command.
     const isKnown = Object.keys(cleared.value).some((key) => /^TimedPower/i.test(key))
-    return isKnown ? DONE : failed('not-supported', 'it ignores the command TimedPower')
+    return isKnown ? SUCCESS_OUTCOME : failed('not-supported', 'it ignores the command TimedPower')
   }
 
   /**
    * Queries `PulseTime` without changing it. On failure the previous result is kept, so that the outlet can still be
    * turned on.
    */
-  async #readPulses(call: DeviceCall): Promise<void> {
+  async #readPulseTimes(call: DeviceCall): Promise<void> {
     const answer = await this.#command('PulseTime', call)
     if (!answer.ok) return
-    const times = pulseTimes.safeParse(answer.value).data ?? []
-    this.#pulses = { times, isIgnored: Object.keys(answer.value).length === 0 }
+    const times = pulseTimeSchema.safeParse(answer.value).data ?? []
+    this.#pulseTimes = { times, isIgnored: Object.keys(answer.value).length === 0 }
   }
 
-  async #command(cmnd: string, call: DeviceCall): Promise<DeviceOutcome<z.output<typeof fields>>> {
+  async #command(cmnd: string, call: DeviceCall): Promise<DeviceOutcome<z.output<typeof jsonObjectSchema>>> {
     const { address, port, username, password, timeout: timeoutMs } = this.#settings
     const origin = originOf(address, port)
     const login = password === undefined ? {} : { user: username, password: password.reveal() }
@@ -135,9 +135,9 @@ class TasmotaProtocol implements DeviceProtocol {
     const request = { url: `${origin}/cm?${query.join('&')}`, headers: { referer: `${origin}/` }, timeoutMs }
     const refused =
       password === undefined ? 'it asks for a login: set `password`' : 'it refuses the login: check `password`'
-    const answer = jsonOf(await httpRequest(request, call), fields, call, refused)
+    const answer = parseJsonResponse(await httpRequest(request, call), jsonObjectSchema, call, refused)
     if (!answer.ok) return answer
-    const warning = deviceText(answer.value.WARNING)
+    const warning = sanitizeDeviceText(answer.value.WARNING)
     // Older firmware rejects a login with status 200.
     if (warning?.includes('password=')) return failed('credentials-refused', refused)
     if (warning !== undefined) return failed('refused', `it reports: ${warning}`, call.mayLeave !== undefined)
@@ -146,7 +146,10 @@ class TasmotaProtocol implements DeviceProtocol {
   }
 }
 
-function outletsOf({ Status, StatusSNS, StatusSTS }: z.output<typeof status>, pulses: Pulses): OutletReading[] {
+function outletsOf(
+  { Status, StatusSNS, StatusSTS }: z.output<typeof statusSchema>,
+  pulses: PulseTimeSettings,
+): OutletReading[] {
   const relays = Object.keys(StatusSTS).filter((key) => /^POWER(?:[1-9]\d?)?$/.test(key))
   const meters = [StatusSNS?.ENERGY.Power ?? []].flat()
   return relays.map((key) => {
@@ -158,7 +161,7 @@ function outletsOf({ Status, StatusSNS, StatusSTS }: z.output<typeof status>, pu
       state: isOn ? 'on' : 'off',
       // A single meter for a whole strip cannot be attributed to one outlet.
       watts: meters.length === relays.length ? meters[index] : undefined,
-      alias: deviceText(Status.FriendlyName[index]),
+      alias: sanitizeDeviceText(Status.FriendlyName[index]),
       faults: faultsOf(Status, pulses, index),
     }
   })
@@ -168,7 +171,11 @@ function outletsOf({ Status, StatusSNS, StatusSTS }: z.output<typeof status>, pu
  * Returns the relay's faults. `PowerOnState` is 0 for off, 1 for on, 2 for toggle, 3 for the saved state, 4 for locked
  * on, and 5 for on after an inverted `PulseTime`.
  */
-function faultsOf(settings: z.output<typeof status>['Status'], pulses: Pulses, index: number): OutletReading['faults'] {
+function faultsOf(
+  settings: z.output<typeof statusSchema>['Status'],
+  pulses: PulseTimeSettings,
+  index: number,
+): OutletReading['faults'] {
   const { PowerLock, PowerOnState, SaveState } = settings
   const isLocked = ((PowerLock >>> index) & 1) === 1
   const pulse = pulses.times[index] ?? 0

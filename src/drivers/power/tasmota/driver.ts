@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { networkAddress, port, secret } from '../../../config/values.ts'
 import type { PowerDriver } from '../../../ports/power-device.ts'
-import { slowestCommandMs, timingKeys } from '../timing.ts'
+import { slowestCommandMs, timingSettings } from '../timing.ts'
 
 const schema = z.strictObject({
   address: networkAddress().describe('Host name or IP address of the device. A DHCP reservation is advisable.'),
@@ -12,7 +12,7 @@ const schema = z.strictObject({
     .default('admin')
     .describe('The user name. Only a custom build allows a name other than admin.'),
   password: secret().optional().describe('The `WebPassword` of the device, if one is set.'),
-  ...timingKeys(),
+  ...timingSettings(),
 })
 
 export type TasmotaSettings = z.output<typeof schema>

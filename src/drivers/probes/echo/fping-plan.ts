@@ -10,14 +10,14 @@ export type FpingPlan = {
 }
 
 /** The processing time per packet in this process and fping, on top of the interval. It was measured at 0.08 ms. */
-const PACKET_MS = 0.1
+const PACKET_OVERHEAD_MS = 0.1
 /** The time reserved for starting both fping runs, reading their final output, and killing one that hangs. */
 const PROCESS_OVERHEAD_MS = 500
 /**
  * With a hundred or more addresses, the packets are spread over one second, but by default at most one is sent per
  * millisecond. Switches and old hosts can handle that rate.
  */
-const SPREAD_MS = 1_000
+const SEND_WINDOW_MS = 1_000
 const SLOWEST_INTERVAL_MS = 10
 const DEFAULT_INTERVAL_MS = 1
 /** At a shorter interval, replies overflow the socket buffers and healthy hosts would appear not to respond. */
@@ -40,19 +40,19 @@ export function planFping(
   [minTries, maxTries]: readonly [number, number],
   budgetMs: number,
 ): FpingPlan | undefined {
-  const usualMs = Math.min(SLOWEST_INTERVAL_MS, Math.max(DEFAULT_INTERVAL_MS, SPREAD_MS / Math.max(1, count)))
+  const usualMs = Math.min(SLOWEST_INTERVAL_MS, Math.max(DEFAULT_INTERVAL_MS, SEND_WINDOW_MS / Math.max(1, count)))
   const restMs = budgetMs - PROCESS_OVERHEAD_MS
   for (const share of TIMEOUT_FRACTIONS) {
     for (let tries = maxTries; tries >= minTries; tries -= 1) {
-      const fittingMs = (restMs - timeoutMs * share) / (count * tries) - PACKET_MS
+      const fittingMs = (restMs - timeoutMs * share) / (count * tries) - PACKET_OVERHEAD_MS
       if (fittingMs < FASTEST_INTERVAL_MS) continue
       const intervalMs = Math.min(usualMs, fittingMs)
-      const waitMs = Math.min(timeoutMs, restMs - count * tries * (intervalMs + PACKET_MS))
+      const waitMs = Math.min(timeoutMs, restMs - count * tries * (intervalMs + PACKET_OVERHEAD_MS))
       return { intervalMs, tryMs: waitMs / tries, tries, capacity: count }
     }
   }
   const sendingMs = restMs - timeoutMs / 2
-  const capacity = Math.floor(sendingMs / (FASTEST_INTERVAL_MS + PACKET_MS) / minTries)
+  const capacity = Math.floor(sendingMs / (FASTEST_INTERVAL_MS + PACKET_OVERHEAD_MS) / minTries)
   if (capacity < 1) return undefined
   return { intervalMs: FASTEST_INTERVAL_MS, tryMs: timeoutMs / 2 / minTries, tries: minTries, capacity }
 }

@@ -1,6 +1,6 @@
 import { type ChildOutcome, runChild } from '../../../io/process/run-child.ts'
 import { type FpingPlan, planFping } from './fping-plan.ts'
-import { CANARIES, type EchoReport, inconclusiveReport, isCanary } from './report.ts'
+import { type EchoReport, inconclusiveReport, isLoopback, LOOPBACK_ADDRESSES } from './report.ts'
 
 export type FpingRound = {
   /**
@@ -14,7 +14,7 @@ export type FpingRound = {
   readonly env: Readonly<Record<string, string>>
 }
 
-const NO_TIME = 'the check interval is too short to wait for ping replies'
+const INTERVAL_TOO_SHORT_MESSAGE = 'the check interval is too short to wait for ping replies'
 
 /**
  * Pings all addresses once, then pings those that did not reply in a second run, together with the loopback addresses.
@@ -25,7 +25,7 @@ export async function fpingRound(round: FpingRound): Promise<EchoReport | 'missi
   const { addresses, timeoutMs, retries, endsMs, signal, env } = round
   const budgetMs = endsMs - performance.now()
   const plan = planFping(addresses.length, timeoutMs, [2, retries + 1], budgetMs)
-  if (!plan) return inconclusiveReport(NO_TIME)
+  if (!plan) return inconclusiveReport(INTERVAL_TOO_SHORT_MESSAGE)
   const asked = addresses.slice(0, plan.capacity)
   const leftOut = new Set(addresses.slice(plan.capacity))
 
@@ -37,21 +37,21 @@ export async function fpingRound(round: FpingRound): Promise<EchoReport | 'missi
 
   // The loopback addresses are pinged again, because missing replies are trusted only if loopback replies in the same
   // run.
-  const again = [...asked.filter(isCanary), ...pending.filter((address) => !isCanary(address))]
+  const again = [...asked.filter(isLoopback), ...pending.filter((address) => !isLoopback(address))]
   const lookMs = endsMs - performance.now()
   const lookPlan = planFping(again.length, timeoutMs - plan.tryMs, [1, plan.tries - 1], lookMs)
-  if (!lookPlan) return { ...swept, distrust: NO_TIME, waitedMs: 0, leftOut }
+  if (!lookPlan) return { ...swept, distrust: INTERVAL_TOO_SHORT_MESSAGE, waitedMs: 0, leftOut }
   const fitting = again.slice(0, lookPlan.capacity)
   const looked = await pingWithRetries({ addresses: fitting, plan: lookPlan, budgetMs: lookMs, signal, env })
   if (looked === 'missing')
     return { ...swept, distrust: 'fping was uninstalled during the check', waitedMs: 0, leftOut }
   const waitedMs = plan.tryMs + lookPlan.tryMs * lookPlan.tries
-  return { ...merge(swept, looked), waitedMs, leftOut }
+  return { ...mergeRuns(swept, looked), waitedMs, leftOut }
 }
 
-function merge(swept: FpingRun, looked: FpingRun): FpingRun {
+function mergeRuns(swept: FpingRun, looked: FpingRun): FpingRun {
   const answeredMs = new Map(swept.answeredMs)
-  for (const canary of CANARIES) answeredMs.delete(canary)
+  for (const canary of LOOPBACK_ADDRESSES) answeredMs.delete(canary)
   for (const [address, ms] of looked.answeredMs) answeredMs.set(address, ms)
   return { ...looked, answeredMs }
 }
@@ -78,12 +78,12 @@ export type FpingCall = {
 }
 
 const KILL_GRACE_MS = 100
-const REAP_MS = 150
+const REAP_TIMEOUT_MS = 150
 /** An upper bound for one line of output, including an address and an ICMP error. */
-const LINE_BYTES = 256
-const ALIVE = ' is alive'
-const UNREACHABLE = ' is unreachable'
-const NOT_SENT = ': error while sending ping: '
+const MAX_LINE_BYTES = 256
+const ALIVE_MARKER = ' is alive'
+const UNREACHABLE_MARKER = ' is unreachable'
+const SEND_ERROR_MARKER = ': error while sending ping: '
 
 /**
  * Sends one echo request to each address and reads a single summary, which is cheap for any number of addresses. The
@@ -91,8 +91,8 @@ const NOT_SENT = ': error while sending ping: '
  * replies are used.
  */
 async function pingAllOnce(call: FpingCall): Promise<FpingRun | 'missing'> {
-  const child = await run(call, ['-q', '-C', '1', '-p', formatWholeMs(call.plan.tryMs)])
-  if (isMissing(child)) return 'missing'
+  const child = await runFping(call, ['-q', '-C', '1', '-p', formatWholeMs(call.plan.tryMs)])
+  if (isNotInstalled(child)) return 'missing'
   const answeredMs = readSummary(child.stderr)
   return { answeredMs, unanswered: new Set(), unsent: new Map(), distrust: unreliableReason(child, 0) }
 }
@@ -103,37 +103,40 @@ async function pingAllOnce(call: FpingCall): Promise<FpingRun | 'missing'> {
  * timeout.
  */
 async function pingWithRetries(call: FpingCall): Promise<FpingRun | 'missing'> {
-  const child = await run(call, ['-e', '-r', `${call.plan.tries - 1}`, '-B', '1'])
-  if (isMissing(child)) return 'missing'
+  const child = await runFping(call, ['-e', '-r', `${call.plan.tries - 1}`, '-B', '1'])
+  if (isNotInstalled(child)) return 'missing'
   const { answeredMs, unanswered } = readStatusLines(child.stdout)
   return {
     answeredMs,
     unanswered,
-    unsent: readUnsent(child.stderr),
+    unsent: parseSendErrors(child.stderr),
     distrust: unreliableReason(child, unanswered.size),
   }
 }
 
 /** Runs fping with the addresses on standard input. It avoids `-f`, which older versions allow only for root. */
-function run({ addresses, plan, budgetMs, signal, env }: FpingCall, args: readonly string[]): Promise<ChildOutcome> {
+function runFping(
+  { addresses, plan, budgetMs, signal, env }: FpingCall,
+  args: readonly string[],
+): Promise<ChildOutcome> {
   // The interval is rounded down, so that the run does not take longer than planned.
   const interval = `${Math.floor(plan.intervalMs * 10) / 10}`
   return runChild({
     command: 'fping',
     args: [...args, '-t', formatWholeMs(plan.tryMs), '-i', interval],
     stdin: `${addresses.join('\n')}\n`,
-    timeoutMs: Math.max(0, budgetMs - KILL_GRACE_MS - REAP_MS),
+    timeoutMs: Math.max(0, budgetMs - KILL_GRACE_MS - REAP_TIMEOUT_MS),
     killGraceMs: KILL_GRACE_MS,
-    reapMs: REAP_MS,
+    reapMs: REAP_TIMEOUT_MS,
     signal,
-    maxOutputBytes: 65_536 + addresses.length * LINE_BYTES * plan.tries,
+    maxOutputBytes: 65_536 + addresses.length * MAX_LINE_BYTES * plan.tries,
     env,
   })
 }
 
 const formatWholeMs = (ms: number) => `${Math.max(10, Math.floor(ms))}`
 
-const isMissing = ({ end }: ChildOutcome) => end.kind === 'not-started' && end.code === 'ENOENT'
+const isNotInstalled = ({ end }: ChildOutcome) => end.kind === 'not-started' && end.code === 'ENOENT'
 
 /** Parses lines of the form `ADDRESS : 0.04` and `ADDRESS : -`, which fping pads to align the colons. */
 export function readSummary(stderr: string): Map<string, number> {
@@ -160,10 +163,10 @@ export function readStatusLines(stdout: string): { answeredMs: Map<string, numbe
     if (end === -1) end = stdout.length
     const blank = stdout.indexOf(' ', start)
     if (blank > start && blank < end) {
-      if (stdout.startsWith(ALIVE, blank)) {
-        const ms = Number.parseFloat(stdout.slice(blank + ALIVE.length + 2, end))
+      if (stdout.startsWith(ALIVE_MARKER, blank)) {
+        const ms = Number.parseFloat(stdout.slice(blank + ALIVE_MARKER.length + 2, end))
         answeredMs.set(stdout.slice(start, blank), Number.isFinite(ms) ? ms : 0)
-      } else if (stdout.startsWith(UNREACHABLE, blank)) unanswered.add(stdout.slice(start, blank))
+      } else if (stdout.startsWith(UNREACHABLE_MARKER, blank)) unanswered.add(stdout.slice(start, blank))
     }
     start = end + 1
   }
@@ -171,11 +174,11 @@ export function readStatusLines(stdout: string): { answeredMs: Map<string, numbe
 }
 
 /** Parses lines of the form `ADDRESS: error while sending ping: REASON`. */
-function readUnsent(stderr: string): Map<string, string> {
+function parseSendErrors(stderr: string): Map<string, string> {
   const unsent = new Map<string, string>()
-  for (let at = stderr.indexOf(NOT_SENT); at !== -1; at = stderr.indexOf(NOT_SENT, at + 1)) {
+  for (let at = stderr.indexOf(SEND_ERROR_MARKER); at !== -1; at = stderr.indexOf(SEND_ERROR_MARKER, at + 1)) {
     const end = stderr.indexOf('\n', at)
-    const reason = stderr.slice(at + NOT_SENT.length, end === -1 ? undefined : end)
+    const reason = stderr.slice(at + SEND_ERROR_MARKER.length, end === -1 ? undefined : end)
     unsent.set(stderr.slice(stderr.lastIndexOf('\n', at) + 1, at), reason)
   }
   return unsent

@@ -7,7 +7,7 @@ import { type EchoReport, isUnreachable } from './report.ts'
 export const MAX_PING_TARGETS = 64
 const DEFAULT_PING_CONCURRENCY = 16
 /** The time allowed for each process to start and exit. */
-const PROCESS_MS = 300
+const PROCESS_OVERHEAD_MS = 300
 
 /**
  * Runs one `ping` per address, as a fallback if fping is missing. `-c 1 -w SECONDS` sends one echo request per second
@@ -21,12 +21,12 @@ export async function runPings(
   env: Readonly<Record<string, string>> = {},
 ): Promise<EchoReport | 'missing'> {
   const seconds = Math.max(1, Math.ceil(timeoutMs / 1000))
-  const fitting = Math.min(seconds, Math.floor((budgetMs - PROCESS_MS) / 1000))
+  const fitting = Math.min(seconds, Math.floor((budgetMs - PROCESS_OVERHEAD_MS) / 1000))
   const report: PingResults = { answeredMs: new Map(), unanswered: new Set(), unsent: new Map(), missing: false }
   if (fitting < seconds / 2) {
     return { ...report, distrust: 'the check interval is too short for ping; install fping', waitedMs: 0 }
   }
-  const eachMs = fitting * 1000 + PROCESS_MS
+  const eachMs = fitting * 1000 + PROCESS_OVERHEAD_MS
   let next = 0
   const worker = async () => {
     for (let address = addresses[next++]; address !== undefined; address = addresses[next++]) {

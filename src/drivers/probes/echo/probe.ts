@@ -2,15 +2,22 @@ import { isIP, isIPv6 } from 'node:net'
 import type { Probe, ProbeAnswer, ProbeTarget } from '../../../ports/probe.ts'
 import type { ProbeDeps } from '../deps.ts'
 import type { IcmpSettings } from '../icmp.ts'
-import { createResolver, type Resolve, type Resolved } from '../resolve.ts'
+import { createResolver, type LookupResult, type Resolver } from '../resolve.ts'
 import { fpingRound } from './fping.ts'
 import { MAX_PING_TARGETS, runPings } from './ping.ts'
-import { CANARIES, type EchoAnswer, type EchoReport, inconclusiveReport, isCanary, judgeEcho } from './report.ts'
+import {
+  type EchoReport,
+  type EchoResult,
+  inconclusiveReport,
+  interpretEchoReport,
+  isLoopback,
+  LOOPBACK_ADDRESSES,
+} from './report.ts'
 
 /** The part of the deadline that is reserved for processing the results. */
-const SLACK_MS = 100
+const DEADLINE_MARGIN_MS = 100
 /** The maximum fraction of the deadline that name lookups may use. */
-const LOOKUP_SHARE = 0.25
+const DNS_DEADLINE_FRACTION = 0.25
 
 export class IcmpProbe implements Probe<IcmpSettings> {
   readonly kind = 'icmp'
@@ -19,7 +26,7 @@ export class IcmpProbe implements Probe<IcmpSettings> {
    * container, fping may fail to run or (in version 5.1) receive nothing.
    */
   #fpingGetsNoReplies = false
-  readonly #resolve: Resolve
+  readonly #resolve: Resolver
   readonly #env: Readonly<Record<string, string>>
 
   constructor({ resolve = createResolver(), env = {} }: ProbeDeps) {
@@ -33,22 +40,22 @@ export class IcmpProbe implements Probe<IcmpSettings> {
     signal: AbortSignal,
   ): Promise<ProbeAnswer[]> {
     if (targets.length === 0) return []
-    const endsMs = performance.now() + deadlineMs - SLACK_MS
-    const { addressOf, unresolved } = await this.#addresses(targets, deadlineMs * LOOKUP_SHARE)
-    const addresses = withCanaries(new Set(addressOf.values()))
-    const judge = await this.#ask(addresses, targets, endsMs, signal)
+    const endsMs = performance.now() + deadlineMs - DEADLINE_MARGIN_MS
+    const { addressOf, unresolved } = await this.#resolveAddresses(targets, deadlineMs * DNS_DEADLINE_FRACTION)
+    const addresses = withLoopbackFirst(new Set(addressOf.values()))
+    const judge = await this.#pingAll(addresses, targets, endsMs, signal)
     // An IP address maps to itself. The results are built in a single pass, because there may be ten thousand.
     return targets.map(({ id, address: name }) => {
       const address = addressOf.get(name)
-      return address === undefined ? brokenAnswer(id, unresolved.get(name)) : { id, ...judge(address) }
+      return address === undefined ? lookupFailureResult(id, unresolved.get(name)) : { id, ...judge(address) }
     })
   }
 
   async close(): Promise<void> {}
 
-  async #addresses(targets: readonly ProbeTarget[], timeoutMs: number) {
+  async #resolveAddresses(targets: readonly ProbeTarget[], timeoutMs: number) {
     const addressOf = new Map<string, string>()
-    const unresolved = new Map<string, Unresolved>()
+    const unresolved = new Map<string, LookupFailure>()
     const names = new Set<string>()
     for (const { address } of targets) {
       if (isIP(address) === 0) names.add(address)
@@ -63,12 +70,12 @@ export class IcmpProbe implements Probe<IcmpSettings> {
     return { addressOf, unresolved }
   }
 
-  async #ask(
+  async #pingAll(
     addresses: readonly string[],
     targets: readonly ProbeTarget<IcmpSettings>[],
     endsMs: number,
     signal: AbortSignal,
-  ): Promise<(address: string) => EchoAnswer> {
+  ): Promise<(address: string) => EchoResult> {
     let timeoutMs = 0
     let retries = 0
     for (const { settings } of targets) {
@@ -78,43 +85,43 @@ export class IcmpProbe implements Probe<IcmpSettings> {
     const report = this.#fpingGetsNoReplies
       ? 'deaf'
       : await fpingRound({ addresses, timeoutMs, retries, endsMs, signal, env: this.#env })
-    if (typeof report === 'object' && report.answeredMs.size > 0) return judgeEcho(report)
+    if (typeof report === 'object' && report.answeredMs.size > 0) return interpretEchoReport(report)
     const isThere = report !== 'missing'
-    const pinged = await this.#pings(isThere, addresses, timeoutMs, endsMs, signal)
+    const pinged = await this.#fallBackToPing(isThere, addresses, timeoutMs, endsMs, signal)
     const pingHears = pinged.answeredMs.size > 0
     this.#fpingGetsNoReplies = isThere && pingHears
-    return judgeEcho(pingHears || typeof report !== 'object' ? pinged : report)
+    return interpretEchoReport(pingHears || typeof report !== 'object' ? pinged : report)
   }
 
-  async #pings(
+  async #fallBackToPing(
     fpingIsThere: boolean,
     addresses: readonly string[],
     timeoutMs: number,
     endsMs: number,
     signal: AbortSignal,
   ): Promise<EchoReport> {
-    if (addresses.filter((address) => !isCanary(address)).length > MAX_PING_TARGETS) {
+    if (addresses.filter((address) => !isLoopback(address)).length > MAX_PING_TARGETS) {
       return inconclusiveReport(
         fpingIsThere
-          ? FPING_NO_REPLIES
+          ? FPING_NO_REPLIES_MESSAGE
           : `fping is not installed; install it to ping more than ${MAX_PING_TARGETS} targets`,
       )
     }
     const report = await runPings(addresses, timeoutMs, endsMs - performance.now(), signal, this.#env)
     if (report !== 'missing') return report
-    return inconclusiveReport(fpingIsThere ? FPING_NO_REPLIES : 'neither fping nor ping is installed')
+    return inconclusiveReport(fpingIsThere ? FPING_NO_REPLIES_MESSAGE : 'neither fping nor ping is installed')
   }
 }
 
 /** The error message for the case that fping receives no replies and ping cannot be used instead. */
-const FPING_NO_REPLIES = 'fping receives no replies; give it the capability NET_RAW'
+const FPING_NO_REPLIES_MESSAGE = 'fping receives no replies; give it the capability NET_RAW'
 
 /**
  * Puts the loopback addresses first, so that they are pinged even if not all addresses fit. `::1` is only added for
  * IPv6 targets, because not every host has it.
  */
-function withCanaries(addresses: Set<string>): string[] {
-  const [four, six] = CANARIES
+function withLoopbackFirst(addresses: Set<string>): string[] {
+  const [four, six] = LOOPBACK_ADDRESSES
   const canaries: string[] = [four]
   for (const address of addresses) {
     if (!isIPv6(address)) continue
@@ -125,9 +132,9 @@ function withCanaries(addresses: Set<string>): string[] {
   return [...canaries, ...addresses]
 }
 
-type Unresolved = Extract<Resolved, { ok: false }>
+type LookupFailure = Extract<LookupResult, { ok: false }>
 
-function brokenAnswer(id: string, why: Unresolved | undefined): ProbeAnswer {
+function lookupFailureResult(id: string, why: LookupFailure | undefined): ProbeAnswer {
   const detail = why?.sentence ?? 'the name cannot be looked up'
   const noSuchName = why?.noSuchName === true ? { noSuchName: true } : {}
   return { id, says: 'probe-broken', proves: 'none', durationMs: 0, detail, ...noSuchName }

@@ -18,25 +18,25 @@ export type EchoReport = {
   readonly leftOut?: ReadonlySet<string>
 }
 
-export type EchoAnswer = Omit<ProbeAnswer, 'id'>
+export type EchoResult = Omit<ProbeAnswer, 'id'>
 
 /**
  * The loopback addresses, which always reply unless there is a local problem. Each address family has its own, because
  * each uses a separate socket.
  */
-export const CANARIES = ['127.0.0.1', '::1'] as const
+export const LOOPBACK_ADDRESSES = ['127.0.0.1', '::1'] as const
 
-export const isCanary = (address: string) => (CANARIES as readonly string[]).includes(address)
+export const isLoopback = (address: string) => (LOOPBACK_ADDRESSES as readonly string[]).includes(address)
 
 /**
  * Converts a report into probe results. A reply always counts, whatever else went wrong. A missing reply only counts if
  * the program exited normally, reported it for this address, and got a reply from the loopback address of the same
  * family in the same round.
  */
-export function judgeEcho(report: EchoReport): (address: string) => EchoAnswer {
+export function interpretEchoReport(report: EchoReport): (address: string) => EchoResult {
   const { answeredMs, unanswered, unsent, distrust, waitedMs, leftOut } = report
   const noAnswer = `no answer in ${formatDuration(Math.round(waitedMs))}`
-  const broken = (detail: string): EchoAnswer => ({ says: 'probe-broken', proves: 'none', durationMs: 0, detail })
+  const broken = (detail: string): EchoResult => ({ says: 'probe-broken', proves: 'none', durationMs: 0, detail })
   return (address) => {
     const ms = answeredMs.get(address)
     if (ms !== undefined) return { says: 'life', proves: 'kernel', durationMs: ms, detail: `${ms} ms` }
@@ -47,7 +47,7 @@ export function judgeEcho(report: EchoReport): (address: string) => EchoAnswer {
     if (leftOut?.has(address)) return broken('too many ICMP targets for one round; raise the check interval')
     if (distrust !== undefined) return broken(distrust)
     if (!unanswered.has(address)) return broken('the ping program printed no result for this address')
-    const canary = CANARIES[isIPv6(address) ? 1 : 0]
+    const canary = LOOPBACK_ADDRESSES[isIPv6(address) ? 1 : 0]
     if (!answeredMs.has(canary)) return broken(`the watchdog cannot ping its own loopback address ${canary}`)
     const detail = unsentBecause === undefined ? noAnswer : `unreachable (${unsentBecause})`
     return { says: 'silence', proves: 'none', durationMs: waitedMs, detail }

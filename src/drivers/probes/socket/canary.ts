@@ -10,15 +10,15 @@ export interface Canary {
   close(): Promise<void>
 }
 
-export type OpenCanary = () => Canary
+export type CanaryFactory = () => Canary
 
-const MAX_MS = 5_000
+const SELF_TEST_TIMEOUT_MS = 5_000
 
 /**
  * The self-test for connection-based probes. On first use it opens a loopback listener that sends one byte on each
  * connection. The test therefore takes the same path as a probe: socket, connect, event loop and read.
  */
-export const loopbackCanary: OpenCanary = () => {
+export const loopbackCanary: CanaryFactory = () => {
   let opening: Promise<Server> | undefined
   return {
     async ask(timeoutMs, signal) {
@@ -64,10 +64,10 @@ export function withCanary<Settings>(probe: Probe<Settings>, canary: Canary): Pr
     async round(targets, deadlineMs, signal) {
       if (targets.length === 0) return []
       const [trouble, answers] = await Promise.all([
-        canary.ask(Math.min(MAX_MS, deadlineMs), signal),
+        canary.ask(Math.min(SELF_TEST_TIMEOUT_MS, deadlineMs), signal),
         probe.round(targets, deadlineMs, signal),
       ])
-      return trouble === undefined ? answers : answers.map((answer) => discountMissingReply(answer, trouble))
+      return trouble === undefined ? answers : answers.map((answer) => markInconclusive(answer, trouble))
     },
     async close() {
       await Promise.all([probe.close(), canary.close()])
@@ -75,7 +75,7 @@ export function withCanary<Settings>(probe: Probe<Settings>, canary: Canary): Pr
   }
 }
 
-function discountMissingReply(answer: ProbeAnswer, trouble: string): ProbeAnswer {
+function markInconclusive(answer: ProbeAnswer, trouble: string): ProbeAnswer {
   if (answer.says !== 'silence') return answer
   const detail = `the watchdog's own connection test failed, so the result is unknown: ${trouble}`
   return { ...answer, says: 'probe-broken', proves: 'none', detail }

@@ -3,11 +3,11 @@ import type { connect as connectTls, TLSSocket } from 'node:tls'
 import { formatDuration } from '../../../config/values.ts'
 import type { Pin } from '../../../io/tls/pinning.ts'
 import type { ProbeAnswer } from '../../../ports/probe.ts'
-import { quote, type ResponseCheck } from './reading.ts'
+import { quoteBytes, type ResponseCheck } from './reading.ts'
 
-export type SocketAnswer = Omit<ProbeAnswer, 'id'>
+export type SocketResult = Omit<ProbeAnswer, 'id'>
 
-export type Exchange = {
+export type ExchangeRequest = {
   /** An IP address. The caller resolves names first. */
   readonly address: string
   readonly port: number
@@ -27,7 +27,7 @@ const MAX_READ_BYTES = 4096
  * The errors that mean that the target is unreachable. Any other error before the connection is established is a local
  * problem.
  */
-const UNREACHABLE = new Set(['EHOSTUNREACH', 'ENETUNREACH', 'EHOSTDOWN', 'ENETDOWN', 'ETIMEDOUT'])
+const UNREACHABLE_CODES = new Set(['EHOSTUNREACH', 'ENETUNREACH', 'EHOSTDOWN', 'ENETDOWN', 'ETIMEDOUT'])
 
 /**
  * Connects, sends the request, reads until `read` is satisfied, and closes the connection. In doubt, the result favors
@@ -40,10 +40,10 @@ const UNREACHABLE = new Set(['EHOSTUNREACH', 'ENETUNREACH', 'EHOSTDOWN', 'ENETDO
  * - If there is no reply or the target is unreachable, the host is not responding.
  * - If the attempt fails locally (EMFILE, EADDRNOTAVAIL, ENOBUFS, EACCES, ...), the probe is broken.
  */
-export function exchange(request: Exchange): Promise<SocketAnswer> {
+export function exchange(request: ExchangeRequest): Promise<SocketResult> {
   const startedMs = performance.now()
   return new Promise((resolve) => {
-    const socket = open(request)
+    const socket = openSocket(request)
     const running = new RunningExchange(request, socket, (answer) => {
       resolve({ ...answer, durationMs: performance.now() - startedMs })
     })
@@ -51,7 +51,7 @@ export function exchange(request: Exchange): Promise<SocketAnswer> {
   })
 }
 
-function open({ address, port, tls }: Exchange): Socket | TLSSocket {
+function openSocket({ address, port, tls }: ExchangeRequest): Socket | TLSSocket {
   if (!tls) return connectTcp({ host: address, port })
   return tls.connect({
     host: address,
@@ -64,23 +64,23 @@ function open({ address, port, tls }: Exchange): Socket | TLSSocket {
   })
 }
 
-type Conclusion = Omit<SocketAnswer, 'durationMs'>
+type ExchangeOutcome = Omit<SocketResult, 'durationMs'>
 
 class RunningExchange {
-  readonly #request: Exchange
+  readonly #request: ExchangeRequest
   readonly #socket: Socket | TLSSocket
-  readonly #conclude: (answer: Conclusion) => void
+  readonly #onDone: (answer: ExchangeOutcome) => void
   readonly #timer: NodeJS.Timeout
   readonly #onAbort = () => this.#end({ says: 'probe-broken', proves: 'none', detail: 'the round was aborted' })
-  #accepted = false
-  #secured = false
+  #isConnected = false
+  #isTlsEstablished = false
   #done = false
-  #bytes: Buffer | undefined
+  #receivedBytes: Buffer | undefined
 
-  constructor(request: Exchange, socket: Socket | TLSSocket, conclude: (answer: Conclusion) => void) {
+  constructor(request: ExchangeRequest, socket: Socket | TLSSocket, conclude: (answer: ExchangeOutcome) => void) {
     this.#request = request
     this.#socket = socket
-    this.#conclude = conclude
+    this.#onDone = conclude
     // If the event loop was blocked, replies may be waiting unread in the kernel. They are read before the timeout is
     // reported.
     this.#timer = setTimeout(() => setImmediate(() => this.#onTimeout()), request.timeoutMs)
@@ -89,20 +89,20 @@ class RunningExchange {
   listen(): void {
     const socket = this.#socket
     socket.on('connect', () => {
-      this.#accepted = true
+      this.#isConnected = true
       if (!this.#request.tls) this.#sendRequest()
     })
     if (this.#request.tls) socket.on('secureConnect', () => this.#checkPin(socket as TLSSocket))
     socket.on('data', (chunk: Buffer) => this.#onData(chunk))
-    socket.on('end', () => this.#closed())
-    socket.on('close', () => this.#closed())
-    socket.on('error', (error: NodeJS.ErrnoException) => this.#failed(error))
+    socket.on('end', () => this.#onClose())
+    socket.on('close', () => this.#onClose())
+    socket.on('error', (error: NodeJS.ErrnoException) => this.#onError(error))
     if (this.#request.signal.aborted) this.#onAbort()
     else this.#request.signal.addEventListener('abort', this.#onAbort, { once: true })
   }
 
   #checkPin(socket: TLSSocket): void {
-    this.#secured = true
+    this.#isTlsEstablished = true
     const refusal = this.#request.tls?.pin.refusal(socket)
     if (refusal === undefined) this.#sendRequest()
     else this.#reportKernelAlive(refusal)
@@ -116,36 +116,38 @@ class RunningExchange {
 
   #onData(chunk: Buffer): void {
     if (this.#done) return
-    const bytes = this.#bytes === undefined ? chunk : Buffer.concat([this.#bytes, chunk])
-    this.#bytes = bytes
+    const bytes = this.#receivedBytes === undefined ? chunk : Buffer.concat([this.#receivedBytes, chunk])
+    this.#receivedBytes = bytes
     const reading = this.#request.read?.(bytes)
     if (reading?.ok) this.#end({ says: 'life', proves: 'userland', detail: reading.detail })
     else if (reading) this.#reportKernelAlive(reading.detail)
-    else if (bytes.length >= MAX_READ_BYTES) this.#reportKernelAlive(`unexpected answer ${quote(bytes)}`)
+    else if (bytes.length >= MAX_READ_BYTES) this.#reportKernelAlive(`unexpected answer ${quoteBytes(bytes)}`)
   }
 
-  #failed(error: NodeJS.ErrnoException): void {
+  #onError(error: NodeJS.ErrnoException): void {
     const code = error.code ?? 'UNKNOWN'
-    if (this.#accepted) {
-      const during = this.#request.tls && !this.#secured ? 'the TLS handshake' : 'the connection'
+    if (this.#isConnected) {
+      const during = this.#request.tls && !this.#isTlsEstablished ? 'the TLS handshake' : 'the connection'
       this.#reportKernelAlive(`it accepted the connection, then ${during} failed (${code})`)
     } else if (code === 'ECONNREFUSED') this.#reportKernelAlive('connection refused')
     else if (code === 'ECONNRESET') this.#reportKernelAlive('connection reset')
-    else if (UNREACHABLE.has(code)) this.#end({ says: 'silence', proves: 'none', detail: `unreachable (${code})` })
+    else if (UNREACHABLE_CODES.has(code))
+      this.#end({ says: 'silence', proves: 'none', detail: `unreachable (${code})` })
     else this.#end({ says: 'probe-broken', proves: 'none', detail: `could not connect from here (${code})` })
   }
 
-  #closed(): void {
+  #onClose(): void {
     // If the connection was never accepted, an error event has already reported the cause.
-    if (!this.#accepted) return
-    if (this.#bytes) this.#reportKernelAlive(`it sent only ${quote(this.#bytes)} and closed the connection`)
+    if (!this.#isConnected) return
+    if (this.#receivedBytes)
+      this.#reportKernelAlive(`it sent only ${quoteBytes(this.#receivedBytes)} and closed the connection`)
     else this.#reportKernelAlive('it accepted the connection and closed it without an answer')
   }
 
   #onTimeout(): void {
     const after = formatDuration(Math.round(this.#request.timeoutMs))
-    if (!this.#accepted) this.#end({ says: 'silence', proves: 'none', detail: `no answer in ${after}` })
-    else if (this.#bytes) this.#reportKernelAlive(`it sent only ${quote(this.#bytes)} in ${after}`)
+    if (!this.#isConnected) this.#end({ says: 'silence', proves: 'none', detail: `no answer in ${after}` })
+    else if (this.#receivedBytes) this.#reportKernelAlive(`it sent only ${quoteBytes(this.#receivedBytes)} in ${after}`)
     else this.#reportKernelAlive(`it accepted the connection but sent nothing in ${after}`)
   }
 
@@ -153,7 +155,7 @@ class RunningExchange {
     this.#end({ says: 'life', proves: 'kernel', detail })
   }
 
-  #end(answer: Conclusion): void {
+  #end(answer: ExchangeOutcome): void {
     if (this.#done) return
     this.#done = true
     clearTimeout(this.#timer)
@@ -162,6 +164,6 @@ class RunningExchange {
     // The result is final, so later errors are ignored.
     this.#socket.on('error', () => {})
     this.#socket.destroy()
-    this.#conclude(answer)
+    this.#onDone(answer)
   }
 }

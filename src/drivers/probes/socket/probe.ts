@@ -2,7 +2,7 @@ import type { Probe } from '../../../ports/probe.ts'
 import type { ProbeDeps } from '../deps.ts'
 import { createResolver } from '../resolve.ts'
 import { loopbackCanary, withCanary } from './canary.ts'
-import { type ProbeFunction, socketRound } from './round.ts'
+import { type ProbeFunction, probeAllTargets } from './round.ts'
 
 /** Creates a probe that opens one connection per target and runs the loopback self-test in each round. */
 export function socketProbe<Settings extends { readonly timeout: number }>(
@@ -12,7 +12,7 @@ export function socketProbe<Settings extends { readonly timeout: number }>(
 ): Probe<Settings> {
   const probe: Probe<Settings> = {
     kind,
-    round: (targets, deadlineMs, signal) => socketRound(targets, deadlineMs, signal, resolve, ask),
+    round: (targets, deadlineMs, signal) => probeAllTargets(targets, deadlineMs, signal, resolve, ask),
     close: async () => {},
   }
   return withCanary(probe, openCanary())

@@ -8,7 +8,7 @@ import { z } from 'zod'
 export type ResponseCheck = { readonly ok: boolean; readonly detail: string }
 
 /** Formats untrusted bytes as a short, printable quotation for a message. */
-export function quote(bytes: Buffer): string {
+export function quoteBytes(bytes: Buffer): string {
   const shown = bytes
     .subarray(0, 40)
     .toString('latin1')
@@ -20,7 +20,7 @@ const STATUS_LINE = /^HTTP\/\d(?:\.\d)? (\d{3})(?: |\r?$)/
 const MAX_LINE_BYTES = 1024
 
 /** The schema of the request path. It rejects spaces and control characters, which would change the request. */
-export const path = () =>
+export const requestPathSchema = () =>
   z
     .string()
     .regex(/^\/[\x21-\x7e]*$/, 'the path must start with / and must not contain spaces')
@@ -40,15 +40,15 @@ export function httpRequest(address: string, port: number, requestPath: string):
 export function readStatusLine(bytes: Buffer): ResponseCheck | undefined {
   const end = bytes.indexOf(0x0a)
   if (end === -1 && bytes.length < MAX_LINE_BYTES) {
-    return mayBecomeHttp(bytes) ? undefined : { ok: false, detail: `not HTTP: ${quote(bytes)}` }
+    return isHttpPrefix(bytes) ? undefined : { ok: false, detail: `not HTTP: ${quoteBytes(bytes)}` }
   }
   const line = bytes.subarray(0, end === -1 ? MAX_LINE_BYTES : end).toString('latin1')
   const status = STATUS_LINE.exec(line)
-  if (!status || end === -1) return { ok: false, detail: `not HTTP: ${quote(bytes)}` }
+  if (!status || end === -1) return { ok: false, detail: `not HTTP: ${quoteBytes(bytes)}` }
   return { ok: true, detail: `HTTP ${status[1]}` }
 }
 
-function mayBecomeHttp(bytes: Buffer): boolean {
+function isHttpPrefix(bytes: Buffer): boolean {
   const start = bytes.subarray(0, 5).toString('latin1')
   return 'HTTP/'.startsWith(start)
 }

@@ -1,14 +1,14 @@
 import { isIP } from 'node:net'
 import type { ProbeAnswer, ProbeTarget } from '../../../ports/probe.ts'
-import type { Resolve } from '../resolve.ts'
-import type { SocketAnswer } from './exchange.ts'
+import type { Resolver } from '../resolve.ts'
+import type { SocketResult } from './exchange.ts'
 
 export type ProbeFunction<Settings> = (
   target: ProbeTarget<Settings>,
   address: string,
   timeoutMs: number,
   signal: AbortSignal,
-) => Promise<SocketAnswer>
+) => Promise<SocketResult>
 
 /**
  * The initial number of concurrent probes. It is enough for responsive hosts, and low enough that TLS handshakes use
@@ -16,7 +16,7 @@ export type ProbeFunction<Settings> = (
  */
 const DEFAULT_CONCURRENCY = 32
 /** The part of the deadline that is reserved for processing the results. */
-const SLACK_MS = 100
+const DEADLINE_MARGIN_MS = 100
 
 /**
  * Returns the concurrency needed to probe `count` targets within `leftMs`, even if each one takes its full `timeoutMs`.
@@ -37,14 +37,14 @@ export function requiredConcurrency(
  * not finish in time. A hanging host costs nothing but its timeout, so the concurrency grows as far as needed if most
  * hosts hang.
  */
-export async function socketRound<Settings extends { readonly timeout: number }>(
+export async function probeAllTargets<Settings extends { readonly timeout: number }>(
   targets: readonly ProbeTarget<Settings>[],
   deadlineMs: number,
   signal: AbortSignal,
-  resolve: Resolve,
+  resolve: Resolver,
   ask: ProbeFunction<Settings>,
 ): Promise<ProbeAnswer[]> {
-  const endsMs = performance.now() + deadlineMs - SLACK_MS
+  const endsMs = performance.now() + deadlineMs - DEADLINE_MARGIN_MS
   const longestMs = targets.reduce((longest, { settings }) => Math.max(longest, settings.timeout), 1)
   const answers: ProbeAnswer[] = []
   const workers: Promise<void>[] = []
@@ -72,7 +72,9 @@ export async function socketRound<Settings extends { readonly timeout: number }>
   }
   // If the deadline allows for two full timeouts, the round starts slowly and measures its progress. Otherwise all
   // targets are probed at once.
-  widenTo(deadlineMs - SLACK_MS < 2 * longestMs ? targets.length : Math.min(targets.length, DEFAULT_CONCURRENCY))
+  widenTo(
+    deadlineMs - DEADLINE_MARGIN_MS < 2 * longestMs ? targets.length : Math.min(targets.length, DEFAULT_CONCURRENCY),
+  )
   const timer = setInterval(widen, lookEveryMs)
   try {
     // The loop repeats if more workers were started in the meantime.
@@ -87,12 +89,12 @@ async function probeOne<Settings extends { readonly timeout: number }>(
   target: ProbeTarget<Settings>,
   endsMs: number,
   signal: AbortSignal,
-  resolve: Resolve,
+  resolve: Resolver,
   ask: ProbeFunction<Settings>,
-): Promise<SocketAnswer> {
+): Promise<SocketResult> {
   const startedMs = performance.now()
   const giveUpMs = Math.min(startedMs + target.settings.timeout, endsMs)
-  const broken = (detail: string): SocketAnswer => ({
+  const broken = (detail: string): SocketResult => ({
     says: 'probe-broken',
     proves: 'none',
     durationMs: performance.now() - startedMs,

@@ -1,22 +1,22 @@
 import { setImmediate } from 'node:timers/promises'
 import type { Delivery } from '../../../core/alert-catalog/types.ts'
 import { MAX_WAIT_MS } from '../../../core/alerts/delivery/outcome.ts'
-import { type Bucket, fullBucket, takeToken, untilNextTokenMs } from '../../../core/alerts/delivery/rate.ts'
+import { fullBucket, type TokenBucket, takeToken, untilNextTokenMs } from '../../../core/alerts/delivery/rate.ts'
 import type { ChannelPolicy } from '../../../core/alerts/policy.ts'
 import { durationText } from '../../../core/phrase.ts'
 import type { Clock } from '../../../ports/clock.ts'
-import type { Notifier, ReadBack, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
+import type { Notifier, ReadBackResult, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import { STORE_RETRY_MS } from '../ledger.ts'
 import type { AlertObservation } from '../parts.ts'
 import { type ChannelHealth, parseStoredHealth } from '../proof/channel-health.ts'
 import { Sleeper } from '../sleeper.ts'
 import type { DirectJob, DirectSender } from './direct.ts'
 import { Outbox } from './outbox.ts'
-import type { NotifiedElsewhere, OutgoingMessage } from './prepare.ts'
-import { Repeater, type RepeaterParts } from './repeater.ts'
+import type { OtherDeliveryPaths, OutgoingMessage } from './prepare.ts'
+import { AlertResender, type AlertResenderParts } from './repeater.ts'
 
-export type WorkerParts = RepeaterParts & {
-  readonly elsewhere: NotifiedElsewhere
+export type WorkerParts = AlertResenderParts & {
+  readonly elsewhere: OtherDeliveryPaths
   readonly onOutcome: (channel: ChannelPolicy, outcome: SendOutcome) => void
   readonly observe: (observation: AlertObservation) => void
 }
@@ -24,32 +24,32 @@ export type WorkerParts = RepeaterParts & {
 /**
  * The longest sleep of an idle worker. Workers are normally woken when a message is queued, so this is only a fallback.
  */
-const IDLE_MS = 3_600_000
+const MAX_IDLE_SLEEP_MS = 3_600_000
 const ERROR_PAUSE_MS = 60_000
 /** An urgent message interrupts a channel's retry backoff, but at most once per this interval. */
-const URGENT_EVERY_MS = 30_000
+const MIN_URGENT_RETRY_INTERVAL_MS = 30_000
 const MAX_JOBS = 200
 
 /** Sends the queued messages of one channel, one at a time. A slow or failing channel never delays another. */
 export class ChannelWorker {
   readonly #parts: WorkerParts
   readonly #outbox: Outbox
-  readonly #repeater: Repeater
+  readonly #resender: AlertResender
   readonly #sleeper: Sleeper
   readonly #stopping = new AbortController()
   #channel: ChannelPolicy
   #notifier: Notifier
-  #bucket: Bucket
+  #tokenBucket: TokenBucket
   #jobs: DirectJob[] = []
   #pausedUntilMs = Number.NEGATIVE_INFINITY
   /** True if the notification service asked for the pause, for example with Retry-After. */
-  #pauseAsked = false
-  #triedMs = Number.NEGATIVE_INFINITY
+  #pauseRequestedByService = false
+  #lastAttemptMs = Number.NEGATIVE_INFINITY
   #closed = false
   #running: Promise<void> = Promise.resolve()
   /** The notifier call that is currently in flight. */
-  #calling: Promise<unknown> = Promise.resolve()
-  #delivered = 0
+  #callInFlight: Promise<unknown> = Promise.resolve()
+  #deliveredCount = 0
   readonly #failures = new Map<string, number>()
 
   constructor(channel: ChannelPolicy, notifier: Notifier, parts: WorkerParts) {
@@ -57,12 +57,12 @@ export class ChannelWorker {
     this.#channel = channel
     this.#notifier = notifier
     this.#sleeper = new Sleeper(parts.clock)
-    this.#bucket = fullBucket(channel.rate, this.#nowMs())
+    this.#tokenBucket = fullBucket(channel.rate, this.#nowMs())
     this.#outbox = new Outbox(channel.name, {
       ...parts,
-      onInternalError: (error, sentence) => this.#internalError(error, sentence),
+      onInternalError: (error, sentence) => this.#reportInternalError(error, sentence),
     })
-    this.#repeater = new Repeater(
+    this.#resender = new AlertResender(
       channel.name,
       parts,
       () => this.#notifier,
@@ -78,12 +78,12 @@ export class ChannelWorker {
     return this.#outbox.health
   }
 
-  get servers(): Repeater['status'] {
-    return this.#repeater.status
+  get servers(): AlertResender['status'] {
+    return this.#resender.status
   }
 
   get counts(): { readonly delivered: number; readonly failures: Readonly<Record<string, number>> } {
-    return { delivered: this.#delivered, failures: Object.fromEntries(this.#failures) }
+    return { delivered: this.#deliveredCount, failures: Object.fromEntries(this.#failures) }
   }
 
   /** Starts the worker. `kept` is the channel health that the previous process stored. */
@@ -92,19 +92,20 @@ export class ChannelWorker {
     const health = parseStoredHealth(kept, wallMs, MAX_WAIT_MS)
     this.#outbox.begin(health)
     this.#pausedUntilMs = this.#nowMs() + Math.max(0, (health.pausedUntilMs ?? wallMs) - wallMs)
-    this.#pauseAsked = health.pausedUntilMs !== undefined
+    this.#pauseRequestedByService = health.pausedUntilMs !== undefined
     this.#running = this.#run()
-    this.#repeater.begin()
+    this.#resender.begin()
   }
 
   wake(urgent: boolean): void {
     const nowMs = this.#nowMs()
-    if (urgent && !this.#pauseAsked && nowMs - this.#triedMs >= URGENT_EVERY_MS) this.#pausedUntilMs = nowMs
+    if (urgent && !this.#pauseRequestedByService && nowMs - this.#lastAttemptMs >= MIN_URGENT_RETRY_INTERVAL_MS)
+      this.#pausedUntilMs = nowMs
     this.#sleeper.wake()
   }
 
   /** Queues a job that bypasses the outbox. Returns false if the queue is full or the worker has stopped. */
-  direct(job: DirectJob): boolean {
+  queueDirectJob(job: DirectJob): boolean {
     if (this.#closed || this.#jobs.length >= MAX_JOBS) return false
     this.#jobs.push(job)
     this.#sleeper.wake()
@@ -112,13 +113,13 @@ export class ChannelWorker {
   }
 
   /** Switches to a new notifier from the next call on. Resolves once the old notifier is no longer in use. */
-  async use(channel: ChannelPolicy, notifier: Notifier): Promise<void> {
+  async replaceNotifier(channel: ChannelPolicy, notifier: Notifier): Promise<void> {
     this.#channel = channel
     this.#notifier = notifier
-    this.#repeater.begin()
+    this.#resender.begin()
     // Retry at once, because the old configuration may have caused the failures.
     this.#tryNow()
-    await this.#calling
+    await this.#callInFlight
   }
 
   /** Waits for a call in flight to finish, or until `signal` aborts. */
@@ -129,7 +130,7 @@ export class ChannelWorker {
     if (signal.aborted) giveUp()
     else signal.addEventListener('abort', giveUp, { once: true })
     await this.#running
-    await this.#repeater.stop()
+    await this.#resender.stop()
     signal.removeEventListener('abort', giveUp)
     this.#outbox.release()
     for (const job of this.#jobs) job.cancel()
@@ -138,14 +139,14 @@ export class ChannelWorker {
 
   #tryNow(): void {
     this.#pausedUntilMs = Number.NEGATIVE_INFINITY
-    this.#outbox.hurry()
+    this.#outbox.makeNextDue()
     this.#sleeper.wake()
   }
 
   async #run(): Promise<void> {
     while (!this.#closed) {
       this.#sleeper.arm()
-      const waitMs = await this.#turn()
+      const waitMs = await this.#processNext()
       if (this.#closed) return
       if (waitMs > 0) await this.#sleeper.sleep(waitMs)
       else await setImmediate()
@@ -153,7 +154,7 @@ export class ChannelWorker {
   }
 
   /** Does the next piece of work and returns how long the worker may sleep. */
-  async #turn(): Promise<number> {
+  async #processNext(): Promise<number> {
     const nowMs = this.#nowMs()
     const job = this.#jobs.find(({ notBeforeMs }) => notBeforeMs <= nowMs)
     const pauseMs = this.#pausedUntilMs - nowMs
@@ -170,7 +171,7 @@ export class ChannelWorker {
     try {
       await job.run(this.#directSender())
     } catch (error) {
-      this.#internalError(error, `A message to ${this.#channel.name} was not sent because of an internal error.`)
+      this.#reportInternalError(error, `A message to ${this.#channel.name} was not sent because of an internal error.`)
       job.cancel()
     }
   }
@@ -181,14 +182,14 @@ export class ChannelWorker {
     if (taken === 'internal-error') return ERROR_PAUSE_MS
     switch (taken.kind) {
       case 'idle':
-        return taken.dueMs === undefined ? IDLE_MS : Math.max(1, taken.dueMs - this.#parts.ledger.nowMs())
+        return taken.dueMs === undefined ? MAX_IDLE_SLEEP_MS : Math.max(1, taken.dueMs - this.#parts.ledger.nowMs())
       case 'again':
         return 0
       case 'ask':
         await this.#parts.elsewhere.relay.ask(taken.keys)
         return 0
       case 'send':
-        if (this.#closed) this.#outbox.giveBack(taken.delivery, taken.sent, taken.delivery.progress)
+        if (this.#closed) this.#outbox.requeue(taken.delivery, taken.sent, taken.delivery.progress)
         else await this.#send(taken.delivery, taken.sent)
         return 0
     }
@@ -197,7 +198,7 @@ export class ChannelWorker {
   async #send(delivery: Delivery, sent: OutgoingMessage): Promise<void> {
     const { message, edit, update } = sent
     const { plain, progress } = delivery
-    this.#repeater.leaving(message.alerts)
+    this.#resender.beforeSend(message.alerts)
     const outcome = await this.#call({
       message,
       plain,
@@ -206,15 +207,15 @@ export class ChannelWorker {
       ...(update === true ? { update } : {}),
     })
     if (!outcome.ok && this.#stopping.signal.aborted) {
-      return this.#outbox.giveBack(delivery, sent, outcome.progress ?? progress)
+      return this.#outbox.requeue(delivery, sent, outcome.progress ?? progress)
     }
-    if (outcome.ok) this.#repeater.arrived(message.alerts)
+    if (outcome.ok) this.#resender.afterDelivery(message.alerts)
     for (;;) {
       const goOn = !this.#closed && this.#jobs.length === 0 && this.#rateLimitDelayMs() === 0
-      const settled = await this.#outbox.settle(delivery, sent, outcome, goOn)
+      const settled = await this.#outbox.recordAttempt(delivery, sent, outcome, goOn)
       if (settled !== undefined) {
         this.#pausedUntilMs = settled.pauseMs > 0 ? this.#nowMs() + settled.pauseMs : Number.NEGATIVE_INFINITY
-        this.#pauseAsked = settled.asked
+        this.#pauseRequestedByService = settled.asked
         return
       }
       // The result could not be recorded. It must be stored before anything else is sent.
@@ -238,29 +239,32 @@ export class ChannelWorker {
 
   async #call(request: SendRequest): Promise<SendOutcome> {
     const nowMs = this.#nowMs()
-    this.#bucket = takeToken(this.#bucket, this.#channel.rate, nowMs)
-    this.#triedMs = nowMs
+    this.#tokenBucket = takeToken(this.#tokenBucket, this.#channel.rate, nowMs)
+    this.#lastAttemptMs = nowMs
     const call = callNotifier(this.#notifier, request, this.#parts.clock, this.#stopping.signal)
-    this.#calling = call
+    this.#callInFlight = call
     const outcome = await call
-    if (outcome.ok) this.#delivered += 1
+    if (outcome.ok) this.#deliveredCount += 1
     else this.#failures.set(outcome.code, (this.#failures.get(outcome.code) ?? 0) + 1)
     this.#parts.onOutcome(this.#channel, outcome)
     return outcome
   }
 
-  #internalError(error: unknown, sentence: string): void {
+  #reportInternalError(error: unknown, sentence: string): void {
     const words = error instanceof Error ? (error.stack ?? error.message) : String(error)
     this.#parts.log('error', `Internal error in the alert path (${this.#channel.name}): ${words}`)
     this.#parts.observe({ code: 'alert-path-mistake', channel: this.#channel.name, sentence })
   }
 
   #rateLimitDelayMs(): number {
-    return untilNextTokenMs(this.#bucket, this.#channel.rate, this.#nowMs())
+    return untilNextTokenMs(this.#tokenBucket, this.#channel.rate, this.#nowMs())
   }
 
   #nextJobDelayMs(nowMs: number): number {
-    return this.#jobs.reduce((least, { notBeforeMs }) => Math.min(least, Math.max(1, notBeforeMs - nowMs)), IDLE_MS)
+    return this.#jobs.reduce(
+      (least, { notBeforeMs }) => Math.min(least, Math.max(1, notBeforeMs - nowMs)),
+      MAX_IDLE_SLEEP_MS,
+    )
   }
 
   #nowMs(): number {
@@ -271,9 +275,9 @@ export class ChannelWorker {
 /** The timeout for one call to a notifier. */
 const CALL_TIMEOUT_MS = 30_000
 /** How long to wait for a notifier call to return after it has been aborted. */
-const GRACE_MS = 5_000
+const ABORT_GRACE_MS = 5_000
 
-type Failed = Extract<SendOutcome, { ok: false }>
+type SendFailure = Extract<SendOutcome, { ok: false }>
 
 /**
  * Calls a notifier with a deadline. It never rejects and always returns, so a hanging notifier cannot block its
@@ -298,8 +302,8 @@ export async function callNotifier(
   return outcome
 }
 
-async function callReadBack(notifier: Notifier, ref: string, clock: Clock, stop: AbortSignal): Promise<ReadBack> {
-  const found = await callWithDeadline(clock, stop, async (signal): Promise<ReadBack> => {
+async function callReadBack(notifier: Notifier, ref: string, clock: Clock, stop: AbortSignal): Promise<ReadBackResult> {
+  const found = await callWithDeadline(clock, stop, async (signal): Promise<ReadBackResult> => {
     return (await notifier.readBack?.(ref, signal)) ?? { ok: false, sentence: 'This channel cannot verify delivery.' }
   })
   if (typeof found === 'string') return { ok: false, sentence: 'Verifying the delivery timed out.' }
@@ -317,7 +321,7 @@ async function callWithDeadline<T>(
   const giveUp = new AbortController()
   const overdue = clock.sleep(CALL_TIMEOUT_MS * clock.pace, ended.signal).then(async (): Promise<'overdue'> => {
     giveUp.abort()
-    await clock.sleep(GRACE_MS * clock.pace, ended.signal)
+    await clock.sleep(ABORT_GRACE_MS * clock.pace, ended.signal)
     return 'overdue'
   })
   const stopped = new Promise<'stopped'>((resolve) => {
@@ -337,6 +341,6 @@ async function callWithDeadline<T>(
 }
 
 /** Returns a failure for a message that may or may not have arrived. */
-function uncertainFailure(code: Failed['code'], sentence: string): Failed {
+function uncertainFailure(code: SendFailure['code'], sentence: string): SendFailure {
   return { ok: false, code, sentence, advice: 'later', mayHaveArrived: true }
 }

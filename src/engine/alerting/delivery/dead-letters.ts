@@ -1,23 +1,23 @@
 import { incidentsOf } from '../../../core/alerts/delivery/events.ts'
 import { durationText } from '../../../core/phrase.ts'
-import { announce } from '../grouping/groups.ts'
+import { queueEventForReceivers } from '../grouping/groups.ts'
 import { hadNoChannel, moveToDeadLetters, NO_CHANNEL } from '../grouping/notifications.ts'
 import type { AlertTransaction } from '../ledger.ts'
 
 // This file handles deliveries that no worker will send, because they expired or their channel was removed or never
 // existed.
 
-const MAX_EXPIRED = 50
+const EXPIRY_BATCH_SIZE = 50
 
 /** Turns expired deliveries into dead letters. Returns true if more may be left. */
-export function expire(work: AlertTransaction): boolean {
-  const expired = work.rows.expiredDeliveries(work.nowMs, MAX_EXPIRED)
+export function expireDeliveries(work: AlertTransaction): boolean {
+  const expired = work.rows.expiredDeliveries(work.nowMs, EXPIRY_BATCH_SIZE)
   for (const delivery of expired) {
     const { lastError, expiresMs, createdMs } = delivery
     const why = lastError === undefined ? 'It was still waiting in the queue.' : lastError.sentence
     moveToDeadLetters(work, delivery, 'expired', `Not delivered within ${durationText(expiresMs - createdMs)}: ${why}`)
   }
-  return expired.length === MAX_EXPIRED
+  return expired.length === EXPIRY_BATCH_SIZE
 }
 
 const DEAD_LETTER_BATCH_SIZE = 50
@@ -33,12 +33,12 @@ export class RemovedChannels {
   }
 
   /** Forgets a channel that is configured again. */
-  back(channel: string): void {
+  remove(channel: string): void {
     this.#names.delete(channel)
   }
 
   /** Turns one batch of deliveries into dead letters. Returns true if more may be left. */
-  clear(work: AlertTransaction): boolean {
+  deadLetterNextBatch(work: AlertTransaction): boolean {
     const [channel] = this.#names
     if (channel === undefined) return false
     for (let count = 0; count < DEAD_LETTER_BATCH_SIZE; count += 1) {
@@ -64,19 +64,19 @@ export class FirstChannelBackfill {
    * The start time of the current scan. It is part of the deduplication key, so an incident with several dead letters
    * causes only one notification.
    */
-  #sinceMs: number | undefined = 0
+  #scanStartMs: number | undefined = 0
   /** The pagination cursor: the next page starts below this delivery ID. */
   #beforeId: number | undefined
 
   /** Restarts the scan, because channels may have been added. */
   look(): void {
-    this.#sinceMs = 0
+    this.#scanStartMs = 0
     this.#beforeId = undefined
   }
 
   /** Processes one page of dead letters that had no channel. Returns true if more may be left. */
   report(work: AlertTransaction): boolean {
-    if (this.#sinceMs === undefined) return false
+    if (this.#scanStartMs === undefined) return false
     const { rows, setup, nowMs } = work
     const isThere = setup.policy.channels.some(({ name }) => setup.isThere(name))
     const page = isThere
@@ -88,17 +88,17 @@ export class FirstChannelBackfill {
         })
       : []
     const letters = page.filter(hadNoChannel)
-    const sinceMs = this.#sinceMs || nowMs
+    const sinceMs = this.#scanStartMs || nowMs
     const ids = letters.flatMap(({ id }) => incidentsOf(rows.deliveryEvents(id)))
     for (const letter of letters) rows.updateDelivery({ ...letter, state: 'dropped' })
     for (const incident of rows.incidents([...new Set(ids)])) {
       const isHeard =
         incident.status !== 'firing' || incident.muted !== undefined || incident.acknowledged !== undefined
-      if (!isHeard) announce(work, incident, 'reminder', sinceMs)
+      if (!isHeard) queueEventForReceivers(work, incident, 'reminder', sinceMs)
     }
     const more = page.length === BACKFILL_PAGE_SIZE
     work.after(() => {
-      this.#sinceMs = more ? sinceMs : undefined
+      this.#scanStartMs = more ? sinceMs : undefined
       this.#beforeId = page.at(-1)?.id
     })
     return more

@@ -1,12 +1,12 @@
 import type { AlertEventKind, AlertUpdate, InboxItem, Incident } from '../../../core/alert-catalog/types.ts'
-import { chainTargetsOf, lastImmediateStep } from '../../../core/alerts/delivery/chain.ts'
-import { compose, threadOf } from '../../../core/alerts/delivery/compose.ts'
+import { escalationTargetsOf, lastImmediateEscalationStep } from '../../../core/alerts/delivery/chain.ts'
+import { composeAlertMessage, threadIdOf } from '../../../core/alerts/delivery/compose.ts'
 import { retryBackoffMs } from '../../../core/alerts/delivery/outcome.ts'
 import { stateWithoutResend, withRoutingLabels } from '../../../core/alerts/delivery/states.ts'
 import { newIncident } from '../../../core/alerts/incidents/incident.ts'
-import { isQuiet, receiversFor } from '../../../core/alerts/routing/routing.ts'
+import { isDeferredByQuietHours, receiversFor } from '../../../core/alerts/routing/routing.ts'
 import type { Clock } from '../../../ports/clock.ts'
-import type { Message, ReadBack, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
+import type { Message, ReadBackResult, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import type { AlertingSetup, LogLevel } from '../parts.ts'
 
 /** A job that bypasses a channel's queue. It is used for drills, tests, and alerts that could not be stored. */
@@ -21,10 +21,10 @@ export type DirectJob = {
 export type DirectSender = {
   readonly send: (request: SendRequest) => Promise<SendOutcome>
   /** Undefined if the channel does not support reading messages back. */
-  readonly readBack: ((ref: string) => Promise<ReadBack>) | undefined
+  readonly readBack: ((ref: string) => Promise<ReadBackResult>) | undefined
 }
 
-export type DirectParts = {
+export type DirectDeliveryParts = {
   readonly clock: Clock
   readonly setup: () => AlertingSetup
   readonly random: () => number
@@ -34,7 +34,7 @@ export type DirectParts = {
 }
 
 const MAX_TRIES = 6
-const MAX_REMEMBERED = 2_000
+const MAX_TRACKED_DELIVERIES = 2_000
 
 /** Identifies an alert event by the data that its source reported. */
 export type AlertEventIdentity = Pick<Incident, 'fingerprint' | 'startsMs'> & { readonly kind: AlertEventKind }
@@ -46,11 +46,11 @@ type DirectDeliveryState = 'waiting' | 'sent' | 'left'
  * regular delivery does not repeat the message once the store recovers.
  */
 export class DirectDelivery {
-  readonly #parts: DirectParts
+  readonly #parts: DirectDeliveryParts
   /** The state of each direct delivery, keyed by channel and event. */
   readonly #states = new Map<string, DirectDeliveryState>()
 
-  constructor(parts: DirectParts) {
+  constructor(parts: DirectDeliveryParts) {
     this.#parts = parts
   }
 
@@ -64,7 +64,7 @@ export class DirectDelivery {
    */
   wasSent(channel: string, fact: AlertEventIdentity): boolean {
     if (this.#states.size === 0) return false
-    const id = idOf(channel, directEventKey(fact))
+    const id = deliveryKeyOf(channel, directEventKey(fact))
     const state = this.#states.get(id)
     if (state === 'waiting') this.#states.set(id, 'left')
     return state === 'sent'
@@ -77,22 +77,22 @@ export class DirectDelivery {
     if (update.source === 'own' && policy.disabled.includes(update.labels.alertname ?? '')) return
     const wallMs = clock.now().wallMs
     // The alert reaches the inbox once the store is writable, and waits there for quiet hours to end.
-    if (isQuiet(policy.quietHours, update.severity, now.quietMinute(wallMs))) return
+    if (isDeferredByQuietHours(policy.quietHours, update.severity, now.quietMinute(wallMs))) return
     const key = directEventKey({ ...update, kind: update.status })
     for (const name of receiversFor(routing, update)) {
       const receiver = now.receiver(name)
       if (receiver === undefined) continue
-      const last = lastImmediateStep(receiver, update.severity, 0)
-      for (const { channel } of chainTargetsOf(receiver, 0, last, now.isThere)) {
+      const last = lastImmediateEscalationStep(receiver, update.severity, 0)
+      for (const { channel } of escalationTargetsOf(receiver, 0, last, now.isThere)) {
         this.#enqueue(channel, key, messageOf(update, now, wallMs, now.keepsStates(channel)), 1, 0)
       }
     }
   }
 
   #enqueue(channel: string, key: string, message: Message, attempt: number, inMs: number): void {
-    const id = idOf(channel, key)
+    const id = deliveryKeyOf(channel, key)
     if (attempt === 1 && this.#states.has(id)) return
-    this.#remember(id, 'waiting')
+    this.#recordState(id, 'waiting')
     const given = this.#parts.give(channel, {
       notBeforeMs: this.#parts.clock.now().monoMs + inMs,
       run: (line) => this.#send(channel, key, message, attempt, line),
@@ -104,10 +104,10 @@ export class DirectDelivery {
   }
 
   async #send(channel: string, key: string, message: Message, attempt: number, line: DirectSender): Promise<void> {
-    const id = idOf(channel, key)
+    const id = deliveryKeyOf(channel, key)
     if (this.#states.get(id) !== 'waiting') return
     const outcome = await line.send({ message, plain: attempt > 1 && attempt % 2 === 0 })
-    if (outcome.ok) return this.#remember(id, 'sent')
+    if (outcome.ok) return this.#recordState(id, 'sent')
     if (this.#states.get(id) !== 'waiting') return
     if (outcome.advice === 'never' || attempt >= MAX_TRIES) {
       this.#states.delete(id)
@@ -118,11 +118,11 @@ export class DirectDelivery {
     this.#enqueue(channel, key, message, attempt + 1, inMs)
   }
 
-  #remember(id: string, state: DirectDeliveryState): void {
+  #recordState(id: string, state: DirectDeliveryState): void {
     this.#states.delete(id)
     this.#states.set(id, state)
     for (const oldest of this.#states.keys()) {
-      if (this.#states.size <= MAX_REMEMBERED) break
+      if (this.#states.size <= MAX_TRACKED_DELIVERIES) break
       this.#states.delete(oldest)
     }
   }
@@ -137,10 +137,10 @@ function messageOf(update: AlertUpdate, { speaker }: AlertingSetup, wallMs: numb
   }
   const state = isState ? stateWithoutResend(update.status) : undefined
   const shown = isState ? withRoutingLabels(incident) : incident
-  const message = compose(
+  const message = composeAlertMessage(
     { id: 0, createdMs: wallMs, digest: false },
     [{ incident: shown, event: update.status, story: [], folded: 0, state }],
-    { thread: threadOf(incident), late: undefined },
+    { thread: threadIdOf(incident), late: undefined },
     speaker,
   )
   return { ...message, key: `m-${update.fingerprint}-${update.status}-${Math.round(update.startsMs).toString(36)}` }
@@ -151,6 +151,6 @@ function directEventKey({ fingerprint, kind, startsMs }: AlertEventIdentity): st
   return `${fingerprint}:${kind}:${startsMs}`
 }
 
-function idOf(channel: string, key: string): string {
+function deliveryKeyOf(channel: string, key: string): string {
   return JSON.stringify([channel, key])
 }

@@ -1,14 +1,14 @@
 import type { Delivery } from '../../../core/alert-catalog/types.ts'
 import { applyAttempt, retryBackoffMs, withoutProgress, withProgress } from '../../../core/alerts/delivery/outcome.ts'
-import { eventOf } from '../../../core/alerts/incidents/incident.ts'
+import { newAlertEvent } from '../../../core/alerts/incidents/incident.ts'
 import type { Notifier, SendOutcome } from '../../../ports/notifier.ts'
-import { announceUpdate, moveToDeadLetters, reviewNotification } from '../grouping/notifications.ts'
+import { moveToDeadLetters, queueMessageEdits, reviewNotification } from '../grouping/notifications.ts'
 import { type AlertTransaction, addTimelineEntries, type TransactionRunner } from '../ledger.ts'
-import { afterOutcome, type ChannelHealth, UNTRIED } from '../proof/channel-health.ts'
+import { type ChannelHealth, INITIAL_CHANNEL_HEALTH, updateChannelHealth } from '../proof/channel-health.ts'
 import {
-  bringForward,
   type MergedDelivery,
-  type NotifiedElsewhere,
+  makeFirstDeliveryDue,
+  type OtherDeliveryPaths,
   type OutgoingMessage,
   type PreparedDelivery,
   prepareDelivery,
@@ -16,7 +16,7 @@ import {
 
 export type OutboxParts = {
   readonly ledger: TransactionRunner
-  readonly elsewhere: NotifiedElsewhere
+  readonly elsewhere: OtherDeliveryPaths
   readonly random: () => number
   /** Reports an internal error. `sentence` is shown to users, and the details go to the log. */
   readonly onInternalError: (error: unknown, sentence: string) => void
@@ -34,10 +34,10 @@ const ERROR_PAUSE_MS = 60_000
 export class Outbox {
   readonly #channel: string
   readonly #parts: OutboxParts
-  #health: ChannelHealth = UNTRIED
+  #health: ChannelHealth = INITIAL_CHANNEL_HEALTH
   /** The next delivery, prefetched in the transaction that recorded the previous result. */
-  #next: ReadyToSend | undefined
-  #hurry = false
+  #prefetched: ReadyToSend | undefined
+  #skipBackoff = false
 
   constructor(channel: string, parts: OutboxParts) {
     this.#channel = channel
@@ -53,18 +53,18 @@ export class Outbox {
   }
 
   /** Makes the next delivery due immediately. */
-  hurry(): void {
-    this.#hurry = true
+  makeNextDue(): void {
+    this.#skipBackoff = true
   }
 
   async take(): Promise<PreparedDelivery | 'unwritable' | 'internal-error'> {
-    const next = this.#next
-    this.#next = undefined
+    const next = this.#prefetched
+    this.#prefetched = undefined
     if (next !== undefined) return next
     try {
       const done = await this.#parts.ledger.runBatched((work) => this.#prepare(work))
       if (!done.ok) return 'unwritable'
-      this.#hurry = false
+      this.#skipBackoff = false
       return done.value
     } catch (error) {
       return this.#deadLetterNext(error)
@@ -75,7 +75,7 @@ export class Outbox {
    * Records the result of an attempt. If `goOn` is true, the same transaction may prefetch the next delivery. Returns
    * undefined if the write failed.
    */
-  async settle(
+  async recordAttempt(
     delivery: Delivery,
     sent: OutgoingMessage,
     outcome: SendOutcome,
@@ -83,18 +83,18 @@ export class Outbox {
   ): Promise<AttemptResult | undefined> {
     const { ledger, onInternalError } = this.#parts
     try {
-      const done = await ledger.runBatched((work) => this.#settle(work, delivery, sent, outcome, goOn))
+      const done = await ledger.runBatched((work) => this.#recordAttempt(work, delivery, sent, outcome, goOn))
       return done.ok ? done.value : undefined
     } catch (error) {
       // Retry without prefetching, because the next delivery may have caused the error.
-      if (goOn) return this.settle(delivery, sent, outcome, false)
+      if (goOn) return this.recordAttempt(delivery, sent, outcome, false)
       onInternalError(error, `The result of a message to ${this.#channel} could not be recorded.`)
       return this.#recordStateOnly(delivery, outcome)
     }
   }
 
   /** Requeues a delivery that was not sent or has an unknown outcome, so that the next process sends it. */
-  giveBack(delivery: Delivery, sent: OutgoingMessage, progress: string | undefined): void {
+  requeue(delivery: Delivery, sent: OutgoingMessage, progress: string | undefined): void {
     this.#parts.ledger.run((work) => {
       const back: Delivery = { ...delivery, state: 'queued', dueMs: work.nowMs }
       work.rows.updateDelivery(withProgress(back, progress, JSON.stringify(sent)))
@@ -103,17 +103,17 @@ export class Outbox {
 
   /** Requeues the prefetched delivery, if there is one. */
   release(): void {
-    const next = this.#next
-    this.#next = undefined
-    if (next !== undefined) this.giveBack(next.delivery, next.sent, next.delivery.progress)
+    const next = this.#prefetched
+    this.#prefetched = undefined
+    if (next !== undefined) this.requeue(next.delivery, next.sent, next.delivery.progress)
   }
 
   #prepare(work: AlertTransaction): PreparedDelivery {
-    if (this.#hurry) bringForward(work, this.#channel)
+    if (this.#skipBackoff) makeFirstDeliveryDue(work, this.#channel)
     return prepareDelivery(work, this.#channel, this.#parts.elsewhere)
   }
 
-  #settle(
+  #recordAttempt(
     work: AlertTransaction,
     delivery: Delivery,
     sent: OutgoingMessage,
@@ -121,15 +121,15 @@ export class Outbox {
     goOn: boolean,
   ): AttemptResult {
     const context = { failures: this.#health.failures, random: this.#parts.random() }
-    const settled = settleDelivery(work, delivery, sent, outcome, context)
-    const fared = afterOutcome(this.#channel, this.#health, outcome, { nowMs: work.nowMs, ...settled })
+    const settled = recordDeliveryAttempt(work, delivery, sent, outcome, context)
+    const fared = updateChannelHealth(this.#channel, this.#health, outcome, { nowMs: work.nowMs, ...settled })
     work.rows.keep('channel', this.#channel, fared.health)
     const next = goOn && settled.pauseMs === 0 ? this.#prepare(work) : undefined
     work.after(() => {
       this.#health = fared.health
       // An empty result is not cached, because a message may be queued after this transaction and its wake-up would be
       // missed.
-      this.#next = next?.kind === 'send' ? next : undefined
+      this.#prefetched = next?.kind === 'send' ? next : undefined
       if (fared.observation !== undefined) work.effects.observe(fared.observation)
     })
     return settled
@@ -175,7 +175,7 @@ type AttemptResult = {
 }
 
 /** Records the result of a delivery attempt. */
-function settleDelivery(
+function recordDeliveryAttempt(
   work: AlertTransaction,
   delivery: Delivery,
   sent: OutgoingMessage,
@@ -218,9 +218,9 @@ function recordDelivered(
   addTimelineEntries(work, sent.incidents, [
     { kind: 'sent', sentence: `${describeDelivery(sent, setup.edits(channel))} ${channel}${note}` },
   ])
-  for (const merged of sent.merged) merge(work, merged, delivery.id)
+  for (const merged of sent.merged) mergeCoveredDelivery(work, merged, delivery.id)
   // An older message may still show the alert as firing, for example after a reminder or a grouped notification.
-  if (isDone) for (const incident of rows.incidents(sent.incidents)) announceUpdate(work, incident, channel)
+  if (isDone) for (const incident of rows.incidents(sent.incidents)) queueMessageEdits(work, incident, channel)
   reviewNotification(work, delivery.notification)
 }
 
@@ -270,12 +270,12 @@ function queueRemainingRecipients(
   } as const
   rows.insertDelivery(
     rest,
-    rows.incidents(sent.incidents).map((incident) => eventOf(incident, 'update', nowMs)),
+    rows.incidents(sent.incidents).map((incident) => newAlertEvent(incident, 'update', nowMs)),
   )
 }
 
 /** Removes from another queued delivery of the channel the incidents that this message has covered. */
-function merge(work: AlertTransaction, { delivery: id, incidents }: MergedDelivery, into: number): void {
+function mergeCoveredDelivery(work: AlertTransaction, { delivery: id, incidents }: MergedDelivery, into: number): void {
   const { rows } = work
   const [other] = rows.deliveries([id])
   if (other?.state !== 'queued' || other.progress !== undefined) return

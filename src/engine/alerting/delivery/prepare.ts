@@ -1,16 +1,21 @@
 import type { AlertEvent, Delivery, Incident } from '../../../core/alert-catalog/types.ts'
-import { compose, lateSentence, type NotifiedIncident, threadOf } from '../../../core/alerts/delivery/compose.ts'
 import {
+  composeAlertMessage,
+  describeDeliveryDelay,
+  type NotifiedIncident,
+  threadIdOf,
+} from '../../../core/alerts/delivery/compose.ts'
+import {
+  canDeliverAsEdit,
+  deliveryPriorityOf,
   findMessageToEdit,
+  hasOnlyUpdateEvents,
   incidentsOf,
-  mayEdit,
   mostImportantEvents,
-  onlyUpdates,
-  priorityOf,
 } from '../../../core/alerts/delivery/events.ts'
 import { isPartialRetry, withoutProgress } from '../../../core/alerts/delivery/outcome.ts'
 import { alertmanagerStateOf, withRoutingLabels } from '../../../core/alerts/delivery/states.ts'
-import { eventOf, isFromHook } from '../../../core/alerts/incidents/incident.ts'
+import { isFromWebhook, newAlertEvent } from '../../../core/alerts/incidents/incident.ts'
 import { parseJson } from '../../../core/json.ts'
 import type { Message } from '../../../ports/notifier.ts'
 import { reviewNotification } from '../grouping/notifications.ts'
@@ -43,8 +48,8 @@ export type PreparedDelivery =
   | { readonly kind: 'ask'; readonly keys: readonly string[] }
   | { readonly kind: 'send'; readonly delivery: Delivery; readonly sent: OutgoingMessage }
 
-const AGAIN: PreparedDelivery = { kind: 'again' }
-const MAX_MERGED = 50
+const TRY_AGAIN: PreparedDelivery = { kind: 'again' }
+const MAX_MERGED_DELIVERIES = 50
 const MAX_TIMELINE_ENTRIES = 20
 const POSTPONE_MS = 1_000
 
@@ -52,7 +57,7 @@ const POSTPONE_MS = 1_000
 export function prepareDelivery(
   work: AlertTransaction,
   channel: string,
-  elsewhere: NotifiedElsewhere,
+  elsewhere: OtherDeliveryPaths,
 ): PreparedDelivery {
   const { rows, nowMs } = work
   const delivery = rows.nextDelivery(channel, nowMs)
@@ -62,23 +67,23 @@ export function prepareDelivery(
   }
   const begun = partlySentMessage(delivery)
   if (begun !== undefined) return markSending(work, delivery, begun)
-  const ask = keysToAsk(work, delivery, elsewhere)
+  const ask = keysToQueryRelayFor(work, delivery, elsewhere)
   if (ask.length > 0) return { kind: 'ask', keys: ask }
-  if (dropSentElsewhere(work, delivery, elsewhere)) return AGAIN
+  if (dropSentElsewhere(work, delivery, elsewhere)) return TRY_AGAIN
   const events = rows.deliveryEvents(delivery.id)
   const others = rows
-    .queuedAbout(channel, incidentsOf(events), delivery.id, MAX_MERGED)
+    .queuedAbout(channel, incidentsOf(events), delivery.id, MAX_MERGED_DELIVERIES)
     .filter((other) => !isPartialRetry(other))
   const before = others.find(({ progress }) => progress !== undefined)
   if (before !== undefined) return postponeAfter(work, delivery, before)
-  const updates = onlyUpdates(events)
+  const updates = hasOnlyUpdateEvents(events)
   // The edit is unnecessary, because another queued message will show the same changes.
-  if (updates && others.length > 0) return drop(work, delivery)
+  if (updates && others.length > 0) return dropDelivery(work, delivery)
   return prepareMessage(work, delivery, events, others)
 }
 
 /** Makes the first queued delivery of a channel due now. */
-export function bringForward({ rows, nowMs }: AlertTransaction, channel: string): void {
+export function makeFirstDeliveryDue({ rows, nowMs }: AlertTransaction, channel: string): void {
   const first = rows.nextDelivery(channel, Number.MAX_SAFE_INTEGER)
   if (first !== undefined && first.dueMs > nowMs) rows.updateDelivery({ ...first, dueMs: nowMs })
 }
@@ -95,13 +100,13 @@ function prepareMessage(
   const merged = others.map((other) => ({ id: other.id, events: rows.deliveryEvents(other.id) }))
   const all = [...events, ...merged.flatMap((other) => other.events.filter(({ incident }) => incidents.has(incident)))]
   const shownBy = (incident: number) => rows.messageOf(channel, incident)
-  const edit = setup.edits(channel) !== false && mayEdit(all) ? findMessageToEdit(events, shownBy) : undefined
-  if (edit === undefined && onlyUpdates(all)) return drop(work, delivery)
+  const edit = setup.edits(channel) !== false && canDeliverAsEdit(all) ? findMessageToEdit(events, shownBy) : undefined
+  if (edit === undefined && hasOnlyUpdateEvents(all)) return dropDelivery(work, delivery)
   const notified = shownIncidents(work, all, setup.keepsStates(channel))
-  if (notified.length === 0) return drop(work, delivery)
-  const thread = threadOf(threadRootIncident(work, channel, notified))
-  const late = edit === undefined && !delivery.digest ? lateSentence(delivery, work.nowMs) : undefined
-  const message = compose(delivery, notified, { thread, late }, setup.speaker)
+  if (notified.length === 0) return dropDelivery(work, delivery)
+  const thread = threadIdOf(threadRootIncident(work, channel, notified))
+  const late = edit === undefined && !delivery.digest ? describeDeliveryDelay(delivery, work.nowMs) : undefined
+  const message = composeAlertMessage(delivery, notified, { thread, late }, setup.speaker)
   return markSending(work, delivery, {
     message,
     incidents: notified.map(({ incident }) => incident.id),
@@ -112,7 +117,7 @@ function prepareMessage(
       })),
       ...includedResolutions(work, delivery, all, notified),
     ],
-    ...(edit === undefined ? {} : { edit, update: onlyUpdates(all) }),
+    ...(edit === undefined ? {} : { edit, update: hasOnlyUpdateEvents(all) }),
   })
 }
 
@@ -128,11 +133,11 @@ function includedResolutions(
 ): readonly MergedDelivery[] {
   const ends = notified
     .filter(({ incident }) => incident.status === 'resolved')
-    .map(({ incident }) => eventOf(incident, 'resolved', incident.endsMs ?? incident.updatedMs))
+    .map(({ incident }) => newAlertEvent(incident, 'resolved', incident.endsMs ?? incident.updatedMs))
     .filter(({ key }) => !events.some((event) => event.key === key))
   if (ends.length === 0) return []
   const { id: _, lastError: __, ...rest } = withoutProgress(delivery)
-  const priority = priorityOf([{ kind: 'resolved', severity: delivery.severity }], false)
+  const priority = deliveryPriorityOf([{ kind: 'resolved', severity: delivery.severity }], false)
   const end = rows.insertDelivery({ ...rest, priority, state: 'queued', dueMs: nowMs, attempts: 0, plain: false }, ends)
   return end === undefined ? [] : [{ delivery: end.id, incidents: incidentsOf(ends) }]
 }
@@ -194,12 +199,12 @@ function markSending(work: AlertTransaction, delivery: Delivery, sent: OutgoingM
 /** Postpones a delivery until a partly sent message about the same incidents is complete. */
 function postponeAfter(work: AlertTransaction, delivery: Delivery, before: Delivery): PreparedDelivery {
   work.rows.updateDelivery({ ...delivery, dueMs: Math.max(before.dueMs, work.nowMs) + POSTPONE_MS })
-  return AGAIN
+  return TRY_AGAIN
 }
 
-function drop(work: AlertTransaction, delivery: Delivery): PreparedDelivery {
+function dropDelivery(work: AlertTransaction, delivery: Delivery): PreparedDelivery {
   work.rows.updateDelivery({ ...delivery, state: 'dropped' })
-  return AGAIN
+  return TRY_AGAIN
 }
 
 function partlySentMessage({ frozen, progress }: Delivery): OutgoingMessage | undefined {
@@ -208,7 +213,7 @@ function partlySentMessage({ frozen, progress }: Delivery): OutgoingMessage | un
 }
 
 /** The ways in which an event may already have been sent: by the other relay, or directly from memory. */
-export type NotifiedElsewhere = {
+export type OtherDeliveryPaths = {
   readonly relay: Relay
   /**
    * Reports whether an event was sent from memory while the store was not writable. If not, the regular delivery takes
@@ -221,19 +226,23 @@ export type NotifiedElsewhere = {
 const RELAY_RECHECK_AGE_MS = 60_000
 
 /** Returns the keys of the events that the other relay must be asked about before they are sent. */
-function keysToAsk(work: AlertTransaction, delivery: Delivery, { relay }: NotifiedElsewhere): readonly string[] {
-  return hookEvents(work, delivery, relay)
+function keysToQueryRelayFor(
+  work: AlertTransaction,
+  delivery: Delivery,
+  { relay }: OtherDeliveryPaths,
+): readonly string[] {
+  return delayedWebhookEvents(work, delivery, relay)
     .filter(({ key }) => relay.verdict(key) === 'ask' || relay.verdict(key) === 'asking')
     .map(({ key }) => key)
 }
 
 /** Removes the events that were already sent by another path. Returns true if nothing is left to send. */
-function dropSentElsewhere(work: AlertTransaction, delivery: Delivery, elsewhere: NotifiedElsewhere): boolean {
+function dropSentElsewhere(work: AlertTransaction, delivery: Delivery, elsewhere: OtherDeliveryPaths): boolean {
   const { rows } = work
   const { relay, sentDirectly } = elsewhere
   const events = rows.deliveryEvents(delivery.id)
   const byOther = new Set(
-    hookEvents(work, delivery, relay)
+    delayedWebhookEvents(work, delivery, relay)
       .filter(({ key }) => relay.verdict(key) === 'delivered')
       .map(({ key }) => key),
   )
@@ -248,7 +257,9 @@ function dropSentElsewhere(work: AlertTransaction, delivery: Delivery, elsewhere
     events.every((event) => event.incident !== incident || byOther.has(event.key) || directly.has(event.key)),
   )
   if (notified.length === 0) return false
-  addTimelineEntries(work, notified, [{ kind: 'sent', sentence: sentenceOf(delivery.channel, byOther.size > 0) }])
+  addTimelineEntries(work, notified, [
+    { kind: 'sent', sentence: describeSentElsewhere(delivery.channel, byOther.size > 0) },
+  ])
   if (notified.length < incidentsOf(events).length) {
     rows.removeDeliveryEvents(delivery.id, notified)
     return false
@@ -259,19 +270,23 @@ function dropSentElsewhere(work: AlertTransaction, delivery: Delivery, elsewhere
   return true
 }
 
-function sentenceOf(channel: string, byOther: boolean): string {
+function describeSentElsewhere(channel: string, byOther: boolean): string {
   return byOther
     ? `The other relay already delivered this alert, so it was not sent to ${channel}.`
     : `It was delivered by ${channel} while the state database was not writable.`
 }
 
-function hookEvents({ rows, nowMs }: AlertTransaction, delivery: Delivery, relay: Relay): readonly AlertEvent[] {
-  if (!relay.isThere || nowMs - delivery.createdMs < RELAY_RECHECK_AGE_MS) return []
+function delayedWebhookEvents(
+  { rows, nowMs }: AlertTransaction,
+  delivery: Delivery,
+  relay: Relay,
+): readonly AlertEvent[] {
+  if (!relay.hasPeer || nowMs - delivery.createdMs < RELAY_RECHECK_AGE_MS) return []
   const events = rows.deliveryEvents(delivery.id).filter(({ kind }) => kind !== 'update')
   const fromHooks = new Set(
     rows
       .incidents(incidentsOf(events))
-      .filter(isFromHook)
+      .filter(isFromWebhook)
       .map(({ id }) => id),
   )
   return events.filter(({ incident }) => fromHooks.has(incident))

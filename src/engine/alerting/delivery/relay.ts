@@ -1,5 +1,5 @@
 import type { Clock } from '../../../ports/clock.ts'
-import type { KeyState, RelayAnswer, RelayPeer } from '../../../ports/relay-peer.ts'
+import type { EventDeliveryState, RelayAnswer, RelayPeer } from '../../../ports/relay-peer.ts'
 
 /**
  * The next step for an event: query the other relay (`ask`), wait for its response (`asking`), skip the event because
@@ -12,8 +12,8 @@ const RESPONSE_TIMEOUT_MS = 5_000
 const NO_REPLY_PAUSE_MS = 30_000
 /** A cached response expires after this time. */
 const CACHE_TTL_MS = 60_000
-const MAX_KEYS = 200
-const MAX_ANSWERS = 5_000
+const MAX_KEYS_PER_QUERY = 200
+const MAX_CACHED_ANSWERS = 5_000
 
 type CachedRelayAnswer = { readonly delivered: boolean; readonly atMs: number }
 
@@ -24,8 +24,8 @@ type CachedRelayAnswer = { readonly delivered: boolean; readonly atMs: number }
 export class Relay {
   readonly #clock: Clock
   readonly #closing: AbortSignal
-  readonly #known = new Map<string, CachedRelayAnswer>()
-  readonly #asking = new Map<string, Promise<void>>()
+  readonly #cachedAnswers = new Map<string, CachedRelayAnswer>()
+  readonly #queriesInFlight = new Map<string, Promise<void>>()
   #peer: RelayPeer | undefined
   #skipUntilMs = Number.NEGATIVE_INFINITY
 
@@ -36,11 +36,11 @@ export class Relay {
   }
 
   /** The number of keys with a query in flight. */
-  get asking(): number {
-    return this.#asking.size
+  get pendingKeyCount(): number {
+    return this.#queriesInFlight.size
   }
 
-  get isThere(): boolean {
+  get hasPeer(): boolean {
     return this.#peer !== undefined
   }
 
@@ -50,9 +50,9 @@ export class Relay {
   }
 
   verdict(key: string): RelayVerdict {
-    if (this.#asking.has(key)) return 'asking'
+    if (this.#queriesInFlight.has(key)) return 'asking'
     const nowMs = this.#clock.now().monoMs
-    const known = this.#known.get(key)
+    const known = this.#cachedAnswers.get(key)
     if (known !== undefined && nowMs - known.atMs < CACHE_TTL_MS) return known.delivered ? 'delivered' : 'deliver'
     return this.#peer === undefined || nowMs < this.#skipUntilMs ? 'deliver' : 'ask'
   }
@@ -60,41 +60,41 @@ export class Relay {
   /** Queries the other relay, after which `verdict` is known for these keys. Never rejects. */
   async ask(keys: readonly string[]): Promise<void> {
     const wanted = [...new Set(keys)]
-    const fresh = wanted.filter((key) => !this.#asking.has(key))
-    for (let at = 0; at < fresh.length; at += MAX_KEYS) {
-      const part = fresh.slice(at, at + MAX_KEYS)
+    const fresh = wanted.filter((key) => !this.#queriesInFlight.has(key))
+    for (let at = 0; at < fresh.length; at += MAX_KEYS_PER_QUERY) {
+      const part = fresh.slice(at, at + MAX_KEYS_PER_QUERY)
       const answered = this.#queryAndCache(part)
-      for (const key of part) this.#asking.set(key, answered)
+      for (const key of part) this.#queriesInFlight.set(key, answered)
     }
-    await Promise.all(wanted.map((key) => this.#asking.get(key)))
+    await Promise.all(wanted.map((key) => this.#queriesInFlight.get(key)))
   }
 
   async #queryAndCache(keys: readonly string[]): Promise<void> {
-    const states = await this.#ask(keys)
+    const states = await this.#queryPeer(keys)
     const atMs = this.#clock.now().monoMs
     for (const key of keys) {
-      this.#asking.delete(key)
-      this.#known.delete(key)
-      this.#known.set(key, { delivered: states?.[key] === 'delivered', atMs })
+      this.#queriesInFlight.delete(key)
+      this.#cachedAnswers.delete(key)
+      this.#cachedAnswers.set(key, { delivered: states?.[key] === 'delivered', atMs })
     }
-    for (const key of this.#known.keys()) {
-      if (this.#known.size <= MAX_ANSWERS) break
-      this.#known.delete(key)
+    for (const key of this.#cachedAnswers.keys()) {
+      if (this.#cachedAnswers.size <= MAX_CACHED_ANSWERS) break
+      this.#cachedAnswers.delete(key)
     }
   }
 
-  async #ask(keys: readonly string[]): Promise<Readonly<Record<string, KeyState>> | undefined> {
+  async #queryPeer(keys: readonly string[]): Promise<Readonly<Record<string, EventDeliveryState>> | undefined> {
     // Yield first, so that the caller can mark the keys as in flight.
     await undefined
     const peer = this.#peer
     if (peer === undefined || this.#clock.now().monoMs < this.#skipUntilMs) return undefined
-    const answer = await this.#answerOf(peer, keys)
+    const answer = await this.#queryWithTimeout(peer, keys)
     if (answer.ok) return answer.states
     this.#skipUntilMs = this.#clock.now().monoMs + NO_REPLY_PAUSE_MS
     return undefined
   }
 
-  async #answerOf(peer: RelayPeer, keys: readonly string[]): Promise<RelayAnswer> {
+  async #queryWithTimeout(peer: RelayPeer, keys: readonly string[]): Promise<RelayAnswer> {
     const ended = new AbortController()
     const giveUp = AbortSignal.any([ended.signal, this.#closing])
     const late = this.#clock.sleep(RESPONSE_TIMEOUT_MS * this.#clock.pace, giveUp).then((): RelayAnswer => NO_ANSWER)

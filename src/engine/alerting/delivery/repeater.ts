@@ -1,9 +1,9 @@
 import { setImmediate } from 'node:timers/promises'
 import type { Delivery, Incident } from '../../../core/alert-catalog/types.ts'
-import { compose, type NotifiedIncident } from '../../../core/alerts/delivery/compose.ts'
+import { composeAlertMessage, type NotifiedIncident } from '../../../core/alerts/delivery/compose.ts'
 import { retryBackoffMs } from '../../../core/alerts/delivery/outcome.ts'
 import {
-  isRepeated,
+  isResentPeriodically,
   ONE_TIME_ALERT_MS,
   RESEND_MS,
   RESEND_RESOLVED_MS,
@@ -19,7 +19,7 @@ import type { TransactionRunner } from '../ledger.ts'
 import type { AlertingSetup, LogLevel } from '../parts.ts'
 import { Sleeper } from '../sleeper.ts'
 
-export type RepeaterParts = TrackedAlertsParts & {
+export type AlertResenderParts = TrackedAlertsParts & {
   readonly ledger: TransactionRunner
   readonly random: () => number
   readonly log: (level: LogLevel, sentence: string) => void
@@ -41,37 +41,37 @@ type ServerResendState = {
 const CHECK_INTERVAL_MS = 5_000
 const MAX_RESPONSE_TIME_MS = 90_000
 /** The number of alerts per request. Prometheus' notifier uses 256 (`DefaultMaxBatchSize`). */
-const BATCH = 200
+const ALERTS_PER_REQUEST = 200
 /**
  * The interval for reloading firing alerts from the store. It is short enough that Alertmanager does not expire alerts
  * that the other relay sent.
  */
-const READ_EVERY_MS = 4 * RESEND_MS
+const RELOAD_INTERVAL_MS = 4 * RESEND_MS
 
 /**
  * Resends all current alerts to each server of a stateful channel, every minute and as soon as a server recovers. Each
  * server has its own schedule, so a slow or unreachable one does not delay the others. It does nothing for other
  * channels.
  */
-export class Repeater {
+export class AlertResender {
   readonly #channel: string
-  readonly #parts: RepeaterParts
+  readonly #parts: AlertResenderParts
   readonly #notifier: () => Notifier
-  readonly #onBack: () => void
-  readonly #held: TrackedAlerts
+  readonly #onServerRecovered: () => void
+  readonly #trackedAlerts: TrackedAlerts
   readonly #sleeper: Sleeper
-  readonly #known = new WeakMap<StatefulServer, ServerResendState>()
+  readonly #serverStates = new WeakMap<StatefulServer, ServerResendState>()
   readonly #stopping = new AbortController()
   #running: Promise<void> | undefined
-  #sentMs = Number.NEGATIVE_INFINITY
+  #lastSentMs = Number.NEGATIVE_INFINITY
 
   /** `onBack` is called when a failing server accepts alerts again. */
-  constructor(channel: string, parts: RepeaterParts, notifier: () => Notifier, onBack: () => void) {
+  constructor(channel: string, parts: AlertResenderParts, notifier: () => Notifier, onBack: () => void) {
     this.#channel = channel
     this.#parts = parts
     this.#notifier = notifier
-    this.#onBack = onBack
-    this.#held = new TrackedAlerts(channel, parts)
+    this.#onServerRecovered = onBack
+    this.#trackedAlerts = new TrackedAlerts(channel, parts)
     this.#sleeper = new Sleeper(parts.clock)
   }
 
@@ -82,14 +82,14 @@ export class Repeater {
     this.#sleeper.wake()
   }
 
-  leaving(alerts: readonly MessageAlert[]): void {
-    this.#sentMs = this.#parts.clock.now().monoMs
-    this.#held.replace(alerts)
+  beforeSend(alerts: readonly MessageAlert[]): void {
+    this.#lastSentMs = this.#parts.clock.now().monoMs
+    this.#trackedAlerts.replace(alerts)
   }
 
-  arrived(alerts: readonly MessageAlert[]): void {
+  afterDelivery(alerts: readonly MessageAlert[]): void {
     if (this.#servers.length === 0) return
-    this.#held.add(alerts)
+    this.#trackedAlerts.add(alerts)
     this.begin()
   }
 
@@ -97,7 +97,7 @@ export class Repeater {
   get status(): readonly ServerStatus[] | undefined {
     const { servers } = this.#notifier()
     return servers?.map((server) => {
-      const awaySinceMs = this.#known.get(server)?.awaySinceMs
+      const awaySinceMs = this.#serverStates.get(server)?.awaySinceMs
       const { name, trouble } = server
       return {
         name,
@@ -127,17 +127,17 @@ export class Repeater {
       )
       return read.ok ? read.value : []
     }
-    await this.#logErrors(() => this.#held.readRecent(about, signal))
+    await this.#logErrors(() => this.#trackedAlerts.readRecent(about, signal))
     let readMs = Number.NEGATIVE_INFINITY
     while (!signal.aborted) {
       this.#sleeper.arm()
-      if (clock.now().monoMs - readMs >= READ_EVERY_MS) {
+      if (clock.now().monoMs - readMs >= RELOAD_INTERVAL_MS) {
         readMs = clock.now().monoMs
-        await this.#logErrors(() => this.#held.readFiring(signal))
+        await this.#logErrors(() => this.#trackedAlerts.readFiring(signal))
       }
       const dueMs = this.#servers.map((server) => this.#checkServer(server))
       const { monoMs } = clock.now()
-      const isQuiet = monoMs - this.#sentMs > MAX_RESPONSE_TIME_MS
+      const isQuiet = monoMs - this.#lastSentMs > MAX_RESPONSE_TIME_MS
       await this.#sleeper.sleep(
         isQuiet ? Math.max(CHECK_INTERVAL_MS, Math.min(monoMs + RESEND_MS, ...dueMs) - monoMs) : CHECK_INTERVAL_MS,
       )
@@ -147,14 +147,14 @@ export class Repeater {
   /** Starts a resend if one is due, and returns the latest time at which to check the server again. */
   #checkServer(server: StatefulServer): number {
     const { monoMs: nowMs, wallMs } = this.#parts.clock.now()
-    const known = this.#known.get(server) ?? {
+    const known = this.#serverStates.get(server) ?? {
       isBusy: false,
       dueMs: nowMs,
       failures: 0,
       missed: 0,
       awaySinceMs: undefined,
     }
-    this.#known.set(server, known)
+    this.#serverStates.set(server, known)
     if (server.trouble !== undefined) this.#recordAvailability(server, known, wallMs)
     const isBehind = server.missed !== known.missed && known.failures === 0
     if (known.isBusy || (known.dueMs > nowMs && !isBehind)) return known.dueMs
@@ -176,7 +176,7 @@ export class Repeater {
       known.failures = 0
       known.dueMs = begunMs + Math.min(RESEND_MS, server.forgetsMs / 4)
       this.#recordAvailability(server, known, clock.now().wallMs)
-      if (wasAway) this.#onBack()
+      if (wasAway) this.#onServerRecovered()
     } else {
       known.failures += 1
       known.dueMs = clock.now().monoMs + Math.min(RESEND_MS, retryBackoffMs(known.failures, random()))
@@ -185,9 +185,9 @@ export class Repeater {
 
   async #pushAll(server: StatefulServer): Promise<boolean> {
     const keepEndMs = Math.max(RESEND_RESOLVED_MS, server.forgetsMs)
-    const { keys } = this.#held
-    for (let at = 0; at < keys.length; at += BATCH) {
-      const shown = this.#held.read(keys.slice(at, at + BATCH), keepEndMs)
+    const { keys } = this.#trackedAlerts
+    for (let at = 0; at < keys.length; at += ALERTS_PER_REQUEST) {
+      const shown = this.#trackedAlerts.read(keys.slice(at, at + ALERTS_PER_REQUEST), keepEndMs)
       if (shown.length > 0 && !(await this.#push(server, shown))) return false
     }
     return server.trouble === undefined || this.#push(server, [])
@@ -200,7 +200,7 @@ export class Repeater {
   async #push(server: StatefulServer, shown: readonly NotifiedIncident[], plain = false): Promise<boolean> {
     const { clock, setup } = this.#parts
     const delivery = { id: 0, createdMs: clock.now().wallMs, digest: false }
-    const message = compose(delivery, shown, { thread: 'states', late: undefined }, setup().speaker)
+    const message = composeAlertMessage(delivery, shown, { thread: 'states', late: undefined }, setup().speaker)
     const outcome = await server.send({ message, plain }, this.#stopping.signal)
     if (outcome.ok) return true
     if (outcome.advice !== 'plain') return plain && outcome.advice === 'never'
@@ -245,7 +245,7 @@ type TrackedAlertsParts = {
  */
 type TrackedAlert = { readonly incident: number; readonly shownUntilMs?: number; readonly overSinceMs?: number }
 
-const PAGE = 100
+const PAGE_SIZE = 100
 const MAX_DELIVERIES = 100
 const COMPLETED_STATES: readonly Delivery['state'][] = ['delivered', 'merged', 'dropped']
 
@@ -306,14 +306,14 @@ class TrackedAlerts {
     const { store } = this.#parts
     let beforeId = Number.MAX_SAFE_INTEGER
     while (!signal.aborted) {
-      const page = store.listIncidents({ status: 'firing', limit: PAGE, beforeId })
+      const page = store.listIncidents({ status: 'firing', limit: PAGE_SIZE, beforeId })
       for (const incident of page) {
         const { fingerprint, id } = incident
         if (this.#isNewer(fingerprint, id) && this.#belongsOnChannel(incident))
           this.#held.set(fingerprint, { incident: id })
       }
       const last = page.at(-1)
-      if (last === undefined || page.length < PAGE) return
+      if (last === undefined || page.length < PAGE_SIZE) return
       beforeId = last.id
       await setImmediate()
     }
@@ -328,14 +328,14 @@ class TrackedAlerts {
     const { wallMs, monoMs } = clock.now()
     let beforeId = Number.MAX_SAFE_INTEGER
     while (!signal.aborted) {
-      const page = store.listDeliveries({ channel: this.#channel, states: ['delivered'], limit: PAGE, beforeId })
+      const page = store.listDeliveries({ channel: this.#channel, states: ['delivered'], limit: PAGE_SIZE, beforeId })
       for (const { id, deliveredMs = 0 } of page) {
         const ageMs = wallMs - deliveredMs
         if (ageMs > ONE_TIME_ALERT_MS + RESEND_RESOLVED_MS) return
         for (const incident of about(id)) this.#addRecent(incident, monoMs + ONE_TIME_ALERT_MS - ageMs)
       }
       const last = page.at(-1)
-      if (last === undefined || page.length < PAGE) return
+      if (last === undefined || page.length < PAGE_SIZE) return
       beforeId = last.id
       await setImmediate()
     }
@@ -367,7 +367,7 @@ class TrackedAlerts {
     const { shownUntilMs, overSinceMs = nowMs } = held
     const isOver = shownUntilMs === undefined ? incident.status !== 'firing' : shownUntilMs <= nowMs
     const endMs = shownUntilMs ?? overSinceMs
-    if (!isRepeated(incident) || (isOver && nowMs - endMs > keepEndMs)) {
+    if (!isResentPeriodically(incident) || (isOver && nowMs - endMs > keepEndMs)) {
       this.#held.delete(key)
       return []
     }
@@ -382,7 +382,7 @@ class TrackedAlerts {
    * now the first escalation step, because the channel may be new or renamed.
    */
   #belongsOnChannel(incident: Incident): boolean {
-    if (!isRepeated(incident)) return false
+    if (!isResentPeriodically(incident)) return false
     const deliveries = this.#deliveriesOf(incident.id)
     if (deliveries.length > 0) return deliveries.some(({ state }) => COMPLETED_STATES.includes(state))
     if (!incident.told || incident.muted !== undefined) return false

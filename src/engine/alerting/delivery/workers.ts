@@ -1,4 +1,4 @@
-import { canaryMessage } from '../../../core/alerts/delivery/compose.ts'
+import { composeTestMessage } from '../../../core/alerts/delivery/compose.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Notifier } from '../../../ports/notifier.ts'
 import type { AlertTransaction, TransactionRunner } from '../ledger.ts'
@@ -7,20 +7,20 @@ import { ChannelWorker, callNotifier, type WorkerParts } from './channel-worker.
 import type { RemovedChannels } from './dead-letters.ts'
 import type { DirectJob } from './direct.ts'
 
-type WorkersParts = WorkerParts & { readonly gone: RemovedChannels; readonly onGone: () => void }
+type ChannelWorkerPoolParts = WorkerParts & { readonly gone: RemovedChannels; readonly onGone: () => void }
 
 /** Container engines kill a process ten seconds after asking it to stop. */
 const STOP_TIMEOUT_MS = 5_000
 
 /** Runs one worker per channel, and starts and stops workers as the configuration changes. */
-export class Workers {
-  readonly #parts: WorkersParts
+export class ChannelWorkerPool {
+  readonly #parts: ChannelWorkerPoolParts
   readonly #workers = new Map<string, ChannelWorker>()
   /** The pending shutdowns of removed workers and replaced notifiers. */
   readonly #pendingShutdowns = new Set<Promise<void>>()
-  readonly #giveUp = new AbortController()
+  readonly #shutdownAbort = new AbortController()
 
-  constructor(parts: WorkersParts) {
+  constructor(parts: ChannelWorkerPoolParts) {
     this.#parts = parts
   }
 
@@ -32,25 +32,25 @@ export class Workers {
     this.#workers.get(channel)?.wake(urgent)
   }
 
-  give(channel: string, job: DirectJob): boolean | undefined {
-    return this.#workers.get(channel)?.direct(job)
+  queueJob(channel: string, job: DirectJob): boolean | undefined {
+    return this.#workers.get(channel)?.queueDirectJob(job)
   }
 
   /** Starts, updates and stops workers to match the configuration. `kept` holds the stored health of each channel. */
-  use(setup: AlertingSetup, kept: ReadonlyMap<string, unknown>): void {
+  applySetup(setup: AlertingSetup, kept: ReadonlyMap<string, unknown>): void {
     for (const policy of setup.policy.channels) {
       const notifier = setup.notifier(policy.name)
       if (notifier === undefined) continue
-      this.#parts.gone.back(policy.name)
+      this.#parts.gone.remove(policy.name)
       const worker = this.#workers.get(policy.name)
-      if (worker === undefined) this.#begin(setup, policy.name, notifier, kept.get(policy.name))
+      if (worker === undefined) this.#startWorker(setup, policy.name, notifier, kept.get(policy.name))
       else {
         const before = worker.notifier
-        const unused = worker.use(policy, notifier)
+        const unused = worker.replaceNotifier(policy, notifier)
         this.#trackShutdown(before === notifier ? unused : unused.then(() => before.close()))
       }
     }
-    for (const [name, worker] of this.#workers) if (!setup.isThere(name)) this.#end(name, worker)
+    for (const [name, worker] of this.#workers) if (!setup.isThere(name)) this.#stopWorker(name, worker)
   }
 
   /**
@@ -60,15 +60,15 @@ export class Workers {
   async stop(signal: AbortSignal): Promise<void> {
     const ended = new AbortController()
     const aborted = new Promise<void>((resolve) => {
-      this.#giveUp.signal.addEventListener('abort', () => resolve(), { once: true })
+      this.#shutdownAbort.signal.addEventListener('abort', () => resolve(), { once: true })
     })
-    if (signal.aborted) this.#giveUp.abort()
-    else signal.addEventListener('abort', () => this.#giveUp.abort(), { once: true, signal: ended.signal })
+    if (signal.aborted) this.#shutdownAbort.abort()
+    else signal.addEventListener('abort', () => this.#shutdownAbort.abort(), { once: true, signal: ended.signal })
     const waiting = new Set<string>()
     void this.#abortAfterTimeout(waiting, ended.signal)
     const stopped = [...this.#workers].map(async ([name, worker]) => {
       waiting.add(name)
-      await worker.stop(this.#giveUp.signal)
+      await worker.stop(this.#shutdownAbort.signal)
       waiting.delete(name)
     })
     await Promise.all(stopped)
@@ -83,14 +83,14 @@ export class Workers {
   async #abortAfterTimeout(waiting: ReadonlySet<string>, ended: AbortSignal): Promise<void> {
     const { clock, log } = this.#parts
     await clock.sleep(STOP_TIMEOUT_MS * clock.pace, ended)
-    if (ended.aborted || this.#giveUp.signal.aborted) return
+    if (ended.aborted || this.#shutdownAbort.signal.aborted) return
     const late = [...waiting].join(', ')
     if (late !== '')
       log('warn', `No reply from ${late} yet. The pending messages will be sent again at the next start.`)
-    this.#giveUp.abort()
+    this.#shutdownAbort.abort()
   }
 
-  #begin(setup: AlertingSetup, name: string, notifier: Notifier, kept: unknown): void {
+  #startWorker(setup: AlertingSetup, name: string, notifier: Notifier, kept: unknown): void {
     const policy = setup.channel(name)
     if (policy === undefined) return
     const worker = new ChannelWorker(policy, notifier, this.#parts)
@@ -102,11 +102,11 @@ export class Workers {
    * Stops the worker of a removed channel. Its queued deliveries are only rerouted after the call in flight has
    * finished.
    */
-  #end(name: string, worker: ChannelWorker): void {
+  #stopWorker(name: string, worker: ChannelWorker): void {
     this.#workers.delete(name)
     const ended = worker
-      .stop(this.#giveUp.signal)
-      .then(() => withdrawOpenMessages(worker.notifier, this.#parts, this.#giveUp.signal))
+      .stop(this.#shutdownAbort.signal)
+      .then(() => withdrawOpenMessages(worker.notifier, this.#parts, this.#shutdownAbort.signal))
       .then(() => worker.notifier.close())
       .then(() => {
         if (this.#workers.has(name)) return
@@ -122,7 +122,7 @@ export class Workers {
   }
 }
 
-const MAX_FIRING = 1_000
+const MAX_INCIDENTS_TO_WITHDRAW = 1_000
 
 /**
  * Withdraws the open messages of a channel that is being removed. Some services repeat a message until it is
@@ -135,18 +135,18 @@ async function withdrawOpenMessages(
 ): Promise<void> {
   if (notifier.edits !== 'end') return
   const open = ledger.run((work) => ({
-    refs: forgetOpen(work, notifier.name),
+    refs: takeOpenMessageRefs(work, notifier.name),
     // The request requires a message, but this one is never displayed.
-    message: canaryMessage('test', 'gone', work.setup.speaker, work.nowMs),
+    message: composeTestMessage('test', 'gone', work.setup.speaker, work.nowMs),
   }))
   if (!open.ok) return
   const { refs, message } = open.value
   for (const edit of refs) await callNotifier(notifier, { message, plain: true, edit, update: true }, clock, stop)
 }
 
-function forgetOpen({ rows }: AlertTransaction, channel: string): readonly string[] {
+function takeOpenMessageRefs({ rows }: AlertTransaction, channel: string): readonly string[] {
   const refs: string[] = []
-  for (const { id } of rows.firingIncidents(0, MAX_FIRING)) {
+  for (const { id } of rows.firingIncidents(0, MAX_INCIDENTS_TO_WITHDRAW)) {
     for (let shown = rows.messageOf(channel, id); shown !== undefined; shown = rows.messageOf(channel, id)) {
       refs.push(shown.ref)
       rows.forgetMessage(channel, shown.ref)

@@ -6,13 +6,18 @@ import {
   type Incident,
 } from '../../../core/alert-catalog/types.ts'
 import { isWorthNotifying } from '../../../core/alerts/delivery/events.ts'
-import { eventKey, eventOf, isFromHook, markNotified } from '../../../core/alerts/incidents/incident.ts'
+import { eventKey, isFromWebhook, markNotified, newAlertEvent } from '../../../core/alerts/incidents/incident.ts'
 import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
-import { muted, whyMuted } from '../../../core/alerts/routing/muting.ts'
-import { groupOf, isQuiet, nextMinuteMs, receiversFor } from '../../../core/alerts/routing/routing.ts'
+import { applyMuteCause, whyMuted } from '../../../core/alerts/routing/muting.ts'
+import {
+  groupKeyOf,
+  isDeferredByQuietHours,
+  nextTimeOfDayMs,
+  receiversFor,
+} from '../../../core/alerts/routing/routing.ts'
 import type { Relay } from '../delivery/relay.ts'
 import { type AlertTransaction, addTimelineEntries } from '../ledger.ts'
-import { announceUpdate, openNotifications } from './notifications.ts'
+import { openNotifications, queueMessageEdits } from './notifications.ts'
 
 // This file groups alert events. Each event is buffered per receiver until its group is due to be sent.
 
@@ -20,34 +25,39 @@ import { announceUpdate, openNotifications } from './notifications.ts'
  * Buffers an alert event for each of its receivers until the group wait, the quiet hours or the wait for the other
  * relay has ended.
  */
-export function announce(work: AlertTransaction, incident: Incident, kind: AlertEventKind, atMs: number): void {
-  if (kind === 'update') return announceUpdate(work, incident)
-  const event = eventOf(incident, kind, atMs)
-  for (const receiver of receiversOf(work, incident, kind)) hold(work, receiver, incident, event)
+export function queueEventForReceivers(
+  work: AlertTransaction,
+  incident: Incident,
+  kind: AlertEventKind,
+  atMs: number,
+): void {
+  if (kind === 'update') return queueMessageEdits(work, incident)
+  const event = newAlertEvent(incident, kind, atMs)
+  for (const receiver of receiversOf(work, incident, kind)) bufferEvent(work, receiver, incident, event)
 }
 
-function hold(work: AlertTransaction, receiver: string, incident: Incident, event: AlertEvent): void {
+function bufferEvent(work: AlertTransaction, receiver: string, incident: Incident, event: AlertEvent): void {
   const { nowMs, setup } = work
   const { policy } = setup
   const { severity } = incident
-  const relayMs = isFromHook(incident) ? setup.relayWaitMs : 0
-  const quiet = isQuiet(policy.quietHours, severity, setup.quietMinute(nowMs))
+  const relayMs = isFromWebhook(incident) ? setup.relayWaitMs : 0
+  const quiet = isDeferredByQuietHours(policy.quietHours, severity, setup.quietMinute(nowMs))
   const why: HeldEvent['why'] = quiet ? 'quiet-hours' : relayMs > 0 ? 'relay' : 'group'
   const groupMs = severity === 'emergency' ? 0 : policy.groupWaitMs
   work.rows.hold({
     ...event,
     receiver,
-    group: groupOf(why, incident, policy.groupBy),
+    group: groupKeyOf(why, incident, policy.groupBy),
     severity,
     why,
     heldAtMs: nowMs,
-    dueMs: quiet ? quietEndMs(work) + relayMs : nowMs + Math.max(groupMs, relayMs),
+    dueMs: quiet ? quietHoursEndMs(work) + relayMs : nowMs + Math.max(groupMs, relayMs),
   })
 }
 
 /** Returns the time at which the current quiet hours end. */
-export function quietEndMs({ nowMs, setup }: AlertTransaction): number {
-  return nextMinuteMs(setup.policy.quietHours?.toMinute ?? 0, setup.quietMinute(nowMs), nowMs)
+export function quietHoursEndMs({ nowMs, setup }: AlertTransaction): number {
+  return nextTimeOfDayMs(setup.policy.quietHours?.toMinute ?? 0, setup.quietMinute(nowMs), nowMs)
 }
 
 /**
@@ -68,7 +78,7 @@ function receiversOf({ rows, setup }: AlertTransaction, incident: Incident, kind
 }
 
 /** The maximum number of events that one transaction processes. */
-const MAX_FLUSHED = 100
+const MAX_EVENTS_PER_FLUSH = 100
 
 export type FlushResult = {
   /** True if more events may be due. */
@@ -78,8 +88,8 @@ export type FlushResult = {
 }
 
 /** Creates notifications for the held events whose wait is over. */
-export function flushDue(work: AlertTransaction, relay: Relay): FlushResult {
-  const limit = MAX_FLUSHED + relay.asking
+export function flushDueGroups(work: AlertTransaction, relay: Relay): FlushResult {
+  const limit = MAX_EVENTS_PER_FLUSH + relay.pendingKeyCount
   const due = work.rows.dueHeld(work.nowMs, limit)
   const ask: string[] = []
   let waiting = 0
@@ -112,7 +122,7 @@ function groupsOf(due: readonly HeldEvent[]): Iterable<readonly HeldEvent[]> {
 function reroute(work: AlertTransaction, held: readonly HeldEvent[]): void {
   work.rows.removeHeld(held.map(({ id }) => id))
   for (const { incident: id, kind, atMs } of held) {
-    for (const incident of work.rows.incidents([id])) announce(work, incident, kind, atMs)
+    for (const incident of work.rows.incidents([id])) queueEventForReceivers(work, incident, kind, atMs)
   }
 }
 
@@ -134,20 +144,20 @@ function flushGroup(
       done.push(event.id)
       continue
     }
-    if (event.why === 'quiet-hours' && staysQuiet(work, incident)) {
+    if (event.why === 'quiet-hours' && isStillInQuietHours(work, incident)) {
       work.rows.removeHeld([event.id])
-      hold(work, receiver.name, incident, eventOnly(event))
+      bufferEvent(work, receiver.name, incident, toAlertEvent(event))
       continue
     }
-    const verdict = isFromHook(incident) && work.setup.relayWaitMs > 0 ? relay.verdict(event.key) : 'deliver'
+    const verdict = isFromWebhook(incident) && work.setup.relayWaitMs > 0 ? relay.verdict(event.key) : 'deliver'
     if (verdict === 'ask') ask.push(event.key)
     if (verdict === 'ask' || verdict === 'asking') {
       waiting += 1
       continue
     }
     done.push(event.id)
-    if (verdict === 'deliver') toSend.push(eventOnly(event))
-    else sentByOtherRelay(work, incident, event)
+    if (verdict === 'deliver') toSend.push(toAlertEvent(event))
+    else recordSentByOtherRelay(work, incident, event)
   }
   work.rows.removeHeld(done)
   const [first] = held
@@ -164,7 +174,7 @@ function loadWithMuting(work: AlertTransaction, held: readonly HeldEvent[]): rea
     const cause = work.muting.causeOf(work.rows, incident, work.nowMs)
     // An incident that was resolved while muted stays muted.
     if (cause === undefined && incident.status === 'resolved') return incident
-    const next = muted(incident, cause, work.nowMs)
+    const next = applyMuteCause(incident, cause, work.nowMs)
     if (next === incident) return incident
     work.rows.updateIncident(next)
     work.muting.note(next)
@@ -191,18 +201,18 @@ function isStillRelevant(
   return isWorthNotifying(event, incident, endIsSent)
 }
 
-function staysQuiet({ nowMs, setup }: AlertTransaction, { severity }: Incident): boolean {
-  return isQuiet(setup.policy.quietHours, severity, setup.quietMinute(nowMs))
+function isStillInQuietHours({ nowMs, setup }: AlertTransaction, { severity }: Incident): boolean {
+  return isDeferredByQuietHours(setup.policy.quietHours, severity, setup.quietMinute(nowMs))
 }
 
 /** Marks an incident as notified after the other relay delivered it, so that its resolution is sent too. */
-function sentByOtherRelay(work: AlertTransaction, incident: Incident, event: AlertEvent): void {
+function recordSentByOtherRelay(work: AlertTransaction, incident: Incident, event: AlertEvent): void {
   addTimelineEntries(work, incident.id, [
     { kind: 'sent', sentence: `The other relay already delivered this alert (${event.kind}).` },
   ])
   if (!incident.told) work.rows.updateIncident(markNotified(incident, work.setup.policy.remindEveryMs, work.nowMs))
 }
 
-function eventOnly({ incident, kind, atMs, key }: HeldEvent): AlertEvent {
+function toAlertEvent({ incident, kind, atMs, key }: HeldEvent): AlertEvent {
   return { incident, kind, atMs, key }
 }

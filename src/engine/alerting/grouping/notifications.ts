@@ -1,4 +1,4 @@
-import type { OwnAlertName } from '../../../core/alert-catalog/table.ts'
+import type { BuiltInAlertName } from '../../../core/alert-catalog/table.ts'
 import type {
   AlertEvent,
   AlertEventKind,
@@ -8,21 +8,21 @@ import type {
   Notification,
 } from '../../../core/alert-catalog/types.ts'
 import {
-  type ChainTarget,
-  chainTargetsOf,
-  lastImmediateStep,
-  nextChainMove,
-  stepAfter,
+  type EscalationTarget,
+  escalationTargetsOf,
+  lastImmediateEscalationStep,
+  nextEscalationAction,
+  nextEscalationStep,
 } from '../../../core/alerts/delivery/chain.ts'
 import {
-  chunksOf,
+  chunkEventsByIncident,
+  deliveryPriorityOf,
   incidentsOf,
   isWorthNotifying,
-  priorityOf,
   URGENT_PRIORITY,
 } from '../../../core/alerts/delivery/events.ts'
 import { toDeadLetter } from '../../../core/alerts/delivery/outcome.ts'
-import { eventKey, eventOf, highestSeverity, markNotified } from '../../../core/alerts/incidents/incident.ts'
+import { eventKey, highestSeverity, markNotified, newAlertEvent } from '../../../core/alerts/incidents/incident.ts'
 import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
 import { durationText, list } from '../../../core/phrase.ts'
 import { type AlertTransaction, addTimelineEntries } from '../ledger.ts'
@@ -30,20 +30,20 @@ import { type AlertTransaction, addTimelineEntries } from '../ledger.ts'
 // A notification takes a group of events through a receiver's escalation chain. It queues a delivery for each channel
 // of a step, and is reviewed whenever a delivery ends or the step times out.
 
-export type Group = { readonly receiver: ReceiverPolicy; readonly group: string; readonly digest: boolean }
+export type NotificationGroup = { readonly receiver: ReceiverPolicy; readonly group: string; readonly digest: boolean }
 
 /** The query limit, which is higher than the number of deliveries that one incident can have. */
 const MAX_DELIVERIES = 100
-const UPLINK_DOWN: OwnAlertName = 'WatchdogUplinkDown'
+const UPLINK_DOWN: BuiltInAlertName = 'WatchdogUplinkDown'
 
 /** Starts the receiver's escalation chain for a group of events, and marks their incidents as notified. */
 export function openNotifications(
   work: AlertTransaction,
-  group: Group,
+  group: NotificationGroup,
   events: readonly AlertEvent[],
   incidents: ReadonlyMap<number, Incident>,
 ): void {
-  for (const chunk of chunksOf(events)) {
+  for (const chunk of chunkEventsByIncident(events)) {
     const about = incidentsOf(chunk).flatMap((id) => incidents.get(id) ?? [])
     openNotification(work, group, chunk, about)
     for (const incident of about) {
@@ -54,17 +54,21 @@ export function openNotifications(
 
 function openNotification(
   work: AlertTransaction,
-  { receiver, group, digest }: Group,
+  { receiver, group, digest }: NotificationGroup,
   events: readonly AlertEvent[],
   about: readonly Incident[],
 ): void {
   const { isThere } = work.setup
   const severity = highestSeverity(about.map((incident) => incident.severity))
-  const reached = lastImmediateStep(receiver, severity, reachedStep(work, receiver.name, events))
-  const first = chainTargetsOf(receiver, 0, reached, isThere)
-  const step = first.length > 0 ? reached : (stepAfter(receiver, reached, isThere) ?? reached)
-  const posts = withLocal(work, first.length > 0 ? first : chainTargetsOf(receiver, step, step, isThere), about)
-  const next = stepAfter(receiver, step, isThere)
+  const reached = lastImmediateEscalationStep(receiver, severity, reachedStep(work, receiver.name, events))
+  const first = escalationTargetsOf(receiver, 0, reached, isThere)
+  const step = first.length > 0 ? reached : (nextEscalationStep(receiver, reached, isThere) ?? reached)
+  const posts = withLocalChannels(
+    work,
+    first.length > 0 ? first : escalationTargetsOf(receiver, step, step, isThere),
+    about,
+  )
+  const next = nextEscalationStep(receiver, step, isThere)
   const notification = work.rows.insertNotification(
     {
       receiver: receiver.name,
@@ -78,18 +82,18 @@ function openNotification(
     },
     events,
   )
-  if (posts.length === 0) return leaveUndelivered(work, notification, receiver, events, about)
+  if (posts.length === 0) return recordMissingChannel(work, notification, receiver, events, about)
   // If every channel already got these events through another receiver, nothing is queued, so the notification is
   // evaluated right away.
   if (queueDeliveries(work, notification, posts, events, about) === 0) reviewNotification(work, notification.id)
 }
 
 /** Adds all local channels for an alert about the watchdog's own uplink, because only they can deliver it. */
-function withLocal(
+function withLocalChannels(
   { setup }: AlertTransaction,
-  posts: readonly ChainTarget[],
+  posts: readonly EscalationTarget[],
   about: readonly Incident[],
-): readonly ChainTarget[] {
+): readonly EscalationTarget[] {
   if (!about.some(({ source, labels }) => source === 'own' && labels.alertname === UPLINK_DOWN)) return posts
   const local = setup.policy.channels.filter(
     ({ name, local: isLocal }) => isLocal && setup.isThere(name) && !posts.some(({ channel }) => channel === name),
@@ -112,7 +116,7 @@ function reachedStep({ listDeliveries }: AlertTransaction, receiver: string, eve
 }
 
 /** Records a dead letter for a receiver that no longer has any configured channel. */
-function leaveUndelivered(
+function recordMissingChannel(
   work: AlertTransaction,
   notification: Notification,
   receiver: ReceiverPolicy,
@@ -133,13 +137,13 @@ function leaveUndelivered(
 
 const COMPLETED_STATES: readonly (DeliveryState | undefined)[] = ['delivered', 'dropped']
 const FIRING_EVENT_KINDS: readonly AlertEventKind[] = ['firing', 'escalated', 'reminder']
-const MAX_STEPS = 50
+const ESCALATION_BATCH_SIZE = 50
 
 /** Advances the escalation chains whose next step is due. Returns true if more may be due. */
-export function escalateDue(work: AlertTransaction): boolean {
-  const due = work.rows.dueNotifications(work.nowMs, MAX_STEPS)
+export function escalateDueNotifications(work: AlertTransaction): boolean {
+  const due = work.rows.dueNotifications(work.nowMs, ESCALATION_BATCH_SIZE)
   for (const { id } of due) reviewNotification(work, id)
-  return due.length === MAX_STEPS
+  return due.length === ESCALATION_BATCH_SIZE
 }
 
 export function reviewNotificationsOf(work: AlertTransaction, incident: number): void {
@@ -155,9 +159,9 @@ export function reviewNotification(work: AlertTransaction, id: number): void {
   const events = rows.notificationEvents(id)
   const about = rows.incidents(incidentsOf(events))
   const deliveries = rows.deliveriesOf(id)
-  const nextStep = stepAfter(receiver, notification.step, setup.isThere)
+  const nextStep = nextEscalationStep(receiver, notification.step, setup.isThere)
   const begun = stillFiringIncidents(events, about)
-  const move = nextChainMove({
+  const move = nextEscalationAction({
     notification,
     deliveries,
     nextStep,
@@ -169,7 +173,7 @@ export function reviewNotification(work: AlertTransaction, id: number): void {
   })
   if (move === 'wait') return clearPastDueTime(work, notification, nextStep)
   if (move !== 'next-step' || receiver === undefined || nextStep === undefined) {
-    return rows.updateNotification(ended(notification, move === 'confirmed' ? 'confirmed' : 'exhausted'))
+    return rows.updateNotification(withFinalState(notification, move === 'confirmed' ? 'confirmed' : 'exhausted'))
   }
   escalateToStep(work, notification, receiver, nextStep, events, about)
 }
@@ -184,14 +188,14 @@ function escalateToStep(
 ): void {
   const { rows, setup, nowMs } = work
   const { nextStepMs: _, ...rest } = notification
-  const further = stepAfter(receiver, step, setup.isThere)
+  const further = nextEscalationStep(receiver, step, setup.isThere)
   const next = {
     ...rest,
     step,
     nextStepMs: further === undefined ? undefined : nowMs + receiver.escalateAfterMs,
   }
   rows.updateNotification(next)
-  const posts = chainTargetsOf(receiver, step, step, setup.isThere)
+  const posts = escalationTargetsOf(receiver, step, step, setup.isThere)
   const names = list(posts.map(({ channel }) => channel))
   const waited = durationText(nowMs - notification.createdMs)
   addTimelineEntries(
@@ -213,7 +217,7 @@ function clearPastDueTime(
   rows.updateNotification(rest)
 }
 
-function ended(notification: Notification, state: 'confirmed' | 'exhausted'): Notification {
+function withFinalState(notification: Notification, state: 'confirmed' | 'exhausted'): Notification {
   const { nextStepMs: _, ...rest } = notification
   return { ...rest, state }
 }
@@ -240,7 +244,7 @@ function wasDeliveredElsewhere(
   const has = (channel: string, key: string) => COMPLETED_STATES.includes(rows.keyOn(channel, key))
   if (events.length === 0 || deliveries.some(({ state }) => state === 'delivered')) return false
   const own = new Set(deliveries.map(({ channel }) => channel))
-  const others = chainTargetsOf(receiver, 0, notification.step, setup.isThere).filter(
+  const others = escalationTargetsOf(receiver, 0, notification.step, setup.isThere).filter(
     ({ channel }) => !own.has(channel) && !setup.loops(channel),
   )
   return others.some(({ channel }) =>
@@ -257,14 +261,14 @@ function wasDeliveredElsewhere(
 function queueDeliveries(
   work: AlertTransaction,
   notification: Notification,
-  posts: readonly ChainTarget[],
+  posts: readonly EscalationTarget[],
   events: readonly AlertEvent[],
   about: readonly Incident[],
 ): number {
   let made = 0
   const all = withResolutions(events, about)
   for (const { channel, step } of posts) {
-    const toSend = worthSendingOn(work, channel, all, about)
+    const toSend = eventsStillToSend(work, channel, all, about)
     if (toSend.length === 0) continue
     const fresh = { ...newDelivery(work, notification, channel, step, toSend, about), state: 'queued' as const }
     const delivery = work.rows.insertDelivery(fresh, toSend)
@@ -294,7 +298,7 @@ function newDelivery(
     receiver: notification.receiver,
     step,
     severity: notification.severity,
-    priority: priorityOf(toSend, notification.digest),
+    priority: deliveryPriorityOf(toSend, notification.digest),
     createdMs: nowMs,
     dueMs: nowMs,
     expiresMs: nowMs + setup.policy.expireAfterMs,
@@ -308,12 +312,12 @@ function newDelivery(
 function withResolutions(events: readonly AlertEvent[], about: readonly Incident[]): readonly AlertEvent[] {
   const ends = about
     .filter(({ status, muted }) => status === 'resolved' && muted === undefined)
-    .map((incident) => eventOf(incident, 'resolved', incident.endsMs ?? incident.updatedMs))
+    .map((incident) => newAlertEvent(incident, 'resolved', incident.endsMs ?? incident.updatedMs))
   return [...events, ...ends.filter(({ key }) => !events.some((event) => event.key === key))]
 }
 
 /** Drops the events of incidents whose resolution is already queued or delivered on this channel. */
-function worthSendingOn(
+function eventsStillToSend(
   { rows }: AlertTransaction,
   channel: string,
   events: readonly AlertEvent[],
@@ -339,7 +343,7 @@ const NO_RECEIVER = ''
  * Queues an edit of each message that shows an incident, on channels that support editing. The edit covers all
  * incidents of the message, and is skipped if a queued message will cover it. `only` limits this to one channel.
  */
-export function announceUpdate(work: AlertTransaction, incident: Incident, only?: string): void {
+export function queueMessageEdits(work: AlertTransaction, incident: Incident, only?: string): void {
   const { rows, setup, nowMs } = work
   let notification: Notification | undefined
   for (const { name } of setup.policy.channels) {
@@ -348,7 +352,7 @@ export function announceUpdate(work: AlertTransaction, incident: Incident, only?
     if (shown === undefined || rows.queuedAbout(name, [incident.id], 0, 1).length > 0) continue
     const all = rows.incidents(shown.incidents)
     if (edits === 'end' && all.some(needsAcknowledgement)) continue
-    const events = all.map((each) => eventOf(each, 'update', nowMs))
+    const events = all.map((each) => newAlertEvent(each, 'update', nowMs))
     notification ??= rows.insertNotification(
       {
         receiver: NO_RECEIVER,
@@ -368,7 +372,7 @@ export function announceUpdate(work: AlertTransaction, incident: Incident, only?
         receiver: NO_RECEIVER,
         step: 0,
         severity: incident.severity,
-        priority: priorityOf([{ kind: 'update', severity: incident.severity }], false),
+        priority: deliveryPriorityOf([{ kind: 'update', severity: incident.severity }], false),
         state: 'queued',
         createdMs: nowMs,
         dueMs: nowMs + EDIT_DELAY_MS,

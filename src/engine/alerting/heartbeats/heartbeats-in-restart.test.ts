@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest'
-import { UNKNOWN_PERIOD_MS } from '../../../core/alerts/heartbeats/expect.ts'
+import { UNKNOWN_PERIOD_TIMEOUT_MS } from '../../../core/alerts/heartbeats/expect.ts'
 import type { CommitOutcome } from '../../../ports/journal.ts'
-import { HeartbeatsInHarness } from './testing/watch.ts'
+import { HeartbeatMonitorHarness } from './testing/watch.ts'
 
 const MINUTE = 60_000
 
 describe('a restart', () => {
   test('heartbeats that were missed during a restart of the watchdog raise no alert', async () => {
-    const watch = new HeartbeatsInHarness({ name: 'site' })
+    const watch = new HeartbeatMonitorHarness({ name: 'site' })
     await watch.beats('site', 10, MINUTE)
     await watch.switch.close()
     await watch.clock.pass(60 * MINUTE)
@@ -21,7 +21,7 @@ describe('a restart', () => {
   })
 
   test('learned periods and missing senders survive a crash and are not reported twice', async () => {
-    const watch = new HeartbeatsInHarness({ name: 'site' })
+    const watch = new HeartbeatMonitorHarness({ name: 'site' })
     await watch.beats('site', 10, MINUTE)
     await watch.clock.pass(5 * MINUTE)
     expect(watch.received()).toEqual(['firing HeartbeatMissing site'])
@@ -38,18 +38,18 @@ describe('a restart', () => {
   })
 
   test('a restart loop does not postpone the alert for a sender that never sent a heartbeat', async () => {
-    const watch = new HeartbeatsInHarness({ name: 'site' })
+    const watch = new HeartbeatMonitorHarness({ name: 'site' })
     for (let start = 0; start < 3; start += 1) {
-      await watch.clock.pass(UNKNOWN_PERIOD_MS)
+      await watch.clock.pass(UNKNOWN_PERIOD_TIMEOUT_MS)
       watch.restart()
     }
-    await watch.clock.pass(UNKNOWN_PERIOD_MS)
+    await watch.clock.pass(UNKNOWN_PERIOD_TIMEOUT_MS)
     expect(watch.received()).toContain('firing HeartbeatMissing site')
     await watch.switch.close()
   })
 
   test('alerts that the previous process could not emit are emitted after a restart', async () => {
-    const watch = new HeartbeatsInHarness({ name: 'site' })
+    const watch = new HeartbeatMonitorHarness({ name: 'site' })
     watch.accepts = async () => ({ ok: false, code: 'full', sentence: 'the disk is full' })
     await watch.beats('site', 10, MINUTE)
     await watch.clock.pass(5 * MINUTE)
@@ -67,7 +67,7 @@ describe('a restart', () => {
   })
 
   test('stored heartbeat rows in another format are ignored', async () => {
-    const watch = new HeartbeatsInHarness({ name: 'site' })
+    const watch = new HeartbeatMonitorHarness({ name: 'site' })
     for (const value of [1, null, [], { name: 'site' }, { name: 'other', since: {}, intervalsMs: [], owed: [] }]) {
       watch.disk.put('site', value)
       watch.restart()
@@ -79,7 +79,7 @@ describe('a restart', () => {
 
 describe('an unwritable disk', () => {
   test('pending heartbeat rows are written as soon as the disk recovers', async () => {
-    const watch = new HeartbeatsInHarness({ name: 'site' })
+    const watch = new HeartbeatMonitorHarness({ name: 'site' })
     watch.disk.writable = false
     watch.beat('site', { well: false, reasons: ['x'] })
     await watch.clock.settle()
@@ -92,7 +92,7 @@ describe('an unwritable disk', () => {
   })
 
   test('no heartbeat alert is lost while the disk is unwritable', async () => {
-    const watch = new HeartbeatsInHarness({ name: 'site' })
+    const watch = new HeartbeatMonitorHarness({ name: 'site' })
     await watch.beats('site', 10, MINUTE)
     watch.disk.writable = false
     watch.accepts = async () => ({ ok: false, code: 'full', sentence: 'the disk is full' })
@@ -107,7 +107,7 @@ describe('an unwritable disk', () => {
   })
 
   test('no heartbeat alert is lost if emitting it throws or is slow', async () => {
-    const watch = new HeartbeatsInHarness({ name: 'a' }, { name: 'b' })
+    const watch = new HeartbeatMonitorHarness({ name: 'a' }, { name: 'b' })
     let take: (outcome: CommitOutcome) => void = () => {}
     watch.accepts = () => new Promise((resolve) => (take = resolve))
     watch.beat('a', { well: false, reasons: ['x'] })

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import type { AlertUpdate } from '../../../core/alert-catalog/types.ts'
 import { fingerprintOf } from '../../../core/alerts/fingerprint.ts'
-import { NEVER_SEEN_MS } from '../../../core/alerts/heartbeats/expect.ts'
+import { FIRST_HEARTBEAT_TIMEOUT_MS } from '../../../core/alerts/heartbeats/expect.ts'
 import type { ExpectedSender } from '../../../core/alerts/heartbeats/types.ts'
-import { HeartbeatsInHarness } from './testing/watch.ts'
+import { HeartbeatMonitorHarness } from './testing/watch.ts'
 
 const MINUTE = 60_000
 const HEALTHY = { well: true, reasons: [] }
@@ -24,7 +24,7 @@ function alertOf(labels: Record<string, string>, more: Partial<AlertUpdate> = {}
 
 describe('a sender', () => {
   test('a sender is reported when its heartbeats stop and again when they resume', async () => {
-    const watch = new HeartbeatsInHarness({ name: 'site' })
+    const watch = new HeartbeatMonitorHarness({ name: 'site' })
     await watch.beats('site', 10, MINUTE)
     expect(watch.switch.status()).toMatchObject([{ name: 'site', state: 'well', periodMs: MINUTE }])
     await watch.clock.pass(2 * MINUTE - 1)
@@ -41,7 +41,7 @@ describe('a sender', () => {
   })
 
   test('a sender that reports itself unhealthy raises an alert at once', async () => {
-    const watch = new HeartbeatsInHarness({ name: 'site', severity: 'warning' })
+    const watch = new HeartbeatMonitorHarness({ name: 'site', severity: 'warning' })
     expect(watch.beat('site', { well: false, reasons: ['The outbox is stuck.'] })).toEqual({
       ok: true,
       code: 'taken',
@@ -58,21 +58,21 @@ describe('a sender', () => {
   })
 
   test('a heartbeat from an unexpected sender is ignored', async () => {
-    const watch = new HeartbeatsInHarness({ name: 'site' })
+    const watch = new HeartbeatMonitorHarness({ name: 'site' })
     expect(watch.beat('other')).toBeUndefined()
     expect(watch.switch.status()).toHaveLength(1)
     await watch.switch.close()
   })
 
   test('each sender has its own independent deadline', async () => {
-    const watch = new HeartbeatsInHarness(
+    const watch = new HeartbeatMonitorHarness(
       { name: 'a', everyMs: MINUTE },
       { name: 'b', everyMs: 10 * MINUTE },
       { name: 'c' },
     )
     watch.beat('a')
     watch.beat('b')
-    await watch.clock.pass(NEVER_SEEN_MS)
+    await watch.clock.pass(FIRST_HEARTBEAT_TIMEOUT_MS)
     expect(watch.received()).toEqual([
       'firing HeartbeatMissing a',
       'firing HeartbeatMissing b',
@@ -86,11 +86,11 @@ describe('a sender', () => {
 describe("Alertmanager's Watchdog", () => {
   const expectation: ExpectedSender = { name: 'prometheus', alertMatchers: ['alertname=Watchdog', 'cluster=~"a|b"'] }
   const WATCHDOG = { alertname: 'Watchdog', cluster: 'a' }
-  const take = (watch: HeartbeatsInHarness, update: AlertUpdate) =>
+  const take = (watch: HeartbeatMonitorHarness, update: AlertUpdate) =>
     watch.switch.takesAlert(update, watch.clock.now().wallMs)
 
   test('the Watchdog alert counts as a heartbeat and is not forwarded', async () => {
-    const watch = new HeartbeatsInHarness(expectation)
+    const watch = new HeartbeatMonitorHarness(expectation)
     expect(take(watch, alertOf(WATCHDOG))).toBe(true)
     expect(take(watch, alertOf({ ...WATCHDOG, cluster: 'c' }))).toBe(false)
     expect(take(watch, alertOf({ alertname: 'HostDown' }))).toBe(false)
@@ -102,7 +102,7 @@ describe("Alertmanager's Watchdog", () => {
   })
 
   test('a Watchdog alert from two replicas at every second group interval is reported missing at the right time', async () => {
-    const watch = new HeartbeatsInHarness(expectation)
+    const watch = new HeartbeatMonitorHarness(expectation)
     for (let beat = 0; beat < 6; beat += 1) {
       take(watch, alertOf(WATCHDOG))
       await watch.clock.pass(15_000)
@@ -118,7 +118,7 @@ describe("Alertmanager's Watchdog", () => {
   })
 
   test('a resolved Watchdog alert means that Prometheus has stopped', async () => {
-    const watch = new HeartbeatsInHarness(expectation)
+    const watch = new HeartbeatMonitorHarness(expectation)
     take(watch, alertOf(WATCHDOG))
     expect(take(watch, alertOf(WATCHDOG, { status: 'resolved' }))).toBe(true)
     await watch.clock.settle()
@@ -131,7 +131,10 @@ describe("Alertmanager's Watchdog", () => {
   })
 
   test('an alert does not count as a heartbeat if only some matchers apply', async () => {
-    const watch = new HeartbeatsInHarness({ name: 'prometheus', alertMatchers: ['alertname=Watchdog', 'cluster=~"("'] })
+    const watch = new HeartbeatMonitorHarness({
+      name: 'prometheus',
+      alertMatchers: ['alertname=Watchdog', 'cluster=~"("'],
+    })
     expect(take(watch, alertOf(WATCHDOG))).toBe(false)
     await watch.switch.close()
   })
@@ -141,7 +144,7 @@ describe('clocks', () => {
   test.each([-86_400_000, 86_400_000])(
     'a wall clock jump of %i ms neither raises nor hides a heartbeat alert',
     async (byMs) => {
-      const watch = new HeartbeatsInHarness({ name: 'site' })
+      const watch = new HeartbeatMonitorHarness({ name: 'site' })
       await watch.beats('site', 10, MINUTE)
       watch.clock.aheadMs = byMs
       await watch.beats('site', 10, MINUTE)
@@ -154,23 +157,23 @@ describe('clocks', () => {
   )
 
   test('after a stall of the process, every sender gets a full period', async () => {
-    const watch = new HeartbeatsInHarness({ name: 'site' })
+    const watch = new HeartbeatMonitorHarness({ name: 'site' })
     await watch.beats('site', 10, MINUTE)
-    await watch.clock.standStill(60 * MINUTE)
+    await watch.clock.simulateStall(60 * MINUTE)
     expect(watch.received()).toEqual([])
     await watch.beats('site', 10, MINUTE)
     expect(watch.received()).toEqual([])
     expect(watch.switch.status()).toMatchObject([{ periodMs: MINUTE }])
-    await watch.clock.standStill(60 * MINUTE)
+    await watch.clock.simulateStall(60 * MINUTE)
     await watch.clock.pass(2 * MINUTE)
     expect(watch.received()).toEqual(['firing HeartbeatMissing site'])
     await watch.switch.close()
   })
 
   test('even a short stall restarts the grace period, because its heartbeats are lost', async () => {
-    const watch = new HeartbeatsInHarness({ name: 'site' })
+    const watch = new HeartbeatMonitorHarness({ name: 'site' })
     await watch.beats('site', 10, MINUTE)
-    await watch.clock.standStill(100_000)
+    await watch.clock.simulateStall(100_000)
     await watch.clock.pass(100_000)
     expect(watch.received()).toEqual([])
     await watch.clock.pass(20_000)
@@ -179,7 +182,7 @@ describe('clocks', () => {
   })
 
   test('a heartbeat that waited in the inbox during a restart counts from its arrival', async () => {
-    const watch = new HeartbeatsInHarness({ name: 'site' })
+    const watch = new HeartbeatMonitorHarness({ name: 'site' })
     await watch.beats('site', 10, MINUTE)
     const cameMs = watch.clock.now().wallMs
     await watch.clock.pass(30_000)
@@ -190,11 +193,11 @@ describe('clocks', () => {
 })
 
 test('repeated downtime of the watchdog is never learned as the period of a sender', async () => {
-  const watch = new HeartbeatsInHarness({ name: 'site' })
+  const watch = new HeartbeatMonitorHarness({ name: 'site' })
   await watch.beats('site', 10, MINUTE)
   for (let time = 0; time < 25; time += 1) {
     watch.beat('site')
-    await watch.clock.standStill(150_000)
+    await watch.clock.simulateStall(150_000)
     watch.beat('site')
     await watch.clock.pass(100_000)
     watch.restart()
@@ -205,7 +208,7 @@ test('repeated downtime of the watchdog is never learned as the period of a send
 
 describe('a reload', () => {
   test('removing a sender resolves its alerts and forgets it', async () => {
-    const watch = new HeartbeatsInHarness({ name: 'a' }, { name: 'b' })
+    const watch = new HeartbeatMonitorHarness({ name: 'a' }, { name: 'b' })
     watch.beat('a', { well: false, reasons: ['x'] })
     watch.beat('b')
     await watch.clock.settle()
@@ -222,7 +225,7 @@ describe('a reload', () => {
   })
 
   test('the alerts of a sender that was removed while the process was down are resolved', async () => {
-    const watch = new HeartbeatsInHarness({ name: 'a' })
+    const watch = new HeartbeatMonitorHarness({ name: 'a' })
     watch.beat('a', { well: false, reasons: ['x'] })
     await watch.clock.settle()
     await watch.switch.close()
@@ -235,7 +238,7 @@ describe('a reload', () => {
 })
 
 test('heartbeats are stored periodically rather than individually', async () => {
-  const watch = new HeartbeatsInHarness({ name: 'site' })
+  const watch = new HeartbeatMonitorHarness({ name: 'site' })
   const before = watch.disk.writes
   await watch.beats('site', 600, 1_000)
   expect(watch.disk.writes - before).toBeLessThanOrEqual(61)
@@ -244,7 +247,7 @@ test('heartbeats are stored periodically rather than individually', async () => 
 })
 
 test('a closed heartbeat monitor reports and writes nothing', async () => {
-  const watch = new HeartbeatsInHarness({ name: 'site' })
+  const watch = new HeartbeatMonitorHarness({ name: 'site' })
   await watch.beats('site', 10, MINUTE)
   await watch.switch.close()
   const { writes } = watch.disk

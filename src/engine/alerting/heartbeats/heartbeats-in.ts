@@ -1,31 +1,36 @@
 import type { AlertUpdate } from '../../../core/alert-catalog/types.ts'
 import {
-  afterWatchdogResume,
-  checkForMissing,
+  adjustRecordAfterResume,
+  markMissingIfOverdue,
+  msUntilHeartbeatTimeout,
   newSenderRecord,
   recordHeartbeat,
   resolveSenderAlerts,
-  untilMissingMs,
-  withoutSubmitted,
+  withoutSubmittedUpdates,
 } from '../../../core/alerts/heartbeats/expect.ts'
-import { stateOf, statusOf } from '../../../core/alerts/heartbeats/status.ts'
+import { senderStateOf, senderStatusOf } from '../../../core/alerts/heartbeats/status.ts'
 import type { ExpectedSender, SenderRecord } from '../../../core/alerts/heartbeats/types.ts'
-import { type Matcher, matchedLabels, matchesAll, parseMatcher } from '../../../core/alerts/routing/matchers.ts'
+import { labelsForMatching, type Matcher, matchesAll, parseMatcher } from '../../../core/alerts/routing/matchers.ts'
 import { type At, elapsedMs } from '../../../core/time.ts'
 import type { AlertStore } from '../../../ports/alert-store.ts'
-import type { AlertAnswer, HeartbeatIn, HeartbeatInStatus, HeartbeatsIn as Port } from '../../../ports/alerting.ts'
+import type {
+  AlertAnswer,
+  IncomingHeartbeat,
+  IncomingHeartbeatStatus,
+  HeartbeatReceiver as Port,
+} from '../../../ports/alerting.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { CommitOutcome } from '../../../ports/journal.ts'
 import { WakeTimer } from '../../wake-timer.ts'
 
-export type HeartbeatsInParts = {
+export type HeartbeatMonitorParts = {
   readonly clock: Clock
   readonly store: AlertStore
   readonly expectations: readonly ExpectedSender[]
   /** Passes alerts to the inbox. Alerts that are not accepted are retried. */
   readonly emit: (updates: readonly AlertUpdate[]) => Promise<CommitOutcome>
   /** Called when the state of a sender changes. */
-  readonly onChange?: (name: string, state: HeartbeatInStatus['state']) => void
+  readonly onChange?: (name: string, state: IncomingHeartbeatStatus['state']) => void
 }
 
 /** The longest time between two checks. Regular checks detect a stall of this process and retry failed writes. */
@@ -39,34 +44,34 @@ const HEARTBEAT_ALERT_RESOLVED =
   'Alertmanager reports that its heartbeat alert is no longer firing: its Prometheus has stopped.'
 
 /** A dead man's switch. It tracks the expected heartbeats and raises alerts when they stop. */
-export class HeartbeatsIn implements Port {
-  readonly #parts: HeartbeatsInParts
+export class HeartbeatMonitor implements Port {
+  readonly #parts: HeartbeatMonitorParts
   readonly #timer: WakeTimer
-  readonly #kept: HeartbeatRowStore
+  readonly #rowStore: HeartbeatRowStore
   readonly #rows = new Map<string, SenderRecord>()
   #expectations = new Map<string, ExpectedSender>()
   /** The label matchers for each sender whose heartbeat arrives as an alert. */
   #alertMatchers: readonly (readonly [ExpectedSender, readonly Matcher[]])[] = []
   /** The time since which the process has been listening without interruption. */
-  #graceFrom: At
+  #listeningSince: At
   #checkedAt: At
-  #emitting: Promise<void> | undefined
+  #emitInFlight: Promise<void> | undefined
   #closed = false
 
-  constructor(parts: HeartbeatsInParts) {
+  constructor(parts: HeartbeatMonitorParts) {
     this.#parts = parts
     this.#timer = new WakeTimer(parts.clock, () => this.#check())
-    this.#kept = new HeartbeatRowStore(parts.store)
-    this.#graceFrom = parts.clock.now()
-    this.#checkedAt = this.#graceFrom
+    this.#rowStore = new HeartbeatRowStore(parts.store)
+    this.#listeningSince = parts.clock.now()
+    this.#checkedAt = this.#listeningSince
   }
 
   /** Restores the state that the previous process stored. */
   start(): void {
     const now = this.#parts.clock.now()
-    this.#graceFrom = now
+    this.#listeningSince = now
     this.#checkedAt = now
-    for (const row of this.#kept.load()) this.#put(afterWatchdogResume(row, now))
+    for (const row of this.#rowStore.load()) this.#updateSender(adjustRecordAfterResume(row, now))
     this.reconfigure(this.#parts.expectations)
   }
 
@@ -82,13 +87,14 @@ export class HeartbeatsIn implements Port {
       return matchers === undefined ? [] : [[expectation, matchers] as const]
     })
     for (const [name, row] of this.#rows) {
-      if (!this.#expectations.has(name)) this.#put(resolveSenderAlerts(row, now.wallMs))
+      if (!this.#expectations.has(name)) this.#updateSender(resolveSenderAlerts(row, now.wallMs))
     }
-    for (const name of this.#expectations.keys()) if (!this.#rows.has(name)) this.#put(newSenderRecord(name, now))
+    for (const name of this.#expectations.keys())
+      if (!this.#rows.has(name)) this.#updateSender(newSenderRecord(name, now))
     this.#check()
   }
 
-  take(name: string, beat: HeartbeatIn, atWallMs: number): AlertAnswer | undefined {
+  take(name: string, beat: IncomingHeartbeat, atWallMs: number): AlertAnswer | undefined {
     const expectation = this.#expectations.get(name)
     if (expectation === undefined) return undefined
     this.#recordHeartbeat(expectation, beat, atWallMs)
@@ -99,7 +105,7 @@ export class HeartbeatsIn implements Port {
   takesAlert(update: AlertUpdate, atWallMs: number): boolean {
     // The watchdog's own alerts never count as heartbeats.
     if (update.source !== 'alertmanager' && update.source !== 'generic') return false
-    const labels = matchedLabels(update)
+    const labels = labelsForMatching(update)
     const signs = this.#alertMatchers.filter(([, matchers]) => matchesAll(matchers, labels))
     if (signs.length === 0) return false
     const well = update.status !== 'resolved'
@@ -109,13 +115,13 @@ export class HeartbeatsIn implements Port {
     return true
   }
 
-  status(): readonly HeartbeatInStatus[] {
+  status(): readonly IncomingHeartbeatStatus[] {
     const now = this.#parts.clock.now()
     return [...this.#expectations.values()].map((expectation) =>
-      statusOf(
+      senderStatusOf(
         expectation,
         this.#rows.get(expectation.name) ?? newSenderRecord(expectation.name, now),
-        this.#graceFrom,
+        this.#listeningSince,
         now,
       ),
     )
@@ -125,11 +131,11 @@ export class HeartbeatsIn implements Port {
   async close(): Promise<void> {
     this.#closed = true
     this.#timer.cancel()
-    await this.#emitting
-    this.#kept.save(this.#rows, true)
+    await this.#emitInFlight
+    this.#rowStore.save(this.#rows, true)
   }
 
-  #recordHeartbeat(expectation: ExpectedSender, beat: HeartbeatIn, atWallMs: number): void {
+  #recordHeartbeat(expectation: ExpectedSender, beat: IncomingHeartbeat, atWallMs: number): void {
     const { name } = expectation
     const now = this.#parts.clock.now()
     this.#detectStall(now)
@@ -138,7 +144,7 @@ export class HeartbeatsIn implements Port {
     // is computed from that.
     const lateMs = Math.max(0, now.wallMs - atWallMs)
     const at: At = { wallMs: now.wallMs - lateMs, bootId: now.bootId, monoMs: now.monoMs - lateMs }
-    this.#put(recordHeartbeat(expectation, row, beat, at))
+    this.#updateSender(recordHeartbeat(expectation, row, beat, at))
   }
 
   #check(): void {
@@ -149,13 +155,16 @@ export class HeartbeatsIn implements Port {
     for (const expectation of this.#expectations.values()) {
       const row = this.#rows.get(expectation.name)
       if (row === undefined) continue
-      const looked = checkForMissing(expectation, row, this.#graceFrom, now)
-      this.#put(looked)
+      const looked = markMissingIfOverdue(expectation, row, this.#listeningSince, now)
+      this.#updateSender(looked)
       if (looked.missing !== undefined) continue
-      nextMs = Math.min(nextMs, Math.max(1, Math.ceil(untilMissingMs(expectation, looked, this.#graceFrom, now))))
+      nextMs = Math.min(
+        nextMs,
+        Math.max(1, Math.ceil(msUntilHeartbeatTimeout(expectation, looked, this.#listeningSince, now))),
+      )
     }
-    this.#timer.in(nextMs)
-    this.#kept.save(this.#rows, false)
+    this.#timer.setAfter(nextMs)
+    this.#rowStore.save(this.#rows, false)
     this.#emitPending()
   }
 
@@ -165,50 +174,50 @@ export class HeartbeatsIn implements Port {
     const quietMs = elapsedMs(this.#checkedAt, now)
     this.#checkedAt = now
     if (quietMs <= limitMs) return
-    this.#graceFrom = now
-    for (const row of this.#rows.values()) this.#put(afterWatchdogResume(row, now))
+    this.#listeningSince = now
+    for (const row of this.#rows.values()) this.#updateSender(adjustRecordAfterResume(row, now))
   }
 
-  #put(row: SenderRecord): void {
+  #updateSender(row: SenderRecord): void {
     const before = this.#rows.get(row.name)
     if (before === row) return
     this.#rows.set(row.name, row)
-    const state = stateOf(row)
-    if (before === undefined || stateOf(before) !== state) this.#parts.onChange?.(row.name, state)
+    const state = senderStateOf(row)
+    if (before === undefined || senderStateOf(before) !== state) this.#parts.onChange?.(row.name, state)
   }
 
   /**
    * Emits the stored pending alerts, one batch at a time. A batch that is not accepted is retried at the next check.
    */
   #emitPending(): void {
-    if (this.#emitting !== undefined) return
+    if (this.#emitInFlight !== undefined) return
     const updates = [...this.#rows.values()].flatMap(({ owed }) => owed)
-    if (updates.length === 0) return this.#forgetGone()
-    this.#emitting = this.#parts
+    if (updates.length === 0) return this.#pruneRemovedSenders()
+    this.#emitInFlight = this.#parts
       .emit(updates)
       .then(
         ({ ok }) => ok,
         () => false,
       )
       .then((ok) => {
-        this.#emitting = undefined
+        this.#emitInFlight = undefined
         if (ok) this.#onEmitted(updates)
       })
   }
 
   #onEmitted(updates: readonly AlertUpdate[]): void {
     const taken = new Set(updates)
-    for (const [name, row] of this.#rows) this.#rows.set(name, withoutSubmitted(row, taken))
-    this.#kept.save(this.#rows, false)
+    for (const [name, row] of this.#rows) this.#rows.set(name, withoutSubmittedUpdates(row, taken))
+    this.#rowStore.save(this.#rows, false)
     // Emit the alerts that were raised while this batch was in flight.
     if (!this.#closed) this.#emitPending()
   }
 
-  #forgetGone(): void {
+  #pruneRemovedSenders(): void {
     for (const [name, { owed }] of this.#rows) {
       if (owed.length === 0 && !this.#expectations.has(name)) this.#rows.delete(name)
     }
-    this.#kept.save(this.#rows, false)
+    this.#rowStore.save(this.#rows, false)
   }
 }
 
@@ -230,7 +239,7 @@ const SAVE_INTERVAL_MS = 10_000
 /** Persists the state of the expected heartbeats. A failed write is retried on the next save. */
 class HeartbeatRowStore {
   readonly #store: AlertStore
-  readonly #written = new Map<string, SenderRecord>()
+  readonly #savedRows = new Map<string, SenderRecord>()
 
   constructor(store: AlertStore) {
     this.#store = store
@@ -240,27 +249,27 @@ class HeartbeatRowStore {
   load(): readonly SenderRecord[] {
     const read = this.#store.transact((rows) => rows.kept('heartbeat'))
     if (!read.ok) return []
-    const found = read.value.flatMap(([name, value]) => (isRow(name, value) ? [value] : []))
-    for (const row of found) this.#written.set(row.name, row)
+    const found = read.value.flatMap(([name, value]) => (isSenderRecord(name, value) ? [value] : []))
+    for (const row of found) this.#savedRows.set(row.name, row)
     return found
   }
 
   /** Saves the changed rows. If `all` is true, it also saves rows in which only the timestamp changed. */
   save(rows: ReadonlyMap<string, SenderRecord>, all: boolean): void {
     const changed = [...rows.values()].filter((row) => this.#needsSaving(row, all))
-    const gone = [...this.#written.keys()].filter((name) => !rows.has(name))
+    const gone = [...this.#savedRows.keys()].filter((name) => !rows.has(name))
     if (changed.length === 0 && gone.length === 0) return
     const { ok } = this.#store.transact((kept) => {
       for (const row of changed) kept.keep('heartbeat', row.name, row)
       for (const name of gone) kept.forget('heartbeat', name)
     })
     if (!ok) return
-    for (const row of changed) this.#written.set(row.name, row)
-    for (const name of gone) this.#written.delete(name)
+    for (const row of changed) this.#savedRows.set(row.name, row)
+    for (const name of gone) this.#savedRows.delete(name)
   }
 
   #needsSaving(row: SenderRecord, all: boolean): boolean {
-    const written = this.#written.get(row.name)
+    const written = this.#savedRows.get(row.name)
     if (written === row) return false
     if (all || written === undefined) return true
     if (written.owed !== row.owed || written.missing !== row.missing || written.ill !== row.ill) return true
@@ -270,21 +279,21 @@ class HeartbeatRowStore {
   }
 }
 
-function isRow(name: string, value: unknown): value is SenderRecord {
+function isSenderRecord(name: string, value: unknown): value is SenderRecord {
   if (typeof value !== 'object' || value === null) return false
   const row = value as Partial<Record<keyof SenderRecord, unknown>>
   return (
     row.name === name &&
-    isAt(row.since) &&
-    (row.last === undefined || isAt(row.last)) &&
-    (row.burst === undefined || isAt(row.burst)) &&
+    isTimestamp(row.since) &&
+    (row.last === undefined || isTimestamp(row.last)) &&
+    (row.burst === undefined || isTimestamp(row.burst)) &&
     Array.isArray(row.intervalsMs) &&
     row.intervalsMs.every((ms) => typeof ms === 'number' && ms >= 0) &&
     Array.isArray(row.owed)
   )
 }
 
-function isAt(value: unknown): value is At {
+function isTimestamp(value: unknown): value is At {
   if (typeof value !== 'object' || value === null) return false
   const { wallMs, bootId, monoMs } = value as Partial<Record<keyof At, unknown>>
   return typeof wallMs === 'number' && typeof bootId === 'string' && typeof monoMs === 'number'

@@ -2,18 +2,18 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { HealthResult } from '../../../core/alerts/heartbeats/proof.ts'
 import { uptimeKumaDriver } from '../../../drivers/heartbeats/uptime-kuma.ts'
-import { wasDown } from '../../../lab/servers/heartbeats/uptime-kuma.ts'
+import { wouldMonitorGoDown } from '../../../lab/servers/heartbeats/uptime-kuma.ts'
 import type { HeartbeatOutcome } from '../../../ports/heartbeat.ts'
 import { ManualClock } from '../../testing/manual-clock.ts'
 import {
-  CALL_LIMIT_MS,
   CHECK_INTERVAL_MS,
   DEBOUNCE_MS,
+  GRACE_AFTER_STALL_MS,
   type HeartbeatFailure,
-  HeartbeatsOut,
+  HeartbeatScheduler,
   MAX_PER_MINUTE,
   RETRY_AFTER_MS,
-  SETTLES_IN_MS,
+  SEND_TIMEOUT_MS,
 } from './heartbeats-out.ts'
 import { FakeSender } from './testing/fake-sender.ts'
 
@@ -28,7 +28,7 @@ function setUp(proof: HealthResult, everyMs = MINUTE, maxPerMinute = MAX_PER_MIN
   const sender = new FakeSender('outside', clock)
   const failing: [string, HeartbeatFailure | undefined][] = []
   const health = { proof }
-  const out = new HeartbeatsOut({
+  const out = new HeartbeatScheduler({
     clock,
     senders: [{ sender, everyMs, maxPerMinute }],
     prove: () => health.proof,
@@ -77,7 +77,7 @@ describe('while the watchdog is healthy', () => {
     }
     await clock.pass(30 * MINUTE)
     expect(heardMs.length).toBeGreaterThan(30)
-    expect(wasDown(heardMs, MINUTE, clock.now().monoMs)).toBe(false)
+    expect(wouldMonitorGoDown(heardMs, MINUTE, clock.now().monoMs)).toBe(false)
     await out.close()
   })
 
@@ -248,7 +248,7 @@ describe('a heartbeat that fails', () => {
     expect(beats().length).toBeGreaterThan(3)
     expect(other.said.filter(({ kind }) => kind === 'beat')).toHaveLength(11)
     expect(failing).toEqual([['outside', { code: 'timeout', sentence: 'the heartbeat timed out' }]])
-    expect(CALL_LIMIT_MS).toBeLessThan(2 * MINUTE)
+    expect(SEND_TIMEOUT_MS).toBeLessThan(2 * MINUTE)
     await out.close()
   })
 
@@ -281,7 +281,7 @@ test('after a stall, bad health is not reported until it could be checked again'
   const { clock, out, health, become, beats } = setUp(HEALTHY)
   await clock.pass(30_000)
   health.proof = ILL
-  await clock.standStill(60 * MINUTE)
+  await clock.simulateStall(60 * MINUTE)
   expect(beats()).toHaveLength(1)
   await clock.pass(30_000)
   become(HEALTHY)
@@ -292,8 +292,8 @@ test('after a stall, bad health is not reported until it could be checked again'
       .map(([well]) => well),
   ).toEqual([true])
   health.proof = ILL
-  await clock.standStill(60 * MINUTE)
-  await clock.pass(SETTLES_IN_MS + CHECK_INTERVAL_MS)
+  await clock.simulateStall(60 * MINUTE)
+  await clock.pass(GRACE_AFTER_STALL_MS + CHECK_INTERVAL_MS)
   expect(beats().at(-1)?.[0]).toBe(false)
   await out.close()
 })

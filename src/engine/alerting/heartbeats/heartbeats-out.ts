@@ -1,10 +1,10 @@
 import type { HealthResult } from '../../../core/alerts/heartbeats/proof.ts'
-import type { HeartbeatOutStatus } from '../../../ports/alerting.ts'
+import type { OutgoingHeartbeatStatus } from '../../../ports/alerting.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../../../ports/heartbeat.ts'
 import { WakeTimer } from '../../wake-timer.ts'
 
-export type HeartbeatOut = {
+export type OutgoingHeartbeat = {
   readonly sender: HeartbeatSender
   readonly everyMs: number
   /** The service's rate limit. It defaults to the strictest limit of all supported services. */
@@ -13,9 +13,9 @@ export type HeartbeatOut = {
 
 export type HeartbeatFailure = { readonly code: string; readonly sentence: string }
 
-type HeartbeatsOutParts = {
+type HeartbeatSchedulerParts = {
   readonly clock: Clock
-  readonly senders: readonly HeartbeatOut[]
+  readonly senders: readonly OutgoingHeartbeat[]
   /** Returns the current health. It must be cheap, because it is called every few seconds. */
   readonly prove: () => HealthResult
   /** The name of this watchdog, which is reported as the sender. */
@@ -34,57 +34,57 @@ export const DEBOUNCE_MS = 250
  * Sends regular heartbeats to external services while the watchdog is verified healthy, and reports at once when it is
  * not.
  */
-export class HeartbeatsOut {
-  readonly #parts: HeartbeatsOutParts
-  readonly #gather: WakeTimer
+export class HeartbeatScheduler {
+  readonly #parts: HeartbeatSchedulerParts
+  readonly #debounceTimer: WakeTimer
   readonly #loops = new Map<string, HeartbeatLoop>()
-  readonly #ending = new Set<Promise<void>>()
-  #gathering = false
+  readonly #closingLoops = new Set<Promise<void>>()
+  #isDebouncing = false
   #started = false
 
-  constructor(parts: HeartbeatsOutParts) {
+  constructor(parts: HeartbeatSchedulerParts) {
     this.#parts = parts
-    this.#gather = new WakeTimer(parts.clock, () => {
-      this.#gathering = false
+    this.#debounceTimer = new WakeTimer(parts.clock, () => {
+      this.#isDebouncing = false
       for (const loop of this.#loops.values()) loop.checkNow()
     })
   }
 
   start(): void {
     this.#started = true
-    for (const out of this.#parts.senders) this.#begin(out, undefined)
+    for (const out of this.#parts.senders) this.#startLoop(out, undefined)
   }
 
   /** Schedules a health check. If the health has changed, a heartbeat is sent immediately. */
   healthMayHaveChanged(): void {
-    if (this.#gathering || !this.#started) return
-    this.#gathering = true
-    this.#gather.in(DEBOUNCE_MS)
+    if (this.#isDebouncing || !this.#started) return
+    this.#isDebouncing = true
+    this.#debounceTimer.setAfter(DEBOUNCE_MS)
   }
 
   /** Replaces the senders. A sender with an existing name inherits the rate limit state of the old one. */
-  reconfigure(senders: readonly HeartbeatOut[]): void {
+  reconfigure(senders: readonly OutgoingHeartbeat[]): void {
     const before = new Map(this.#loops)
     this.#loops.clear()
-    for (const out of senders) this.#begin(out, before.get(out.sender.name))
+    for (const out of senders) this.#startLoop(out, before.get(out.sender.name))
     for (const loop of before.values()) {
-      const ending = loop.close().finally(() => this.#ending.delete(ending))
-      this.#ending.add(ending)
+      const ending = loop.close().finally(() => this.#closingLoops.delete(ending))
+      this.#closingLoops.add(ending)
     }
   }
 
-  status(): readonly HeartbeatOutStatus[] {
+  status(): readonly OutgoingHeartbeatStatus[] {
     return [...this.#loops.values()].map((loop) => loop.status())
   }
 
   /** Stops without a final heartbeat, so that the service correctly notices that the watchdog is gone. */
   async close(): Promise<void> {
-    this.#gather.cancel()
+    this.#debounceTimer.cancel()
     this.#started = false
-    await Promise.all([...this.#ending, ...[...this.#loops.values()].map((loop) => loop.close())])
+    await Promise.all([...this.#closingLoops, ...[...this.#loops.values()].map((loop) => loop.close())])
   }
 
-  #begin(out: HeartbeatOut, before: HeartbeatLoop | undefined): void {
+  #startLoop(out: OutgoingHeartbeat, before: HeartbeatLoop | undefined): void {
     const loop = new HeartbeatLoop(this.#parts, out, before)
     this.#loops.set(out.sender.name, loop)
     loop.start()
@@ -97,21 +97,21 @@ export const CHECK_INTERVAL_MS = 10_000
  * The timeout for sending a heartbeat. It is longer than each sender's own timeout and only catches a sender that
  * hangs.
  */
-export const CALL_LIMIT_MS = 90_000
+export const SEND_TIMEOUT_MS = 90_000
 /** The retry delays after a failed heartbeat. A retry is skipped if the next heartbeat is due first. */
 export const RETRY_AFTER_MS = [2_000, 8_000] as const
 /** If a timer fires later than this, the whole process has stalled. */
 export const STALL_THRESHOLD_MS = 30_000
 /** How long unhealthy results are ignored after the process has stalled, because they may be based on stale data. */
-export const SETTLES_IN_MS = 45_000
+export const GRACE_AFTER_STALL_MS = 45_000
 
 type CallKind = 'start' | 'beat'
 
 /** Sends the heartbeats of one sender sequentially. */
 class HeartbeatLoop {
-  readonly #parts: HeartbeatsOutParts
-  readonly #out: HeartbeatOut
-  readonly #pace: SendRateLimiter
+  readonly #parts: HeartbeatSchedulerParts
+  readonly #heartbeat: OutgoingHeartbeat
+  readonly #rateLimiter: SendRateLimiter
   readonly #closing = new AbortController()
   readonly #sendsStartSignal: boolean
   #running: Promise<void> | undefined
@@ -121,19 +121,19 @@ class HeartbeatLoop {
   /** The health that the last heartbeat reported, whether or not it was delivered. */
   #lastReportedHealthy: boolean | undefined
   /** The number of failed attempts for the current heartbeat. */
-  #failed = 0
+  #failedAttempts = 0
   #retryAtMs: number | undefined
-  #last: { readonly wallMs: number; readonly outcome: HeartbeatOutcome } | undefined
-  #failing: string | undefined
-  #settledAtMs = 0
+  #lastAttempt: { readonly wallMs: number; readonly outcome: HeartbeatOutcome } | undefined
+  #reportedFailureCode: string | undefined
+  #graceEndsAtMs = 0
 
   /** `before` is the loop that this one replaces after a reload. */
-  constructor(parts: HeartbeatsOutParts, out: HeartbeatOut, before: HeartbeatLoop | undefined) {
+  constructor(parts: HeartbeatSchedulerParts, out: OutgoingHeartbeat, before: HeartbeatLoop | undefined) {
     this.#parts = parts
-    this.#out = out
-    this.#pace = before === undefined ? new SendRateLimiter(out.maxPerMinute) : before.#pace
-    this.#last = before === undefined ? undefined : before.#last
-    this.#failing = before === undefined ? undefined : before.#failing
+    this.#heartbeat = out
+    this.#rateLimiter = before === undefined ? new SendRateLimiter(out.maxPerMinute) : before.#rateLimiter
+    this.#lastAttempt = before === undefined ? undefined : before.#lastAttempt
+    this.#reportedFailureCode = before === undefined ? undefined : before.#reportedFailureCode
     this.#sendsStartSignal = before === undefined
     this.#dueMs = parts.clock.now().monoMs
   }
@@ -147,10 +147,10 @@ class HeartbeatLoop {
     this.#sleepAbort.abort()
   }
 
-  status(): HeartbeatOutStatus {
-    const { name, type } = this.#out.sender
-    if (this.#last === undefined) return { name, type }
-    const { wallMs, outcome } = this.#last
+  status(): OutgoingHeartbeatStatus {
+    const { name, type } = this.#heartbeat.sender
+    if (this.#lastAttempt === undefined) return { name, type }
+    const { wallMs, outcome } = this.#lastAttempt
     const words = outcome.ok ? {} : { sentence: outcome.sentence }
     return { name, type, lastSentMs: wallMs, lastOk: outcome.ok, ...words }
   }
@@ -162,12 +162,13 @@ class HeartbeatLoop {
   }
 
   async #run(): Promise<void> {
-    if (this.#sendsStartSignal && this.#out.sender.start !== undefined) await this.#call('start', this.#parts.prove())
+    if (this.#sendsStartSignal && this.#heartbeat.sender.start !== undefined)
+      await this.#call('start', this.#parts.prove())
     while (!this.#closing.signal.aborted) {
       this.#sleepAbort = new AbortController()
       const proof = this.#parts.prove()
       const waitMs = this.#waitMs(proof)
-      if (waitMs <= 0) await this.#beat(proof)
+      if (waitMs <= 0) await this.#sendHeartbeat(proof)
       else await this.#sleep(Math.min(waitMs, CHECK_INTERVAL_MS))
     }
   }
@@ -177,47 +178,47 @@ class HeartbeatLoop {
     const dueMs = clock.now().monoMs + ms
     await clock.sleep(ms, this.#sleepAbort.signal)
     const nowMs = clock.now().monoMs
-    if (nowMs - dueMs > STALL_THRESHOLD_MS * Math.max(1, clock.pace)) this.#settledAtMs = nowMs + SETTLES_IN_MS
+    if (nowMs - dueMs > STALL_THRESHOLD_MS * Math.max(1, clock.pace)) this.#graceEndsAtMs = nowMs + GRACE_AFTER_STALL_MS
   }
 
   /** Returns the time until the next heartbeat, assuming that the health does not change. */
   #waitMs(proof: HealthResult): number {
     const nowMs = this.#parts.clock.now().monoMs
-    if (proof.early || (!proof.well && nowMs < this.#settledAtMs)) return CHECK_INTERVAL_MS
+    if (proof.early || (!proof.well && nowMs < this.#graceEndsAtMs)) return CHECK_INTERVAL_MS
     const changed = this.#lastReportedHealthy !== proof.well
     const wantedMs = changed ? nowMs : Math.min(this.#dueMs, this.#retryAtMs ?? Number.POSITIVE_INFINITY)
-    return Math.max(wantedMs, this.#pace.freeAtMs(nowMs)) - nowMs
+    return Math.max(wantedMs, this.#rateLimiter.nextAllowedMs(nowMs)) - nowMs
   }
 
-  async #beat(proof: HealthResult): Promise<void> {
+  async #sendHeartbeat(proof: HealthResult): Promise<void> {
     const { clock } = this.#parts
     const begunMs = clock.now().monoMs
     const retry = this.#retryAtMs !== undefined && this.#lastReportedHealthy === proof.well && begunMs < this.#dueMs
     if (!retry) {
-      this.#failed = 0
-      this.#dueMs = begunMs + this.#out.everyMs
+      this.#failedAttempts = 0
+      this.#dueMs = begunMs + this.#heartbeat.everyMs
     }
     this.#lastReportedHealthy = proof.well
     this.#retryAtMs = undefined
     const outcome = await this.#call('beat', proof)
     if (this.#closing.signal.aborted) return
-    if (outcome.ok) return this.#delivered()
-    this.#failed += 1
-    const pauseMs = RETRY_AFTER_MS[this.#failed - 1]
+    if (outcome.ok) return this.#reportRecovery()
+    this.#failedAttempts += 1
+    const pauseMs = RETRY_AFTER_MS[this.#failedAttempts - 1]
     const nowMs = clock.now().monoMs
     if (pauseMs !== undefined && nowMs + Math.max(pauseMs, outcome.retryAfterMs ?? 0) < this.#dueMs) {
       this.#retryAtMs = nowMs + pauseMs
       return
     }
-    if (this.#failing === outcome.code) return
-    this.#failing = outcome.code
-    this.#parts.onFailing?.(this.#out.sender.name, { code: outcome.code, sentence: outcome.sentence })
+    if (this.#reportedFailureCode === outcome.code) return
+    this.#reportedFailureCode = outcome.code
+    this.#parts.onFailing?.(this.#heartbeat.sender.name, { code: outcome.code, sentence: outcome.sentence })
   }
 
-  #delivered(): void {
-    if (this.#failing === undefined) return
-    this.#failing = undefined
-    this.#parts.onFailing?.(this.#out.sender.name, undefined)
+  #reportRecovery(): void {
+    if (this.#reportedFailureCode === undefined) return
+    this.#reportedFailureCode = undefined
+    this.#parts.onFailing?.(this.#heartbeat.sender.name, undefined)
   }
 
   async #call(kind: CallKind, proof: HealthResult): Promise<HeartbeatOutcome> {
@@ -226,22 +227,23 @@ class HeartbeatLoop {
     const report = { well: proof.well, reasons: proof.reasons, sender: name }
     const outcome = await this.#callWithTimeout(kind, report)
     const nowMs = clock.now().monoMs
-    if (!outcome.ok && outcome.retryAfterMs !== undefined) this.#pace.holdUntil(nowMs + outcome.retryAfterMs, nowMs)
+    if (!outcome.ok && outcome.retryAfterMs !== undefined)
+      this.#rateLimiter.backOffUntil(nowMs + outcome.retryAfterMs, nowMs)
     if (outcome.ok && outcome.skipped === true) return outcome
-    this.#pace.sent(monoMs)
-    this.#last = { wallMs, outcome }
+    this.#rateLimiter.sent(monoMs)
+    this.#lastAttempt = { wallMs, outcome }
     return outcome
   }
 
   /** Calls the sender with a timeout, so that the call always returns. */
   async #callWithTimeout(kind: CallKind, report: HeartbeatReport): Promise<HeartbeatOutcome> {
-    const { sender } = this.#out
+    const { sender } = this.#heartbeat
     const call = new AbortController()
     const end = () => call.abort()
     this.#closing.signal.addEventListener('abort', end, { once: true })
     if (this.#closing.signal.aborted) end()
     const limit = this.#parts.clock
-      .sleep(CALL_LIMIT_MS, call.signal)
+      .sleep(SEND_TIMEOUT_MS, call.signal)
       .then((): HeartbeatOutcome => ({ ok: false, code: 'timeout', sentence: 'the heartbeat timed out' }))
     const sending = kind === 'start' ? sender.start?.(report, call.signal) : sender.beat(report, call.signal)
     try {
@@ -265,30 +267,30 @@ class HeartbeatLoop {
 export const MAX_PER_MINUTE = 5
 const MINUTE_MS = 60_000
 /** The longest backoff that an external service can impose. */
-const MAX_HOLD_MS = 300_000
+const MAX_BACKOFF_MS = 300_000
 
 /** Limits the rate of one sender. Times are monotonic milliseconds. */
 class SendRateLimiter {
-  readonly #max: number
-  #sentMs: readonly number[] = []
-  #heldUntilMs = 0
+  readonly #maxPerMinute: number
+  #sendTimesMs: readonly number[] = []
+  #backoffUntilMs = 0
 
   constructor(max = MAX_PER_MINUTE) {
-    this.#max = max
+    this.#maxPerMinute = max
   }
 
   sent(atMs: number): void {
-    this.#sentMs = [...this.#sentMs, atMs].slice(-this.#max)
+    this.#sendTimesMs = [...this.#sendTimesMs, atMs].slice(-this.#maxPerMinute)
   }
 
   /** Applies a backoff that the service requested. */
-  holdUntil(atMs: number, nowMs: number): void {
-    this.#heldUntilMs = Math.min(atMs, nowMs + MAX_HOLD_MS)
+  backOffUntil(atMs: number, nowMs: number): void {
+    this.#backoffUntilMs = Math.min(atMs, nowMs + MAX_BACKOFF_MS)
   }
 
-  freeAtMs(nowMs: number): number {
-    const [oldest] = this.#sentMs
-    const full = this.#sentMs.length === this.#max && oldest !== undefined
-    return Math.max(nowMs, this.#heldUntilMs, full ? oldest + MINUTE_MS : 0)
+  nextAllowedMs(nowMs: number): number {
+    const [oldest] = this.#sendTimesMs
+    const full = this.#sendTimesMs.length === this.#maxPerMinute && oldest !== undefined
+    return Math.max(nowMs, this.#backoffUntilMs, full ? oldest + MINUTE_MS : 0)
   }
 }

@@ -5,14 +5,14 @@ import type { HealthResult } from '../../../core/alerts/heartbeats/proof.ts'
 import { healthchecksDriver, schema } from '../../../drivers/heartbeats/healthchecks.ts'
 import { ChannelServer } from '../../../lab/servers/channels/channel-server.ts'
 import { HealthchecksEmulator, type LabCheck } from '../../../lab/servers/heartbeats/healthchecks.ts'
-import { HeartbeatsOut } from './heartbeats-out.ts'
+import { HeartbeatScheduler } from './heartbeats-out.ts'
 
 const UUID = '5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278'
 const HEALTHY: HealthResult = { well: true, early: false, reasons: [] }
 
 let server: ChannelServer
 let check: LabCheck
-let out: HeartbeatsOut
+let out: HeartbeatScheduler
 let proof = HEALTHY
 const failing: (string | undefined)[] = []
 
@@ -23,13 +23,13 @@ beforeEach(async () => {
     saysOkAnyway: false,
     nowMs: () => performance.now(),
   })
-  check = manners.add(UUID, 'watchdog')
+  check = manners.addCheck(UUID, 'watchdog')
   server = await ChannelServer.open(manners)
   const sender = await healthchecksDriver.create('outside', {
     ...schema.parse({ url: { env: 'UNUSED' } }),
     url: new InMemorySecret(`${server.url}/${UUID}`),
   })
-  out = new HeartbeatsOut({
+  out = new HeartbeatScheduler({
     clock: new SystemClock(),
     senders: [{ sender, everyMs: 3_600_000 }],
     prove: () => proof,
@@ -68,7 +68,7 @@ test('an external check goes down with the reasons as soon as health is bad, and
 
 test('a lost ping is sent again', async () => {
   server.mode = 'reset'
-  server.modeCalls = 2
+  server.requestsLeftInMode = 2
   out.start()
   await until(() => check.pings.length === 1)
   expect(check).toMatchObject({ status: 'up', pings: [{ action: 'success' }] })

@@ -8,8 +8,8 @@ import { schema, watchdogDriver } from '../../../drivers/heartbeats/watchdog.ts'
 import type { AlertStore } from '../../../ports/alert-store.ts'
 import type { HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../../../ports/heartbeat.ts'
 import { ManualClock } from '../../testing/manual-clock.ts'
-import { HeartbeatsIn } from './heartbeats-in.ts'
-import { HeartbeatsOut } from './heartbeats-out.ts'
+import { HeartbeatMonitor } from './heartbeats-in.ts'
+import { HeartbeatScheduler } from './heartbeats-out.ts'
 import { FakeRecordStore } from './testing/kept-store.ts'
 
 const MINUTE = 60_000
@@ -19,13 +19,13 @@ const HEALTHY: HealthResult = { well: true, early: false, reasons: [] }
 class Instance {
   readonly emitted: AlertUpdate[] = []
   readonly disk = new FakeRecordStore()
-  readonly in: HeartbeatsIn
-  readonly out: HeartbeatsOut
+  readonly in: HeartbeatMonitor
+  readonly out: HeartbeatScheduler
   proof = HEALTHY
   alive = true
 
   constructor(name: string, clock: ManualClock, expects: string, way: HeartbeatSender) {
-    this.in = new HeartbeatsIn({
+    this.in = new HeartbeatMonitor({
       clock,
       store: this.disk as unknown as AlertStore,
       expectations: [{ name: expects }],
@@ -34,7 +34,7 @@ class Instance {
         return { ok: true }
       },
     })
-    this.out = new HeartbeatsOut({
+    this.out = new HeartbeatScheduler({
       clock,
       senders: [{ sender: way, everyMs: MINUTE }],
       prove: () => this.proof,
@@ -121,7 +121,7 @@ describe('over a socket', () => {
   test('the health of one watchdog reaches the other over a real socket', async () => {
     const clock = new ManualClock()
     const disk = new FakeRecordStore()
-    const expecting = new HeartbeatsIn({
+    const expecting = new HeartbeatMonitor({
       clock,
       store: disk as unknown as AlertStore,
       expectations: [{ name: 'site' }],

@@ -1,22 +1,26 @@
 import type { AlertUpdate, InboxItem } from '../../../core/alert-catalog/types.ts'
-import { isRepeated, withoutOccurrence, withoutSeverity } from '../../../core/alerts/delivery/states.ts'
+import {
+  isResentPeriodically,
+  withoutOccurrenceLabel,
+  withoutSeverityLabel,
+} from '../../../core/alerts/delivery/states.ts'
 import { eventKey } from '../../../core/alerts/incidents/incident.ts'
-import { applyAlertUpdate, applyEcho, applyNote } from '../../../core/alerts/incidents/take-update.ts'
+import { applyAlertUpdate, applyLoopedBackAlert, applyNote } from '../../../core/alerts/incidents/take-update.ts'
 import type { InboxRow } from '../../../ports/alert-store.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { AlertTransaction } from '../ledger.ts'
-import { writeStep } from './incidents.ts'
+import { writeIncidentChange } from './incidents.ts'
 
 const MAX_ROWS = 64
 /** The time limit for processing one batch of inbox rows. */
-const TURN_MS = 4
+const BATCH_TIME_LIMIT_MS = 4
 /** The maximum number of failing rows to skip. More failures than this suggest that the rows are not the cause. */
-const MAX_SKIPPED = 100
+const MAX_SKIPPED_ROWS = 100
 
 /** Processes inbox rows in small batches. A row that fails stays in the inbox and does not block the others. */
 export class InboxProcessor {
   readonly #clock: Clock
-  readonly #skipped = new Set<number>()
+  readonly #skippedRowIds = new Set<number>()
   /** The number of rows that must still be processed individually to find the one that caused an internal error. */
   #rowsToIsolate = 0
   #currentRowId: number | undefined
@@ -36,11 +40,11 @@ export class InboxProcessor {
     // The batch size doubles each time, because a row may hold one alert or fifty, and unprocessed rows must be read
     // again.
     for (let count = 1; count <= MAX_ROWS; count *= 2) {
-      const rows = work.rows.inbox(count + this.#skipped.size).filter(({ id }) => !this.#skipped.has(id))
+      const rows = work.rows.inbox(count + this.#skippedRowIds.size).filter(({ id }) => !this.#skippedRowIds.has(id))
       for (const row of rows) {
         this.#currentRowId = row.id
-        takeRow(work, row)
-        if (this.#rowsToIsolate > 0 || this.#clock.now().monoMs - begunMs > TURN_MS) return true
+        processRow(work, row)
+        if (this.#rowsToIsolate > 0 || this.#clock.now().monoMs - begunMs > BATCH_TIME_LIMIT_MS) return true
       }
       if (rows.length < count) return false
     }
@@ -53,12 +57,12 @@ export class InboxProcessor {
    */
   failed(): number | 'looking' | undefined {
     const at = this.#currentRowId
-    if (at === undefined || this.#skipped.size >= MAX_SKIPPED) return undefined
+    if (at === undefined || this.#skippedRowIds.size >= MAX_SKIPPED_ROWS) return undefined
     if (this.#rowsToIsolate === 0) {
       this.#rowsToIsolate = MAX_ROWS
       return 'looking'
     }
-    this.#skipped.add(at)
+    this.#skippedRowIds.add(at)
     return at
   }
 }
@@ -66,34 +70,34 @@ export class InboxProcessor {
 const MAX_TIMELINE_ENTRIES = 50
 
 /** Turns a row of the inbox into incidents and their events, and removes it. */
-function takeRow(work: AlertTransaction, row: InboxRow): void {
+function processRow(work: AlertTransaction, row: InboxRow): void {
   const heardMs = Math.min(row.receivedMs, work.nowMs)
-  for (const incoming of row.incoming) takeIncoming(work, incoming, heardMs)
+  for (const incoming of row.incoming) processItem(work, incoming, heardMs)
   work.rows.removeInbox([row.id])
 }
 
-function takeIncoming(work: AlertTransaction, incoming: InboxItem, heardMs: number): void {
+function processItem(work: AlertTransaction, incoming: InboxItem, heardMs: number): void {
   const { rows } = work
   if (incoming.kind === 'note') {
     const { host, device } = incoming
     const about = rows.ownIncidentsAbout({ host, device })
-    for (const step of applyNote(incoming, about)) writeStep(work, step, heardMs)
+    for (const step of applyNote(incoming, about)) writeIncidentChange(work, step, heardMs)
     return
   }
   if (incoming.source === 'drill') return work.after(() => work.effects.canaryReturned(incoming))
-  for (const step of stepsOf(work, incoming, heardMs)) writeStep(work, step, heardMs)
+  for (const step of incidentChangesOf(work, incoming, heardMs)) writeIncidentChange(work, step, heardMs)
 }
 
-function stepsOf(work: AlertTransaction, heard: AlertUpdate, heardMs: number) {
+function incidentChangesOf(work: AlertTransaction, heard: AlertUpdate, heardMs: number) {
   const { rows, setup } = work
   const mayReturn = setup.policy.channels.some(({ loops }) => loops)
   const update = mayReturn ? withoutAddedSeverity(rows, heard) : heard
   const { fingerprint, status } = update
-  const bare = withoutOccurrence(heard)
+  const bare = withoutOccurrenceLabel(heard)
   const moment = bare && withoutAddedSeverity(rows, bare)
   const shown = moment && rows.lastIncident(moment.fingerprint)
   if (moment !== undefined && shown !== undefined) {
-    return [applyEcho(moment, shown, rows.timeline(shown.id, MAX_TIMELINE_ENTRIES))]
+    return [applyLoopedBackAlert(moment, shown, rows.timeline(shown.id, MAX_TIMELINE_ENTRIES))]
   }
   const known = {
     firing: rows.firingIncident(fingerprint),
@@ -114,8 +118,8 @@ function stepsOf(work: AlertTransaction, heard: AlertUpdate, heardMs: number) {
  */
 function withoutAddedSeverity(rows: AlertTransaction['rows'], update: AlertUpdate): AlertUpdate {
   if (update.source !== 'alertmanager' || rows.lastIncident(update.fingerprint) !== undefined) return update
-  const bare = withoutSeverity(update)
+  const bare = withoutSeverityLabel(update)
   const known = bare && rows.lastIncident(bare.fingerprint)
-  const isOurs = known !== undefined && isRepeated(known) && known.labels.severity === undefined
+  const isOurs = known !== undefined && isResentPeriodically(known) && known.labels.severity === undefined
   return bare !== undefined && isOurs ? bare : update
 }

@@ -2,22 +2,26 @@ import type { AlertSeverity, Incident } from '../../../core/alert-catalog/types.
 import type { NewIncident } from '../../../core/alerts/incidents/incident.ts'
 import type { MuteCause } from '../../../core/alerts/routing/muting.ts'
 import {
+  findMatchingSilence,
+  inhibitionSourceKeys,
+  inhibitionTargetKeys,
   type ParsedSilence,
   parseSilence,
-  silenceOf,
-  sourceKeys,
-  targetKeys,
 } from '../../../core/alerts/routing/muting.ts'
 import type { Routing } from '../../../core/alerts/routing/routing.ts'
 import type { AlertRows } from '../../../ports/alert-store.ts'
 
-const PAGE = 500
+const PAGE_SIZE = 500
 /** The longest chain of inhibitions to follow. A longer chain is assumed to be a cycle. */
 const MAX_INHIBITION_DEPTH = 8
 /** The maximum number of inhibiting alerts to examine. One match is enough to mute an alert. */
-const MAX_TRIED = 64
+const MAX_SOURCES_EXAMINED = 64
 
-type Firing = { readonly severity: AlertSeverity; readonly keys: readonly string[]; readonly inhibitedBy?: number }
+type CachedFiringIncident = {
+  readonly severity: AlertSeverity
+  readonly keys: readonly string[]
+  readonly inhibitedBy?: number
+}
 
 /**
  * Tracks the silences and inhibiting incidents that mute alerts. It caches only IDs and keys, and reloads them from
@@ -27,8 +31,8 @@ export class Muting {
   #routing: Routing | undefined
   #silences: readonly ParsedSilence[] = []
   #silenceIds: ReadonlySet<number> = new Set()
-  #touched = false
-  readonly #firing = new Map<number, Firing>()
+  #changedInTransaction = false
+  readonly #firing = new Map<number, CachedFiringIncident>()
   readonly #sources = new Map<string, Set<number>>()
 
   get isFresh(): boolean {
@@ -40,12 +44,12 @@ export class Muting {
   }
 
   begin(): void {
-    this.#touched = false
+    this.#changedInTransaction = false
   }
 
   /** Invalidates the cache if it was changed since `begin`, because those changes were not committed. */
   rollBack(): void {
-    if (this.#touched) this.forget()
+    if (this.#changedInTransaction) this.forget()
   }
 
   reload(rows: AlertRows, routing: Routing, nowMs: number): void {
@@ -54,10 +58,10 @@ export class Muting {
     this.#sources.clear()
     let afterId = 0
     for (;;) {
-      const page = rows.firingIncidents(afterId, PAGE)
-      for (const incident of page) this.#put(incident)
+      const page = rows.firingIncidents(afterId, PAGE_SIZE)
+      for (const incident of page) this.#cacheIncident(incident)
       const last = page.at(-1)
-      if (last === undefined || page.length < PAGE) break
+      if (last === undefined || page.length < PAGE_SIZE) break
       afterId = last.id
     }
     this.readSilences(rows, nowMs)
@@ -75,16 +79,16 @@ export class Muting {
 
   /** Updates the cache. It must be called for every incident that is written. */
   note(incident: Incident): void {
-    this.#touched = true
-    this.#put(incident)
+    this.#changedInTransaction = true
+    this.#cacheIncident(incident)
   }
 
-  #put(incident: Incident): void {
+  #cacheIncident(incident: Incident): void {
     const known = this.#firing.get(incident.id)
     for (const key of known?.keys ?? []) this.#removeSource(key, incident.id)
     this.#firing.delete(incident.id)
     if (incident.status !== 'firing' || this.#routing === undefined) return
-    const keys = sourceKeys(this.#routing, incident)
+    const keys = inhibitionSourceKeys(this.#routing, incident)
     const inhibitedBy = incident.muted?.by === 'inhibition' ? incident.muted.id : undefined
     this.#firing.set(incident.id, {
       severity: incident.severity,
@@ -104,7 +108,7 @@ export class Muting {
   }
 
   causeOf(rows: AlertRows, incident: Incident | NewIncident, nowMs: number): MuteCause | undefined {
-    const silence = silenceOf(this.#silences, incident, nowMs)
+    const silence = findMatchingSilence(this.#silences, incident, nowMs)
     if (silence !== undefined) return { by: 'silence', silence }
     const id = this.#sourceOf(incident)
     const source = id === undefined ? undefined : rows.incidents([id])[0]
@@ -122,11 +126,11 @@ export class Muting {
     if (this.#routing === undefined) return undefined
     const own = 'id' in incident ? incident.id : undefined
     let found: number | undefined
-    for (const key of targetKeys(this.#routing, incident)) {
+    for (const key of inhibitionTargetKeys(this.#routing, incident)) {
       let tries = 0
       for (const source of this.#sources.get(key) ?? []) {
         tries += 1
-        if (tries > MAX_TRIED) break
+        if (tries > MAX_SOURCES_EXAMINED) break
         const root = source === own ? undefined : this.#rootOf(source, own)
         if (root === undefined) continue
         // Prefer the incident that already inhibits this one, if it still applies.

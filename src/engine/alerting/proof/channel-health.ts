@@ -18,17 +18,17 @@ export type ChannelHealth = {
   readonly told?: boolean
 }
 
-export const UNTRIED: ChannelHealth = { failures: 0 }
+export const INITIAL_CHANNEL_HEALTH: ChannelHealth = { failures: 0 }
 
 /** A channel is reported once it has been failing for this long. */
-export const FAILING_MS = 900_000
+export const REPORT_FAILING_AFTER_MS = 900_000
 
 /** The failure codes that are caused by the message rather than the channel. */
 const MESSAGE_FAILURE_CODES: readonly string[] = ['rejected', 'too-large', 'aborted']
 
 export type ChannelHealthUpdate = { readonly health: ChannelHealth; readonly observation?: AlertObservation }
 
-export function afterOutcome(
+export function updateChannelHealth(
   channel: string,
   before: ChannelHealth,
   outcome: SendOutcome,
@@ -43,7 +43,7 @@ export function afterOutcome(
   const { code, sentence } = outcome
   const failing = !MESSAGE_FAILURE_CODES.includes(code)
   const failingSinceMs = before.failingSinceMs ?? (failing ? nowMs : undefined)
-  const isLong = failingSinceMs !== undefined && nowMs - failingSinceMs >= FAILING_MS
+  const isLong = failingSinceMs !== undefined && nowMs - failingSinceMs >= REPORT_FAILING_AFTER_MS
   const health: ChannelHealth = {
     ...before,
     failures,
@@ -64,9 +64,9 @@ export function afterOutcome(
  * pause, caused by a wrong clock, is dropped.
  */
 export function parseStoredHealth(value: unknown, nowMs: number, maxPauseMs: number): ChannelHealth {
-  if (typeof value !== 'object' || value === null) return UNTRIED
+  if (typeof value !== 'object' || value === null) return INITIAL_CHANNEL_HEALTH
   const { failures, failingSinceMs, lastDeliveredMs, lastError, pausedUntilMs, told } = value as Partial<ChannelHealth>
-  if (typeof failures !== 'number') return UNTRIED
+  if (typeof failures !== 'number') return INITIAL_CHANNEL_HEALTH
   const paused = typeof pausedUntilMs === 'number' && pausedUntilMs - nowMs <= maxPauseMs
   return {
     failures,
@@ -81,7 +81,7 @@ export function parseStoredHealth(value: unknown, nowMs: number, maxPauseMs: num
 /** The uplink counts as down once nothing has been reachable for this long. */
 const UPLINK_DOWN_MS = 60_000
 /** Delivery attempts older than this are ignored. The limit is longer than the longest retry delay. */
-const RECENT_MS = 1_200_000
+const MAX_ATTEMPT_AGE_MS = 1_200_000
 const UNREACHABLE_CODES: readonly string[] = ['unreachable', 'timeout']
 
 type LastAttempt = { readonly atMs: number; readonly failingSinceMs: number | undefined }
@@ -90,7 +90,7 @@ type LastAttempt = { readonly atMs: number; readonly failingSinceMs: number | un
  * Detects a failure of the watchdog's own uplink: every recently tried external channel has been unreachable for a
  * minute. Times are monotonic.
  */
-export class Uplink {
+export class UplinkMonitor {
   readonly #channels = new Map<string, LastAttempt>()
   /**
    * Whether the uplink is down. It is undefined after a start, because it is unknown what the previous process
@@ -104,7 +104,7 @@ export class Uplink {
     const unreached = !outcome.ok && UNREACHABLE_CODES.includes(outcome.code)
     const failingSinceMs = unreached ? (this.#channels.get(channel.name)?.failingSinceMs ?? nowMs) : undefined
     this.#channels.set(channel.name, { atMs: nowMs, failingSinceMs })
-    const recent = [...this.#channels].filter(([, { atMs }]) => nowMs - atMs < RECENT_MS)
+    const recent = [...this.#channels].filter(([, { atMs }]) => nowMs - atMs < MAX_ATTEMPT_AGE_MS)
     // Any response, even an error, proves that the uplink works.
     if (this.#down !== false && !unreached) {
       this.#down = false
@@ -127,13 +127,13 @@ export class Uplink {
   }
 }
 
-const DEAD_LETTER_EVERY_MS = 3_600_000
+const DEAD_LETTER_REPORT_INTERVAL_MS = 3_600_000
 
 /**
  * Forwards the alert path's observations about itself. Dead letters are reported at most once an hour per channel,
  * because each report may raise an alert that becomes another dead letter.
  */
-export class Observer {
+export class AlertHealthReporter {
   readonly #clock: Clock
   readonly #onObserved: (observation: AlertObservation) => void
   readonly #reportedMs = new Map<string, number>()
@@ -149,7 +149,7 @@ export class Observer {
     if (code === 'dead-letter-gone') this.#reportedMs.delete(channel)
     else if (code === 'dead-letter') {
       const before = this.#reportedMs.get(channel)
-      if (before !== undefined && nowMs - before < DEAD_LETTER_EVERY_MS) return
+      if (before !== undefined && nowMs - before < DEAD_LETTER_REPORT_INTERVAL_MS) return
       this.#reportedMs.set(channel, nowMs)
     }
     this.#onObserved(observation)

@@ -1,11 +1,11 @@
 import type { AlertUpdate } from '../../../core/alert-catalog/types.ts'
-import { canaryMessage } from '../../../core/alerts/delivery/compose.ts'
+import { composeTestMessage } from '../../../core/alerts/delivery/compose.ts'
 import { retryBackoffMs } from '../../../core/alerts/delivery/outcome.ts'
-import { nextMinuteMs } from '../../../core/alerts/routing/routing.ts'
+import { nextTimeOfDayMs } from '../../../core/alerts/routing/routing.ts'
 import { durationText, list } from '../../../core/phrase.ts'
 import type { ChannelTestResult, DrillReport } from '../../../ports/alerting.ts'
 import type { Clock } from '../../../ports/clock.ts'
-import type { Message, ReadBack, SendOutcome } from '../../../ports/notifier.ts'
+import type { Message, ReadBackResult, SendOutcome } from '../../../ports/notifier.ts'
 import type { DirectJob, DirectSender } from '../delivery/direct.ts'
 import type { TransactionRunner } from '../ledger.ts'
 import type { AlertingSetup, AlertObservation, DrillSettings } from '../parts.ts'
@@ -15,7 +15,7 @@ export type DrillParts = {
   readonly clock: Clock
   readonly ledger: TransactionRunner
   readonly setup: () => AlertingSetup
-  readonly canaries: Canaries
+  readonly canaries: TestMessageSender
   readonly random: () => number
   readonly observe: (observation: AlertObservation) => void
   readonly localMinute: (wallMs: number) => number
@@ -30,7 +30,7 @@ type StoredDrillState = {
 
 const DAY_MS = 86_400_000
 /** The delay between startup and the first drill. */
-const SETTLE_MS = 30_000
+const STARTUP_DELAY_MS = 30_000
 const MAX_SLEEP_MS = 3_600_000
 const STORE_KEY = 'state'
 
@@ -39,8 +39,8 @@ export class Drills {
   readonly #parts: DrillParts
   readonly #sleeper: Sleeper
   #settings: DrillSettings | undefined
-  #kept: StoredDrillState = {}
-  #serial = 0
+  #storedState: StoredDrillState = {}
+  #messageCounter = 0
   #running: Promise<DrillReport> | undefined
   #loop: Promise<void> = Promise.resolve()
   #closed = false
@@ -52,24 +52,24 @@ export class Drills {
   }
 
   get last(): DrillReport | undefined {
-    return this.#kept.last
+    return this.#storedState.last
   }
 
   /** The start time of the last drill that succeeded on every channel. */
-  get okMs(): number | undefined {
-    return this.#kept.okMs
+  get lastSuccessMs(): number | undefined {
+    return this.#storedState.okMs
   }
 
   get dueMs(): number | undefined {
-    return this.#settings === undefined ? undefined : this.#kept.dueMs
+    return this.#settings === undefined ? undefined : this.#storedState.dueMs
   }
 
   start(kept: unknown): void {
-    this.#kept = parseDrillState(kept)
+    this.#storedState = parseDrillState(kept)
     this.#loop = this.#run()
   }
 
-  use(settings: DrillSettings | undefined): void {
+  applySettings(settings: DrillSettings | undefined): void {
     this.#settings = settings
     this.#sleeper.wake()
   }
@@ -94,37 +94,39 @@ export class Drills {
 
   /** Sends a test message. Unlike a drill, it is tried only once and its result is not stored. */
   async test(channel: string | undefined): Promise<readonly ChannelTestResult[]> {
-    return Promise.all(this.#channels(channel).map((name) => this.#parts.canaries.leg(name, this.#message('test'), 1)))
+    return Promise.all(
+      this.#channels(channel).map((name) => this.#parts.canaries.leg(name, this.#buildMessage('test'), 1)),
+    )
   }
 
   async #run(): Promise<void> {
-    await this.#sleeper.sleep(SETTLE_MS)
+    await this.#sleeper.sleep(STARTUP_DELAY_MS)
     while (!this.#closed) {
       this.#sleeper.arm()
       const nowMs = this.#parts.ledger.nowMs()
-      const dueMs = this.#due(nowMs)
+      const dueMs = this.#scheduledDrillMs(nowMs)
       if (dueMs !== undefined && dueMs <= nowMs) await this.drill(undefined)
       else await this.#sleeper.sleep(Math.min(MAX_SLEEP_MS, (dueMs ?? Number.POSITIVE_INFINITY) - nowMs))
     }
   }
 
   /** Returns the stored time of the next drill, or a new time if the stored one is later than the settings allow. */
-  #due(nowMs: number): number | undefined {
+  #scheduledDrillMs(nowMs: number): number | undefined {
     const settings = this.#settings
     if (settings === undefined || this.#channels(undefined).length === 0) return undefined
-    const { dueMs } = this.#kept
+    const { dueMs } = this.#storedState
     const atMostMs = nowMs + settings.everyMs + (settings.atMinute === undefined ? 0 : DAY_MS)
     if (dueMs !== undefined && dueMs <= atMostMs) return dueMs
-    const next = this.#nextMs(settings, nowMs)
-    this.#keep({ ...this.#kept, dueMs: next })
+    const next = this.#nextDrillMs(settings, nowMs)
+    this.#saveState({ ...this.#storedState, dueMs: next })
     return next
   }
 
-  #nextMs({ everyMs, atMinute }: DrillSettings, nowMs: number): number {
+  #nextDrillMs({ everyMs, atMinute }: DrillSettings, nowMs: number): number {
     if (atMinute === undefined) return nowMs + everyMs
     // Choose the day on which the configured time is closest to one interval from now.
     const earliestMs = nowMs + Math.max(0, everyMs - DAY_MS / 2)
-    return nextMinuteMs(atMinute, this.#parts.localMinute(earliestMs), earliestMs)
+    return nextTimeOfDayMs(atMinute, this.#parts.localMinute(earliestMs), earliestMs)
   }
 
   async #runFullDrill(): Promise<DrillReport> {
@@ -132,12 +134,12 @@ export class Drills {
     const nowMs = this.#parts.ledger.nowMs()
     // The next due time is stored first, so that a drill that crashes the process does not run again right after the
     // restart.
-    if (settings !== undefined) this.#keep({ ...this.#kept, dueMs: this.#nextMs(settings, nowMs) })
+    if (settings !== undefined) this.#saveState({ ...this.#storedState, dueMs: this.#nextDrillMs(settings, nowMs) })
     const report = await this.#drillChannels(this.#channels(undefined))
     if (this.#closed) return report
-    const { failed: before } = this.#kept
-    this.#keep({
-      ...this.#kept,
+    const { failed: before } = this.#storedState
+    this.#saveState({
+      ...this.#storedState,
       last: report,
       failed: !report.ok,
       ...(report.ok ? { okMs: report.startedMs } : {}),
@@ -149,17 +151,19 @@ export class Drills {
 
   async #drillChannels(channels: readonly string[]): Promise<DrillReport> {
     const startedMs = this.#parts.ledger.nowMs()
-    const legs = await Promise.all(channels.map((channel) => this.#parts.canaries.leg(channel, this.#message('drill'))))
+    const legs = await Promise.all(
+      channels.map((channel) => this.#parts.canaries.leg(channel, this.#buildMessage('drill'))),
+    )
     return { startedMs, ok: legs.length > 0 && legs.every(({ ok }) => ok), legs }
   }
 
-  #message(kind: 'drill' | 'test') {
+  #buildMessage(kind: 'drill' | 'test') {
     const nowMs = this.#parts.ledger.nowMs()
-    this.#serial += 1
+    this.#messageCounter += 1
     const chance = Math.floor(this.#parts.random() * 0xffff_ffff).toString(36)
-    return canaryMessage(
+    return composeTestMessage(
       kind,
-      `${Math.round(nowMs).toString(36)}-${this.#serial}-${chance}`,
+      `${Math.round(nowMs).toString(36)}-${this.#messageCounter}-${chance}`,
       this.#parts.setup().speaker,
       nowMs,
     )
@@ -175,8 +179,8 @@ export class Drills {
    * Stores the drill state. If the write fails, the state stays in memory, and a separate alert reports the storage
    * failure.
    */
-  #keep(kept: StoredDrillState): void {
-    this.#kept = kept
+  #saveState(kept: StoredDrillState): void {
+    this.#storedState = kept
     this.#parts.ledger.run((work) => work.rows.keep('drill', STORE_KEY, kept))
   }
 }
@@ -202,7 +206,7 @@ function parseDrillState(value: unknown): StoredDrillState {
   }
 }
 
-export type CanaryParts = {
+export type TestMessageSenderParts = {
   readonly clock: Clock
   readonly random: () => number
   /** Queues a job for a channel. Returns false if its queue is full, and undefined if there is no such channel. */
@@ -212,41 +216,42 @@ export type CanaryParts = {
 }
 
 /** A drill alert that was sent to Alertmanager must come back within this time. */
-const RETURN_MS = 120_000
+const ROUND_TRIP_TIMEOUT_MS = 120_000
 const MAX_TRIES = 3
 const MAX_WAIT_MS = 60_000
 
-type CanaryAttempt = { readonly outcome: SendOutcome; readonly found: ReadBack | undefined }
+type TestMessageAttempt = { readonly outcome: SendOutcome; readonly found: ReadBackResult | undefined }
 
 /** Sends drill and test messages through channels, and reports each result and how it was verified. */
-export class Canaries {
-  readonly #parts: CanaryParts
+export class TestMessageSender {
+  readonly #parts: TestMessageSenderParts
   /** The callbacks for drill alerts that are expected back through the webhook, keyed by message key. */
-  readonly #awaited = new Map<string, () => void>()
+  readonly #pendingRoundTrips = new Map<string, () => void>()
 
-  constructor(parts: CanaryParts) {
+  constructor(parts: TestMessageSenderParts) {
     this.#parts = parts
   }
 
   /** Handles a drill alert that came back through the webhook. */
-  returned({ labels }: AlertUpdate): void {
-    this.#awaited.get(labels.drill_id ?? '')?.()
+  handleReturnedAlert({ labels }: AlertUpdate): void {
+    this.#pendingRoundTrips.get(labels.drill_id ?? '')?.()
   }
 
   /** Sends a message through one channel, with up to `tries` attempts if the failure is temporary. Never rejects. */
   async leg(channel: string, message: Message, tries = MAX_TRIES): Promise<ChannelTestResult> {
     const { clock, loops } = this.#parts
     const begunMs = clock.now().monoMs
-    const returned = loops(channel) && message.kind === 'drill' ? this.#await(message.key) : undefined
+    const returned = loops(channel) && message.kind === 'drill' ? this.#waitForRoundTrip(message.key) : undefined
     try {
       const sent = await this.#send(channel, message, tries)
       if (typeof sent === 'string') return { channel, ok: false, sentence: sent }
       if (!sent.outcome.ok) return { channel, ok: false, sentence: sent.outcome.sentence }
-      const accepted = this.#took(begunMs)
+      const accepted = this.#elapsedSinceMs(begunMs)
       const { note } = sent.outcome
-      if (returned === undefined) return withNote(acceptedResult(channel, sent.found, accepted), note)
-      if (await returned.promise) return withNote(returnedResult(channel, this.#took(begunMs)), note)
-      const sentence = `The test alert was accepted but did not come back through the webhook within ${durationText(RETURN_MS)}.`
+      if (returned === undefined) return withPartialDeliveryNote(acceptedResult(channel, sent.found, accepted), note)
+      if (await returned.promise)
+        return withPartialDeliveryNote(roundTripResult(channel, this.#elapsedSinceMs(begunMs)), note)
+      const sentence = `The test alert was accepted but did not come back through the webhook within ${durationText(ROUND_TRIP_TIMEOUT_MS)}.`
       return { channel, ok: false, sentence }
     } finally {
       returned?.forget()
@@ -254,33 +259,33 @@ export class Canaries {
   }
 
   /** Waits for a drill alert to come back. The promise resolves to false on timeout. */
-  #await(key: string): { readonly promise: Promise<boolean>; readonly forget: () => void } {
+  #waitForRoundTrip(key: string): { readonly promise: Promise<boolean>; readonly forget: () => void } {
     const ended = new AbortController()
     const promise = new Promise<boolean>((resolve) => {
-      this.#awaited.set(key, () => resolve(true))
+      this.#pendingRoundTrips.set(key, () => resolve(true))
       void this.#parts.clock
-        .sleep(RETURN_MS, AbortSignal.any([ended.signal, this.#parts.closing]))
+        .sleep(ROUND_TRIP_TIMEOUT_MS, AbortSignal.any([ended.signal, this.#parts.closing]))
         .then(() => resolve(false))
     })
     const forget = () => {
-      this.#awaited.delete(key)
+      this.#pendingRoundTrips.delete(key)
       ended.abort()
     }
     return { promise, forget }
   }
 
-  async #send(channel: string, message: Message, tries: number): Promise<CanaryAttempt | string> {
-    let last: CanaryAttempt | string = 'The message was not sent.'
+  async #send(channel: string, message: Message, tries: number): Promise<TestMessageAttempt | string> {
+    let last: TestMessageAttempt | string = 'The message was not sent.'
     let inMs = 0
     for (let attempt = 1; attempt <= tries; attempt += 1) {
-      last = await this.#try(channel, message, inMs)
+      last = await this.#sendOnce(channel, message, inMs)
       if (typeof last === 'string' || last.outcome.ok || last.outcome.advice !== 'later') return last
       inMs = Math.min(MAX_WAIT_MS, retryBackoffMs(attempt, this.#parts.random(), last.outcome.retryAfterMs))
     }
     return last
   }
 
-  #try(channel: string, message: Message, inMs: number): Promise<CanaryAttempt | string> {
+  #sendOnce(channel: string, message: Message, inMs: number): Promise<TestMessageAttempt | string> {
     return new Promise((resolve) => {
       const given = this.#parts.give(channel, {
         notBeforeMs: this.#parts.clock.now().monoMs + inMs,
@@ -295,23 +300,23 @@ export class Canaries {
     })
   }
 
-  #took(begunMs: number): number {
+  #elapsedSinceMs(begunMs: number): number {
     return Math.round(this.#parts.clock.now().monoMs - begunMs)
   }
 }
 
-async function sendAndReadBack(message: Message, line: DirectSender): Promise<CanaryAttempt> {
+async function sendAndReadBack(message: Message, line: DirectSender): Promise<TestMessageAttempt> {
   const outcome = await line.send({ message, plain: false })
   const ref = outcome.ok ? outcome.ref : undefined
   return { outcome, found: ref === undefined ? undefined : await line.readBack?.(ref) }
 }
 
 /** Appends the note about a partial delivery to a successful result. */
-function withNote(leg: ChannelTestResult, note: string | undefined): ChannelTestResult {
+function withPartialDeliveryNote(leg: ChannelTestResult, note: string | undefined): ChannelTestResult {
   return note === undefined ? leg : { ...leg, sentence: `${leg.sentence} However, ${note}.` }
 }
 
-function acceptedResult(channel: string, found: ReadBack | undefined, latencyMs: number): ChannelTestResult {
+function acceptedResult(channel: string, found: ReadBackResult | undefined, latencyMs: number): ChannelTestResult {
   if (found?.ok === true && !found.found) {
     return { channel, ok: false, latencyMs, sentence: 'It was accepted but cannot be found in the channel.' }
   }
@@ -334,7 +339,7 @@ function acceptedResult(channel: string, found: ReadBack | undefined, latencyMs:
   }
 }
 
-function returnedResult(channel: string, latencyMs: number): ChannelTestResult {
+function roundTripResult(channel: string, latencyMs: number): ChannelTestResult {
   return {
     channel,
     ok: true,

@@ -1,8 +1,8 @@
-import { type LabSpec, lab, lrm } from '../../../core/cluster/testing/lab.ts'
+import { buildClusterViews, lrm, type TestClusterSpec } from '../../../core/cluster/testing/lab.ts'
 import type { ClusterViews } from '../../../core/cluster/types.ts'
 import type { ClusterAction } from '../../../core/state/features/cluster-actions.ts'
 import type { Clock } from '../../../ports/clock.ts'
-import type { ApiOutcome, JournalPart } from '../../../ports/cluster.ts'
+import type { ApiOutcome, JournalExcerpt } from '../../../ports/cluster.ts'
 import type { WritableCluster } from '../../../ports/write-access.ts'
 
 const NOT_SUPPORTED = { ok: false, code: 'not-supported', sentence: 'This test asks for nothing like it.' } as const
@@ -12,16 +12,16 @@ export class HaCluster implements WritableCluster {
   readonly cluster = 'home'
   armed: 'armed' | 'standby' | 'disarming' | 'disarmed' | 'unknown' = 'armed'
   services: readonly string[] = ['vm:100']
-  moving: string | undefined
+  serviceState: string | undefined
   holding: string[] = ['pve1', 'pve2']
   /** Simulates an LRM that waits for a worker that never ends. */
   stuck = false
-  specs: NonNullable<LabSpec['specs']> = {}
+  specs: NonNullable<TestClusterSpec['specs']> = {}
   lines: readonly string[] = []
   readonly asked: string[] = []
   /** The failures to return for the next requests, instead of applying them. */
-  fails: ApiOutcome<undefined>[] = []
-  onAsk: (what: string) => void = () => {}
+  queuedFailures: ApiOutcome<undefined>[] = []
+  onRequest: (what: string) => void = () => {}
   readonly #clock: Clock
 
   constructor(clock: Clock) {
@@ -30,7 +30,7 @@ export class HaCluster implements WritableCluster {
 
   views(): ClusterViews {
     const nodes = ['pve1', 'pve2', 'pve3']
-    return lab({
+    return buildClusterViews({
       now: this.#clock.now(),
       specs: this.specs,
       ha: {
@@ -39,7 +39,7 @@ export class HaCluster implements WritableCluster {
           ...lrm(node),
           watchdog: this.holding.includes(node) ? ('active' as const) : ('standby' as const),
         })),
-        services: this.services.map((sid) => ({ sid, node: 'pve1', state: this.moving ?? 'started' })),
+        services: this.services.map((sid) => ({ sid, node: 'pve1', state: this.serviceState ?? 'started' })),
       },
     })
   }
@@ -56,20 +56,20 @@ export class HaCluster implements WritableCluster {
   }
 
   async #disarm(mode: 'freeze' | 'ignore'): Promise<ApiOutcome<undefined>> {
-    return this.#ask(`disarm ${mode}`, () => {
+    return this.#handleRequest(`disarm ${mode}`, () => {
       this.armed = 'disarming'
     })
   }
 
   async #arm(): Promise<ApiOutcome<undefined>> {
-    return this.#ask('arm', () => {
+    return this.#handleRequest('arm', () => {
       this.armed = 'armed'
       this.holding = ['pve1', 'pve2']
     })
   }
 
   /** Returns a view of this cluster for a process that may be killed. The actions of a dead process never arrive. */
-  through(alive: () => boolean): WritableCluster {
+  clientForProcess(alive: () => boolean): WritableCluster {
     const never = new Promise<never>(() => {})
     return {
       cluster: this.cluster,
@@ -89,16 +89,16 @@ export class HaCluster implements WritableCluster {
     }
   }
 
-  #ask(what: string, does: () => void): ApiOutcome<undefined> {
-    this.onAsk(what)
+  #handleRequest(what: string, does: () => void): ApiOutcome<undefined> {
+    this.onRequest(what)
     this.asked.push(what)
-    const failure = this.fails.shift()
+    const failure = this.queuedFailures.shift()
     if (failure !== undefined && !failure.ok) return failure
     does()
     return { ok: true, value: undefined }
   }
 
-  async journal(): Promise<ApiOutcome<JournalPart>> {
+  async journal(): Promise<ApiOutcome<JournalExcerpt>> {
     return { ok: true, value: { lines: this.lines, truncated: false } }
   }
   endpoints = () => []

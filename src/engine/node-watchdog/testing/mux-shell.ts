@@ -1,14 +1,14 @@
 import type { NodeWatchdogFacts } from '../../../core/node-watchdog/inspection.ts'
-import { inside } from '../../../core/node-watchdog/testing/observations.ts'
+import { nodeFactsFixture } from '../../../core/node-watchdog/testing/observations.ts'
 import type { NodeCommand, NodeShell } from '../../../ports/node-shell.ts'
 
 /** A fake shell on one node, which applies commands to its watchdog-mux and records them. */
-export class MuxShell implements NodeShell {
+export class FakeWatchdogMuxShell implements NodeShell {
   readonly cluster = 'home'
   running = true
   masked = false
   module = true
-  readonly acts: NodeCommand[] = []
+  readonly commandsRun: NodeCommand[] = []
   refuses: NodeCommand | undefined
   more: () => Partial<NodeWatchdogFacts> = () => ({})
 
@@ -23,7 +23,7 @@ export class MuxShell implements NodeShell {
       active: this.running ? 'active' : 'inactive',
       pid: this.running ? 77 : 0,
     }
-    const facts = inside({
+    const facts = nodeFactsFixture({
       ...(this.running ? {} : closed),
       deviceNode: this.module,
       modules: this.module ? [{ name: 'softdog', parameters: {} }] : [],
@@ -34,7 +34,7 @@ export class MuxShell implements NodeShell {
   }
 
   async act(_node: string, act: NodeCommand) {
-    this.acts.push(act)
+    this.commandsRun.push(act)
     if (this.refuses === act) {
       return { ok: false, code: 'refused', sentence: 'pve1 refused.', mayHaveHappened: false } as const
     }

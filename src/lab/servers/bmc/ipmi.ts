@@ -5,7 +5,7 @@ import type { Outlet } from '../../world/index.ts'
 import { SwitchServer } from '../switches/switch-server.ts'
 import { type Bmc, RmcpSessions } from './rmcp-sessions.ts'
 
-const RMCP_IPMI = Buffer.of(6, 0, 0xff, 7)
+const RMCP_IPMI_HEADER = Buffer.of(6, 0, 0xff, 7)
 const FORMAT_RMCP_PLUS = 6
 /** Each value holds the network function in its high byte and the command in its low byte. */
 const COMMAND = {
@@ -17,7 +17,7 @@ const COMMAND = {
   setPrivilege: 0x063b,
   closeSession: 0x063c,
 }
-const OK = 0
+const COMPLETION_OK = 0
 const INVALID_COMMAND = 0xc1
 
 /**
@@ -29,7 +29,7 @@ export class IpmiServer extends SwitchServer implements Bmc {
   otherSuite: Bmc['otherSuite'] = 'unknown'
   privilege = 3
   /** The completion code of Get System GUID. */
-  guidStatus = OK
+  guidStatus = COMPLETION_OK
   readonly #sessions = new RmcpSessions(this)
   readonly #udp = createSocket('udp4')
 
@@ -50,8 +50,8 @@ export class IpmiServer extends SwitchServer implements Bmc {
     await once(this.#udp.bind(port, address), 'listening')
     await super.listen(address, 0)
     this.#udp.on('message', (datagram, from) => {
-      const answer = this.exchange(() => this.#answer(datagram))
-      if (answer !== undefined) this.#udp.send([RMCP_IPMI, answer], from.port, from.address, () => {})
+      const answer = this.exchange(() => this.#handleDatagram(datagram))
+      if (answer !== undefined) this.#udp.send([RMCP_IPMI_HEADER, answer], from.port, from.address, () => {})
     })
     return this
   }
@@ -69,13 +69,13 @@ export class IpmiServer extends SwitchServer implements Bmc {
     socket.destroy()
   }
 
-  #answer(datagram: Buffer): Buffer | undefined {
-    if (!datagram.subarray(0, 4).equals(RMCP_IPMI)) return undefined
+  #handleDatagram(datagram: Buffer): Buffer | undefined {
+    if (!datagram.subarray(0, 4).equals(RMCP_IPMI_HEADER)) return undefined
     const packet = datagram.subarray(4)
     try {
       if (packet[0] !== FORMAT_RMCP_PLUS) return respondWithoutSession(packet.subarray(10))
       return this.#sessions.answer(packet, (message) =>
-        respond(message, this.#execute(commandOf(message), message.readUInt8(6))),
+        buildResponse(message, this.#execute(commandOf(message), message.readUInt8(6))),
       )
     } catch {
       // A real BMC drops packets that it cannot parse.
@@ -87,19 +87,19 @@ export class IpmiServer extends SwitchServer implements Bmc {
     const chassis = this.site.strip.outlets[0] as Outlet
     switch (command) {
       case COMMAND.chassisStatus:
-        return [OK, Number(chassis.on), 0, 0]
+        return [COMPLETION_OK, Number(chassis.on), 0, 0]
       case COMMAND.chassisControl:
         if (argument > 1) return [INVALID_COMMAND]
         this.switchRelay(chassis, argument === 1)
-        return [OK]
+        return [COMPLETION_OK]
       case COMMAND.deviceId:
-        return [OK, 0x20, 1, 1, 0, 2, 0x80, 0, 0, 0, 0, 0]
+        return [COMPLETION_OK, 0x20, 1, 1, 0, 2, 0x80, 0, 0, 0, 0, 0]
       case COMMAND.systemGuid:
-        return this.guidStatus === OK ? [OK, ...this.guid] : [this.guidStatus]
+        return this.guidStatus === COMPLETION_OK ? [COMPLETION_OK, ...this.guid] : [this.guidStatus]
       case COMMAND.setPrivilege:
-        return [OK, argument]
+        return [COMPLETION_OK, argument]
       case COMMAND.closeSession:
-        return [OK]
+        return [COMPLETION_OK]
       default:
         return [INVALID_COMMAND]
     }
@@ -114,12 +114,12 @@ const commandOf = (message: Buffer): number => ((message.readUInt8(1) >> 2) << 8
  */
 function respondWithoutSession(message: Buffer): Buffer | undefined {
   if (commandOf(message) !== COMMAND.capabilities) return undefined
-  const response = respond(message, [OK, 1, 0x80, 0x04, 0x02, 0, 0, 0, 0])
+  const response = buildResponse(message, [COMPLETION_OK, 1, 0x80, 0x04, 0x02, 0, 0, 0, 0])
   return Buffer.concat([Buffer.alloc(9), Buffer.of(response.length), response])
 }
 
 /** Builds a response, which swaps the request's addresses and uses the next network function. */
-function respond(request: Buffer, data: readonly number[]): Buffer {
+function buildResponse(request: Buffer, data: readonly number[]): Buffer {
   const [responder = 0, netFn = 0, , requester = 0, sequence = 0, command = 0] = request
   const summed = (bytes: number[]) => [...bytes, -bytes.reduce((sum, byte) => sum + byte) & 0xff]
   return Buffer.from([...summed([requester, netFn + 4]), ...summed([responder, sequence, command, ...data])])

@@ -4,14 +4,14 @@ import { createSecureContext, TLSSocket } from 'node:tls'
 import { parseJsonObject } from '../../../core/json.ts'
 import type { Outlet } from '../../world/index.ts'
 import { LAB_CERTIFICATE, LAB_KEY } from '../certificate.ts'
-import { HttpSwitchServer, type SwitchAnswer, type SwitchRequest } from '../switches/switch-server.ts'
+import { HttpSwitchServer, type SwitchRequest, type SwitchResponse } from '../switches/switch-server.ts'
 
-const SYSTEMS = '/redfish/v1/Systems'
-const RESET = '/Actions/ComputerSystem.Reset'
+const SYSTEMS_PATH = '/redfish/v1/Systems'
+const RESET_ACTION_PATH = '/Actions/ComputerSystem.Reset'
 
-const pathOf = ({ index }: Outlet) => `${SYSTEMS}/Node${index + 1}`
+const systemPath = ({ index }: Outlet) => `${SYSTEMS_PATH}/Node${index + 1}`
 
-function error(status: number, message: string): SwitchAnswer {
+function errorResponse(status: number, message: string): SwitchResponse {
   const details = [{ MessageId: `Base.1.8.${message}` }]
   return { status, body: { error: { code: 'Base.1.8.GeneralError', '@Message.ExtendedInfo': details } } }
 }
@@ -55,25 +55,25 @@ export class RedfishServer extends HttpSwitchServer {
     super.serve(new TLSSocket(socket, { isServer: true, secureContext: this.#secureContext }))
   }
 
-  protected answer(request: SwitchRequest): SwitchAnswer {
+  protected answer(request: SwitchRequest): SwitchResponse {
     const { method, url, headers } = request
     const path = url.pathname.replace(/\/$/, '')
     if (headers.authorization !== undefined) this.logins += 1
     const location = this.redirect(url.pathname)
     if (location !== undefined) return { status: 308, headers: { location }, body: '' }
-    if (method !== (path.endsWith(RESET) ? 'POST' : 'GET')) return error(405, 'OperationNotAllowed')
-    if (path === '/redfish/v1') return { body: this.#root() }
+    if (method !== (path.endsWith(RESET_ACTION_PATH) ? 'POST' : 'GET')) return errorResponse(405, 'OperationNotAllowed')
+    if (path === '/redfish/v1') return { body: this.#serviceRoot() }
     if (!this.#isAuthorized(headers.authorization)) {
-      return { ...error(401, 'NoValidSession'), headers: { 'www-authenticate': 'Basic realm="Redfish"' } }
+      return { ...errorResponse(401, 'NoValidSession'), headers: { 'www-authenticate': 'Basic realm="Redfish"' } }
     }
     const systems = this.site.strip.outlets.slice(0, this.systemCount)
-    if (path === SYSTEMS) {
-      const members = systems.map((system) => ({ '@odata.id': pathOf(system) }))
-      return { body: { '@odata.id': SYSTEMS, 'Members@odata.count': members.length, Members: members } }
+    if (path === SYSTEMS_PATH) {
+      const members = systems.map((system) => ({ '@odata.id': systemPath(system) }))
+      return { body: { '@odata.id': SYSTEMS_PATH, 'Members@odata.count': members.length, Members: members } }
     }
-    const system = systems.find((each) => [pathOf(each), pathOf(each) + RESET].includes(path))
-    if (system === undefined) return error(404, 'ResourceMissingAtURI')
-    return method === 'GET' ? { body: this.#system(system) } : this.#reset(system, request)
+    const system = systems.find((each) => [systemPath(each), systemPath(each) + RESET_ACTION_PATH].includes(path))
+    if (system === undefined) return errorResponse(404, 'ResourceMissingAtURI')
+    return method === 'GET' ? { body: this.#systemResource(system) } : this.#handleReset(system, request)
   }
 
   #isAuthorized(authorization = ''): boolean {
@@ -81,21 +81,21 @@ export class RedfishServer extends HttpSwitchServer {
     return this.login === undefined || given === `${this.login.username}:${this.login.password}`
   }
 
-  #root(): object {
+  #serviceRoot(): object {
     return {
       '@odata.type': '#ServiceRoot.v1_15_0.ServiceRoot',
       '@odata.id': '/redfish/v1/',
       Id: 'RootService',
       RedfishVersion: '1.15.0',
       UUID: this.site.strip.deviceId.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, '$1-$2-$3-$4-$5'),
-      Systems: { '@odata.id': SYSTEMS },
+      Systems: { '@odata.id': SYSTEMS_PATH },
     }
   }
 
-  #system(system: Outlet): object {
+  #systemResource(system: Outlet): object {
     return {
       '@odata.type': '#ComputerSystem.v1_20_0.ComputerSystem',
-      '@odata.id': pathOf(system),
+      '@odata.id': systemPath(system),
       Id: `Node${system.index + 1}`,
       SystemType: 'Physical',
       Manufacturer: 'Contoso',
@@ -104,7 +104,7 @@ export class RedfishServer extends HttpSwitchServer {
       PowerState: system.on ? 'On' : 'Off',
       Actions: {
         '#ComputerSystem.Reset': {
-          target: pathOf(system) + RESET,
+          target: systemPath(system) + RESET_ACTION_PATH,
           'ResetType@Redfish.AllowableValues': this.resetTypes,
         },
       },
@@ -112,14 +112,14 @@ export class RedfishServer extends HttpSwitchServer {
     }
   }
 
-  #reset(system: Outlet, { headers, body }: SwitchRequest): SwitchAnswer {
-    if (this.role === 'ReadOnly') return error(403, 'InsufficientPrivilege')
-    if (!headers['content-type']?.startsWith('application/json')) return error(415, 'UnrecognizedRequestBody')
+  #handleReset(system: Outlet, { headers, body }: SwitchRequest): SwitchResponse {
+    if (this.role === 'ReadOnly') return errorResponse(403, 'InsufficientPrivilege')
+    if (!headers['content-type']?.startsWith('application/json')) return errorResponse(415, 'UnrecognizedRequestBody')
     const type = String(parseJsonObject(body)?.ResetType)
-    if (!this.resetTypes.includes(type)) return error(400, 'ActionParameterNotSupported')
+    if (!this.resetTypes.includes(type)) return errorResponse(400, 'ActionParameterNotSupported')
     // The other reset types have no effect on a hung host, so its power stays on.
     const on = { On: true, ForceOn: true, ForceOff: false }[type]
-    if (on === system.on) return error(409, 'NoOperation')
+    if (on === system.on) return errorResponse(409, 'NoOperation')
     if (on !== undefined) this.switchRelay(system, on)
     return { status: 204, body: '' }
   }

@@ -4,12 +4,12 @@ import type { Login } from '../switches/switch-server.ts'
 /**
  * For each cipher suite: its authentication, integrity and confidentiality algorithms, its hash, and its MAC length.
  */
-const SUITES = {
+const CIPHER_SUITES = {
   3: { algorithms: [1, 1, 1], hash: 'sha1', checkBytes: 12 },
   17: { algorithms: [3, 4, 1], hash: 'sha256', checkBytes: 16 },
 }
-const PAYLOAD = { openSession: 0x10, rakp1: 0x12, rakp3: 0x14, sealedMessage: 0xc0 }
-const STATUS = {
+const PAYLOAD_TYPE = { openSession: 0x10, rakp1: 0x12, rakp3: 0x14, sealedMessage: 0xc0 }
+const RAKP_STATUS = {
   ok: 0,
   invalidRole: 0x09,
   unauthorizedRole: 0x0a,
@@ -22,7 +22,7 @@ const MAX_SESSIONS = 16
 
 export type Bmc = {
   readonly login: Login | undefined
-  readonly cipher: keyof typeof SUITES
+  readonly cipher: keyof typeof CIPHER_SUITES
   /**
    * How the BMC rejects a cipher suite other than its own. A suite that it advertises may still be unused or limited in
    * its privilege table.
@@ -58,56 +58,59 @@ export class RmcpSessions {
   answer(packet: Buffer, serve: (message: Buffer) => Buffer): Buffer | undefined {
     const type = packet.readUInt8(1)
     const payload = packet.subarray(HEADER_BYTES, HEADER_BYTES + packet.readUInt16LE(10))
-    if (type === PAYLOAD.openSession) {
-      const opened = this.#open(payload)
-      return opened && frame(type + 1, opened)
+    if (type === PAYLOAD_TYPE.openSession) {
+      const opened = this.#openSession(payload)
+      return opened && framePayload(type + 1, opened)
     }
     const session = this.#sessions.get(
-      type === PAYLOAD.sealedMessage ? packet.readUInt32LE(2) : payload.readUInt32LE(4),
+      type === PAYLOAD_TYPE.sealedMessage ? packet.readUInt32LE(2) : payload.readUInt32LE(4),
     )
     if (session === undefined) return undefined
-    if (type === PAYLOAD.rakp1) return frame(type + 1, this.#challenge(session, payload))
-    if (type === PAYLOAD.rakp3) return frame(type + 1, this.#completeHandshake(session, payload))
-    return type === PAYLOAD.sealedMessage ? this.#exchange(session, packet, payload, serve) : undefined
+    if (type === PAYLOAD_TYPE.rakp1) return framePayload(type + 1, this.#sendChallenge(session, payload))
+    if (type === PAYLOAD_TYPE.rakp3) return framePayload(type + 1, this.#completeHandshake(session, payload))
+    return type === PAYLOAD_TYPE.sealedMessage
+      ? this.#handleEncryptedMessage(session, packet, payload, serve)
+      : undefined
   }
 
-  #mac(key: Buffer | string, ...parts: Buffer[]): Buffer {
-    return createHmac(SUITES[this.#bmc.cipher].hash, key).update(Buffer.concat(parts)).digest()
+  #hmac(key: Buffer | string, ...parts: Buffer[]): Buffer {
+    return createHmac(CIPHER_SUITES[this.#bmc.cipher].hash, key).update(Buffer.concat(parts)).digest()
   }
 
   #integrityCode(key: Buffer, ...parts: Buffer[]): Buffer {
-    return this.#mac(key, ...parts).subarray(0, SUITES[this.#bmc.cipher].checkBytes)
+    return this.#hmac(key, ...parts).subarray(0, CIPHER_SUITES[this.#bmc.cipher].checkBytes)
   }
 
-  #open(request: Buffer): Buffer | undefined {
-    const matches = SUITES[this.#bmc.cipher].algorithms.every(
+  #openSession(request: Buffer): Buffer | undefined {
+    const matches = CIPHER_SUITES[this.#bmc.cipher].algorithms.every(
       (algorithm, index) => request[12 + 8 * index] === algorithm,
     )
     const session = { consoleId: request.subarray(4, 8), sequence: 0, isLimited: !matches }
     const refusal = matches ? undefined : this.#bmc.otherSuite
     if (refusal === 'ignored') return undefined
-    if (refusal === 'unknown') return reply(request, session, STATUS.noMatchingSuite)
-    if (refusal === 'unused') return reply(request, session, STATUS.invalidRole)
+    if (refusal === 'unknown') return handshakeReply(request, session, RAKP_STATUS.noMatchingSuite)
+    if (refusal === 'unused') return handshakeReply(request, session, RAKP_STATUS.invalidRole)
     this.#lastId += 1
     this.#sessions.set(this.#lastId, session).delete(this.#lastId - MAX_SESSIONS)
     const id = Buffer.alloc(4)
     id.writeUInt32LE(this.#lastId)
-    return reply(request, session, STATUS.ok, id, request.subarray(8, 32)).fill(this.#bmc.privilege, 2, 3)
+    return handshakeReply(request, session, RAKP_STATUS.ok, id, request.subarray(8, 32)).fill(this.#bmc.privilege, 2, 3)
   }
 
-  #challenge(session: Session, request: Buffer): Buffer {
+  #sendChallenge(session: Session, request: Buffer): Buffer {
     const { login, privilege, guid } = this.#bmc
-    if (request.subarray(28).toString() !== login?.username) return reply(request, session, STATUS.unauthorizedName)
+    if (request.subarray(28).toString() !== login?.username)
+      return handshakeReply(request, session, RAKP_STATUS.unauthorizedName)
     if (session.isLimited || (request.readUInt8(24) & 0x0f) > privilege)
-      return reply(request, session, STATUS.unauthorizedRole)
+      return handshakeReply(request, session, RAKP_STATUS.unauthorizedRole)
     const [theirs, ours] = [request.subarray(8, 24), randomBytes(16)]
     const roleAndName = Buffer.concat([request.subarray(24, 25), request.subarray(27)])
-    const sign = (...parts: Buffer[]) => this.#mac(login.password, ...parts, roleAndName)
+    const sign = (...parts: Buffer[]) => this.#hmac(login.password, ...parts, roleAndName)
     session.challenge = { proof: sign(ours, session.consoleId), key: sign(theirs, ours), random: theirs }
-    return reply(
+    return handshakeReply(
       request,
       session,
-      STATUS.ok,
+      RAKP_STATUS.ok,
       ours,
       guid,
       sign(session.consoleId, request.subarray(4, 8), theirs, ours, guid),
@@ -116,35 +119,40 @@ export class RmcpSessions {
 
   #completeHandshake(session: Session, request: Buffer): Buffer {
     const { challenge } = session
-    if (!challenge?.proof.equals(request.subarray(8))) return reply(request, session, STATUS.badIntegrity)
+    if (!challenge?.proof.equals(request.subarray(8))) return handshakeReply(request, session, RAKP_STATUS.badIntegrity)
     session.key = challenge.key
-    return reply(
+    return handshakeReply(
       request,
       session,
-      STATUS.ok,
+      RAKP_STATUS.ok,
       this.#integrityCode(challenge.key, challenge.random, request.subarray(4, 8), this.#bmc.guid),
     )
   }
 
-  #exchange(session: Session, packet: Buffer, payload: Buffer, serve: (message: Buffer) => Buffer): Buffer | undefined {
+  #handleEncryptedMessage(
+    session: Session,
+    packet: Buffer,
+    payload: Buffer,
+    serve: (message: Buffer) => Buffer,
+  ): Buffer | undefined {
     if (session.key === undefined) return undefined
-    const signing = this.#mac(session.key, Buffer.alloc(20, 1))
-    const key = this.#mac(session.key, Buffer.alloc(20, 2)).subarray(0, 16)
-    const end = -SUITES[this.#bmc.cipher].checkBytes
+    const signing = this.#hmac(session.key, Buffer.alloc(20, 1))
+    const key = this.#hmac(session.key, Buffer.alloc(20, 2)).subarray(0, 16)
+    const end = -CIPHER_SUITES[this.#bmc.cipher].checkBytes
     if (!this.#integrityCode(signing, packet.subarray(0, end)).equals(packet.subarray(end))) return undefined
     session.sequence += 1
-    const framed = frame(PAYLOAD.sealedMessage, encrypt(key, serve(decrypt(key, payload))), session)
+    const framed = framePayload(PAYLOAD_TYPE.sealedMessage, encrypt(key, serve(decrypt(key, payload))), session)
     // The header and ciphertext are multiples of four bytes, so the trailer needs two bytes of padding.
     const signed = Buffer.concat([framed, Buffer.of(0xff, 0xff, 2, 7)])
     return Buffer.concat([signed, this.#integrityCode(signing, signed)])
   }
 }
 
-function reply(request: Buffer, { consoleId }: Session, status: number, ...rest: Buffer[]): Buffer {
+function handshakeReply(request: Buffer, { consoleId }: Session, status: number, ...rest: Buffer[]): Buffer {
   return Buffer.concat([Buffer.of(request.readUInt8(0), status, 0, 0), consoleId, ...rest])
 }
 
-function frame(type: number, payload: Buffer, session?: Session): Buffer {
+function framePayload(type: number, payload: Buffer, session?: Session): Buffer {
   const header = Buffer.concat([Buffer.of(6, type)], HEADER_BYTES)
   session?.consoleId.copy(header, 2)
   header.writeUInt32LE(session?.sequence ?? 0, 6)

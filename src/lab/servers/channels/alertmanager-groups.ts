@@ -35,7 +35,7 @@ type Group = { readonly alerts: Map<string, StoredAlert>; nextMs: number; hasFlu
 type LogEntry = { readonly atMs: number; readonly firing: ReadonlySet<string>; readonly resolved: ReadonlySet<string> }
 
 /** The interval at which empty groups are removed. */
-const CLEANUP_MS = 30_000
+const CLEANUP_INTERVAL_MS = 30_000
 
 /**
  * Models how Alertmanager turns alerts into notifications. Groups are flushed on a schedule (dispatch/dispatch.go), and
@@ -43,11 +43,11 @@ const CLEANUP_MS = 30_000
  * source of 0.25; 0.34 behaves the same. There are no timers: each call runs the overdue flushes in order.
  */
 export class AlertmanagerGroups {
-  readonly notified: SentNotification[] = []
+  readonly sentNotifications: SentNotification[] = []
   readonly #route: RouteOptions
   readonly #groups = new Map<string, Group>()
   /** Alertmanager keeps the notification log on disk, so the log survives a restart while the alerts do not. */
-  readonly #log = new Map<string, LogEntry>()
+  readonly #notificationLog = new Map<string, LogEntry>()
 
   constructor(route: RouteOptions) {
     this.#route = route
@@ -84,7 +84,7 @@ export class AlertmanagerGroups {
 
   /** Reports whether an empty group has been cleaned up. The next alert then starts a new group, which waits again. */
   #isCleanedUp({ alerts, nextMs, hasFlushed }: Group, nowMs: number): boolean {
-    return hasFlushed && alerts.size === 0 && nowMs - (nextMs - this.#route.groupIntervalMs) >= CLEANUP_MS
+    return hasFlushed && alerts.size === 0 && nowMs - (nextMs - this.#route.groupIntervalMs) >= CLEANUP_INTERVAL_MS
   }
 
   restart(): void {
@@ -96,9 +96,9 @@ export class AlertmanagerGroups {
     if (alerts.length === 0) return
     const firing = alerts.filter(({ endsMs }) => endsMs > atMs)
     const resolved = alerts.filter(({ endsMs }) => endsMs <= atMs)
-    if (this.#needsUpdate(this.#log.get(key), firing, resolved, atMs)) {
-      this.notified.push({ atMs, firing, resolved })
-      this.#log.set(key, { atMs, firing: idsOf(firing), resolved: idsOf(resolved) })
+    if (this.#needsUpdate(this.#notificationLog.get(key), firing, resolved, atMs)) {
+      this.sentNotifications.push({ atMs, firing, resolved })
+      this.#notificationLog.set(key, { atMs, firing: fingerprintSet(firing), resolved: fingerprintSet(resolved) })
     }
     for (const { fingerprint } of resolved) group.alerts.delete(fingerprint)
   }
@@ -118,6 +118,6 @@ export class AlertmanagerGroups {
   }
 }
 
-function idsOf(alerts: readonly StoredAlert[]): ReadonlySet<string> {
+function fingerprintSet(alerts: readonly StoredAlert[]): ReadonlySet<string> {
   return new Set(alerts.map(({ fingerprint }) => fingerprint))
 }

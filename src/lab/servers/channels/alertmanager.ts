@@ -10,9 +10,9 @@ import type { ChannelEmulator, ChannelReply, ChannelRequest } from './channel-se
 
 /** The default of Alertmanager's `global.resolve_timeout`. */
 const RESOLVE_TIMEOUT_MS = 300_000
-const NAME = /^[a-zA-Z_][a-zA-Z0-9_]*$/
+const LABEL_NAME_PATTERN = /^[a-zA-Z_][a-zA-Z0-9_]*$/
 /** Matches an RFC 3339 timestamp in the form that go-openapi accepts. */
-const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)$/
+const RFC3339_PATTERN = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)$/
 
 /**
  * Emulates the parts of Alertmanager 0.25 that a client needs to push alerts: `POST` and `GET /api/v2/alerts`,
@@ -39,7 +39,7 @@ export class AlertmanagerEmulator implements ChannelEmulator {
   /** The notifications that have been sent so far. */
   get notified(): readonly SentNotification[] {
     this.#groups.advance(this.#now())
-    return this.#groups.notified
+    return this.#groups.sentNotifications
   }
 
   /** Simulates a restart, which loses the alerts in memory but keeps the notification log. */
@@ -56,9 +56,9 @@ export class AlertmanagerEmulator implements ChannelEmulator {
       return { status: 401, headers: { 'www-authenticate': 'Basic' }, body: 'Unauthorized\n' }
     }
     if (path !== '/api/v2/alerts') return { status: 404, body: '404 page not found\n' }
-    if (method === 'GET') return this.#list(request.query.getAll('filter'))
+    if (method === 'GET') return this.#listAlerts(request.query.getAll('filter'))
     if (method === 'POST') return this.#postAlerts(request)
-    return json(405, { code: 405, message: `method ${method} is not allowed, but [GET,POST] are` })
+    return jsonReply(405, { code: 405, message: `method ${method} is not allowed, but [GET,POST] are` })
   }
 
   rateLimited(): ChannelReply {
@@ -69,30 +69,30 @@ export class AlertmanagerEmulator implements ChannelEmulator {
   #postAlerts({ headers, text }: ChannelRequest): ChannelReply {
     if (!/^application\/json\b/i.test(headers['content-type'] ?? '')) {
       const message = `unsupported media type "${headers['content-type'] ?? ''}", only [application/json] are allowed`
-      return json(415, { code: 415, message })
+      return jsonReply(415, { code: 415, message })
     }
     let posted: unknown
     try {
       posted = JSON.parse(text)
     } catch {
-      return json(400, { code: 400, message: 'parsing alerts body from "" failed, because invalid character' })
+      return jsonReply(400, { code: 400, message: 'parsing alerts body from "" failed, because invalid character' })
     }
-    if (!Array.isArray(posted)) return json(400, { code: 400, message: 'parsing alerts body from "" failed' })
+    if (!Array.isArray(posted)) return jsonReply(400, { code: 400, message: 'parsing alerts body from "" failed' })
     const [misfit] = posted.flatMap(schemaErrorsOf)
-    if (misfit !== undefined) return json(misfit.status, { code: misfit.status, message: misfit.message })
-    const wrong = (posted as readonly PostedAlert[]).flatMap((alert) => this.#put(alert))
-    return wrong.length === 0 ? { status: 200, body: '' } : json(400, wrong.join('; '))
+    if (misfit !== undefined) return jsonReply(misfit.status, { code: misfit.status, message: misfit.message })
+    const wrong = (posted as readonly PostedAlert[]).flatMap((alert) => this.#storeAlert(alert))
+    return wrong.length === 0 ? { status: 200, body: '' } : jsonReply(400, wrong.join('; '))
   }
 
   /** Stores an alert. Returns the validation errors if it is rejected. */
-  #put(alert: PostedAlert): readonly string[] {
+  #storeAlert(alert: PostedAlert): readonly string[] {
     const now = this.#now()
     const labels = Object.fromEntries(Object.entries(alert.labels).filter(([, value]) => value !== ''))
     const annotations = alert.annotations ?? {}
     const startsMs = Date.parse(alert.startsAt ?? alert.endsAt ?? new Date(now).toISOString())
     const endsMs = alert.endsAt === undefined ? now + RESOLVE_TIMEOUT_MS : Date.parse(alert.endsAt)
     if (endsMs < startsMs) return ['start time must be before end time']
-    const bad = [...Object.keys(labels), ...Object.keys(annotations)].find((name) => !NAME.test(name))
+    const bad = [...Object.keys(labels), ...Object.keys(annotations)].find((name) => !LABEL_NAME_PATTERN.test(name))
     if (bad !== undefined) return [`invalid label set: invalid name "${bad}"`]
     if (Object.keys(labels).length === 0) return ['at least one label pair required']
     const fingerprint = fingerprintOf(labels)
@@ -105,15 +105,15 @@ export class AlertmanagerEmulator implements ChannelEmulator {
     return []
   }
 
-  #list(filters: readonly string[]): ChannelReply {
+  #listAlerts(filters: readonly string[]): ChannelReply {
     const matchers = filters.map((filter) => /^([a-zA-Z_]\w*)="((?:[^"\\]|\\.)*)"$/.exec(filter))
-    if (matchers.includes(null)) return json(400, 'bad matcher format')
+    if (matchers.includes(null)) return jsonReply(400, 'bad matcher format')
     const now = this.#now()
     const found = [...this.alerts.values()].filter(
       ({ labels, endsMs }) =>
-        endsMs > now && matchers.every((match) => labels[match?.[1] ?? ''] === unquoted(match?.[2] ?? '')),
+        endsMs > now && matchers.every((match) => labels[match?.[1] ?? ''] === unescapeMatcherValue(match?.[2] ?? '')),
     )
-    return json(
+    return jsonReply(
       200,
       found.map((alert) => ({
         labels: alert.labels,
@@ -167,9 +167,10 @@ function schemaErrorsOf(alert: unknown): readonly { readonly status: 400 | 422; 
   if (typeof alert !== 'object' || alert === null) return undecodable('no object')
   const { labels, annotations, startsAt, endsAt, generatorURL } = alert as Record<string, unknown>
   for (const map of [labels, annotations])
-    if (map !== undefined && !isStrings(map)) return undecodable('no map of strings')
+    if (map !== undefined && !isStringMap(map)) return undecodable('no map of strings')
   for (const time of [startsAt, endsAt]) {
-    if (time !== undefined && !(typeof time === 'string' && TIME.test(time))) return undecodable('no date-time')
+    if (time !== undefined && !(typeof time === 'string' && RFC3339_PATTERN.test(time)))
+      return undecodable('no date-time')
   }
   if (labels === undefined) return [{ status: 422, message: 'labels in body is required' }]
   if (generatorURL !== undefined && !(typeof generatorURL === 'string' && URL.canParse(generatorURL))) {
@@ -178,7 +179,7 @@ function schemaErrorsOf(alert: unknown): readonly { readonly status: 400 | 422; 
   return []
 }
 
-function isStrings(value: unknown): boolean {
+function isStringMap(value: unknown): boolean {
   return (
     typeof value === 'object' &&
     value !== null &&
@@ -187,10 +188,10 @@ function isStrings(value: unknown): boolean {
   )
 }
 
-function unquoted(text: string): string {
+function unescapeMatcherValue(text: string): string {
   return text.replace(/\\(.)/g, (_, character: string) => (character === 'n' ? '\n' : character))
 }
 
-function json(status: number, value: unknown): ChannelReply {
+function jsonReply(status: number, value: unknown): ChannelReply {
   return { status, headers: { 'content-type': 'application/json' }, body: JSON.stringify(value) }
 }

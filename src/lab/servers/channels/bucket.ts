@@ -9,11 +9,11 @@ export type BucketOptions = {
 export type BucketState = { readonly taken: boolean; readonly remaining: number; readonly resetAfterMs: number }
 
 /** A fixed-window rate limiter. Each window starts with its first call. */
-export class Bucket {
+export class RateLimitBucket {
   readonly calls: number
   readonly #windowMs: number
   readonly #now: () => number
-  #used = 0
+  #callsInWindow = 0
   #resetAt = 0
 
   constructor({ calls, windowMs, now = () => performance.now() }: BucketOptions) {
@@ -25,11 +25,11 @@ export class Bucket {
   take(): BucketState {
     const now = this.#now()
     if (now >= this.#resetAt) {
-      this.#used = 0
+      this.#callsInWindow = 0
       this.#resetAt = now + this.#windowMs
     }
-    const taken = this.#used < this.calls
-    if (taken) this.#used += 1
-    return { taken, remaining: this.calls - this.#used, resetAfterMs: this.#resetAt - now }
+    const taken = this.#callsInWindow < this.calls
+    if (taken) this.#callsInWindow += 1
+    return { taken, remaining: this.calls - this.#callsInWindow, resetAfterMs: this.#resetAt - now }
   }
 }

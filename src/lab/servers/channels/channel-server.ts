@@ -44,13 +44,13 @@ export class ChannelServer {
   mode: ChannelMode = 'up'
   slowMs = 500
   /** If set, `mode` applies to only this many requests, after which the server is `up` again. */
-  modeCalls: number | undefined
+  requestsLeftInMode: number | undefined
   /** Every request that was received, regardless of the response. */
   readonly requests: ChannelRequest[] = []
   readonly #emulator: ChannelEmulator
   readonly #server: Server
   readonly #watchers = new Set<() => void>()
-  readonly #slowTimers = new Set<NodeJS.Timeout>()
+  readonly #delayedResponseTimers = new Set<NodeJS.Timeout>()
 
   private constructor(manners: ChannelEmulator) {
     this.#emulator = manners
@@ -83,13 +83,13 @@ export class ChannelServer {
   }
 
   async stop(): Promise<void> {
-    for (const timer of this.#slowTimers) clearTimeout(timer)
+    for (const timer of this.#delayedResponseTimers) clearTimeout(timer)
     this.#server.closeAllConnections()
     await new Promise((resolve) => this.#server.close(resolve))
   }
 
   async #handleRequest(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
-    const request = await read(incoming)
+    const request = await readRequest(incoming)
     if (request === undefined) return
     this.requests.push(request)
     const mode = this.#nextMode()
@@ -105,9 +105,9 @@ export class ChannelServer {
   }
 
   #nextMode(): ChannelMode {
-    if (this.modeCalls === undefined) return this.mode
-    if (this.modeCalls === 0) return 'up'
-    this.modeCalls -= 1
+    if (this.requestsLeftInMode === undefined) return this.mode
+    if (this.requestsLeftInMode === 0) return 'up'
+    this.requestsLeftInMode -= 1
     return this.mode
   }
 
@@ -121,15 +121,15 @@ export class ChannelServer {
 
   #respondSlowly(answer: () => void): void {
     const timer = setTimeout(() => {
-      this.#slowTimers.delete(timer)
+      this.#delayedResponseTimers.delete(timer)
       answer()
     }, this.slowMs)
-    this.#slowTimers.add(timer)
+    this.#delayedResponseTimers.add(timer)
   }
 }
 
 /** Reads a request. Returns undefined if the client disconnected or the body is larger than any service accepts. */
-async function read(incoming: IncomingMessage): Promise<ChannelRequest | undefined> {
+async function readRequest(incoming: IncomingMessage): Promise<ChannelRequest | undefined> {
   const chunks: Buffer[] = []
   let bytes = 0
   try {

@@ -54,12 +54,12 @@ function embedsError(embeds: unknown): FormError | undefined {
     const error = embedError(embed, `embeds.${index}`)
     if (error !== undefined) return error
   }
-  const total = (embeds as DiscordEmbed[]).reduce((sum, embed) => sum + sizeOf(embed), 0)
+  const total = (embeds as DiscordEmbed[]).reduce((sum, embed) => sum + embedTextLength(embed), 0)
   return total > 6000 ? { at: 'embeds', code: 'MAX_EMBED_SIZE_EXCEEDED' } : undefined
 }
 
 function embedError(embed: unknown, at: string): FormError | undefined {
-  if (!isMap(embed)) return { at, code: 'MODEL_TYPE_CONVERT' }
+  if (!isJsonObject(embed)) return { at, code: 'MODEL_TYPE_CONVERT' }
   const { title, description, url, color, timestamp, footer, author, fields } = embed
   if ([title, description, fields, footer, author].every((part) => part === undefined)) {
     return { at, code: 'BASE_TYPE_REQUIRED' }
@@ -91,7 +91,7 @@ function fieldsError(fields: unknown, at: string): FormError | undefined {
 
 function mentionsError(mentions: unknown): FormError | undefined {
   if (mentions === undefined) return undefined
-  if (!isMap(mentions)) return { at: 'allowed_mentions', code: 'MODEL_TYPE_CONVERT' }
+  if (!isJsonObject(mentions)) return { at: 'allowed_mentions', code: 'MODEL_TYPE_CONVERT' }
   const parse = mentions.parse ?? []
   if (!Array.isArray(parse) || parse.some((kind) => !['roles', 'users', 'everyone'].includes(kind))) {
     return { at: 'allowed_mentions.parse', code: 'BASE_TYPE_CHOICES' }
@@ -109,7 +109,7 @@ function mentionsError(mentions: unknown): FormError | undefined {
   return undefined
 }
 
-function sizeOf({ title, description, footer, author, fields = [] }: DiscordEmbed): number {
+function embedTextLength({ title, description, footer, author, fields = [] }: DiscordEmbed): number {
   const texts = [title, description, footer?.text, author?.name, ...fields.flatMap(({ name, value }) => [name, value])]
   return texts.reduce((sum, words) => sum + (words?.trim().length ?? 0), 0)
 }
@@ -125,7 +125,7 @@ function textError(value: unknown, at: string, least: number, most: number): For
 /** Validates an optional part of an embed. If the part is present, its text is required. */
 function requiredTextError(value: unknown, key: string, at: string, most: number): FormError | undefined {
   if (value === undefined) return undefined
-  if (!isMap(value)) return { at, code: 'MODEL_TYPE_CONVERT' }
+  if (!isJsonObject(value)) return { at, code: 'MODEL_TYPE_CONVERT' }
   return value[key] === undefined
     ? { at: `${at}.${key}`, code: 'BASE_TYPE_REQUIRED' }
     : textError(value[key], `${at}.${key}`, 1, most)
@@ -150,6 +150,6 @@ function urlError(value: unknown, at: string): FormError | undefined {
   return { at, code: 'URL_TYPE_INVALID_URL' }
 }
 
-function isMap(value: unknown): value is JsonObject {
+function isJsonObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

@@ -1,4 +1,4 @@
-import { Bucket, type BucketOptions, type BucketState } from './bucket.ts'
+import { type BucketOptions, type BucketState, RateLimitBucket } from './bucket.ts'
 import type { ChannelEmulator, ChannelReply, ChannelRequest } from './channel-server.ts'
 import { type AllowedMentions, type DiscordBody, type DiscordEmbed, formError } from './discord-form.ts'
 
@@ -28,13 +28,13 @@ export type DiscordOptions = {
   readonly retryAfter?: number
 }
 
-type EditBlock = 'foreign' | 'old'
-const EDIT_BLOCK_REPLIES: Readonly<Record<EditBlock, () => ChannelReply>> = {
+type EditRejectionReason = 'foreign' | 'old'
+const EDIT_REJECTION_REPLIES: Readonly<Record<EditRejectionReason, () => ChannelReply>> = {
   foreign: () => errorReply(403, 'Cannot edit a message authored by another user', 50_005),
   old: () => errorReply(429, 'Maximum number of edits to messages older than 1 hour reached. Try again later', 30_046),
 }
 
-const PATH = /^\/api(?:\/v(?:6|7|8|9|10))?\/webhooks\/(\d+)\/([\w-]+)(?:\/messages\/(\d+))?$/
+const WEBHOOK_PATH_PATTERN = /^\/api(?:\/v(?:6|7|8|9|10))?\/webhooks\/(\d+)\/([\w-]+)(?:\/messages\/(\d+))?$/
 
 /**
  * Emulates a Discord webhook as strictly as https://docs.discord.com/developers/resources/webhook describes it. It
@@ -45,21 +45,21 @@ export class DiscordEmulator implements ChannelEmulator {
   readonly webhookId: string
   readonly token: string
   readonly #threads: ReadonlySet<string>
-  readonly #forum: boolean
-  readonly #bucket: Bucket
+  readonly #isForum: boolean
+  readonly #bucket: RateLimitBucket
   readonly #retryAfter: number
   readonly #messages = new Map<string, DiscordMessage>()
-  readonly #archived = new Set<string>()
+  readonly #archivedThreads = new Set<string>()
   /** The messages that can no longer be edited, with the reason for each. */
-  readonly #editBlocks = new Map<string, EditBlock>()
+  readonly #uneditableMessages = new Map<string, EditRejectionReason>()
   #lastId = 1_200_000_000_000_000_000n
 
   constructor(options: DiscordOptions = {}) {
     this.webhookId = options.webhookId ?? '223704706495545344'
     this.token = options.token ?? 'lab-webhook-token'
     this.#threads = new Set(options.threads)
-    this.#forum = options.forum ?? false
-    this.#bucket = new Bucket(options.bucket ?? { calls: 5, windowMs: 2000 })
+    this.#isForum = options.forum ?? false
+    this.#bucket = new RateLimitBucket(options.bucket ?? { calls: 5, windowMs: 2000 })
     this.#retryAfter = options.retryAfter ?? 0.75
   }
 
@@ -83,60 +83,62 @@ export class DiscordEmulator implements ChannelEmulator {
    * posted there (see topics/threads and resources/webhook in Discord's documentation).
    */
   archive(thread: string): void {
-    this.#archived.add(thread)
+    this.#archivedThreads.add(thread)
   }
 
   /**
    * Makes edits of a message fail. With `foreign`, another webhook posted it. With `old`, it is more than an hour old
    * and has been edited too often.
    */
-  blockEdits(id: string, why: EditBlock): void {
-    this.#editBlocks.set(id, why)
+  blockEdits(id: string, why: EditRejectionReason): void {
+    this.#uneditableMessages.set(id, why)
   }
 
   rateLimited(): ChannelReply {
     const headers = { 'x-ratelimit-scope': 'user', 'retry-after': String(Math.ceil(this.#retryAfter)) }
     const body = { message: 'You are being rate limited.', retry_after: this.#retryAfter, global: false }
-    return json(429, body, headers)
+    return jsonReply(429, body, headers)
   }
 
   reply(request: ChannelRequest): ChannelReply {
     // Discord's proxy rejects requests without a user agent: https://docs.discord.com/developers/reference#user-agent
     if (request.headers['user-agent'] === undefined) return errorReply(403, 'internal network error', 40_333)
-    const [, webhook, token, message] = PATH.exec(request.path) ?? []
+    const [, webhook, token, message] = WEBHOOK_PATH_PATTERN.exec(request.path) ?? []
     if (webhook === undefined) return errorReply(404, '404: Not Found', 0)
     if (webhook !== this.webhookId) return errorReply(404, 'Unknown Webhook', 10_015)
     const state = this.#bucket.take()
-    const headers = this.#rateHeaders(state)
-    if (!state.taken) return withHeaders(this.#exhausted(state), headers)
+    const headers = this.#rateLimitHeaders(state)
+    if (!state.taken) return withHeaders(this.#rateLimitReply(state), headers)
     const reply =
-      token === this.token ? this.#answer(request, message) : errorReply(401, 'Invalid Webhook Token', 50_027)
+      token === this.token ? this.#routeRequest(request, message) : errorReply(401, 'Invalid Webhook Token', 50_027)
     return withHeaders(reply, headers)
   }
 
-  #answer(request: ChannelRequest, message: string | undefined): ChannelReply {
+  #routeRequest(request: ChannelRequest, message: string | undefined): ChannelReply {
     const thread = request.query.get('thread_id') ?? undefined
     if (thread !== undefined && !this.#threads.has(thread)) return errorReply(400, 'Unknown Channel', 10_003)
     if (message === undefined) {
-      return request.method === 'POST' ? this.#post(request, thread) : errorReply(405, '405: Method Not Allowed', 0)
+      return request.method === 'POST'
+        ? this.#postMessage(request, thread)
+        : errorReply(405, '405: Method Not Allowed', 0)
     }
     const found = this.#messages.get(message)
     if (found === undefined || found.thread !== thread) return errorReply(404, 'Unknown Message', 10_008)
-    if (request.method === 'GET') return json(200, found)
-    if (thread !== undefined && this.#archived.has(thread)) return errorReply(400, 'Thread is archived', 50_083)
-    const fixed = this.#editBlocks.get(message)
-    if (fixed !== undefined) return EDIT_BLOCK_REPLIES[fixed]()
-    if (request.method === 'PATCH') return this.#edit(request, found)
+    if (request.method === 'GET') return jsonReply(200, found)
+    if (thread !== undefined && this.#archivedThreads.has(thread)) return errorReply(400, 'Thread is archived', 50_083)
+    const fixed = this.#uneditableMessages.get(message)
+    if (fixed !== undefined) return EDIT_REJECTION_REPLIES[fixed]()
+    if (request.method === 'PATCH') return this.#editMessage(request, found)
     if (request.method !== 'DELETE') return errorReply(405, '405: Method Not Allowed', 0)
     this.#messages.delete(message)
     return { status: 204, body: '' }
   }
 
-  #post(request: ChannelRequest, thread: string | undefined): ChannelReply {
-    if (this.#forum && thread === undefined) {
+  #postMessage(request: ChannelRequest, thread: string | undefined): ChannelReply {
+    if (this.#isForum && thread === undefined) {
       return errorReply(400, 'Webhooks posted to forum channels must have a thread_name or thread_id', 220_001)
     }
-    const body = bodyOf(request)
+    const body = parseBody(request)
     if ('status' in body) return body
     const content = (body.content ?? '').trim()
     const embeds = dedupeEmbeds(body.embeds ?? [])
@@ -148,26 +150,26 @@ export class DiscordEmulator implements ChannelEmulator {
       content,
       embeds,
       username: body.username,
-      pinged: pingedBy(content, body.allowed_mentions),
+      pinged: triggeredMentions(content, body.allowed_mentions),
       edits: 0,
     }
     this.#messages.set(message.id, message)
-    if (thread !== undefined) this.#archived.delete(thread)
-    return request.query.get('wait') === 'true' ? json(200, message) : { status: 204, body: '' }
+    if (thread !== undefined) this.#archivedThreads.delete(thread)
+    return request.query.get('wait') === 'true' ? jsonReply(200, message) : { status: 204, body: '' }
   }
 
-  #edit(request: ChannelRequest, found: DiscordMessage): ChannelReply {
-    const body = bodyOf(request)
+  #editMessage(request: ChannelRequest, found: DiscordMessage): ChannelReply {
+    const body = parseBody(request)
     if ('status' in body) return body
     const content = body.content === undefined ? found.content : (body.content ?? '').trim()
     const embeds = body.embeds === undefined ? found.embeds : dedupeEmbeds(body.embeds)
     if (content === '' && embeds.length === 0) return errorReply(400, 'Cannot send an empty message', 50_006)
     const edited = { ...found, content, embeds, edits: found.edits + 1 }
     this.#messages.set(found.id, edited)
-    return json(200, edited)
+    return jsonReply(200, edited)
   }
 
-  #rateHeaders({ remaining, resetAfterMs }: BucketState): Record<string, string> {
+  #rateLimitHeaders({ remaining, resetAfterMs }: BucketState): Record<string, string> {
     return {
       'x-ratelimit-limit': String(this.#bucket.calls),
       'x-ratelimit-remaining': String(remaining),
@@ -176,14 +178,14 @@ export class DiscordEmulator implements ChannelEmulator {
     }
   }
 
-  #exhausted({ resetAfterMs }: BucketState): ChannelReply {
+  #rateLimitReply({ resetAfterMs }: BucketState): ChannelReply {
     const seconds = resetAfterMs / 1000
     const headers = { 'x-ratelimit-scope': 'user', 'retry-after': String(Math.ceil(seconds)) }
-    return json(429, { message: 'You are being rate limited.', retry_after: seconds, global: false }, headers)
+    return jsonReply(429, { message: 'You are being rate limited.', retry_after: seconds, global: false }, headers)
   }
 }
 
-function bodyOf({ headers, text }: ChannelRequest): DiscordBody | ChannelReply {
+function parseBody({ headers, text }: ChannelRequest): DiscordBody | ChannelReply {
   if (!/^application\/json\b/.test(headers['content-type'] ?? '')) {
     return errorReply(400, 'Expected "Content-Type" header to be one of {"application/json"}.', 50_035)
   }
@@ -199,7 +201,7 @@ function bodyOf({ headers, text }: ChannelRequest): DiscordBody | ChannelReply {
   const error = formError(body as Record<string, unknown>)
   if (error === undefined) return body as DiscordBody
   const errors = { [error.at]: { _errors: [{ code: error.code }] } }
-  return json(400, { message: 'Invalid Form Body', code: 50_035, errors })
+  return jsonReply(400, { message: 'Invalid Form Body', code: 50_035, errors })
 }
 
 /** Removes embeds with a duplicate URL, because Discord shows only the first. */
@@ -212,7 +214,10 @@ function dedupeEmbeds(embeds: readonly DiscordEmbed[]): DiscordEmbed[] {
  * Returns the mentions that notify someone. Mentions in embeds never do. If `allowed_mentions` is missing, all mentions
  * are allowed.
  */
-function pingedBy(content: string, allowed: AllowedMentions = { parse: ['roles', 'users', 'everyone'] }): string[] {
+function triggeredMentions(
+  content: string,
+  allowed: AllowedMentions = { parse: ['roles', 'users', 'everyone'] },
+): string[] {
   const { parse = [], roles = [], users = [] } = allowed
   const pinged = new Set<string>()
   if (parse.includes('everyone') && /@(?:everyone|here)\b/.test(content)) pinged.add('everyone')
@@ -224,10 +229,10 @@ function pingedBy(content: string, allowed: AllowedMentions = { parse: ['roles',
 }
 
 function errorReply(status: number, message: string, code: number): ChannelReply {
-  return json(status, { message, code })
+  return jsonReply(status, { message, code })
 }
 
-function json(status: number, body: unknown, headers: Readonly<Record<string, string>> = {}): ChannelReply {
+function jsonReply(status: number, body: unknown, headers: Readonly<Record<string, string>> = {}): ChannelReply {
   return { status, headers: { 'content-type': 'application/json', ...headers }, body: JSON.stringify(body) }
 }
 

@@ -17,7 +17,7 @@ export type GotifyOptions = {
 
 /** The maximum size of a TEXT column in MySQL. */
 const MAX_TEXT_BYTES = 65_535
-const APPLICATION = 'Proxmox'
+const APPLICATION_NAME = 'Proxmox'
 
 /**
  * Emulates a Gotify server, based on its API documentation and source. An application posts messages and a client reads
@@ -36,19 +36,19 @@ export class GotifyEmulator implements ChannelEmulator {
 
   reply(request: ChannelRequest): ChannelReply {
     const { clientToken, path = '' } = this.#options
-    if (request.path !== `${path}/message`) return refusal(404, 'Not Found', 'page not found')
+    if (request.path !== `${path}/message`) return errorReply(404, 'Not Found', 'page not found')
     const token = tokenOf(request)
     if (token === undefined || (token !== this.appToken && token !== clientToken)) {
-      return refusal(
+      return errorReply(
         401,
         'Unauthorized',
         'you need to provide a valid access token or user credentials to access this api',
       )
     }
     const mayDo = request.method === 'POST' ? token === this.appToken : token === clientToken
-    if (!mayDo) return refusal(403, 'Forbidden', 'you are not allowed to access this api')
-    if (request.method === 'POST') return this.#create(request)
-    return request.method === 'GET' ? this.#list(request) : refusal(404, 'Not Found', 'page not found')
+    if (!mayDo) return errorReply(403, 'Forbidden', 'you are not allowed to access this api')
+    if (request.method === 'POST') return this.#createMessage(request)
+    return request.method === 'GET' ? this.#listMessages(request) : errorReply(404, 'Not Found', 'page not found')
   }
 
   /** Gotify has no rate limit, so this imitates a reverse proxy in front of it. */
@@ -56,41 +56,42 @@ export class GotifyEmulator implements ChannelEmulator {
     return { status: 429, headers: { 'retry-after': '2' }, body: 'Too Many Requests' }
   }
 
-  #create({ headers, text }: ChannelRequest): ChannelReply {
+  #createMessage({ headers, text }: ChannelRequest): ChannelReply {
     if (!/^application\/json\b/.test(headers['content-type'] ?? '')) {
-      return refusal(400, 'Bad Request', "Field 'message' is required")
+      return errorReply(400, 'Bad Request', "Field 'message' is required")
     }
     const given = parseObject(text)
-    if (given === undefined) return refusal(400, 'Bad Request', 'invalid character in JSON')
+    if (given === undefined) return errorReply(400, 'Bad Request', 'invalid character in JSON')
     const { title = '', message = '', priority = 0, extras } = given
-    if (typeof message !== 'string' || typeof title !== 'string') return refusal(400, 'Bad Request', 'cannot unmarshal')
-    if (!Number.isSafeInteger(priority)) return refusal(400, 'Bad Request', 'cannot unmarshal number into priority')
-    if (extras !== undefined && !isObject(extras)) return refusal(400, 'Bad Request', 'cannot unmarshal extras')
-    if (message === '') return refusal(400, 'Bad Request', "Field 'message' is required")
+    if (typeof message !== 'string' || typeof title !== 'string')
+      return errorReply(400, 'Bad Request', 'cannot unmarshal')
+    if (!Number.isSafeInteger(priority)) return errorReply(400, 'Bad Request', 'cannot unmarshal number into priority')
+    if (extras !== undefined && !isObject(extras)) return errorReply(400, 'Bad Request', 'cannot unmarshal extras')
+    if (message === '') return errorReply(400, 'Bad Request', "Field 'message' is required")
     if (Buffer.byteLength(message) > MAX_TEXT_BYTES || Buffer.byteLength(title) > MAX_TEXT_BYTES) {
-      return refusal(500, 'Internal Server Error', "Error 1406: Data too long for column 'message'")
+      return errorReply(500, 'Internal Server Error', "Error 1406: Data too long for column 'message'")
     }
     const taken = {
       id: this.messages.length + 1,
-      title: title.trim() === '' ? APPLICATION : title,
+      title: title.trim() === '' ? APPLICATION_NAME : title,
       message,
       priority: priority as number,
       ...(extras === undefined ? {} : { extras }),
     }
     this.messages.push(taken)
-    return json(200, { appid: 1, date: '2026-03-01T02:10:00Z', ...taken })
+    return jsonReply(200, { appid: 1, date: '2026-03-01T02:10:00Z', ...taken })
   }
 
   /** Lists the messages with an ID below `since`, newest first. */
-  #list({ query }: ChannelRequest): ChannelReply {
+  #listMessages({ query }: ChannelRequest): ChannelReply {
     const limit = Number(query.get('limit') ?? 100)
     const since = Number(query.get('since') ?? 0)
     if (!Number.isInteger(limit) || limit < 1 || limit > 200 || !Number.isInteger(since) || since < 0) {
-      return refusal(400, 'Bad Request', 'Field limit must be between 1 and 200')
+      return errorReply(400, 'Bad Request', 'Field limit must be between 1 and 200')
     }
     const older = this.messages.filter(({ id }) => since === 0 || id < since).reverse()
     const messages = older.slice(0, limit)
-    return json(200, { messages, paging: { size: messages.length, limit, since: messages.at(-1)?.id ?? 0 } })
+    return jsonReply(200, { messages, paging: { size: messages.length, limit, since: messages.at(-1)?.id ?? 0 } })
   }
 }
 
@@ -99,11 +100,11 @@ function tokenOf({ headers, query }: ChannelRequest): string | undefined {
   return query.get('token') ?? headers['x-gotify-key'] ?? bearer
 }
 
-function refusal(status: number, error: string, errorDescription: string): ChannelReply {
-  return json(status, { error, errorCode: status, errorDescription })
+function errorReply(status: number, error: string, errorDescription: string): ChannelReply {
+  return jsonReply(status, { error, errorCode: status, errorDescription })
 }
 
-function json(status: number, body: object): ChannelReply {
+function jsonReply(status: number, body: object): ChannelReply {
   return { status, headers: { 'content-type': 'application/json; charset=utf-8' }, body: JSON.stringify(body) }
 }
 

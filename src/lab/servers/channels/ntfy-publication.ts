@@ -1,6 +1,6 @@
 export type NtfyAction = { readonly action: string; readonly label: string; readonly url?: string }
 
-type Publication = {
+type PublishRequest = {
   readonly topic: string
   readonly message: string
   readonly title?: string
@@ -12,39 +12,40 @@ type Publication = {
 }
 
 /** A message as subscribers see it. */
-export type NtfyMessage = Publication & { readonly id: string; readonly time: number; readonly event: 'message' }
+export type NtfyMessage = PublishRequest & { readonly id: string; readonly time: number; readonly event: 'message' }
 
-type ParsedPublication = { readonly publication: Publication } | { readonly code: number; readonly error: string }
+type ParsedPublishRequest = { readonly publication: PublishRequest } | { readonly code: number; readonly error: string }
 
-const NAME = /^[-_A-Za-z0-9]{1,64}$/
+const TOPIC_NAME_PATTERN = /^[-_A-Za-z0-9]{1,64}$/
 const MAX_ACTIONS = 3
 const FIELD_VALIDATORS: Readonly<Record<string, (value: unknown) => boolean>> = {
-  topic: isText,
-  message: isText,
-  title: isText,
+  topic: isString,
+  message: isString,
+  title: isString,
   priority: Number.isInteger,
-  tags: (value) => Array.isArray(value) && value.every(isText),
-  click: isText,
+  tags: (value) => Array.isArray(value) && value.every(isString),
+  click: isString,
   actions: Array.isArray,
-  sequence_id: isText,
+  sequence_id: isString,
 }
 
 /** Parses a publish request, or returns the error that ntfy would. Unknown fields are ignored. */
-export function parsePublication(
+export function parsePublishRequest(
   text: string,
   limits: { messageLimit: number; titleLimit: number | undefined },
-): ParsedPublication {
+): ParsedPublishRequest {
   const wrong = (code: number, error: string) => ({ code, error })
   const given = parseObject(text)
   if (given === undefined || Object.entries(given).some(([key, value]) => FIELD_VALIDATORS[key]?.(value) === false)) {
     return wrong(40_024, 'invalid request: request body must be valid JSON')
   }
-  const { topic, title, priority = 0, tags = [], click, actions = [], sequence_id } = given as Partial<Publication>
-  if (topic === undefined || !NAME.test(topic)) return wrong(40_009, 'invalid request: topic invalid')
+  const { topic, title, priority = 0, tags = [], click, actions = [], sequence_id } = given as Partial<PublishRequest>
+  if (topic === undefined || !TOPIC_NAME_PATTERN.test(topic)) return wrong(40_009, 'invalid request: topic invalid')
   if (priority < 0 || priority > 5) return wrong(40_007, 'invalid priority parameter')
   const bad = actionError(actions)
   if (bad !== undefined) return wrong(40_018, `invalid request: actions invalid, ${bad}`)
-  if (sequence_id !== undefined && !NAME.test(sequence_id)) return wrong(40_049, 'invalid request: sequence ID invalid')
+  if (sequence_id !== undefined && !TOPIC_NAME_PATTERN.test(sequence_id))
+    return wrong(40_049, 'invalid request: sequence ID invalid')
   if (limits.titleLimit !== undefined && Buffer.byteLength(title ?? '') > limits.titleLimit) {
     return wrong(40_057, 'invalid request: title too long')
   }
@@ -56,7 +57,7 @@ export function parsePublication(
     publication: {
       topic,
       message,
-      ...(title === undefined || title === '' ? {} : { title: decodeWords(title) }),
+      ...(title === undefined || title === '' ? {} : { title: decodeRfc2047(title) }),
       ...(priority === 0 ? {} : { priority }),
       ...(tags.length === 0 ? {} : { tags: tags.join(',').split(',') }),
       click,
@@ -70,14 +71,14 @@ function actionError(actions: readonly NtfyAction[]): string | undefined {
   if (actions.length > MAX_ACTIONS) return `only ${MAX_ACTIONS} actions allowed`
   for (const { action, label, url } of actions) {
     if (!['view', 'broadcast', 'http'].includes(action)) return `action '${action}' unknown`
-    if (!isText(label) || label === '') return "parameter 'label' is required"
-    if (action !== 'broadcast' && (!isText(url) || url === '')) return `parameter 'url' is required for '${action}'`
+    if (!isString(label) || label === '') return "parameter 'label' is required"
+    if (action !== 'broadcast' && (!isString(url) || url === '')) return `parameter 'url' is required for '${action}'`
   }
   return undefined
 }
 
 /** Decodes RFC 2047 encoded words. ntfy does this because it converts the JSON fields to headers internally. */
-function decodeWords(title: string): string {
+function decodeRfc2047(title: string): string {
   return title.replace(/=\?utf-8\?([bq])\?([^?]*)\?=/gi, (_, how: string, text: string) =>
     how.toLowerCase() === 'b'
       ? Buffer.from(text, 'base64').toString('utf8')
@@ -96,6 +97,6 @@ function parseObject(text: string): Readonly<Record<string, unknown>> | undefine
   }
 }
 
-function isText(value: unknown): value is string {
+function isString(value: unknown): value is string {
   return typeof value === 'string'
 }

@@ -1,5 +1,5 @@
 import type { ChannelEmulator, ChannelReply, ChannelRequest } from './channel-server.ts'
-import { type NtfyMessage, parsePublication } from './ntfy-publication.ts'
+import { type NtfyMessage, parsePublishRequest } from './ntfy-publication.ts'
 
 export type NtfyOptions = {
   /** The required `Authorization` header, `Bearer TOKEN` or `Basic ...`. If it is unset, any client may publish. */
@@ -17,8 +17,8 @@ export type NtfyOptions = {
   readonly now?: () => number
 }
 
-const CLEAR = /^\/([-_A-Za-z0-9]{1,64})\/([-_A-Za-z0-9]{1,64})\/(?:read|clear)$/
-const ID = /^[A-Za-z0-9]{12}$/
+const CLEAR_PATH_PATTERN = /^\/([-_A-Za-z0-9]{1,64})\/([-_A-Za-z0-9]{1,64})\/(?:read|clear)$/
+const MESSAGE_ID_PATTERN = /^[A-Za-z0-9]{12}$/
 
 /**
  * Emulates an ntfy server, based on docs.ntfy.sh and its source. It supports publishing JSON to the root URL and
@@ -28,67 +28,67 @@ export class NtfyEmulator implements ChannelEmulator {
   readonly name = 'ntfy'
   readonly messages: NtfyMessage[] = []
   readonly #options: Required<Omit<NtfyOptions, 'authorization' | 'titleLimit'>> & NtfyOptions
-  #tokens: number
-  #filledMs: number
+  #rateLimitTokens: number
+  #lastRefillMs: number
 
   constructor(options: NtfyOptions = {}) {
     const defaults = { readable: true, messageLimit: 4096, burst: 60, refillMs: 5000, now: Date.now }
     this.#options = { ...defaults, ...options }
-    this.#tokens = this.#options.burst
-    this.#filledMs = this.#options.now()
+    this.#rateLimitTokens = this.#options.burst
+    this.#lastRefillMs = this.#options.now()
   }
 
   /** The sequence IDs of the notifications that have been cleared. */
-  readonly #cleared = new Set<string>()
+  readonly #clearedSequenceIds = new Set<string>()
 
   /** The notifications that a phone would show: the newest message of each sequence that has not been cleared. */
   get shown(): readonly NtfyMessage[] {
     const newest = new Map(this.messages.map((message) => [message.sequence_id ?? message.id, message]))
-    return [...newest].flatMap(([sequence, message]) => (this.#cleared.has(sequence) ? [] : [message]))
+    return [...newest].flatMap(([sequence, message]) => (this.#clearedSequenceIds.has(sequence) ? [] : [message]))
   }
 
   reply(request: ChannelRequest): ChannelReply {
     if (!this.#takeRateToken()) return this.rateLimited()
     if (request.method === 'POST' && request.path === '/') return this.#publish(request)
-    const [, , sequence] = CLEAR.exec(request.path) ?? []
-    if (request.method === 'PUT' && sequence !== undefined) return this.#clear(request, sequence)
+    const [, , sequence] = CLEAR_PATH_PATTERN.exec(request.path) ?? []
+    if (request.method === 'PUT' && sequence !== undefined) return this.#clearNotification(request, sequence)
     const topic = /^\/([-_A-Za-z0-9]{1,64})\/json$/.exec(request.path)?.[1]
     if (request.method === 'GET' && topic !== undefined) return this.#poll(request, topic)
-    return refusal(404, 40_401, 'page not found')
+    return errorReply(404, 40_401, 'page not found')
   }
 
   /** Like the real server, this sends no `Retry-After` header. */
   rateLimited(): ChannelReply {
-    return refusal(429, 42_901, 'limit reached: too many requests, please be nice')
+    return errorReply(429, 42_901, 'limit reached: too many requests, please be nice')
   }
 
   #takeRateToken(): boolean {
     const { burst, refillMs, now } = this.#options
-    const refilled = Math.floor((now() - this.#filledMs) / refillMs)
+    const refilled = Math.floor((now() - this.#lastRefillMs) / refillMs)
     if (refilled > 0) {
-      this.#tokens = Math.min(burst, this.#tokens + refilled)
-      this.#filledMs += refilled * refillMs
+      this.#rateLimitTokens = Math.min(burst, this.#rateLimitTokens + refilled)
+      this.#lastRefillMs += refilled * refillMs
     }
-    if (this.#tokens < 1) return false
-    this.#tokens -= 1
+    if (this.#rateLimitTokens < 1) return false
+    this.#rateLimitTokens -= 1
     return true
   }
 
   /** Returns 401 for wrong credentials, 403 for missing ones, and undefined if access is allowed. */
-  #refusedAccess({ headers }: ChannelRequest): ChannelReply | undefined {
+  #authorizationError({ headers }: ChannelRequest): ChannelReply | undefined {
     const { authorization } = this.#options
     if (headers.authorization !== undefined && headers.authorization !== authorization) {
-      return refusal(401, 40_101, 'unauthorized')
+      return errorReply(401, 40_101, 'unauthorized')
     }
-    return headers.authorization === authorization ? undefined : refusal(403, 40_301, 'forbidden')
+    return headers.authorization === authorization ? undefined : errorReply(403, 40_301, 'forbidden')
   }
 
   #publish(request: ChannelRequest): ChannelReply {
     const { messageLimit, titleLimit, now } = this.#options
-    if (Buffer.byteLength(request.text) > 2 * messageLimit) return refusal(413, 41_303, 'JSON body too large')
-    const found = parsePublication(request.text, { messageLimit, titleLimit })
-    if ('error' in found) return refusal(400, found.code, found.error)
-    const denied = this.#refusedAccess(request)
+    if (Buffer.byteLength(request.text) > 2 * messageLimit) return errorReply(413, 41_303, 'JSON body too large')
+    const found = parsePublishRequest(request.text, { messageLimit, titleLimit })
+    if ('error' in found) return errorReply(400, found.code, found.error)
+    const denied = this.#authorizationError(request)
     if (denied !== undefined) return denied
     const id = `m${this.messages.length.toString(36).padStart(11, '0')}`
     const message = { id, time: Math.floor(now() / 1000), event: 'message', ...found.publication } as const
@@ -96,21 +96,21 @@ export class NtfyEmulator implements ChannelEmulator {
     return { status: 200, headers: { 'content-type': 'application/json' }, body: `${JSON.stringify(message)}\n` }
   }
 
-  #clear(request: ChannelRequest, sequence: string): ChannelReply {
-    const denied = this.#refusedAccess(request)
+  #clearNotification(request: ChannelRequest, sequence: string): ChannelReply {
+    const denied = this.#authorizationError(request)
     if (denied !== undefined) return denied
-    this.#cleared.add(sequence)
+    this.#clearedSequenceIds.add(sequence)
     const body = `${JSON.stringify({ event: 'message_clear', sequence_id: sequence })}\n`
     return { status: 200, headers: { 'content-type': 'application/json' }, body }
   }
 
   #poll(request: ChannelRequest, topic: string): ChannelReply {
-    const denied = this.#refusedAccess(request)
+    const denied = this.#authorizationError(request)
     if (denied !== undefined) return denied
-    if (!this.#options.readable) return refusal(403, 40_301, 'forbidden')
-    if (request.query.get('poll') !== '1') return refusal(400, 40_000, 'this server only answers polls')
-    const since = this.#since(request.query.get('since') ?? 'all')
-    if (since === undefined) return refusal(400, 40_008, 'invalid since parameter')
+    if (!this.#options.readable) return errorReply(403, 40_301, 'forbidden')
+    if (request.query.get('poll') !== '1') return errorReply(400, 40_000, 'this server only answers polls')
+    const since = this.#messagesSince(request.query.get('since') ?? 'all')
+    if (since === undefined) return errorReply(400, 40_008, 'invalid since parameter')
     const id = request.query.get('id')
     const found = since.filter((message) => message.topic === topic && (id === null || message.id === id))
     return {
@@ -121,16 +121,16 @@ export class NtfyEmulator implements ChannelEmulator {
   }
 
   /** Returns the messages after the given message ID, or those at or after the given Unix time. */
-  #since(since: string): readonly NtfyMessage[] | undefined {
+  #messagesSince(since: string): readonly NtfyMessage[] | undefined {
     if (since === 'all') return this.messages
     if (since === 'none') return []
     if (/^\d+$/.test(since)) return this.messages.filter(({ time }) => time >= Number(since))
-    if (!ID.test(since)) return undefined
+    if (!MESSAGE_ID_PATTERN.test(since)) return undefined
     return this.messages.slice(this.messages.findIndex(({ id }) => id === since) + 1)
   }
 }
 
-function refusal(http: number, code: number, error: string): ChannelReply {
+function errorReply(http: number, code: number, error: string): ChannelReply {
   const link = 'https://ntfy.sh/docs/publish/'
   return {
     status: http,

@@ -16,7 +16,7 @@ const SOUNDS =
   'pushover bike bugle cashregister classical cosmic falling gamelan incoming intermission magic mechanical pianobar siren spacealarm tugboat alien climb persistent echo updown vibrate none'.split(
     ' ',
   )
-const CANCEL = /^\/1\/receipts\/(?:cancel_by_tag\/([^/]+)|([A-Za-z0-9]{30})\/cancel)\.json$/
+const CANCEL_PATH_PATTERN = /^\/1\/receipts\/(?:cancel_by_tag\/([^/]+)|([A-Za-z0-9]{30})\/cancel)\.json$/
 const MAX_CHARACTERS = { title: 250, message: 1024, url: 512, url_title: 100 }
 
 /**
@@ -27,85 +27,90 @@ export class PushoverEmulator implements ChannelEmulator {
   readonly name = 'pushover'
   readonly messages: PushoverMessage[] = []
   /** The emergency messages that repeat until they are acknowledged, keyed by receipt. */
-  readonly repeated = new Map<string, PushoverMessage>()
+  readonly repeatingEmergencies = new Map<string, PushoverMessage>()
   readonly token: string
   readonly user: string
   readonly #monthlyLimit: number
-  readonly #resetSeconds: number
-  #requests = 0
+  readonly #quotaResetSeconds: number
+  #requestCount = 0
 
   constructor(options: PushoverOptions = {}) {
     this.token = options.token ?? 'aLabApplicationToken0000000001'
     this.user = options.user ?? 'uLabUserKey0000000000000000001'
     this.#monthlyLimit = options.monthlyLimit ?? 10_000
-    this.#resetSeconds = options.resetSeconds ?? 2_000_000_000
+    this.#quotaResetSeconds = options.resetSeconds ?? 2_000_000_000
   }
 
   reply(request: ChannelRequest): ChannelReply {
-    const [, tag, receipt] = CANCEL.exec(request.path) ?? []
+    const [, tag, receipt] = CANCEL_PATH_PATTERN.exec(request.path) ?? []
     const isCancel = tag !== undefined || receipt !== undefined
     if (request.method !== 'POST' || (!isCancel && request.path !== '/1/messages.json')) {
       return { status: 404, body: 'Not Found' }
     }
     const form = parseForm(request)
     if (form.token !== this.token) {
-      return this.#refuse({ token: 'invalid' }, ['application token is invalid, see https://pushover.net/api'])
+      return this.#badRequestReply({ token: 'invalid' }, ['application token is invalid, see https://pushover.net/api'])
     }
-    if (isCancel) return this.#cancel(tag, receipt)
+    if (isCancel) return this.#cancelEmergency(tag, receipt)
     if (form.user !== this.user) {
-      return this.#refuse({ user: 'invalid' }, ['user identifier is not a valid user, group, or subscribed user key'])
+      return this.#badRequestReply({ user: 'invalid' }, [
+        'user identifier is not a valid user, group, or subscribed user key',
+      ])
     }
     const [field, ...errors] = [...validationErrorsOf(form)]
     if (field !== undefined)
-      return this.#refuse(
+      return this.#badRequestReply(
         { [field.name]: 'invalid' },
         [field, ...errors].map((one) => one.says),
       )
     if (this.messages.length >= this.#monthlyLimit) return this.rateLimited()
     this.messages.push(form)
-    if (form.priority !== '2') return this.#answer(200, { status: 1 })
-    const id = `r${this.#requests}`.padEnd(30, '0')
-    this.repeated.set(id, form)
-    return this.#answer(200, { status: 1, receipt: id })
+    if (form.priority !== '2') return this.#jsonReply(200, { status: 1 })
+    const id = `r${this.#requestCount}`.padEnd(30, '0')
+    this.repeatingEmergencies.set(id, form)
+    return this.#jsonReply(200, { status: 1, receipt: id })
   }
 
   /** Cancels emergency messages. Cancelling by tag succeeds and returns a count even if no message matches. */
-  #cancel(tag: string | undefined, receipt = ''): ChannelReply {
+  #cancelEmergency(tag: string | undefined, receipt = ''): ChannelReply {
     if (tag === undefined) {
-      if (this.repeated.delete(receipt)) return this.#answer(200, { status: 1 })
-      return this.#answer(404, {
+      if (this.repeatingEmergencies.delete(receipt)) return this.#jsonReply(200, { status: 1 })
+      return this.#jsonReply(404, {
         receipt: 'not found',
         errors: ['receipt not found; may be invalid or expired'],
         status: 0,
       })
     }
-    const tagged = [...this.repeated].filter(([, { tags = '' }]) => tags.split(',').includes(tag))
-    for (const [id] of tagged) this.repeated.delete(id)
-    return this.#answer(200, { status: 1, canceled: tagged.length })
+    const tagged = [...this.repeatingEmergencies].filter(([, { tags = '' }]) => tags.split(',').includes(tag))
+    for (const [id] of tagged) this.repeatingEmergencies.delete(id)
+    return this.#jsonReply(200, { status: 1, canceled: tagged.length })
   }
 
   rateLimited(): ChannelReply {
-    return this.#answer(429, {
+    return this.#jsonReply(429, {
       status: 0,
       errors: [`application has exceeded its limit of ${this.#monthlyLimit} messages`],
     })
   }
 
-  #refuse(field: Readonly<Record<string, string>>, errors: readonly string[]): ChannelReply {
-    return this.#answer(400, { ...field, errors, status: 0 })
+  #badRequestReply(field: Readonly<Record<string, string>>, errors: readonly string[]): ChannelReply {
+    return this.#jsonReply(400, { ...field, errors, status: 0 })
   }
 
-  #answer(status: number, body: object): ChannelReply {
-    this.#requests += 1
+  #jsonReply(status: number, body: object): ChannelReply {
+    this.#requestCount += 1
     return {
       status,
       headers: {
         'content-type': 'application/json; charset=utf-8',
         'x-limit-app-limit': String(this.#monthlyLimit),
         'x-limit-app-remaining': String(Math.max(0, this.#monthlyLimit - this.messages.length)),
-        'x-limit-app-reset': String(this.#resetSeconds),
+        'x-limit-app-reset': String(this.#quotaResetSeconds),
       },
-      body: JSON.stringify({ ...body, request: `00000000-0000-4000-8000-${String(this.#requests).padStart(12, '0')}` }),
+      body: JSON.stringify({
+        ...body,
+        request: `00000000-0000-4000-8000-${String(this.#requestCount).padStart(12, '0')}`,
+      }),
     }
   }
 }

@@ -1,7 +1,7 @@
 type JsonObject = Readonly<Record<string, unknown>>
 
 /** The keys that each block type allows in addition to `type` and `block_id`. */
-const BLOCKS: Readonly<Record<string, readonly string[]>> = {
+const ALLOWED_BLOCK_KEYS: Readonly<Record<string, readonly string[]>> = {
   header: ['text'],
   section: ['text', 'fields', 'accessory', 'expand'],
   context: ['elements'],
@@ -20,38 +20,38 @@ export function slackErrorOf(message: JsonObject): string | undefined {
   if (text !== undefined && typeof text !== 'string') return 'invalid_payload'
   if (blocks === undefined) return (text ?? '').trim() === '' ? 'no_text' : undefined
   if (!Array.isArray(blocks) || blocks.length === 0 || blocks.length > 50) return 'invalid_blocks'
-  const ids = blocks.flatMap((block) => (isMap(block) && block.block_id !== undefined ? [block.block_id] : []))
-  if (new Set(ids).size < ids.length || !blocks.every(isBlock)) return 'invalid_blocks'
-  const total = textsOf(blocks).reduce((sum, { length }) => sum + length, 0)
+  const ids = blocks.flatMap((block) => (isJsonObject(block) && block.block_id !== undefined ? [block.block_id] : []))
+  if (new Set(ids).size < ids.length || !blocks.every(isValidBlock)) return 'invalid_blocks'
+  const total = blockTexts(blocks).reduce((sum, { length }) => sum + length, 0)
   return total > MAX_TOTAL_TEXT ? 'msg_blocks_too_long' : undefined
 }
 
 /** Returns all text in the blocks, which must already have been validated. */
-export function textsOf(blocks: readonly unknown[]): string[] {
+export function blockTexts(blocks: readonly unknown[]): string[] {
   return (blocks as JsonObject[]).flatMap(({ text, fields, elements }) => {
-    const objects = [text, ...((fields as unknown[]) ?? []), ...((elements as unknown[]) ?? [])].filter(isMap)
+    const objects = [text, ...((fields as unknown[]) ?? []), ...((elements as unknown[]) ?? [])].filter(isJsonObject)
     return objects.map((object) => object.text as string)
   })
 }
 
-function isBlock(block: unknown): boolean {
-  if (!isMap(block) || typeof block.type !== 'string') return false
-  const keys = BLOCKS[block.type]
+function isValidBlock(block: unknown): boolean {
+  if (!isJsonObject(block) || typeof block.type !== 'string') return false
+  const keys = ALLOWED_BLOCK_KEYS[block.type]
   if (keys === undefined || Object.keys(block).some((key) => ![...keys, 'type', 'block_id'].includes(key))) return false
   const { block_id: id = 'x', text, fields, elements } = block
   if (typeof id !== 'string' || id.length === 0 || id.length > 255) return false
-  if (block.type === 'header') return isText(text, 150, ['plain_text'])
-  if (block.type === 'context') return isList(elements, 10, (element) => isText(element, 3000))
+  if (block.type === 'header') return isValidTextObject(text, 150, ['plain_text'])
+  if (block.type === 'context') return isValidList(elements, 10, (element) => isValidTextObject(element, 3000))
   if (block.type !== 'section') return true
   if (text === undefined && fields === undefined) return false
   return (
-    (text === undefined || isText(text, 3000)) &&
-    (fields === undefined || isList(fields, 10, (field) => isText(field, 2000)))
+    (text === undefined || isValidTextObject(text, 3000)) &&
+    (fields === undefined || isValidList(fields, 10, (field) => isValidTextObject(field, 2000)))
   )
 }
 
-function isText(object: unknown, most: number, types = ['plain_text', 'mrkdwn']): boolean {
-  if (!isMap(object) || typeof object.type !== 'string' || !types.includes(object.type)) return false
+function isValidTextObject(object: unknown, most: number, types = ['plain_text', 'mrkdwn']): boolean {
+  if (!isJsonObject(object) || typeof object.type !== 'string' || !types.includes(object.type)) return false
   const own = object.type === 'mrkdwn' ? 'verbatim' : 'emoji'
   if (Object.keys(object).some((key) => !['type', 'text', own].includes(key))) return false
   if (object[own] !== undefined && typeof object[own] !== 'boolean') return false
@@ -59,10 +59,10 @@ function isText(object: unknown, most: number, types = ['plain_text', 'mrkdwn'])
   return typeof text === 'string' && text.trim().length > 0 && text.length <= most
 }
 
-function isList(value: unknown, most: number, fits: (item: unknown) => boolean): boolean {
+function isValidList(value: unknown, most: number, fits: (item: unknown) => boolean): boolean {
   return Array.isArray(value) && value.length > 0 && value.length <= most && value.every(fits)
 }
 
-function isMap(value: unknown): value is JsonObject {
+function isJsonObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

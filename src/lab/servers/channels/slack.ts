@@ -1,6 +1,6 @@
-import { Bucket, type BucketOptions } from './bucket.ts'
+import { type BucketOptions, RateLimitBucket } from './bucket.ts'
 import type { ChannelEmulator, ChannelReply, ChannelRequest } from './channel-server.ts'
-import { slackErrorOf, textsOf } from './slack-form.ts'
+import { blockTexts, slackErrorOf } from './slack-form.ts'
 
 /** A message as it appears to a Slack user. */
 export type SlackMessage = {
@@ -25,8 +25,13 @@ export type SlackOptions = {
   readonly retryAfter?: number
 }
 
-const GONE_STATUS = { channel_not_found: 404, channel_is_archived: 410, action_prohibited: 403, no_team: 404 }
-const MAX_SHOWN = 40_000
+const STATUS_BY_CHANNEL_ERROR = {
+  channel_not_found: 404,
+  channel_is_archived: 410,
+  action_prohibited: 403,
+  no_team: 404,
+}
+const MAX_TEXT_LENGTH = 40_000
 
 /**
  * Emulates a Slack incoming webhook as strictly as its documentation describes it. Responses are plain text, not JSON.
@@ -36,22 +41,22 @@ const MAX_SHOWN = 40_000
 export class SlackEmulator implements ChannelEmulator {
   readonly name = 'slack'
   readonly messages: SlackMessage[] = []
-  readonly #service: string
-  readonly #gone: SlackOptions['gone']
-  readonly #bucket: Bucket
+  readonly #servicePath: string
+  readonly #channelError: SlackOptions['gone']
+  readonly #bucket: RateLimitBucket
   readonly #retryAfter: number
 
   constructor(options: SlackOptions = {}) {
-    this.#service = options.service ?? 'T00000000/B00000000/labLabLabLabLabLabLabLab'
-    this.#gone = options.gone
+    this.#servicePath = options.service ?? 'T00000000/B00000000/labLabLabLabLabLabLabLab'
+    this.#channelError = options.gone
     // Slack allows one message per second, with short bursts.
-    this.#bucket = new Bucket(options.bucket ?? { calls: 5, windowMs: 5000 })
+    this.#bucket = new RateLimitBucket(options.bucket ?? { calls: 5, windowMs: 5000 })
     this.#retryAfter = options.retryAfter ?? 1
   }
 
   /** The path of the webhook URL. */
   get path(): string {
-    return `/services/${this.#service}`
+    return `/services/${this.#servicePath}`
   }
 
   rateLimited(): ChannelReply {
@@ -62,7 +67,8 @@ export class SlackEmulator implements ChannelEmulator {
     if (request.path !== this.path) return textReply(404, 'no_service')
     const { taken, resetAfterMs } = this.#bucket.take()
     if (!taken) return rateLimitReply(Math.ceil(resetAfterMs / 1000))
-    if (this.#gone !== undefined) return textReply(GONE_STATUS[this.#gone], this.#gone)
+    if (this.#channelError !== undefined)
+      return textReply(STATUS_BY_CHANNEL_ERROR[this.#channelError], this.#channelError)
     const message = parseMessage(request)
     if (message === undefined) return textReply(400, 'invalid_payload')
     const refusal = slackErrorOf(message)
@@ -88,21 +94,23 @@ function parseMessage({ method, headers, text }: ChannelRequest): Record<string,
 
 /** Renders a message. Text between `<` and `>` is treated as a link or a mention, even if there is no other markup. */
 function renderMessage({ text = '', blocks, thread_ts: thread }: Message): SlackMessage {
-  const texts = blocks === undefined ? [text.slice(0, MAX_SHOWN)] : textsOf(blocks)
+  const texts = blocks === undefined ? [text.slice(0, MAX_TEXT_LENGTH)] : blockTexts(blocks)
   const sequences = [text, ...texts].flatMap((written) =>
     [...written.matchAll(/<([^<>]+)>/g)].map(([, inner]) => inner ?? ''),
   )
   const pinged = sequences.filter((inner) => /^[!@]/.test(inner)).map((inner) => inner.replace(/^!|\|.*$/g, ''))
   return {
-    shown: texts.map((written) => unescaped(written.replace(/<[^<>]+>/g, (inner) => (/\|/.test(inner) ? '' : inner)))),
-    notification: unescaped(text),
-    links: [...new Set(sequences.filter((inner) => !/^[!@#]/.test(inner)).map(unescaped))],
+    shown: texts.map((written) =>
+      unescapeEntities(written.replace(/<[^<>]+>/g, (inner) => (/\|/.test(inner) ? '' : inner))),
+    ),
+    notification: unescapeEntities(text),
+    links: [...new Set(sequences.filter((inner) => !/^[!@#]/.test(inner)).map(unescapeEntities))],
     pinged: [...new Set(pinged)],
     thread,
   }
 }
 
-function unescaped(text: string): string {
+function unescapeEntities(text: string): string {
   return text.replaceAll('&lt;', '<').replaceAll('&gt;', '>').replaceAll('&amp;', '&')
 }
 

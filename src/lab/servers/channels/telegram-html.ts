@@ -3,9 +3,11 @@ export type ParsedMarkup =
   | { readonly ok: true; readonly text: string; readonly links: readonly string[]; readonly bold: readonly string[] }
   | { readonly ok: false; readonly description: string }
 
-const TAGS = new Set('b strong i em u ins s strike del span tg-spoiler tg-emoji a code pre blockquote'.split(' '))
+const SUPPORTED_TAGS = new Set(
+  'b strong i em u ins s strike del span tg-spoiler tg-emoji a code pre blockquote'.split(' '),
+)
 const NAMED_ENTITIES: Readonly<Record<string, string>> = { lt: '<', gt: '>', amp: '&', quot: '"' }
-const TAG = /<(\/?)([a-zA-Z][a-zA-Z0-9-]*|)((?:\s+[a-zA-Z-]+(?:=(?:"[^"]*"|'[^']*'|[^\s"'>]+))?)*)\s*>/y
+const TAG_PATTERN = /<(\/?)([a-zA-Z][a-zA-Z0-9-]*|)((?:\s+[a-zA-Z-]+(?:=(?:"[^"]*"|'[^']*'|[^\s"'>]+))?)*)\s*>/y
 
 type OpenTag = { readonly tag: string; readonly from: number; readonly href?: string | undefined }
 
@@ -26,11 +28,11 @@ export function parseHtml(source: string): ParsedMarkup {
       text += character
       at += 1
     } else {
-      TAG.lastIndex = at
-      const [whole, slash, name = '', attributes = ''] = TAG.exec(source) ?? []
+      TAG_PATTERN.lastIndex = at
+      const [whole, slash, name = '', attributes = ''] = TAG_PATTERN.exec(source) ?? []
       const offset = Buffer.byteLength(source.slice(0, at))
       if (whole === undefined)
-        return parseError(`Unsupported start tag "${nameAt(source, at)}" at byte offset ${offset}`)
+        return parseError(`Unsupported start tag "${tagNameAt(source, at)}" at byte offset ${offset}`)
       const tag = name.toLowerCase()
       if (slash === '/') {
         const last = open.pop()
@@ -41,8 +43,8 @@ export function parseHtml(source: string): ParsedMarkup {
         if (last.href !== undefined) links.push(last.href)
         if (last.tag === 'b') bold.push(text.slice(last.from))
       } else {
-        if (!TAGS.has(tag)) return parseError(`Unsupported start tag "${tag}" at byte offset ${offset}`)
-        open.push({ tag, from: text.length, href: tag === 'a' ? hrefIn(attributes) : undefined })
+        if (!SUPPORTED_TAGS.has(tag)) return parseError(`Unsupported start tag "${tag}" at byte offset ${offset}`)
+        open.push({ tag, from: text.length, href: tag === 'a' ? parseHref(attributes) : undefined })
       }
       at += whole.length
     }
@@ -62,7 +64,7 @@ function entityAt(source: string, at: number): [string, string] {
   return whole === undefined || known === undefined ? ['&', '&'] : [whole, known]
 }
 
-function hrefIn(attributes: string): string | undefined {
+function parseHref(attributes: string): string | undefined {
   const [, double, single, bare] = /\bhref=(?:"([^"]*)"|'([^']*)'|(\S+))/.exec(attributes) ?? []
   const href = double ?? single ?? bare
   return href === undefined
@@ -70,7 +72,7 @@ function hrefIn(attributes: string): string | undefined {
     : href.replace(/&(lt|gt|amp|quot);/g, (_, name: string) => NAMED_ENTITIES[name] ?? '')
 }
 
-function nameAt(source: string, at: number): string {
+function tagNameAt(source: string, at: number): string {
   return /^<\/?([^\s>]*)/.exec(source.slice(at, at + 50))?.[1] ?? ''
 }
 

@@ -1,4 +1,4 @@
-import { Bucket, type BucketOptions } from './bucket.ts'
+import { type BucketOptions, RateLimitBucket } from './bucket.ts'
 import type { ChannelEmulator, ChannelReply, ChannelRequest } from './channel-server.ts'
 import { type ParsedMarkup, parseHtml } from './telegram-html.ts'
 
@@ -34,9 +34,9 @@ export type TelegramOptions = {
   readonly retryAfter?: number
 }
 
-type Parameters = Readonly<Record<string, unknown>>
+type RequestParameters = Readonly<Record<string, unknown>>
 
-const MAX_TEXT = 4096
+const MAX_TEXT_LENGTH = 4096
 
 /**
  * Emulates the parts of the Telegram Bot API that a bot needs to send, edit and delete its own messages. The error
@@ -47,10 +47,10 @@ export class TelegramEmulator implements ChannelEmulator {
   readonly token: string
   readonly #chats: Readonly<Record<string, TelegramChat>>
   readonly #bucketOptions: BucketOptions
-  readonly #buckets = new Map<string, Bucket>()
+  readonly #buckets = new Map<string, RateLimitBucket>()
   readonly #retryAfter: number
   readonly #messages = new Map<number, TelegramMessage>()
-  readonly #editBlocks = new Map<number, string>()
+  readonly #uneditableMessages = new Map<number, string>()
   #lastId = 100
 
   constructor(options: TelegramOptions = {}) {
@@ -72,7 +72,7 @@ export class TelegramEmulator implements ChannelEmulator {
 
   /** Makes edits of a message fail with the given error description. */
   blockEdits(id: number, description: string): void {
-    this.#editBlocks.set(id, description)
+    this.#uneditableMessages.set(id, description)
   }
 
   rateLimited(): ChannelReply {
@@ -89,17 +89,17 @@ export class TelegramEmulator implements ChannelEmulator {
       case 'getme':
         return successReply({ id: 123_456, is_bot: true, first_name: 'lab' })
       case 'sendmessage':
-        return this.#inChat(parameters, (chat) => this.#send(chat, parameters))
+        return this.#withValidChat(parameters, (chat) => this.#sendMessage(chat, parameters))
       case 'editmessagetext':
-        return this.#inChat(parameters, (chat) => this.#edit(chat, parameters))
+        return this.#withValidChat(parameters, (chat) => this.#editMessage(chat, parameters))
       case 'deletemessage':
-        return this.#inChat(parameters, (chat) => this.#delete(chat, parameters))
+        return this.#withValidChat(parameters, (chat) => this.#handleDelete(chat, parameters))
       default:
         return errorReply(404, 'Not Found')
     }
   }
 
-  #inChat({ chat_id: id }: Parameters, act: (chat: string) => ChannelReply): ChannelReply {
+  #withValidChat({ chat_id: id }: RequestParameters, act: (chat: string) => ChannelReply): ChannelReply {
     if (id === undefined || id === '') return errorReply(400, 'Bad Request: chat_id is empty')
     const name = String(id)
     const chat = Object.hasOwn(this.#chats, name) ? this.#chats[name] : undefined
@@ -109,18 +109,18 @@ export class TelegramEmulator implements ChannelEmulator {
       const description = 'Bad Request: group chat was upgraded to a supergroup chat'
       return errorReply(400, description, { migrate_to_chat_id: chat.movedTo })
     }
-    const bucket = this.#buckets.get(name) ?? new Bucket(this.#bucketOptions)
+    const bucket = this.#buckets.get(name) ?? new RateLimitBucket(this.#bucketOptions)
     this.#buckets.set(name, bucket)
     const { taken, resetAfterMs } = bucket.take()
     return taken ? act(name) : rateLimitReply(Math.ceil(resetAfterMs / 1000))
   }
 
-  #send(chat: string, parameters: Parameters): ChannelReply {
+  #sendMessage(chat: string, parameters: RequestParameters): ChannelReply {
     const thread = parameters.message_thread_id
     if (thread !== undefined && !this.#chats[chat]?.topics?.includes(Number(thread))) {
       return errorReply(400, 'Bad Request: message thread not found')
     }
-    const parsed = textOf(parameters)
+    const parsed = parseMessageText(parameters)
     if (!parsed.ok) return errorReply(400, parsed.description)
     this.#lastId += 1
     const message: TelegramMessage = {
@@ -135,14 +135,14 @@ export class TelegramEmulator implements ChannelEmulator {
     return successReply({ message_id: message.id, chat: { id: Number(chat) || chat }, date: 0, text: message.text })
   }
 
-  #edit(chat: string, parameters: Parameters): ChannelReply {
+  #editMessage(chat: string, parameters: RequestParameters): ChannelReply {
     const id = Number(parameters.message_id)
     if (!Number.isInteger(id) || id <= 0) return errorReply(400, 'Bad Request: message identifier is not specified')
     const found = this.#messages.get(id)
     if (found === undefined || found.chat !== chat) return errorReply(400, 'Bad Request: message to edit not found')
-    const fixed = this.#editBlocks.get(id)
+    const fixed = this.#uneditableMessages.get(id)
     if (fixed !== undefined) return errorReply(400, `Bad Request: ${fixed}`)
-    const parsed = textOf(parameters)
+    const parsed = parseMessageText(parameters)
     if (!parsed.ok) return errorReply(400, parsed.description)
     const edited = { ...found, ...renderedFields(parsed), edits: found.edits + 1 }
     if (JSON.stringify({ ...edited, edits: 0 }) === JSON.stringify({ ...found, edits: 0 })) {
@@ -154,7 +154,7 @@ export class TelegramEmulator implements ChannelEmulator {
     return successReply({ message_id: id, chat: { id: Number(chat) || chat }, date: 0, text: edited.text })
   }
 
-  #delete(chat: string, parameters: Parameters): ChannelReply {
+  #handleDelete(chat: string, parameters: RequestParameters): ChannelReply {
     const id = Number(parameters.message_id)
     if (this.#messages.get(id)?.chat !== chat) return errorReply(400, 'Bad Request: message to delete not found')
     this.#messages.delete(id)
@@ -163,7 +163,7 @@ export class TelegramEmulator implements ChannelEmulator {
 }
 
 /** Parses the request parameters. Like Telegram, it ignores a body with an unknown content type. */
-function parametersOf({ headers, query, text }: ChannelRequest): Parameters | undefined {
+function parametersOf({ headers, query, text }: ChannelRequest): RequestParameters | undefined {
   const type = headers['content-type'] ?? ''
   if (/^application\/x-www-form-urlencoded\b/.test(type)) return Object.fromEntries(new URLSearchParams(text))
   if (!/^application\/json\b/.test(type)) return Object.fromEntries(query)
@@ -175,7 +175,7 @@ function parametersOf({ headers, query, text }: ChannelRequest): Parameters | un
   }
 }
 
-function textOf({ text = '', parse_mode: mode }: Parameters): ParsedMarkup {
+function parseMessageText({ text = '', parse_mode: mode }: RequestParameters): ParsedMarkup {
   const modes = [undefined, '', 'html']
   const wanted = typeof mode === 'string' ? mode.toLowerCase() : mode
   if (!modes.includes(wanted as string | undefined)) return badRequest('unsupported parse_mode')
@@ -184,7 +184,7 @@ function textOf({ text = '', parse_mode: mode }: Parameters): ParsedMarkup {
     wanted === 'html' ? parseHtml(text) : { ok: true, text: text.trim(), links: [], bold: [] }
   if (!parsed.ok) return parsed
   if (parsed.text === '') return badRequest('message text is empty')
-  return parsed.text.length > MAX_TEXT ? badRequest('message is too long') : parsed
+  return parsed.text.length > MAX_TEXT_LENGTH ? badRequest('message is too long') : parsed
 }
 
 function badRequest(words: string): ParsedMarkup {
@@ -201,11 +201,11 @@ function rateLimitReply(seconds: number): ChannelReply {
 }
 
 function successReply(result: unknown): ChannelReply {
-  return json(200, { ok: true, result })
+  return jsonReply(200, { ok: true, result })
 }
 
-function errorReply(status: number, description: string, parameters?: Parameters): ChannelReply {
-  return json(status, {
+function errorReply(status: number, description: string, parameters?: RequestParameters): ChannelReply {
+  return jsonReply(status, {
     ok: false,
     error_code: status,
     description,
@@ -213,6 +213,6 @@ function errorReply(status: number, description: string, parameters?: Parameters
   })
 }
 
-function json(status: number, body: unknown): ChannelReply {
+function jsonReply(status: number, body: unknown): ChannelReply {
   return { status, headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }
 }

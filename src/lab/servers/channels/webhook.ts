@@ -20,7 +20,7 @@ export type WebhookOptions = {
   readonly now?: () => number
 }
 
-const FIELDS = ['key', 'thread', 'kind', 'status', 'severity', 'sender', 'createdAt', 'title', 'text']
+const REQUIRED_FIELDS = ['key', 'thread', 'kind', 'status', 'severity', 'sender', 'createdAt', 'title', 'text']
 
 /**
  * A typical receiver for the generic webhook. It verifies the token, the signature and the payload format, and
@@ -77,7 +77,7 @@ function parsePayload(text: string): Readonly<Record<string, unknown>> | undefin
   try {
     const value = JSON.parse(text)
     if (value?.version !== '1' || !Array.isArray(value.alerts)) return undefined
-    return FIELDS.every((field) => typeof value[field] === 'string') ? value : undefined
+    return REQUIRED_FIELDS.every((field) => typeof value[field] === 'string') ? value : undefined
   } catch {
     return undefined
   }

@@ -29,8 +29,8 @@ export type HealthchecksOptions = {
   readonly nowMs: () => number
 }
 
-const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/
-const MAX_PER_MINUTE = 5
+const UUID_PATTERN = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/
+const MAX_PINGS_PER_MINUTE = 5
 const MINUTE_MS = 60_000
 
 /**
@@ -47,7 +47,7 @@ export class HealthchecksEmulator implements ChannelEmulator {
     this.#options = options
   }
 
-  add(uuid: string, slug: string): LabCheck {
+  addCheck(uuid: string, slug: string): LabCheck {
     const check: LabCheck = { uuid, slug, status: 'new', startedRun: undefined, pings: [] }
     this.checks.push(check)
     return check
@@ -56,43 +56,43 @@ export class HealthchecksEmulator implements ChannelEmulator {
   reply(request: ChannelRequest): ChannelReply {
     const place = parsePingPath(request.path)
     const rid = request.query.get('rid') ?? undefined
-    if (place === undefined) return plain(400, 'invalid url format')
-    if (rid !== undefined && !UUID.test(rid)) return plain(400, 'invalid uuid format')
-    const found = this.#find(place)
-    if (found.length > 1) return plain(409, 'ambiguous slug')
+    if (place === undefined) return textReply(400, 'invalid url format')
+    if (rid !== undefined && !UUID_PATTERN.test(rid)) return textReply(400, 'invalid uuid format')
+    const found = this.#findChecks(place)
+    if (found.length > 1) return textReply(409, 'ambiguous slug')
     let [check] = found
-    const made = check === undefined && this.#mayCreate(place, request)
-    if (made) check = this.add(randomUUID(), place.slug ?? '')
-    if (check === undefined) return this.#refuse(404, 'not found')
+    const made = check === undefined && this.#canCreateCheck(place, request)
+    if (made) check = this.addCheck(randomUUID(), place.slug ?? '')
+    if (check === undefined) return this.#errorReply(404, 'not found')
     const atMs = this.#options.nowMs()
-    if (check.pings.filter((ping) => ping.atMs > atMs - MINUTE_MS).length >= MAX_PER_MINUTE) {
+    if (check.pings.filter((ping) => ping.atMs > atMs - MINUTE_MS).length >= MAX_PINGS_PER_MINUTE) {
       return this.rateLimited()
     }
     const body = Buffer.from(request.text).subarray(0, this.#options.bodyLimit).toString('utf8')
     this.#recordPing(check, { action: place.action, body: request.method === 'POST' ? body : '', rid, atMs })
-    return { ...plain(made ? 201 : 200, made ? 'Created' : 'OK'), headers: this.#headers() }
+    return { ...textReply(made ? 201 : 200, made ? 'Created' : 'OK'), headers: this.#responseHeaders() }
   }
 
   rateLimited(): ChannelReply {
-    return this.#refuse(429, 'rate limited')
+    return this.#errorReply(429, 'rate limited')
   }
 
-  #refuse(status: number, word: string): ChannelReply {
-    return this.#options.saysOkAnyway ? plain(200, `OK (${word})`) : plain(status, word)
+  #errorReply(status: number, word: string): ChannelReply {
+    return this.#options.saysOkAnyway ? textReply(200, `OK (${word})`) : textReply(status, word)
   }
 
-  #headers(): Record<string, string> {
+  #responseHeaders(): Record<string, string> {
     const { bodyLimit } = this.#options
     const headers = { 'content-type': 'text/plain', 'access-control-allow-origin': '*' }
     return bodyLimit === undefined ? headers : { ...headers, 'ping-body-limit': String(bodyLimit) }
   }
 
-  #find({ uuid, pingKey, slug }: PingTarget): LabCheck[] {
+  #findChecks({ uuid, pingKey, slug }: PingTarget): LabCheck[] {
     if (uuid !== undefined) return this.checks.filter((check) => check.uuid === uuid)
     return pingKey === this.#options.pingKey ? this.checks.filter((check) => check.slug === slug) : []
   }
 
-  #mayCreate({ uuid, pingKey }: PingTarget, { query }: ChannelRequest): boolean {
+  #canCreateCheck({ uuid, pingKey }: PingTarget, { query }: ChannelRequest): boolean {
     return uuid === undefined && pingKey === this.#options.pingKey && query.get('create') === '1'
   }
 
@@ -128,15 +128,15 @@ function parsePingPath(path: string): PingTarget | undefined {
     .split('/')
     .slice(1)
   const [first = '', second = ''] = parts
-  const byUuid = UUID.test(first)
-  const action = actionOf(parts.slice(byUuid ? 1 : 2))
+  const byUuid = UUID_PATTERN.test(first)
+  const action = parsePingAction(parts.slice(byUuid ? 1 : 2))
   if (action === undefined) return undefined
   if (byUuid) return { uuid: first, action }
   if (!/^[\w-]{22}$/.test(first) || !/^[a-z0-9_-]+$/.test(second)) return undefined
   return { pingKey: first, slug: second, action }
 }
 
-function actionOf(rest: readonly string[]): LabPing['action'] | undefined {
+function parsePingAction(rest: readonly string[]): LabPing['action'] | undefined {
   const [word, ...more] = rest
   if (more.length > 0) return undefined
   if (word === undefined) return 'success'
@@ -145,6 +145,6 @@ function actionOf(rest: readonly string[]): LabPing['action'] | undefined {
   return Number(word) === 0 ? 'success' : 'fail'
 }
 
-function plain(status: number, body: string): ChannelReply {
+function textReply(status: number, body: string): ChannelReply {
   return { status, headers: { 'content-type': 'text/plain' }, body }
 }

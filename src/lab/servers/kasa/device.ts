@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
 import type { Strip, World } from '../../world/index.ts'
-import { type Garbage, NO_FAULTS, type RequestFault, type StripFaults } from './faults.ts'
+import { type MalformedResponseKind, NO_FAULTS, type RequestFault, type StripFaults } from './faults.ts'
 import type { Model } from './models.ts'
 import { parseObject, type RequestContext, type RequestKind } from './reply.ts'
-import { BoundedRecord, type Query, type Violation, type ViolationCode } from './violations.ts'
+import { BoundedLog, type LoggedQuery, type ProtocolViolation, type ViolationCode } from './violations.ts'
 
 /**
  * The lab services that an emulated device uses. `catchUp` runs the events that are due, and `changed` updates the
@@ -21,11 +21,11 @@ export type DeviceEnvironment = {
 /** The device's response. With `cut`, the connection is reset; with `silence`, it stays open and nothing is sent. */
 export type DeviceResponse =
   | { readonly how: 'answer'; readonly text: string; readonly twice: boolean }
-  | { readonly how: 'garbage'; readonly garbage: Garbage; readonly text: string }
+  | { readonly how: 'garbage'; readonly garbage: MalformedResponseKind; readonly text: string }
   | { readonly how: 'cut' }
   | { readonly how: 'silence' }
 
-const RECORD_LIMIT = 500
+const MAX_LOG_ENTRIES = 500
 const MAX_SCHEDULED_FAULTS = 100
 
 /**
@@ -37,12 +37,12 @@ export class Device {
   readonly site: DeviceEnvironment
   readonly model: Model
   faults: StripFaults = { ...NO_FAULTS }
-  readonly violations = new BoundedRecord<Violation>(RECORD_LIMIT)
-  readonly queries = new BoundedRecord<Query>(RECORD_LIMIT)
+  readonly violations = new BoundedLog<ProtocolViolation>(MAX_LOG_ENTRIES)
+  readonly queries = new BoundedLog<LoggedQuery>(MAX_LOG_ENTRIES)
   /** The start time of each request, including handshakes, in milliseconds of real time. */
-  readonly contacts = new BoundedRecord<number>(RECORD_LIMIT)
+  readonly requestStartTimes = new BoundedLog<number>(MAX_LOG_ENTRIES)
   /** The number of delayed commands that never arrived because the client had reset its connection. */
-  takenBack = 0
+  cancelledCommandCount = 0
   #scheduledFaults: { left: number; readonly mishap: RequestFault }[] = []
   #busy = false
 
@@ -57,7 +57,7 @@ export class Device {
     this.#scheduledFaults.push({ left: mishap.count, mishap })
   }
 
-  clearMishaps(): void {
+  clearScheduledFaults(): void {
     this.#scheduledFaults = []
   }
 
@@ -69,7 +69,7 @@ export class Device {
    * Locks the device for one exchange and returns a function that unlocks it. Returns undefined if the device is busy.
    */
   enter(): (() => void) | undefined {
-    this.contacts.add(this.site.realMs())
+    this.requestStartTimes.add(this.site.realMs())
     if (this.#busy) {
       this.recordViolation('concurrent-query', 'a request came while another was in progress')
       return undefined
@@ -94,14 +94,14 @@ export class Device {
     const { kind, ...summary } = dialect.summarize(this.strip, request)
     const mishap = this.#nextFault(kind)
     if (mishap?.kind === 'held-command' && (await isCancelledByReset(client, mishap.delayMs))) {
-      this.takenBack += 1
+      this.cancelledCommandCount += 1
       return { how: 'silence' }
     }
     if (this.faults.slowMs > 0) await setTimeout(this.faults.slowMs)
     this.site.catchUp()
     this.queries.add({ atMs: this.site.world.nowMs, realMs: this.site.realMs(), transport, ...summary })
     if (mishap?.kind === 'lose-command') return { how: mishap.how ?? 'cut' }
-    if (mishap?.kind === 'error-answer') return answerWith(dialect.error(request, mishap.errCode, mishap.errMsg))
+    if (mishap?.kind === 'error-answer') return jsonResponse(dialect.error(request, mishap.errCode, mishap.errMsg))
     const reply = JSON.stringify(dialect.answer(this.#requestContext(mishap), request))
     this.site.changed()
     switch (mishap?.kind) {
@@ -155,6 +155,6 @@ async function isCancelledByReset(client: Socket, ms: number): Promise<boolean> 
   return reset
 }
 
-function answerWith(value: unknown): DeviceResponse {
+function jsonResponse(value: unknown): DeviceResponse {
   return { how: 'answer', text: JSON.stringify(value), twice: false }
 }

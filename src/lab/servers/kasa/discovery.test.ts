@@ -2,8 +2,8 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { setTimeout } from 'node:timers/promises'
 import { afterEach, describe, expect, test } from 'vitest'
-import { cleanUp, DEVICE, SYSINFO, start } from './test-bench.ts'
-import { xor } from './test-client.ts'
+import { cleanUp, DEVICE_ID, SYSINFO_REQUEST, startTestLab } from './test-bench.ts'
+import { xorCipher } from './test-client.ts'
 
 afterEach(cleanUp)
 
@@ -20,9 +20,9 @@ describe('discovery over UDP', () => {
   }
 
   test('a strip replies only to the discovery request of its current transport', async () => {
-    const lab = await start()
+    const lab = await startTestLab()
     const strip = lab.strip('strip')
-    const legacyQuestion = xor(Buffer.from(JSON.stringify(SYSINFO)), true)
+    const legacyQuestion = xorCipher(Buffer.from(JSON.stringify(SYSINFO_REQUEST)), true)
     const klapQuestion = Buffer.from('020000010000000000000000463cb5d3', 'hex')
     const legacy = () => ask(strip.address, strip.ports.legacy, legacyQuestion)
     const klap = () => ask(strip.address, strip.ports.klapDiscovery, klapQuestion)
@@ -34,8 +34,8 @@ describe('discovery over UDP', () => {
     })
     await strip.setTransport('legacy-xor')
     expect(await klap()).toBe('silence')
-    const info = JSON.parse(xor((await legacy()) as Buffer, false).toString())
-    expect(info.system.get_sysinfo).toMatchObject({ model: 'HS300(US)', deviceId: DEVICE })
+    const info = JSON.parse(xorCipher((await legacy()) as Buffer, false).toString())
+    expect(info.system.get_sysinfo).toMatchObject({ model: 'HS300(US)', deviceId: DEVICE_ID })
     await lab.act({ kind: 'strip-offline', strip: 'strip' })
     expect(await legacy()).toBe('silence')
   })

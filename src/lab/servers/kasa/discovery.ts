@@ -1,8 +1,8 @@
 import { createSocket, type Socket } from 'node:dgram'
 import { LabError } from '../lab-fault.ts'
 import type { Device } from './device.ts'
-import { MAC } from './reply.ts'
-import { xorSeal, xorUnseal } from './transports/xor-cipher.ts'
+import { DEVICE_MAC_ADDRESS } from './reply.ts'
+import { xorDecrypt, xorEncrypt } from './transports/xor-cipher.ts'
 
 const HEADER_BYTES = 16
 
@@ -12,7 +12,7 @@ const HEADER_BYTES = 16
  * header and plain JSON. A KLAP device replies only on the second port and a legacy device only on the first, which is
  * how python-kasa distinguishes them.
  */
-export type Discovery = { readonly legacyPort: number; readonly klapPort: number; stop(): Promise<void> }
+export type DiscoveryListeners = { readonly legacyPort: number; readonly klapPort: number; stop(): Promise<void> }
 
 export type DiscoveryContext = {
   readonly device: Device
@@ -26,36 +26,41 @@ export type DiscoveryContext = {
 export async function openDiscovery(
   context: DiscoveryContext,
   ports: { readonly legacy: number; readonly klap: number },
-): Promise<Discovery> {
-  const legacy = await open(context.address, ports.legacy, (message) => answerLegacy(context, message))
+): Promise<DiscoveryListeners> {
+  const legacy = await openUdpSocket(context.address, ports.legacy, (message) =>
+    handleLegacyDiscovery(context, message),
+  )
   try {
-    const klap = await open(context.address, ports.klap, (message) => answerKlap(context, message))
+    const klap = await openUdpSocket(context.address, ports.klap, (message) => handleKlapDiscovery(context, message))
     let stopping: Promise<unknown> | undefined
     return {
       legacyPort: legacy.address().port,
       klapPort: klap.address().port,
       stop: async () => {
-        stopping ??= Promise.all([close(legacy), close(klap)])
+        stopping ??= Promise.all([closeUdpSocket(legacy), closeUdpSocket(klap)])
         await stopping
       },
     }
   } catch (error) {
-    await close(legacy)
+    await closeUdpSocket(legacy)
     throw error
   }
 }
 
-function answerLegacy({ device, speaks }: DiscoveryContext, message: Buffer): Buffer | undefined {
+function handleLegacyDiscovery({ device, speaks }: DiscoveryContext, message: Buffer): Buffer | undefined {
   if (speaks()?.encryption !== 'XOR') return undefined
-  const text = xorUnseal(message)
+  const text = xorDecrypt(message)
   if (!text.includes('get_sysinfo')) return undefined
   const { site, strip, faults } = device
   site.catchUp()
   const bench = { world: site.world, strip, faults, delivery: { applies: false }, violate: () => {} }
-  return xorSeal(JSON.stringify(device.model.dialect.answer(bench, { system: { get_sysinfo: {} } })))
+  return xorEncrypt(JSON.stringify(device.model.dialect.answer(bench, { system: { get_sysinfo: {} } })))
 }
 
-function answerKlap({ device, address, speaks, discovered }: DiscoveryContext, message: Buffer): Buffer | undefined {
+function handleKlapDiscovery(
+  { device, address, speaks, discovered }: DiscoveryContext,
+  message: Buffer,
+): Buffer | undefined {
   const now = speaks()
   const asks = message.length >= HEADER_BYTES && message.readUInt32BE() === 0x02000001
   if (now === undefined || now.encryption === 'XOR' || !asks) return undefined
@@ -66,7 +71,7 @@ function answerKlap({ device, address, speaks, discovered }: DiscoveryContext, m
     device_type: device.model.type,
     device_model: device.model.label,
     ip: address,
-    mac: MAC,
+    mac: DEVICE_MAC_ADDRESS,
     owner: '0'.repeat(32),
     obd_src: 'tplink',
     protocol_version: 1,
@@ -84,7 +89,11 @@ function answerKlap({ device, address, speaks, discovered }: DiscoveryContext, m
   return Buffer.concat([message.subarray(0, HEADER_BYTES), body])
 }
 
-function open(address: string, port: number, answer: (message: Buffer) => Buffer | undefined): Promise<Socket> {
+function openUdpSocket(
+  address: string,
+  port: number,
+  answer: (message: Buffer) => Buffer | undefined,
+): Promise<Socket> {
   const socket = createSocket('udp4')
   return new Promise((resolve, reject) => {
     socket.once('error', (error: NodeJS.ErrnoException) => {
@@ -103,6 +112,6 @@ function open(address: string, port: number, answer: (message: Buffer) => Buffer
   })
 }
 
-function close(socket: Socket): Promise<void> {
+function closeUdpSocket(socket: Socket): Promise<void> {
   return new Promise((resolve) => socket.close(() => resolve()))
 }

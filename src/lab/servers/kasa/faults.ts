@@ -64,7 +64,7 @@ export const NO_FAULTS: StripFaults = {
   tpapAnswers: {},
 }
 
-export const GARBAGE = [
+export const MALFORMED_RESPONSE_KINDS = [
   'not-http',
   'undecryptable',
   'bad-signature',
@@ -74,7 +74,7 @@ export const GARBAGE = [
   'empty',
   'endless',
 ] as const
-export type Garbage = (typeof GARBAGE)[number]
+export type MalformedResponseKind = (typeof MALFORMED_RESPONSE_KINDS)[number]
 
 /**
  * A fault that affects the next `count` matching requests. `of` selects the requests: switching commands (the default),
@@ -93,6 +93,6 @@ export type RequestFault = { readonly count: number; readonly of?: 'switching' |
   | { readonly kind: 'repeat-command'; readonly delayMs: number }
   | { readonly kind: 'ack-without-applying' }
   | { readonly kind: 'double-answer' }
-  | { readonly kind: 'garbage-answer'; readonly garbage: Garbage }
+  | { readonly kind: 'garbage-answer'; readonly garbage: MalformedResponseKind }
   | { readonly kind: 'error-answer'; readonly errCode: number; readonly errMsg: string }
 )

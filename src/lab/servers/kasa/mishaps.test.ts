@@ -1,6 +1,17 @@
 import { afterEach, describe, expect, test } from 'vitest'
-import type { Garbage, RequestFault } from './faults.ts'
-import { cleanUp, codes, connectedClient, failure, isOn, OK, relay, SYSINFO, start, xorClientOf } from './test-bench.ts'
+import type { MalformedResponseKind, RequestFault } from './faults.ts'
+import {
+  cleanUp,
+  connectedClient,
+  isOutletOn,
+  RELAY_OK_REPLY,
+  relayRequest,
+  requestOutcome,
+  SYSINFO_REQUEST,
+  startTestLab,
+  violationCodes,
+  xorClientOf,
+} from './test-bench.ts'
 
 afterEach(cleanUp)
 
@@ -15,37 +26,37 @@ describe('injected faults', () => {
     ['an acknowledgement only', { kind: 'ack-without-applying', count: 1 }, 'answered', true],
     ['an error', { kind: 'error-answer', count: 1, errCode: -20, errMsg: 'no' }, 'answered', true],
   ])('a strip simulates this fault: %s', async (_name, mishap, outcome, on) => {
-    const lab = await start()
+    const lab = await startTestLab()
     lab.strip('strip').plan(mishap)
     const client = await connectedClient(lab)
-    await client.query(SYSINFO)
-    expect(await failure(client.send(relay(0, 0), {}, timeoutFor(outcome)))).toBe(outcome)
-    expect(isOn(lab, 0)).toBe(on)
+    await client.query(SYSINFO_REQUEST)
+    expect(await requestOutcome(client.send(relayRequest(0, 0), {}, timeoutFor(outcome)))).toBe(outcome)
+    expect(isOutletOn(lab, 0)).toBe(on)
     const again = await connectedClient(lab)
-    expect(await again.query(relay(1, 0))).toEqual(OK)
-    expect(isOn(lab, 1)).toBe(false)
+    expect(await again.query(relayRequest(1, 0))).toEqual(RELAY_OK_REPLY)
+    expect(isOutletOn(lab, 1)).toBe(false)
   })
 
   test('a late command is applied after the client has seen it fail', async () => {
     let nowMs = 0
-    const lab = await start({ realMs: () => nowMs })
+    const lab = await startTestLab({ realMs: () => nowMs })
     lab.strip('strip').plan({ kind: 'late-command', count: 1, delayMs: 300_000 })
     lab.strip('strip').plan({ kind: 'repeat-command', count: 1, delayMs: 300_000 })
     const client = await connectedClient(lab)
-    expect(await failure(client.send(relay(0, 0)))).toBe('ECONNRESET')
-    expect(isOn(lab, 0)).toBe(true)
+    expect(await requestOutcome(client.send(relayRequest(0, 0)))).toBe('ECONNRESET')
+    expect(isOutletOn(lab, 0)).toBe(true)
     nowMs += 300_000
     expect(lab.state().hosts[0]!.hasPower).toBe(false)
     const again = await connectedClient(lab)
-    await again.query(relay(1, 0))
+    await again.query(relayRequest(1, 0))
     await lab.act({ kind: 'person-switches', strip: 'strip', outlet: 1, on: true })
-    expect(isOn(lab, 1)).toBe(true)
+    expect(isOutletOn(lab, 1)).toBe(true)
     nowMs += 300_000
     lab.catchUp()
-    expect(isOn(lab, 1)).toBe(false)
+    expect(isOutletOn(lab, 1)).toBe(false)
   })
 
-  test.each<[Garbage, string]>([
+  test.each<[MalformedResponseKind, string]>([
     ['not-http', 'HPE'],
     ['truncated', 'ECONNRESET'],
     ['endless', 'TIMEOUT'],
@@ -55,14 +66,14 @@ describe('injected faults', () => {
     ['not-an-object', 'answered'],
     ['empty', 'answered'],
   ])('a strip can send a malformed response: %s', async (garbage, outcome) => {
-    const lab = await start()
+    const lab = await startTestLab()
     lab.strip('strip').plan({ kind: 'garbage-answer', count: 1, garbage })
     const client = await connectedClient(lab)
-    const sent = client.send(relay(0, 0), {}, timeoutFor(outcome))
-    const result = await failure(sent)
+    const sent = client.send(relayRequest(0, 0), {}, timeoutFor(outcome))
+    const result = await requestOutcome(sent)
     if (garbage === 'not-http') expect(result).toMatch(/^HPE_/)
     else expect(result).toBe(outcome)
-    expect(isOn(lab, 0)).toBe(false)
+    expect(isOutletOn(lab, 0)).toBe(false)
     if (outcome !== 'answered') return
     const { body } = await sent
     if (garbage === 'not-an-object') expect(client.open(body)).toBe('ok')
@@ -70,44 +81,44 @@ describe('injected faults', () => {
   })
 
   test('a strip can send its response twice', async () => {
-    const lab = await start({ transport: 'legacy-xor' })
+    const lab = await startTestLab({ transport: 'legacy-xor' })
     lab.strip('strip').plan({ kind: 'double-answer', count: 1, of: 'any' })
     const client = xorClientOf(lab)
-    const first = await client.query(SYSINFO)
-    expect(JSON.parse(await client.frame())).toEqual(first)
+    const first = await client.query(SYSINFO_REQUEST)
+    expect(JSON.parse(await client.readFrame())).toEqual(first)
     await lab.strip('strip').setTransport('klap-v2')
     lab.strip('strip').plan({ kind: 'double-answer', count: 1, of: 'any' })
     const klap = await connectedClient(lab)
-    expect((await klap.query(SYSINFO)).system.get_sysinfo.child_num).toBe(6)
+    expect((await klap.query(SYSINFO_REQUEST)).system.get_sysinfo.child_num).toBe(6)
     // The duplicate response is still buffered in the connection, where a client that reuses it would read it.
-    await expect.poll(() => failure(klap.send(SYSINFO))).toMatch(/answered|HPE_|ECONNRESET|EPIPE/)
+    await expect.poll(() => requestOutcome(klap.send(SYSINFO_REQUEST))).toMatch(/answered|HPE_|ECONNRESET|EPIPE/)
   })
 
   test('fragmented, closing and slow responses are valid, and a slow command applies after the client gives up', async () => {
-    const lab = await start()
+    const lab = await startTestLab()
     const strip = lab.strip('strip')
     strip.set({ fragmentAnswers: true, closesConnections: true })
     const client = await connectedClient(lab)
-    expect((await client.query(SYSINFO)).system.get_sysinfo.child_num).toBe(6)
+    expect((await client.query(SYSINFO_REQUEST)).system.get_sysinfo.child_num).toBe(6)
     strip.set({ fragmentAnswers: false, closesConnections: false, slowMs: 250 })
-    expect(await failure(client.send(relay(0, 0), {}, 60))).toBe('TIMEOUT')
-    expect(isOn(lab, 0)).toBe(true)
+    expect(await requestOutcome(client.send(relayRequest(0, 0), {}, 60))).toBe('TIMEOUT')
+    expect(isOutletOn(lab, 0)).toBe(true)
     expect(await lab.until((state) => !state.hosts[0]!.hasPower, 3000)).toBe(true)
     strip.set({ slowMs: 0, ackWithoutApplying: true })
     const again = await connectedClient(lab)
-    expect(await again.query(relay(0, 1))).toEqual(OK)
-    expect(isOn(lab, 0)).toBe(false)
-    expect(codes(lab)).toEqual([])
+    expect(await again.query(relayRequest(0, 1))).toEqual(RELAY_OK_REPLY)
+    expect(isOutletOn(lab, 0)).toBe(false)
+    expect(violationCodes(lab)).toEqual([])
   })
 
   test('a strip resets a concurrent query and records a violation', async () => {
-    const lab = await start()
+    const lab = await startTestLab()
     const one = await connectedClient(lab)
     const two = await connectedClient(lab)
     lab.strip('strip').set({ slowMs: 200 })
-    const slow = one.query(SYSINFO)
-    await expect.poll(() => failure(two.send(SYSINFO))).toBe('ECONNRESET')
+    const slow = one.query(SYSINFO_REQUEST)
+    await expect.poll(() => requestOutcome(two.send(SYSINFO_REQUEST))).toBe('ECONNRESET')
     expect((await slow).system.get_sysinfo.child_num).toBe(6)
-    expect(codes(lab)).toContain('concurrent-query')
+    expect(violationCodes(lab)).toContain('concurrent-query')
   })
 })

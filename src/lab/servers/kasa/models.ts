@@ -1,12 +1,12 @@
 import { iotDialect } from './iot/dialect.ts'
-import type { Dialect } from './reply.ts'
+import type { DeviceProtocol } from './reply.ts'
 import { smartDialect } from './smart-dialect.ts'
 
 export type Model = {
   /** The model name and device type, as they appear in discovery responses. */
   readonly label: string
   readonly type: string
-  readonly dialect: Dialect
+  readonly dialect: DeviceProtocol
 }
 
 /**

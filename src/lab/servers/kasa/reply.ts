@@ -7,7 +7,7 @@ import {
   type World,
 } from '../../world/index.ts'
 import type { StripFaults } from './faults.ts'
-import type { Query, ViolationCode } from './violations.ts'
+import type { LoggedQuery, ViolationCode } from './violations.ts'
 
 /** The state that a request handler can access. `delivery` determines whether and when a command reaches the relay. */
 export type RequestContext = {
@@ -28,22 +28,22 @@ export type Reply = Record<string, unknown>
 export type RequestKind = 'switching' | 'timers' | 'other'
 
 /** The JSON protocol of one family of devices. */
-export type Dialect = {
+export type DeviceProtocol = {
   answer(bench: RequestContext, request: Reply): Reply
   error(request: Reply, code: number, words: string): Reply
   summarize(
     strip: Strip,
     request: Reply,
-  ): Pick<Query, 'methods' | 'child' | 'arguments'> & { readonly kind: RequestKind }
+  ): Pick<LoggedQuery, 'methods' | 'child' | 'arguments'> & { readonly kind: RequestKind }
 }
 
-export const MAC = '00-00-5E-00-53-01'
+export const DEVICE_MAC_ADDRESS = '00-00-5E-00-53-01'
 
-export const failed = (errCode: number, errMsg: string): Reply => ({ err_code: errCode, err_msg: errMsg })
-export const NO_ENTRY = failed(-14, 'entry not exist')
-export const NO_MODULE = failed(-1, 'module not support')
-export const NO_MEMBER = failed(-2, 'member not support')
-export const BAD_ARGUMENT = failed(-3, 'invalid argument')
+export const errorReply = (errCode: number, errMsg: string): Reply => ({ err_code: errCode, err_msg: errMsg })
+export const ENTRY_NOT_FOUND = errorReply(-14, 'entry not exist')
+export const MODULE_NOT_SUPPORTED = errorReply(-1, 'module not support')
+export const METHOD_NOT_SUPPORTED = errorReply(-2, 'member not support')
+export const BAD_ARGUMENT = errorReply(-3, 'invalid argument')
 
 export const isObject = (value: unknown): value is Record<string, unknown> =>
   typeof value === 'object' && value !== null && !Array.isArray(value)

@@ -1,7 +1,7 @@
-import { type Strip, stripReachable } from '../../world/index.ts'
+import { isStripReachable, type Strip } from '../../world/index.ts'
 import { Listener } from '../listener.ts'
 import { Device, type DeviceEnvironment } from './device.ts'
-import { type Discovery, openDiscovery } from './discovery.ts'
+import { type DiscoveryListeners, openDiscovery } from './discovery.ts'
 import type { RequestFault, StripFaults } from './faults.ts'
 import { type KasaModel, MODELS } from './models.ts'
 import { AesServer } from './transports/aes-server.ts'
@@ -9,9 +9,9 @@ import type { Credentials, KlapVersion } from './transports/klap-cipher.ts'
 import { handleKlap } from './transports/klap-server.ts'
 import { KlapSessions } from './transports/klap-sessions.ts'
 import { TpapServer } from './transports/tpap-server.ts'
-import { createWebServer, empty, type TransportResult, type WebRequest } from './transports/web-server.ts'
+import { createWebServer, emptyResponse, type TransportResult, type WebRequest } from './transports/web-server.ts'
 import { serveXor } from './transports/xor-server.ts'
-import type { Query, Violation } from './violations.ts'
+import type { LoggedQuery, ProtocolViolation } from './violations.ts'
 
 /**
  * The wire protocol of a device. `locked` simulates future firmware with an unknown protocol, which rejects all known
@@ -19,7 +19,7 @@ import type { Query, Violation } from './violations.ts'
  */
 export type Transport = KlapVersion | 'legacy-xor' | 'aes' | 'tpap' | 'locked'
 
-const ENCRYPTION: Record<Transport, string> = {
+const ENCRYPTION_BY_TRANSPORT: Record<Transport, string> = {
   'klap-v1': 'KLAP',
   'klap-v2': 'KLAP',
   'legacy-xor': 'XOR',
@@ -45,31 +45,31 @@ export class StripServer {
   readonly #strip: Strip
   readonly #device: Device
   readonly #sessions: KlapSessions
-  readonly #aes: AesServer
-  readonly #tpap: TpapServer
+  readonly #aesServer: AesServer
+  readonly #tpapServer: TpapServer
   readonly #defaultTransport: Transport
   #transport: Transport
   #credentials: Credentials
-  #seenBoots: number
+  #lastBootCount: number
   #awaitsDiscovery = false
-  #seenIdentity: string
-  #klap!: Listener
-  #legacy!: Listener
-  #discovery!: Discovery
+  #lastDeviceId: string
+  #httpListener!: Listener
+  #legacyListener!: Listener
+  #discovery!: DiscoveryListeners
 
   private constructor(strip: Strip, site: DeviceEnvironment, options: StripOptions) {
     this.name = strip.name
     this.address = options.address
     this.#strip = strip
     this.#device = new Device(strip, site, MODELS[options.model ?? 'HS300'])
-    this.#aes = new AesServer(this.#device)
-    this.#tpap = new TpapServer(this.#device)
+    this.#aesServer = new AesServer(this.#device)
+    this.#tpapServer = new TpapServer(this.#device)
     this.#sessions = new KlapSessions(site.realMs, site.randomBytes)
     this.#transport = options.transport
     this.#defaultTransport = options.transport === 'legacy-xor' ? 'klap-v2' : options.transport
     this.#credentials = options.credentials
-    this.#seenBoots = strip.boots
-    this.#seenIdentity = strip.deviceId
+    this.#lastBootCount = strip.boots
+    this.#lastDeviceId = strip.deviceId
   }
 
   static async open(strip: Strip, site: DeviceEnvironment, options: StripOptions, tries = 3): Promise<StripServer> {
@@ -86,7 +86,7 @@ export class StripServer {
   }
 
   get ports(): StripPorts {
-    return { klap: this.#klap.port, legacy: this.#legacy.port, klapDiscovery: this.#discovery.klapPort }
+    return { klap: this.#httpListener.port, legacy: this.#legacyListener.port, klapDiscovery: this.#discovery.klapPort }
   }
 
   get transport(): Transport {
@@ -108,19 +108,19 @@ export class StripServer {
   }
 
   clearScheduledFaults(): void {
-    this.#device.clearMishaps()
+    this.#device.clearScheduledFaults()
   }
 
   /** Ends all sessions, as happens when the phone app logs in. The next request gets a 403. */
   expireSessions(): void {
     this.#sessions.clear()
-    this.#aes.clear()
-    this.#tpap.clear()
+    this.#aesServer.clearSession()
+    this.#tpapServer.clearSession()
   }
 
   /** Returns the number of consecutive failed TPAP logins. */
   failedLogins(): number {
-    return this.#tpap.failedLogins
+    return this.#tpapServer.failedLogins
   }
 
   setCredentials(credentials: Credentials): void {
@@ -137,62 +137,62 @@ export class StripServer {
     await this.follow()
   }
 
-  violations(): readonly Violation[] {
+  violations(): readonly ProtocolViolation[] {
     return this.#device.violations.all()
   }
 
   /** Returns the most recent requests that the device could parse. */
-  queries(): readonly Query[] {
+  queries(): readonly LoggedQuery[] {
     return this.#device.queries.all()
   }
 
   /** Returns the number of delayed commands that the client cancelled by resetting its connection. */
   cancelledCommands(): number {
-    return this.#device.takenBack
+    return this.#device.cancelledCommandCount
   }
 
   /** Returns the start times of the most recent requests, including handshakes, in milliseconds of real time. */
   exchangeTimes(): readonly number[] {
-    return this.#device.contacts.all()
+    return this.#device.requestStartTimes.all()
   }
 
   /** Updates the sockets to match the simulated world. */
   async follow(): Promise<void> {
-    if (this.#strip.boots !== this.#seenBoots) {
+    if (this.#strip.boots !== this.#lastBootCount) {
       // Power-cycling the strip closes the legacy port that was enabled through the account setting.
-      this.#seenBoots = this.#strip.boots
+      this.#lastBootCount = this.#strip.boots
       this.#awaitsDiscovery = this.faults.deafUntilDiscovered
       if (this.#transport === 'legacy-xor') this.#transport = this.#defaultTransport
       this.expireSessions()
     }
-    if (this.#strip.deviceId !== this.#seenIdentity) {
-      this.#seenIdentity = this.#strip.deviceId
+    if (this.#strip.deviceId !== this.#lastDeviceId) {
+      this.#lastDeviceId = this.#strip.deviceId
       this.expireSessions()
     }
-    const reachable = this.#reachable()
+    const reachable = this.#isReachable()
     const legacy = this.#transport === 'legacy-xor'
     await Promise.all([
-      this.#klap.set(reachable ? (legacy || this.#awaitsDiscovery ? 'closed' : 'answering') : 'silent'),
-      this.#legacy.set(reachable ? (legacy ? 'answering' : 'closed') : 'silent'),
+      this.#httpListener.set(reachable ? (legacy || this.#awaitsDiscovery ? 'closed' : 'answering') : 'silent'),
+      this.#legacyListener.set(reachable ? (legacy ? 'answering' : 'closed') : 'silent'),
     ])
   }
 
   async stop(): Promise<void> {
     // Some listeners do not exist if startup failed partway.
-    await Promise.all([this.#klap?.stop(), this.#legacy?.stop(), this.#discovery?.stop()])
+    await Promise.all([this.#httpListener?.stop(), this.#legacyListener?.stop(), this.#discovery?.stop()])
   }
 
-  #reachable(): boolean {
-    return stripReachable(this.#device.site.world, this.#strip)
+  #isReachable(): boolean {
+    return isStripReachable(this.#device.site.world, this.#strip)
   }
 
-  #handle(request: WebRequest): TransportResult | Promise<TransportResult> {
+  #handleRequest(request: WebRequest): TransportResult | Promise<TransportResult> {
     const credentials = this.#credentials
     switch (this.#transport) {
       case 'aes':
-        return this.#aes.handle(request, credentials)
+        return this.#aesServer.handle(request, credentials)
       case 'tpap':
-        return this.#tpap.handle(request, credentials)
+        return this.#tpapServer.handle(request, credentials)
       case 'klap-v1':
       case 'klap-v2': {
         const { sessionTimeoutSeconds: timeoutSeconds, throttledHandshakeMs: throttleMs } = this.faults
@@ -200,20 +200,20 @@ export class StripServer {
         return handleKlap(this.#device, this.#sessions, rules, request)
       }
       default:
-        return empty(403)
+        return emptyResponse(403)
     }
   }
 
   async #listen(ports: StripPorts): Promise<void> {
     const http = createWebServer({
       device: this.#device,
-      answers: () => this.#klap.isResponding(),
+      answers: () => this.#httpListener.isResponding(),
       transport: () => this.#transport,
-      handle: (request) => this.#handle(request),
+      handle: (request) => this.#handleRequest(request),
     })
-    this.#klap = await Listener.open(this.address, ports.klap, (socket) => http.emit('connection', socket))
-    this.#legacy = await Listener.open(this.address, ports.legacy, (socket) =>
-      serveXor(this.#device, socket, () => this.#legacy.isResponding()),
+    this.#httpListener = await Listener.open(this.address, ports.klap, (socket) => http.emit('connection', socket))
+    this.#legacyListener = await Listener.open(this.address, ports.legacy, (socket) =>
+      serveXor(this.#device, socket, () => this.#legacyListener.isResponding()),
     )
     this.#discovery = await openDiscovery(
       {
@@ -225,9 +225,11 @@ export class StripServer {
           this.follow().catch(() => {})
         },
         speaks: () =>
-          this.#reachable() ? { encryption: ENCRYPTION[this.#transport], httpPort: this.#klap.port } : undefined,
+          this.#isReachable()
+            ? { encryption: ENCRYPTION_BY_TRANSPORT[this.#transport], httpPort: this.#httpListener.port }
+            : undefined,
       },
-      { legacy: this.#legacy.port, klap: ports.klapDiscovery },
+      { legacy: this.#legacyListener.port, klap: ports.klapDiscovery },
     )
     await this.follow()
   }

@@ -9,31 +9,34 @@ import { type KlapLogin, TestKlapClient, TestXorClient } from './test-client.ts'
  * clients that are closed with it.
  */
 
-export const SYSINFO = { system: { get_sysinfo: {} } }
-export const DEVICE = homeLab().strips[0]?.deviceId ?? ''
-export const OK = { system: { set_relay_state: { err_code: 0 } } }
+export const SYSINFO_REQUEST = { system: { get_sysinfo: {} } }
+export const DEVICE_ID = homeLab().strips[0]?.deviceId ?? ''
+export const RELAY_OK_REPLY = { system: { set_relay_state: { err_code: 0 } } }
 const NETWORK = await claimNetwork()
 
-export const child = (outlet: number) => ({ context: { child_ids: [`${DEVICE}0${outlet}`] } })
-export const relay = (outlet: number, state: 0 | 1) => ({ ...child(outlet), system: { set_relay_state: { state } } })
+export const outletContext = (outlet: number) => ({ context: { child_ids: [`${DEVICE_ID}0${outlet}`] } })
+export const relayRequest = (outlet: number, state: 0 | 1) => ({
+  ...outletContext(outlet),
+  system: { set_relay_state: { state } },
+})
 
-const cleanup: (() => unknown)[] = []
+const cleanupTasks: (() => unknown)[] = []
 
 /** Closes everything that the test opened, in reverse order. */
 export async function cleanUp(): Promise<void> {
-  for (const one of cleanup.splice(0).reverse()) await one()
+  for (const one of cleanupTasks.splice(0).reverse()) await one()
 }
 
-export async function start(options: Partial<LabOptions> = {}): Promise<Lab> {
+export async function startTestLab(options: Partial<LabOptions> = {}): Promise<Lab> {
   const lab = await startLab({ spec: homeLab(), network: NETWORK, ports: FREE_PORTS, ...options })
-  cleanup.push(() => lab.stop())
+  cleanupTasks.push(() => lab.stop())
   return lab
 }
 
 export function clientOf(lab: Lab, login: Partial<KlapLogin> = {}): TestKlapClient {
   const { address, ports } = lab.strip('strip')
   const client = new TestKlapClient(address, ports.klap, { version: 2, ...LAB_CREDENTIALS, ...login })
-  cleanup.push(() => client.close())
+  cleanupTasks.push(() => client.close())
   return client
 }
 
@@ -48,19 +51,19 @@ export async function connectedClient(lab: Lab, login: Partial<KlapLogin> = {}):
 export function xorClientOf(lab: Lab): TestXorClient {
   const { address, ports } = lab.strip('strip')
   const client = new TestXorClient(address, ports.legacy)
-  cleanup.push(() => client.socket.destroy())
+  cleanupTasks.push(() => client.socket.destroy())
   return client
 }
 
-export const isOn = (lab: Lab, outlet: number) => findOutlet(lab.world, 'strip', outlet)?.on
-export const codes = (lab: Lab) =>
+export const isOutletOn = (lab: Lab, outlet: number) => findOutlet(lab.world, 'strip', outlet)?.on
+export const violationCodes = (lab: Lab) =>
   lab
     .strip('strip')
     .violations()
     .map((violation) => violation.code)
 
 /** Resolves to `answered` if the request succeeds, and to the error code otherwise. */
-export const failure = (promise: Promise<unknown>) =>
+export const requestOutcome = (promise: Promise<unknown>) =>
   promise.then(
     () => 'answered',
     (error: { code?: string }) => error.code,

@@ -17,7 +17,7 @@ class RequestTimeout extends Error {
   readonly code = 'TIMEOUT'
 }
 
-export type HttpAnswer = { readonly status: number; readonly headers: IncomingHttpHeaders; readonly body: Buffer }
+export type HttpResponse = { readonly status: number; readonly headers: IncomingHttpHeaders; readonly body: Buffer }
 
 export function post(
   url: string,
@@ -25,7 +25,7 @@ export function post(
   headers: Record<string, string> = {},
   agent: Agent | false = false,
   timeoutMs = 60_000,
-): Promise<HttpAnswer> {
+): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
     const asked = request(url, { method: 'POST', agent, headers: { 'Content-Length': body.length, ...headers } })
     // The request's own timeout starts only after connecting, which never happens if the device is unresponsive.
@@ -51,11 +51,11 @@ export class TestKlapClient {
   readonly base: string
   readonly login: KlapLogin
   cookie = ''
-  setCookie = ''
+  setCookieHeader = ''
   sequence = 0
   #key: Buffer = Buffer.alloc(0)
   #iv: Buffer = Buffer.alloc(0)
-  #sig: Buffer = Buffer.alloc(0)
+  #signingKey: Buffer = Buffer.alloc(0)
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 1 })
 
   constructor(address: string, port: number, login: KlapLogin) {
@@ -74,8 +74,8 @@ export class TestKlapClient {
         : digest('sha256', digest('sha1', username), digest('sha1', password))
     const first = await post(`${this.base}/app/handshake1`, local, {}, this.#agent)
     if (first.status !== 200) return first.status
-    this.setCookie = String(first.headers['set-cookie'])
-    this.cookie = this.setCookie.split(';')[0] ?? ''
+    this.setCookieHeader = String(first.headers['set-cookie'])
+    this.cookie = this.setCookieHeader.split(';')[0] ?? ''
     const remote = first.body.subarray(0, 16)
     const proof = version === 1 ? digest('sha256', local, secret) : digest('sha256', local, remote, secret)
     if (!proof.equals(first.body.subarray(16))) return 'wrong-hash'
@@ -85,24 +85,24 @@ export class TestKlapClient {
     this.#key = digest('sha256', 'lsk', local, remote, secret).subarray(0, 16)
     this.#iv = full.subarray(0, 12)
     this.sequence = full.readInt32BE(28)
-    this.#sig = digest('sha256', 'ldk', local, remote, secret).subarray(0, 28)
+    this.#signingKey = digest('sha256', 'ldk', local, remote, secret).subarray(0, 28)
     return second.status
   }
 
-  #seq(): Buffer {
+  #sequenceBytes(): Buffer {
     const bytes = Buffer.alloc(4)
     bytes.writeInt32BE(this.sequence)
     return bytes
   }
 
   body(message: unknown): Buffer {
-    const cipher = createCipheriv('aes-128-cbc', this.#key, Buffer.concat([this.#iv, this.#seq()]))
+    const cipher = createCipheriv('aes-128-cbc', this.#key, Buffer.concat([this.#iv, this.#sequenceBytes()]))
     const sealed = Buffer.concat([cipher.update(JSON.stringify(message)), cipher.final()])
-    return Buffer.concat([digest('sha256', this.#sig, this.#seq(), sealed), sealed])
+    return Buffer.concat([digest('sha256', this.#signingKey, this.#sequenceBytes(), sealed), sealed])
   }
 
   /** Sends a request with the next sequence number and returns the raw HTTP response. */
-  async send(message: unknown, headers: Record<string, string> = {}, timeoutMs = 60_000): Promise<HttpAnswer> {
+  async send(message: unknown, headers: Record<string, string> = {}, timeoutMs = 60_000): Promise<HttpResponse> {
     this.sequence = this.sequence === 2147483647 ? -2147483648 : this.sequence + 1
     const url = `${this.base}/app/request?seq=${this.sequence}`
     return post(url, this.body(message), { Cookie: this.cookie, ...headers }, this.#agent, timeoutMs)
@@ -110,9 +110,9 @@ export class TestKlapClient {
 
   open(body: Buffer): unknown {
     const sealed = body.subarray(32)
-    const right = digest('sha256', this.#sig, this.#seq(), sealed)
+    const right = digest('sha256', this.#signingKey, this.#sequenceBytes(), sealed)
     assert.ok(right.equals(body.subarray(0, 32)), 'bad signature')
-    const decipher = createDecipheriv('aes-128-cbc', this.#key, Buffer.concat([this.#iv, this.#seq()]))
+    const decipher = createDecipheriv('aes-128-cbc', this.#key, Buffer.concat([this.#iv, this.#sequenceBytes()]))
     return JSON.parse(Buffer.concat([decipher.update(sealed), decipher.final()]).toString())
   }
 
@@ -128,7 +128,7 @@ export class TestKlapClient {
   }
 }
 
-export function xor(data: Buffer, seal: boolean): Buffer {
+export function xorCipher(data: Buffer, seal: boolean): Buffer {
   let key = 0xab
   return Buffer.from(
     data.map((byte) => {
@@ -146,37 +146,37 @@ export function xor(data: Buffer, seal: boolean): Buffer {
 export class TestXorClient {
   readonly socket: Socket
   #received = Buffer.alloc(0)
-  #wake = () => {}
+  #wakeReader = () => {}
 
   constructor(address: string, port: number) {
     this.socket = connect({ host: address, port })
     this.socket.on('data', (chunk: Buffer) => {
       this.#received = Buffer.concat([this.#received, chunk])
-      this.#wake()
+      this.#wakeReader()
     })
-    this.socket.on('close', () => this.#wake())
+    this.socket.on('close', () => this.#wakeReader())
     this.socket.on('error', () => {})
   }
 
   send(message: unknown): void {
-    const body = xor(Buffer.from(JSON.stringify(message)), true)
+    const body = xorCipher(Buffer.from(JSON.stringify(message)), true)
     const length = Buffer.alloc(4)
     length.writeUInt32BE(body.length)
     this.socket.write(length.subarray(0, 3))
     setImmediate(() => this.socket.write(Buffer.concat([length.subarray(3), body])))
   }
 
-  async frame(): Promise<string | 'closed'> {
+  async readFrame(): Promise<string | 'closed'> {
     for (;;) {
       if (this.#received.length >= 4 && this.#received.length >= 4 + this.#received.readUInt32BE()) {
         const end = 4 + this.#received.readUInt32BE()
         const body = this.#received.subarray(4, end)
         this.#received = this.#received.subarray(end)
-        return xor(body, false).toString()
+        return xorCipher(body, false).toString()
       }
       if (this.socket.destroyed) return 'closed'
       await new Promise<void>((resolve) => {
-        this.#wake = resolve
+        this.#wakeReader = resolve
       })
     }
   }
@@ -184,6 +184,6 @@ export class TestXorClient {
   // biome-ignore lint/suspicious/noExplicitAny: the tests inspect responses of many different shapes.
   async query(message: unknown): Promise<any> {
     this.send(message)
-    return JSON.parse(await this.frame())
+    return JSON.parse(await this.readFrame())
   }
 }

@@ -11,7 +11,7 @@ export type ViolationCode =
   | 'malformed-request'
   | 'concurrent-query'
 
-export type Violation = {
+export type ProtocolViolation = {
   readonly atMs: number
   readonly strip: string
   readonly code: ViolationCode
@@ -19,7 +19,7 @@ export type Violation = {
 }
 
 /** An entry in the device's request log. `child` is the outlet number. */
-export type Query = {
+export type LoggedQuery = {
   readonly atMs: number
   readonly realMs: number
   readonly transport: string
@@ -30,7 +30,7 @@ export type Query = {
 }
 
 /** A log of limited size that drops its oldest entry when it is full. */
-export class BoundedRecord<T> {
+export class BoundedLog<T> {
   readonly #limit: number
   readonly #entries: T[] = []
 

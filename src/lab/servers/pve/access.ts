@@ -5,9 +5,9 @@ import type { Permission } from './parameters.ts'
 import { PveHttpError } from './refusal.ts'
 
 /** A ticket is valid for two hours. */
-const TICKET_S = 7_200
+const TICKET_LIFETIME_SECONDS = 7_200
 /** This signing key is not secret, because it is used only in the lab. */
-const KEY = 'proxmox-watchdog lab only'
+const SIGNING_KEY = 'proxmox-watchdog lab only'
 
 export type Caller = { readonly user: string; readonly tokenId: string | undefined; readonly grants: Grants }
 
@@ -15,12 +15,12 @@ export type Caller = { readonly user: string; readonly tokenId: string | undefin
 export class PveAuthenticator {
   readonly #options: PveOptions
   readonly #delays: PveDelays
-  readonly #nowS: () => number
+  readonly #nowSeconds: () => number
 
   constructor(options: PveOptions, delays: PveDelays, nowS: () => number) {
     this.#options = options
     this.#delays = delays
-    this.#nowS = nowS
+    this.#nowSeconds = nowS
   }
 
   /** Handles `POST /access/ticket`. A valid ticket is accepted in place of the password. */
@@ -28,32 +28,33 @@ export class PveAuthenticator {
     const users = this.#options.users ?? LAB_USERS
     const user = Object.hasOwn(users, username) ? users[username] : undefined
     const good =
-      user !== undefined && (constantTimeEqual(password, user.password ?? '') || this.#userOf(password) === username)
+      user !== undefined &&
+      (constantTimeEqual(password, user.password ?? '') || this.#userForTicket(password) === username)
     if (!good || password === '') {
       throw new PveHttpError(401, 'authentication failure', { afterMs: this.#delays.refusedLoginMs })
     }
-    const nowS = this.#nowS()
-    const stamped = `PVE:${username}:${hex(nowS)}`
-    const CSRFPreventionToken = `${hex(nowS)}:${sign(`${hex(nowS)}:${username}`)}`
+    const nowS = this.#nowSeconds()
+    const stamped = `PVE:${username}:${hexTimestamp(nowS)}`
+    const CSRFPreventionToken = `${hexTimestamp(nowS)}:${sign(`${hexTimestamp(nowS)}:${username}`)}`
     return { username, ticket: `${stamped}::${sign(stamped)}`, CSRFPreventionToken, cap: capabilities(user.grants) }
   }
 
   /** Authenticates a request by its headers. A write that uses a ticket also needs the CSRF token. */
   caller(headers: Readonly<Record<string, string | readonly string[] | undefined>>, writes: boolean): Caller {
-    const authorization = text(headers.authorization)
-    if (authorization.startsWith('PVEAPIToken')) return this.#byToken(authorization)
-    const ticket = /(?:^|;\s*)PVEAuthCookie=([^;]*)/.exec(text(headers.cookie))?.[1]
+    const authorization = firstHeaderValue(headers.authorization)
+    if (authorization.startsWith('PVEAPIToken')) return this.#authenticateToken(authorization)
+    const ticket = /(?:^|;\s*)PVEAuthCookie=([^;]*)/.exec(firstHeaderValue(headers.cookie))?.[1]
     if (ticket === undefined) throw new PveHttpError(401, 'No ticket')
-    const user = this.#userOf(decodeURIComponent(ticket))
+    const user = this.#userForTicket(decodeURIComponent(ticket))
     const known = user === undefined ? undefined : (this.#options.users ?? LAB_USERS)[user]
     if (user === undefined || known === undefined) throw new PveHttpError(401, 'permission denied - invalid PVE ticket')
-    if (writes && !this.#isCsrfTokenValid(text(headers.csrfpreventiontoken), user)) {
+    if (writes && !this.#isCsrfTokenValid(firstHeaderValue(headers.csrfpreventiontoken), user)) {
       throw new PveHttpError(401, 'Permission denied - invalid csrf token')
     }
     return { user, tokenId: undefined, grants: known.grants }
   }
 
-  #byToken(authorization: string): Caller {
+  #authenticateToken(authorization: string): Caller {
     const [, id, secret] = /^PVEAPIToken=([^=\s]+)[=:](\S+)$/.exec(authorization) ?? []
     const afterMs = this.#delays.refusedLoginMs
     if (id === undefined || secret === undefined) throw new PveHttpError(401, 'no token provided!', { afterMs })
@@ -65,17 +66,17 @@ export class PveAuthenticator {
     return { user, tokenId, grants: token.grants }
   }
 
-  #userOf(ticket: string): string | undefined {
+  #userForTicket(ticket: string): string | undefined {
     const [, stamped = '', user, at = ''] = /^((?:PVE:([^:]+):([0-9A-F]{8})))::/.exec(ticket) ?? []
     if (user === undefined || !constantTimeEqual(ticket, `${stamped}::${sign(stamped)}`)) return undefined
-    const ageS = this.#nowS() - Number.parseInt(at, 16)
-    return ageS >= -300 && ageS <= TICKET_S ? user : undefined
+    const ageS = this.#nowSeconds() - Number.parseInt(at, 16)
+    return ageS >= -300 && ageS <= TICKET_LIFETIME_SECONDS ? user : undefined
   }
 
   #isCsrfTokenValid(token: string, user: string): boolean {
     const [at = ''] = token.split(':')
-    const ageS = this.#nowS() - Number.parseInt(at, 16)
-    return constantTimeEqual(token, `${at}:${sign(`${at}:${user}`)}`) && ageS >= -300 && ageS <= TICKET_S
+    const ageS = this.#nowSeconds() - Number.parseInt(at, 16)
+    return constantTimeEqual(token, `${at}:${sign(`${at}:${user}`)}`) && ageS >= -300 && ageS <= TICKET_LIFETIME_SECONDS
   }
 }
 
@@ -120,7 +121,7 @@ function capabilities(grants: Grants): Record<string, Record<string, number>> {
 }
 
 function sign(what: string): string {
-  return createHmac('sha256', KEY).update(what).digest('base64')
+  return createHmac('sha256', SIGNING_KEY).update(what).digest('base64')
 }
 
 function constantTimeEqual(one: string, other: string): boolean {
@@ -128,10 +129,10 @@ function constantTimeEqual(one: string, other: string): boolean {
   return a.length === b.length && timingSafeEqual(a, b)
 }
 
-function hex(seconds: number): string {
+function hexTimestamp(seconds: number): string {
   return seconds.toString(16).toUpperCase().padStart(8, '0')
 }
 
-function text(value: string | readonly string[] | undefined): string {
+function firstHeaderValue(value: string | readonly string[] | undefined): string {
   return typeof value === 'string' ? value : (value?.[0] ?? '')
 }

@@ -1,26 +1,26 @@
-import { hangGuest, hasDriver, systemOf, WATCHDOG_TIMEOUT_S } from '../../world/cluster/guest-system.ts'
+import { hangGuest, hasWatchdogDriver, systemOf, WATCHDOG_TIMEOUT_S } from '../../world/cluster/guest-system.ts'
 import type { Guest, World } from '../../world/index.ts'
 import type { ApiCall, RouteHandler } from './call.ts'
-import { guestWithAgent, uuid } from './guest-answers.ts'
+import { deterministicUuid, requireGuestAgent } from './guest-answers.ts'
 import { PveHttpError } from './refusal.ts'
 
 // These handlers follow PVE/API2/Qemu/Agent.pm of qemu-server 9.2.6, with the error messages of qemu-ga 7.2.
 
 export const agentPing: RouteHandler = (call) => {
-  guestWithAgent(call)
+  requireGuestAgent(call)
   return { result: {} }
 }
 
-export const agentOsInfo: RouteHandler = (call) => ({ result: { id: systemOf(guestWithAgent(call)).os } })
+export const agentOsInfo: RouteHandler = (call) => ({ result: { id: systemOf(requireGuestAgent(call)).os } })
 
 export const agentFileRead: RouteHandler = (call) => {
   const { file = '' } = call.parameters
-  const value = filesOf(guestAllowingCommand(call, 'guest-file-open')).get(file)
+  const value = readableGuestFiles(requireAgentCommand(call, 'guest-file-open')).get(file)
   if (value === undefined) throw agentError(`failed to open file '${file}' (mode: 'r'): No such file or directory`)
   return { content: `${value}\n`, 'bytes-read': value.length + 1 }
 }
 
-function filesOf(guest: Guest): ReadonlyMap<string, string> {
+function readableGuestFiles(guest: Guest): ReadonlyMap<string, string> {
   const { os, boots, feeder, bootedByWatchdog } = systemOf(guest)
   if (os === 'mswindows') return new Map()
   const timer = Object.entries({
@@ -31,13 +31,13 @@ function filesOf(guest: Guest): ReadonlyMap<string, string> {
     bootstatus: bootedByWatchdog ? '32' : '0',
   }).map(([name, value]) => [`/sys/class/watchdog/watchdog0/${name}`, value] as const)
   return new Map([
-    ['/proc/sys/kernel/random/boot_id', uuid(guest, `boot/${boots}`)],
-    ...(hasDriver(guest) ? timer : []),
+    ['/proc/sys/kernel/random/boot_id', deterministicUuid(guest, `boot/${boots}`)],
+    ...(hasWatchdogDriver(guest) ? timer : []),
   ])
 }
 
 export const agentExec: RouteHandler = (call) => {
-  const guest = guestAllowingCommand(call, 'guest-exec')
+  const guest = requireAgentCommand(call, 'guest-exec')
   const { command, 'input-data': script = '' } = call.parameters
   const { os, commands } = systemOf(guest)
   if (command !== '/bin/sh' || os === 'mswindows') {
@@ -50,7 +50,7 @@ export const agentExec: RouteHandler = (call) => {
 
 /** Returns the result of a command. The guest agent reports the result only once and then discards it. */
 export const agentExecStatus: RouteHandler = (call) => {
-  const { commands } = systemOf(guestAllowingCommand(call, 'guest-exec-status'))
+  const { commands } = systemOf(requireAgentCommand(call, 'guest-exec-status'))
   const { pid = '' } = call.parameters
   const ended = commands[pid]
   if (ended === undefined) throw agentError("Invalid parameter 'pid'")
@@ -75,21 +75,21 @@ function simulateScript(world: World, guest: Guest, script: string) {
     system.feeder ??= 'systemd'
     return { exitcode: 0, text: '' }
   }
-  if (script.includes('/modprobe.d/')) return { exitcode: 0, text: inspection(guest) }
+  if (script.includes('/modprobe.d/')) return { exitcode: 0, text: watchdogInspectionOutput(guest) }
   return { exitcode: 127, text: 'sh: not found\n' }
 }
 
-function inspection(guest: Guest): string {
+function watchdogInspectionOutput(guest: Guest): string {
   const { module, feeder } = systemOf(guest)
   if (module === 'missing') return 'kernel 6.1.0-50-cloud-amd64\nmodule missing\n'
-  const lines = ['kernel 6.1.0-50-amd64', `module ${hasDriver(guest) ? 'loaded' : 'available'}`]
+  const lines = ['kernel 6.1.0-50-amd64', `module ${hasWatchdogDriver(guest) ? 'loaded' : 'available'}`]
   if (module === 'blacklisted') lines.push('blacklist /etc/modprobe.d/blacklist-watchdog.conf')
-  if (hasDriver(guest) && feeder !== undefined) lines.push(`feeder watchdog ${feeder}`)
+  if (hasWatchdogDriver(guest) && feeder !== undefined) lines.push(`feeder watchdog ${feeder}`)
   return `${lines.join('\n')}\n`
 }
 
-function guestAllowingCommand(call: ApiCall, command: string): Guest {
-  const guest = guestWithAgent(call)
+function requireAgentCommand(call: ApiCall, command: string): Guest {
+  const guest = requireGuestAgent(call)
   if (systemOf(guest).agent === 'restricted') throw agentError(`Command ${command} has been disabled`)
   return guest
 }

@@ -2,7 +2,7 @@ import type { Cluster, ClusterNode, ProxmoxVersion, World } from '../../world/in
 import type { Caller } from './access.ts'
 import type { PveFaults } from './faults.ts'
 import type { PveDelays } from './options.ts'
-import type { Parameters } from './parameters.ts'
+import type { ApiParameters } from './parameters.ts'
 import type { NodeWallClock } from './wall.ts'
 
 /** The context of one API request. */
@@ -13,7 +13,7 @@ export type ApiCall = {
   readonly node: ClusterNode
   readonly wall: NodeWallClock
   readonly version: ProxmoxVersion
-  readonly parameters: Parameters
+  readonly parameters: ApiParameters
   readonly caller: Caller
   readonly delays: PveDelays
   readonly faults: PveFaults

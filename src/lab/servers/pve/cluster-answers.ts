@@ -1,6 +1,6 @@
 import { hash } from '../../world/cluster/journal.ts'
 import { reachesQdevice } from '../../world/cluster/quorum.ts'
-import { findNode, viewOf } from '../../world/index.ts'
+import { clusterSeenBy, findNode } from '../../world/index.ts'
 import { type ApiCall, isVersion9, type RouteHandler } from './call.ts'
 
 const VERSIONS = {
@@ -10,7 +10,7 @@ const VERSIONS = {
   '9.2': { version: '9.2.11', release: '9.2', repoid: '14a22df3deadbeef' },
 } as const
 
-export const version: RouteHandler = ({ version: which }) => VERSIONS[which]
+export const getVersion: RouteHandler = ({ version: which }) => VERSIONS[which]
 
 export function managerVersion({ version: which }: ApiCall): string {
   const { version: full, repoid } = VERSIONS[which]
@@ -19,7 +19,7 @@ export function managerVersion({ version: which }: ApiCall): string {
 
 /** This route does not report votes, and it still returns `quorate: 1` after the QDevice is lost. */
 export const clusterStatus: RouteHandler = ({ world, cluster, node, faults }) => {
-  const { members, quorate } = viewOf(world, cluster, node)
+  const { members, quorate } = clusterSeenBy(world, cluster, node)
   const name = faults.ownName ?? cluster.ownName
   const row = {
     type: 'cluster',
@@ -43,14 +43,14 @@ export const clusterStatus: RouteHandler = ({ world, cluster, node, faults }) =>
 }
 
 /** This route returns numbers as strings, because Proxmox copies them verbatim from corosync.conf. */
-export const configNodes: RouteHandler = ({ cluster }) => {
+export const listCorosyncNodes: RouteHandler = ({ cluster }) => {
   if (cluster.standalone) return []
   return cluster.nodes.map(({ name, id, votes, address }) => {
     return { node: name, name, nodeid: `${id}`, quorum_votes: `${votes}`, ring0_addr: address }
   })
 }
 
-export const configQdevice: RouteHandler = ({ world, cluster, node, wall }) => {
+export const getQdeviceStatus: RouteHandler = ({ world, cluster, node, wall }) => {
   const { qdevice } = cluster
   // The API queries the node's own QDevice daemon, so a stopped daemon looks as if no QDevice were configured.
   if (qdevice === undefined || node.qdeviceStopped) return {}
@@ -66,20 +66,20 @@ export const configQdevice: RouteHandler = ({ world, cluster, node, wall }) => {
   }
 }
 
-export const options: RouteHandler = ({ cluster }) => {
+export const getClusterOptions: RouteHandler = ({ cluster }) => {
   const tags = [...new Set(cluster.guests.flatMap((guest) => guest.tags))].toSorted()
   return { keyboard: 'en-us', mac_prefix: 'BC:24:11', description: '', 'allowed-tags': tags }
 }
 
 /** Lists the nodes. Uptime and load are omitted for a node that is not currently a cluster member. */
-export const nodes: RouteHandler = (call) => {
+export const listNodes: RouteHandler = (call) => {
   return call.cluster.nodes.map((node) => {
     const { hastate: _ha, 'cgroup-mode': _mode, ...row } = nodeRow(call, node.name)
-    return { ...row, ssl_fingerprint: fingerprint(node.name) }
+    return { ...row, ssl_fingerprint: fakeFingerprint(node.name) }
   })
 }
 
-function fingerprint(name: string): string {
+function fakeFingerprint(name: string): string {
   const bytes = Array.from({ length: 32 }, (_, index) => hash(`${name}/${index}`) % 256)
   return bytes.map((byte) => byte.toString(16).toUpperCase().padStart(2, '0')).join(':')
 }
@@ -88,7 +88,7 @@ function fingerprint(name: string): string {
 export function nodeRow(call: ApiCall, name: string): Record<string, unknown> {
   const { world, cluster, node: viewer, wall } = call
   const found = findNode(world, name)
-  const view = viewOf(world, cluster, viewer)
+  const view = clusterSeenBy(world, cluster, viewer)
   const online = view.members.includes(name)
   const memory = found?.node.memoryBytes ?? 0
   const row = {
@@ -104,7 +104,7 @@ export function nodeRow(call: ApiCall, name: string): Record<string, unknown> {
     ...(cluster.ha.services.length === 0 ? {} : { hastate: view.ha.nodeStates[name] ?? 'online' }),
   }
   if (!online || found === undefined) return row
-  const uptime = wall.spanS(world.nowMs - found.node.bootedMs)
+  const uptime = wall.toDurationSeconds(world.nowMs - found.node.bootedMs)
   return { ...row, cpu: cpuUsage(call, name), mem: Math.floor(memory * 0.4), disk: DISK_USED_BYTES, uptime }
 }
 

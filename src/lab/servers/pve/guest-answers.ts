@@ -1,6 +1,6 @@
 import { systemOf } from '../../world/cluster/guest-system.ts'
 import { hash } from '../../world/cluster/journal.ts'
-import { bytesUntil } from '../../world/cluster/load.ts'
+import { byteCounterAt } from '../../world/cluster/load.ts'
 import type { ServiceView } from '../../world/cluster/types.ts'
 import { type GuestView, guestSeenBy, haSeenBy } from '../../world/cluster/view.ts'
 import type { Guest } from '../../world/index.ts'
@@ -9,7 +9,7 @@ import { type ApiCall, isVersion9, type RouteHandler } from './call.ts'
 import { cpuUsage, toFlag } from './cluster-answers.ts'
 import { PveHttpError } from './refusal.ts'
 
-const PRESSURES = ['cpusome', 'cpufull', 'iosome', 'iofull', 'memorysome', 'memoryfull'] as const
+const PRESSURE_METRICS = ['cpusome', 'cpufull', 'iosome', 'iofull', 'memorysome', 'memoryfull'] as const
 
 /**
  * Returns a guest's entry in `/cluster/resources`. If its node has stopped reporting, only configured fields remain.
@@ -23,7 +23,7 @@ export function guestRow(call: ApiCall, view: GuestView, services: readonly Serv
     vmid: guest.vmid,
     node: view.node,
     status,
-    ...tagsOf(guest),
+    ...tagsField(guest),
     ...(guest.lock === undefined ? {} : { lock: guest.lock }),
     ...(service === undefined ? {} : { hastate: service.state }),
   }
@@ -33,8 +33,8 @@ export function guestRow(call: ApiCall, view: GuestView, services: readonly Serv
 
 function usageFields(call: ApiCall, { guest, status, asOfMs }: GuestView) {
   const runs = status === 'running'
-  const uptime = runs ? call.wall.spanS(asOfMs - guest.sinceMs) : 0
-  const busyS = runs ? call.wall.spanS((systemOf(guest).frozen?.sinceMs ?? asOfMs) - guest.sinceMs) : 0
+  const uptime = runs ? call.wall.toDurationSeconds(asOfMs - guest.sinceMs) : 0
+  const busyS = runs ? call.wall.toDurationSeconds((systemOf(guest).frozen?.sinceMs ?? asOfMs) - guest.sinceMs) : 0
   return {
     uptime,
     cpu: runs ? cpuUsage(call, guest.id) / 4 : 0,
@@ -42,20 +42,20 @@ function usageFields(call: ApiCall, { guest, status, asOfMs }: GuestView) {
     maxmem: guest.memoryBytes,
     disk: 0,
     maxdisk: 0,
-    netin: runs ? bytesUntil(`${guest.id}/in`, uptime) : 0,
-    netout: runs ? bytesUntil(`${guest.id}/out`, busyS) : 0,
-    diskread: runs ? bytesUntil(`${guest.id}/read`, busyS) : 0,
-    diskwrite: runs ? bytesUntil(`${guest.id}/write`, busyS) : 0,
+    netin: runs ? byteCounterAt(`${guest.id}/in`, uptime) : 0,
+    netout: runs ? byteCounterAt(`${guest.id}/out`, busyS) : 0,
+    diskread: runs ? byteCounterAt(`${guest.id}/read`, busyS) : 0,
+    diskwrite: runs ? byteCounterAt(`${guest.id}/write`, busyS) : 0,
     ...(isVersion9(call) ? { memhost: runs ? Math.floor(guest.memoryBytes / 2) : 0 } : {}),
   }
 }
 
-function tagsOf(guest: Guest) {
+function tagsField(guest: Guest) {
   return guest.tags.length === 0 ? {} : { tags: guest.tags.join(';') }
 }
 
 /** Lists the guests of one type that the cluster file system assigns to this node. */
-export const guestsOn = (type: 'qemu' | 'lxc'): RouteHandler => {
+export const listNodeGuests = (type: 'qemu' | 'lxc'): RouteHandler => {
   return (call) => {
     const { world, cluster, node } = call
     return cluster.guests.flatMap((guest) => {
@@ -67,16 +67,18 @@ export const guestsOn = (type: 'qemu' | 'lxc'): RouteHandler => {
       ) {
         return []
       }
-      return [{ ...guestOf(call, view), ...(call.parameters.full === '1' ? qemuMonitorFields(call, view) : {}) }]
+      return [
+        { ...guestStatusFields(call, view), ...(call.parameters.full === '1' ? qemuMonitorFields(call, view) : {}) },
+      ]
     })
   }
 }
 
-function guestOf(call: ApiCall, view: GuestView): Record<string, unknown> {
+function guestStatusFields(call: ApiCall, view: GuestView): Record<string, unknown> {
   const { guest } = view
   const runs = view.status === 'running'
   const { mem, ...rest } = usageFields(call, view)
-  const pressures = isVersion9(call) ? Object.fromEntries(PRESSURES.map((name) => [`pressure${name}`, 0])) : {}
+  const pressures = isVersion9(call) ? Object.fromEntries(PRESSURE_METRICS.map((name) => [`pressure${name}`, 0])) : {}
   return {
     vmid: guest.vmid,
     name: guest.name,
@@ -85,7 +87,7 @@ function guestOf(call: ApiCall, view: GuestView): Record<string, unknown> {
     ...rest,
     mem,
     ...pressures,
-    ...tagsOf(guest),
+    ...tagsField(guest),
     ...(guest.lock === undefined ? {} : { lock: guest.lock }),
     ...(guest.template ? { template: 1 } : {}),
     ...(runs ? { pid: 200 + guest.vmid + 1000 * systemOf(guest).processes } : {}),
@@ -112,7 +114,7 @@ export const guestStatus = (type: 'qemu' | 'lxc'): RouteHandler => {
     const { guest } = view
     const service = haSeenBy(call.world, call.cluster, call.node).services.find((one) => one.guest === guest.id)
     const ha = service === undefined ? { managed: 0 } : { managed: 1, state: service.state }
-    const row = { ...guestOf(call, view), ha }
+    const row = { ...guestStatusFields(call, view), ha }
     if (type === 'lxc') return row
     return { ...row, ...(guest.agent ? { agent: 1 } : {}), ...qemuMonitorFields(call, view) }
   }
@@ -147,9 +149,9 @@ function qemuMonitorFields({ world }: ApiCall, { guest, status }: GuestView) {
   }
 }
 
-const PASSTHROUGH = { qemu: { hostpci0: '0000:01:00' }, lxc: { mp0: '/srv/media,mp=/media' } }
+const PASSTHROUGH_CONFIG = { qemu: { hostpci0: '0000:01:00' }, lxc: { mp0: '/srv/media,mp=/media' } }
 
-export function volumeOf({ storage, vmid }: Guest): string {
+export function diskVolumeId({ storage, vmid }: Guest): string {
   return `${storage}:${vmid}/vm-${vmid}-disk-0.raw`
 }
 
@@ -159,18 +161,18 @@ export const guestConfig = (type: 'qemu' | 'lxc'): RouteHandler => {
     const { guest } = requireLocalGuest(call, type)
     const memoryMiB = Math.round(guest.memoryBytes / 1024 ** 2)
     const common = {
-      digest: digest(guest),
-      [type === 'lxc' ? 'rootfs' : 'scsi0']: `${volumeOf(guest)},size=8G`,
-      ...(guest.passthrough ? PASSTHROUGH[type] : {}),
+      digest: configDigest(guest),
+      [type === 'lxc' ? 'rootfs' : 'scsi0']: `${diskVolumeId(guest)},size=8G`,
+      ...(guest.passthrough ? PASSTHROUGH_CONFIG[type] : {}),
       ...(guest.onboot ? { onboot: 1 } : {}),
       ...(guest.startup === undefined ? {} : { startup: guest.startup }),
-      ...tagsOf(guest),
+      ...tagsField(guest),
       ...(guest.lock === undefined ? {} : { lock: guest.lock }),
       ...(guest.template ? { template: 1 } : {}),
     }
     if (type === 'lxc') {
       const ip = guest.addresses[0]
-      const net0 = `name=eth0,bridge=vmbr0,hwaddr=${mac(guest)},ip=${ip === undefined ? 'dhcp' : `${ip}/24`},type=veth`
+      const net0 = `name=eth0,bridge=vmbr0,hwaddr=${guestMacAddress(guest)},ip=${ip === undefined ? 'dhcp' : `${ip}/24`},type=veth`
       return { ...common, hostname: guest.name, arch: 'amd64', ostype: 'debian', memory: memoryMiB, net0, swap: 512 }
     }
     const { pending, os } = systemOf(guest)
@@ -184,9 +186,9 @@ export const guestConfig = (type: 'qemu' | 'lxc'): RouteHandler => {
       cores: guest.cores,
       memory: `${memoryMiB}`,
       meta: `creation-qemu=7.2.22,ctime=${call.wall.s(guest.createdMs)}`,
-      smbios1: `uuid=${uuid(guest, 'smbios')}`,
-      vmgenid: uuid(guest, 'vmgenid'),
-      net0: `virtio=${mac(guest)},bridge=vmbr0`,
+      smbios1: `uuid=${deterministicUuid(guest, 'smbios')}`,
+      vmgenid: deterministicUuid(guest, 'vmgenid'),
+      net0: `virtio=${guestMacAddress(guest)},bridge=vmbr0`,
       ...(guest.agent ? { agent: '1' } : {}),
       ...(watchdog === undefined ? {} : { watchdog }),
       ...(os === 'mswindows' ? { ostype: 'win11' } : {}),
@@ -195,7 +197,7 @@ export const guestConfig = (type: 'qemu' | 'lxc'): RouteHandler => {
 }
 
 /** Returns the VM if its agent is available, like `assert_agent_available` in PVE/QemuServer/Agent.pm. */
-export function guestWithAgent(call: ApiCall): Guest {
+export function requireGuestAgent(call: ApiCall): Guest {
   const view = requireLocalGuest(call, 'qemu')
   const { guest } = view
   if (!guest.agent) throw new PveHttpError(500, 'No QEMU guest agent configured')
@@ -207,12 +209,16 @@ export function guestWithAgent(call: ApiCall): Guest {
 
 /** Returns the network addresses that the guest agent reports. Throws if the agent is not available. */
 export const agentInterfaces: RouteHandler = (call) => {
-  const guest = guestWithAgent(call)
-  const address = (ip: string) => ({ 'ip-address': ip, 'ip-address-type': kind(ip), prefix: 24 })
+  const guest = requireGuestAgent(call)
+  const address = (ip: string) => ({ 'ip-address': ip, 'ip-address-type': ipAddressFamily(ip), prefix: 24 })
   return {
     result: [
       { name: 'lo', 'hardware-address': '00:00:00:00:00:00', 'ip-addresses': [address('127.0.0.1')] },
-      { name: 'eth0', 'hardware-address': mac(guest).toLowerCase(), 'ip-addresses': guest.addresses.map(address) },
+      {
+        name: 'eth0',
+        'hardware-address': guestMacAddress(guest).toLowerCase(),
+        'ip-addresses': guest.addresses.map(address),
+      },
     ],
   }
 }
@@ -224,27 +230,27 @@ export const containerInterfaces: RouteHandler = (call) => {
   const [ip] = view.guest.addresses
   const eth0 = {
     name: 'eth0',
-    hwaddr: mac(view.guest).toLowerCase(),
+    hwaddr: guestMacAddress(view.guest).toLowerCase(),
     ...(ip === undefined ? {} : { inet: `${ip}/24` }),
   }
   return [...rows, eth0]
 }
 
-function kind(ip: string): 'ipv4' | 'ipv6' {
+function ipAddressFamily(ip: string): 'ipv4' | 'ipv6' {
   return ip.includes(':') ? 'ipv6' : 'ipv4'
 }
 
-function mac(guest: Guest): string {
+function guestMacAddress(guest: Guest): string {
   const tail = hash(guest.id).toString(16).toUpperCase().padStart(8, '0').slice(0, 6)
   return `BC:24:11:${tail.match(/../g)?.join(':')}`
 }
 
-function digest(guest: Guest): string {
+function configDigest(guest: Guest): string {
   const parts = Array.from({ length: 5 }, (_, index) => hash(`${guest.id}/${guest.lock}/${guest.tags}/${index}`))
   return parts.map((part) => part.toString(16).padStart(8, '0')).join('')
 }
 
-export function uuid(guest: Guest, what: string): string {
+export function deterministicUuid(guest: Guest, what: string): string {
   const hex = [0, 1, 2, 3].map((part) => hash(`${guest.id}/${what}/${part}`).toString(16).padStart(8, '0')).join('')
   return hex.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5')
 }

@@ -2,7 +2,7 @@ import { afterEach, expect, test } from 'vitest'
 import { claimNetwork, FREE_PORTS } from '../../testing/network.ts'
 import { type ClusterSpec, homeLabWithCluster } from '../../world/index.ts'
 import { type Lab, startLab } from '../index.ts'
-import { requestFromNode } from './test-client.ts'
+import { requestNodeApi } from './test-client.ts'
 
 const NETWORK = await claimNetwork()
 type Row = Record<string, unknown>
@@ -21,7 +21,7 @@ async function start(over: Partial<ClusterSpec> = {}): Promise<Lab> {
   return lab
 }
 
-const current = async (at: Lab) => (await requestFromNode(at, 'pve1', '/cluster/ha/status/current')).data as Row[]
+const current = async (at: Lab) => (await requestNodeApi(at, 'pve1', '/cluster/ha/status/current')).data as Row[]
 const wordsOf = async (at: Lab, type: string) => {
   return (await current(at))
     .filter((row) => row.type === type)
@@ -31,7 +31,7 @@ const wordsOf = async (at: Lab, type: string) => {
 test('with HA disarmed, the master, fencing and LRM entries match those of a real cluster', async () => {
   const at = await start()
   const form = { 'resource-mode': 'freeze' }
-  await requestFromNode(at, 'pve1', '/cluster/ha/status/disarm-ha', { method: 'POST', form })
+  await requestNodeApi(at, 'pve1', '/cluster/ha/status/disarm-ha', { method: 'POST', form })
   await expect.poll(() => wordsOf(at, 'fencing')).toEqual(['disarmed, resource mode: freeze (CRM watchdog released)'])
   expect(await wordsOf(at, 'master')).toEqual(['pve1 (active, T) - disarmed, resource mode: freeze'])
   expect(await wordsOf(at, 'lrm')).toEqual(
@@ -42,7 +42,7 @@ test('with HA disarmed, the master, fencing and LRM entries match those of a rea
 test('support for disarming HA does not depend on the Proxmox version alone, so 9.1 may have it', async () => {
   const form = { 'resource-mode': 'freeze' }
   const ask = async (at: Lab) =>
-    (await requestFromNode(at, 'pve1', '/cluster/ha/status/disarm-ha', { method: 'POST', form })).status
+    (await requestNodeApi(at, 'pve1', '/cluster/ha/status/disarm-ha', { method: 'POST', form })).status
   const old = await start({ version: '9.1' })
   expect([await wordsOf(old, 'fencing'), await ask(old)]).toEqual([[], 501])
   await old.stop()
@@ -53,7 +53,7 @@ test('support for disarming HA does not depend on the Proxmox version alone, so 
 test('the HA manager drops an ignored service, and its LRM stays active', async () => {
   const at = await start({ version: '8.4' })
   const form = { state: 'ignored' }
-  const outcome = await requestFromNode(at, 'pve1', '/cluster/ha/resources/vm:100', { method: 'PUT', form })
+  const outcome = await requestNodeApi(at, 'pve1', '/cluster/ha/resources/vm:100', { method: 'PUT', form })
   expect(outcome.status).toBe(200)
   const service = async () => (await current(at)).find(({ sid }) => sid === 'vm:100')
   await expect.poll(async () => (await service())?.crm_state).toBeUndefined()
@@ -65,7 +65,7 @@ test('shutting down a locked guest fails immediately, and the task gives the rea
   const at = await start()
   await at.act({ kind: 'guest-lock', guest: '102', lock: 'backup' })
   const form = { timeout: '60', forceStop: '1' }
-  const { data } = await requestFromNode(at, 'pve2', '/nodes/pve2/qemu/102/status/shutdown', { method: 'POST', form })
-  const status = await requestFromNode(at, 'pve2', `/nodes/pve2/tasks/${encodeURIComponent(`${data}`)}/status`)
+  const { data } = await requestNodeApi(at, 'pve2', '/nodes/pve2/qemu/102/status/shutdown', { method: 'POST', form })
+  const status = await requestNodeApi(at, 'pve2', `/nodes/pve2/tasks/${encodeURIComponent(`${data}`)}/status`)
   expect(status.data).toMatchObject({ status: 'stopped', exitstatus: 'VM is locked (backup)' })
 })

@@ -3,15 +3,15 @@ import type { LrmMode, LrmView, ServiceView } from '../../world/cluster/types.ts
 import { haSeenBy } from '../../world/cluster/view.ts'
 import { type ApiCall, isVersion9, type RouteHandler } from './call.ts'
 import { toFlag } from './cluster-answers.ts'
-import { noQuorum, PveHttpError } from './refusal.ts'
+import { noQuorumError, PveHttpError } from './refusal.ts'
 
 /** An LRM or master timestamp older than this is reported as `old timestamp - dead?` (PVE/API2/HA/Status.pm). */
-const STALE_AFTER_S = 30
+const STALE_AFTER_SECONDS = 30
 /** A timestamp that is more than this far in the future is reported as time drift. */
-const DRIFT_S = 2
+const MAX_DRIFT_SECONDS = 2
 const SERVICE_LIMITS = { max_restart: 1, max_relocate: 1 }
 
-export const haCurrent: RouteHandler = (call) => {
+export const getCurrentHaStatus: RouteHandler = (call) => {
   const { world, cluster, node, wall } = call
   const seen = haSeenBy(world, cluster, node)
   const quorum = {
@@ -28,16 +28,16 @@ export const haCurrent: RouteHandler = (call) => {
     const status = `${seen.master} (${timestampStatus(call, seen.masterStampMs)}, ${wall.words(seen.masterStampMs)})${disarm}`
     items.push({ id: 'master', type: 'master', node: seen.master, status, timestamp: wall.s(seen.masterStampMs) })
   }
-  if (reportsFencing(call)) items.push(fencing(call))
+  if (hasFencingStatus(call)) items.push(fencingStatusEntry(call))
   if (cluster.ha.services.length > 0) {
-    for (const other of cluster.nodes) items.push(lrmItem(call, other.name, seen.lrms[other.name]))
+    for (const other of cluster.nodes) items.push(lrmStatusEntry(call, other.name, seen.lrms[other.name]))
   }
-  for (const service of seen.services) items.push(serviceItem(call, service))
+  for (const service of seen.services) items.push(serviceStatusEntry(call, service))
   return items
 }
 
 /** Reports whether the status has a fencing entry, which pve-ha-manager 5.1.3 added together with `disarm-ha`. */
-function reportsFencing(call: ApiCall): boolean {
+function hasFencingStatus(call: ApiCall): boolean {
   return isVersion9(call) && call.cluster.disarmsHa
 }
 
@@ -46,7 +46,7 @@ function reportsFencing(call: ApiCall): boolean {
  * configuration is reported. While HA is disarmed in `ignore` mode, the HA manager keeps the service states and only
  * the displayed state changes.
  */
-function serviceItem(call: ApiCall, { sid, node, state, requested }: ServiceView) {
+function serviceStatusEntry(call: ApiCall, { sid, node, state, requested }: ServiceView) {
   const { armed, mode } = call.cluster.ha
   const isSuspended = armed !== 'armed' && mode === 'ignore'
   const kept = isSuspended && state === 'ignored' && requested !== 'ignored' ? requested : state
@@ -68,18 +68,19 @@ function serviceItem(call: ApiCall, { sid, node, state, requested }: ServiceView
 /**
  * Returns the status entry of an LRM. The watchdog state appears only in the status text, and is not always accurate.
  */
-function lrmItem(call: ApiCall, name: string, lrm: LrmView | undefined) {
+function lrmStatusEntry(call: ApiCall, name: string, lrm: LrmView | undefined) {
   const { wall } = call
   const stampMs = lrm?.stampMs ?? 0
   const age = timestampStatus(call, stampMs)
   const state = lrm?.state ?? 'unknown'
-  const mode = modeOf(call, lrm?.mode)
+  const mode = reportedLrmMode(call, lrm?.mode)
   const isKept = mode === 'maintenance' || mode === 'disarm'
-  const lives = mode === 'active' ? (state === 'wait_for_agent_lock' && !isBusy(call, name) ? 'idle' : state) : ''
+  const lives =
+    mode === 'active' ? (state === 'wait_for_agent_lock' && !hasActiveServices(call, name) ? 'idle' : state) : ''
   const words = age === 'active' ? lives || `${mode} mode` : isKept ? `${mode} mode` : age
   const holds = age === 'active' && (state === 'active' || state === 'maintenance')
   const watchdog = holds ? 'active' : mode === 'disarm' ? 'released' : 'standby'
-  const shown = reportsFencing(call) ? `${words}, watchdog ${watchdog}` : words
+  const shown = hasFencingStatus(call) ? `${words}, watchdog ${watchdog}` : words
   return {
     id: `lrm:${name}`,
     type: 'lrm',
@@ -93,11 +94,11 @@ function lrmItem(call: ApiCall, name: string, lrm: LrmView | undefined) {
  * Returns the mode that a local resource manager (LRM) last reported, except that `active` becomes `disarm` while HA is
  * disarmed.
  */
-function modeOf({ cluster }: ApiCall, written: LrmMode = 'active'): LrmMode | 'disarm' {
+function reportedLrmMode({ cluster }: ApiCall, written: LrmMode = 'active'): LrmMode | 'disarm' {
   return written === 'active' && cluster.ha.armed !== 'armed' ? 'disarm' : written
 }
 
-function isBusy({ cluster }: ApiCall, name: string): boolean {
+function hasActiveServices({ cluster }: ApiCall, name: string): boolean {
   const rests = ['stopped', 'freeze', 'error', 'ignored']
   return cluster.ha.services.some(({ node, state }) => node === name && !rests.includes(state))
 }
@@ -107,11 +108,11 @@ function timestampStatus(
   stampMs: number,
 ): 'active' | 'old timestamp - dead?' | 'detected time drift!' {
   const ageS = wall.s(world.nowMs) - wall.s(stampMs)
-  if (ageS > STALE_AFTER_S) return 'old timestamp - dead?'
-  return ageS < -DRIFT_S ? 'detected time drift!' : 'active'
+  if (ageS > STALE_AFTER_SECONDS) return 'old timestamp - dead?'
+  return ageS < -MAX_DRIFT_SECONDS ? 'detected time drift!' : 'active'
 }
 
-function fencing({ cluster, node }: ApiCall) {
+function fencingStatusEntry({ cluster, node }: ApiCall) {
   const { armed, mode, services, master } = cluster.ha
   const state = armed === 'armed' && services.length === 0 ? 'standby' : armed
   const holder = { armed: 'active', standby: 'standby', disarming: 'active', disarmed: 'released' }[state]
@@ -121,7 +122,7 @@ function fencing({ cluster, node }: ApiCall) {
   return mode === undefined ? item : { ...item, resource_mode: mode }
 }
 
-export const managerStatus: RouteHandler = (call) => {
+export const getHaManagerStatus: RouteHandler = (call) => {
   const { world, cluster, node, wall } = call
   const seen = haSeenBy(world, cluster, node)
   const { armed, mode: disarmMode } = cluster.ha
@@ -130,7 +131,7 @@ export const managerStatus: RouteHandler = (call) => {
     return [sid, { node: at, state, uid: `${sid}/${at}`, ...(state === 'started' ? { running: 1 } : {}) }] as const
   })
   const lrms = Object.entries(seen.lrms).map(([name, { state, mode, stampMs }]) => {
-    return [name, { state, mode: modeOf(call, mode), results: {}, timestamp: wall.s(stampMs) }] as const
+    return [name, { state, mode: reportedLrmMode(call, mode), results: {}, timestamp: wall.s(stampMs) }] as const
   })
   const wanted = cluster.nodes.filter(({ maintenance }) => maintenance).map(({ name }) => [name, { maintenance: 1 }])
   return {
@@ -162,14 +163,14 @@ export const haResources: RouteHandler = (call) => {
  */
 export const setHaResource: RouteHandler = ({ cluster, node, parameters, delays }) => {
   const service = cluster.ha.services.find(({ sid }) => sid === parameters.sid)
-  if (!node.quorate) throw noQuorum(delays.lockMs)
+  if (!node.quorate) throw noQuorumError(delays.lockMs)
   if (service === undefined) throw new PveHttpError(500, `no such resource '${parameters.sid}'`)
   const { state } = parameters
-  if (state !== undefined) service.requested = REQUESTS[state as keyof typeof REQUESTS]
+  if (state !== undefined) service.requested = REQUESTED_STATE_ALIASES[state as keyof typeof REQUESTED_STATE_ALIASES]
   return null
 }
 
-const REQUESTS = {
+const REQUESTED_STATE_ALIASES = {
   started: 'started',
   enabled: 'started',
   stopped: 'stopped',
@@ -197,19 +198,19 @@ export const haGroups: RouteHandler = (call) => {
   throw new PveHttpError(500, 'cannot index groups: ha groups have been migrated to rules')
 }
 
-export const disarm: RouteHandler = (call) => {
+export const handleDisarmHa: RouteHandler = (call) => {
   const { world, cluster, node, parameters, delays } = call
-  if (!reportsFencing(call)) throw new PveHttpError(501, "Method 'POST /cluster/ha/status/disarm-ha' not implemented")
-  if (!node.quorate) throw noQuorum(delays.lockMs)
+  if (!hasFencingStatus(call)) throw new PveHttpError(501, "Method 'POST /cluster/ha/status/disarm-ha' not implemented")
+  if (!node.quorate) throw noQuorumError(delays.lockMs)
   // This call only queues a command for the HA manager, which ignores it if HA is already disarmed.
   disarmHa(world, cluster, parameters['resource-mode'] === 'ignore' ? 'ignore' : 'freeze')
   return null
 }
 
-export const arm: RouteHandler = (call) => {
+export const handleArmHa: RouteHandler = (call) => {
   const { world, cluster, node, delays } = call
-  if (!reportsFencing(call)) throw new PveHttpError(501, "Method 'POST /cluster/ha/status/arm-ha' not implemented")
-  if (!node.quorate) throw noQuorum(delays.lockMs)
+  if (!hasFencingStatus(call)) throw new PveHttpError(501, "Method 'POST /cluster/ha/status/arm-ha' not implemented")
+  if (!node.quorate) throw noQuorumError(delays.lockMs)
   armHa(world, cluster)
   return null
 }

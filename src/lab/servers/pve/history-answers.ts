@@ -1,26 +1,26 @@
-import { bytesUntil, loadAt } from '../../world/cluster/load.ts'
+import { byteCounterAt, loadAt } from '../../world/cluster/load.ts'
 import { usedBytes } from '../../world/cluster/storage.ts'
 import { type ApiCall, isVersion9, type RouteHandler } from './call.ts'
 import { DISK_BYTES, DISK_USED_BYTES } from './cluster-answers.ts'
 import { requireLocalGuest } from './guest-answers.ts'
 import { PveHttpError } from './refusal.ts'
 
-const MINUTE = 60
+const MINUTE_SECONDS = 60
 /** For each timeframe, the seconds between data points and the number of points. */
-const SPANS_9: Readonly<Record<string, readonly [number, number]>> = {
-  hour: [MINUTE, 60],
-  day: [MINUTE, 1_440],
-  week: [30 * MINUTE, 336],
-  month: [30 * MINUTE, 1_440],
-  year: [360 * MINUTE, 1_460],
-  decade: [7 * 24 * 60 * MINUTE, 570],
+const RRD_TIMEFRAMES_PVE9: Readonly<Record<string, readonly [number, number]>> = {
+  hour: [MINUTE_SECONDS, 60],
+  day: [MINUTE_SECONDS, 1_440],
+  week: [30 * MINUTE_SECONDS, 336],
+  month: [30 * MINUTE_SECONDS, 1_440],
+  year: [360 * MINUTE_SECONDS, 1_460],
+  decade: [7 * 24 * 60 * MINUTE_SECONDS, 570],
 }
-const SPANS: Readonly<Record<string, readonly [number, number]>> = {
-  hour: [MINUTE, 70],
-  day: [30 * MINUTE, 70],
-  week: [180 * MINUTE, 70],
-  month: [720 * MINUTE, 70],
-  year: [10_080 * MINUTE, 70],
+const RRD_TIMEFRAMES_BEFORE_PVE9: Readonly<Record<string, readonly [number, number]>> = {
+  hour: [MINUTE_SECONDS, 70],
+  day: [30 * MINUTE_SECONDS, 70],
+  week: [180 * MINUTE_SECONDS, 70],
+  month: [720 * MINUTE_SECONDS, 70],
+  year: [10_080 * MINUTE_SECONDS, 70],
 }
 
 /**
@@ -32,7 +32,7 @@ function rrdPoints(
   values: (atS: number, labS: number) => Record<string, number>,
 ): object[] {
   const { parameters, world, wall } = call
-  const spans = isVersion9(call) ? SPANS_9 : SPANS
+  const spans = isVersion9(call) ? RRD_TIMEFRAMES_PVE9 : RRD_TIMEFRAMES_BEFORE_PVE9
   const span = spans[parameters.timeframe ?? '']
   if (span === undefined) {
     const timeframe = `value '${parameters.timeframe}' does not have a value in the enumeration`
@@ -52,7 +52,7 @@ function consolidatedLoad(call: ApiCall, name: string, atS: number): number {
   return call.parameters.cf === 'MAX' ? Math.min(1, load * 1.2) : load
 }
 
-function pressures(call: ApiCall): Record<string, number> {
+function pressureMetrics(call: ApiCall): Record<string, number> {
   if (!isVersion9(call)) return {}
   const kinds = ['pressurecpusome', 'pressureiosome', 'pressureiofull', 'pressurememorysome', 'pressurememoryfull']
   return Object.fromEntries(kinds.map((kind) => [kind, 0]))
@@ -77,7 +77,7 @@ export const nodeHistory: RouteHandler = (call) => {
       netin: 20_000 * loadAt(`${node.name}/in`, atS),
       netout: 20_000 * loadAt(`${node.name}/out`, atS),
       ...(isVersion9(call) ? { memavailable: node.memoryBytes - memused, arcsize: 0 } : {}),
-      ...pressures(call),
+      ...pressureMetrics(call),
     }
   })
 }
@@ -96,7 +96,7 @@ export const guestHistory = (type: 'qemu' | 'lxc'): RouteHandler => {
       netout: 10_000 * loadAt(`${guest.id}/out`, atS),
       diskread: 5_000 * loadAt(`${guest.id}/read`, atS),
       diskwrite: 5_000 * loadAt(`${guest.id}/write`, atS),
-      ...(isVersion9(call) ? { memhost: guest.memoryBytes / 2, pressurecpufull: 0, ...pressures(call) } : {}),
+      ...(isVersion9(call) ? { memhost: guest.memoryBytes / 2, pressurecpufull: 0, ...pressureMetrics(call) } : {}),
     }))
   }
 }
@@ -121,14 +121,14 @@ export const metricsExport: RouteHandler = (call) => {
   const derive = (id: string, metric: string, value: number) => ({ id, metric, timestamp, type: 'derive', value })
   const nodes = cluster.nodes.filter((one) => one === viewer || (!local && viewer.peers[one.name]?.member === true))
   const data = nodes.flatMap((one) => {
-    const uptime = wall.spanS(world.nowMs - one.bootedMs)
+    const uptime = wall.toDurationSeconds(world.nowMs - one.bootedMs)
     const id = `node/${one.name}`
     const guests = cluster.guests.filter((guest) => guest.node === one.name && guest.running)
     return [
       gauge(id, 'uptime', uptime),
       gauge(id, 'cpu_current', loadAt(one.name, timestamp)),
       gauge(id, 'mem_total', one.memoryBytes),
-      derive(id, 'net_in', bytesUntil(`${id}/in`, uptime)),
+      derive(id, 'net_in', byteCounterAt(`${id}/in`, uptime)),
       ...guests.map((guest) => gauge(guest.id, 'cpu_current', loadAt(guest.id, timestamp))),
     ]
   })

@@ -3,13 +3,13 @@ import type { Boot, JournalEntry } from '../../world/cluster/types.ts'
 import { type ApiCall, ResultWithFields, type RouteHandler } from './call.ts'
 import { PveHttpError } from './refusal.ts'
 
-type Line = { readonly entry: JournalEntry; readonly boot: Boot }
+type JournalLine = { readonly entry: JournalEntry; readonly boot: Boot }
 
 /**
  * Returns the journal lines between a start cursor and an end cursor, with `-- Reboot --` between boots. If there are
  * no new lines, it returns only a cursor. `since` and `startcursor` are mutually exclusive.
  */
-export const journal: RouteHandler = (call) => {
+export const getJournal: RouteHandler = (call) => {
   const { since, until, lastentries, startcursor, endcursor } = call.parameters
   if (startcursor !== undefined && since !== undefined) {
     throw new PveHttpError(500, 'cannot use startcursor together with since')
@@ -17,20 +17,22 @@ export const journal: RouteHandler = (call) => {
   if (lastentries !== undefined && (since !== undefined || startcursor !== undefined)) {
     throw new PveHttpError(500, 'cannot use lastentries together with a range')
   }
-  const all = linesOf(call)
+  const all = allJournalLines(call)
   let lines = all
   const { wall, node } = call
   if (since !== undefined) lines = lines.filter(({ entry }) => wall.s(entry.atMs, node) >= Number(since))
   if (until !== undefined) lines = lines.filter(({ entry }) => wall.s(entry.atMs, node) <= Number(until))
-  if (startcursor !== undefined) lines = lines.filter(({ entry }) => entry.serial > serialOf(startcursor))
-  if (endcursor !== undefined) lines = lines.filter(({ entry }) => entry.serial <= serialOf(endcursor))
+  if (startcursor !== undefined) lines = lines.filter(({ entry }) => entry.serial > parseCursorSerial(startcursor))
+  if (endcursor !== undefined) lines = lines.filter(({ entry }) => entry.serial <= parseCursorSerial(endcursor))
   if (lastentries !== undefined && Number(lastentries) > 0) lines = lines.slice(-Number(lastentries))
   const [first, last] = [lines[0], lines.at(-1)]
   if (first === undefined || last === undefined) {
     const end = all.at(-1)
-    return journalResult(startcursor !== undefined ? [startcursor] : end === undefined ? [] : [cursor(call, end)])
+    return journalResult(
+      startcursor !== undefined ? [startcursor] : end === undefined ? [] : [journalCursor(call, end)],
+    )
   }
-  return journalResult([cursor(call, first), ...formatLines(call, lines), cursor(call, last)])
+  return journalResult([journalCursor(call, first), ...formatLines(call, lines), journalCursor(call, last)])
 }
 
 /** Proxmox adds a `success` field to output that it streams from another program. */
@@ -38,7 +40,7 @@ function journalResult(lines: readonly string[]): ResultWithFields {
   return new ResultWithFields(lines, { success: 1 })
 }
 
-function linesOf({ node, world, faults }: ApiCall): Line[] {
+function allJournalLines({ node, world, faults }: ApiCall): JournalLine[] {
   const lines = node.boots.flatMap((boot) => boot.lines.map((entry) => ({ entry, boot })))
   const [first] = lines
   if (faults.journalPadding === 0 || first === undefined) return lines
@@ -47,7 +49,7 @@ function linesOf({ node, world, faults }: ApiCall): Line[] {
   return [...Array.from({ length: faults.journalPadding }, () => ({ entry, boot: first.boot })), ...lines]
 }
 
-function formatLines({ wall, node }: ApiCall, lines: readonly Line[]): string[] {
+function formatLines({ wall, node }: ApiCall, lines: readonly JournalLine[]): string[] {
   let boot = lines[0]?.boot
   return lines.flatMap((line) => {
     const { atMs, who, text } = line.entry
@@ -58,23 +60,23 @@ function formatLines({ wall, node }: ApiCall, lines: readonly Line[]): string[] 
   })
 }
 
-function cursor({ wall, node }: ApiCall, { entry, boot }: Line): string {
+function journalCursor({ wall, node }: ApiCall, { entry, boot }: JournalLine): string {
   const file = [0, 1, 2, 3].map((part) => hash(`${node.name}/journal/${part}`).toString(16).padStart(8, '0')).join('')
   const mono = Math.max(0, Math.floor((wall.ms(entry.atMs) - wall.ms(boot.startMs)) * 1000))
   const real = Math.floor(wall.ms(entry.atMs, node) * 1000)
   const check = hash(`${node.name}/${entry.serial}`).toString(16)
-  const parts = { s: file, i: hex(entry.serial), b: boot.id, m: hex(mono), t: hex(real), x: check }
+  const parts = { s: file, i: toHex(entry.serial), b: boot.id, m: toHex(mono), t: toHex(real), x: check }
   return Object.entries(parts)
     .map(([name, value]) => `${name}=${value}`)
     .join(';')
 }
 
-function serialOf(given: string): number {
+function parseCursorSerial(given: string): number {
   const serial = /(?:^|;)i=([0-9a-f]+)(?:;|$)/.exec(given)?.[1]
   if (serial === undefined) throw new PveHttpError(500, `failed to seek to cursor: ${given}`)
   return Number.parseInt(serial, 16)
 }
 
-function hex(value: number): string {
+function toHex(value: number): string {
   return value.toString(16)
 }

@@ -1,11 +1,11 @@
 import { isHaManaged, lockedMessage } from '../../world/cluster/guests.ts'
-import { MIGRATION_MS } from '../../world/cluster/migration.ts'
+import { MIGRATION_DURATION_MS } from '../../world/cluster/migration.ts'
 import { addTask } from '../../world/cluster/tasks.ts'
 import type { Guest } from '../../world/index.ts'
 import { type ApiCall, isVersion9, type RouteHandler } from './call.ts'
 import { toFlag } from './cluster-answers.ts'
-import { requireLocalGuest, volumeOf } from './guest-answers.ts'
-import { noQuorum, PveHttpError } from './refusal.ts'
+import { diskVolumeId, requireLocalGuest } from './guest-answers.ts'
+import { noQuorumError, PveHttpError } from './refusal.ts'
 import { upidOf } from './task-answers.ts'
 
 // These handlers follow `migrate_vm_precondition` and `migrate_vm` in qemu-server 9.2.6 and pve-container 6.1.10.
@@ -16,7 +16,7 @@ export const migrationCheck = (type: 'qemu' | 'lxc'): RouteHandler => {
     if (type === 'lxc' && !isVersion9(call)) {
       throw new PveHttpError(501, `Method 'GET /nodes/${node.name}/lxc/${parameters.vmid}/migrate' not implemented`)
     }
-    if (!node.quorate) throw noQuorum(delays.lockMs)
+    if (!node.quorate) throw noQuorumError(delays.lockMs)
     const { guest } = requireLocalGuest(call, type)
     if (guest.lock !== undefined) throw new PveHttpError(500, lockedMessage(guest))
     const others = cluster.nodes.map(({ name }) => name).filter((name) => name !== node.name)
@@ -30,8 +30,8 @@ export const migrationCheck = (type: 'qemu' | 'lxc'): RouteHandler => {
       running,
       allowed_nodes: allowed,
       not_allowed_nodes: { ...Object.fromEntries(allowed.map((name) => [name, {}])), ...blocked },
-      local_disks: isLocal(call, guest)
-        ? [{ volid: volumeOf(guest), cdrom: 0, is_unused: 0, size: 8 * 1024 ** 3, ...snapshotsOf(guest) }]
+      local_disks: hasLocalDisk(call, guest)
+        ? [{ volid: diskVolumeId(guest), cdrom: 0, is_unused: 0, size: 8 * 1024 ** 3, ...snapshotReferences(guest) }]
         : [],
       local_resources: guest.passthrough ? ['hostpci0'] : [],
       'mapped-resources': [],
@@ -50,11 +50,11 @@ export const migrateGuest = (type: 'qemu' | 'lxc'): RouteHandler => {
     if (parameters.target === node.name) {
       throw new PveHttpError(400, 'Parameter verification failed.', { errors: { target: 'target is local node.' } })
     }
-    if (!node.quorate) throw noQuorum(delays.lockMs)
+    if (!node.quorate) throw noQuorumError(delays.lockMs)
     const target = cluster.nodes.find(({ name }) => name === parameters.target)
     if (target === undefined) throw new PveHttpError(500, `no such cluster node '${parameters.target}'`)
     const { guest } = requireLocalGuest(call, type)
-    const refusal = refusalOf(call, guest)
+    const refusal = migrationRequestError(call, guest)
     if (refusal !== undefined) throw new PveHttpError(500, refusal)
     const about = { node: node.name, id: `${guest.vmid}`, user: caller.user }
     const service = cluster.ha.services.find((one) => one.guest === guest.id)
@@ -62,15 +62,18 @@ export const migrateGuest = (type: 'qemu' | 'lxc'): RouteHandler => {
       service.askedTo = target.name
       return upidOf(call, addTask(world, cluster, { ...about, type: 'hamigrate', forMs: 0 }))
     }
-    const endsAs = earlyFailureOf(call, guest)
-    const forMs = endsAs === undefined ? MIGRATION_MS : 0
+    const endsAs = immediateTaskError(call, guest)
+    const forMs = endsAs === undefined ? MIGRATION_DURATION_MS : 0
     const task = addTask(world, cluster, { ...about, type: type === 'qemu' ? 'qmigrate' : 'vzmigrate', forMs, endsAs })
     if (endsAs === undefined) Object.assign(guest, { lock: 'migrate', migration: { task, target } })
     return upidOf(call, task)
   }
 }
 
-function refusalOf({ cluster, parameters: { online, restart, target } }: ApiCall, guest: Guest): string | undefined {
+function migrationRequestError(
+  { cluster, parameters: { online, restart, target } }: ApiCall,
+  guest: Guest,
+): string | undefined {
   if (guest.type === 'lxc') {
     const isAllowed = !guest.running || online === '1' || restart === '1'
     return isAllowed ? undefined : `can't migrate running container without --online or --restart`
@@ -83,19 +86,19 @@ function refusalOf({ cluster, parameters: { online, restart, target } }: ApiCall
   return `Cannot live-migrate replicated VM to node '${target}' - not a replication target. Use 'force' to override.`
 }
 
-function earlyFailureOf(call: ApiCall, guest: Guest): string | undefined {
+function immediateTaskError(call: ApiCall, guest: Guest): string | undefined {
   if (guest.lock !== undefined) return lockedMessage(guest)
   if (!guest.running) return undefined
   const { online, 'with-local-disks': withDisks } = call.parameters
   if (guest.type === 'lxc') return online === '1' ? 'migration aborted' : undefined
-  return isLocal(call, guest) && withDisks !== '1' ? 'migration aborted' : undefined
+  return hasLocalDisk(call, guest) && withDisks !== '1' ? 'migration aborted' : undefined
 }
 
-function snapshotsOf({ snapshots }: Guest): object {
+function snapshotReferences({ snapshots }: Guest): object {
   if (snapshots.length === 0) return {}
   return { referenced_in_snapshot: Object.fromEntries(snapshots.map(({ name }) => [name, 1])) }
 }
 
-function isLocal({ cluster }: ApiCall, guest: Guest): boolean {
+function hasLocalDisk({ cluster }: ApiCall, guest: Guest): boolean {
   return cluster.storages.find(({ name }) => name === guest.storage)?.shared !== true
 }

@@ -1,5 +1,5 @@
-import { runsOf } from '../../world/cluster/replications.ts'
-import { storageActive, usedBytes } from '../../world/cluster/storage.ts'
+import { replicationRunStatus } from '../../world/cluster/replications.ts'
+import { isStorageActive, usedBytes } from '../../world/cluster/storage.ts'
 import { hasPrivilege } from './access.ts'
 import { type ApiCall, isVersion9, type RouteHandler } from './call.ts'
 import { cpuUsage, DISK_BYTES, DISK_USED_BYTES, managerVersion, toFlag } from './cluster-answers.ts'
@@ -15,7 +15,7 @@ export const nodeStatus: RouteHandler = (call) => {
   const kernel = `#1 SMP PREEMPT_DYNAMIC PMX ${node.runningKernel}`
   const available = isVersion9(call) ? { available: free + GIB } : {}
   const status = {
-    uptime: wall.spanS(world.nowMs - node.bootedMs),
+    uptime: wall.toDurationSeconds(world.nowMs - node.bootedMs),
     pveversion: managerVersion(call),
     kversion: `Linux ${node.runningKernel} ${kernel}`,
     loadavg: [load, load * 0.9, load * 0.8].map((value) => value.toFixed(2)),
@@ -63,7 +63,7 @@ export const storageStatus: RouteHandler = (call) => localStorageStatus(call, ca
 function localStorageStatus({ world, cluster, node }: ApiCall, name: string) {
   const storage = cluster.storages.find((one) => one.name === name)
   if (storage === undefined) throw new PveHttpError(500, `storage '${name}' does not exist`)
-  const active = storageActive(world, storage, node)
+  const active = isStorageActive(world, storage, node)
   const used = usedBytes(storage)
   const sizes = active
     ? { total: storage.totalBytes, used, avail: storage.totalBytes - used, used_fraction: used / storage.totalBytes }
@@ -101,7 +101,7 @@ const SERVICES = [
 const INACTIVE_SERVICES = ['ksmtuned', 'syslog', 'systemd-timesyncd']
 
 /** Lists the node's services. As in Proxmox, the list does not include watchdog-mux. */
-export const services: RouteHandler = () => {
+export const listServices: RouteHandler = () => {
   return SERVICES.map((name) => {
     const dead = INACTIVE_SERVICES.includes(name)
     const [state, active, unit] = dead ? ['dead', 'inactive', 'not-found'] : ['running', 'active', 'enabled']
@@ -118,7 +118,7 @@ export const nodeReplication: RouteHandler = (call) => {
   return cluster.replications.flatMap((job) => {
     const guest = cluster.guests.find(({ id }) => id === job.guest)
     if (guest?.node !== node.name || !hasPrivilege(caller, `/vms/${guest.vmid}`, 'VM.Audit')) return []
-    const runs = runsOf(world, job)
+    const runs = replicationRunStatus(world, job)
     const row = {
       id: job.id,
       type: 'local',
@@ -144,7 +144,7 @@ export const nodeReplication: RouteHandler = (call) => {
  * Schedules a replication job to run within a minute. Proxmox VE 9 requires a privilege on the guest; earlier versions
  * require one on `/storage`.
  */
-export const replicateNow: RouteHandler = (call) => {
+export const scheduleReplicationNow: RouteHandler = (call) => {
   const { cluster, node, caller, parameters, world } = call
   const job = cluster.replications.find(({ id }) => id === parameters.id)
   const guest = cluster.guests.find(({ id }) => id === job?.guest)
@@ -181,29 +181,29 @@ export const backupJobs: RouteHandler = ({ cluster, world, wall }) => {
  * Lists the guests that no backup job covers. A disabled job still counts as covering its guests (pve-manager 7.4 to
  * 9.2, PVE/API2/Cluster/BackupInfo.pm).
  */
-export const notBackedUp: RouteHandler = ({ cluster, caller }) => {
+export const listGuestsWithoutBackup: RouteHandler = ({ cluster, caller }) => {
   return cluster.guests
     .filter(({ vmid }) => !cluster.backupJobs.some(({ vmids }) => vmids === undefined || vmids.includes(vmid)))
     .filter(({ vmid }) => hasPrivilege(caller, `/vms/${vmid}`, 'VM.Audit'))
     .map(({ vmid, name, type }) => ({ vmid, name, type }))
 }
 
-export const subscription: RouteHandler = ({ wall, world }) => {
+export const getSubscription: RouteHandler = ({ wall, world }) => {
   const url = 'https://www.proxmox.com/en/proxmox-virtual-environment/pricing'
   const message = 'There is no subscription key'
   return { status: 'notfound', message, serverid: '0'.repeat(32), url, checktime: wall.s(world.nowMs) }
 }
 
-export const time: RouteHandler = ({ wall, world, node }) => {
+export const getNodeTime: RouteHandler = ({ wall, world, node }) => {
   const nowS = wall.s(world.nowMs, node)
   return { time: nowS, localtime: nowS, timezone: 'Etc/UTC' }
 }
 
-const NO_CEPH = 'binary not installed: /usr/bin/ceph-mon'
+const CEPH_NOT_INSTALLED_ERROR = 'binary not installed: /usr/bin/ceph-mon'
 
 /** Returns the Ceph status. Any flag causes a health warning, and `pause` is reported as `pauserd,pausewr`. */
-export const ceph: RouteHandler = ({ cluster: { cephFlags } }) => {
-  if (cephFlags === undefined) throw new PveHttpError(500, NO_CEPH)
+export const getCephStatus: RouteHandler = ({ cluster: { cephFlags } }) => {
+  if (cephFlags === undefined) throw new PveHttpError(500, CEPH_NOT_INSTALLED_ERROR)
   if (cephFlags.size === 0) return { health: { status: 'HEALTH_OK', checks: {} } }
   const flags = [...cephFlags].map((flag) => (flag === 'pause' ? 'pauserd,pausewr' : flag)).join(',')
   const summary = { message: `${flags} flag(s) set`, count: cephFlags.size }
@@ -212,7 +212,7 @@ export const ceph: RouteHandler = ({ cluster: { cephFlags } }) => {
 }
 
 export const setCephFlag: RouteHandler = ({ cluster: { cephFlags }, parameters }) => {
-  if (cephFlags === undefined) throw new PveHttpError(500, NO_CEPH)
+  if (cephFlags === undefined) throw new PveHttpError(500, CEPH_NOT_INSTALLED_ERROR)
   const { flag: name = '', value = '' } = parameters
   if (/^(1|on|yes|true)$/i.test(value)) cephFlags.add(name)
   else cephFlags.delete(name)

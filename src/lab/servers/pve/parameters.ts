@@ -2,7 +2,7 @@ import type { ProxmoxVersion } from '../../world/index.ts'
 import schema from './api-schema.json' with { type: 'json' }
 import { PveHttpError } from './refusal.ts'
 
-type Property = {
+type ParameterSchema = {
   readonly type?: string
   readonly optional?: number
   readonly enum?: readonly string[]
@@ -14,21 +14,21 @@ type Property = {
   readonly format?: string
 }
 export type Permission = string | readonly unknown[]
-export type Method = {
-  readonly parameters: Readonly<Record<string, Property>>
+export type ApiMethodSchema = {
+  readonly parameters: Readonly<Record<string, ParameterSchema>>
   readonly permissions?: Permission
   readonly proxyto?: string
 }
 
 /** The recorded API schema of Proxmox VE 9.2, limited to the paths that the lab serves. */
-export const SCHEMA = schema as Readonly<Record<string, Readonly<Record<string, Method>>>>
+export const API_SCHEMA = schema as Readonly<Record<string, Readonly<Record<string, ApiMethodSchema>>>>
 
 /** The parameters that were added in Proxmox VE 9. */
-const SINCE_9: Readonly<Record<string, readonly string[]>> = {
+const PARAMETERS_ADDED_IN_PVE9: Readonly<Record<string, readonly string[]>> = {
   '/nodes/{node}/journal': ['identifiers', 'kernel', 'priority', 'service', 'structured', 'unit', 'units'],
 }
 
-const FORMATS: Readonly<Record<string, RegExp>> = {
+const FORMAT_PATTERNS: Readonly<Record<string, RegExp>> = {
   'pve-node': /^[a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?$/,
   'pve-configid': /^[a-z][a-z0-9_-]+$/i,
   'pve-storage-id': /^[a-z][a-z0-9\-_.]*[a-z0-9]$/i,
@@ -36,11 +36,16 @@ const FORMATS: Readonly<Record<string, RegExp>> = {
   'pve-task-status-type-list': /^(ok|error|warning|unknown)([,; ]+(ok|error|warning|unknown))*$/,
 }
 
-export type Parameters = Readonly<Record<string, string>>
+export type ApiParameters = Readonly<Record<string, string>>
 
 /** Validates parameters as strictly as Proxmox does, and rejects unknown, missing or mistyped ones. */
-export function checkParameters(path: string, method: Method, given: Parameters, version: ProxmoxVersion): void {
-  const unknown = version.startsWith('9') ? [] : (SINCE_9[path] ?? [])
+export function checkParameters(
+  path: string,
+  method: ApiMethodSchema,
+  given: ApiParameters,
+  version: ProxmoxVersion,
+): void {
+  const unknown = version.startsWith('9') ? [] : (PARAMETERS_ADDED_IN_PVE9[path] ?? [])
   const errors: Record<string, string> = {}
   for (const [name, value] of Object.entries(given)) {
     const property = Object.hasOwn(method.parameters, name) ? method.parameters[name] : undefined
@@ -56,7 +61,7 @@ export function checkParameters(path: string, method: Method, given: Parameters,
   if (Object.keys(errors).length > 0) throw new PveHttpError(400, 'Parameter verification failed.', { errors })
 }
 
-function validationErrorOf(property: Property, value: string): string | undefined {
+function validationErrorOf(property: ParameterSchema, value: string): string | undefined {
   const { type, minimum, maximum, maxLength } = property
   if (type === 'integer' || type === 'number') {
     const shape = type === 'integer' ? /^[+-]?\d+$/ : /^[+-]?\d+(\.\d+)?$/
@@ -77,7 +82,7 @@ function validationErrorOf(property: Property, value: string): string | undefine
   if (property.pattern !== undefined && !new RegExp(`^(?:${property.pattern})$`).test(value)) {
     return 'value does not match the regex pattern'
   }
-  const format = FORMATS[property.format ?? '']
+  const format = FORMAT_PATTERNS[property.format ?? '']
   if (format !== undefined && !format.test(value)) {
     return `invalid format - value does not look like a valid ${property.format}`
   }

@@ -1,12 +1,12 @@
 import { startGuest as start, stopGuest as stop } from '../../world/cluster/act-on-guest.ts'
-import { isHaManaged, lockedMessage, START_MS, startErrorOf } from '../../world/cluster/guests.ts'
+import { GUEST_START_MS, isHaManaged, lockedMessage, startErrorOf } from '../../world/cluster/guests.ts'
 import { addTask } from '../../world/cluster/tasks.ts'
 import type { Task } from '../../world/cluster/types.ts'
 import { act } from '../../world/index.ts'
 import { hasPrivilege } from './access.ts'
 import { type ApiCall, ResultWithEffect, type RouteHandler } from './call.ts'
 import { requireLocalGuest } from './guest-answers.ts'
-import { noQuorum, PveHttpError } from './refusal.ts'
+import { noQuorumError, PveHttpError } from './refusal.ts'
 import { upidOf } from './task-answers.ts'
 
 export function startTask(call: ApiCall, type: string, id: string, forMs: number, endsAs = 'OK'): string {
@@ -17,7 +17,7 @@ export function startTask(call: ApiCall, type: string, id: string, forMs: number
 }
 
 /** Reboots or shuts down the node. It returns null rather than a UPID, so the caller never learns the outcome. */
-export const nodePower: RouteHandler = ({ world, node, parameters }) => {
+export const rebootOrShutDownNode: RouteHandler = ({ world, node, parameters }) => {
   const kind = parameters.command === 'reboot' ? 'reboot' : 'shutdown'
   return new ResultWithEffect(null, () => act(world, { kind, host: node.name }))
 }
@@ -28,7 +28,7 @@ export const startGuest = (type: 'qemu' | 'lxc'): RouteHandler => {
     const { world, cluster, node, delays } = call
     const view = requireLocalGuest(call, type)
     const { guest } = view
-    if (!node.quorate) throw noQuorum(delays.lockMs)
+    if (!node.quorate) throw noQuorumError(delays.lockMs)
     if (guest.template) throw new PveHttpError(500, `you can't start a vm if it's a template`)
     const word = type === 'qemu' ? 'qmstart' : 'vzstart'
     if (isHaManaged(cluster, guest)) {
@@ -40,7 +40,7 @@ export const startGuest = (type: 'qemu' | 'lxc'): RouteHandler => {
     const trouble = startErrorOf(world, cluster, node, guest)
     if (trouble !== undefined) return startTask(call, word, `${guest.vmid}`, 0, trouble)
     start(world, cluster, guest)
-    return startTask(call, word, `${guest.vmid}`, START_MS)
+    return startTask(call, word, `${guest.vmid}`, GUEST_START_MS)
   }
 }
 
@@ -52,7 +52,7 @@ export const stopGuest = (type: 'qemu' | 'lxc', how: 'shutdown' | 'stop'): Route
   return (call) => {
     const { world, cluster, node, delays } = call
     const { guest } = requireLocalGuest(call, type)
-    if (!node.quorate) throw noQuorum(delays.lockMs)
+    if (!node.quorate) throw noQuorumError(delays.lockMs)
     const word = `${type === 'qemu' ? 'qm' : 'vz'}${how}`
     if (isHaManaged(cluster, guest)) {
       const service = cluster.ha.services.find((one) => one.guest === guest.id)
@@ -74,14 +74,14 @@ export const bulkGuestAction = (how: 'startall' | 'stopall'): RouteHandler => {
     if (!hasPrivilege(caller, '/', 'VM.PowerMgmt') && parameters.vms === undefined) {
       throw new PveHttpError(403, 'Permission check failed (/, VM.PowerMgmt)')
     }
-    if (!node.quorate) throw noQuorum(delays.lockMs)
+    if (!node.quorate) throw noQuorumError(delays.lockMs)
     const vms = parameters.vms?.split(/[,; ]+/)
     for (const guest of cluster.guests) {
       if (guest.node !== node.name || guest.template || (vms !== undefined && !vms.includes(`${guest.vmid}`))) continue
       if (how === 'stopall' && guest.running && guest.lock === undefined) stop(world, cluster, guest)
       if (how === 'startall' && !guest.running && (guest.onboot || vms !== undefined)) start(world, cluster, guest)
     }
-    return startTask(call, how, '', START_MS)
+    return startTask(call, how, '', GUEST_START_MS)
   }
 }
 

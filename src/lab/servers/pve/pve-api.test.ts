@@ -2,7 +2,7 @@ import { afterEach, describe, expect, test } from 'vitest'
 import { claimNetwork, FREE_PORTS } from '../../testing/network.ts'
 import { type ClusterSpec, homeLabWithCluster } from '../../world/index.ts'
 import { LAB_API_USER, type Lab, type LabOptions, type PveOptions, startLab } from '../index.ts'
-import { requestFromNode } from './test-client.ts'
+import { requestNodeApi } from './test-client.ts'
 
 const NETWORK = await claimNetwork()
 const NO_DELAYS = { refusedLoginMs: 0, unreachableMs: 0, lockMs: 0 }
@@ -32,7 +32,7 @@ async function start(
 }
 
 type Row = Record<string, unknown>
-const rows = async (lab: Lab, node: string, path: string) => (await requestFromNode(lab, node, path)).data as Row[]
+const rows = async (lab: Lab, node: string, path: string) => (await requestNodeApi(lab, node, path)).data as Row[]
 const grants = (...privileges: string[]) => ({
   tokens: { 'few@pve!t': { secret: 's', grants: { '/': privileges } } },
   headers: { Authorization: 'PVEAPIToken=few@pve!t=s' },
@@ -41,23 +41,23 @@ const grants = (...privileges: string[]) => ({
 describe('authentication and permissions', () => {
   test("the API rejects a missing or wrong token, while the host's web page is public", async () => {
     const lab = await start()
-    const none = await requestFromNode(lab, 'pve1', '/version', { headers: {} })
+    const none = await requestNodeApi(lab, 'pve1', '/version', { headers: {} })
     expect([none.status, none.phrase, none.json]).toEqual([401, 'No ticket', { data: null }])
     for (const Authorization of ['PVEAPIToken=watchdog@pve!lab=wrong', 'PVEAPIToken=none@pve!x=y', 'PVEAPIToken=']) {
-      expect((await requestFromNode(lab, 'pve1', '/version', { headers: { Authorization } })).status).toBe(401)
+      expect((await requestNodeApi(lab, 'pve1', '/version', { headers: { Authorization } })).status).toBe(401)
     }
-    expect((await requestFromNode(lab, 'nas', '/version')).status).toBe(401)
+    expect((await requestNodeApi(lab, 'nas', '/version')).status).toBe(401)
   })
 
   test('a ticket is enough for reads, needs its CSRF token for writes, and expires after two hours', async () => {
     const lab = await start({}, {}, { timeScale: 1 })
     const form = { username: LAB_API_USER.name, password: LAB_API_USER.password }
-    const login = await requestFromNode(lab, 'pve1', '/access/ticket', { method: 'POST', form, headers: {} })
+    const login = await requestNodeApi(lab, 'pve1', '/access/ticket', { method: 'POST', form, headers: {} })
     const { ticket, CSRFPreventionToken } = login.data as Record<string, string>
     const cookie = { Cookie: `PVEAuthCookie=${encodeURIComponent(ticket!)}` }
-    expect((await requestFromNode(lab, 'pve1', '/version', { headers: cookie })).status).toBe(200)
+    expect((await requestNodeApi(lab, 'pve1', '/version', { headers: cookie })).status).toBe(200)
     const write = (headers: Record<string, string>) =>
-      requestFromNode(lab, 'pve4', '/nodes/pve4/stopall', {
+      requestNodeApi(lab, 'pve4', '/nodes/pve4/stopall', {
         method: 'POST',
         form: {},
         headers: { ...cookie, ...headers },
@@ -67,32 +67,32 @@ describe('authentication and permissions', () => {
     expect((await write({ CSRFPreventionToken: CSRFPreventionToken! })).status).toBe(200)
     const again = { username: LAB_API_USER.name, password: ticket! }
     expect(
-      (await requestFromNode(lab, 'pve2', '/access/ticket', { method: 'POST', form: again, headers: {} })).status,
+      (await requestNodeApi(lab, 'pve2', '/access/ticket', { method: 'POST', form: again, headers: {} })).status,
     ).toBe(200)
     const wrong = { ...form, password: 'wrong' }
-    const refused = await requestFromNode(lab, 'pve1', '/access/ticket', { method: 'POST', form: wrong, headers: {} })
+    const refused = await requestNodeApi(lab, 'pve1', '/access/ticket', { method: 'POST', form: wrong, headers: {} })
     expect([refused.status, refused.phrase]).toEqual([401, 'authentication failure'])
     const stamp = (Math.floor(Date.now() / 1000) - 7_300).toString(16).toUpperCase()
     const old = { Cookie: `PVEAuthCookie=${encodeURIComponent(ticket!.replace(/:[0-9A-F]{8}::/, `:${stamp}::`))}` }
-    expect((await requestFromNode(lab, 'pve1', '/version', { headers: old })).phrase).toContain('invalid PVE ticket')
+    expect((await requestNodeApi(lab, 'pve1', '/version', { headers: old })).phrase).toContain('invalid PVE ticket')
   })
 
   test('the API rejects an expired ticket', async () => {
     let realMs = 0
     const lab = await start({}, { wallStartMs: () => 1_795_200_000_000 }, { realMs: () => realMs })
     const form = { username: LAB_API_USER.name, password: LAB_API_USER.password }
-    const login = await requestFromNode(lab, 'pve1', '/access/ticket', { method: 'POST', form, headers: {} })
+    const login = await requestNodeApi(lab, 'pve1', '/access/ticket', { method: 'POST', form, headers: {} })
     const headers = { Cookie: `PVEAuthCookie=${encodeURIComponent((login.data as Row).ticket as string)}` }
     realMs = 7_100_000
-    expect((await requestFromNode(lab, 'pve1', '/version', { headers })).status).toBe(200)
+    expect((await requestNodeApi(lab, 'pve1', '/version', { headers })).status).toBe(200)
     realMs = 7_300_000
-    expect((await requestFromNode(lab, 'pve1', '/version', { headers })).status).toBe(401)
+    expect((await requestNodeApi(lab, 'pve1', '/version', { headers })).status).toBe(401)
   })
 
   test('each route requires its privilege, and lists contain only what the caller may see', async () => {
     const { tokens, headers } = grants('Sys.Audit')
     const lab = await start({}, { tokens })
-    const ask = (path: string) => requestFromNode(lab, 'pve1', path, { headers })
+    const ask = (path: string) => requestNodeApi(lab, 'pve1', path, { headers })
     expect((await ask('/cluster/status')).status).toBe(200)
     const journal = await ask('/nodes/pve1/journal')
     expect([journal.status, journal.phrase]).toEqual([403, 'Permission check failed (/nodes/pve1, Sys.Syslog)'])
@@ -109,48 +109,48 @@ describe('authentication and permissions', () => {
     const tokens = { 'few@pve!t': { secret: 's', grants: { '/vms/100': ['VM.Audit'] } } }
     const lab = await start({}, { tokens })
     const headers = { Authorization: 'PVEAPIToken=few@pve!t=s' }
-    const resources = await requestFromNode(lab, 'pve1', '/cluster/resources?type=vm', { headers })
+    const resources = await requestNodeApi(lab, 'pve1', '/cluster/resources?type=vm', { headers })
     expect((resources.data as Row[]).map(({ id }) => id)).toEqual(['qemu/100'])
-    expect((await requestFromNode(lab, 'pve1', '/cluster/status', { headers })).status).toBe(403)
+    expect((await requestNodeApi(lab, 'pve1', '/cluster/status', { headers })).status).toBe(403)
   })
 })
 
 describe('requests', () => {
   test('the API rejects unknown, missing and mistyped parameters and names them', async () => {
     const lab = await start()
-    const bad = await requestFromNode(lab, 'pve1', '/cluster/resources?type=guest&foo=1')
+    const bad = await requestNodeApi(lab, 'pve1', '/cluster/resources?type=guest&foo=1')
     expect([bad.status, bad.phrase]).toEqual([400, 'Parameter verification failed.'])
     expect(bad.json).toMatchObject({
       data: null,
       errors: { type: expect.stringContaining('enumeration'), foo: expect.stringContaining('not defined in schema') },
     })
-    const missing = await requestFromNode(lab, 'pve1', '/nodes/pve1/rrddata')
+    const missing = await requestNodeApi(lab, 'pve1', '/nodes/pve1/rrddata')
     expect(missing.json).toMatchObject({ errors: { timeframe: expect.stringContaining('missing') } })
-    const typed = await requestFromNode(lab, 'pve1', '/nodes/pve1/tasks?limit=many&errors=perhaps')
+    const typed = await requestNodeApi(lab, 'pve1', '/nodes/pve1/tasks?limit=many&errors=perhaps')
     expect(Object.keys((typed.json as { errors: Row }).errors)).toEqual(['limit', 'errors'])
-    expect((await requestFromNode(lab, 'pve1', '/cluster/nothing')).status).toBe(501)
-    expect((await requestFromNode(lab, 'pve1', '/nodes/pve9/status')).phrase).toContain("hostname lookup 'pve9' failed")
-    expect((await requestFromNode(lab, 'pve1', '/nodes/pve1/qemu/999/config')).status).toBe(500)
+    expect((await requestNodeApi(lab, 'pve1', '/cluster/nothing')).status).toBe(501)
+    expect((await requestNodeApi(lab, 'pve1', '/nodes/pve9/status')).phrase).toContain("hostname lookup 'pve9' failed")
+    expect((await requestNodeApi(lab, 'pve1', '/nodes/pve1/qemu/999/config')).status).toBe(500)
   })
 
   test('a request for another node is proxied, and fails with 595 if that node is unreachable', async () => {
     const lab = await start()
-    expect((await requestFromNode(lab, 'pve1', '/nodes/pve3/status')).status).toBe(200)
+    expect((await requestNodeApi(lab, 'pve1', '/nodes/pve3/status')).status).toBe(200)
     await lab.act({ kind: 'hang', host: 'pve3' })
-    const gone = await requestFromNode(lab, 'pve1', '/nodes/pve3/status')
+    const gone = await requestNodeApi(lab, 'pve1', '/nodes/pve3/status')
     expect([gone.status, gone.phrase, gone.body]).toEqual([595, 'No route to host', ''])
   })
 
   test('older Proxmox versions have fewer fields and routes', async () => {
     const lab = await start({ version: '8.4' })
-    expect((await requestFromNode(lab, 'pve1', '/version')).data).toMatchObject({ release: '8.4' })
+    expect((await requestNodeApi(lab, 'pve1', '/version')).data).toMatchObject({ release: '8.4' })
     expect((await rows(lab, 'pve1', '/cluster/ha/status/current')).some(({ type }) => type === 'fencing')).toBe(false)
-    expect((await requestFromNode(lab, 'pve1', '/cluster/ha/rules')).status).toBe(501)
-    expect((await requestFromNode(lab, 'pve1', '/cluster/ha/groups')).data).toEqual([])
+    expect((await requestNodeApi(lab, 'pve1', '/cluster/ha/rules')).status).toBe(501)
+    expect((await requestNodeApi(lab, 'pve1', '/cluster/ha/groups')).data).toEqual([])
     const form = { 'resource-mode': 'freeze' }
-    const disarm = await requestFromNode(lab, 'pve1', '/cluster/ha/status/disarm-ha', { method: 'POST', form })
+    const disarm = await requestNodeApi(lab, 'pve1', '/cluster/ha/status/disarm-ha', { method: 'POST', form })
     expect(disarm.status).toBe(501)
-    expect((await requestFromNode(lab, 'pve1', '/nodes/pve1/journal?unit=x')).status).toBe(400)
+    expect((await requestNodeApi(lab, 'pve1', '/nodes/pve1/journal?unit=x')).status).toBe(400)
     expect((await rows(lab, 'pve1', '/nodes/pve1/qemu'))[0]).not.toHaveProperty('memhost')
   })
 })
@@ -167,9 +167,9 @@ describe('a cluster with failures', () => {
     expect((await rows(lab, 'pve4', '/cluster/status'))[0]).toMatchObject({ type: 'cluster', quorate: 0 })
     const web = (await rows(lab, 'pve4', '/cluster/resources?type=vm')).find(({ vmid }) => vmid === 100)
     expect(web).toMatchObject({ node: 'pve1', status: 'running' })
-    const write = await requestFromNode(lab, 'pve4', '/nodes/pve4/qemu/104/status/start', { method: 'POST', form: {} })
+    const write = await requestNodeApi(lab, 'pve4', '/nodes/pve4/qemu/104/status/start', { method: 'POST', form: {} })
     expect([write.status, write.phrase]).toEqual([500, expect.stringContaining('Permission denied')])
-    const replication = await requestFromNode(lab, 'pve4', '/nodes/pve4/replication')
+    const replication = await requestNodeApi(lab, 'pve4', '/nodes/pve4/replication')
     expect([replication.status, replication.phrase]).toEqual([500, expect.stringMatching(/^cfs-lock .* no quorum!$/)])
     expect((await rows(lab, 'pve1', '/cluster/ha/status/current'))[0]).toMatchObject({ quorate: 1 })
   })
@@ -188,24 +188,24 @@ describe('a cluster with failures', () => {
     expect(moved).toBe(true)
     const services = (await rows(lab, 'pve1', '/cluster/ha/status/current')).filter(({ type }) => type === 'service')
     expect(services.find(({ sid }) => sid === 'vm:101')).toMatchObject({ state: 'started' })
-    const log = (await requestFromNode(lab, 'pve1', '/nodes/pve1/journal?lastentries=100')).data as string[]
+    const log = (await requestNodeApi(lab, 'pve1', '/nodes/pve1/journal?lastentries=100')).data as string[]
     expect(log.join('\n')).toContain("fencing: acknowledged - got agent lock for node 'pve2'")
     expect(log.join('\n')).toContain("recover service 'vm:101' from fenced node 'pve2'")
   })
 
   test('the cluster still reports quorum after losing its QDevice', async () => {
     const lab = await start()
-    const state = async () => ((await requestFromNode(lab, 'pve1', '/cluster/config/qdevice')).data as Row).State
+    const state = async () => ((await requestNodeApi(lab, 'pve1', '/cluster/config/qdevice')).data as Row).State
     expect(await state()).toBe('Connected')
     await lab.act({ kind: 'qdevice-down' })
     expect(await state()).toBe('Connect failed')
     expect((await rows(lab, 'pve1', '/cluster/status'))[0]).toMatchObject({ quorate: 1 })
     await lab.act({ kind: 'qdevice-daemon-stop', host: 'pve1' })
-    expect((await requestFromNode(lab, 'pve1', '/cluster/config/qdevice')).data).toEqual({})
-    expect(((await requestFromNode(lab, 'pve2', '/cluster/config/qdevice')).data as Row).State).toBe('Connect failed')
+    expect((await requestNodeApi(lab, 'pve1', '/cluster/config/qdevice')).data).toEqual({})
+    expect(((await requestNodeApi(lab, 'pve2', '/cluster/config/qdevice')).data as Row).State).toBe('Connect failed')
     const network = await claimNetwork()
     const bare = await start({ qdevice: undefined } as unknown as Partial<ClusterSpec>, {}, { network })
-    expect((await requestFromNode(bare, 'pve1', '/cluster/config/qdevice')).data).toEqual({})
+    expect((await requestNodeApi(bare, 'pve1', '/cluster/config/qdevice')).data).toEqual({})
   })
 
   test('storage is inactive while its server is down, and full storage is reported as full', async () => {
@@ -245,7 +245,7 @@ describe('write operations', () => {
       const lab = await start({ version }, { tokens })
       const ask = (name: string) => {
         const headers = { Authorization: `PVEAPIToken=${name}@pve!t=s` }
-        return requestFromNode(lab, 'pve2', '/nodes/pve2/replication/102-0/schedule_now', {
+        return requestNodeApi(lab, 'pve2', '/nodes/pve2/replication/102-0/schedule_now', {
           method: 'POST',
           form: {},
           headers,
@@ -258,15 +258,15 @@ describe('write operations', () => {
 
   test('starting a guest creates a task that later finishes', async () => {
     const lab = await start({}, {}, { timeScale: TIME_SCALE })
-    const begun = await requestFromNode(lab, 'pve4', '/nodes/pve4/qemu/104/status/start', { method: 'POST', form: {} })
+    const begun = await requestNodeApi(lab, 'pve4', '/nodes/pve4/qemu/104/status/start', { method: 'POST', form: {} })
     const upid = begun.data as string
     expect(upid).toMatch(/^UPID:pve4:[0-9A-F]{8}:[0-9A-F]{8}:[0-9A-F]{8}:qmstart:104:watchdog@pve!lab:$/)
     const status = async () =>
-      (await requestFromNode(lab, 'pve4', `/nodes/pve4/tasks/${encodeURIComponent(upid)}/status`)).data as Row
+      (await requestNodeApi(lab, 'pve4', `/nodes/pve4/tasks/${encodeURIComponent(upid)}/status`)).data as Row
     await expect.poll(status).toMatchObject({ status: 'stopped', exitstatus: 'OK' })
     expect((await rows(lab, 'pve4', '/nodes/pve4/qemu'))[0]).toMatchObject({ vmid: 104, status: 'running' })
-    const again = await requestFromNode(lab, 'pve4', '/nodes/pve4/qemu/104/status/start', { method: 'POST', form: {} })
-    const failed = await requestFromNode(
+    const again = await requestNodeApi(lab, 'pve4', '/nodes/pve4/qemu/104/status/start', { method: 'POST', form: {} })
+    const failed = await requestNodeApi(
       lab,
       'pve4',
       `/nodes/pve4/tasks/${encodeURIComponent(again.data as string)}/status`,
@@ -296,31 +296,31 @@ describe('write operations', () => {
     const lab = await start({}, {}, { timeScale: TIME_SCALE })
     const form = { 'resource-mode': 'freeze' }
     expect(
-      (await requestFromNode(lab, 'pve1', '/cluster/ha/status/disarm-ha', { method: 'POST', form })).data,
+      (await requestNodeApi(lab, 'pve1', '/cluster/ha/status/disarm-ha', { method: 'POST', form })).data,
     ).toBeNull()
     const armed = async () =>
       (await rows(lab, 'pve1', '/cluster/ha/status/current')).find(({ type }) => type === 'fencing')?.['armed-state']
     await expect.poll(armed).toBe('disarmed')
-    expect((await requestFromNode(lab, 'pve1', '/cluster/ha/status/arm-ha', { method: 'POST', form: {} })).status).toBe(
+    expect((await requestNodeApi(lab, 'pve1', '/cluster/ha/status/arm-ha', { method: 'POST', form: {} })).status).toBe(
       200,
     )
     expect(await armed()).toBe('armed')
-    const cursor = ((await requestFromNode(lab, 'pve3', '/nodes/pve3/journal?lastentries=1')).data as string[]).at(-1)!
+    const cursor = ((await requestNodeApi(lab, 'pve3', '/nodes/pve3/journal?lastentries=1')).data as string[]).at(-1)!
     const reboot = { method: 'POST', form: { command: 'reboot' } } as const
-    expect((await requestFromNode(lab, 'pve3', '/nodes/pve3/status', reboot)).data).toBeNull()
+    expect((await requestNodeApi(lab, 'pve3', '/nodes/pve3/status', reboot)).data).toBeNull()
     await lab.until((state) => state.hosts[2]!.state === 'booting', 5_000)
     await lab.until((state) => state.hosts[2]!.state === 'up', 5_000)
     await lab.settled()
-    const heard = await requestFromNode(lab, 'pve3', `/nodes/pve3/journal?startcursor=${encodeURIComponent(cursor)}`)
+    const heard = await requestNodeApi(lab, 'pve3', `/nodes/pve3/journal?startcursor=${encodeURIComponent(cursor)}`)
     const lines = heard.data as string[]
     expect(heard.headers['content-encoding']).toBe('gzip')
     expect(lines).toContain('-- Reboot --')
     expect(lines.join('\n')).toContain('pve3 systemd-journald[52]: Journal stopped')
     const boot = (text: string | undefined) => /;b=([0-9a-f]{32});/.exec(text ?? '')?.[1]
     expect(boot(lines.at(-1))).not.toBe(boot(cursor))
-    expect((await requestFromNode(lab, 'pve1', '/nodes/pve1/wakeonlan', { method: 'POST', form: {} })).status).toBe(500)
-    expect((await requestFromNode(lab, 'pve1', '/nodes/pve2/config')).data).toEqual({})
-    const woken = await requestFromNode(lab, 'pve1', '/nodes/pve2/wakeonlan', { method: 'POST', form: {} })
+    expect((await requestNodeApi(lab, 'pve1', '/nodes/pve1/wakeonlan', { method: 'POST', form: {} })).status).toBe(500)
+    expect((await requestNodeApi(lab, 'pve1', '/nodes/pve2/config')).data).toEqual({})
+    const woken = await requestNodeApi(lab, 'pve1', '/nodes/pve2/wakeonlan', { method: 'POST', form: {} })
     expect(woken.status).toBe(500)
     expect(woken.body).toContain("No wake on LAN MAC address defined for 'pve2'!")
   })
@@ -340,10 +340,7 @@ describe('write operations', () => {
 test('a node with clock skew reports its own time', async () => {
   const lab = await start({}, { wallStartMs: () => 1_795_200_000_000 }, { realMs: () => 0 })
   await lab.act({ kind: 'clock-skew', host: 'pve2', skewMs: 90_000 })
-  const [right, wrong] = [
-    await requestFromNode(lab, 'pve1', '/version'),
-    await requestFromNode(lab, 'pve2', '/version'),
-  ]
+  const [right, wrong] = [await requestNodeApi(lab, 'pve1', '/version'), await requestNodeApi(lab, 'pve2', '/version')]
   expect(Date.parse(wrong.headers.date!) - Date.parse(right.headers.date!)).toBe(90_000)
 })
 
@@ -362,22 +359,22 @@ describe('injected API faults', () => {
     const lab = await start()
     const api = lab.proxmox()
     api.setFaults('pve1', { answers: 'html' })
-    expect((await requestFromNode(lab, 'pve1', '/version')).body).toContain('<html>')
+    expect((await requestNodeApi(lab, 'pve1', '/version')).body).toContain('<html>')
     api.setFaults('pve1', { answers: 'not-json' })
-    expect((await requestFromNode(lab, 'pve1', '/version')).json).toBeUndefined()
+    expect((await requestNodeApi(lab, 'pve1', '/version')).json).toBeUndefined()
     api.setFaults('pve1', { answers: 'cut-off' })
-    await expect(requestFromNode(lab, 'pve1', '/version')).rejects.toThrow()
+    await expect(requestNodeApi(lab, 'pve1', '/version')).rejects.toThrow()
     api.setFaults('pve1', { answers: 'unauthorized', only: '/cluster' })
-    expect((await requestFromNode(lab, 'pve1', '/cluster/status')).status).toBe(401)
-    expect((await requestFromNode(lab, 'pve1', '/version')).status).toBe(200)
+    expect((await requestNodeApi(lab, 'pve1', '/cluster/status')).status).toBe(401)
+    expect((await requestNodeApi(lab, 'pve1', '/version')).status).toBe(200)
     api.setFaults('pve1', { version: '7.4', ownName: 'other' })
-    expect((await requestFromNode(lab, 'pve1', '/version')).data).toMatchObject({ release: '7.4' })
+    expect((await requestNodeApi(lab, 'pve1', '/version')).data).toMatchObject({ release: '7.4' })
     expect((await rows(lab, 'pve1', '/cluster/status'))[0]).toMatchObject({ name: 'other' })
     api.setFaults('pve1', { journalPadding: 20_000 })
     expect(
-      ((await requestFromNode(lab, 'pve1', '/nodes/pve1/journal?since=0')).data as string[]).length,
+      ((await requestNodeApi(lab, 'pve1', '/nodes/pve1/journal?since=0')).data as string[]).length,
     ).toBeGreaterThan(20_000)
-    expect((await requestFromNode(lab, 'pve2', '/version')).status).toBe(200)
+    expect((await requestNodeApi(lab, 'pve2', '/version')).status).toBe(200)
     expect(api.calls().at(-1)).toEqual({ node: 'pve2', verb: 'GET', path: '/version', status: 200 })
   })
 
@@ -385,8 +382,8 @@ describe('injected API faults', () => {
     const lab = await start()
     lab.proxmox().setFaults('pve1', { answers: 'silent' })
     lab.proxmox().setFaults('pve2', { slowMs: 20_000 })
-    const waiting = [requestFromNode(lab, 'pve1', '/version'), requestFromNode(lab, 'pve2', '/version')]
-    expect((await requestFromNode(lab, 'pve3', '/version')).status).toBe(200)
+    const waiting = [requestNodeApi(lab, 'pve1', '/version'), requestNodeApi(lab, 'pve2', '/version')]
+    expect((await requestNodeApi(lab, 'pve3', '/version')).status).toBe(200)
     const ended = Promise.allSettled(waiting)
     await lab.stop()
     expect((await ended).map(({ status }) => status)).toEqual(['rejected', 'rejected'])

@@ -7,14 +7,14 @@ import { checkPermission, PveAuthenticator } from './access.ts'
 import { type ApiCall, ResultWithEffect } from './call.ts'
 import { NO_PVE_FAULTS, type PveFaults } from './faults.ts'
 import { DEFAULT_PVE_DELAYS, type PveDelays, type PveOptions } from './options.ts'
-import { checkParameters, type Parameters, SCHEMA } from './parameters.ts'
+import { API_SCHEMA, type ApiParameters, checkParameters } from './parameters.ts'
 import { PveHttpError } from './refusal.ts'
-import { type Route, routeOf } from './routes.ts'
+import { findRoute, type Route } from './routes.ts'
 import type { NodeWallClock } from './wall.ts'
-import { errorReplyOf, type Reply, readParameters, replyOf, send, sendMalformed } from './wire.ts'
+import { errorReplyOf, type Reply, readParameters, sendMalformed, sendReply, successReply } from './wire.ts'
 
-const ROOT = '/api2/json'
-const MAX_RECORDED = 2_000
+const API_PATH_PREFIX = '/api2/json'
+const MAX_RECORDED_CALLS = 2_000
 
 /** The lab state and callbacks that the emulated API uses. */
 export type PveEnvironment = {
@@ -39,17 +39,17 @@ type PreparedReply = { readonly reply: Reply; readonly isJournal: boolean; reado
  * requests that concern other nodes.
  */
 export class PveApi {
-  readonly #site: PveEnvironment
+  readonly #environment: PveEnvironment
   readonly #delays: PveDelays
-  readonly #access: PveAuthenticator
+  readonly #authenticator: PveAuthenticator
   readonly #faults = new Map<string, PveFaults>()
-  readonly #ended = new AbortController()
-  readonly #record: RecordedCall[] = []
+  readonly #stopController = new AbortController()
+  readonly #recordedCalls: RecordedCall[] = []
 
   constructor(site: PveEnvironment, options: PveOptions) {
-    this.#site = site
+    this.#environment = site
     this.#delays = { ...DEFAULT_PVE_DELAYS, ...options.delays }
-    this.#access = new PveAuthenticator(options, this.#delays, () => site.wall.s(site.world.nowMs))
+    this.#authenticator = new PveAuthenticator(options, this.#delays, () => site.wall.s(site.world.nowMs))
   }
 
   /** Replaces the faults of a node's API. Pass `{}` to clear them. */
@@ -59,29 +59,32 @@ export class PveApi {
 
   /** Returns the most recent requests, oldest first. */
   calls(): readonly RecordedCall[] {
-    return this.#record
+    return this.#recordedCalls
   }
 
   /** Stops the API. Pending requests get no response. */
   stop(): void {
-    this.#ended.abort()
+    this.#stopController.abort()
   }
 
   /** Serves a request to `host`. No response is sent if the host has stopped responding in the meantime. */
   async serve(host: string, request: IncomingMessage, response: ServerResponse, answers: () => boolean): Promise<void> {
-    this.#site.catchUp()
+    this.#environment.catchUp()
     const faults = this.#faults.get(host) ?? NO_PVE_FAULTS
     const url = new URL(request.url ?? '/', 'https://lab.invalid')
-    const path = url.pathname.slice(ROOT.length)
+    const path = url.pathname.slice(API_PATH_PREFIX.length)
     const hit = path.startsWith(faults.only)
     const { reply, isJournal, run } = await this.#replyTo(host, request, url, path, hit ? faults : NO_PVE_FAULTS)
     if (run !== undefined) response.once('close', run)
     if (hit && faults.slowMs > 0) await this.#wait(faults.slowMs)
-    if (this.#ended.signal.aborted || response.destroyed || !answers()) return
+    if (this.#stopController.signal.aborted || response.destroyed || !answers()) return
     this.#recordCall({ node: host, verb: request.method ?? '', path, status: reply.status })
     if (!hit || faults.answers === 'as-usual' || faults.answers === 'unauthorized') {
-      const clockMs = this.#site.wall.ms(this.#site.world.nowMs, findNode(this.#site.world, host)?.node)
-      send(request, response, reply, { packed: isJournal && reply.status === 200, clockMs })
+      const clockMs = this.#environment.wall.ms(
+        this.#environment.world.nowMs,
+        findNode(this.#environment.world, host)?.node,
+      )
+      sendReply(request, response, reply, { packed: isJournal && reply.status === 200, clockMs })
     } else if (faults.answers !== 'silent') {
       sendMalformed(response, faults.answers, reply)
     }
@@ -95,36 +98,37 @@ export class PveApi {
     faults: PveFaults,
   ): Promise<PreparedReply> {
     try {
-      if (!url.pathname.startsWith(`${ROOT}/`)) throw new PveHttpError(501, `no such file '${url.pathname}'`)
-      const found = findNode(this.#site.world, host)
+      if (!url.pathname.startsWith(`${API_PATH_PREFIX}/`)) throw new PveHttpError(501, `no such file '${url.pathname}'`)
+      const found = findNode(this.#environment.world, host)
       if (found === undefined) throw new PveHttpError(401, 'No ticket')
       const given = await readParameters(request, url)
       const writes = request.method !== 'GET'
       if (faults.answers === 'unauthorized') throw new PveHttpError(401, 'permission denied - invalid PVE ticket')
-      if (path === '/access/ticket') return { reply: replyOf(this.#ticket(request, given), false), isJournal: false }
-      const caller = this.#access.caller(request.headers, writes)
+      if (path === '/access/ticket')
+        return { reply: successReply(this.#handleTicketRequest(request, given), false), isJournal: false }
+      const caller = this.#authenticator.caller(request.headers, writes)
       if (path === '/access/permissions') {
         const grants = Object.entries(caller.grants).map(([at, list]) => [
           at,
           Object.fromEntries(list.map((p) => [p, 1])),
         ])
-        return { reply: replyOf(Object.fromEntries(grants), false), isJournal: false }
+        return { reply: successReply(Object.fromEntries(grants), false), isJournal: false }
       }
-      const route = routeOf(request.method, path)
+      const route = findRoute(request.method, path)
       if (route === undefined) throw new PveHttpError(501, `Method '${request.method} ${path}' not implemented`)
       const version = faults.version ?? found.cluster.version
-      const parameters = { ...given, ...decoded(route.inPath) }
+      const parameters = { ...given, ...decodePathParameters(route.inPath) }
       checkPermission(permissionOf(route, version), parameters, caller)
-      const node = this.#nodeFor(found.node, route, parameters)
+      const node = this.#resolveTargetNode(found.node, route, parameters)
       checkParameters(route.path, route.method, parameters, version)
-      const { world, wall } = this.#site
+      const { world, wall } = this.#environment
       const { cluster } = found
       const call: ApiCall = { world, cluster, node, wall, version, parameters, caller, delays: this.#delays, faults }
       const answer = route.answer(call)
       if (writes) this.#applyWrites()
       const isJournal = route.path.endsWith('/journal')
-      if (!(answer instanceof ResultWithEffect)) return { reply: replyOf(answer, isJournal), isJournal }
-      return { reply: replyOf(answer.data, false), isJournal, run: () => this.#runDeferredEffect(answer) }
+      if (!(answer instanceof ResultWithEffect)) return { reply: successReply(answer, isJournal), isJournal }
+      return { reply: successReply(answer.data, false), isJournal, run: () => this.#runDeferredEffect(answer) }
     } catch (error) {
       if (!(error instanceof PveHttpError)) throw error
       if (error.afterMs > 0) await this.#wait(error.afterMs)
@@ -133,35 +137,35 @@ export class PveApi {
   }
 
   #runDeferredEffect(answer: ResultWithEffect): void {
-    if (this.#ended.signal.aborted) return
-    this.#site.catchUp()
+    if (this.#stopController.signal.aborted) return
+    this.#environment.catchUp()
     answer.run()
     this.#applyWrites()
   }
 
   /** Applies the immediate effects of a write before the response is sent. */
   #applyWrites(): void {
-    scheduleClusterSteps(this.#site.world)
-    this.#site.catchUp()
-    this.#site.changed()
+    scheduleClusterSteps(this.#environment.world)
+    this.#environment.catchUp()
+    this.#environment.changed()
   }
 
-  #ticket(request: IncomingMessage, given: Parameters) {
-    const method = SCHEMA['/access/ticket']?.[request.method ?? '']
+  #handleTicketRequest(request: IncomingMessage, given: ApiParameters) {
+    const method = API_SCHEMA['/access/ticket']?.[request.method ?? '']
     if (method === undefined) return null
     checkParameters('/access/ticket', method, given, '9.2')
     const { username = '', password = '', realm } = given
-    return this.#access.ticket(username.includes('@') ? username : `${username}@${realm ?? 'pam'}`, password)
+    return this.#authenticator.ticket(username.includes('@') ? username : `${username}@${realm ?? 'pam'}`, password)
   }
 
   /**
    * Returns the node that handles a request. Most routes under `/nodes/{node}` are proxied over the cluster network.
    */
-  #nodeFor(asked: ClusterNode, route: Route, parameters: Parameters): ClusterNode {
+  #resolveTargetNode(asked: ClusterNode, route: Route, parameters: ApiParameters): ClusterNode {
     const name = parameters.node
     if (!route.path.startsWith('/nodes/{node}') || name === undefined || name === asked.name) return asked
-    const found = findNode(this.#site.world, name)
-    const mine = findNode(this.#site.world, asked.name)
+    const found = findNode(this.#environment.world, name)
+    const mine = findNode(this.#environment.world, asked.name)
     if (found === undefined || found.cluster !== mine?.cluster) {
       const why = `failed to get address info for: ${name}: Name or service not known`
       throw new PveHttpError(500, `hostname lookup '${name}' failed - ${why}`)
@@ -177,12 +181,12 @@ export class PveApi {
   }
 
   async #wait(ms: number): Promise<void> {
-    await setTimeout(ms, undefined, { signal: this.#ended.signal }).catch(() => {})
+    await setTimeout(ms, undefined, { signal: this.#stopController.signal }).catch(() => {})
   }
 
   #recordCall(call: RecordedCall): void {
-    this.#record.push(call)
-    if (this.#record.length > MAX_RECORDED) this.#record.shift()
+    this.#recordedCalls.push(call)
+    if (this.#recordedCalls.length > MAX_RECORDED_CALLS) this.#recordedCalls.shift()
   }
 }
 
@@ -193,7 +197,7 @@ function permissionOf({ path, method }: Route, version: string) {
     : method.permissions
 }
 
-function decoded(inPath: Readonly<Record<string, string>>): Record<string, string> {
+function decodePathParameters(inPath: Readonly<Record<string, string>>): Record<string, string> {
   try {
     return Object.fromEntries(Object.entries(inPath).map(([name, value]) => [name, decodeURIComponent(value)]))
   } catch {

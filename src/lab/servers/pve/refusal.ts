@@ -15,6 +15,6 @@ export class PveHttpError extends Error {
 }
 
 /** Returns the error that the cluster file system gives for a write without quorum. */
-export function noQuorum(afterMs: number): PveHttpError {
+export function noQuorumError(afterMs: number): PveHttpError {
   return new PveHttpError(500, "unable to open file '/etc/pve/local/lock': Permission denied", { afterMs })
 }

@@ -1,23 +1,23 @@
-import { isStaleAvailable, storageActive, usedBytes } from '../../world/cluster/storage.ts'
-import { guestSeenBy, haSeenBy, viewOf } from '../../world/cluster/view.ts'
+import { isStillListedAsAvailable, isStorageActive, usedBytes } from '../../world/cluster/storage.ts'
+import { clusterSeenBy, guestSeenBy, haSeenBy } from '../../world/cluster/view.ts'
 import { hasPrivilege } from './access.ts'
 import type { ApiCall, RouteHandler } from './call.ts'
 import { nodeRow, toFlag } from './cluster-answers.ts'
 import { guestRow } from './guest-answers.ts'
 
 /** Lists all resources that the caller may see. An isolated node keeps reporting the last state that it received. */
-export const resources: RouteHandler = (call) => {
+export const listResources: RouteHandler = (call) => {
   const { type } = call.parameters
   const wants = (kind: string) => type === undefined || type === kind
   return [
-    ...(wants('vm') ? guests(call) : []),
+    ...(wants('vm') ? guestResources(call) : []),
     ...(wants('node') ? call.cluster.nodes.map(({ name }) => visibleNodeRow(call, name)) : []),
-    ...(wants('storage') ? storages(call) : []),
-    ...(wants('sdn') ? networks(call) : []),
+    ...(wants('storage') ? storageResources(call) : []),
+    ...(wants('sdn') ? networkResources(call) : []),
   ]
 }
 
-function guests(call: ApiCall): object[] {
+function guestResources(call: ApiCall): object[] {
   const { world, cluster, node, caller } = call
   const { services } = haSeenBy(world, cluster, node)
   return cluster.guests.flatMap((guest) =>
@@ -34,15 +34,15 @@ function visibleNodeRow(call: ApiCall, name: string): object {
   return { type, id, node, status }
 }
 
-function storages(call: ApiCall): object[] {
+function storageResources(call: ApiCall): object[] {
   const { world, cluster, node: viewer, caller } = call
-  const { members } = viewOf(world, cluster, viewer)
+  const { members } = clusterSeenBy(world, cluster, viewer)
   return cluster.storages.flatMap((storage) => {
     if (storage.disabled) return []
     if (!hasPrivilege(caller, `/storage/${storage.name}`, 'Datastore.Audit', 'Datastore.AllocateSpace')) return []
     return cluster.nodes.map((node) => {
       const known = members.includes(node.name)
-      const active = storageActive(world, storage, node) || isStaleAvailable(world, storage, node)
+      const active = isStorageActive(world, storage, node) || isStillListedAsAvailable(world, storage, node)
       const row = {
         type: 'storage',
         id: `storage/${node.name}/${storage.name}`,
@@ -59,7 +59,7 @@ function storages(call: ApiCall): object[] {
   })
 }
 
-function networks({ cluster }: ApiCall): object[] {
+function networkResources({ cluster }: ApiCall): object[] {
   return cluster.nodes.map(({ name }) => ({
     type: 'network',
     'network-type': 'zone',

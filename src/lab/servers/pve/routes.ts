@@ -1,61 +1,77 @@
 import { agentExec, agentExecStatus, agentFileRead, agentOsInfo, agentPing } from './agent-answers.ts'
 import type { RouteHandler } from './call.ts'
-import { clusterStatus, configNodes, configQdevice, nodes, options, version } from './cluster-answers.ts'
-import { agentInterfaces, containerInterfaces, guestConfig, guestStatus, guestsOn } from './guest-answers.ts'
-import { arm, disarm, haCurrent, haGroups, haResources, haRules, managerStatus, setHaResource } from './ha-answers.ts'
+import {
+  clusterStatus,
+  getClusterOptions,
+  getQdeviceStatus,
+  getVersion,
+  listCorosyncNodes,
+  listNodes,
+} from './cluster-answers.ts'
+import { agentInterfaces, containerInterfaces, guestConfig, guestStatus, listNodeGuests } from './guest-answers.ts'
+import {
+  getCurrentHaStatus,
+  getHaManagerStatus,
+  haGroups,
+  handleArmHa,
+  handleDisarmHa,
+  haResources,
+  haRules,
+  setHaResource,
+} from './ha-answers.ts'
 import { guestHistory, metricsExport, nodeHistory, storageHistory } from './history-answers.ts'
-import { journal } from './journal-answer.ts'
+import { getJournal } from './journal-answer.ts'
 import { migrateGuest, migrationCheck } from './migration-answers.ts'
 import {
   backupJobs,
-  ceph,
   clusterReplication,
+  getCephStatus,
+  getNodeTime,
+  getSubscription,
+  listGuestsWithoutBackup,
+  listServices,
   nodeReplication,
   nodeStatus,
   nodeStorage,
-  notBackedUp,
-  replicateNow,
-  services,
+  scheduleReplicationNow,
   setCephFlag,
   storageStatus,
-  subscription,
-  time,
 } from './node-answers.ts'
-import { type Method, SCHEMA } from './parameters.ts'
-import { bulkGuestAction, nodeConfig, nodePower, startGuest, stopGuest, wakeOnLan } from './power-answers.ts'
-import { resources } from './resource-answers.ts'
-import { deleteSnapshot, listSnapshots, rollBack, storageContent, takeSnapshot } from './snapshot-answers.ts'
+import { API_SCHEMA, type ApiMethodSchema } from './parameters.ts'
+import { bulkGuestAction, nodeConfig, rebootOrShutDownNode, startGuest, stopGuest, wakeOnLan } from './power-answers.ts'
+import { listResources } from './resource-answers.ts'
+import { deleteSnapshot, listSnapshots, rollBackSnapshot, storageContent, takeSnapshot } from './snapshot-answers.ts'
 import { clusterLog, clusterTasks, nodeTasks, taskLog, taskStatus } from './task-answers.ts'
-import { certificates, updates, versions } from './update-answers.ts'
+import { listCertificates, listPackageVersions, listPendingUpdates } from './update-answers.ts'
 import { pendingConfig, resetVm, setConfig } from './vm-answers.ts'
 
-const GET: Readonly<Record<string, RouteHandler>> = {
-  '/version': version,
+const GET_ROUTES: Readonly<Record<string, RouteHandler>> = {
+  '/version': getVersion,
   '/cluster/status': clusterStatus,
-  '/cluster/resources': resources,
-  '/cluster/config/nodes': configNodes,
-  '/cluster/config/qdevice': configQdevice,
-  '/cluster/ha/status/current': haCurrent,
-  '/cluster/ha/status/manager_status': managerStatus,
+  '/cluster/resources': listResources,
+  '/cluster/config/nodes': listCorosyncNodes,
+  '/cluster/config/qdevice': getQdeviceStatus,
+  '/cluster/ha/status/current': getCurrentHaStatus,
+  '/cluster/ha/status/manager_status': getHaManagerStatus,
   '/cluster/ha/resources': haResources,
   '/cluster/ha/rules': haRules,
   '/cluster/ha/groups': haGroups,
   '/cluster/backup': backupJobs,
-  '/cluster/backup-info/not-backed-up': notBackedUp,
+  '/cluster/backup-info/not-backed-up': listGuestsWithoutBackup,
   '/cluster/tasks': clusterTasks,
   '/cluster/replication': clusterReplication,
   '/cluster/log': clusterLog,
-  '/cluster/options': options,
+  '/cluster/options': getClusterOptions,
   '/cluster/metrics/export': metricsExport,
-  '/cluster/ceph/status': ceph,
-  '/nodes': nodes,
-  '/nodes/{node}/version': version,
+  '/cluster/ceph/status': getCephStatus,
+  '/nodes': listNodes,
+  '/nodes/{node}/version': getVersion,
   '/nodes/{node}/status': nodeStatus,
   '/nodes/{node}/storage': nodeStorage,
   '/nodes/{node}/storage/{storage}/status': storageStatus,
   '/nodes/{node}/storage/{storage}/rrddata': storageHistory,
-  '/nodes/{node}/qemu': guestsOn('qemu'),
-  '/nodes/{node}/lxc': guestsOn('lxc'),
+  '/nodes/{node}/qemu': listNodeGuests('qemu'),
+  '/nodes/{node}/lxc': listNodeGuests('lxc'),
   '/nodes/{node}/qemu/{vmid}/config': guestConfig('qemu'),
   '/nodes/{node}/lxc/{vmid}/config': guestConfig('lxc'),
   '/nodes/{node}/qemu/{vmid}/status/current': guestStatus('qemu'),
@@ -76,24 +92,24 @@ const GET: Readonly<Record<string, RouteHandler>> = {
   '/nodes/{node}/tasks': nodeTasks,
   '/nodes/{node}/tasks/{upid}/status': taskStatus,
   '/nodes/{node}/tasks/{upid}/log': taskLog,
-  '/nodes/{node}/journal': journal,
+  '/nodes/{node}/journal': getJournal,
   '/nodes/{node}/rrddata': nodeHistory,
-  '/nodes/{node}/services': services,
-  '/nodes/{node}/apt/update': updates,
-  '/nodes/{node}/apt/versions': versions,
-  '/nodes/{node}/certificates/info': certificates,
+  '/nodes/{node}/services': listServices,
+  '/nodes/{node}/apt/update': listPendingUpdates,
+  '/nodes/{node}/apt/versions': listPackageVersions,
+  '/nodes/{node}/certificates/info': listCertificates,
   '/nodes/{node}/replication': nodeReplication,
-  replicateNow,
-  '/nodes/{node}/subscription': subscription,
-  '/nodes/{node}/time': time,
+  replicateNow: scheduleReplicationNow,
+  '/nodes/{node}/subscription': getSubscription,
+  '/nodes/{node}/time': getNodeTime,
   '/nodes/{node}/config': nodeConfig,
-  '/nodes/{node}/ceph/status': ceph,
+  '/nodes/{node}/ceph/status': getCephStatus,
 }
 
-const POST: Readonly<Record<string, RouteHandler>> = {
-  '/cluster/ha/status/disarm-ha': disarm,
-  '/cluster/ha/status/arm-ha': arm,
-  '/nodes/{node}/status': nodePower,
+const POST_ROUTES: Readonly<Record<string, RouteHandler>> = {
+  '/cluster/ha/status/disarm-ha': handleDisarmHa,
+  '/cluster/ha/status/arm-ha': handleArmHa,
+  '/nodes/{node}/status': rebootOrShutDownNode,
   '/nodes/{node}/qemu/{vmid}/status/start': startGuest('qemu'),
   '/nodes/{node}/lxc/{vmid}/status/start': startGuest('lxc'),
   '/nodes/{node}/qemu/{vmid}/status/shutdown': stopGuest('qemu', 'shutdown'),
@@ -109,26 +125,26 @@ const POST: Readonly<Record<string, RouteHandler>> = {
   '/nodes/{node}/startall': bulkGuestAction('startall'),
   '/nodes/{node}/qemu/{vmid}/snapshot': takeSnapshot('qemu'),
   '/nodes/{node}/lxc/{vmid}/snapshot': takeSnapshot('lxc'),
-  '/nodes/{node}/qemu/{vmid}/snapshot/{snapname}/rollback': rollBack('qemu'),
-  '/nodes/{node}/lxc/{vmid}/snapshot/{snapname}/rollback': rollBack('lxc'),
+  '/nodes/{node}/qemu/{vmid}/snapshot/{snapname}/rollback': rollBackSnapshot('qemu'),
+  '/nodes/{node}/lxc/{vmid}/snapshot/{snapname}/rollback': rollBackSnapshot('lxc'),
   '/nodes/{node}/wakeonlan': wakeOnLan,
-  '/nodes/{node}/replication/{id}/schedule_now': replicateNow,
+  '/nodes/{node}/replication/{id}/schedule_now': scheduleReplicationNow,
 }
 
-const PUT: Readonly<Record<string, RouteHandler>> = {
+const PUT_ROUTES: Readonly<Record<string, RouteHandler>> = {
   '/nodes/{node}/qemu/{vmid}/config': setConfig,
   '/cluster/ceph/flags/{flag}': setCephFlag,
   '/cluster/ha/resources/{sid}': setHaResource,
 }
 
-const DELETE: Readonly<Record<string, RouteHandler>> = {
+const DELETE_ROUTES: Readonly<Record<string, RouteHandler>> = {
   '/nodes/{node}/qemu/{vmid}/snapshot/{snapname}': deleteSnapshot('qemu'),
   '/nodes/{node}/lxc/{vmid}/snapshot/{snapname}': deleteSnapshot('lxc'),
 }
 
 export type Route = {
   readonly path: string
-  readonly method: Method
+  readonly method: ApiMethodSchema
   readonly answer: RouteHandler
   /** The parameters that were extracted from the path. */
   readonly inPath: Readonly<Record<string, string>>
@@ -137,18 +153,18 @@ export type Route = {
 /**
  * Returns the route that matches a request, with its path parameters. The `/access/...` routes are handled elsewhere.
  */
-export function routeOf(verb: string | undefined, path: string): Route | undefined {
-  const answers = { GET, POST, PUT, DELETE }[verb ?? ''] ?? {}
+export function findRoute(verb: string | undefined, path: string): Route | undefined {
+  const answers = { GET: GET_ROUTES, POST: POST_ROUTES, PUT: PUT_ROUTES, DELETE: DELETE_ROUTES }[verb ?? ''] ?? {}
   const parts = path.split('/')
   for (const [template, answer] of Object.entries(answers)) {
-    const inPath = match(template.split('/'), parts)
-    const method = SCHEMA[template]?.[verb ?? '']
+    const inPath = matchPathTemplate(template.split('/'), parts)
+    const method = API_SCHEMA[template]?.[verb ?? '']
     if (inPath !== undefined && method !== undefined) return { path: template, method, answer, inPath }
   }
   return undefined
 }
 
-function match(template: readonly string[], parts: readonly string[]): Record<string, string> | undefined {
+function matchPathTemplate(template: readonly string[], parts: readonly string[]): Record<string, string> | undefined {
   if (template.length !== parts.length) return undefined
   const found: Record<string, string> = {}
   for (const [index, part] of template.entries()) {

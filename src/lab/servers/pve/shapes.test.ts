@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { claimNetwork, FREE_PORTS } from '../../testing/network.ts'
 import { homeLabWithCluster } from '../../world/index.ts'
 import { type Lab, startLab } from '../index.ts'
-import { requestFromNode } from './test-client.ts'
+import { requestNodeApi } from './test-client.ts'
 
 const RECORDED = new URL('../../../../test/fixtures/pve/responses/healthy/', import.meta.url)
 
@@ -67,7 +67,7 @@ test.each(ANSWERS)('%s has every field of the recorded response, with the same t
   const file = new URL(`${name}.json`, RECORDED)
   if (!existsSync(file)) throw new Error(`${file.pathname} is missing`)
   const recorded = JSON.parse(readFileSync(file, 'utf8')) as unknown
-  const heard = await requestFromNode(lab, 'pve1', path)
+  const heard = await requestNodeApi(lab, 'pve1', path)
   expect(differences('', recorded, heard.json, name)).toEqual([])
   const headers = new URL(`${name}.headers`, RECORDED)
   if (existsSync(headers)) {

@@ -1,6 +1,6 @@
 import { startGuest, stopGuest } from '../../world/cluster/act-on-guest.ts'
 import { lockedMessage } from '../../world/cluster/guests.ts'
-import { storageActive } from '../../world/cluster/storage.ts'
+import { isStorageActive } from '../../world/cluster/storage.ts'
 import type { Guest } from '../../world/index.ts'
 import { hasPrivilege } from './access.ts'
 import type { ApiCall, RouteHandler } from './call.ts'
@@ -11,14 +11,14 @@ import { PveHttpError } from './refusal.ts'
 // These handlers follow PVE/API2/LXC/Snapshot.pm of pve-container 6.1.10, PVE/API2/Qemu.pm of qemu-server 9.2.6, and
 // PVE/AbstractConfig.pm.
 
-type Kind = Guest['type']
+type GuestType = Guest['type']
 
 const SNAPSHOT_STORAGE_TYPES = ['zfspool', 'lvmthin', 'rbd', 'btrfs']
 /** On these storage types, VMs have qcow2 images. Containers have raw images, which cannot be snapshotted. */
 const FILE_STORAGE_TYPES = ['dir', 'nfs', 'cifs']
 
 export const listSnapshots =
-  (type: Kind): RouteHandler =>
+  (type: GuestType): RouteHandler =>
   (call) => {
     const { guest } = requireLocalGuest(call, type)
     const taken = guest.snapshots.map(({ name, description, atMs }) => ({
@@ -31,7 +31,7 @@ export const listSnapshots =
   }
 
 export const takeSnapshot =
-  (type: Kind): RouteHandler =>
+  (type: GuestType): RouteHandler =>
   (call) =>
     runSnapshotTask(call, type, 'snapshot', (guest, name) => {
       const storage = call.cluster.storages.find((each) => each.name === guest.storage)
@@ -44,7 +44,7 @@ export const takeSnapshot =
     })
 
 export const deleteSnapshot =
-  (type: Kind): RouteHandler =>
+  (type: GuestType): RouteHandler =>
   (call) =>
     runSnapshotTask(call, type, 'delsnapshot', (guest, name) => {
       if (!hasSnapshot(guest, name)) return `snapshot '${name}' does not exist`
@@ -53,8 +53,8 @@ export const deleteSnapshot =
     })
 
 /** Rolls back to a snapshot. This stops the guest, and it stays stopped unless `start` is set. */
-export const rollBack =
-  (type: Kind): RouteHandler =>
+export const rollBackSnapshot =
+  (type: GuestType): RouteHandler =>
   (call) => {
     const { world, cluster, caller, parameters } = call
     const starts = parameters.start === '1'
@@ -77,7 +77,7 @@ const hasSnapshot = (guest: Guest, name: string) => guest.snapshots.some((each) 
  */
 function runSnapshotTask(
   call: ApiCall,
-  type: Kind,
+  type: GuestType,
   verb: string,
   work: (guest: Guest, name: string) => string,
 ): string {
@@ -94,7 +94,7 @@ function runSnapshotTask(
 export const storageContent: RouteHandler = ({ world, cluster, node, caller, parameters, wall }) => {
   const storage = cluster.storages.find(({ name }) => name === parameters.storage)
   if (storage === undefined) throw new PveHttpError(500, `storage '${parameters.storage}' does not exist`)
-  if (!storageActive(world, storage, node)) throw new PveHttpError(500, `storage '${storage.name}' is not online`)
+  if (!isStorageActive(world, storage, node)) throw new PveHttpError(500, `storage '${storage.name}' is not online`)
   if ((parameters.content ?? 'backup') !== 'backup') return []
   const path = `/storage/${storage.name}`
   const sees = ({ vmid }: Guest) =>

@@ -6,15 +6,17 @@ import { PveHttpError } from './refusal.ts'
 /** Returns a task's UPID, such as `UPID:pve3:000000A5:0004C75B:6B0094B1:qmstart:103:root@pam:`. */
 export function upidOf({ wall }: ApiCall, task: Task): string {
   const start = wall.s(task.startMs)
-  const parts = [pid(task), pstart(task), start].map((part) => part.toString(16).toUpperCase().padStart(8, '0'))
+  const parts = [taskPid(task), taskProcessStart(task), start].map((part) =>
+    part.toString(16).toUpperCase().padStart(8, '0'),
+  )
   return `UPID:${task.node}:${parts.join(':')}:${task.type}:${task.id}:${task.user}:`
 }
 
-function pid(task: Task): number {
+function taskPid(task: Task): number {
   return 0xa0 + task.serial
 }
 
-function pstart(task: Task): number {
+function taskProcessStart(task: Task): number {
   return 300_000 + task.serial
 }
 
@@ -42,20 +44,20 @@ function recentTasks({ cluster }: ApiCall): readonly Task[] {
 export const clusterTasks: RouteHandler = (call) => {
   const { node: viewer } = call
   return recentTasks(call).flatMap((task) => {
-    if (!visible(call, task)) return []
+    if (!isTaskVisible(call, task)) return []
     const peer = viewer.peers[task.node]
     const untilMs = task.node === viewer.name || peer?.member === true ? Number.POSITIVE_INFINITY : (peer?.lostMs ?? 0)
     if (task.startMs > untilMs) return []
-    const { pid: _pid, pstart: _pstart, ...row } = rowOf(call, task, untilMs)
+    const { pid: _pid, pstart: _pstart, ...row } = taskRow(call, task, untilMs)
     return [{ ...row, saved: '1' }]
   })
 }
 
-function visible({ caller }: ApiCall, task: Task): boolean {
+function isTaskVisible({ caller }: ApiCall, task: Task): boolean {
   return task.user === caller.user || hasPrivilege(caller, `/nodes/${task.node}`, 'Sys.Audit')
 }
 
-function rowOf(call: ApiCall, task: Task, untilMs = Number.POSITIVE_INFINITY) {
+function taskRow(call: ApiCall, task: Task, untilMs = Number.POSITIVE_INFINITY) {
   const { wall } = call
   const [user, tokenid] = task.user.split('!')
   const row = {
@@ -66,8 +68,8 @@ function rowOf(call: ApiCall, task: Task, untilMs = Number.POSITIVE_INFINITY) {
     user,
     ...(tokenid === undefined ? {} : { tokenid }),
     starttime: wall.s(task.startMs),
-    pid: pid(task),
-    pstart: pstart(task),
+    pid: taskPid(task),
+    pstart: taskProcessStart(task),
   }
   if (task.endMs === undefined || task.endMs > untilMs) return row
   return { ...row, endtime: wall.s(task.endMs), status: task.status }
@@ -81,21 +83,21 @@ export const nodeTasks: RouteHandler = (call) => {
   const errors = /^(1|on|yes|true)$/i.test(parameters.errors ?? '')
   const rows = cluster.tasks.toReversed().filter((task) => {
     const running = task.endMs === undefined
-    if (task.node !== node.name || !visible(call, task)) return false
+    if (task.node !== node.name || !isTaskVisible(call, task)) return false
     if ((source === 'archive' && running) || (source === 'active' && !running)) return false
     if (since !== undefined && wall.s(task.startMs) < Number(since)) return false
     if (until !== undefined && wall.s(task.startMs) > Number(until)) return false
     if (typefilter !== undefined && task.type !== typefilter) return false
     if (vmid !== undefined && task.id !== vmid) return false
     if (userfilter !== undefined && !task.user.includes(userfilter)) return false
-    if (errors && !running && kindOf(task) === 'ok') return false
-    return statusfilter === undefined || statusfilter.split(/[,; ]+/).includes(kindOf(task))
+    if (errors && !running && taskStatusCategory(task) === 'ok') return false
+    return statusfilter === undefined || statusfilter.split(/[,; ]+/).includes(taskStatusCategory(task))
   })
-  const page = rows.slice(start, start + limit).map((task) => rowOf(call, task))
+  const page = rows.slice(start, start + limit).map((task) => taskRow(call, task))
   return new ResultWithFields(page, { total: rows.length })
 }
 
-function kindOf({ status }: Task): string {
+function taskStatusCategory({ status }: Task): string {
   if (status === undefined) return 'unknown'
   return status === 'OK' ? 'ok' : status.startsWith('WARNINGS: ') ? 'warning' : 'error'
 }
@@ -104,7 +106,7 @@ export const taskStatus: RouteHandler = (call) => {
   const { cluster, node, parameters } = call
   const task = cluster.tasks.find((one) => upidOf(call, one) === parameters.upid)
   if (task === undefined || task.node !== node.name) throw new PveHttpError(500, 'no such task')
-  const { endtime: _end, status, ...row } = { endtime: 0, status: undefined, ...rowOf(call, task) }
+  const { endtime: _end, status, ...row } = { endtime: 0, status: undefined, ...taskRow(call, task) }
   if (task.endMs === undefined) return { ...row, status: 'running' }
   return { ...row, status: 'stopped', exitstatus: status }
 }

@@ -20,10 +20,10 @@ export type ApiRequestOptions = {
   readonly headers?: Readonly<Record<string, string>>
 }
 
-const TOKEN = { Authorization: `PVEAPIToken=${LAB_API_TOKEN.id}=${LAB_API_TOKEN.secret}` }
+const TOKEN_HEADERS = { Authorization: `PVEAPIToken=${LAB_API_TOKEN.id}=${LAB_API_TOKEN.secret}` }
 
 /** Sends a plain HTTPS request to one node's API. Rejects if the connection fails. */
-export function requestFromNode(
+export function requestNodeApi(
   lab: Lab,
   node: string,
   path: string,
@@ -31,7 +31,7 @@ export function requestFromNode(
 ): Promise<ApiResponse> {
   const host = lab.state().hosts.find(({ name }) => name === node)
   if (host === undefined) throw new RangeError(`the lab has no host ${node}`)
-  const { method = 'GET', form, headers = TOKEN } = asking
+  const { method = 'GET', form, headers = TOKEN_HEADERS } = asking
   const body = form === undefined ? undefined : new URLSearchParams(form).toString()
   return new Promise((resolve, reject) => {
     const call = request(
@@ -52,7 +52,7 @@ export function requestFromNode(
         response.on('end', () => {
           const raw = Buffer.concat(chunks)
           const text = (response.headers['content-encoding'] === 'gzip' ? gunzipSync(raw) : raw).toString('utf8')
-          const json = parsed(text)
+          const json = tryParseJson(text)
           const data = typeof json === 'object' && json !== null && 'data' in json ? json.data : undefined
           const { statusCode: status = 0, statusMessage: phrase = '' } = response
           resolve({ status, phrase, headers: response.headers, body: text, json, data })
@@ -64,7 +64,7 @@ export function requestFromNode(
   })
 }
 
-function parsed(text: string): unknown {
+function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch {

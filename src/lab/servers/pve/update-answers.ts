@@ -2,7 +2,7 @@ import { hash } from '../../world/cluster/journal.ts'
 import type { RouteHandler } from './call.ts'
 
 /** Lists the pending updates. The field names are capitalised, as in apt. */
-export const updates: RouteHandler = ({ node }) => {
+export const listPendingUpdates: RouteHandler = ({ node }) => {
   return node.updates.map(({ package: name, from, to }) => ({
     Package: name,
     Title: name,
@@ -16,13 +16,20 @@ export const updates: RouteHandler = ({ node }) => {
   }))
 }
 
-const INSTALLED = ['proxmox-ve', 'pve-manager', 'corosync', 'libknet1', 'pve-ha-manager', 'pve-cluster'] as const
+const INSTALLED_PACKAGES = [
+  'proxmox-ve',
+  'pve-manager',
+  'corosync',
+  'libknet1',
+  'pve-ha-manager',
+  'pve-cluster',
+] as const
 
 /**
  * Lists the installed packages. The running kernel is a field of `proxmox-ve`, and each installed kernel has its own
  * entry.
  */
-export const versions: RouteHandler = ({ node, version }) => {
+export const listPackageVersions: RouteHandler = ({ node, version }) => {
   const row = (name: string, installed: string) => ({
     Package: name,
     Title: name,
@@ -38,7 +45,7 @@ export const versions: RouteHandler = ({ node, version }) => {
   const manager = version === '7.4' ? '7.4-17' : version === '8.4' ? '8.4.14' : '9.2.11'
   const kernels = [...new Set([node.newestKernel, node.runningKernel])]
   return [
-    ...INSTALLED.map((name) => {
+    ...INSTALLED_PACKAGES.map((name) => {
       const own = row(name, name === 'pve-manager' ? manager : `${version}.0`)
       if (name === 'proxmox-ve') return { ...own, RunningKernel: node.runningKernel }
       return name === 'pve-manager' ? { ...own, ManagerVersion: manager, RunningKernel: node.runningKernel } : own
@@ -48,7 +55,7 @@ export const versions: RouteHandler = ({ node, version }) => {
   ]
 }
 
-export const certificates: RouteHandler = ({ node, wall }) => {
+export const listCertificates: RouteHandler = ({ node, wall }) => {
   const fingerprint = Array.from({ length: 32 }, (_, index) => hash(`${node.name}/pem/${index}`) % 256)
   const notafter = wall.s(node.certificateUntilMs)
   const one = (filename: string, subject: string) => ({

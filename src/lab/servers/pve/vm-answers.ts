@@ -4,7 +4,7 @@ import { hasPrivilege } from './access.ts'
 import type { RouteHandler } from './call.ts'
 import { guestConfig, requireLocalGuest } from './guest-answers.ts'
 import { startTask } from './power-answers.ts'
-import { noQuorum, PveHttpError } from './refusal.ts'
+import { noQuorumError, PveHttpError } from './refusal.ts'
 
 // These handlers follow PVE/API2/Qemu.pm of qemu-server 9.2.6. `watchdog` is the only VM option that the lab can
 // change.
@@ -19,13 +19,15 @@ export const pendingConfig: RouteHandler = (call) => {
   return [...rows, { key: 'watchdog', value: guest.watchdog, ...change }]
 }
 
-const WATCHDOG_PART = /^(?:(?:model=)?(?:i6300esb|ib700)|action=(?:reset|shutdown|poweroff|pause|debug|none))$/
+const WATCHDOG_OPTION_PATTERN =
+  /^(?:(?:model=)?(?:i6300esb|ib700)|action=(?:reset|shutdown|poweroff|pause|debug|none))$/
 
 export const setConfig: RouteHandler = (call) => {
   const { watchdog, delete: deleted, vmid } = call.parameters
   const invalid = (errors: Record<string, string>) =>
     new PveHttpError(400, 'Parameter verification failed.', { errors })
-  if (watchdog?.split(',').some((part) => !WATCHDOG_PART.test(part))) throw invalid({ watchdog: 'invalid format' })
+  if (watchdog?.split(',').some((part) => !WATCHDOG_OPTION_PATTERN.test(part)))
+    throw invalid({ watchdog: 'invalid format' })
   if (watchdog === undefined && deleted === undefined) throw new PveHttpError(500, 'no options specified')
   if (deleted !== undefined && deleted !== 'watchdog') throw invalid({ delete: `unknown option '${deleted}'` })
   if (deleted !== undefined && watchdog !== undefined) {
@@ -36,7 +38,7 @@ export const setConfig: RouteHandler = (call) => {
   }
   const { guest } = requireLocalGuest(call, 'qemu')
   if (guest.lock !== undefined) throw new PveHttpError(500, lockedMessage(guest))
-  if (!call.node.quorate) throw noQuorum(call.delays.lockMs)
+  if (!call.node.quorate) throw noQuorumError(call.delays.lockMs)
   const system = systemOf(guest)
   if (!guest.running) guest.watchdog = watchdog
   system.pending = watchdog === guest.watchdog ? undefined : { watchdog }

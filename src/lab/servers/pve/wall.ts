@@ -26,7 +26,7 @@ export class NodeWallClock {
   }
 
   /** Converts a simulated duration to whole wall-clock seconds. */
-  spanS(labMs: number): number {
+  toDurationSeconds(labMs: number): number {
     return Math.max(0, Math.floor(labMs / this.#scale / 1000))
   }
 
@@ -34,13 +34,13 @@ export class NodeWallClock {
   words(labMs: number, node?: ClusterNode): string {
     const date = new Date(this.ms(labMs, node))
     const day = DAYS[date.getUTCDay()]
-    return `${day} ${monthAndDay(date)} ${time(date)} ${date.getUTCFullYear()}`
+    return `${day} ${monthAndDay(date)} ${formatTimeOfDay(date)} ${date.getUTCFullYear()}`
   }
 
   /** Formats a time like `Nov 20 18:47:14`. */
   formatSyslog(labMs: number, node: ClusterNode): string {
     const date = new Date(this.ms(labMs, node))
-    return `${monthAndDay(date)} ${time(date)}`
+    return `${monthAndDay(date)} ${formatTimeOfDay(date)}`
   }
 }
 
@@ -51,7 +51,7 @@ function monthAndDay(date: Date): string {
   return `${MONTHS[date.getUTCMonth()]} ${padTwoDigits(date.getUTCDate())}`
 }
 
-function time(date: Date): string {
+function formatTimeOfDay(date: Date): string {
   return [date.getUTCHours(), date.getUTCMinutes(), date.getUTCSeconds()].map(padTwoDigits).join(':')
 }
 

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { gzipSync } from 'node:zlib'
 import { ResultWithFields } from './call.ts'
 import type { PveFaults } from './faults.ts'
-import type { Parameters } from './parameters.ts'
+import type { ApiParameters } from './parameters.ts'
 import { PveHttpError } from './refusal.ts'
 
 const MAX_BODY_BYTES = 512 * 1024
@@ -10,7 +10,7 @@ const MAX_BODY_BYTES = 512 * 1024
 const GZIP_THRESHOLD_BYTES = 1024
 
 /** Reads the parameters from the query string and from a form or JSON body. */
-export async function readParameters(request: IncomingMessage, url: URL): Promise<Parameters> {
+export async function readParameters(request: IncomingMessage, url: URL): Promise<ApiParameters> {
   const given: Record<string, string> = {}
   for (const [name, value] of url.searchParams) given[name] = value
   const chunks: Buffer[] = []
@@ -43,7 +43,7 @@ function jsonParameters(body: string): Record<string, string> {
 
 export type Reply = { readonly status: number; readonly phrase: string; readonly body: string; readonly type: string }
 
-export function replyOf(data: unknown, isJournal: boolean): Reply {
+export function successReply(data: unknown, isJournal: boolean): Reply {
   const body = data instanceof ResultWithFields ? { ...data.fields, data: data.data } : { data }
   const type = isJournal ? 'application/json' : 'application/json;charset=UTF-8'
   return { status: 200, phrase: 'OK', body: JSON.stringify(body), type }
@@ -66,7 +66,7 @@ export type SendOptions = {
 }
 
 /** Sends a response with the same headers and compression as pveproxy. */
-export function send(request: IncomingMessage, response: ServerResponse, reply: Reply, manner: SendOptions): void {
+export function sendReply(request: IncomingMessage, response: ServerResponse, reply: Reply, manner: SendOptions): void {
   const takes = /\bgzip\b/.test(`${request.headers['accept-encoding'] ?? ''}`)
   const packs = manner.packed || (takes && reply.body.length > GZIP_THRESHOLD_BYTES)
   const body = packs ? gzipSync(reply.body) : Buffer.from(reply.body)

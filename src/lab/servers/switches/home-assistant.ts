@@ -1,13 +1,13 @@
 import { parseJsonObject } from '../../../core/json.ts'
 import type { Outlet } from '../../world/index.ts'
-import { HttpSwitchServer, type SwitchAnswer, type SwitchRequest } from './switch-server.ts'
+import { HttpSwitchServer, type SwitchRequest, type SwitchResponse } from './switch-server.ts'
 
 type Entity = { entity_id: string; state: string; attributes: object; last_changed: string }
 
 const UNAUTHORIZED = { status: 401, body: '401: Unauthorized' }
 const BAD_REQUEST = { status: 400, body: '400: Bad Request' }
 
-const sensorOf = (index: number) => `sensor.outlet_${index}_power`
+const powerSensorId = (index: number) => `sensor.outlet_${index}_power`
 
 /**
  * Emulates Home Assistant's REST API in front of a strip. Like the real one, it serves cached states, and a service
@@ -25,12 +25,18 @@ export class HomeAssistantServer extends HttpSwitchServer {
   isAdministrator = true
   protected override readonly isHub = true
   readonly #entities = new Map<string, Entity>()
-  #changes = 0
-  #reports = 0
+  #writeCount = 0
+  #refreshCount = 0
 
   settings(token: object, index = 0): Record<string, unknown> {
     const url = `http://${this.address}:${this.port}`
-    return { driver: 'home-assistant', url, token, entity: this.#switchOf(index), powerSensor: sensorOf(index) }
+    return {
+      driver: 'home-assistant',
+      url,
+      token,
+      entity: this.#switchEntityId(index),
+      powerSensor: powerSensorId(index),
+    }
   }
 
   override outletName(): string {
@@ -41,41 +47,41 @@ export class HomeAssistantServer extends HttpSwitchServer {
   restart(): void {
     const retained = [...this.#entities.values()]
     this.#entities.clear()
-    for (const { entity_id, state, attributes } of retained) this.#write(entity_id, state, attributes)
+    for (const { entity_id, state, attributes } of retained) this.#setEntityState(entity_id, state, attributes)
   }
 
-  protected answer({ method, url, headers, body }: SwitchRequest): SwitchAnswer {
+  protected answer({ method, url, headers, body }: SwitchRequest): SwitchResponse {
     if (headers.authorization !== `Bearer ${this.login?.password}`) return UNAUTHORIZED
-    if (this.#entities.size === 0 || (this.integration === 'push' && this.isDeviceReachable)) this.#refresh()
+    if (this.#entities.size === 0 || (this.integration === 'push' && this.isDeviceReachable)) this.#refreshEntities()
     const [, resource, rest] = /^\/api\/(\w+)(?:\/(.+))?$/.exec(url.pathname) ?? []
     const data = parseJsonObject(body) ?? {}
     switch (`${method} ${resource}`) {
       case 'GET states':
-        return this.#states(rest)
+        return this.#getStates(rest)
       case 'POST services':
-        return this.#service(
+        return this.#callService(
           rest,
-          this.site.strip.outlets.find(({ index }) => this.#switchOf(index) === data.entity_id),
+          this.site.strip.outlets.find(({ index }) => this.#switchEntityId(index) === data.entity_id),
         )
       case 'POST template':
-        return this.#template(String(data.template))
+        return this.#renderTemplate(String(data.template))
       default:
         return { status: 404, body: '404: Not Found' }
     }
   }
 
-  #switchOf(index: number): string {
+  #switchEntityId(index: number): string {
     return `${this.domain}.outlet_${index}`
   }
 
-  #states(id: string | undefined): SwitchAnswer {
+  #getStates(id: string | undefined): SwitchResponse {
     const body = id === undefined ? [...this.#entities.values()] : this.#entities.get(id)
     return body === undefined ? { status: 404, body: { message: 'Entity not found.' } } : { body }
   }
 
-  #service(name: string | undefined, outlet: Outlet | undefined): SwitchAnswer {
+  #callService(name: string | undefined, outlet: Outlet | undefined): SwitchResponse {
     if (name === 'homeassistant/update_entity') {
-      if (outlet !== undefined && this.integration === 'polling') this.#refresh()
+      if (outlet !== undefined && this.integration === 'polling') this.#refreshEntities()
       return { body: [] }
     }
     const [, domain, state] = /^(switch|light)\/turn_(on|off)$/.exec(name ?? '') ?? []
@@ -85,25 +91,32 @@ export class HomeAssistantServer extends HttpSwitchServer {
     this.switchRelay(outlet, on)
     // Many integrations optimistically show the requested state until their next poll.
     if (this.integration === 'polling')
-      this.#write(this.#switchOf(outlet.index), on ? 'on' : 'off', this.#attributes(outlet))
+      this.#setEntityState(this.#switchEntityId(outlet.index), on ? 'on' : 'off', this.#attributes(outlet))
     return { body: [] }
   }
 
-  #template(template: string): SwitchAnswer {
+  #renderTemplate(template: string): SwitchResponse {
     if (!this.isAdministrator) return UNAUTHORIZED
     const id = /^\{\{\s*device_id\('([\w.]+)'\)\s*\|\s*to_json\s*\}\}$/.exec(template)?.[1]
     if (id === undefined) return BAD_REQUEST
     return { body: JSON.stringify(this.#entities.has(id) ? this.site.strip.deviceId.slice(-32).toLowerCase() : null) }
   }
 
-  #refresh(): void {
-    this.#reports += 1
+  #refreshEntities(): void {
+    this.#refreshCount += 1
     const known = (state: string) => (this.isDeviceReachable ? state : 'unavailable')
     for (const outlet of this.site.strip.outlets) {
       // Add some jitter, because real loads are never constant.
-      const watts = outlet.watts === 0 ? 0 : outlet.watts + (this.#reports % 7) / 20
-      this.#write(this.#switchOf(outlet.index), known(outlet.on ? 'on' : 'off'), this.#attributes(outlet))
-      this.#write(sensorOf(outlet.index), known(watts.toFixed(2)), { unit_of_measurement: 'W', device_class: 'power' })
+      const watts = outlet.watts === 0 ? 0 : outlet.watts + (this.#refreshCount % 7) / 20
+      this.#setEntityState(
+        this.#switchEntityId(outlet.index),
+        known(outlet.on ? 'on' : 'off'),
+        this.#attributes(outlet),
+      )
+      this.#setEntityState(powerSensorId(outlet.index), known(watts.toFixed(2)), {
+        unit_of_measurement: 'W',
+        device_class: 'power',
+      })
     }
   }
 
@@ -111,10 +124,10 @@ export class HomeAssistantServer extends HttpSwitchServer {
     return { friendly_name: alias, ...(this.isAssumed && { assumed_state: true }) }
   }
 
-  #write(entity_id: string, state: string, attributes: object): void {
+  #setEntityState(entity_id: string, state: string, attributes: object): void {
     const before = this.#entities.get(entity_id)
-    this.#changes += 1
-    const now = new Date(this.site.world.nowMs + this.#changes).toISOString()
+    this.#writeCount += 1
+    const now = new Date(this.site.world.nowMs + this.#writeCount).toISOString()
     this.#entities.set(entity_id, {
       entity_id,
       state,

@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { armTimer, clearTimers, type Outlet } from '../../world/index.ts'
-import { quote, split } from '../upsd/words.ts'
+import { quoteNutValue, splitNutLine } from '../upsd/words.ts'
 import { SwitchServer } from './switch-server.ts'
 
-const NAME = 'pdu'
+const PDU_NAME = 'pdu'
 
 type Session = { USERNAME?: string; PASSWORD?: string }
 
@@ -17,7 +17,7 @@ export class NutPduServer extends SwitchServer {
 
   settings(password: object): Record<string, unknown> {
     const { address: server, port, login } = this
-    return { driver: 'nut', server, port, upsName: NAME, username: login?.username, password, timer: true }
+    return { driver: 'nut', server, port, upsName: PDU_NAME, username: login?.username, password, timer: true }
   }
 
   override outletName(index: number): string {
@@ -28,21 +28,21 @@ export class NutPduServer extends SwitchServer {
     const session: Session = {}
     const lines = createInterface({ input: socket }).on('error', () => {})
     lines.on('line', (line) => {
-      const answer = this.exchange(() => this.#answer(split(line) ?? [], session))
+      const answer = this.exchange(() => this.#handleCommand(splitNutLine(line) ?? [], session))
       if (answer === undefined) socket.destroy()
       else socket.write(`${answer}\n`)
     })
   }
 
-  #answer([verb, first, ...rest]: string[], session: Session): string {
+  #handleCommand([verb, first, ...rest]: string[], session: Session): string {
     if (verb === 'USERNAME' || verb === 'PASSWORD') {
       session[verb] = first
       return 'OK'
     }
-    if (verb === 'LIST') return this.#list(first, rest[0])
+    if (verb === 'LIST') return this.#handleList(first, rest[0])
     if (verb !== 'LOGIN' && verb !== 'INSTCMD') return 'ERR UNKNOWN-COMMAND'
     if (session.USERNAME === undefined) return 'ERR USERNAME-REQUIRED'
-    if (first !== NAME) return 'ERR UNKNOWN-UPS'
+    if (first !== PDU_NAME) return 'ERR UNKNOWN-UPS'
     if (session.USERNAME !== this.login?.username || session.PASSWORD !== this.login.password)
       return 'ERR ACCESS-DENIED'
     return verb === 'LOGIN' ? 'OK' : this.#instantCommand(rest)
@@ -52,18 +52,18 @@ export class NutPduServer extends SwitchServer {
     return !this.isBetweenPolls && !this.isDeviceReachable
   }
 
-  #list(what: string | undefined, name: string | undefined): string {
+  #handleList(what: string | undefined, name: string | undefined): string {
     const listed = (head: string, rows: string[]) =>
       [`BEGIN LIST ${head}`, ...rows.map((row) => `${head} ${row}`), `END LIST ${head}`].join('\n')
-    if (what === 'UPS') return listed('UPS', [`${NAME} "Rack PDU"`])
-    if (name !== NAME) return 'ERR UNKNOWN-UPS'
+    if (what === 'UPS') return listed('UPS', [`${PDU_NAME} "Rack PDU"`])
+    if (name !== PDU_NAME) return 'ERR UNKNOWN-UPS'
     if (this.#isStale) return 'ERR DATA-STALE'
-    if (what === 'CMD') return listed(`CMD ${NAME}`, this.commands())
+    if (what === 'CMD') return listed(`CMD ${PDU_NAME}`, this.commands())
     if (what !== 'VAR') return 'ERR INVALID-ARGUMENT'
     if (!this.isBetweenPolls) this.#variables = this.poll()
     return listed(
-      `VAR ${NAME}`,
-      this.#variables.map(([key, value]) => `${key} ${quote(value)}`),
+      `VAR ${PDU_NAME}`,
+      this.#variables.map(([key, value]) => `${key} ${quoteNutValue(value)}`),
     )
   }
 
@@ -101,11 +101,11 @@ export class NutPduServer extends SwitchServer {
     for (const outlet of this.site.strip.outlets) {
       if (number !== undefined && Number(number) !== outlet.index + 1) continue
       if (what !== 'on.delay') this.switchRelay(outlet, what === 'on')
-      else this.#delayOn(outlet, Number(argument))
+      else this.#scheduleDelayedOn(outlet, Number(argument))
     }
   }
 
-  #delayOn(outlet: Outlet, seconds: number): void {
+  #scheduleDelayedOn(outlet: Outlet, seconds: number): void {
     clearTimers(outlet)
     if (seconds >= 0) armTimer(this.site.world, outlet, seconds * 1000, true)
   }

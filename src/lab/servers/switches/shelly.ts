@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { isRecord, parseJsonObject } from '../../../core/json.ts'
 import { armTimer, clearTimers, type Outlet } from '../../world/index.ts'
-import { HttpSwitchServer, type Login, type SwitchAnswer, type SwitchRequest } from './switch-server.ts'
+import { HttpSwitchServer, type Login, type SwitchRequest, type SwitchResponse } from './switch-server.ts'
 
 // These emulators are based on Shelly's API documentation and on the recorded device responses in aioshelly's fixtures.
 
@@ -38,7 +38,7 @@ export class ShellyGen1Server extends ShellyServer {
   /** Whether the device has a power meter. A Shelly 1 has none, but its status still includes a meter entry. */
   hasMeter = true
 
-  protected answer({ url, headers }: SwitchRequest): SwitchAnswer {
+  protected answer({ url, headers }: SwitchRequest): SwitchResponse {
     const { login, mac } = this
     const { outlets } = this.site.strip
     if (url.pathname === '/shelly') {
@@ -58,7 +58,7 @@ export class ShellyGen1Server extends ShellyServer {
           })),
         },
       }
-    if (url.pathname !== '/status') return this.#relay(url)
+    if (url.pathname !== '/status') return this.#handleRelayRequest(url)
     const meters = outlets.map(({ watts }) => ({
       is_valid: true,
       ...(this.hasMeter ? { power: watts, total: 2632 } : { power: 0 }),
@@ -73,7 +73,7 @@ export class ShellyGen1Server extends ShellyServer {
     }
   }
 
-  #relay({ pathname, searchParams }: URL): SwitchAnswer {
+  #handleRelayRequest({ pathname, searchParams }: URL): SwitchResponse {
     const outlet = this.site.strip.outlets[Number(/^\/relay\/(\d+)$/.exec(pathname)?.[1])]
     if (outlet === undefined) return NOT_FOUND
     const turn = searchParams.get('turn')
@@ -88,7 +88,7 @@ function relayStatus(outlet: Outlet): object {
   return { ison: outlet.on, has_timer: seconds !== undefined, timer_duration: seconds ?? 0, source: 'http' }
 }
 
-const NONCE_LIFE_MS = 60_000
+const NONCE_LIFETIME_MS = 60_000
 const MAX_NONCES = 32
 
 export class ShellyGen2Server extends ShellyServer {
@@ -98,20 +98,20 @@ export class ShellyGen2Server extends ShellyServer {
     return `shellypro4pm-${this.mac.toLowerCase()}`
   }
 
-  protected answer(request: SwitchRequest): SwitchAnswer {
+  protected answer(request: SwitchRequest): SwitchResponse {
     const { login, mac } = this
     if (request.url.pathname === '/shelly') {
       const auth_en = login !== undefined
       return { body: { name: null, id: this.#id, mac, model: 'SPSW-004PE16EU', gen: 2, ver: '1.1.0', auth_en } }
     }
-    if (login !== undefined && !this.#isAuthorized(request, login)) return this.#challenge()
+    if (login !== undefined && !this.#isAuthorized(request, login)) return this.#digestChallenge()
     if (request.url.pathname !== '/rpc' || request.method !== 'POST') return NOT_FOUND
     const { id, method, params } = parseJsonObject(request.body) ?? {}
     if (id === undefined) return { status: 400, body: 'Bad Request' }
-    return { body: { id, src: this.#id, ...this.#call(method, isRecord(params) ? params : {}) } }
+    return { body: { id, src: this.#id, ...this.#handleRpc(method, isRecord(params) ? params : {}) } }
   }
 
-  #call(method: unknown, params: Record<string, unknown>): object {
+  #handleRpc(method: unknown, params: Record<string, unknown>): object {
     const each = (describe: (outlet: Outlet) => object) =>
       Object.fromEntries(
         this.site.strip.outlets.map((one) => [`switch:${one.index}`, { id: one.index, ...describe(one) }]),
@@ -138,13 +138,13 @@ export class ShellyGen2Server extends ShellyServer {
         return { result: { 'input:0': { id: 0, state: false }, sys: { mac: this.mac }, ...switches } }
       }
       case 'Switch.Set':
-        return this.#switchSet(params)
+        return this.#handleSwitchSet(params)
       default:
         return { error: { code: 404, message: `No handler for ${method}` } }
     }
   }
 
-  #switchSet({ id, on, toggle_after: after }: Record<string, unknown>): object {
+  #handleSwitchSet({ id, on, toggle_after: after }: Record<string, unknown>): object {
     const outlet = typeof id === 'number' ? this.site.strip.outlets[id] : undefined
     if (outlet === undefined) return { error: { code: -105, message: `Argument 'id', value ${id} not found!` } }
     if (typeof on !== 'boolean' || (after !== undefined && (typeof after !== 'number' || after <= 0))) {
@@ -155,9 +155,9 @@ export class ShellyGen2Server extends ShellyServer {
     return { result: { was_on } }
   }
 
-  #challenge(): SwitchAnswer {
+  #digestChallenge(): SwitchResponse {
     const value = (this.#nonces.at(-1)?.value ?? 1_700_000_000) + 1
-    this.#nonces = [...this.#nonces, { value, untilMs: this.site.world.nowMs + NONCE_LIFE_MS, count: 0 }].slice(
+    this.#nonces = [...this.#nonces, { value, untilMs: this.site.world.nowMs + NONCE_LIFETIME_MS, count: 0 }].slice(
       -MAX_NONCES,
     )
     const challenge = `Digest qop="auth", realm="${this.#id}", nonce="${value}", algorithm=SHA-256`

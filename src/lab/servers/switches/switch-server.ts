@@ -2,7 +2,7 @@ import { createServer, type IncomingHttpHeaders, type IncomingMessage, type Serv
 import type { Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { TLSSocket } from 'node:tls'
-import { type Outlet, type Strip, sendRelayCommand, stripReachable, type World } from '../../world/index.ts'
+import { isStripReachable, type Outlet, type Strip, sendRelayCommand, type World } from '../../world/index.ts'
 import { LAB_CERTIFICATE, LAB_KEY } from '../certificate.ts'
 import { Listener, type ListenerMode } from '../listener.ts'
 
@@ -38,7 +38,7 @@ export abstract class SwitchServer {
   protected readonly isHub: boolean = false
   #listener!: Listener
   #scheduledFault: SwitchFault | undefined
-  #losesAnswer = false
+  #dropsResponse = false
 
   constructor(site: SwitchEnvironment, login?: Login) {
     this.site = site
@@ -77,20 +77,20 @@ export abstract class SwitchServer {
   }
 
   follow(): Promise<void> {
-    return this.#listener.set(this.#mode())
+    return this.#listener.set(this.#listenerMode())
   }
 
   stop(): Promise<void> {
     return this.#listener.stop()
   }
 
-  #mode(): ListenerMode {
+  #listenerMode(): ListenerMode {
     if (this.isHubDown) return 'closed'
     return (this.isHub ? !this.site.world.watcherIsolated : this.isDeviceReachable) ? 'answering' : 'silent'
   }
 
   protected get isDeviceReachable(): boolean {
-    return stripReachable(this.site.world, this.site.strip)
+    return isStripReachable(this.site.world, this.site.strip)
   }
 
   /** Switches a relay, subject to any scheduled fault. Returns whether the relay is now in the requested state. */
@@ -98,7 +98,7 @@ export abstract class SwitchServer {
     const { world } = this.site
     const mishap = this.#scheduledFault
     this.#scheduledFault = mishap !== undefined && mishap.count > 1 ? { ...mishap, count: mishap.count - 1 } : undefined
-    this.#losesAnswer = mishap?.kind === 'lose-answer'
+    this.#dropsResponse = mishap?.kind === 'lose-answer'
     sendRelayCommand(world, outlet, on, {
       applies: mishap?.kind !== 'ack-without-applying',
       landsAtMs: mishap?.kind === 'late-command' ? world.nowMs + mishap.delayMs : undefined,
@@ -114,10 +114,10 @@ export abstract class SwitchServer {
   protected exchange<Answer>(work: () => Answer): Answer | undefined {
     this.site.catchUp()
     if (!this.#listener.isResponding()) return undefined
-    this.#losesAnswer = false
+    this.#dropsResponse = false
     const answer = work()
     this.site.changed()
-    return this.#losesAnswer ? undefined : answer
+    return this.#dropsResponse ? undefined : answer
   }
 }
 
@@ -129,7 +129,7 @@ export type SwitchRequest = {
 }
 
 /** The HTTP response of an emulated device. A body that is not a string is sent as JSON. */
-export type SwitchAnswer = {
+export type SwitchResponse = {
   readonly status?: number
   readonly headers?: Readonly<Record<string, string>>
   readonly body: unknown
@@ -140,7 +140,7 @@ export abstract class HttpSwitchServer extends SwitchServer {
   hasTls = false
   readonly #http = createServer((request, response) => void this.#respond(request, response))
 
-  protected abstract answer(request: SwitchRequest): SwitchAnswer
+  protected abstract answer(request: SwitchRequest): SwitchResponse
 
   protected serve(socket: Socket): void {
     const secured = () => new TLSSocket(socket, { isServer: true, cert: LAB_CERTIFICATE, key: LAB_KEY })

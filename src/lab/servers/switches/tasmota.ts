@@ -1,5 +1,5 @@
 import { armTimer, clearTimers, type Outlet } from '../../world/index.ts'
-import { HttpSwitchServer, type SwitchAnswer, type SwitchRequest } from './switch-server.ts'
+import { HttpSwitchServer, type SwitchRequest, type SwitchResponse } from './switch-server.ts'
 
 /** Emulates Tasmota, based on the source of its command handlers. The Referer check is enabled. */
 export class TasmotaServer extends HttpSwitchServer {
@@ -31,17 +31,17 @@ export class TasmotaServer extends HttpSwitchServer {
     return String(index + 1)
   }
 
-  protected answer({ url, headers }: SwitchRequest): SwitchAnswer {
+  protected answer({ url, headers }: SwitchRequest): SwitchResponse {
     if (url.pathname !== '/cm') return { status: 404, body: 'File Not Found' }
     if (headers.referer?.indexOf(this.address) !== 'http://'.length) return { body: '' }
     const { user, password, cmnd = '' } = Object.fromEntries(url.searchParams)
     if (this.login !== undefined && (user !== 'admin' || password !== this.login.password)) {
       return { status: this.isOld ? 200 : 401, body: { WARNING: 'Need user=<username>&password=<password>' } }
     }
-    return { body: this.#command(cmnd.toLowerCase()) }
+    return { body: this.#handleCommand(cmnd.toLowerCase()) }
   }
 
-  #command(text: string): object {
+  #handleCommand(text: string): object {
     if (text === 'status 0') return this.#status()
     if (this.isOpenBeken && !text.startsWith('power')) return {}
     if (text === 'pulsetime')
@@ -52,23 +52,23 @@ export class TasmotaServer extends HttpSwitchServer {
     if (outlets.length === 0) return { Command: 'Error' }
     for (const outlet of outlets) {
       if (this.powerOnState === 4 || (this.powerLock >> outlet.index) & 1) continue
-      if (timed !== undefined) this.#timedPower(outlet, payload)
+      if (timed !== undefined) this.#handleTimedPower(outlet, payload)
       // A plain power command does not cancel a running timer.
-      else if (payload !== undefined) this.switchRelay(outlet, isOn(payload))
+      else if (payload !== undefined) this.switchRelay(outlet, isOnPayload(payload))
     }
-    return timed !== undefined && payload === undefined ? { TimedPower: 'Done' } : this.#powers(outlets)
+    return timed !== undefined && payload === undefined ? { TimedPower: 'Done' } : this.#relayStates(outlets)
   }
 
   /** Handles `TimedPower`. If the payload has no state, the relay turns on now and off later. */
-  #timedPower(outlet: Outlet, payload: string | undefined): void {
+  #handleTimedPower(outlet: Outlet, payload: string | undefined): void {
     clearTimers(outlet)
     if (payload === undefined) return
     const [ms, state = 'on'] = payload.split(',')
-    armTimer(this.site.world, outlet, Math.max(50, Number(ms) | 0), !isOn(state))
-    this.switchRelay(outlet, isOn(state))
+    armTimer(this.site.world, outlet, Math.max(50, Number(ms) | 0), !isOnPayload(state))
+    this.switchRelay(outlet, isOnPayload(state))
   }
 
-  #powers(outlets: readonly Outlet[]): object {
+  #relayStates(outlets: readonly Outlet[]): object {
     const key = (index: number) => (this.site.strip.outlets.length === 1 ? 'POWER' : `POWER${index + 1}`)
     return Object.fromEntries(outlets.map(({ index, on }) => [key(index), this.stateText[on ? 'on' : 'off']]))
   }
@@ -90,9 +90,9 @@ export class TasmotaServer extends HttpSwitchServer {
       StatusFWR: { Version: this.isOld ? '8.1.0(tasmota)' : '14.2.0(release-tasmota)' },
       StatusNET: { IPAddress: this.address, Mac: deviceId.slice(-12).match(/../g)?.join(':') },
       StatusSNS: { ENERGY: { Power: hasOneMeter ? watts.reduce((sum, one) => sum + one) : watts } },
-      StatusSTS: { UptimeSec: Math.floor(this.site.world.nowMs / 1000), ...this.#powers(outlets) },
+      StatusSTS: { UptimeSec: Math.floor(this.site.world.nowMs / 1000), ...this.#relayStates(outlets) },
     }
   }
 }
 
-const isOn = (word: string) => word === '1' || word === 'on'
+const isOnPayload = (word: string) => word === '1' || word === 'on'

@@ -1,12 +1,12 @@
 import { act, UPS_COMMANDS, type Ups, type UpsCommand, type World } from '../../world/index.ts'
-import { variablesOf } from './variables.ts'
-import { quote, split } from './words.ts'
+import { nutVariables } from './variables.ts'
+import { quoteNutValue, splitNutLine } from './words.ts'
 
 /** The only user of the lab's upsd, which has all permissions. */
 export const LAB_UPSD_USER = { username: 'lab', password: 'lab-only' }
 
 const INVALID_ARGUMENT = 'ERR INVALID-ARGUMENT'
-const DENIED = 'ERR ACCESS-DENIED'
+const ACCESS_DENIED = 'ERR ACCESS-DENIED'
 
 export type UpsdEnvironment = {
   readonly world: World
@@ -21,20 +21,20 @@ type UpsdResponse = { readonly lines: readonly string[]; readonly close?: boolea
 
 /** Handles one client connection to the lab's upsd, line by line, as NUT's docs/net-protocol.txt specifies. */
 export class UpsdSession {
-  readonly #site: UpsdEnvironment
+  readonly #environment: UpsdEnvironment
   #username: string | undefined
   #password: string | undefined
-  #login: string | undefined
+  #loggedInUps: string | undefined
   #isTracking = false
-  #tracked = 0
+  #lastTrackingId = 0
 
   constructor(site: UpsdEnvironment) {
-    this.#site = site
+    this.#environment = site
   }
 
   answer(line: string): UpsdResponse {
-    this.#site.catchUp()
-    const words = split(line)
+    this.#environment.catchUp()
+    const words = splitNutLine(line)
     if (words === undefined) return { lines: ['ERR UNKNOWN-COMMAND'] }
     const [verb = '', ...rest] = words
     if (verb === 'LOGOUT') return { lines: ['OK Goodbye'], close: true }
@@ -42,8 +42,8 @@ export class UpsdSession {
   }
 
   end(): void {
-    if (this.#login !== undefined) this.#site.logins.get(this.#login)?.delete(this)
-    this.#login = undefined
+    if (this.#loggedInUps !== undefined) this.#environment.logins.get(this.#loggedInUps)?.delete(this)
+    this.#loggedInUps = undefined
   }
 
   #dispatch(verb: string, words: readonly string[]): readonly string[] {
@@ -53,20 +53,22 @@ export class UpsdSession {
       case 'PASSWORD':
         return this.#setCredential(words, 'password')
       case 'LIST':
-        return this.#list(words)
+        return this.#handleList(words)
       case 'GET':
-        return [this.#get(words)]
+        return [this.#handleGet(words)]
       case 'LOGIN':
         return [this.#logIn(words)]
       case 'PRIMARY':
       case 'MASTER':
-        return [this.#onUps(words[0], () => (this.#isAuthenticated() ? `OK ${verb}-GRANTED` : DENIED))]
+        return [
+          this.#withUpsAndCredentials(words[0], () => (this.#isAuthenticated() ? `OK ${verb}-GRANTED` : ACCESS_DENIED)),
+        ]
       case 'FSD':
-        return [this.#onUps(words[0], (ups) => this.#forceShutdown(ups))]
+        return [this.#withUpsAndCredentials(words[0], (ups) => this.#forceShutdown(ups))]
       case 'INSTCMD':
-        return [this.#onUps(words[0], (ups) => this.#command(ups, words[1]))]
+        return [this.#withUpsAndCredentials(words[0], (ups) => this.#handleInstantCommand(ups, words[1]))]
       case 'SET':
-        return [this.#set(words)]
+        return [this.#handleSet(words)]
       case 'STARTTLS':
         return ['ERR FEATURE-NOT-CONFIGURED']
       case 'VER':
@@ -96,79 +98,80 @@ export class UpsdSession {
     return this.#username === LAB_UPSD_USER.username && this.#password === LAB_UPSD_USER.password
   }
 
-  #ups(name: string | undefined): Ups | undefined {
-    return this.#site.world.upses.find((ups) => ups.name === name)
+  #findUps(name: string | undefined): Ups | undefined {
+    return this.#environment.world.upses.find((ups) => ups.name === name)
   }
 
-  #onUps(name: string | undefined, ask: (ups: Ups) => string): string {
+  #withUpsAndCredentials(name: string | undefined, ask: (ups: Ups) => string): string {
     if (name === undefined) return INVALID_ARGUMENT
-    const ups = this.#ups(name)
+    const ups = this.#findUps(name)
     if (ups === undefined) return 'ERR UNKNOWN-UPS'
     if (this.#username === undefined) return 'ERR USERNAME-REQUIRED'
     return this.#password === undefined ? 'ERR PASSWORD-REQUIRED' : ask(ups)
   }
 
   #logIn([name]: readonly string[]): string {
-    if (this.#login !== undefined) return 'ERR ALREADY-LOGGED-IN'
-    return this.#onUps(name, (ups) => {
-      if (!this.#isAuthenticated()) return DENIED
-      this.#login = ups.name
-      const held = this.#site.logins.get(ups.name) ?? new Set()
-      this.#site.logins.set(ups.name, held.add(this))
+    if (this.#loggedInUps !== undefined) return 'ERR ALREADY-LOGGED-IN'
+    return this.#withUpsAndCredentials(name, (ups) => {
+      if (!this.#isAuthenticated()) return ACCESS_DENIED
+      this.#loggedInUps = ups.name
+      const held = this.#environment.logins.get(ups.name) ?? new Set()
+      this.#environment.logins.set(ups.name, held.add(this))
       return 'OK'
     })
   }
 
   #forceShutdown({ name }: Ups): string {
-    if (!this.#isAuthenticated()) return DENIED
-    act(this.#site.world, { kind: 'ups-fsd', ups: name })
-    this.#site.changed()
+    if (!this.#isAuthenticated()) return ACCESS_DENIED
+    act(this.#environment.world, { kind: 'ups-fsd', ups: name })
+    this.#environment.changed()
     return 'OK FSD-SET'
   }
 
-  #command({ name }: Ups, command: string | undefined): string {
+  #handleInstantCommand({ name }: Ups, command: string | undefined): string {
     if (command === undefined) return INVALID_ARGUMENT
-    if (!this.#isAuthenticated()) return DENIED
-    if (!isCommand(command)) return 'ERR CMD-NOT-SUPPORTED'
-    const done = act(this.#site.world, { kind: 'ups-command', ups: name, command })
-    this.#site.changed()
+    if (!this.#isAuthenticated()) return ACCESS_DENIED
+    if (!isUpsCommand(command)) return 'ERR CMD-NOT-SUPPORTED'
+    const done = act(this.#environment.world, { kind: 'ups-command', ups: name, command })
+    this.#environment.changed()
     if (!done.ok) return 'ERR INSTCMD-FAILED'
     if (!this.#isTracking) return 'OK'
-    this.#tracked += 1
-    return `OK TRACKING lab-${this.#tracked}`
+    this.#lastTrackingId += 1
+    return `OK TRACKING lab-${this.#lastTrackingId}`
   }
 
-  #set([what, value]: readonly string[]): string {
+  #handleSet([what, value]: readonly string[]): string {
     if (what?.toUpperCase() !== 'TRACKING') return 'ERR READONLY'
     if (value !== 'ON' && value !== 'OFF') return INVALID_ARGUMENT
     this.#isTracking = value === 'ON'
     return 'OK'
   }
 
-  #get([what = '', name, variable]: readonly string[]): string {
+  #handleGet([what = '', name, variable]: readonly string[]): string {
     if (what === 'TRACKING') return name === undefined ? (this.#isTracking ? 'ON' : 'OFF') : 'SUCCESS'
-    const ups = this.#ups(name)
+    const ups = this.#findUps(name)
     if (name === undefined) return INVALID_ARGUMENT
     if (ups === undefined) return 'ERR UNKNOWN-UPS'
-    if (what === 'NUMLOGINS') return `NUMLOGINS ${name} ${this.#site.logins.get(name)?.size ?? 0}`
-    if (what === 'UPSDESC') return `UPSDESC ${name} ${quote('The UPS of the lab')}`
+    if (what === 'NUMLOGINS') return `NUMLOGINS ${name} ${this.#environment.logins.get(name)?.size ?? 0}`
+    if (what === 'UPSDESC') return `UPSDESC ${name} ${quoteNutValue('The UPS of the lab')}`
     const trouble = driverErrorOf(ups)
     if (trouble !== undefined) return trouble
-    const value = variablesOf(this.#site.world, ups)[variable ?? '']
-    if (what === 'VAR') return value === undefined ? 'ERR VAR-NOT-SUPPORTED' : `VAR ${name} ${variable} ${quote(value)}`
+    const value = nutVariables(this.#environment.world, ups)[variable ?? '']
+    if (what === 'VAR')
+      return value === undefined ? 'ERR VAR-NOT-SUPPORTED' : `VAR ${name} ${variable} ${quoteNutValue(value)}`
     if (what === 'TYPE') return value === undefined ? 'ERR VAR-NOT-SUPPORTED' : `TYPE ${name} ${variable} NUMBER`
     return INVALID_ARGUMENT
   }
 
-  #list([what = '', name]: readonly string[]): readonly string[] {
-    const { world, logins } = this.#site
+  #handleList([what = '', name]: readonly string[]): readonly string[] {
+    const { world, logins } = this.#environment
     if (what === 'UPS') {
       return listResponse(
         'UPS',
-        world.upses.map((ups) => `UPS ${ups.name} ${quote('The UPS of the lab')}`),
+        world.upses.map((ups) => `UPS ${ups.name} ${quoteNutValue('The UPS of the lab')}`),
       )
     }
-    const ups = this.#ups(name)
+    const ups = this.#findUps(name)
     if (name === undefined) return [INVALID_ARGUMENT]
     if (ups === undefined) return ['ERR UNKNOWN-UPS']
     if (what === 'CMD')
@@ -186,7 +189,9 @@ export class UpsdSession {
     if (trouble !== undefined) return [trouble]
     if (what === 'RW') return listResponse(`RW ${name}`, [])
     if (what !== 'VAR') return [INVALID_ARGUMENT]
-    const rows = Object.entries(variablesOf(world, ups)).map(([key, value]) => `VAR ${name} ${key} ${quote(value)}`)
+    const rows = Object.entries(nutVariables(world, ups)).map(
+      ([key, value]) => `VAR ${name} ${key} ${quoteNutValue(value)}`,
+    )
     return listResponse(`VAR ${name}`, rows)
   }
 }
@@ -200,6 +205,6 @@ function driverErrorOf({ fault }: Ups): string | undefined {
   return fault === 'driver-gone' ? 'ERR DRIVER-NOT-CONNECTED' : undefined
 }
 
-function isCommand(word: string): word is UpsCommand {
+function isUpsCommand(word: string): word is UpsCommand {
   return (UPS_COMMANDS as readonly string[]).includes(word)
 }

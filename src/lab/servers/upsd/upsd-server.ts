@@ -3,7 +3,7 @@ import { Listener } from '../listener.ts'
 import { type UpsdEnvironment, UpsdSession } from './session.ts'
 
 /** The maximum line length that upsd accepts. */
-const MAX_LINE = 1_024
+const MAX_LINE_LENGTH = 1_024
 
 export type UpsdServerOptions = Omit<UpsdEnvironment, 'logins'>
 
@@ -13,16 +13,18 @@ export type UpsdServerOptions = Omit<UpsdEnvironment, 'logins'>
  */
 export class UpsdServer {
   readonly #listener: Listener
-  readonly #site: UpsdEnvironment
+  readonly #environment: UpsdEnvironment
 
   private constructor(listener: Listener, site: UpsdEnvironment) {
     this.#listener = listener
-    this.#site = site
+    this.#environment = site
   }
 
   static async open(address: string, port: number, parts: UpsdServerOptions): Promise<UpsdServer> {
     const site: UpsdEnvironment = { ...parts, logins: new Map() }
-    const listener = await Listener.open(address, port, (socket) => serve(socket, site, () => listener.isResponding()))
+    const listener = await Listener.open(address, port, (socket) =>
+      serveConnection(socket, site, () => listener.isResponding()),
+    )
     return new UpsdServer(listener, site)
   }
 
@@ -36,7 +38,7 @@ export class UpsdServer {
 
   /** Updates the listener. One upsd serves all UPSes, so it stops responding if any of them has the `silent` fault. */
   follow(): Promise<void> {
-    const isSilent = this.#site.world.upses.some(({ fault }) => fault === 'silent')
+    const isSilent = this.#environment.world.upses.some(({ fault }) => fault === 'silent')
     return this.#listener.set(isSilent ? 'silent' : 'answering')
   }
 
@@ -45,7 +47,7 @@ export class UpsdServer {
   }
 }
 
-function serve(socket: Socket, site: UpsdEnvironment, answers: () => boolean): void {
+function serveConnection(socket: Socket, site: UpsdEnvironment, answers: () => boolean): void {
   const session = new UpsdSession(site)
   let pending = ''
   socket.setEncoding('utf8')
@@ -60,6 +62,6 @@ function serve(socket: Socket, site: UpsdEnvironment, answers: () => boolean): v
       socket.write(`${lines.join('\n')}\n`)
       if (close === true) return socket.end()
     }
-    if (pending.length > MAX_LINE) socket.destroy()
+    if (pending.length > MAX_LINE_LENGTH) socket.destroy()
   })
 }

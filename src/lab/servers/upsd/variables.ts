@@ -1,11 +1,11 @@
-import { LOW_PERCENT, LOW_RUNTIME_MS, readUps, type Ups, type World } from '../../world/index.ts'
+import { LOW_BATTERY_PERCENT, LOW_RUNTIME_MS, readUps, type Ups, type World } from '../../world/index.ts'
 
 /** Returns the NUT variables that upsd reports for a UPS. */
-export function variablesOf(world: World, ups: Ups): Readonly<Record<string, string>> {
+export function nutVariables(world: World, ups: Ups): Readonly<Record<string, string>> {
   const view = readUps(world, ups)
   return {
     'battery.charge': String(Math.round(view.chargePercent)),
-    'battery.charge.low': String(LOW_PERCENT),
+    'battery.charge.low': String(LOW_BATTERY_PERCENT),
     'battery.runtime': String(Math.round(view.runtimeMs / 1_000)),
     'battery.runtime.low': String(LOW_RUNTIME_MS / 1_000),
     'battery.type': 'PbAc',
@@ -21,12 +21,12 @@ export function variablesOf(world: World, ups: Ups): Readonly<Record<string, str
     'ups.realpower': String(Math.round(view.loadWatts)),
     'ups.realpower.nominal': String(ups.nominalWatts),
     'ups.status': view.status.join(' '),
-    'ups.test.result': testResult(view.testing, ups),
+    'ups.test.result': batteryTestResult(view.testing, ups),
     ...ups.says,
   }
 }
 
-function testResult(testing: boolean, { testedAtMs }: Ups): string {
+function batteryTestResult(testing: boolean, { testedAtMs }: Ups): string {
   if (testedAtMs === undefined) return 'No test initiated'
   return testing ? 'In progress' : 'Done and passed'
 }

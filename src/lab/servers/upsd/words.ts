@@ -2,7 +2,7 @@
  * Splits a NUT protocol line into words. A quoted word may contain spaces, and `\` escapes the next character (NUT's
  * docs/net-protocol.txt). Returns undefined if a quote is not closed.
  */
-export function split(line: string): string[] | undefined {
+export function splitNutLine(line: string): string[] | undefined {
   const words: string[] = []
   let word: string | undefined
   let quoted = false
@@ -26,6 +26,6 @@ export function split(line: string): string[] | undefined {
 }
 
 /** Quotes and escapes a value for the NUT protocol. */
-export function quote(text: string): string {
+export function quoteNutValue(text: string): string {
   return `"${text.replaceAll(/[\\"]/g, (character) => `\\${character}`)}"`
 }

@@ -1,20 +1,20 @@
-import { type ActResult, actionDone, actionRefused } from '../actions.ts'
+import { actionDone, actionRefused, type LabActionResult } from '../actions.ts'
 import type { World } from '../types.ts'
 import { actOnGuest } from './act-on-guest.ts'
 import { actOnNode } from './act-on-node.ts'
 import type { ClusterAction } from './cluster-actions.ts'
 import { armHa, disarmHa } from './disarm.ts'
-import { addTask, backupLines } from './tasks.ts'
+import { addTask, backupLogLines } from './tasks.ts'
 import type { Cluster } from './types.ts'
 import { findCluster } from './view.ts'
 
-export function actOnCluster(world: World, action: ClusterAction): ActResult {
+export function actOnCluster(world: World, action: ClusterAction): LabActionResult {
   if ('guest' in action) return actOnGuest(world, action)
   if ('host' in action) return actOnNode(world, action)
   if ('storage' in action) return setStorageFull(world, action)
   if ('job' in action) return setReplicationFailing(world, action)
   const cluster = findCluster(world, action.cluster)
-  if (cluster === undefined) return actionRefused('no-such-cluster', noCluster(action.cluster))
+  if (cluster === undefined) return actionRefused('no-such-cluster', clusterNotFoundMessage(action.cluster))
   switch (action.kind) {
     case 'qdevice-down':
     case 'qdevice-up':
@@ -23,7 +23,7 @@ export function actOnCluster(world: World, action: ClusterAction): ActResult {
       return actionDone(`the QDevice of ${cluster.name} is ${cluster.qdevice.up ? 'up' : 'down'}`)
     case 'backup-fail':
     case 'backup-ok':
-      return backUp(world, cluster, action.kind === 'backup-fail')
+      return backUpAllGuests(world, cluster, action.kind === 'backup-fail')
     case 'disarm-ha':
       return disarmHa(world, cluster, action.mode)
     case 'arm-ha':
@@ -31,11 +31,11 @@ export function actOnCluster(world: World, action: ClusterAction): ActResult {
   }
 }
 
-function noCluster(name: string | undefined): string {
+function clusterNotFoundMessage(name: string | undefined): string {
   return name === undefined ? 'the lab has no Proxmox cluster' : `the lab has no Proxmox cluster ${name}`
 }
 
-function setStorageFull(world: World, action: Extract<ClusterAction, { storage: string }>): ActResult {
+function setStorageFull(world: World, action: Extract<ClusterAction, { storage: string }>): LabActionResult {
   for (const { storages } of world.clusters) {
     const storage = storages.find(({ name }) => name === action.storage)
     if (storage === undefined) continue
@@ -45,7 +45,7 @@ function setStorageFull(world: World, action: Extract<ClusterAction, { storage: 
   return actionRefused('no-such-storage', `there is no storage ${action.storage} in the lab`)
 }
 
-function setReplicationFailing(world: World, action: Extract<ClusterAction, { job: string }>): ActResult {
+function setReplicationFailing(world: World, action: Extract<ClusterAction, { job: string }>): LabActionResult {
   for (const { replications } of world.clusters) {
     const job = replications.find(({ id }) => id === action.job)
     if (job === undefined) continue
@@ -56,7 +56,7 @@ function setReplicationFailing(world: World, action: Extract<ClusterAction, { jo
 }
 
 /** Runs a backup of all guests, as one task on each node that has guests. */
-function backUp(world: World, cluster: Cluster, fails: boolean): ActResult {
+function backUpAllGuests(world: World, cluster: Cluster, fails: boolean): LabActionResult {
   cluster.backupsFail = fails
   const endsAs = fails ? 'job errors' : 'OK'
   for (const node of cluster.nodes) {
@@ -64,7 +64,7 @@ function backUp(world: World, cluster: Cluster, fails: boolean): ActResult {
     if (!node.running || guests.length === 0) continue
     // A backup of a single guest uses the guest's VMID as the task ID.
     const id = guests.length === 1 ? `${guests[0]?.vmid}` : ''
-    const lines = backupLines(guests, fails)
+    const lines = backupLogLines(guests, fails)
     addTask(world, cluster, { node: node.name, type: 'vzdump', id, forMs: 0, endsAs, lines })
   }
   return actionDone(`the backup of ${cluster.name} has ${fails ? 'failed' : 'succeeded'}`)

@@ -1,18 +1,18 @@
-import { type ActResult, actionDone, actionRefused } from '../actions.ts'
+import { actionDone, actionRefused, type LabActionResult } from '../actions.ts'
 import type { World } from '../types.ts'
 import type { ClusterAction } from './cluster-actions.ts'
 import { CRM_ROUND_MS } from './crm.ts'
 import { hangGuest } from './guest-system.ts'
-import { canRunGuests, START_MS, startErrorOf } from './guests.ts'
-import { addTask, backupLines } from './tasks.ts'
+import { canRunGuests, GUEST_START_MS, startErrorOf } from './guests.ts'
+import { addTask, backupLogLines } from './tasks.ts'
 import type { Cluster, Guest } from './types.ts'
 import { findGuest } from './view.ts'
 
-const BACKUP_MS = 120_000
+const BACKUP_DURATION_MS = 120_000
 
-type OnGuest = Extract<ClusterAction, { guest: string }>
+type GuestAction = Extract<ClusterAction, { guest: string }>
 
-export function actOnGuest(world: World, action: OnGuest): ActResult {
+export function actOnGuest(world: World, action: GuestAction): LabActionResult {
   const found = findGuest(world, action.guest)
   if (found === undefined) return actionRefused('no-such-guest', `there is no guest ${action.guest} in the lab`)
   const { cluster, guest } = found
@@ -33,17 +33,17 @@ export function actOnGuest(world: World, action: OnGuest): ActResult {
       guest.tags = action.tags
       return actionDone(`${guest.id} has the tags ${action.tags.join(', ') || 'none'}`)
     case 'backup-start':
-      return backUp(world, cluster, guest, action.forMs ?? BACKUP_MS)
+      return backUpGuest(world, cluster, guest, action.forMs ?? BACKUP_DURATION_MS)
     case 'migration-fail':
     case 'migration-ok':
       guest.migrationFails = action.kind === 'migration-fail'
       return actionDone(`migrations of ${guest.id} ${guest.migrationFails ? 'fail' : 'work'} from now on`)
     case 'migrate':
-      return migrate(world, cluster, guest, action.to)
+      return migrateGuest(world, cluster, guest, action.to)
   }
 }
 
-export function stopGuest(world: World, cluster: Cluster, guest: Guest): ActResult {
+export function stopGuest(world: World, cluster: Cluster, guest: Guest): LabActionResult {
   if (!guest.running) return actionRefused('not-possible-now', `${guest.id} is not running`)
   guest.running = false
   guest.startsAtMs = undefined
@@ -52,26 +52,26 @@ export function stopGuest(world: World, cluster: Cluster, guest: Guest): ActResu
   return actionDone(`${guest.id} is stopped${managed ? '; HA will start it again' : ''}`)
 }
 
-export function startGuest(world: World, cluster: Cluster, guest: Guest): ActResult {
+export function startGuest(world: World, cluster: Cluster, guest: Guest): LabActionResult {
   const node = cluster.nodes.find(({ name }) => name === guest.node)
   if (!canRunGuests(node)) return actionRefused('not-possible-now', `${guest.node} is down or shutting down`)
   if (guest.running) return actionRefused('not-possible-now', `${guest.id} is already running`)
   const trouble = startErrorOf(world, cluster, node, guest)
   if (trouble !== undefined) return actionRefused('not-possible-now', trouble)
-  guest.startsAtMs = world.nowMs + START_MS
+  guest.startsAtMs = world.nowMs + GUEST_START_MS
   return actionDone(`${guest.id} is starting`)
 }
 
-function backUp(world: World, cluster: Cluster, guest: Guest, forMs: number): ActResult {
+function backUpGuest(world: World, cluster: Cluster, guest: Guest, forMs: number): LabActionResult {
   if (guest.lock !== undefined) return actionRefused('not-possible-now', `${guest.id} is locked (${guest.lock})`)
   guest.lock = 'backup'
   const endsAs = cluster.backupsFail ? 'job errors' : 'OK'
-  const lines = backupLines([guest], cluster.backupsFail)
+  const lines = backupLogLines([guest], cluster.backupsFail)
   addTask(world, cluster, { node: guest.node, type: 'vzdump', id: `${guest.vmid}`, forMs, endsAs, lines })
   return actionDone(`${guest.id} is being backed up`)
 }
 
-function migrate(world: World, cluster: Cluster, guest: Guest, to: string): ActResult {
+function migrateGuest(world: World, cluster: Cluster, guest: Guest, to: string): LabActionResult {
   const target = cluster.nodes.find(({ name }) => name === to)
   const source = cluster.nodes.find(({ name }) => name === guest.node)
   if (target === undefined) return actionRefused('no-such-host', `${to} is not a node of ${cluster.name}`)

@@ -1,4 +1,4 @@
-import { type ActResult, actionDone, actionRefused } from '../actions.ts'
+import { actionDone, actionRefused, type LabActionResult } from '../actions.ts'
 import type { World } from '../types.ts'
 import type { ClusterAction } from './cluster-actions.ts'
 import { appendJournal, syncJournal } from './journal.ts'
@@ -9,11 +9,11 @@ import { findNode } from './view.ts'
  * The time that a node takes to leave maintenance mode. The HA manager processes the command in its next round, and the
  * node's LRM does so one round later.
  */
-const LRM_LEAVES_MAINTENANCE_MS = 20_000
+const MAINTENANCE_EXIT_DELAY_MS = 20_000
 
-type OnNode = Extract<ClusterAction, { host: string }>
+type NodeAction = Extract<ClusterAction, { host: string }>
 
-export function actOnNode(world: World, action: OnNode): ActResult {
+export function actOnNode(world: World, action: NodeAction): LabActionResult {
   const found = findNode(world, action.host)
   if (found === undefined)
     return actionRefused('no-such-host', `${action.host} is not a node of a Proxmox cluster in the lab`)
@@ -21,7 +21,7 @@ export function actOnNode(world: World, action: OnNode): ActResult {
   switch (action.kind) {
     case 'partition':
     case 'rejoin':
-      return partition(cluster, node, action.kind === 'partition')
+      return setPartitioned(cluster, node, action.kind === 'partition')
     case 'partition-from':
     case 'rejoin-from':
       return setOneWayPartition(cluster, node, action.from, action.kind === 'partition-from')
@@ -31,7 +31,7 @@ export function actOnNode(world: World, action: OnNode): ActResult {
       if (action.kind === 'node-maintenance' && cluster.ha.armed !== 'armed') {
         return actionDone(`HA is disarmed, and ignores the maintenance command for ${node.name}`)
       }
-      if (node.maintenance) node.leavesMaintenanceMs = world.nowMs + LRM_LEAVES_MAINTENANCE_MS
+      if (node.maintenance) node.leavesMaintenanceMs = world.nowMs + MAINTENANCE_EXIT_DELAY_MS
       node.maintenance = action.kind === 'node-maintenance'
       return actionDone(`${node.name} is ${node.maintenance ? '' : 'no longer '}in maintenance`)
     case 'clock-skew':
@@ -42,7 +42,7 @@ export function actOnNode(world: World, action: OnNode): ActResult {
       if (action.kernel !== undefined) node.newestKernel = action.kernel
       return actionDone(`${node.name} has ${action.packages.length} updates waiting`)
     case 'stop-watchdog-mux':
-      return stopMux(world, cluster, node)
+      return stopWatchdogMux(world, cluster, node)
     case 'qdevice-daemon-stop':
     case 'qdevice-daemon-start':
       if (cluster.qdevice === undefined) return actionRefused('not-possible-now', `${cluster.name} has no QDevice`)
@@ -51,29 +51,29 @@ export function actOnNode(world: World, action: OnNode): ActResult {
   }
 }
 
-function partition(cluster: Cluster, node: Node, cut: boolean): ActResult {
+function setPartitioned(cluster: Cluster, node: Node, cut: boolean): LabActionResult {
   // The empty string represents the QDevice, whose link is affected too.
   for (const other of ['', ...cluster.nodes.map(({ name }) => name)]) {
     if (other === node.name) continue
-    for (const link of [`${other}>${node.name}`, `${node.name}>${other}`]) setLink(cluster, link, cut)
+    for (const link of [`${other}>${node.name}`, `${node.name}>${other}`]) setLinkCut(cluster, link, cut)
   }
   return actionDone(`${node.name} is ${cut ? 'cut off from' : 'reconnected to'} the other nodes of ${cluster.name}`)
 }
 
-function setOneWayPartition(cluster: Cluster, node: Node, from: string, cut: boolean): ActResult {
+function setOneWayPartition(cluster: Cluster, node: Node, from: string, cut: boolean): LabActionResult {
   if (!cluster.nodes.some(({ name }) => name === from && name !== node.name)) {
     return actionRefused('no-such-host', `${from} is not another node of ${cluster.name}`)
   }
-  setLink(cluster, `${from}>${node.name}`, cut)
+  setLinkCut(cluster, `${from}>${node.name}`, cut)
   return actionDone(`${node.name} ${cut ? 'no longer receives' : 'receives'} messages from ${from}`)
 }
 
-function setLink(cluster: Cluster, link: string, cut: boolean): void {
+function setLinkCut(cluster: Cluster, link: string, cut: boolean): void {
   if (cut) cluster.cutLinks.add(link)
   else cluster.cutLinks.delete(link)
 }
 
-function stopMux(world: World, cluster: Cluster, node: Node): ActResult {
+function stopWatchdogMux(world: World, cluster: Cluster, node: Node): LabActionResult {
   if (!node.running || node.muxStopped)
     return actionRefused('not-possible-now', `watchdog-mux is not running on ${node.name}`)
   const client = node.lrm.state === 'active' || node.lrm.state === 'lost_agent_lock'

@@ -37,7 +37,7 @@ export function logBoot(world: World, cluster: Cluster, node: Node, sinceMs: num
 }
 
 /** Writes the journal lines at the start of a clean shutdown. */
-export function logStop(world: World, cluster: Cluster, node: Node, reboots: boolean): void {
+export function logShutdownStart(world: World, cluster: Cluster, node: Node, reboots: boolean): void {
   const report = (who: string, text: string) => appendJournal(world, cluster, node, who, text)
   report('systemd-logind', reboots ? 'System is rebooting.' : 'System is powering down.')
   report('pve-ha-lrm', `got shutdown request with shutdown policy '${cluster.shutdownPolicy}'`)
@@ -47,7 +47,7 @@ export function logStop(world: World, cluster: Cluster, node: Node, reboots: boo
 }
 
 /** Writes the final journal lines of a clean shutdown. */
-export function logEnd(world: World, cluster: Cluster, node: Node, reboots: boolean): void {
+export function logShutdownEnd(world: World, cluster: Cluster, node: Node, reboots: boolean): void {
   const report = (who: string, text: string) => appendJournal(world, cluster, node, who, text)
   report('watchdog-mux', 'got terminate request')
   report('watchdog-mux', 'clean exit')

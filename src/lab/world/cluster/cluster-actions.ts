@@ -1,13 +1,13 @@
-type InCluster = { readonly cluster?: string }
+type ClusterSelector = { readonly cluster?: string }
 
-type OnLinks =
+type LinkAction =
   /** Cuts or restores the node's corosync links to all other nodes. The watchdog can still reach its API. */
   | { readonly kind: 'partition' | 'rejoin'; readonly host: string }
   /** Cuts or restores one direction of a link: `host` stops receiving from `from`, which still receives from `host`. */
   | { readonly kind: 'partition-from' | 'rejoin-from'; readonly host: string; readonly from: string }
-  | ({ readonly kind: 'qdevice-down' | 'qdevice-up' } & InCluster)
+  | ({ readonly kind: 'qdevice-down' | 'qdevice-up' } & ClusterSelector)
 
-type OnGuest =
+type GuestAction =
   /** Stops or starts a guest. Stopping simulates a crashed process or a shutdown from inside the guest. */
   | { readonly kind: 'guest-stop' | 'guest-start'; readonly guest: string }
   /** The guest's kernel hangs, while Proxmox still reports it as running. */
@@ -18,15 +18,15 @@ type OnGuest =
   | { readonly kind: 'migration-fail' | 'migration-ok'; readonly guest: string }
   | { readonly kind: 'migrate'; readonly guest: string; readonly to: string }
 
-type OnData =
+type StorageAction =
   | { readonly kind: 'storage-full' | 'storage-freed'; readonly storage: string }
   /** Runs a backup of all guests that either fails or succeeds. Later backups have the same outcome. */
-  | ({ readonly kind: 'backup-fail' | 'backup-ok' } & InCluster)
+  | ({ readonly kind: 'backup-fail' | 'backup-ok' } & ClusterSelector)
   /** Starts a backup of one guest, which locks it until the backup ends. */
   | { readonly kind: 'backup-start'; readonly guest: string; readonly forMs?: number }
   | { readonly kind: 'replication-fail' | 'replication-ok'; readonly job: string }
 
-type OnNode =
+type NodeAction =
   | { readonly kind: 'node-maintenance' | 'node-maintenance-end'; readonly host: string }
   | { readonly kind: 'clock-skew'; readonly host: string; readonly skewMs: number }
   | {
@@ -44,14 +44,14 @@ type OnNode =
    */
   | { readonly kind: 'qdevice-daemon-stop' | 'qdevice-daemon-start'; readonly host: string }
 
-type OnHa =
-  | ({ readonly kind: 'disarm-ha'; readonly mode: 'freeze' | 'ignore' } & InCluster)
-  | ({ readonly kind: 'arm-ha' } & InCluster)
+type HaAction =
+  | ({ readonly kind: 'disarm-ha'; readonly mode: 'freeze' | 'ignore' } & ClusterSelector)
+  | ({ readonly kind: 'arm-ha' } & ClusterSelector)
 
 /** Any change that can be made to a lab cluster, represented as data. */
-export type ClusterAction = OnLinks | OnGuest | OnData | OnNode | OnHa
+export type ClusterAction = LinkAction | GuestAction | StorageAction | NodeAction | HaAction
 
-const KINDS: Readonly<Record<ClusterAction['kind'], true>> = {
+const CLUSTER_ACTION_KINDS: Readonly<Record<ClusterAction['kind'], true>> = {
   partition: true,
   rejoin: true,
   'partition-from': true,
@@ -86,5 +86,5 @@ const KINDS: Readonly<Record<ClusterAction['kind'], true>> = {
 }
 
 export function isClusterAction(action: { readonly kind: string }): action is ClusterAction {
-  return Object.hasOwn(KINDS, action.kind)
+  return Object.hasOwn(CLUSTER_ACTION_KINDS, action.kind)
 }

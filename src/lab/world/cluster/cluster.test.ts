@@ -12,7 +12,7 @@ import {
 import type { ClusterSpec } from './spec.ts'
 import { scheduleClusterSteps } from './touch.ts'
 import type { Cluster, Node } from './types.ts'
-import { viewOf } from './view.ts'
+import { clusterSeenBy } from './view.ts'
 
 const S = 1_000
 
@@ -25,7 +25,7 @@ const cluster = (world: World): Cluster => world.clusters[0]!
 const node = (world: World, name: string): Node => cluster(world).nodes.find((one) => one.name === name)!
 const guest = (world: World, id: string) => cluster(world).guests.find((one) => one.id === id)!
 const service = (world: World, sid: string) => cluster(world).ha.services.find((one) => one.sid === sid)!
-const view = (world: World, name: string) => viewOf(world, cluster(world), node(world, name))
+const view = (world: World, name: string) => clusterSeenBy(world, cluster(world), node(world, name))
 const does = (world: World, action: Action) => expect(act(world, action)).toMatchObject({ ok: true })
 const pass = (world: World, ms: number) => advanceTo(world, world.nowMs + ms)
 const words = (world: World, name: string, boot = -1) =>

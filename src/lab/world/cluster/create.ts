@@ -9,7 +9,7 @@ import type { Cluster, Guest, Node, Service } from './types.ts'
 
 const DAY_MS = 86_400_000
 const GIB = 1024 ** 3
-const KERNEL = '6.14.11-4-pve'
+const DEFAULT_KERNEL_VERSION = '6.14.11-4-pve'
 
 /**
  * Builds a cluster on the simulated hosts, as if it had already been running for a long time. Throws a `RangeError` if
@@ -76,7 +76,7 @@ export function createCluster(world: World, spec: ClusterSpec): Cluster {
   }
   if (cluster.standalone && nodes.length !== 1)
     throw new RangeError(`${spec.name} is standalone, but has several nodes`)
-  for (const guest of guests) mustHaveNode(cluster, guest.node, guest.name)
+  for (const guest of guests) assertNodeExists(cluster, guest.node, guest.name)
   initialiseMembership(cluster, bornMs)
   return cluster
 }
@@ -97,7 +97,7 @@ function initialiseMembership(cluster: Cluster, bornMs: number): void {
   }
 }
 
-function mustHaveNode(cluster: Cluster, name: string, guest: string): void {
+function assertNodeExists(cluster: Cluster, name: string, guest: string): void {
   if (!cluster.nodes.some((node) => node.name === name)) {
     throw new RangeError(`${guest} is on ${name}, which is not a node of ${cluster.name}`)
   }
@@ -107,7 +107,7 @@ function createNode(world: World, spec: NodeSpec, index: number, bornMs: number)
   const host = findHost(world, spec.host)
   if (host === undefined) throw new RangeError(`the lab has no host ${spec.host} to be a node`)
   const running = host.state === 'up'
-  const kernel = spec.runningKernel ?? KERNEL
+  const kernel = spec.runningKernel ?? DEFAULT_KERNEL_VERSION
   return {
     name: host.name,
     id: index + 1,

@@ -1,15 +1,15 @@
 import type { World } from '../types.ts'
 import { canRunGuests } from './guests.ts'
 import { appendJournal } from './journal.ts'
-import { AGENT_LOCK_MS } from './lrm.ts'
+import { AGENT_LOCK_TIMEOUT_MS } from './lrm.ts'
 import { migrationErrorOf, moveGuest } from './migration.ts'
-import { stepAt } from './touch.ts'
+import { scheduleStepAt } from './touch.ts'
 import type { Cluster, Guest, Node, NodeState, Service, ServiceState } from './types.ts'
 
 export const CRM_ROUND_MS = 10_000
 export const FENCE_DELAY_MS = 60_000
 /** The time after which the HA manager lock expires if the master node did not release it. */
-export const MANAGER_LOCK_MS = 120_000
+export const MANAGER_LOCK_TIMEOUT_MS = 120_000
 
 /**
  * Simulates the cluster resource manager: the election of the master, the node states and the placement of services.
@@ -33,12 +33,12 @@ function electMaster(world: World, cluster: Cluster): Node | undefined {
   }
   if (ha.masterHealthy) ha.masterStampMs = world.nowMs
   ha.masterHealthy = false
-  const freeMs = ha.masterStampMs + (ha.masterReleased ? CRM_ROUND_MS : MANAGER_LOCK_MS)
+  const freeMs = ha.masterStampMs + (ha.masterReleased ? CRM_ROUND_MS : MANAGER_LOCK_TIMEOUT_MS)
   if (ha.master !== undefined && world.nowMs < freeMs) {
-    stepAt(world, cluster, freeMs)
+    scheduleStepAt(world, cluster, freeMs)
     return undefined
   }
-  const next = cluster.nodes.find((node) => node.running && node.quorate && isHealthy(node))
+  const next = cluster.nodes.find((node) => node.running && node.quorate && isNodeHealthy(node))
   if (next === undefined) return undefined
   appendJournal(world, cluster, next, 'pve-ha-crm', `successfully acquired lock 'ha_manager_lock'`)
   appendJournal(world, cluster, next, 'pve-ha-crm', 'watchdog active')
@@ -54,37 +54,37 @@ function updateNodeState(world: World, cluster: Cluster, master: Node, node: Nod
   const { ha } = cluster
   const state = ha.nodeStates[node.name] ?? 'online'
   const online = node === master || master.peers[node.name]?.member === true
-  if (state === 'fence') return fence(world, cluster, master, node)
+  if (state === 'fence') return completeFencing(world, cluster, master, node)
   const wanted = node.maintenance || node.lrm.mode === 'maintenance' ? 'maintenance' : 'online'
   if (online) {
-    if (state !== wanted) setNode(world, cluster, master, node, wanted)
+    if (state !== wanted) setNodeState(world, cluster, master, node, wanted)
     return
   }
   // An offline node in maintenance is neither marked as unknown nor fenced.
   if (state === 'maintenance' && wanted === 'maintenance') return
-  if (state !== 'unknown') return setNode(world, cluster, master, node, 'unknown')
-  const theirs = ha.services.filter((service) => service.node === node.name && mayMove(service))
+  if (state !== 'unknown') return setNodeState(world, cluster, master, node, 'unknown')
+  const theirs = ha.services.filter((service) => service.node === node.name && isServiceMovable(service))
   if (theirs.length === 0 || ha.armed !== 'armed') return
   const fenceMs = (ha.unknownSinceMs[node.name] ?? world.nowMs) + FENCE_DELAY_MS
-  if (world.nowMs < fenceMs) return stepAt(world, cluster, fenceMs)
-  for (const service of theirs) setService(world, cluster, master, service, 'fence')
-  setNode(world, cluster, master, node, 'fence')
+  if (world.nowMs < fenceMs) return scheduleStepAt(world, cluster, fenceMs)
+  for (const service of theirs) setServiceState(world, cluster, master, service, 'fence')
+  setNodeState(world, cluster, master, node, 'fence')
 }
 
-function mayMove({ state }: Service): boolean {
+function isServiceMovable({ state }: Service): boolean {
   return state === 'started' || state === 'stopped' || state === 'migrate'
 }
 
 /** Completes fencing once the node's agent lock has expired. Until then, the node might still run its services. */
-function fence(world: World, cluster: Cluster, master: Node, node: Node): void {
-  const freeMs = node.lrm.lockMs + AGENT_LOCK_MS
-  if (world.nowMs < freeMs) return stepAt(world, cluster, freeMs)
+function completeFencing(world: World, cluster: Cluster, master: Node, node: Node): void {
+  const freeMs = node.lrm.lockMs + AGENT_LOCK_TIMEOUT_MS
+  if (world.nowMs < freeMs) return scheduleStepAt(world, cluster, freeMs)
   const acknowledged = `fencing: acknowledged - got agent lock for node '${node.name}'`
   appendJournal(world, cluster, master, 'pve-ha-crm', acknowledged)
-  setNode(world, cluster, master, node, 'unknown')
+  setNodeState(world, cluster, master, node, 'unknown')
   for (const service of cluster.ha.services) {
     if (service.node === node.name && service.state === 'fence') {
-      setService(world, cluster, master, service, 'recovery')
+      setServiceState(world, cluster, master, service, 'recovery')
     }
   }
 }
@@ -94,7 +94,7 @@ function updateService(world: World, cluster: Cluster, master: Node, service: Se
   if (guest === undefined || applyRequestedState(world, cluster, master, service, guest)) return
   if (service.state === 'recovery' || service.state === 'migrate') {
     const doneMs = service.sinceMs + CRM_ROUND_MS
-    if (world.nowMs < doneMs) return stepAt(world, cluster, doneMs)
+    if (world.nowMs < doneMs) return scheduleStepAt(world, cluster, doneMs)
     const target = service.state === 'migrate' ? migrationTarget(cluster, service) : leastLoadedNode(cluster)
     if (target === undefined) {
       // If no target node is available, a migration is abandoned, whereas a recovery keeps waiting for one.
@@ -107,8 +107,8 @@ function updateService(world: World, cluster: Cluster, master: Node, service: Se
       const shared = cluster.storages.find(({ name }) => name === guest.storage)?.shared === true
       guest.running = false
       guest.startsAtMs = undefined
-      moveTo(service, guest, target)
-      return setService(world, cluster, master, service, shared ? 'started' : 'error')
+      reassignService(service, guest, target)
+      return setServiceState(world, cluster, master, service, shared ? 'started' : 'error')
     }
     if (migrationErrorOf(world, cluster, guest, target) === undefined) {
       moveGuest(world, cluster, guest, target)
@@ -118,7 +118,7 @@ function updateService(world: World, cluster: Cluster, master: Node, service: Se
   }
   const node = cluster.nodes.find(({ name }) => name === service.node)
   if (service.state === 'freeze' && cluster.ha.armed === 'armed' && cluster.ha.nodeStates[service.node] === 'online') {
-    if (canRunGuests(node)) setService(world, cluster, master, service, 'started')
+    if (canRunGuests(node)) setServiceState(world, cluster, master, service, 'started')
   }
   if (service.state === 'started' && cluster.ha.armed === 'armed' && canRunGuests(node)) {
     beginMigration(world, cluster, master, service, guest)
@@ -141,13 +141,13 @@ function beginMigration(world: World, cluster: Cluster, master: Node, service: S
     (name) => name === (wanted ?? name) && guest.haNodes?.includes(name) !== false,
   )
   const roundMs = Math.ceil(Math.max(world.nowMs, service.sinceMs + 1) / CRM_ROUND_MS) * CRM_ROUND_MS
-  if (target !== undefined && world.nowMs < roundMs) return stepAt(world, cluster, roundMs)
+  if (target !== undefined && world.nowMs < roundMs) return scheduleStepAt(world, cluster, roundMs)
   service.askedTo = undefined
   if (target === undefined) return
   if (!isDrained) service.maintenanceNode = undefined
   service.target = target.name
   guest.lock = 'migrate'
-  setService(world, cluster, master, service, 'migrate')
+  setServiceState(world, cluster, master, service, 'migrate')
 }
 
 /**
@@ -164,23 +164,23 @@ function applyRequestedState(world: World, cluster: Cluster, master: Node, servi
   if (cluster.ha.armed !== 'armed' || isRequested || !mayObey) return false
   const roundMs = Math.ceil(world.nowMs / CRM_ROUND_MS) * CRM_ROUND_MS
   if (world.nowMs < roundMs) {
-    stepAt(world, cluster, roundMs)
+    scheduleStepAt(world, cluster, roundMs)
     return true
   }
   if (requested === 'stopped' || requested === 'disabled') {
     guest.running = false
-    setService(world, cluster, master, service, 'stopped')
-  } else setService(world, cluster, master, service, requested)
+    setServiceState(world, cluster, master, service, 'stopped')
+  } else setServiceState(world, cluster, master, service, requested)
   return true
 }
 
 function endMigration(world: World, cluster: Cluster, master: Node, service: Service, guest: Guest): void {
   guest.lock = undefined
   service.target = undefined
-  setService(world, cluster, master, service, 'started')
+  setServiceState(world, cluster, master, service, 'started')
 }
 
-function moveTo(service: Service, guest: { node: string }, target: Node): void {
+function reassignService(service: Service, guest: { node: string }, target: Node): void {
   service.node = target.name
   service.target = undefined
   guest.node = target.name
@@ -195,13 +195,13 @@ function leastLoadedNode(cluster: Cluster, isAllowed = (_node: string) => true):
   let best: Node | undefined
   const count = (node: Node) => cluster.ha.services.filter((service) => service.node === node.name).length
   for (const node of cluster.nodes) {
-    const may = node.running && node.quorate && cluster.ha.nodeStates[node.name] === 'online' && isHealthy(node)
+    const may = node.running && node.quorate && cluster.ha.nodeStates[node.name] === 'online' && isNodeHealthy(node)
     if (may && isAllowed(node.name) && (best === undefined || count(node) < count(best))) best = node
   }
   return best
 }
 
-function isHealthy({ muxStopped, stopping }: Node): boolean {
+function isNodeHealthy({ muxStopped, stopping }: Node): boolean {
   return !muxStopped && stopping === undefined
 }
 
@@ -211,19 +211,19 @@ function completeDisarming(world: World, cluster: Cluster, master: Node): void {
   // Disarming is deferred while a service is being fenced, recovered or migrated.
   if (ha.services.some(({ state }) => ['fence', 'recovery', 'migrate'].includes(state))) return
   const doneMs = ha.armedSinceMs + CRM_ROUND_MS
-  if (world.nowMs < doneMs) return stepAt(world, cluster, doneMs)
+  if (world.nowMs < doneMs) return scheduleStepAt(world, cluster, doneMs)
   if (cluster.nodes.some(({ lrm, running, quorate }) => running && quorate && lrm.state === 'active')) return
   ha.armed = 'disarmed'
   ha.armedSinceMs = world.nowMs
   cluster.changed = true
   for (const service of ha.services) {
     const state = ha.mode === 'ignore' ? 'ignored' : 'freeze'
-    if (service.state !== 'error') setService(world, cluster, master, service, state)
+    if (service.state !== 'error') setServiceState(world, cluster, master, service, state)
   }
   appendJournal(world, cluster, master, 'pve-ha-crm', 'watchdog closed (disabled)')
 }
 
-function setNode(world: World, cluster: Cluster, master: Node, node: Node, state: NodeState): void {
+function setNodeState(world: World, cluster: Cluster, master: Node, node: Node, state: NodeState): void {
   const { ha } = cluster
   const before = ha.nodeStates[node.name] ?? 'online'
   appendJournal(
@@ -238,7 +238,13 @@ function setNode(world: World, cluster: Cluster, master: Node, node: Node, state
   cluster.changed = true
 }
 
-export function setService(world: World, cluster: Cluster, master: Node, service: Service, state: ServiceState): void {
+export function setServiceState(
+  world: World,
+  cluster: Cluster,
+  master: Node,
+  service: Service,
+  state: ServiceState,
+): void {
   const where = state === 'started' ? `  (node = ${service.node})` : ''
   const change = `state changed from '${service.state}' to '${state}'${where}`
   appendJournal(world, cluster, master, 'pve-ha-crm', `service '${service.sid}': ${change}`)

@@ -1,9 +1,9 @@
-import { type ActResult, actionDone, actionRefused } from '../actions.ts'
+import { actionDone, actionRefused, type LabActionResult } from '../actions.ts'
 import type { World } from '../types.ts'
 import type { Cluster } from './types.ts'
 
 /** Disarms HA, which releases all watchdogs as soon as no service is being fenced, recovered or migrated. */
-export function disarmHa(world: World, cluster: Cluster, mode: 'freeze' | 'ignore'): ActResult {
+export function disarmHa(world: World, cluster: Cluster, mode: 'freeze' | 'ignore'): LabActionResult {
   const { ha } = cluster
   if (!cluster.disarmsHa) {
     return actionRefused('not-possible-now', `HA of Proxmox ${cluster.version} cannot be disarmed`)
@@ -15,7 +15,7 @@ export function disarmHa(world: World, cluster: Cluster, mode: 'freeze' | 'ignor
   return actionDone(`HA in cluster ${cluster.name} is being disarmed (${mode})`)
 }
 
-export function armHa(world: World, cluster: Cluster): ActResult {
+export function armHa(world: World, cluster: Cluster): LabActionResult {
   const { ha } = cluster
   if (ha.armed === 'armed') return actionRefused('not-possible-now', `HA in cluster ${cluster.name} is armed`)
   ha.armed = 'armed'

@@ -1,10 +1,10 @@
 import type { HostState } from '../machines.ts'
 import type { World } from '../types.ts'
-import { logBoot, logEnd, logStop } from './boot-words.ts'
+import { logBoot, logShutdownEnd, logShutdownStart } from './boot-words.ts'
 import { appendJournal, beginBoot, currentBoot, endBoot, syncJournal } from './journal.ts'
 import { closeWatchdog } from './lrm.ts'
-import { stepAt } from './touch.ts'
-import type { BootEnd, Cluster, Node } from './types.ts'
+import { scheduleStepAt } from './touch.ts'
+import type { BootEndReason, Cluster, Node } from './types.ts'
 
 /** The minimum time between the start of a node's kernel and the start of its daemons. */
 const MIN_BOOT_MS = 10_000
@@ -12,7 +12,7 @@ const MIN_BOOT_MS = 10_000
  * The time from the start of a clean shutdown until the node leaves the cluster. It is capped at three quarters of the
  * total shutdown time.
  */
-const GUESTS_STOP_MS = 15_000
+const GUEST_SHUTDOWN_MS = 15_000
 
 /** Updates each node to reflect its host's boots, clean shutdowns and crashes. */
 export function syncNodesWithHosts(world: World, cluster: Cluster): void {
@@ -31,19 +31,19 @@ export function syncNodesWithHosts(world: World, cluster: Cluster): void {
 }
 
 function continueShutdown(world: World, cluster: Cluster, node: Node): void {
-  const leavesMs = node.host.sinceMs + Math.min(GUESTS_STOP_MS, node.host.shutdownMs * 0.75)
-  if (world.nowMs < leavesMs) stepAt(world, cluster, leavesMs)
-  else leave(world, cluster, node)
+  const leavesMs = node.host.sinceMs + Math.min(GUEST_SHUTDOWN_MS, node.host.shutdownMs * 0.75)
+  if (world.nowMs < leavesMs) scheduleStepAt(world, cluster, leavesMs)
+  else leaveCluster(world, cluster, node)
 }
 
 function applyHostState(world: World, cluster: Cluster, node: Node, before: HostState, now: HostState): void {
   switch (now) {
     case 'up':
       return currentBoot(node)?.endMs === undefined && currentBoot(node) !== undefined
-        ? revive(world, node)
-        : start(world, cluster, node)
+        ? resumeNode(world, node)
+        : startNode(world, cluster, node)
     case 'shutting-down':
-      return beginStop(world, cluster, node)
+      return beginNodeShutdown(world, cluster, node)
     case 'hung':
     case 'wedged':
       // If the boot itself hung, the node was not running, so nothing changes.
@@ -55,7 +55,7 @@ function applyHostState(world: World, cluster: Cluster, node: Node, before: Host
   }
 }
 
-function start(world: World, cluster: Cluster, node: Node): void {
+function startNode(world: World, cluster: Cluster, node: Node): void {
   const { host } = node
   const startMs = world.nowMs - Math.max(MIN_BOOT_MS, host.bootMs - host.kernelMs)
   beginBoot(cluster, node, startMs)
@@ -68,7 +68,7 @@ function start(world: World, cluster: Cluster, node: Node): void {
 }
 
 /** Resumes a node whose host has recovered from a hang without rebooting. */
-function revive(world: World, node: Node): void {
+function resumeNode(world: World, node: Node): void {
   node.lrm.starvedSinceMs = undefined
   node.lrm.fenceWords = 0
   markRunning(world, node)
@@ -98,14 +98,14 @@ function markNotRunning(world: World, node: Node): void {
 }
 
 /** Begins a clean shutdown. The guests stop while the node is still a member, and its LRM reports the shutdown mode. */
-function beginStop(world: World, cluster: Cluster, node: Node): void {
+function beginNodeShutdown(world: World, cluster: Cluster, node: Node): void {
   const reboots = node.host.bootAfterShutdown
   if (!node.running) return
-  logStop(world, cluster, node, reboots)
+  logShutdownStart(world, cluster, node, reboots)
   node.stopping = reboots ? 'restart' : 'shutdown'
   const migrates = cluster.shutdownPolicy === 'migrate'
   if (node.quorate) node.lrm.mode = migrates ? 'maintenance' : node.stopping
-  if (migrates) moveServices(world, cluster, node)
+  if (migrates) evacuateServices(world, cluster, node)
   else if (reboots) {
     for (const service of cluster.ha.services) {
       if (service.node === node.name && service.state === 'started' && node.quorate) service.state = 'freeze'
@@ -118,7 +118,7 @@ function beginStop(world: World, cluster: Cluster, node: Node): void {
 }
 
 /** Migrates the node's HA services to another node, if one is available. */
-function moveServices(world: World, cluster: Cluster, node: Node): void {
+function evacuateServices(world: World, cluster: Cluster, node: Node): void {
   const target = cluster.nodes.find((other) => other !== node && other.running && other.quorate && !other.stopping)
   if (target === undefined || !node.quorate) return
   for (const service of cluster.ha.services) {
@@ -128,7 +128,7 @@ function moveServices(world: World, cluster: Cluster, node: Node): void {
 }
 
 /** Releases the node's locks and leaves the cluster cleanly. */
-function leave(world: World, cluster: Cluster, node: Node): void {
+function leaveCluster(world: World, cluster: Cluster, node: Node): void {
   if (cluster.ha.master === node.name) {
     appendJournal(world, cluster, node, 'pve-ha-crm', 'voluntary release CRM lock')
     cluster.ha.masterReleased = true
@@ -142,10 +142,10 @@ function leave(world: World, cluster: Cluster, node: Node): void {
 
 function handleHostDown(world: World, cluster: Cluster, node: Node, before: HostState, boots: boolean): void {
   const clean = before === 'shutting-down' && node.hostState !== 'off'
-  const stopped: BootEnd = boots ? 'clean-reboot' : 'clean-shutdown'
+  const stopped: BootEndReason = boots ? 'clean-reboot' : 'clean-shutdown'
   if (currentBoot(node)?.endMs === undefined) {
     if (clean) {
-      logEnd(world, cluster, node, boots)
+      logShutdownEnd(world, cluster, node, boots)
       syncJournal(world, node)
     }
     endBoot(world, node, !clean)

@@ -1,10 +1,10 @@
-import { type ActResult, actionDone, actionRefused } from '../actions.ts'
+import { actionDone, actionRefused, type LabActionResult } from '../actions.ts'
 import type { World } from '../types.ts'
 import { appendJournal } from './journal.ts'
-import { stepAt } from './touch.ts'
+import { scheduleStepAt } from './touch.ts'
 import type { Cluster, Guest, GuestSystem } from './types.ts'
 
-const BOOT_MS = 20_000
+const GUEST_BOOT_MS = 20_000
 export const WATCHDOG_TIMEOUT_S = 30
 
 /** Returns a guest's system state, creating it on first use and updating it after starts and migrations. */
@@ -32,17 +32,17 @@ export function systemOf(guest: Guest): GuestSystem {
   return Object.assign(system, boot, { frozen: undefined, halted: undefined, pending: undefined })
 }
 
-export function hasDriver(guest: Guest): boolean {
+export function hasWatchdogDriver(guest: Guest): boolean {
   const { module, os } = systemOf(guest)
   return module === 'loads' && os !== 'mswindows' && guest.watchdog?.includes('ib700') === false
 }
 
 /** Hangs a VM. `panicS` is the kernel's `panic` setting in seconds; with 0 the kernel never reboots itself. */
-export function hangGuest(world: World, guest: Guest, panicS = 0): ActResult {
+export function hangGuest(world: World, guest: Guest, panicS = 0): LabActionResult {
   if (guest.type !== 'qemu' || !guest.running)
     return actionRefused('not-possible-now', `${guest.id} is not a running VM`)
   const system = systemOf(guest)
-  const isArmed = hasDriver(guest) && system.feeder !== undefined
+  const isArmed = hasWatchdogDriver(guest) && system.feeder !== undefined
   system.frozen ??= {
     sinceMs: world.nowMs,
     expiresMs: isArmed ? world.nowMs + WATCHDOG_TIMEOUT_S * 1000 : undefined,
@@ -54,15 +54,15 @@ export function hangGuest(world: World, guest: Guest, panicS = 0): ActResult {
 /** Resets a VM. The QEMU process keeps its PID and uptime, and sends the RESET event more than once. */
 export function resetGuest(world: World, cluster: Cluster, guest: Guest, byWatchdog = false): void {
   const system = systemOf(guest)
-  system.frozen = { sinceMs: system.frozen?.sinceMs ?? world.nowMs, upMs: world.nowMs + BOOT_MS }
+  system.frozen = { sinceMs: system.frozen?.sinceMs ?? world.nowMs, upMs: world.nowMs + GUEST_BOOT_MS }
   system.bootedByWatchdog = byWatchdog
-  for (const event of ['RESET', 'RESET']) logEvent(world, cluster, guest, event)
-  stepAt(world, cluster, world.nowMs + BOOT_MS)
+  for (const event of ['RESET', 'RESET']) logQemuEvent(world, cluster, guest, event)
+  scheduleStepAt(world, cluster, world.nowMs + GUEST_BOOT_MS)
 }
 
 export function stepGuestSystems(world: World, cluster: Cluster): void {
   const isDue = (atMs: number | undefined) => {
-    if (atMs !== undefined && atMs > world.nowMs) stepAt(world, cluster, atMs)
+    if (atMs !== undefined && atMs > world.nowMs) scheduleStepAt(world, cluster, atMs)
     return atMs !== undefined && atMs <= world.nowMs
   }
   for (const guest of cluster.guests) {
@@ -71,7 +71,7 @@ export function stepGuestSystems(world: World, cluster: Cluster): void {
     if (system === undefined || frozen === undefined || system.halted !== undefined) continue
     if (isDue(frozen.expiresMs)) {
       frozen.expiresMs = undefined
-      expire(world, cluster, guest)
+      runWatchdogAction(world, cluster, guest)
     } else if (isDue(frozen.rebootsMs)) resetGuest(world, cluster, guest)
     else if (isDue(frozen.upMs))
       Object.assign(system, { frozen: undefined, boots: system.boots + 1, bootedMs: world.nowMs })
@@ -81,8 +81,8 @@ export function stepGuestSystems(world: World, cluster: Cluster): void {
 /**
  * Runs the action of an expired watchdog. A hung guest ignores `shutdown`, and Proxmox records no task for any action.
  */
-function expire(world: World, cluster: Cluster, guest: Guest): void {
-  logEvent(world, cluster, guest, 'WATCHDOG')
+function runWatchdogAction(world: World, cluster: Cluster, guest: Guest): void {
+  logQemuEvent(world, cluster, guest, 'WATCHDOG')
   cluster.changed = true
   const action = /action=(\w+)/.exec(guest.watchdog ?? '')?.[1] ?? 'reset'
   if (action === 'reset') resetGuest(world, cluster, guest, true)
@@ -90,7 +90,7 @@ function expire(world: World, cluster: Cluster, guest: Guest): void {
   if (action === 'poweroff') Object.assign(guest, { running: false, sinceMs: world.nowMs })
 }
 
-function logEvent(world: World, cluster: Cluster, guest: Guest, event: string): void {
+function logQemuEvent(world: World, cluster: Cluster, guest: Guest, event: string): void {
   const node = cluster.nodes.find(({ name }) => name === guest.node)
   if (node?.logsQemuEvents === true)
     appendJournal(world, cluster, node, 'qmeventd', `${guest.vmid}: got QMP event: ${event}`)

@@ -1,23 +1,23 @@
 import type { World } from '../types.ts'
 import { appendJournal } from './journal.ts'
-import { storageActive } from './storage.ts'
+import { isStorageActive } from './storage.ts'
 import { addTask } from './tasks.ts'
-import { stepAt } from './touch.ts'
+import { scheduleStepAt } from './touch.ts'
 import type { Cluster, Guest, Node } from './types.ts'
 
 /** The delay before a booted node begins to start its onboot guests, one after the other. */
-export const AUTOSTART_MS = 10_000
+export const AUTOSTART_DELAY_MS = 10_000
 const AUTOSTART_SPACING_MS = 5_000
-export const START_MS = 5_000
+export const GUEST_START_MS = 5_000
 
 /** Starts the guests that are due to start, whether because of their `onboot` option, HA or an API request. */
 export function stepGuests(world: World, cluster: Cluster): void {
-  for (const node of cluster.nodes) autostart(world, cluster, node)
+  for (const node of cluster.nodes) startOnbootGuests(world, cluster, node)
   for (const guest of cluster.guests) {
-    startByHa(world, cluster, guest)
+    startIfHaRequests(world, cluster, guest)
     if (guest.startsAtMs === undefined) continue
-    if (world.nowMs < guest.startsAtMs) stepAt(world, cluster, guest.startsAtMs)
-    else runGuest(world, cluster, guest)
+    if (world.nowMs < guest.startsAtMs) scheduleStepAt(world, cluster, guest.startsAtMs)
+    else completeGuestStart(world, cluster, guest)
   }
 }
 
@@ -25,22 +25,22 @@ export function stepGuests(world: World, cluster: Cluster): void {
  * Starts the guests that have `onboot` set, in `startup` order. This happens once per boot and only with quorum.
  * HA-managed guests are skipped.
  */
-function autostart(world: World, cluster: Cluster, node: Node): void {
+function startOnbootGuests(world: World, cluster: Cluster, node: Node): void {
   if (!canRunGuests(node) || !node.quorate || node.autostarted === node.bootCount) return
-  const atMs = Math.max(node.bootedMs, node.quorumSinceMs) + AUTOSTART_MS
-  if (world.nowMs < atMs) return stepAt(world, cluster, atMs)
+  const atMs = Math.max(node.bootedMs, node.quorumSinceMs) + AUTOSTART_DELAY_MS
+  if (world.nowMs < atMs) return scheduleStepAt(world, cluster, atMs)
   node.autostarted = node.bootCount
   const waiting = cluster.guests
     .filter((guest) => guest.node === node.name && guest.onboot && !guest.template && !isHaManaged(cluster, guest))
-    .toSorted((a, b) => orderOf(a) - orderOf(b) || a.vmid - b.vmid)
+    .toSorted((a, b) => startupOrder(a) - startupOrder(b) || a.vmid - b.vmid)
   const lines: string[] = []
   waiting.forEach((guest, index) => {
     if (guest.running) return
-    guest.startsAtMs = world.nowMs + START_MS + index * AUTOSTART_SPACING_MS
+    guest.startsAtMs = world.nowMs + GUEST_START_MS + index * AUTOSTART_SPACING_MS
     guest.startsWithNode = true
     lines.push(`Starting ${guestLabel(guest)}`)
   })
-  const forMs = START_MS + waiting.length * AUTOSTART_SPACING_MS
+  const forMs = GUEST_START_MS + waiting.length * AUTOSTART_SPACING_MS
   addTask(world, cluster, { node: node.name, type: 'startall', id: '', forMs, lines })
   cluster.changed = true
 }
@@ -52,7 +52,7 @@ export function canRunGuests(node: Node | undefined): node is Node {
   return node?.running === true && node.stopping === undefined
 }
 
-function orderOf(guest: Guest): number {
+function startupOrder(guest: Guest): number {
   const order = /(?:^|,)order=(\d+)/.exec(guest.startup ?? '')?.[1]
   return order === undefined ? Number.MAX_SAFE_INTEGER : Number(order)
 }
@@ -63,17 +63,17 @@ export function isHaManaged(cluster: Cluster, guest: Guest): boolean {
   return cluster.ha.services.some((service) => service.guest === guest.id && service.requested !== 'ignored')
 }
 
-function startByHa(world: World, cluster: Cluster, guest: Guest): void {
+function startIfHaRequests(world: World, cluster: Cluster, guest: Guest): void {
   const service = cluster.ha.services.find((one) => one.guest === guest.id)
   if (service?.state !== 'started' || service.requested !== 'started') return
   if (guest.running || guest.startsAtMs !== undefined) return
   const node = cluster.nodes.find(({ name }) => name === guest.node)
   if (!canRunGuests(node) || node.lrm.state !== 'active') return
-  guest.startsAtMs = world.nowMs + START_MS
+  guest.startsAtMs = world.nowMs + GUEST_START_MS
   appendJournal(world, cluster, node, 'pve-ha-lrm', `starting service ${service.sid}`)
 }
 
-function runGuest(world: World, cluster: Cluster, guest: Guest): void {
+function completeGuestStart(world: World, cluster: Cluster, guest: Guest): void {
   guest.startsAtMs = undefined
   const node = cluster.nodes.find(({ name }) => name === guest.node)
   if (!canRunGuests(node) || guest.running) return
@@ -107,6 +107,6 @@ export function startErrorOf(world: World, cluster: Cluster, node: Node, guest: 
   if (guest.lock !== undefined && guest.lock !== 'suspended' && !isHaManaged(cluster, guest))
     return lockedMessage(guest)
   const storage = cluster.storages.find(({ name }) => name === guest.storage)
-  if (storage !== undefined && !storageActive(world, storage, node)) return `storage '${storage.name}' is not online`
+  if (storage !== undefined && !isStorageActive(world, storage, node)) return `storage '${storage.name}' is not online`
   return undefined
 }

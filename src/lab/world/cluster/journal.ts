@@ -7,9 +7,9 @@ const MAX_BOOTS = 6
  * Journal lines newer than this are lost in a power cut unless they were synced to disk. The value is based on observed
  * losses.
  */
-const UNSYNCED_MS = 30_000
+const UNSYNCED_WINDOW_MS = 30_000
 
-const PIDS: Readonly<Record<string, number>> = {
+const DAEMON_PIDS: Readonly<Record<string, number>> = {
   systemd: 1,
   corosync: 70,
   pmxcfs: 74,
@@ -38,7 +38,7 @@ export function appendJournal(
   if (!cluster.keepsJournals) return
   const boot = node.boots.at(-1)
   if (boot === undefined || boot.endMs !== undefined) return
-  const pid = PIDS[who]
+  const pid = DAEMON_PIDS[who]
   const last = boot.lines.at(-1)?.atMs ?? boot.startMs
   node.lineCount += 1
   const from = pid === undefined ? who : `${who}[${pid}]`
@@ -65,7 +65,7 @@ export function endBoot(world: World, node: Node, abrupt: boolean): void {
   if (boot === undefined || boot.endMs !== undefined) return
   boot.endMs = world.nowMs
   if (!abrupt) return
-  const keptMs = Math.max(boot.syncedMs, world.nowMs - UNSYNCED_MS)
+  const keptMs = Math.max(boot.syncedMs, world.nowMs - UNSYNCED_WINDOW_MS)
   while ((boot.lines.at(-1)?.atMs ?? 0) > keptMs) boot.lines.pop()
 }
 

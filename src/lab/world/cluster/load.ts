@@ -1,19 +1,19 @@
 import { hash } from './journal.ts'
 
-const DAY_S = 86_400
-const MINUTE_S = 60
+const DAY_SECONDS = 86_400
+const MINUTE_SECONDS = 60
 
 /**
  * Returns a deterministic load between 0 and 1 for the given time in seconds. The load follows a daily sine wave with
  * some noise.
  */
 export function loadAt(name: string, atS: number): number {
-  const wave = Math.sin((2 * Math.PI * atS) / DAY_S + (hash(name) % 628) / 100)
-  const noise = (hash(`${name}@${Math.floor(atS / MINUTE_S)}`) % 1000) / 1000
+  const wave = Math.sin((2 * Math.PI * atS) / DAY_SECONDS + (hash(name) % 628) / 100)
+  const noise = (hash(`${name}@${Math.floor(atS / MINUTE_SECONDS)}`) % 1000) / 1000
   return 0.05 + 0.15 * (1 + wave) + 0.15 * noise
 }
 
 /** Returns a deterministic byte counter that grows linearly with uptime. */
-export function bytesUntil(name: string, uptimeS: number): number {
+export function byteCounterAt(name: string, uptimeS: number): number {
   return Math.floor(Math.max(0, uptimeS) * (20_000 + (hash(name) % 80_000)))
 }

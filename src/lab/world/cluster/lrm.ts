@@ -1,8 +1,8 @@
-import { boot } from '../hosts.ts'
+import { bootHost } from '../hosts.ts'
 import type { World } from '../types.ts'
 import { appendJournal, LRM_PID, syncJournal } from './journal.ts'
-import { LEAVE_MS } from './membership.ts'
-import { stepAt } from './touch.ts'
+import { LEAVE_DELAY_MS } from './membership.ts'
+import { scheduleStepAt } from './touch.ts'
 import type { Cluster, LrmState, Node } from './types.ts'
 
 /**
@@ -10,19 +10,19 @@ import type { Cluster, LrmState, Node } from './types.ts'
  * watchdog.
  */
 export const LRM_ROUND_MS = 5_000
-export const LRM_IDLE_MS = 600_000
+export const LRM_IDLE_TIMEOUT_MS = 600_000
 /** A node's HA agent lock expires this long after it was last renewed. */
-export const AGENT_LOCK_MS = 120_000
+export const AGENT_LOCK_TIMEOUT_MS = 120_000
 /**
  * These delays are measured from the last watchdog update. watchdog-mux logs a warning, expires its client and exits,
  * and then the watchdog device resets the machine. They were observed with pve-ha-manager 5.2.
  */
-export const MUX_WARNS_MS = 50_000
-export const MUX_EXPIRES_MS = 60_000
-export const MUX_EXITS_MS = 61_000
-export const DEVICE_RESETS_MS = 71_000
+export const MUX_WARNING_DELAY_MS = 50_000
+export const MUX_CLIENT_TIMEOUT_MS = 60_000
+export const MUX_EXIT_DELAY_MS = 61_000
+export const WATCHDOG_RESET_DELAY_MS = 71_000
 /** The watchdog device resets the machine this long after watchdog-mux stops feeding it. */
-export const MUX_STOPPED_RESETS_MS = 10_000
+export const RESET_AFTER_MUX_STOP_MS = 10_000
 
 /** Simulates each node's local resource manager (LRM) and its watchdog, which may reset the node. */
 export function stepLrms(world: World, cluster: Cluster): void {
@@ -37,39 +37,39 @@ function updateLrmState(world: World, cluster: Cluster, node: Node): void {
   if (node.muxStopped) return
   switch (lrm.state) {
     case 'active':
-      return whileActive(world, cluster, node)
+      return stepActiveLrm(world, cluster, node)
     case 'lost_agent_lock':
       if (!node.quorate) return
       lrm.starvedSinceMs = undefined
       lrm.fenceWords = 0
       return setLrmState(world, cluster, node, 'active')
     default:
-      return whileIdle(world, cluster, node)
+      return stepIdleLrm(world, cluster, node)
   }
 }
 
-function whileActive(world: World, cluster: Cluster, node: Node): void {
+function stepActiveLrm(world: World, cluster: Cluster, node: Node): void {
   const { lrm } = node
   if (!node.quorate) {
     // The last watchdog update is dated to the link failure, which happened before corosync detected it.
-    lrm.starvedSinceMs ??= node.quorumSinceMs - LEAVE_MS
+    lrm.starvedSinceMs ??= node.quorumSinceMs - LEAVE_DELAY_MS
     lrm.lockMs = lrm.starvedSinceMs
     const lostMs = node.quorumSinceMs + LRM_ROUND_MS
-    if (world.nowMs < lostMs) return stepAt(world, cluster, lostMs)
+    if (world.nowMs < lostMs) return scheduleStepAt(world, cluster, lostMs)
     const lost = `lost lock 'ha_agent_${node.name}_lock - cfs lock update failed - Permission denied`
     appendJournal(world, cluster, node, 'pve-ha-lrm', lost)
     return setLrmState(world, cluster, node, 'lost_agent_lock')
   }
   lrm.starvedSinceMs = undefined
   lrm.fenceWords = 0
-  if (node.maintenance && !hasServices(cluster, node)) return closeWatchdog(world, cluster, node)
-  if (hasConfigured(cluster, node) && cluster.ha.armed === 'armed') {
+  if (node.maintenance && !hasActiveServices(cluster, node)) return closeWatchdog(world, cluster, node)
+  if (hasManagedServices(cluster, node) && cluster.ha.armed === 'armed') {
     lrm.waitsSinceMs = undefined
     return
   }
   lrm.waitsSinceMs ??= world.nowMs
-  const idleMs = lrm.waitsSinceMs + (cluster.ha.armed === 'armed' ? LRM_IDLE_MS : LRM_ROUND_MS)
-  if (world.nowMs < idleMs) return stepAt(world, cluster, idleMs)
+  const idleMs = lrm.waitsSinceMs + (cluster.ha.armed === 'armed' ? LRM_IDLE_TIMEOUT_MS : LRM_ROUND_MS)
+  if (world.nowMs < idleMs) return scheduleStepAt(world, cluster, idleMs)
   closeWatchdog(world, cluster, node)
 }
 
@@ -83,13 +83,13 @@ export function closeWatchdog(world: World, cluster: Cluster, node: Node): void 
   setLrmState(world, cluster, node, 'wait_for_agent_lock')
 }
 
-function whileIdle(world: World, cluster: Cluster, node: Node): void {
+function stepIdleLrm(world: World, cluster: Cluster, node: Node): void {
   const { lrm } = node
   const { ha } = cluster
   const may =
     node.stopping === undefined &&
     node.quorate &&
-    hasServices(cluster, node) &&
+    hasActiveServices(cluster, node) &&
     ha.armed === 'armed' &&
     ha.nodeStates[node.name] === 'online'
   if (!may || ha.master === undefined) {
@@ -98,7 +98,7 @@ function whileIdle(world: World, cluster: Cluster, node: Node): void {
   }
   lrm.waitsSinceMs ??= world.nowMs
   const activeMs = lrm.waitsSinceMs + LRM_ROUND_MS
-  if (world.nowMs < activeMs) return stepAt(world, cluster, activeMs)
+  if (world.nowMs < activeMs) return scheduleStepAt(world, cluster, activeMs)
   appendJournal(world, cluster, node, 'pve-ha-lrm', `successfully acquired lock 'ha_agent_${node.name}_lock'`)
   appendJournal(world, cluster, node, 'watchdog-mux', `added new client (PID ${LRM_PID}) to watch`)
   appendJournal(world, cluster, node, 'pve-ha-lrm', 'watchdog active')
@@ -114,13 +114,13 @@ function setLrmState(world: World, cluster: Cluster, node: Node, state: LrmState
 }
 
 /** Reports whether an idle LRM has a reason to acquire its lock (`active_service_count` in PVE/HA/LRM.pm). */
-function hasServices(cluster: Cluster, node: Node): boolean {
+function hasActiveServices(cluster: Cluster, node: Node): boolean {
   const rests = ['ignored', 'error', 'stopped', 'freeze', 'disabled']
   return cluster.ha.services.some((service) => service.node === node.name && !rests.includes(service.state))
 }
 
 /** Reports whether the node has any HA service that is not ignored, which keeps an active LRM from going idle. */
-function hasConfigured(cluster: Cluster, node: Node): boolean {
+function hasManagedServices(cluster: Cluster, node: Node): boolean {
   return cluster.ha.services.some((service) => service.node === node.name && service.state !== 'ignored')
 }
 
@@ -134,20 +134,20 @@ function stepWatchdog(world: World, cluster: Cluster, node: Node): void {
   const kernelRuns = host.state === 'up' || host.state === 'wedged' || host.state === 'shutting-down'
   if (lrm.starvedSinceMs === undefined || !kernelRuns) return
   const waits = node.muxStopped
-    ? [MUX_STOPPED_RESETS_MS]
-    : [MUX_WARNS_MS, MUX_EXPIRES_MS, MUX_EXITS_MS, DEVICE_RESETS_MS]
+    ? [RESET_AFTER_MUX_STOP_MS]
+    : [MUX_WARNING_DELAY_MS, MUX_CLIENT_TIMEOUT_MS, MUX_EXIT_DELAY_MS, WATCHDOG_RESET_DELAY_MS]
   for (;;) {
     const waitMs = waits[lrm.fenceWords]
     if (waitMs === undefined) return
     const atMs = lrm.starvedSinceMs + waitMs
-    if (world.nowMs < atMs) return stepAt(world, cluster, atMs)
+    if (world.nowMs < atMs) return scheduleStepAt(world, cluster, atMs)
     lrm.fenceWords += 1
-    if (lrm.fenceWords === waits.length) return reset(world, cluster, node)
-    if (node.running) logFence(world, cluster, node, lrm.fenceWords)
+    if (lrm.fenceWords === waits.length) return resetNode(world, cluster, node)
+    if (node.running) logWatchdogCountdown(world, cluster, node, lrm.fenceWords)
   }
 }
 
-function logFence(world: World, cluster: Cluster, node: Node, word: number): void {
+function logWatchdogCountdown(world: World, cluster: Cluster, node: Node, word: number): void {
   const old = cluster.version !== '9.2'
   const client = old ? 'client' : `client (PID ${LRM_PID})`
   const mux = (text: string) => appendJournal(world, cluster, node, 'watchdog-mux', text)
@@ -161,10 +161,10 @@ function logFence(world: World, cluster: Cluster, node: Node, word: number): voi
   if (!old) syncJournal(world, node)
 }
 
-function reset(world: World, cluster: Cluster, node: Node): void {
+function resetNode(world: World, cluster: Cluster, node: Node): void {
   node.lrm.starvedSinceMs = undefined
   node.lrm.fenceWords = 0
   node.selfFences = (node.selfFences ?? 0) + 1
   cluster.changed = true
-  boot(world, node.host)
+  bootHost(world, node.host)
 }

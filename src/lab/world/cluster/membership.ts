@@ -1,14 +1,14 @@
 import type { World } from '../types.ts'
 import { appendJournal } from './journal.ts'
-import { stepAt } from './touch.ts'
+import { scheduleStepAt } from './touch.ts'
 import type { Cluster, Node, Peer } from './types.ts'
 
 /**
  * With corosync 3 and Proxmox's timings, an unresponsive node is dropped after about 7 s and rejoins 3 s after it is
  * back.
  */
-export const LEAVE_MS = 7_000
-export const JOIN_MS = 3_000
+export const LEAVE_DELAY_MS = 7_000
+export const JOIN_DELAY_MS = 3_000
 
 /**
  * Reports whether messages from `peer` reach `node`. corosync uses the hosts' network, and single links can also be
@@ -57,9 +57,9 @@ function updatePeer(world: World, cluster: Cluster, node: Node, peer: Node): boo
   }
   if (heard === known.member) return false
   const goodbye = !heard && peer.leftCleanly && !peer.running
-  const flipsMs = known.heardSinceMs + (heard ? JOIN_MS : goodbye ? 0 : LEAVE_MS)
+  const flipsMs = known.heardSinceMs + (heard ? JOIN_DELAY_MS : goodbye ? 0 : LEAVE_DELAY_MS)
   if (world.nowMs < flipsMs) {
-    stepAt(world, cluster, flipsMs)
+    scheduleStepAt(world, cluster, flipsMs)
     return false
   }
   known.member = heard

@@ -1,10 +1,10 @@
 import type { World } from '../types.ts'
-import { canRunGuests, START_MS } from './guests.ts'
-import { storageActive } from './storage.ts'
-import { stepAt } from './touch.ts'
+import { canRunGuests, GUEST_START_MS } from './guests.ts'
+import { isStorageActive } from './storage.ts'
+import { scheduleStepAt } from './touch.ts'
 import type { Cluster, Guest, Node, Task } from './types.ts'
 
-export const MIGRATION_MS = 20_000
+export const MIGRATION_DURATION_MS = 20_000
 
 /**
  * Returns the reason why a migration would fail, whether HA or a user started it (PVE/QemuMigrate.pm,
@@ -27,7 +27,8 @@ export function migrationErrorOf(world: World, cluster: Cluster, guest: Guest, t
       return `can't migrate local volume: non-migratable snapshot exists`
     }
   }
-  if (storage !== undefined && !storageActive(world, storage, target)) return `storage '${storage.name}' is not online`
+  if (storage !== undefined && !isStorageActive(world, storage, target))
+    return `storage '${storage.name}' is not online`
   return guest.migrationFails ? 'online migrate failure - unable to detect remote migration address' : undefined
 }
 
@@ -50,7 +51,7 @@ export function moveGuest(world: World, cluster: Cluster, guest: Guest, target: 
   guest.node = target.name
   if (guest.type !== 'lxc' || !guest.running) return
   guest.running = false
-  guest.startsAtMs = world.nowMs + START_MS
+  guest.startsAtMs = world.nowMs + GUEST_START_MS
 }
 
 /**
@@ -62,7 +63,7 @@ export function stepMigrations(world: World, cluster: Cluster): void {
     if (guest.migration === undefined) continue
     const { task, target } = guest.migration
     if (task.endMs === undefined && world.nowMs < task.endsAtMs) {
-      stepAt(world, cluster, task.endsAtMs)
+      scheduleStepAt(world, cluster, task.endsAtMs)
       continue
     }
     guest.migration = undefined

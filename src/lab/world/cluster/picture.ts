@@ -2,20 +2,20 @@ import type { World } from '../types.ts'
 import type { Cluster, ClusterFsSnapshot, LrmView, Node, NodeState } from './types.ts'
 
 /** The approximate interval at which the HA daemons write their timestamps to the cluster file system. */
-const STAMP_MS = 5_000
+const TIMESTAMP_INTERVAL_MS = 5_000
 
 /** Returns the last status timestamp of a node's LRM, as seen by a node that has quorum. */
-export function lrmStampMs(world: World, node: Node): number {
-  return node.running && node.quorate ? latest(world, node.id * 1_100) : node.lrm.stampMs
+export function lrmTimestampMs(world: World, node: Node): number {
+  return node.running && node.quorate ? latestTimestampMs(world, node.id * 1_100) : node.lrm.stampMs
 }
 
-export function masterStampMs(world: World, cluster: Cluster): number {
+export function masterTimestampMs(world: World, cluster: Cluster): number {
   const master = cluster.nodes.find(({ name }) => name === cluster.ha.master)
-  return master?.running === true && master.quorate ? latest(world, 700) : cluster.ha.masterStampMs
+  return master?.running === true && master.quorate ? latestTimestampMs(world, 700) : cluster.ha.masterStampMs
 }
 
-function latest(world: World, offsetMs: number): number {
-  return world.nowMs - ((world.nowMs + offsetMs) % STAMP_MS)
+function latestTimestampMs(world: World, offsetMs: number): number {
+  return world.nowMs - ((world.nowMs + offsetMs) % TIMESTAMP_INTERVAL_MS)
 }
 
 /** Returns a snapshot of the cluster file system's current contents. */
@@ -26,19 +26,19 @@ export function takeClusterSnapshot(world: World, cluster: Cluster): ClusterFsSn
     guestNodes: Object.fromEntries(cluster.guests.map(({ id, node }) => [id, node])),
     services: ha.services.map(({ sid, guest, requested, state, node }) => ({ sid, guest, requested, state, node })),
     master: ha.master,
-    masterStampMs: masterStampMs(world, cluster),
+    masterStampMs: masterTimestampMs(world, cluster),
     nodeStates: { ...ha.nodeStates } as Readonly<Record<string, NodeState>>,
-    lrms: lrmsOf(world, cluster),
+    lrms: lrmStatuses(world, cluster),
   }
 }
 
 /** Returns the status that each LRM has last written. */
-export function lrmsOf(world: World, cluster: Cluster): Readonly<Record<string, LrmView>> {
+export function lrmStatuses(world: World, cluster: Cluster): Readonly<Record<string, LrmView>> {
   return Object.fromEntries(
     cluster.nodes.map((node) => {
       const isHeld = node.maintenance || world.nowMs < (node.leavesMaintenanceMs ?? 0)
       const mode = isHeld && node.lrm.mode === 'active' ? 'maintenance' : node.lrm.mode
-      return [node.name, { state: node.lrm.state, mode, stampMs: lrmStampMs(world, node) }]
+      return [node.name, { state: node.lrm.state, mode, stampMs: lrmTimestampMs(world, node) }]
     }),
   )
 }

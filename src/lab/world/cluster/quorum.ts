@@ -89,14 +89,14 @@ function logQuorum(world: World, cluster: Cluster, node: Node): void {
   }
   pmxcfs('[dcdb] crit: received write while not quorate - trigger resync')
   pmxcfs('[dcdb] crit: leaving CPG group')
-  if (cluster.ha.master === node.name && cluster.ha.services.length > 0) logManagerLost(world, cluster, node)
+  if (cluster.ha.master === node.name && cluster.ha.services.length > 0) logManagerLockLost(world, cluster, node)
 }
 
 /**
  * Logs the loss of the HA manager lock as pve-ha-manager 5.2 does. The HA manager also closes its watchdog, so the node
  * is not reset.
  */
-function logManagerLost(world: World, cluster: Cluster, node: Node): void {
+function logManagerLockLost(world: World, cluster: Cluster, node: Node): void {
   const crm = (text: string) => appendJournal(world, cluster, node, 'pve-ha-crm', text)
   crm("lost lock 'ha_manager_lock - cfs lock update failed - Permission denied")
   crm('status change master => lost_manager_lock')

@@ -8,26 +8,26 @@ import type { Cluster, Replication } from './types.ts'
 export function updateReplications(world: World, cluster: Cluster): void {
   for (const job of cluster.replications) {
     if (job.disabled === true) continue
-    const healthy = isHealthy(cluster, job)
+    const healthy = isJobHealthy(cluster, job)
     if (healthy === (job.brokenSinceMs === undefined)) continue
     if (healthy) {
       job.brokenSinceMs = undefined
       job.healthySinceMs = world.nowMs
     } else {
-      job.lastSyncMs = runsOf(world, job).lastSyncMs
+      job.lastSyncMs = replicationRunStatus(world, job).lastSyncMs
       job.brokenSinceMs = world.nowMs
     }
   }
 }
 
-function isHealthy(cluster: Cluster, job: Replication): boolean {
+function isJobHealthy(cluster: Cluster, job: Replication): boolean {
   const guest = cluster.guests.find(({ id }) => id === job.guest)
   const source = cluster.nodes.find(({ name }) => name === guest?.node)
   return !job.failing && source?.running === true && source.quorate && source.peers[job.target]?.member === true
 }
 
 /** Computes a job's last attempt, last success, next run and number of consecutive failures. */
-export function runsOf(world: World, job: Replication) {
+export function replicationRunStatus(world: World, job: Replication) {
   const { everyMs } = job
   const lastRunMs = world.nowMs - (((world.nowMs % everyMs) + everyMs) % everyMs)
   if (job.disabled === true) {

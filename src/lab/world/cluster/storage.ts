@@ -5,7 +5,7 @@ import type { Cluster, Node, Storage } from './types.ts'
  * Reports whether a node can use the storage now. Storage that a lab host serves is active only while that host is
  * reachable.
  */
-export function storageActive(world: World, storage: Storage, node: Node): boolean {
+export function isStorageActive(world: World, storage: Storage, node: Node): boolean {
   if (!node.running || storage.disabled || storage.unmountedOn?.[node.name] !== undefined) return false
   if (storage.servedBy === undefined) return true
   const server = world.hosts.find(({ name }) => name === storage.servedBy)
@@ -13,12 +13,12 @@ export function storageActive(world: World, storage: Storage, node: Node): boole
 }
 
 /** pmxcfs keeps pvestatd's last report of an active storage for this long, even if its node reboots. */
-const READING_KEPT_MS = 300_000
+const STORAGE_STATUS_TTL_MS = 300_000
 
 /** Reports whether `/cluster/resources` still lists the storage as available although it is no longer mounted. */
-export function isStaleAvailable(world: World, storage: Storage, node: Node): boolean {
+export function isStillListedAsAvailable(world: World, storage: Storage, node: Node): boolean {
   const sinceMs = storage.unmountedOn?.[node.name]
-  return sinceMs !== undefined && world.nowMs - sinceMs < READING_KEPT_MS
+  return sinceMs !== undefined && world.nowMs - sinceMs < STORAGE_STATUS_TTL_MS
 }
 
 export function usedBytes(storage: Storage): number {
@@ -28,6 +28,6 @@ export function usedBytes(storage: Storage): number {
 /** Returns the state of every storage on one node, in configuration order. */
 export function storagesOf(world: World, cluster: Cluster, node: Node) {
   return cluster.storages.map((storage) => {
-    return { storage, active: storageActive(world, storage, node), usedBytes: usedBytes(storage) }
+    return { storage, active: isStorageActive(world, storage, node), usedBytes: usedBytes(storage) }
   })
 }

@@ -1,5 +1,5 @@
 import type { World } from '../types.ts'
-import { stepAt } from './touch.ts'
+import { scheduleStepAt } from './touch.ts'
 import type { Cluster, Guest, Task } from './types.ts'
 
 const MAX_TASKS = 200
@@ -34,7 +34,7 @@ export function addTask(world: World, cluster: Cluster, request: TaskRequest): T
   }
   cluster.tasks.push(task)
   if (cluster.tasks.length > MAX_TASKS) cluster.tasks.shift()
-  if (!ended) stepAt(world, cluster, task.endsAtMs)
+  if (!ended) scheduleStepAt(world, cluster, task.endsAtMs)
   return task
 }
 
@@ -43,13 +43,13 @@ export function stepTasks(world: World, cluster: Cluster): void {
   for (const task of cluster.tasks) {
     if (task.endMs !== undefined) continue
     const node = cluster.nodes.find(({ name }) => name === task.node)
-    if (node?.running !== true) end(world, cluster, task, 'unexpected status')
-    else if (world.nowMs >= task.endsAtMs) end(world, cluster, task, task.endsAs)
-    else stepAt(world, cluster, task.endsAtMs)
+    if (node?.running !== true) finishTask(world, cluster, task, 'unexpected status')
+    else if (world.nowMs >= task.endsAtMs) finishTask(world, cluster, task, task.endsAs)
+    else scheduleStepAt(world, cluster, task.endsAtMs)
   }
 }
 
-function end(world: World, cluster: Cluster, task: Task, status: string): void {
+function finishTask(world: World, cluster: Cluster, task: Task, status: string): void {
   task.endMs = world.nowMs
   task.status = status
   cluster.changed = true
@@ -60,7 +60,7 @@ function end(world: World, cluster: Cluster, task: Task, status: string): void {
 }
 
 /** Returns the log lines of a backup of these guests (PVE/VZDump.pm). */
-export function backupLines(guests: readonly Guest[], fails: boolean): readonly string[] {
+export function backupLogLines(guests: readonly Guest[], fails: boolean): readonly string[] {
   return guests.flatMap(({ vmid, type }) => [
     `INFO: Starting Backup of VM ${vmid} (${type})`,
     fails

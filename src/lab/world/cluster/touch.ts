@@ -4,11 +4,11 @@ import type { Cluster } from './types.ts'
 
 /** Schedules an immediate simulation step for every cluster. Call this after a host or a network link has changed. */
 export function scheduleClusterSteps(world: World): void {
-  for (const cluster of world.clusters) stepAt(world, cluster, world.nowMs)
+  for (const cluster of world.clusters) scheduleStepAt(world, cluster, world.nowMs)
 }
 
 /** Schedules a simulation step for the cluster at `atMs`, unless an earlier one is already scheduled. */
-export function stepAt(world: World, cluster: Cluster, atMs: number): void {
+export function scheduleStepAt(world: World, cluster: Cluster, atMs: number): void {
   if (cluster.nextMs !== undefined && cluster.nextMs <= atMs) return
   cluster.nextMs = atMs
   enqueue(world, atMs, { kind: 'cluster-step', cluster, atMs })

@@ -56,7 +56,7 @@ export type Boot = {
 }
 
 /** How a node's most recent boot ended. */
-export type BootEnd = 'clean-reboot' | 'clean-shutdown' | 'abrupt'
+export type BootEndReason = 'clean-reboot' | 'clean-shutdown' | 'abrupt'
 
 /** A snapshot of the cluster file system from when a node lost quorum. The node keeps reporting this state. */
 export type ClusterFsSnapshot = {
@@ -94,7 +94,7 @@ export type Node = {
   stopping: 'restart' | 'shutdown' | undefined
   /** Whether the node sent a leave message before it went down. */
   leftCleanly: boolean
-  lastEnd: BootEnd
+  lastEnd: BootEndReason
   readonly peers: Record<string, Peer>
   quorate: boolean
   quorumSinceMs: number
@@ -185,7 +185,7 @@ export type Service = { -readonly [K in keyof ServiceView]: ServiceView[K] } & {
 }
 
 export type NodeState = 'online' | 'unknown' | 'fence' | 'maintenance'
-export type Ha = {
+export type HaState = {
   readonly services: Service[]
   master: string | undefined
   /** When the HA manager lock was last renewed. This is meaningful only while the master node is unhealthy. */
@@ -261,7 +261,7 @@ export type Cluster = {
   taskCount: number
   /** The links that are cut. `a>b` means that messages from a do not reach b. */
   readonly cutLinks: Set<string>
-  readonly ha: Ha
+  readonly ha: HaState
   backupsFail: boolean
   readonly keepsJournals: boolean
   /** The time of the next scheduled simulation step. */

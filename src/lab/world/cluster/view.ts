@@ -1,11 +1,11 @@
 import type { World } from '../types.ts'
 import { membersOf } from './membership.ts'
-import { lrmsOf, masterStampMs } from './picture.ts'
+import { lrmStatuses, masterTimestampMs } from './picture.ts'
 import { neededVotes, presentVotes } from './quorum.ts'
 import type { Cluster, Guest, LrmView, Node, NodeState, ServiceView } from './types.ts'
 
 /** pmxcfs discards the guest statuses that a node reported once they are older than this. */
-export const STATUS_KEPT_MS = 300_000
+export const GUEST_STATUS_TTL_MS = 300_000
 
 export type GuestView = {
   readonly guest: Guest
@@ -33,7 +33,7 @@ export type NodeView = {
   readonly ha: HaView
 }
 
-export function viewOf(world: World, cluster: Cluster, node: Node): NodeView {
+export function clusterSeenBy(world: World, cluster: Cluster, node: Node): NodeView {
   return {
     members: membersOf(cluster, node).map(({ name }) => name),
     quorate: node.quorate,
@@ -53,14 +53,20 @@ export function guestSeenBy(world: World, viewer: Node, guest: Guest): GuestView
     return { guest, node, status: runs ? 'running' : 'stopped', asOfMs: world.nowMs }
   }
   const lostMs = peer?.lostMs ?? Number.NEGATIVE_INFINITY
-  if (world.nowMs - lostMs > STATUS_KEPT_MS) return { guest, node, status: 'unknown', asOfMs: lostMs }
+  if (world.nowMs - lostMs > GUEST_STATUS_TTL_MS) return { guest, node, status: 'unknown', asOfMs: lostMs }
   return { guest, node, status: peer?.ranWhenLost.includes(guest.id) === true ? 'running' : 'stopped', asOfMs: lostMs }
 }
 
 export function haSeenBy(world: World, cluster: Cluster, viewer: Node): HaView {
   if (viewer.picture !== undefined) return viewer.picture
   const { services, master, nodeStates } = cluster.ha
-  return { services, master, nodeStates, masterStampMs: masterStampMs(world, cluster), lrms: lrmsOf(world, cluster) }
+  return {
+    services,
+    master,
+    nodeStates,
+    masterStampMs: masterTimestampMs(world, cluster),
+    lrms: lrmStatuses(world, cluster),
+  }
 }
 
 export function findCluster(world: World, name?: string): Cluster | undefined {

@@ -1,23 +1,23 @@
-import { type ActResult, actionDone, actionRefused, type UpsAction, type UpsCommand } from '../actions.ts'
+import { actionDone, actionRefused, type LabActionResult, type UpsAction, type UpsCommand } from '../actions.ts'
 import type { Ups } from '../machines.ts'
 import type { World } from '../types.ts'
-import { hasMains, scheduleBatteryEmpty, updateCharge } from './battery.ts'
+import { hasMainsPower, scheduleBatteryEmpty, updateCharge } from './battery.ts'
 import { emptyBattery, propagatePower } from './supply.ts'
 
-const FAULTS = {
+const FAULTS_BY_ACTION = {
   'ups-silent': { fault: 'silent', words: 'upsd is not responding for' },
   'ups-stale': { fault: 'stale', words: 'the driver reports stale data for' },
   'ups-driver-gone': { fault: 'driver-gone', words: 'there is no driver for' },
 } as const
 
-export function actOnUps(world: World, ups: Ups, action: UpsAction): ActResult {
+export function actOnUps(world: World, ups: Ups, action: UpsAction): LabActionResult {
   switch (action.kind) {
     case 'set-battery':
-      return setBattery(world, ups, action.percent)
+      return setBatteryCharge(world, ups, action.percent)
     case 'ups-silent':
     case 'ups-stale':
     case 'ups-driver-gone': {
-      const { fault, words } = FAULTS[action.kind]
+      const { fault, words } = FAULTS_BY_ACTION[action.kind]
       ups.fault = fault
       return actionDone(`${words} ${ups.name}`)
     }
@@ -34,24 +34,24 @@ export function actOnUps(world: World, ups: Ups, action: UpsAction): ActResult {
       return actionDone(`${ups.name} orders a forced shutdown`)
     case 'ups-mains-off':
     case 'ups-mains-on':
-      return switchInput(world, ups, action.kind === 'ups-mains-on')
+      return setUpsInputPower(world, ups, action.kind === 'ups-mains-on')
     case 'ups-command':
-      return command(world, ups, action.command)
+      return runInstantCommand(world, ups, action.command)
   }
 }
 
-function switchInput(world: World, ups: Ups, on: boolean): ActResult {
+function setUpsInputPower(world: World, ups: Ups, on: boolean): LabActionResult {
   // Update the battery charge first, so that the elapsed time is accounted for at the previous charge or discharge
   // rate.
   updateCharge(world, ups)
   ups.inputOn = on
-  if (hasMains(world, ups)) ups.output = true
+  if (hasMainsPower(world, ups)) ups.output = true
   scheduleBatteryEmpty(world, ups)
   propagatePower(world, 'mains')
-  return actionDone(`${ups.name} has ${hasMains(world, ups) ? 'mains' : 'no mains'}`)
+  return actionDone(`${ups.name} has ${hasMainsPower(world, ups) ? 'mains' : 'no mains'}`)
 }
 
-function setBattery(world: World, ups: Ups, percent: number): ActResult {
+function setBatteryCharge(world: World, ups: Ups, percent: number): LabActionResult {
   if (!(percent >= 0 && percent <= 100)) {
     return actionRefused('not-possible-now', `the charge must be between 0 and 100 percent, not ${percent}`)
   }
@@ -61,7 +61,7 @@ function setBattery(world: World, ups: Ups, percent: number): ActResult {
   return actionDone(`the battery of ${ups.name} has ${percent} % left`)
 }
 
-function command(world: World, ups: Ups, name: UpsCommand): ActResult {
+function runInstantCommand(world: World, ups: Ups, name: UpsCommand): LabActionResult {
   switch (name) {
     case 'beeper.toggle':
       ups.beeper = !ups.beeper
@@ -71,7 +71,7 @@ function command(world: World, ups: Ups, name: UpsCommand): ActResult {
       return actionDone(`${ups.name} has turned its load off`)
     case 'load.on':
       if (ups.output) return actionDone(`${ups.name} is powering its load`)
-      if (!hasMains(world, ups)) return actionRefused('not-possible-now', `${ups.name} has no mains`)
+      if (!hasMainsPower(world, ups)) return actionRefused('not-possible-now', `${ups.name} has no mains`)
       updateCharge(world, ups)
       ups.output = true
       propagatePower(world, 'mains')

@@ -3,7 +3,7 @@ import { enqueue } from '../queue.ts'
 import type { World } from '../types.ts'
 
 /** Reports whether the UPS currently has mains power. */
-export function hasMains(world: World, ups: Ups): boolean {
+export function hasMainsPower(world: World, ups: Ups): boolean {
   return world.mainsOn && ups.inputOn
 }
 
@@ -13,7 +13,7 @@ export function hasMains(world: World, ups: Ups): boolean {
  */
 export function chargeOf(world: World, ups: Ups): number {
   const passedMs = world.nowMs - ups.meteredAtMs
-  if (hasMains(world, ups)) return Math.min(ups.capacityWattMs, ups.chargeWattMs + ups.chargingWatts * passedMs)
+  if (hasMainsPower(world, ups)) return Math.min(ups.capacityWattMs, ups.chargeWattMs + ups.chargingWatts * passedMs)
   return ups.output ? Math.max(0, ups.chargeWattMs - ups.loadWatts * passedMs) : ups.chargeWattMs
 }
 
@@ -47,7 +47,7 @@ export function updateUpsLoad(world: World, ups: Ups | undefined, wattsOf: (host
 /** Schedules the event for when the battery will be empty at the current load. */
 export function scheduleBatteryEmpty(world: World, ups: Ups): void {
   ups.epoch += 1
-  if (hasMains(world, ups) || !ups.output) return
+  if (hasMainsPower(world, ups) || !ups.output) return
   const leftMs = Math.ceil(chargeOf(world, ups) / ups.loadWatts)
   enqueue(world, world.nowMs + leftMs, { kind: 'battery-empty', ups, epoch: ups.epoch })
 }

@@ -3,11 +3,11 @@ import type { UpsSpec } from '../spec.ts'
 import type { World } from '../types.ts'
 
 /** The default charge at or below which a UPS reports a low battery. */
-export const LOW_PERCENT = 20
-const WATT_HOUR = 3_600_000
+export const LOW_BATTERY_PERCENT = 20
+const WATT_MS_PER_WATT_HOUR = 3_600_000
 
 export function createUps(world: World, spec: UpsSpec): Ups {
-  const capacityWattMs = spec.capacityWattHours * WATT_HOUR
+  const capacityWattMs = spec.capacityWattHours * WATT_MS_PER_WATT_HOUR
   return {
     name: spec.name,
     strips: spec.strips.map((name) => {
@@ -20,7 +20,7 @@ export function createUps(world: World, spec: UpsSpec): Ups {
     nominalWatts: spec.nominalWatts ?? 1_000,
     baseWatts: spec.baseWatts ?? 30,
     chargingWatts: spec.chargingWatts ?? 60,
-    lowPercent: spec.lowPercent ?? LOW_PERCENT,
+    lowPercent: spec.lowPercent ?? LOW_BATTERY_PERCENT,
     inputOn: true,
     chargeWattMs: (capacityWattMs * (spec.chargePercent ?? 100)) / 100,
     meteredAtMs: world.nowMs,

@@ -1,10 +1,10 @@
 import type { Ups } from '../machines.ts'
 import type { World } from '../types.ts'
-import { chargeOf, hasMains } from './battery.ts'
+import { chargeOf, hasMainsPower } from './battery.ts'
 
 /** A battery with this much runtime or less is reported as low, regardless of its charge. */
 export const LOW_RUNTIME_MS = 120_000
-const TEST_MS = 10_000
+const BATTERY_TEST_MS = 10_000
 
 export type UpsView = {
   readonly name: string
@@ -25,9 +25,9 @@ export function readUps(world: World, ups: Ups): UpsView {
   const charge = chargeOf(world, ups)
   const chargePercent = (charge / ups.capacityWattMs) * 100
   const runtimeMs = charge / ups.loadWatts
-  const onBattery = !hasMains(world, ups)
+  const onBattery = !hasMainsPower(world, ups)
   const low = onBattery && (chargePercent <= ups.lowPercent || runtimeMs <= LOW_RUNTIME_MS)
-  const testing = ups.testedAtMs !== undefined && world.nowMs - ups.testedAtMs < TEST_MS
+  const testing = ups.testedAtMs !== undefined && world.nowMs - ups.testedAtMs < BATTERY_TEST_MS
   return {
     name: ups.name,
     onBattery,

@@ -1,18 +1,18 @@
 import { updateHostPower } from '../hosts.ts'
-import type { Cause, Strip, Ups } from '../machines.ts'
+import type { PowerChangeCause, Strip, Ups } from '../machines.ts'
 import { resetRelays, restartStrip } from '../strips.ts'
 import type { World } from '../types.ts'
 import { updateCharge } from './battery.ts'
 
 /** Reports whether a strip has power from its UPS, or from the mains if it has no UPS. */
-function isSupplied(world: World, strip: Strip): boolean {
+function isStripPowered(world: World, strip: Strip): boolean {
   return world.upses.find(({ strips }) => strips.includes(strip))?.output ?? world.mainsOn
 }
 
 /** Updates the power of all strips and hosts after a change to the mains or to a UPS. */
-export function propagatePower(world: World, by: Cause): void {
+export function propagatePower(world: World, by: PowerChangeCause): void {
   for (const strip of world.strips) {
-    const powered = isSupplied(world, strip)
+    const powered = isStripPowered(world, strip)
     if (powered === strip.powered) continue
     strip.powered = powered
     if (!powered) continue

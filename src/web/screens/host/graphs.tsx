@@ -2,9 +2,9 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { History } from '../../../api/cluster.ts'
 import { type HostHistory, type HostRow, PAGE_PATHS } from '../../../api/page.ts'
 import { clockTime } from '../../../api/words/format.ts'
-import { path } from '../../data/call.ts'
+import { encodedPath } from '../../data/call.ts'
 import { Card } from '../../parts/card.tsx'
-import { Fetched, useFetch } from '../../parts/fetched.tsx'
+import { FetchedContent, useFetch } from '../../parts/fetched.tsx'
 import type { Plot, Series } from './plot.ts'
 
 export function Graphs({ host: { id, cluster, node } }: { host: HostRow }) {
@@ -14,7 +14,7 @@ export function Graphs({ host: { id, cluster, node } }: { host: HostRow }) {
   return (
     <Card title="Graphs">
       <div class="graphs">
-        <Fetched from={measured}>
+        <FetchedContent from={measured}>
           {({ timesS, answerMs, watts }) => (
             <>
               <Graph title="Response time" unit="ms" timesS={timesS} values={answerMs} />
@@ -23,7 +23,7 @@ export function Graphs({ host: { id, cluster, node } }: { host: HostRow }) {
               )}
             </>
           )}
-        </Fetched>
+        </FetchedContent>
         {node !== undefined && (
           <>
             <ProxmoxGraph title="CPU" metric="cpu" cluster={cluster} node={node} />
@@ -48,7 +48,7 @@ function ProxmoxGraph({
   node: string
 }) {
   const { value, problem } = useFetch<History>(
-    path`/api/v1/history?cluster=${cluster}&target=${`node/${node}`}&metric=${metric}`,
+    encodedPath`/api/v1/history?cluster=${cluster}&target=${`node/${node}`}&metric=${metric}`,
     { everyMs: 60_000 },
   )
   const series = useMemo(() => {

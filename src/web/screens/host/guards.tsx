@@ -1,5 +1,5 @@
 import type { HostReport } from '../../../api/status.ts'
-import { holdingGuards } from '../../../api/words/explain.ts'
+import { blockingGuardsOf } from '../../../api/words/explain.ts'
 import { count } from '../../../core/phrase.ts'
 import { Card } from '../../parts/card.tsx'
 import { type Tone, WithStatusIcon } from '../../parts/tone.tsx'
@@ -10,7 +10,7 @@ import { InlineText } from '../../parts/words.tsx'
  * shown as warnings.
  */
 export function Guards({ report }: { report: HostReport }) {
-  const notable = holdingGuards(report)
+  const notable = blockingGuardsOf(report)
   const holding = report.guards.filter(({ holds }) => holds)
   const passed = report.guards.filter(({ holds }) => !holds)
   return (
@@ -20,19 +20,19 @@ export function Guards({ report }: { report: HostReport }) {
         cycle.
       </p>
       <ul class="tight sentences">
-        {holding.map((guard) => line(guard, notable.includes(guard) ? 'warning' : 'info'))}
+        {holding.map((guard) => renderGuard(guard, notable.includes(guard) ? 'warning' : 'info'))}
       </ul>
       {passed.length > 0 && (
         <details>
           <summary>Guards that are not blocking ({passed.length})</summary>
-          <ul class="tight sentences">{passed.map((guard) => line(guard, 'ok'))}</ul>
+          <ul class="tight sentences">{passed.map((guard) => renderGuard(guard, 'ok'))}</ul>
         </details>
       )}
     </Card>
   )
 }
 
-function line({ code, sentence }: HostReport['guards'][number], tone: Tone) {
+function renderGuard({ code, sentence }: HostReport['guards'][number], tone: Tone) {
   return (
     <li key={code}>
       <WithStatusIcon tone={tone}>

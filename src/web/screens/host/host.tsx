@@ -1,18 +1,18 @@
 import type { Events } from '../../../api/events.ts'
 import type { HostRow, Overview } from '../../../api/page.ts'
 import type { HostReport } from '../../../api/status.ts'
-import { failedRounds, PROBE_RESULTS, powerSentences } from '../../../api/words/explain.ts'
-import { DEFAULT_REASON, operationBrief, operationTitle, requestLines } from '../../../api/words/power.ts'
+import { describeFailedRounds, PROBE_RESULTS, powerSentences } from '../../../api/words/explain.ts'
+import { DEFAULT_REASON, describeOperationStep, operationTitle, requestLines } from '../../../api/words/power.ts'
 import { ActionButton } from '../../actions/button.tsx'
-import { DEFAULT_FOR_MS, pauseAction, switchAction } from '../../actions/catalog.ts'
-import { path } from '../../data/call.ts'
+import { DEFAULT_DURATION_MS, pauseAction, switchAction } from '../../actions/catalog.ts'
+import { encodedPath } from '../../data/call.ts'
 import { withCountdown } from '../../data/live.ts'
 import { linkTo } from '../../data/route.ts'
 import { HistoryBar, HostState } from '../../overview/hosts.tsx'
 import { Card } from '../../parts/card.tsx'
-import { Fetched, useFetch } from '../../parts/fetched.tsx'
+import { FetchedContent, useFetch } from '../../parts/fetched.tsx'
 import { Badge, Note } from '../../parts/tone.tsx'
-import { InlineText, joinWithDots, Sentences } from '../../parts/words.tsx'
+import { InlineText, joinWithDots, SentenceList } from '../../parts/words.tsx'
 import { EventList } from '../events.tsx'
 import { Graphs } from './graphs.tsx'
 import { Guards } from './guards.tsx'
@@ -28,8 +28,8 @@ export function HostScreen({ name, overview }: { name: string; overview: Overvie
 
 function Host({ host, overview }: { host: HostRow; overview: Overview }) {
   const { id, cluster, node } = host
-  const report = useFetch<HostReport>(path`/api/v1/hosts/${id}`, { everyMs: 2_000, on: host })
-  const log = useFetch<Events>(path`/api/v1/events?host=${id}&limit=10`, { on: overview.events })
+  const report = useFetch<HostReport>(encodedPath`/api/v1/hosts/${id}`, { everyMs: 2_000, on: host })
+  const log = useFetch<Events>(encodedPath`/api/v1/events?host=${id}&limit=10`, { on: overview.events })
   return (
     <>
       <div class="row spread">
@@ -40,15 +40,15 @@ function Host({ host, overview }: { host: HostRow; overview: Overview }) {
       </div>
       <div class="columns">
         <div class="stack">
-          <Fetched from={report}>
+          <FetchedContent from={report}>
             {(value) => (
               <>
                 <HostStateCard host={host} report={value} />
-                <Power report={value} />
+                <HostPowerCard report={value} />
                 <Guards report={value} />
               </>
             )}
-          </Fetched>
+          </FetchedContent>
           <Graphs host={host} />
         </div>
         <div class="stack">
@@ -66,7 +66,7 @@ function Host({ host, overview }: { host: HostRow; overview: Overview }) {
               </a>
             }
           >
-            <Fetched from={log}>{({ events }) => <EventList events={events.toReversed()} />}</Fetched>
+            <FetchedContent from={log}>{({ events }) => <EventList events={events.toReversed()} />}</FetchedContent>
           </Card>
         </div>
       </div>
@@ -98,7 +98,7 @@ function HostStateCard({ host, report }: { host: HostRow; report: HostReport }) 
           </li>
         ))}
       </ul>
-      <Sentences of={[...failedRounds(report.host), ...requestLines(report.requests)]} />
+      <SentenceList of={[...describeFailedRounds(report.host), ...requestLines(report.requests)]} />
       <div class="row">
         {(host.lockedOut || report.host.mapping.suspect) && (
           <ActionButton action={{ order: 'clear-lockout', host: id }} />
@@ -107,7 +107,7 @@ function HostStateCard({ host, report }: { host: HostRow; report: HostReport }) 
           action={
             host.inMaintenance
               ? { order: 'maintenance-end', host: id }
-              : { order: 'maintenance', host: id, forMs: DEFAULT_FOR_MS, reason: DEFAULT_REASON }
+              : { order: 'maintenance', host: id, forMs: DEFAULT_DURATION_MS, reason: DEFAULT_REASON }
           }
         />
         <ActionButton action={host.paused ? { order: 'resume', target: id } : pauseAction(id)} />
@@ -116,22 +116,22 @@ function HostStateCard({ host, report }: { host: HostRow; report: HostReport }) 
   )
 }
 
-function Power({ report }: { report: HostReport }) {
+function HostPowerCard({ report }: { report: HostReport }) {
   const { name, watchedOnly } = report.host
   return (
     <Card title="Power">
       {report.operations.map((operation) => (
         <Note key={operation.id} tone={operation.barrier === 'stuck' ? 'critical' : 'info'}>
           <p>{operationTitle(operation)}</p>
-          <b>Now: {operationBrief(operation)}</b>
-          <Sentences
+          <b>Now: {describeOperationStep(operation)}</b>
+          <SentenceList
             of={[operation.aborted, ...operation.legs.map(({ lastError }) => lastError)].flatMap(
               (problem) => problem?.sentence ?? [],
             )}
           />
         </Note>
       ))}
-      <Sentences of={powerSentences(report, ' · ')} />
+      <SentenceList of={powerSentences(report, ' · ')} />
       {!watchedOnly && (
         <div class="row">
           {(['on', 'off', 'cycle'] as const).map((goal) => (

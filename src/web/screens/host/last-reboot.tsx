@@ -1,37 +1,42 @@
 import type { Reboot, Reboots } from '../../../api/reboots.ts'
 import { localTime } from '../../../api/words/format.ts'
-import { confidenceSuffix, describeAlternativeCauses, downtimeSuffix, SOURCES } from '../../../api/words/why.ts'
+import {
+  confidenceSuffix,
+  describeAlternativeCauses,
+  downtimeSuffix,
+  LOG_SOURCE_LABELS,
+} from '../../../api/words/why.ts'
 import { ADVICE } from '../../../core/reboots/advice.ts'
-import { isExpected, severityOf } from '../../../core/reboots/weight.ts'
-import { path } from '../../data/call.ts'
-import { Card, Facts } from '../../parts/card.tsx'
-import { Fetched, useFetch } from '../../parts/fetched.tsx'
+import { isExpectedReboot, severityOf } from '../../../core/reboots/weight.ts'
+import { encodedPath } from '../../data/call.ts'
+import { Card, DefinitionList } from '../../parts/card.tsx'
+import { FetchedContent, useFetch } from '../../parts/fetched.tsx'
 import { Badge, SEVERITY_TONE } from '../../parts/tone.tsx'
-import { Sentences } from '../../parts/words.tsx'
+import { SentenceList } from '../../parts/words.tsx'
 
 export function LastReboot({ cluster, node, verdict }: { cluster: string; node: string; verdict: string }) {
-  const known = useFetch<Reboots>(path`/api/v1/nodes/${`${cluster}/${node}`}/reboots`, {
+  const known = useFetch<Reboots>(encodedPath`/api/v1/nodes/${`${cluster}/${node}`}/reboots`, {
     everyMs: 60_000,
     on: verdict,
     slow: true,
   })
   return (
     <Card title="Why it last rebooted">
-      <Fetched from={known}>
+      <FetchedContent from={known}>
         {({ reboots: [last] }) =>
-          last === undefined ? <p class="dim">No reboot is on record.</p> : <Cause reboot={last} />
+          last === undefined ? <p class="dim">No reboot is on record.</p> : <RebootCauseDetails reboot={last} />
         }
-      </Fetched>
+      </FetchedContent>
     </Card>
   )
 }
 
-function Cause({ reboot }: { reboot: Reboot }) {
+function RebootCauseDetails({ reboot }: { reboot: Reboot }) {
   const { cause, began, sentence, lines, missing } = reboot
   return (
     <>
       <p class="row">
-        <Badge tone={isExpected(reboot) ? 'ok' : SEVERITY_TONE[severityOf(reboot)]}>
+        <Badge tone={isExpectedReboot(reboot) ? 'ok' : SEVERITY_TONE[severityOf(reboot)]}>
           {cause}
           {confidenceSuffix(reboot)}
         </Badge>{' '}
@@ -40,12 +45,14 @@ function Cause({ reboot }: { reboot: Reboot }) {
           {downtimeSuffix(reboot)}
         </span>
       </p>
-      <Sentences of={[sentence]} />
+      <SentenceList of={[sentence]} />
       <details>
         <summary>Evidence and advice</summary>
         <div class="tight">
-          {lines.length > 0 && <pre>{lines.map(({ source, text }) => `${SOURCES[source]}: ${text}`).join('\n')}</pre>}
-          <Facts
+          {lines.length > 0 && (
+            <pre>{lines.map(({ source, text }) => `${LOG_SOURCE_LABELS[source]}: ${text}`).join('\n')}</pre>
+          )}
+          <DefinitionList
             rows={[
               ['Could be', describeAlternativeCauses(reboot).join(' ')],
               ['Missing', missing.join('; ')],

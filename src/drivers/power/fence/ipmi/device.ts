@@ -3,8 +3,8 @@ import type { DeviceIdentity, DeviceOutcome, PowerDevice } from '../../../../por
 import {
   type DeviceCall,
   type DeviceProtocol,
-  DONE,
   failed,
+  SUCCESS_OUTCOME,
   type SwitchCommand,
   VerifiedDevice,
 } from '../../verified-device.ts'
@@ -24,14 +24,14 @@ export function createIpmi(name: string, settings: IpmiSettings): PowerDevice {
     readsSlowly: true,
     switchesSlowly: true,
   }
-  return new VerifiedDevice(facts, new Ipmi(settings))
+  return new VerifiedDevice(facts, new IpmiProtocol(settings))
 }
 
 /**
  * Switches power with the fence agent, but reads the state with ipmitool directly. The agent reports no device ID,
  * cannot distinguish a wrong password from a dead BMC, and starts Python for every query.
  */
-class Ipmi implements DeviceProtocol {
+class IpmiProtocol implements DeviceProtocol {
   readonly #settings: IpmiSettings
   readonly #ipmitool: Ipmitool
   #agentHasWorked = false
@@ -55,7 +55,7 @@ class Ipmi implements DeviceProtocol {
   }
 
   switch({ state }: SwitchCommand, { signal }: DeviceCall): Promise<DeviceOutcome<void>> {
-    return this.#agent().send(state, '', signal)
+    return this.#createFenceDevice().send(state, '', signal)
   }
 
   /**
@@ -83,12 +83,12 @@ class Ipmi implements DeviceProtocol {
         `${agent} is missing: install the package fence-agents-ipmilan (Debian 12: fence-agents)`,
       )
     }
-    const checked = this.#agentHasWorked ? DONE : await this.#agent().read('', signal)
+    const checked = this.#agentHasWorked ? SUCCESS_OUTCOME : await this.#createFenceDevice().read('', signal)
     this.#agentHasWorked = checked.ok
     return checked
   }
 
-  #agent(): FenceDevice {
+  #createFenceDevice(): FenceDevice {
     const { agent, ipmitool, address, port, username, password, privilege, timeout } = this.#settings
     const options = {
       ip: address,

@@ -1,10 +1,10 @@
 import { z } from 'zod'
 import { networkAddress, port, secret } from '../../../../config/values.ts'
 import type { PowerDriver } from '../../../../ports/power-device.ts'
-import { slowestCommandMs, timingKeys } from '../../timing.ts'
+import { slowestCommandMs, timingSettings } from '../../timing.ts'
 
 /** The agent splits its command line at spaces and quotes. */
-const program = () => z.string().regex(/^\/[^\s'"\\\0]+$/, 'a full path without spaces or quotes is expected')
+const programPathSchema = () => z.string().regex(/^\/[^\s'"\\\0]+$/, 'a full path without spaces or quotes is expected')
 
 const schema = z.strictObject({
   address: networkAddress().describe('Host name or IP address of the BMC, not of the host.'),
@@ -24,11 +24,13 @@ const schema = z.strictObject({
     .max(17)
     .optional()
     .describe('The IPMI 2.0 cipher suite. By default, suites 3 and 17 are tried.'),
-  agent: program().default('/usr/sbin/fence_ipmilan').describe('The path of fence_ipmilan, which switches the power.'),
-  ipmitool: program()
+  agent: programPathSchema()
+    .default('/usr/sbin/fence_ipmilan')
+    .describe('The path of fence_ipmilan, which switches the power.'),
+  ipmitool: programPathSchema()
     .default('/usr/bin/ipmitool')
     .describe('The path of ipmitool, which reads the power state and is also run by the agent.'),
-  ...timingKeys('15s', '30s'),
+  ...timingSettings('15s', '30s'),
 })
 
 export type IpmiSettings = z.output<typeof schema>

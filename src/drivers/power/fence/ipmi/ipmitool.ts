@@ -11,10 +11,11 @@ import type { IpmiSettings } from './driver.ts'
  */
 const DEFAULT_CIPHERS = [3, 17]
 const MAX_PASSWORD_BYTES = 20
-const LACKS_PRIVILEGE = 'its user lacks the privilege to control power, or the cipher suite is limited to a lower one'
+const INSUFFICIENT_PRIVILEGE_MESSAGE =
+  'its user lacks the privilege to control power, or the cipher suite is limited to a lower one'
 
 /** The error messages that ipmitool 1.8.19 prints with `-v`. It exits with 1 for all of them. */
-const FAILURES: readonly (readonly [RegExp, DeviceErrorCode, string])[] = [
+const KNOWN_ERRORS: readonly (readonly [RegExp, DeviceErrorCode, string])[] = [
   [/RAKP 2 HMAC is invalid/, 'credentials-refused', 'it refuses the password'],
   [/unauthorized name/, 'credentials-refused', 'it does not know the username'],
   [/insufficient resources/, 'refused', 'it has no free session'],
@@ -24,7 +25,11 @@ const FAILURES: readonly (readonly [RegExp, DeviceErrorCode, string])[] = [
     'protocol-unsupported',
     'it refuses the cipher suite: set cipher to one that is enabled in the BMC',
   ],
-  [/(?:unauthorized|invalid) role|Privilege Level to \w+ failed:/, 'credentials-refused', LACKS_PRIVILEGE],
+  [
+    /(?:unauthorized|invalid) role|Privilege Level to \w+ failed:/,
+    'credentials-refused',
+    INSUFFICIENT_PRIVILEGE_MESSAGE,
+  ],
   [
     /Get Auth Capabilities error|no response from RAKP/,
     'unreachable',
@@ -41,13 +46,16 @@ const FAILURES: readonly (readonly [RegExp, DeviceErrorCode, string])[] = [
 
 /** Reports whether another cipher suite might work. A BMC limits the privilege level separately for each suite. */
 function mayNeedOtherCipher(answer: DeviceOutcome<string>): boolean {
-  return !answer.ok && (answer.error.code === 'protocol-unsupported' || answer.error.sentence === LACKS_PRIVILEGE)
+  return (
+    !answer.ok &&
+    (answer.error.code === 'protocol-unsupported' || answer.error.sentence === INSUFFICIENT_PRIVILEGE_MESSAGE)
+  )
 }
 
 /** Queries a BMC with ipmitool and detects its cipher suite. The password is passed in the environment. */
 export class Ipmitool {
   readonly #settings: IpmiSettings
-  readonly #pause = new LoginBackoff(() => performance.now())
+  readonly #loginBackoff = new LoginBackoff(() => performance.now())
   /** The cipher suite that worked most recently. */
   cipher: number
 
@@ -65,7 +73,7 @@ export class Ipmitool {
         `the password is longer than the ${MAX_PASSWORD_BYTES} bytes that IPMI allows`,
       )
     }
-    const paused = this.#pause.holds(password)
+    const paused = this.#loginBackoff.holds(password)
     if (paused !== undefined) return failed('credentials-refused', paused)
     let answer = await this.#run(command, password, signal)
     if (this.#settings.cipher === undefined && mayNeedOtherCipher(answer)) {
@@ -75,8 +83,8 @@ export class Ipmitool {
       if (!second.ok && second.error.code === 'protocol-unsupported') this.cipher = first
       else answer = second
     }
-    if (answer.ok) this.#pause.accepted()
-    else if (answer.error.code === 'credentials-refused') this.#pause.refused(password)
+    if (answer.ok) this.#loginBackoff.accepted()
+    else if (answer.error.code === 'credentials-refused') this.#loginBackoff.refused(password)
     return answer
   }
 
@@ -117,7 +125,7 @@ export class Ipmitool {
       )
     }
     if (run.end.kind === 'exited' && run.end.exitCode === 0) return { ok: true, value: run.stdout }
-    const known = FAILURES.find(([words]) => words.test(run.stderr))
+    const known = KNOWN_ERRORS.find(([words]) => words.test(run.stderr))
     return known === undefined
       ? failed('agent-failed', `ipmitool failed: ${lastOutputLine(run, [password])}`)
       : failed(known[1], known[2])

@@ -1,4 +1,4 @@
-import type { DeviceOutcome, DeviceSetup, FoundDevice, SearchedNetwork } from '../../../../ports/power-device.ts'
+import type { DeviceOutcome, DeviceSetup, DiscoveryNetwork, FoundDevice } from '../../../../ports/power-device.ts'
 import { searchByUdp } from '../../udp-search.ts'
 import { failed } from '../../verified-device.ts'
 
@@ -8,8 +8,8 @@ import { failed } from '../../verified-device.ts'
  */
 const PING = Buffer.from('0600ff06000011be80000000', 'hex')
 const PONG = Buffer.from('06000011be40', 'hex')
-const ENTITIES_AT = 20
-const HAS_IPMI = 0x80
+const SUPPORTED_ENTITIES_OFFSET = 20
+const IPMI_SUPPORTED_FLAG = 0x80
 
 export const setup: DeviceSetup = {
   name: 'bmc',
@@ -34,7 +34,7 @@ export const setup: DeviceSetup = {
 }
 
 export function pingBmcs(
-  { bindAddress, broadcastAddress, waitMs }: Pick<SearchedNetwork, 'bindAddress' | 'broadcastAddress' | 'waitMs'>,
+  { bindAddress, broadcastAddress, waitMs }: Pick<DiscoveryNetwork, 'bindAddress' | 'broadcastAddress' | 'waitMs'>,
   port = 623,
 ): Promise<DeviceOutcome<readonly FoundDevice[]>> {
   return searchByUdp({
@@ -45,7 +45,8 @@ export function pingBmcs(
     questions: [{ port, datagram: PING }],
     read(datagram, { address }): FoundDevice[] {
       if (!datagram.subarray(3, 9).equals(PONG)) return []
-      if ((datagram[ENTITIES_AT] ?? 0) & HAS_IPMI) return [{ address, model: 'BMC', protocol: 'IPMI' }]
+      if ((datagram[SUPPORTED_ENTITIES_OFFSET] ?? 0) & IPMI_SUPPORTED_FLAG)
+        return [{ address, model: 'BMC', protocol: 'IPMI' }]
       return [{ address, model: 'management controller', protocol: 'ASF', unusable: 'it does not offer IPMI' }]
     },
   })

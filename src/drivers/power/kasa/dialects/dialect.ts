@@ -6,7 +6,7 @@ export type JsonObject = Readonly<Record<string, unknown>>
 export type ChildTarget = { readonly kind: 'child'; readonly childId: string }
 
 /** The target of a command. `plug` is a device that reported a single relay and no children. */
-export type Target = ChildTarget | { readonly kind: 'plug' }
+export type OutletTarget = ChildTarget | { readonly kind: 'plug' }
 
 /** A parsed reply. `refused` is an error from the device, and `busy` is an error that a new session may avoid. */
 export type ParsedReply =
@@ -53,7 +53,7 @@ export type Outlet = {
   readonly state: OutletReading['state']
   readonly alias?: string
   readonly faults?: OutletReading['faults']
-  readonly target: Target
+  readonly target: OutletTarget
 }
 
 export type Sysinfo = {
@@ -68,7 +68,7 @@ export type Sysinfo = {
 
 export type SendRequestFn = (message: Message) => Promise<Result<JsonObject>>
 
-export type Meter = { message(target: Target): Message; watts(answer: JsonObject): number | undefined }
+export type Meter = { message(target: OutletTarget): Message; watts(answer: JsonObject): number | undefined }
 
 /** The JSON protocol of a family of devices, independent of the transport. */
 export type Dialect = {
@@ -76,14 +76,14 @@ export type Dialect = {
   greeting(): Message
   /** Parses the device's description and requests any details that it lacks. */
   describe(answer: JsonObject, ask: SendRequestFn): Promise<Result<Sysinfo>>
-  relay(target: Target, state: 'on' | 'off'): Message
+  relay(target: OutletTarget, state: 'on' | 'off'): Message
   /** The methods for reading watts, starting with the most precise. */
   readonly meters: readonly Meter[]
   readonly timers: {
-    clear(target: Target): Message
+    clear(target: OutletTarget): Message
     /** Returns the request for a rule that turns the outlet on after `seconds`. An outlet holds one rule. */
-    add(target: Target, seconds: number): Message
-    list(target: Target): Message
+    add(target: OutletTarget, seconds: number): Message
+    list(target: OutletTarget): Message
     /** Reports whether the list has an active rule that turns the outlet on, or undefined if that is unclear. */
     turnsOn(list: JsonObject): boolean | undefined
     /** The error codes for adding a timer that may mean that the outlet already has one. */

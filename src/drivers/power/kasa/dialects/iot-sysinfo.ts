@@ -25,21 +25,21 @@ const isChildId = (id: string): boolean => CHILD_ID.test(id)
  */
 const STRIP_MODEL = /^(?:HS107|HS300|KP200|KP303|KP400|EP40)/i
 
-const text = z.string().optional().catch(undefined)
+const optionalText = z.string().optional().catch(undefined)
 
-const shape = z.looseObject({
+const sysinfoSchema = z.looseObject({
   deviceId: z.string().regex(/^[0-9A-Za-z_-]{1,128}$/),
-  model: text,
-  hw_ver: text,
-  sw_ver: text,
-  alias: text,
-  feature: text,
+  model: optionalText,
+  hw_ver: optionalText,
+  sw_ver: optionalText,
+  alias: optionalText,
+  feature: optionalText,
   child_num: z.number().optional().catch(undefined),
-  children: z.array(z.looseObject({ id: z.string(), alias: text, state: z.unknown().optional() })).optional(),
+  children: z.array(z.looseObject({ id: z.string(), alias: optionalText, state: z.unknown().optional() })).optional(),
   relay_state: z.unknown().optional(),
 })
 
-type Shape = z.infer<typeof shape>
+type RawSysinfo = z.infer<typeof sysinfoSchema>
 
 const stateOf = (value: unknown): OutletReading['state'] => (value === 1 ? 'on' : value === 0 ? 'off' : 'unknown')
 
@@ -48,13 +48,13 @@ const stateOf = (value: unknown): OutletReading['state'] => (value === 1 ? 'on' 
  * complete list of distinct children) and lenient about the rest. Outlets are numbered from 0.
  */
 export function parseSysinfo(answer: unknown): ParsedSysinfo {
-  const parsed = shape.safeParse(answer)
+  const parsed = sysinfoSchema.safeParse(answer)
   if (!parsed.success) {
     const path = parsed.error.issues[0]?.path.join('.') ?? ''
     return { ok: false, odd: `its get_sysinfo has no usable ${path === '' ? 'content' : path}` }
   }
   const info = parsed.data
-  const outlets = (info.children?.length ?? 0) > 0 ? stripOutlets(info) : plugOutlet(info)
+  const outlets = (info.children?.length ?? 0) > 0 ? parseStripOutlets(info) : parsePlugOutlet(info)
   if (typeof outlets === 'string') return { ok: false, odd: outlets }
   const firmware = [info.hw_ver, info.sw_ver].filter((part) => part !== undefined).join(' / ')
   const value: Sysinfo = {
@@ -68,7 +68,7 @@ export function parseSysinfo(answer: unknown): ParsedSysinfo {
   return { ok: true, value }
 }
 
-function stripOutlets(info: Shape): Outlet[] | string {
+function parseStripOutlets(info: RawSysinfo): Outlet[] | string {
   const children = info.children ?? []
   if (info.child_num !== undefined && info.child_num !== children.length) {
     return `its get_sysinfo announces ${info.child_num} children and lists ${children.length}`
@@ -78,7 +78,7 @@ function stripOutlets(info: Shape): Outlet[] | string {
   if (new Set(addressed.map(({ target }) => target.childId)).size !== children.length) {
     return 'its get_sysinfo lists a child twice'
   }
-  return inSlotOrder(addressed).map(({ child, target }, index) => ({
+  return sortBySocketNumber(addressed).map(({ child, target }, index) => ({
     outlet: String(index),
     state: stateOf(child.state),
     ...aliasField(child.alias),
@@ -87,7 +87,7 @@ function stripOutlets(info: Shape): Outlet[] | string {
 }
 
 /** Sorts children by the socket number at the end of their IDs, if all have one, because the list order may vary. */
-function inSlotOrder<T extends { readonly target: { readonly childId: string } }>(
+function sortBySocketNumber<T extends { readonly target: { readonly childId: string } }>(
   children: readonly T[],
 ): readonly T[] {
   const bySlot = new Map(children.map((child) => [child.target.childId.slice(-2), child]))
@@ -95,7 +95,7 @@ function inSlotOrder<T extends { readonly target: { readonly childId: string } }
   return ordered.every((child) => child !== undefined) ? ordered : children
 }
 
-function plugOutlet(info: Shape): Outlet[] | string {
+function parsePlugOutlet(info: RawSysinfo): Outlet[] | string {
   const { model = '', child_num: childNum = 0 } = info
   if (childNum > 0 || STRIP_MODEL.test(model)) return 'its get_sysinfo omits the outlets of the strip'
   if (info.relay_state === undefined) return 'its get_sysinfo has neither children nor a relay_state'

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { parseJsonObject } from '../../../../core/json.ts'
 import { sanitizeText } from './dialect.ts'
-import { addTimerMessage, holdsTurnOnRule, meterMessage, parseWatts, relayMessage, sysinfoMessage } from './iot.ts'
+import { addTimerMessage, hasTurnOnRule, meterMessage, parseWatts, relayMessage, sysinfoMessage } from './iot.ts'
 import { childTarget, parseSysinfo } from './iot-sysinfo.ts'
 
 const deviceId = '8006AAAABBBBCCCCDDDDEEEEFFFF00001111AB12'
@@ -148,11 +148,11 @@ describe('replies', () => {
   })
 
   test('only an enabled turn-on rule counts as a timer', () => {
-    expect(holdsTurnOnRule({ rule_list: [{ enable: 1, act: 1 }] })).toBe(true)
-    expect(holdsTurnOnRule({ rule_list: [{ enable: 0, act: 1 }] })).toBe(false)
-    expect(holdsTurnOnRule({ rule_list: [{ enable: 1, act: 0 }] })).toBe(false)
-    expect(holdsTurnOnRule({ rule_list: [] })).toBe(false)
-    expect(holdsTurnOnRule({})).toBeUndefined()
+    expect(hasTurnOnRule({ rule_list: [{ enable: 1, act: 1 }] })).toBe(true)
+    expect(hasTurnOnRule({ rule_list: [{ enable: 0, act: 1 }] })).toBe(false)
+    expect(hasTurnOnRule({ rule_list: [{ enable: 1, act: 0 }] })).toBe(false)
+    expect(hasTurnOnRule({ rule_list: [] })).toBe(false)
+    expect(hasTurnOnRule({})).toBeUndefined()
   })
 
   test('only JSON objects are accepted as replies', () => {

@@ -6,23 +6,23 @@ import {
   failed,
   type JsonObject,
   type Message,
+  type OutletTarget,
   type ParsedReply,
   sanitizeText,
-  type Target,
   unsupportedTypeReason,
   wattsOf,
 } from './dialect.ts'
 import { parseSysinfo } from './iot-sysinfo.ts'
 
 /** These codes mean `module not support`, `member not support` and `entry not exist` (an unknown child). */
-const CODE_OF: Readonly<Record<number, DeviceErrorCode>> = {
+const DEVICE_ERROR_BY_CODE: Readonly<Record<number, DeviceErrorCode>> = {
   [-1]: 'not-supported',
   [-2]: 'not-supported',
   [-14]: 'no-such-outlet',
 }
 
-function message(
-  target: Target | 'device',
+function buildMessage(
+  target: OutletTarget | 'device',
   module: 'system' | 'emeter' | 'count_down',
   method: string,
   parameters: object,
@@ -36,38 +36,43 @@ function message(
   return { text: JSON.stringify(whole), changes, read: (reply) => parseReply({ module, method, changes }, reply) }
 }
 
-export const sysinfoMessage = (): Message => message('device', 'system', 'get_sysinfo', {}, false)
+export const sysinfoMessage = (): Message => buildMessage('device', 'system', 'get_sysinfo', {}, false)
 
 /**
  * Builds a switch command. A strip may switch every outlet if the `context` field is missing, so the field is omitted
  * only for a device that is known to be a single plug.
  */
-export function relayMessage(target: Target, state: 'on' | 'off'): Message {
-  const built = message(target, 'system', 'set_relay_state', { state: state === 'on' ? 1 : 0 }, true)
+export function relayMessage(target: OutletTarget, state: 'on' | 'off'): Message {
+  const built = buildMessage(target, 'system', 'set_relay_state', { state: state === 'on' ? 1 : 0 }, true)
   assert(target.kind === 'plug' || built.text.startsWith(`{"context":{"child_ids":["${target.childId}"]}`))
   return built
 }
 
-export const meterMessage = (target: Target): Message => message(target, 'emeter', 'get_realtime', {}, false)
+export const meterMessage = (target: OutletTarget): Message => buildMessage(target, 'emeter', 'get_realtime', {}, false)
 
-export const addTimerMessage = (target: Target, seconds: number): Message =>
-  message(target, 'count_down', 'add_rule', { enable: 1, delay: seconds, act: 1, name: 'restore' }, true)
+export const addTimerMessage = (target: OutletTarget, seconds: number): Message =>
+  buildMessage(target, 'count_down', 'add_rule', { enable: 1, delay: seconds, act: 1, name: 'restore' }, true)
 
-const record = z.record(z.string(), z.unknown())
-const failing = z.looseObject({
+const recordSchema = z.record(z.string(), z.unknown())
+const errorReplySchema = z.looseObject({
   err_code: z.number().refine((code) => code !== 0),
   err_msg: z.unknown().optional(),
 })
 
 /** Extracts the method's result from a reply, or the nearest error that encloses it. */
 function parseReply(message: { module: string; method: string; changes: boolean }, reply: JsonObject): ParsedReply {
-  const module = record.safeParse(reply[message.module]).data
-  const method = record.safeParse(module?.[message.method]).data
+  const module = recordSchema.safeParse(reply[message.module]).data
+  const method = recordSchema.safeParse(module?.[message.method]).data
   for (const level of [method, module, reply]) {
-    const error = failing.safeParse(level).data
+    const error = errorReplySchema.safeParse(level).data
     if (error !== undefined) {
       const words = typeof error.err_msg === 'string' ? sanitizeText(error.err_msg) : ''
-      return { kind: 'refused', code: CODE_OF[error.err_code] ?? 'refused', errorCode: error.err_code, words }
+      return {
+        kind: 'refused',
+        code: DEVICE_ERROR_BY_CODE[error.err_code] ?? 'refused',
+        errorCode: error.err_code,
+        words,
+      }
     }
   }
   if (method === undefined) {
@@ -90,18 +95,18 @@ export function parseWatts(answer: JsonObject): number | undefined {
   return wattsOf(answer.power_mw, 1000) ?? wattsOf(answer.power, 1)
 }
 
-const rules = z.looseObject({
+const ruleListSchema = z.looseObject({
   rule_list: z.array(z.looseObject({ enable: z.number().optional(), act: z.number().optional() })),
 })
 
 /** Reports whether a reply to `count_down.get_rules` has an active turn-on rule, or undefined if that is unclear. */
-export function holdsTurnOnRule(answer: JsonObject): boolean | undefined {
-  const list = rules.safeParse(answer).data?.rule_list
+export function hasTurnOnRule(answer: JsonObject): boolean | undefined {
+  const list = ruleListSchema.safeParse(answer).data?.rule_list
   return list?.some((rule) => rule.enable !== 0 && rule.act === 1)
 }
 
 /** The JSON protocol of the original Kasa devices, such as the HS300. */
-export const iot: Dialect = {
+export const iotDialect: Dialect = {
   greeting: sysinfoMessage,
   async describe(answer) {
     const parsed = parseSysinfo(answer)
@@ -113,10 +118,10 @@ export const iot: Dialect = {
   relay: relayMessage,
   meters: [{ message: meterMessage, watts: parseWatts }],
   timers: {
-    clear: (target) => message(target, 'count_down', 'delete_all_rules', {}, true),
+    clear: (target) => buildMessage(target, 'count_down', 'delete_all_rules', {}, true),
     add: addTimerMessage,
-    list: (target) => message(target, 'count_down', 'get_rules', {}, false),
-    turnsOn: holdsTurnOnRule,
+    list: (target) => buildMessage(target, 'count_down', 'get_rules', {}, false),
+    turnsOn: hasTurnOnRule,
     fullCodes: [-10],
   },
 }

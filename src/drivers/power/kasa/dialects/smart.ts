@@ -10,12 +10,12 @@ import {
   type Message,
   type Meter,
   type Outlet,
+  type OutletTarget,
   type ParsedReply,
   type Result,
   type SendRequestFn,
   type Sysinfo,
   sanitizeText,
-  type Target,
   unsupportedTypeReason,
   wattsOf,
 } from './dialect.ts'
@@ -46,7 +46,7 @@ const STRIP_MODEL = /^(?:P2\d\d|P3\d\d|P400|EP40|HS300|KP303|KS240|TP25)/i
 
 const TERMINAL_UUID = randomBytes(16).toString('base64')
 
-function message(target: Target | 'device', method: string, params?: object, changes = false): Message {
+function buildMessage(target: OutletTarget | 'device', method: string, params?: object, changes = false): Message {
   const isChild = target !== 'device' && target.kind === 'child'
   const call = isChild
     ? { method: 'control_child', params: { device_id: target.childId, requestData: { method, params } } }
@@ -74,30 +74,38 @@ function parseReply(reply: unknown, method: string): ParsedReply {
   return { kind: 'refused', code, errorCode, words: ERROR_TEXTS[errorCode] ?? '' }
 }
 
-const text = z.string().optional().catch(undefined)
+const optionalText = z.string().optional().catch(undefined)
 
-const relay = z.object({
+const relaySchema = z.object({
   device_id: z.string().regex(/^[\w-]{1,128}$/),
   device_on: z.unknown().optional(),
-  nickname: text.transform((encoded) => Buffer.from(encoded ?? '', 'base64').toString()),
+  nickname: optionalText.transform((encoded) => Buffer.from(encoded ?? '', 'base64').toString()),
   overheated: z.unknown().optional(),
-  overheat_status: text,
-  overcurrent_status: text,
-  power_protection_status: text,
-  auto_off_status: text,
+  overheat_status: optionalText,
+  overcurrent_status: optionalText,
+  power_protection_status: optionalText,
+  auto_off_status: optionalText,
   default_states: z
-    .object({ type: text, state: z.object({ on: z.unknown() }) })
+    .object({ type: optionalText, state: z.object({ on: z.unknown() }) })
     .optional()
     .catch(undefined),
 })
-const deviceInfo = relay.extend({ type: text, model: text, hw_ver: text, fw_ver: text })
-const child = relay.extend({ position: z.int().optional() })
-const childPage = z.object({ sum: z.int().min(1).max(MAX_CHILDREN), child_device_list: z.array(child).min(1) })
+const deviceInfoSchema = relaySchema.extend({
+  type: optionalText,
+  model: optionalText,
+  hw_ver: optionalText,
+  fw_ver: optionalText,
+})
+const childSchema = relaySchema.extend({ position: z.int().optional() })
+const childListPageSchema = z.object({
+  sum: z.int().min(1).max(MAX_CHILDREN),
+  child_device_list: z.array(childSchema).min(1),
+})
 
-type Child = z.output<typeof child>
+type Child = z.output<typeof childSchema>
 
 /** Returns the outlet's faults. Any status other than `normal` counts, including the `cooldown` after overheating. */
-function faultsOf(info: z.output<typeof relay>): Outlet['faults'] {
+function faultsOf(info: z.output<typeof relaySchema>): Outlet['faults'] {
   const isRaised = (status = 'normal') => status !== 'normal'
   const isHot = info.overheated === true || isRaised(info.overheat_status)
   const isOverloaded = isRaised(info.overcurrent_status) || isRaised(info.power_protection_status)
@@ -109,14 +117,14 @@ function faultsOf(info: z.output<typeof relay>): Outlet['faults'] {
   })
 }
 
-function outletOf(info: z.output<typeof relay>, index: number, target: Target): Outlet {
+function outletOf(info: z.output<typeof relaySchema>, index: number, target: OutletTarget): Outlet {
   const { device_on: on, nickname } = info
   const state = on === true ? 'on' : on === false ? 'off' : 'unknown'
   return { outlet: String(index), state, ...aliasField(nickname), faults: faultsOf(info), target }
 }
 
-async function describe(answer: JsonObject, ask: SendRequestFn): Promise<Result<Sysinfo>> {
-  const info = deviceInfo.safeParse(answer).data
+async function describeDevice(answer: JsonObject, ask: SendRequestFn): Promise<Result<Sysinfo>> {
+  const info = deviceInfoSchema.safeParse(answer).data
   if (info === undefined) return failed('malformed-answer', 'its get_device_info has no usable device_id')
   const why = info.type === undefined ? undefined : unsupportedTypeReason(info.type)
   if (why !== undefined) return failed('not-supported', why)
@@ -125,24 +133,24 @@ async function describe(answer: JsonObject, ask: SendRequestFn): Promise<Result<
   const isPlug = info.device_on !== undefined && !STRIP_MODEL.test(model)
   const outlets: Result<Outlet[]> = isPlug
     ? { ok: true, value: [outletOf(info, 0, { kind: 'plug' })] }
-    : await stripOutlets(ask)
+    : await fetchStripOutlets(ask)
   if (!outlets.ok) return outlets
   const firmware = sanitizeText([info.hw_ver, info.fw_ver].filter(Boolean).join(' / ')) || undefined
   return { ok: true, value: { deviceId: info.device_id, model, firmware, metered: true, outlets: outlets.value } }
 }
 
-async function stripOutlets(ask: SendRequestFn): Promise<Result<Outlet[]>> {
+async function fetchStripOutlets(ask: SendRequestFn): Promise<Result<Outlet[]>> {
   const children: Child[] = []
   let sum = 1
   while (children.length < sum) {
-    const asked = await ask(message('device', 'get_child_device_list', { start_index: children.length }))
+    const asked = await ask(buildMessage('device', 'get_child_device_list', { start_index: children.length }))
     if (!asked.ok) return asked
-    const page = childPage.safeParse(asked.value).data
+    const page = childListPageSchema.safeParse(asked.value).data
     if (page === undefined) return failed('malformed-answer', 'its list of outlets is incomplete or unreadable')
     children.push(...page.child_device_list)
     sum = page.sum
   }
-  const ordered = children.length === sum ? inSocketOrder(children) : undefined
+  const ordered = children.length === sum ? sortBySocketNumber(children) : undefined
   if (ordered === undefined) return failed('malformed-answer', 'its list of outlets does not name each exactly once')
   return {
     ok: true,
@@ -154,7 +162,7 @@ async function stripOutlets(ask: SendRequestFn): Promise<Result<Outlet[]>> {
  * Sorts the outlets by their one-based `position`, because a firmware update reversed the order in which the P300 lists
  * them. The KS240 reports no positions, so its outlets are sorted by ID.
  */
-function inSocketOrder(children: readonly Child[]): Child[] | undefined {
+function sortBySocketNumber(children: readonly Child[]): Child[] | undefined {
   if (new Set(children.map(({ device_id: id }) => id)).size !== children.length) return undefined
   if (children.every(({ position }) => position === undefined)) {
     return children.toSorted((one, other) => (one.device_id < other.device_id ? -1 : 1))
@@ -163,31 +171,32 @@ function inSocketOrder(children: readonly Child[]): Child[] | undefined {
   return ordered.every((one) => one !== undefined) ? ordered : undefined
 }
 
-const meter = (method: string, field: string, unitsPerWatt: number): Meter => ({
-  message: (target) => message(target, method),
+const createMeter = (method: string, field: string, unitsPerWatt: number): Meter => ({
+  message: (target) => buildMessage(target, method),
   watts: (answer) => wattsOf(answer[field], unitsPerWatt),
 })
 
-const rules = z.object({
+const ruleListSchema = z.object({
   rule_list: z.array(z.object({ enable: z.boolean(), desired_states: z.object({ on: z.boolean() }) })),
 })
 
 /** The JSON protocol of Tapo and newer Kasa devices. */
-export const smart: Dialect = {
-  greeting: () => message('device', 'get_device_info'),
-  describe,
-  relay: (target, state) => message(target, 'set_device_info', { device_on: state === 'on' }, true),
+export const smartDialect: Dialect = {
+  greeting: () => buildMessage('device', 'get_device_info'),
+  describe: describeDevice,
+  relay: (target, state) => buildMessage(target, 'set_device_info', { device_on: state === 'on' }, true),
   meters: [
-    meter('get_emeter_data', 'power_mw', 1000),
-    meter('get_energy_usage', 'current_power', 1000),
-    meter('get_current_power', 'current_power', 1),
+    createMeter('get_emeter_data', 'power_mw', 1000),
+    createMeter('get_energy_usage', 'current_power', 1000),
+    createMeter('get_current_power', 'current_power', 1),
   ],
   timers: {
-    clear: (target) => message(target, 'remove_countdown_rules', { remove_all: true }, true),
+    clear: (target) => buildMessage(target, 'remove_countdown_rules', { remove_all: true }, true),
     add: (target, delay) =>
-      message(target, 'add_countdown_rule', { delay, desired_states: { on: true }, enable: true }, true),
-    list: (target) => message(target, 'get_countdown_rules', { start_index: 0 }),
-    turnsOn: (list) => rules.safeParse(list).data?.rule_list.some((rule) => rule.enable && rule.desired_states.on),
+      buildMessage(target, 'add_countdown_rule', { delay, desired_states: { on: true }, enable: true }, true),
+    list: (target) => buildMessage(target, 'get_countdown_rules', { start_index: 0 }),
+    turnsOn: (list) =>
+      ruleListSchema.safeParse(list).data?.rule_list.some((rule) => rule.enable && rule.desired_states.on),
     fullCodes: [-1802, -1901, -1902],
   },
 }

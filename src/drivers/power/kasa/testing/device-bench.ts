@@ -12,7 +12,7 @@ export const PASSWORD = 'sesame-open'
  * The fixture of one test: a scripted device and its clients. `monoMs` is the clients' fake clock, so they never really
  * sleep.
  */
-export type DeviceBench = {
+export type DeviceFixture = {
   device: ScriptedDevice
   clients: KasaDevice[]
   slept: number[]
@@ -24,8 +24,8 @@ export type DeviceBench = {
 export const signal = () => new AbortController().signal
 
 /** Sets up a fresh fixture before each test in the calling file and closes it afterwards. */
-export function deviceBench(): DeviceBench {
-  const bench = {} as DeviceBench
+export function useDeviceFixture(): DeviceFixture {
+  const bench = {} as DeviceFixture
   beforeEach(async () => {
     process.env.KASA_TEST_PASSWORD = PASSWORD
     Object.assign(bench, {
@@ -44,7 +44,7 @@ export function deviceBench(): DeviceBench {
   return bench
 }
 
-export function connect(bench: DeviceBench, more: Partial<KasaSettings> = {}): KasaDevice {
+export function connect(bench: DeviceFixture, more: Partial<KasaSettings> = {}): KasaDevice {
   const settings: KasaSettings = {
     address: '127.0.0.1',
     port: bench.device.httpPort,
@@ -68,16 +68,16 @@ export function connect(bench: DeviceBench, more: Partial<KasaSettings> = {}): K
 }
 
 /** Returns the error of an outcome that must have failed, and asserts that its message contains no secret. */
-export function failure<T>(outcome: DeviceOutcome<T>) {
+export function expectFailure<T>(outcome: DeviceOutcome<T>) {
   if (outcome.ok) throw new TypeError('a failure was expected')
   expect(outcome.error.sentence).not.toContain(PASSWORD)
   expect(outcome.error.sentence).not.toContain('user@example.com')
   return outcome.error
 }
 
-export const relayMessages = ({ device }: DeviceBench) =>
+export const relayMessages = ({ device }: DeviceFixture) =>
   device.asked.filter((message) => JSON.stringify(message).includes('set_relay_state')) as { context?: object }[]
 
 /** Returns the switch commands that named no outlet. A strip must never receive one. */
-export const withoutContext = (bench: DeviceBench) =>
+export const commandsWithoutOutlet = (bench: DeviceFixture) =>
   relayMessages(bench).filter(({ context }) => context === undefined)

@@ -45,9 +45,9 @@ export class ScriptedDevice {
   httpPort = 0
   legacyPort = 0
   handshakes = 0
-  legacyAsked = 0
-  readonly #script = new Map<Stage, (ScriptedFault | 'ok')[]>()
-  readonly #always = new Map<Stage, ScriptedFault>()
+  legacyRequestCount = 0
+  readonly #queuedFaults = new Map<Stage, (ScriptedFault | 'ok')[]>()
+  readonly #permanentFaults = new Map<Stage, ScriptedFault>()
   readonly #sockets = new Set<Socket>()
   #http: HttpServer | undefined
   #legacy: TcpServer | undefined
@@ -63,11 +63,11 @@ export class ScriptedDevice {
 
   /** Queues the behaviour for the next messages of a stage, in order. */
   script(stage: Stage, ...deeds: (ScriptedFault | 'ok')[]): void {
-    this.#script.set(stage, [...(this.#script.get(stage) ?? []), ...deeds])
+    this.#queuedFaults.set(stage, [...(this.#queuedFaults.get(stage) ?? []), ...deeds])
   }
 
-  always(stage: Stage, deed: ScriptedFault): void {
-    this.#always.set(stage, deed)
+  alwaysFail(stage: Stage, deed: ScriptedFault): void {
+    this.#permanentFaults.set(stage, deed)
   }
 
   stripSysinfo(): Json {
@@ -120,7 +120,7 @@ export class ScriptedDevice {
   }
 
   #nextFault(stage: Stage): ScriptedFault | 'ok' {
-    return this.#script.get(stage)?.shift() ?? this.#always.get(stage) ?? 'ok'
+    return this.#queuedFaults.get(stage)?.shift() ?? this.#permanentFaults.get(stage) ?? 'ok'
   }
 
   async #onHttp(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -198,7 +198,7 @@ export class ScriptedDevice {
       received = Buffer.concat([received, chunk])
       const frame = readFrame(received, 65_536)
       if (frame.kind !== 'complete') return
-      this.legacyAsked += 1
+      this.legacyRequestCount += 1
       const deed = this.#nextFault('legacy')
       const reply = xorFrame(this.#execute(frame.text))
       if (deed === 'no-reply') return
@@ -207,11 +207,11 @@ export class ScriptedDevice {
       else if (deed === 'cut') socket.end(reply.subarray(0, reply.length >> 1))
       else if (deed === 'not-json') socket.end(xorFrame('no { json'))
       else if (deed === 'doubled') socket.end(Buffer.concat([reply, reply]))
-      else this.#inPieces(socket, reply)
+      else this.#writeInPieces(socket, reply)
     })
   }
 
-  #inPieces(socket: Socket, reply: Buffer): void {
+  #writeInPieces(socket: Socket, reply: Buffer): void {
     socket.setNoDelay(true)
     const [first, second] = [reply.subarray(0, 3), reply.subarray(3)]
     socket.write(first, () => setImmediate(() => socket.write(second)))
@@ -220,10 +220,10 @@ export class ScriptedDevice {
   #execute(text: string): string {
     const message = JSON.parse(text) as Json
     this.asked.push(message)
-    return JSON.stringify(this.answer(message) ?? this.#defaultAnswer(message))
+    return JSON.stringify(this.answer(message) ?? this.#defaultReply(message))
   }
 
-  #defaultAnswer(message: Json): Json {
+  #defaultReply(message: Json): Json {
     const { context, system, emeter, count_down: countDown } = message as Record<string, Json | undefined>
     const ids = context?.child_ids as string[] | undefined
     const index = ids === undefined ? -1 : Number(ids[0]?.slice(-2))

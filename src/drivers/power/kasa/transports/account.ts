@@ -2,26 +2,26 @@ import { type Secret, SecretMissing } from '../../../../config/secret.ts'
 
 export type Credentials = { readonly username: string; readonly password: string }
 
-export const TAPO_DEFAULT: Credentials = { username: 'test@tp-link.net', password: 'test' }
+export const TAPO_DEFAULT_ACCOUNT: Credentials = { username: 'test@tp-link.net', password: 'test' }
 
 /** These accounts are tried after the configured one, because cloud-bound devices have been seen to revert to them. */
-const DEFAULTS: readonly Credentials[] = [
+const DEFAULT_ACCOUNTS: readonly Credentials[] = [
   { username: 'kasa@tp-link.net', password: 'kasaSetup' },
-  TAPO_DEFAULT,
+  TAPO_DEFAULT_ACCOUNT,
   { username: '', password: '' },
 ]
 
 /** With three capitalizations per word, this allows 243 candidates, which take a few milliseconds to hash. */
-const MAX_VARIED_WORDS = 5
+const MAX_RECAPITALIZED_WORDS = 5
 
-type Configured = { readonly username?: string | Secret | undefined; readonly password?: Secret | undefined }
+type ConfiguredAccount = { readonly username?: string | Secret | undefined; readonly password?: Secret | undefined }
 
 /** The configured TP-Link account. Its secrets are read each time they are used. */
 export class Account {
-  readonly #configured: Configured
+  readonly #configured: ConfiguredAccount
   #acceptedName: string | undefined
 
-  constructor(configured: Configured) {
+  constructor(configured: ConfiguredAccount) {
     this.#configured = configured
   }
 
@@ -43,8 +43,8 @@ export class Account {
    */
   *candidates(): Generator<Credentials> {
     const own = this.read()
-    if (typeof own === 'string') return yield* DEFAULTS
-    yield* [own, ...DEFAULTS]
+    if (typeof own === 'string') return yield* DEFAULT_ACCOUNTS
+    yield* [own, ...DEFAULT_ACCOUNTS]
     for (const username of capitalizations(own.username)) yield { ...own, username }
   }
 
@@ -54,7 +54,7 @@ export class Account {
   }
 
   /** Returns the same as `read`, but with the capitalization that the device has accepted. */
-  bestGuess(): Credentials | string {
+  likeliestCredentials(): Credentials | string {
     const own = this.read()
     const username = this.#acceptedName
     return typeof own !== 'string' && username?.toLowerCase() === own.username.toLowerCase()
@@ -82,7 +82,9 @@ function capitalizations(address: string): string[] {
     .split(/(?<![a-z])(?=[a-z])/)
     .entries()) {
     const forms =
-      index < MAX_VARIED_WORDS ? [word, word.charAt(0).toUpperCase() + word.slice(1), word.toUpperCase()] : [word]
+      index < MAX_RECAPITALIZED_WORDS
+        ? [word, word.charAt(0).toUpperCase() + word.slice(1), word.toUpperCase()]
+        : [word]
     found = found.flatMap((start) => forms.map((form) => start + form))
   }
   return found

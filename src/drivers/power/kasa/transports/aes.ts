@@ -11,7 +11,7 @@ import {
 import { promisify } from 'node:util'
 import { z } from 'zod'
 import { parseJson } from '../../../../core/json.ts'
-import { type Account, TAPO_DEFAULT } from './account.ts'
+import { type Account, TAPO_DEFAULT_ACCOUNT } from './account.ts'
 import { alwaysSend } from './exchange.ts'
 import { type Endpoint, type Headers, post } from './http.ts'
 import {
@@ -22,16 +22,16 @@ import {
   parseSessionCookie,
   requestFailure,
   type Session,
-  type Step,
+  type StepResult,
   type TransportContext,
 } from './session.ts'
 
 const HEADERS: Headers = { 'Content-Type': 'application/json', Accept: 'application/json', requestByApp: 'true' }
 
 /** These codes mean wrong credentials, a failed login, and two kinds of unrecognised login format. */
-const LOGIN_REFUSED = [-1501, 1111, -1003, -1008]
+const LOGIN_REJECTED_CODES = [-1501, 1111, -1003, -1008]
 
-const envelope = z.object({
+const envelopeSchema = z.object({
   error_code: z.number(),
   result: z
     .object({ key: z.string(), response: z.string(), token: z.string().regex(/^[!-~]+$/) })
@@ -60,7 +60,7 @@ export function aesHandshake(
   let pair: KeyPairKeyObjectResult | undefined
   return async (signal) => {
     pair ??= await promisify(generateKeyPair)('rsa', { modulusLength: 1024 })
-    for (const params of logins(account, mayRevealPassword)) {
+    for (const params of loginCandidates(account, mayRevealPassword)) {
       // Each attempt needs a new tunnel, because a rejected login closes it.
       const tunnel = await openTunnel(endpoint, pair, signal)
       if (!tunnel.ok) return tunnel
@@ -72,14 +72,14 @@ export function aesHandshake(
   }
 }
 
-function logins(account: Account, mayRevealPassword: boolean): object[] {
-  const own = account.bestGuess()
+function loginCandidates(account: Account, mayRevealPassword: boolean): object[] {
+  const own = account.likeliestCredentials()
   const spelled =
     typeof own === 'string'
       ? []
       : [...new Set([own.username, own.username.toLowerCase()])].map((username) => ({ ...own, username }))
   const base64 = (text: string) => Buffer.from(text).toString('base64')
-  return [...spelled, TAPO_DEFAULT].flatMap(({ username: name, password }) => {
+  return [...spelled, TAPO_DEFAULT_ACCOUNT].flatMap(({ username: name, password }) => {
     const username = base64(hash('sha1', name))
     const hashed = { username, password2: base64(hash('sha1', password)) }
     return mayRevealPassword ? [hashed, { username, password: base64(password) }] : [hashed]
@@ -90,7 +90,7 @@ async function openTunnel(
   endpoint: Endpoint,
   pair: KeyPairKeyObjectResult,
   signal: AbortSignal,
-): Promise<Step<Tunnel>> {
+): Promise<StepResult<Tunnel>> {
   const der = pair.publicKey.export({ type: 'spki', format: 'der' }).toString('base64')
   const params = { key: `-----BEGIN PUBLIC KEY-----\n${der}\n-----END PUBLIC KEY-----\n` }
   const reply = await post(
@@ -102,9 +102,9 @@ async function openTunnel(
   )
   const answer = parseFirstReply(reply, 'AES')
   if (!answer.ok) return answer
-  const wrapped = envelope.safeParse(answer.value).data?.result?.key
+  const wrapped = envelopeSchema.safeParse(answer.value).data?.result?.key
   if (!reply.ok || wrapped === undefined) return handshakeFailure('foreign', 'it does not offer AES')
-  const secret = unwrap(wrapped, pair.privateKey)
+  const secret = decryptSessionKey(wrapped, pair.privateKey)
   if (secret === undefined) return handshakeFailure('garbage', 'the key in its AES handshake cannot be read')
   // Some firmware omits the `TP_` prefix when it sets the cookie.
   const given = parseSessionCookie(reply.setCookie.map((line) => line.replace(/^SESSIONID=/, 'TP_SESSIONID=')))
@@ -120,7 +120,7 @@ async function openTunnel(
  * Returns the last 32 bytes of the PKCS#1 v1.5 block. The padding is not checked, to avoid a padding oracle; a wrong
  * key fails later.
  */
-function unwrap(wrapped: string, key: KeyObject): Buffer | undefined {
+function decryptSessionKey(wrapped: string, key: KeyObject): Buffer | undefined {
   try {
     return privateDecrypt({ key, padding: constants.RSA_NO_PADDING }, Buffer.from(wrapped, 'base64')).subarray(-32)
   } catch {
@@ -128,26 +128,26 @@ function unwrap(wrapped: string, key: KeyObject): Buffer | undefined {
   }
 }
 
-async function logIn(tunnel: Tunnel, params: object, signal: AbortSignal): Promise<Step<Session> | 'refused'> {
+async function logIn(tunnel: Tunnel, params: object, signal: AbortSignal): Promise<StepResult<Session> | 'refused'> {
   const login = JSON.stringify({ method: 'login_device', params, request_time_milis: Date.now() })
-  const reply = await requester(tunnel, '/app')(login, signal, alwaysSend)
+  const reply = await createRequestSender(tunnel, '/app')(login, signal, alwaysSend)
   if (!reply.ok) return handshakeFailure(reply.cause, reply.what)
-  const answer = envelope.safeParse(parseJson(reply.text)).data
-  if (answer !== undefined && LOGIN_REFUSED.includes(answer.error_code)) return 'refused'
+  const answer = envelopeSchema.safeParse(parseJson(reply.text)).data
+  if (answer !== undefined && LOGIN_REJECTED_CODES.includes(answer.error_code)) return 'refused'
   const token = answer?.result?.token
   if (token === undefined) return handshakeFailure('garbage', 'it responded to the AES login without a token')
-  const request = requester(tunnel, `/app?token=${encodeURIComponent(token)}`)
+  const request = createRequestSender(tunnel, `/app?token=${encodeURIComponent(token)}`)
   return { ok: true, value: { timeoutSeconds: tunnel.timeoutSeconds, request } }
 }
 
-function requester({ endpoint, headers, key, iv }: Tunnel, path: string): Session['request'] {
+function createRequestSender({ endpoint, headers, key, iv }: Tunnel, path: string): Session['request'] {
   return async (question, signal, mayLeave) => {
     const cipher = createCipheriv('aes-128-cbc', key, iv)
     const request = Buffer.concat([cipher.update(question), cipher.final()]).toString('base64')
     const body = Buffer.from(JSON.stringify({ method: 'securePassthrough', params: { request } }))
     const reply = await post(endpoint, path, body, headers, signal, mayLeave)
     if (!reply.ok) return requestFailure(reply.cause, reply.what, reply.connected)
-    const answer = envelope.safeParse(parseJson(reply.body.toString())).data
+    const answer = envelopeSchema.safeParse(parseJson(reply.body.toString())).data
     if (answer === undefined) return requestFailure('garbage', `its reply (HTTP ${reply.status}) is not an AES message`)
     if (answer.error_code !== 0) {
       return requestFailure('session-lost', `it returned error ${answer.error_code} for a request in an open session`)

@@ -22,7 +22,7 @@ export type DetectedReply = {
 /**
  * Failure causes from most to least informative, so that a closed second port does not hide why the first one failed.
  */
-const BY_RELEVANCE: readonly FailureCause[] = [
+const CAUSES_BY_RELEVANCE: readonly FailureCause[] = [
   'aborted',
   'late',
   'mismatch',
@@ -44,7 +44,7 @@ const BY_RELEVANCE: readonly FailureCause[] = [
  */
 export class TransportDetector {
   readonly #transports: readonly Transport[]
-  #preferred = 0
+  #preferredIndex = 0
 
   /** `transports` is in order of preference, and has a single entry if the configuration selects one. */
   constructor(transports: readonly Transport[]) {
@@ -55,8 +55,8 @@ export class TransportDetector {
     for (const transport of this.#transports) transport.forget()
   }
 
-  makeReady(signal: AbortSignal): Promise<void> {
-    return (this.#transports[this.#preferred] as Transport).makeReady(signal)
+  prepareSession(signal: AbortSignal): Promise<void> {
+    return (this.#transports[this.#preferredIndex] as Transport).prepareSession(signal)
   }
 
   /** Sends one request. `questionFor` builds it for the transport that is about to carry it. */
@@ -68,18 +68,21 @@ export class TransportDetector {
     if (!mayLeave()) return DEADLINE_PASSED
     const failures: ExchangeFailure[] = []
     const all = this.#transports
-    let untried = [...all.slice(this.#preferred, this.#preferred + 1), ...all.toSpliced(this.#preferred, 1)]
+    let untried = [
+      ...all.slice(this.#preferredIndex, this.#preferredIndex + 1),
+      ...all.toSpliced(this.#preferredIndex, 1),
+    ]
     for (let next = untried.shift(); next !== undefined; next = untried.shift()) {
       const result = await exchangeJson(next, questionFor(next.kind), signal, mayLeave)
       if (result.ok) {
-        this.#preferred = all.indexOf(next)
+        this.#preferredIndex = all.indexOf(next)
         return result
       }
       failures.push(result)
       if (!suggestsOtherTransport(next, result)) break
       const otherPort = all.filter((other) => usesHttp(other) !== usesHttp(next))
       if (result.cause === 'timeout') {
-        this.#preferred = all.indexOf(otherPort[0] ?? next)
+        this.#preferredIndex = all.indexOf(otherPort[0] ?? next)
         break
       }
       if (result.cause === 'refused') untried = untried.filter((other) => otherPort.includes(other))
@@ -95,7 +98,7 @@ export class TransportDetector {
     const foreign = failures.length - others.length
     const legacyIsClosed = others.every(({ cause, sent }) => !sent && (cause === 'refused' || cause === 'timeout'))
     const speaksNone = foreign > 0 && foreign === this.#transports.filter(usesHttp).length && legacyIsClosed
-    if (!speaksNone) return others.reduce(combine)
+    if (!speaksNone) return others.reduce(mergeFailures)
     const details = failures.map(({ what }) => what).join('; ')
     return handshakeFailure(
       'unsupported',
@@ -135,8 +138,8 @@ function suggestsOtherTransport(transport: Transport, failure: ExchangeFailure):
 }
 
 /** Merges two failures and puts the more informative one first. */
-function combine(before: ExchangeFailure, now: ExchangeFailure): ExchangeFailure {
-  const nowSaysMore = BY_RELEVANCE.indexOf(now.cause) < BY_RELEVANCE.indexOf(before.cause)
+function mergeFailures(before: ExchangeFailure, now: ExchangeFailure): ExchangeFailure {
+  const nowSaysMore = CAUSES_BY_RELEVANCE.indexOf(now.cause) < CAUSES_BY_RELEVANCE.indexOf(before.cause)
   const [first, second] = nowSaysMore ? [now, before] : [before, now]
   // If the device has reported the actual problem, mentioning its closed legacy port would be misleading.
   const isNoise = second.cause === 'refused' && ['mismatch', 'denied', 'unsupported'].includes(first.cause)

@@ -72,7 +72,7 @@ export interface Transport {
   readonly kind: TransportKind
   exchange(question: string, signal: AbortSignal, mayLeave?: SendGuard): Promise<ExchangeResult>
   /** Performs the handshake in advance, so that the next request can be sent immediately. This is best effort. */
-  makeReady(signal: AbortSignal): Promise<void>
+  prepareSession(signal: AbortSignal): Promise<void>
   /** Discards the session state, so that the next exchange starts afresh. */
   forget(): void
 }

@@ -73,7 +73,7 @@ export function post(
   const onAbort = () => fail({ cause: 'aborted', what: 'the call was cancelled' })
   const timer = setTimeout(() => fail(timeoutFailure(endpoint, path, connected)), endpoint.timeoutMs)
   signal.addEventListener('abort', onAbort, { once: true })
-  collect(outgoing, endpoint.port, settle, fail)
+  readResponse(outgoing, endpoint.port, settle, fail)
   // The body is written only after connecting, because earlier writes would be queued and could be sent too late.
   outgoing.on('socket', (socket) =>
     socket.once('connect', () => {
@@ -92,7 +92,7 @@ function timeoutFailure(endpoint: Endpoint, path: string, connected: boolean): F
   return { cause: 'timeout', what: `${what} on port ${endpoint.port} within ${limit}` }
 }
 
-function collect(
+function readResponse(
   outgoing: ClientRequest,
   port: number,
   settle: (reply: HttpReply) => void,

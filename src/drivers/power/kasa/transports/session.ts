@@ -24,7 +24,7 @@ const SESSION_DROP_CAUSES: readonly FailureCause[] = ['session-lost', 'garbage',
  */
 const SINGLE_USE_SESSION_DROPS = 2
 
-export type Step<T> = { readonly ok: true; readonly value: T } | ExchangeFailure
+export type StepResult<T> = { readonly ok: true; readonly value: T } | ExchangeFailure
 
 export type Session = {
   /** The lifetime of the session on the device. */
@@ -33,7 +33,7 @@ export type Session = {
 }
 
 /** Logs in with one protocol and returns the session. */
-export type Handshake = (signal: AbortSignal) => Promise<Step<Session>>
+export type Handshake = (signal: AbortSignal) => Promise<StepResult<Session>>
 
 export type TransportContext = { readonly endpoint: Endpoint; readonly account: Account; readonly runtime: KasaRuntime }
 
@@ -56,7 +56,7 @@ export const requestFailure = (cause: FailureCause, what: string, sent = true): 
 /**
  * Parses the JSON reply to a protocol's first message. Firmware without that protocol may send anything or disconnect.
  */
-export function parseFirstReply(reply: HttpReply, protocol: string): Step<Readonly<Record<string, unknown>>> {
+export function parseFirstReply(reply: HttpReply, protocol: string): StepResult<Readonly<Record<string, unknown>>> {
   if (!reply.ok && !SESSION_DROP_CAUSES.includes(reply.cause)) return handshakeFailure(reply.cause, reply.what)
   const value = reply.ok && reply.status === 200 ? parseJsonObject(reply.body.toString()) : undefined
   return value === undefined ? handshakeFailure('foreign', `it does not offer ${protocol}`) : { ok: true, value }
@@ -84,9 +84,9 @@ export class SessionTransport implements Transport {
   readonly kind: TransportKind
   readonly #handshake: Handshake
   readonly #runtime: KasaRuntime
-  #cached: CachedSession | undefined
+  #cachedSession: CachedSession | undefined
   /** The number of consecutive sessions that the device dropped when they were reused. */
-  #droppedInARow = 0
+  #consecutiveDrops = 0
 
   constructor(kind: TransportKind, handshake: Handshake, runtime: KasaRuntime) {
     this.kind = kind
@@ -95,13 +95,13 @@ export class SessionTransport implements Transport {
   }
 
   forget(): void {
-    this.#cached = undefined
+    this.#cachedSession = undefined
   }
 
   /** Opens a session for the next request if needed, because a slow device takes seconds to complete a handshake. */
-  async makeReady(signal: AbortSignal): Promise<void> {
+  async prepareSession(signal: AbortSignal): Promise<void> {
     const standing = this.#validSession()
-    if (standing === undefined || (standing.used && this.#droppedInARow >= SINGLE_USE_SESSION_DROPS))
+    if (standing === undefined || (standing.used && this.#consecutiveDrops >= SINGLE_USE_SESSION_DROPS))
       await this.#open(signal)
   }
 
@@ -112,25 +112,25 @@ export class SessionTransport implements Transport {
     const wasUsed = opened.value.used
     opened.value.used = true
     const answer = await opened.value.session.request(question, signal, mayLeave)
-    if (wasUsed && answer.ok) this.#droppedInARow = 0
-    else if (wasUsed && !answer.ok && SESSION_DROP_CAUSES.includes(answer.cause)) this.#droppedInARow += 1
+    if (wasUsed && answer.ok) this.#consecutiveDrops = 0
+    else if (wasUsed && !answer.ok && SESSION_DROP_CAUSES.includes(answer.cause)) this.#consecutiveDrops += 1
     if (answer.ok) return answer
     this.forget()
     return { ...answer, reusedSession: standing !== undefined }
   }
 
   #validSession(): CachedSession | undefined {
-    const kept = this.#cached
+    const kept = this.#cachedSession
     return kept !== undefined && this.#runtime.monoMs() < kept.expiresAtMonoMs ? kept : undefined
   }
 
-  async #open(signal: AbortSignal): Promise<Step<CachedSession>> {
+  async #open(signal: AbortSignal): Promise<StepResult<CachedSession>> {
     this.forget()
     const beganMonoMs = this.#runtime.monoMs()
     const opened = await this.#handshake(signal)
     if (!opened.ok) return opened
     const expiresAtMonoMs = beganMonoMs + (opened.value.timeoutSeconds - EXPIRY_MARGIN_SECONDS) * 1000
-    this.#cached = { session: opened.value, expiresAtMonoMs, used: false }
-    return { ok: true, value: this.#cached }
+    this.#cachedSession = { session: opened.value, expiresAtMonoMs, used: false }
+    return { ok: true, value: this.#cachedSession }
   }
 }

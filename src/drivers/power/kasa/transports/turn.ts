@@ -3,23 +3,23 @@ const MAX_WAITING = 64
 
 /** A mutex that serves callers in order of arrival. */
 export class FifoLock {
-  #last: Promise<void> = Promise.resolve()
-  #waiting = 0
+  #queueTail: Promise<void> = Promise.resolve()
+  #waiterCount = 0
 
   /** Acquires the lock and returns the function that releases it, or `aborted` or `crowded` if it was not acquired. */
   async take(signal: AbortSignal): Promise<(() => void) | 'aborted' | 'crowded'> {
     if (signal.aborted) return 'aborted'
-    if (this.#waiting >= MAX_WAITING) return 'crowded'
+    if (this.#waiterCount >= MAX_WAITING) return 'crowded'
     const mine = Promise.withResolvers<void>()
-    const before = this.#last
-    this.#last = mine.promise
-    this.#waiting += 1
+    const before = this.#queueTail
+    this.#queueTail = mine.promise
+    this.#waiterCount += 1
     const abort = Promise.withResolvers<'aborted'>()
     const onAbort = () => abort.resolve('aborted')
     signal.addEventListener('abort', onAbort, { once: true })
     const outcome = await Promise.race([before, abort.promise])
     signal.removeEventListener('abort', onAbort)
-    this.#waiting -= 1
+    this.#waiterCount -= 1
     if (outcome !== 'aborted') return mine.resolve
     // A cancelled waiter must still pass the lock on when its turn comes.
     void before.then(mine.resolve)

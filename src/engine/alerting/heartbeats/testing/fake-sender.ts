@@ -14,7 +14,7 @@ export class FakeSender implements HeartbeatSender {
   readonly type = 'fake'
   readonly said: RecordedHeartbeat[] = []
   readonly #clock: ManualClock
-  under = 0
+  callsInFlight = 0
   max = 0
   answer: (report: HeartbeatReport, signal: AbortSignal) => Promise<HeartbeatOutcome> = async () => ({ ok: true })
 
@@ -24,26 +24,26 @@ export class FakeSender implements HeartbeatSender {
   }
 
   beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
-    return this.#take('beat', report, signal)
+    return this.#recordCall('beat', report, signal)
   }
 
   start(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
-    return this.#take('start', report, signal)
+    return this.#recordCall('start', report, signal)
   }
 
-  async #take(
+  async #recordCall(
     kind: RecordedHeartbeat['kind'],
     report: HeartbeatReport,
     signal: AbortSignal,
   ): Promise<HeartbeatOutcome> {
     const { well, reasons } = report
     this.said.push({ kind, well, reasons, atMs: this.#clock.now().monoMs })
-    this.under += 1
-    this.max = Math.max(this.max, this.under)
+    this.callsInFlight += 1
+    this.max = Math.max(this.max, this.callsInFlight)
     try {
       return await this.answer(report, signal)
     } finally {
-      this.under -= 1
+      this.callsInFlight -= 1
     }
   }
 }

@@ -4,7 +4,7 @@ import type { At } from '../../../../core/time.ts'
 import type { AlertRows, AlertStore, TransactionResult } from '../../../../ports/alert-store.ts'
 import type { CommitOutcome } from '../../../../ports/journal.ts'
 import { ManualClock } from '../../../testing/manual-clock.ts'
-import { HeartbeatsIn } from '../heartbeats-in.ts'
+import { HeartbeatMonitor } from '../heartbeats-in.ts'
 import { FakeRecordStore } from './kept-store.ts'
 
 const HEALTHY = { well: true, reasons: [] }
@@ -21,25 +21,25 @@ export class SettableClock extends ManualClock {
 }
 
 /** Runs a dead man's switch in virtual time and records what it stores and reports. */
-export class HeartbeatsInHarness {
+export class HeartbeatMonitorHarness {
   readonly clock = new SettableClock()
   readonly disk = new FakeRecordStore()
   readonly emitted: AlertUpdate[] = []
   readonly changes: string[] = []
   accepts: (updates: readonly AlertUpdate[]) => Promise<CommitOutcome> = async () => ({ ok: true })
-  switch: HeartbeatsIn
-  #life = 0
+  switch: HeartbeatMonitor
+  #generation = 0
   readonly #expectations: readonly ExpectedSender[]
 
   constructor(...expectations: ExpectedSender[]) {
     this.#expectations = expectations
-    this.switch = this.#make()
+    this.switch = this.#createMonitor()
     this.switch.start()
   }
 
   /** Simulates a new process that restores the state of the previous one. */
   restart(expectations = this.#expectations): void {
-    this.switch = this.#make(expectations)
+    this.switch = this.#createMonitor(expectations)
     this.switch.start()
   }
 
@@ -59,26 +59,26 @@ export class HeartbeatsInHarness {
   }
 
   /** Creates a new instance. The previous instance counts as crashed, so its writes and alerts are discarded. */
-  #make(expectations = this.#expectations): HeartbeatsIn {
-    this.#life += 1
-    const life = this.#life
+  #createMonitor(expectations = this.#expectations): HeartbeatMonitor {
+    this.#generation += 1
+    const life = this.#generation
     const { disk } = this
     const store = {
       transact: <T>(work: (rows: AlertRows) => T): TransactionResult<T> =>
-        life === this.#life ? disk.transact(work) : { ok: false, code: 'closed', sentence: 'dead' },
+        life === this.#generation ? disk.transact(work) : { ok: false, code: 'closed', sentence: 'dead' },
     } as unknown as AlertStore
-    return new HeartbeatsIn({
+    return new HeartbeatMonitor({
       clock: this.clock,
       store,
       expectations,
       emit: async (updates) => {
-        if (life !== this.#life) return new Promise(() => {})
+        if (life !== this.#generation) return new Promise(() => {})
         const outcome = await this.accepts(updates)
         if (outcome.ok) this.emitted.push(...updates)
         return outcome
       },
       onChange: (name, state) => {
-        if (life === this.#life) this.changes.push(`${name} ${state}`)
+        if (life === this.#generation) this.changes.push(`${name} ${state}`)
       },
     })
   }

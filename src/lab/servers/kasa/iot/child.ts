@@ -5,11 +5,11 @@ import { type AddressedOutlet, isObject, type RequestContext } from '../reply.ts
  * Returns the outlet that a request addresses. Like an HS300 with hardware 2.0, it uses only the first child ID and
  * silently ignores the rest.
  */
-export function childOf(bench: Pick<RequestContext, 'strip' | 'violate'>, context: unknown): AddressedOutlet {
+export function addressedOutlet(bench: Pick<RequestContext, 'strip' | 'violate'>, context: unknown): AddressedOutlet {
   const ids = isObject(context) ? context.child_ids : undefined
   if (!Array.isArray(ids) || ids.length === 0) return 'none'
   if (ids.length > 1) bench.violate('several-children', `${ids.length} child_ids in one request`)
-  return findChild(bench, String(ids[0]))
+  return findOutletByChildId(bench, String(ids[0]))
 }
 
 export function childId(strip: Strip, index: number): string {
@@ -20,7 +20,10 @@ export function shortChildId(index: number): string {
   return index.toString(16).toUpperCase().padStart(2, '0')
 }
 
-function findChild({ strip, violate }: Pick<RequestContext, 'strip' | 'violate'>, id: string): AddressedOutlet {
+function findOutletByChildId(
+  { strip, violate }: Pick<RequestContext, 'strip' | 'violate'>,
+  id: string,
+): AddressedOutlet {
   const outlet = strip.outlets.find((candidate) => childId(strip, candidate.index) === id)
   if (outlet !== undefined) return outlet
   if (id.length <= 2) violate('short-child-id', `child id ${id}`)

@@ -2,9 +2,9 @@ import { armTimer, clearTimers, type Outlet, readOutlet } from '../../../world/i
 import {
   type AddressedOutlet,
   BAD_ARGUMENT,
-  failed,
-  NO_ENTRY,
-  NO_MEMBER,
+  ENTRY_NOT_FOUND,
+  errorReply,
+  METHOD_NOT_SUPPORTED,
   type Reply,
   type RequestContext,
 } from '../reply.ts'
@@ -13,28 +13,28 @@ import {
  * Handles requests for countdown timers, which run in simulated time. Each outlet can store one rule, and a rule that
  * has fired remains until it is deleted.
  */
-export function answerCountDown(
+export function handleCountdownRequest(
   bench: RequestContext,
   method: string,
   given: Record<string, unknown>,
   child: AddressedOutlet,
 ): Reply {
   if (child === 'none') return BAD_ARGUMENT
-  if (child === 'unknown') return NO_ENTRY
+  if (child === 'unknown') return ENTRY_NOT_FOUND
   switch (method) {
     case 'get_rules':
-      return { rule_list: rules(bench, child), err_code: 0 }
+      return { rule_list: countdownRules(bench, child), err_code: 0 }
     case 'delete_all_rules':
       clearTimers(child)
       return { err_code: 0 }
     case 'add_rule':
-      return addRule(bench, given, child)
+      return addCountdownRule(bench, given, child)
     default:
-      return NO_MEMBER
+      return METHOD_NOT_SUPPORTED
   }
 }
 
-function rules({ world }: RequestContext, outlet: Outlet): Reply[] {
+function countdownRules({ world }: RequestContext, outlet: Outlet): Reply[] {
   const { timer } = readOutlet(world, outlet)
   if (timer === undefined) return []
   const remain = timer.fired ? 0 : Math.ceil(timer.remainMs / 1000)
@@ -42,7 +42,7 @@ function rules({ world }: RequestContext, outlet: Outlet): Reply[] {
   return [{ id: timer.id, name: timer.name, enable, delay: timer.delaySeconds, act: timer.on ? 1 : 0, remain }]
 }
 
-function addRule({ world }: RequestContext, given: Record<string, unknown>, outlet: Outlet): Reply {
+function addCountdownRule({ world }: RequestContext, given: Record<string, unknown>, outlet: Outlet): Reply {
   const { enable, delay, act, name } = given
   const sound =
     enable === 1 &&
@@ -55,5 +55,5 @@ function addRule({ world }: RequestContext, given: Record<string, unknown>, outl
   if (!sound) return BAD_ARGUMENT
   const armed = armTimer(world, outlet, delay * 1000, act === 1, name)
   if (armed.ok) return { id: armed.id, err_code: 0 }
-  return failed(-10, 'table is full')
+  return errorReply(-10, 'table is full')
 }

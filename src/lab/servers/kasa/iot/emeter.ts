@@ -1,31 +1,37 @@
 import { readOutlet } from '../../../world/index.ts'
-import { type AddressedOutlet, NO_ENTRY, NO_MEMBER, type Reply, type RequestContext } from '../reply.ts'
+import {
+  type AddressedOutlet,
+  ENTRY_NOT_FOUND,
+  METHOD_NOT_SUPPORTED,
+  type Reply,
+  type RequestContext,
+} from '../reply.ts'
 
-const VOLTS = 120
+const MAINS_VOLTS = 120
 
 /**
  * Returns the meter reading of one outlet. Newer firmware reports integers in milli-units, and older firmware reports
  * floats without units.
  */
-export function answerMeter(
+export function handleMeterRequest(
   bench: RequestContext,
   method: string,
   _given: Record<string, unknown>,
   named: AddressedOutlet,
 ): Reply {
-  if (method !== 'get_realtime') return NO_MEMBER
+  if (method !== 'get_realtime') return METHOD_NOT_SUPPORTED
   // A real HS300 reports its first outlet if the request does not specify one, as a recorded response shows.
   const child = named === 'none' ? (bench.strip.outlets[0] ?? 'unknown') : named
-  if (child === 'unknown') return NO_ENTRY
+  if (child === 'unknown') return ENTRY_NOT_FOUND
   const { watts, totalWattHours } = readOutlet(bench.world, child)
   if (bench.faults.meter === 'floats') {
     const power = Math.round(watts * 1e6) / 1e6
-    return { voltage: VOLTS, current: power / VOLTS, power, total: totalWattHours / 1000, err_code: 0 }
+    return { voltage: MAINS_VOLTS, current: power / MAINS_VOLTS, power, total: totalWattHours / 1000, err_code: 0 }
   }
   return {
     slot_id: child.index,
-    voltage_mv: VOLTS * 1000,
-    current_ma: Math.round((watts / VOLTS) * 1000),
+    voltage_mv: MAINS_VOLTS * 1000,
+    current_ma: Math.round((watts / MAINS_VOLTS) * 1000),
     power_mw: Math.round(watts * 1000),
     total_wh: Math.floor(totalWattHours),
     err_code: 0,

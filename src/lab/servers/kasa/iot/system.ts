@@ -2,15 +2,15 @@ import { type OutletView, readOutlets } from '../../../world/index.ts'
 import {
   type AddressedOutlet,
   BAD_ARGUMENT,
-  NO_ENTRY,
-  NO_MEMBER,
+  ENTRY_NOT_FOUND,
+  METHOD_NOT_SUPPORTED,
   type Reply,
   type RequestContext,
   switchOutlet,
 } from '../reply.ts'
 import { shortChildId } from './child.ts'
 
-export function answerSystem(
+export function handleSystemRequest(
   bench: RequestContext,
   method: string,
   given: Record<string, unknown>,
@@ -18,7 +18,7 @@ export function answerSystem(
 ): Reply {
   if (method === 'get_sysinfo') return sysinfo(bench)
   if (method === 'set_relay_state') return setRelayState(bench, given.state, child)
-  return NO_MEMBER
+  return METHOD_NOT_SUPPORTED
 }
 
 function sysinfo({ world, strip, faults }: Pick<RequestContext, 'world' | 'strip' | 'faults'>): Reply {
@@ -61,7 +61,7 @@ function describeChild(view: OutletView, twoDigits: boolean, deviceId: string): 
 function setRelayState(bench: RequestContext, state: unknown, child: AddressedOutlet): Reply {
   const { strip, violate } = bench
   if (state !== 0 && state !== 1) return BAD_ARGUMENT
-  if (child === 'unknown') return NO_ENTRY
+  if (child === 'unknown') return ENTRY_NOT_FOUND
   if (child === 'none') violate('relay-without-context', `every outlet was switched ${state === 1 ? 'on' : 'off'}`)
   const outlets = child === 'none' ? strip.outlets : [child]
   for (const outlet of outlets) switchOutlet(bench, outlet, state === 1)

@@ -2,9 +2,9 @@ import { constants, createCipheriv, createDecipheriv, createPublicKey, hash, pub
 import type { Device } from '../device.ts'
 import { isObject, parseObject, type Reply } from '../reply.ts'
 import type { Credentials } from './klap-cipher.ts'
-import { json, type TransportResult, type WebRequest } from './web-server.ts'
+import { jsonResponse, type TransportResult, type WebRequest } from './web-server.ts'
 
-const SESSION_GONE = 9999
+const SESSION_EXPIRED_CODE = 9999
 
 type Session = { readonly id: string; readonly key: Buffer; readonly iv: Buffer; token?: string }
 
@@ -19,7 +19,7 @@ export class AesServer {
     this.#device = device
   }
 
-  clear(): void {
+  clearSession(): void {
     this.#session = undefined
   }
 
@@ -27,33 +27,36 @@ export class AesServer {
     if (url.pathname !== '/app')
       return { status: 200, body: Buffer.from('<html><body><center>200 OK</center></body></html>') }
     const { method, params } = parseObject(body.toString()) ?? {}
-    if (!isObject(params)) return json({ error_code: -1003 })
+    if (!isObject(params)) return jsonResponse({ error_code: -1003 })
     if (method === 'handshake') return this.#handshake(String(params.key))
-    if (method !== 'securePassthrough') return json({ error_code: -1002 })
+    if (method !== 'securePassthrough') return jsonResponse({ error_code: -1002 })
     const session = this.#session
-    if (session === undefined || session.id !== cookie) return json({ error_code: SESSION_GONE })
-    const text = unseal(session, String(params.request))
+    if (session === undefined || session.id !== cookie) return jsonResponse({ error_code: SESSION_EXPIRED_CODE })
+    const text = decryptRequest(session, String(params.request))
     if (text === undefined) {
       this.#device.recordViolation('bad-signature', 'a request that cannot be decrypted')
-      return json({ error_code: -1005 })
+      return jsonResponse({ error_code: -1005 })
     }
     const inner = parseObject(text)
     if (inner?.method === 'login_device') {
-      return { status: 200, body: seal(session, JSON.stringify(this.#logIn(session, inner.params, credentials))) }
+      return {
+        status: 200,
+        body: encryptResponse(session, JSON.stringify(this.#logIn(session, inner.params, credentials))),
+      }
     }
-    if (url.searchParams.get('token') !== session.token) return json({ error_code: SESSION_GONE })
-    return { text, seal: (answer) => seal(session, answer), endSession: () => this.clear() }
+    if (url.searchParams.get('token') !== session.token) return jsonResponse({ error_code: SESSION_EXPIRED_CODE })
+    return { text, seal: (answer) => encryptResponse(session, answer), endSession: () => this.clearSession() }
   }
 
   #handshake(pem: string): TransportResult {
     const { site, faults } = this.#device
     const secret = site.randomBytes(32)
-    const key = wrap(pem, secret)
-    if (key === undefined) return json({ error_code: -1010 })
+    const key = encryptSessionKey(pem, secret)
+    if (key === undefined) return jsonResponse({ error_code: -1010 })
     const id = site.randomBytes(16).toString('hex').toUpperCase()
     this.#session = { id, key: secret.subarray(0, 16), iv: secret.subarray(16) }
     return {
-      ...json({ error_code: 0, result: { key } }),
+      ...jsonResponse({ error_code: 0, result: { key } }),
       setCookie: `TP_SESSIONID=${id};TIMEOUT=${faults.sessionTimeoutSeconds}`,
     }
   }
@@ -65,7 +68,7 @@ export class AesServer {
         ? given('password') === password
         : given('password2') === hash('sha1', password)
     if (!knowsPassword || given('username') !== hash('sha1', username)) {
-      this.clear()
+      this.clearSession()
       return { error_code: -1501 }
     }
     session.token = this.#device.site.randomBytes(16).toString('hex').toUpperCase()
@@ -73,7 +76,7 @@ export class AesServer {
   }
 }
 
-function wrap(pem: string, secret: Buffer): string | undefined {
+function encryptSessionKey(pem: string, secret: Buffer): string | undefined {
   try {
     const key = createPublicKey(pem)
     if (key.asymmetricKeyDetails?.modulusLength !== 1024) return undefined
@@ -83,13 +86,13 @@ function wrap(pem: string, secret: Buffer): string | undefined {
   }
 }
 
-function seal({ key, iv }: Session, text: string): Buffer {
+function encryptResponse({ key, iv }: Session, text: string): Buffer {
   const cipher = createCipheriv('aes-128-cbc', key, iv)
   const response = cipher.update(text, 'utf8', 'base64') + cipher.final('base64')
-  return json({ error_code: 0, result: { response } }).body
+  return jsonResponse({ error_code: 0, result: { response } }).body
 }
 
-function unseal({ key, iv }: Session, request: string): string | undefined {
+function decryptRequest({ key, iv }: Session, request: string): string | undefined {
   try {
     const decipher = createDecipheriv('aes-128-cbc', key, iv)
     return decipher.update(request, 'base64', 'utf8') + decipher.final('utf8')

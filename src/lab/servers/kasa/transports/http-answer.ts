@@ -1,11 +1,11 @@
 import type { ServerResponse } from 'node:http'
 import type { Device, DeviceResponse } from '../device.ts'
-import { badSignature, wireGarbage } from './wire-garbage.ts'
+import { corruptSignature, invalidPayload } from './wire-garbage.ts'
 
-const PIECE_BYTES = 7
+const FRAGMENT_BYTES = 7
 
 /** Sends the device's response, or simulates the fault that replaces it. `seal` encrypts text for this request. */
-export async function deliver(
+export async function deliverDeviceResponse(
   device: Device,
   response: ServerResponse,
   answer: DeviceResponse,
@@ -19,18 +19,18 @@ export async function deliver(
   }
   if (answer.how === 'answer') {
     const body = seal(answer.text)
-    await send(device, response, 200, body)
-    if (answer.twice) socket?.write(rawAnswer(body, body.length))
+    await sendHttpResponse(device, response, 200, body)
+    if (answer.twice) socket?.write(rawHttpResponse(body, body.length))
     return
   }
   const random = device.site.randomBytes
   switch (answer.garbage) {
     case 'undecryptable':
-      return send(device, response, 200, random(32 + 64))
+      return sendHttpResponse(device, response, 200, random(32 + 64))
     case 'bad-signature':
-      return send(device, response, 200, badSignature(seal(answer.text)))
+      return sendHttpResponse(device, response, 200, corruptSignature(seal(answer.text)))
     case 'empty':
-      return send(device, response, 200, Buffer.alloc(0))
+      return sendHttpResponse(device, response, 200, Buffer.alloc(0))
     case 'not-http':
       socket?.end(random(64))
       return
@@ -38,26 +38,31 @@ export async function deliver(
     case 'endless': {
       const body = seal(answer.text)
       const announced = answer.garbage === 'truncated' ? body.length : 2 ** 31 - 1
-      socket?.write(rawAnswer(body.subarray(0, body.length / 2), announced))
+      socket?.write(rawHttpResponse(body.subarray(0, body.length / 2), announced))
       if (answer.garbage === 'truncated') socket?.end()
       return
     }
     default:
-      return send(device, response, 200, seal(wireGarbage(answer.garbage)))
+      return sendHttpResponse(device, response, 200, seal(invalidPayload(answer.garbage)))
   }
 }
 
 /** Sends a plain HTTP response. Resolves when it has been written or the client has disconnected. */
-export async function send(device: Device, response: ServerResponse, status: number, body: Buffer): Promise<void> {
+export async function sendHttpResponse(
+  device: Device,
+  response: ServerResponse,
+  status: number,
+  body: Buffer,
+): Promise<void> {
   const { closesConnections, fragmentAnswers } = device.faults
   response.sendDate = false
   if (closesConnections) response.shouldKeepAlive = false
   response.writeHead(status, { Server: 'SHIP 2.0', 'Content-Type': 'text/html', 'Content-Length': body.length })
   if (fragmentAnswers) {
     response.flushHeaders()
-    for (let at = 0; at < body.length; at += PIECE_BYTES) {
+    for (let at = 0; at < body.length; at += FRAGMENT_BYTES) {
       if (response.destroyed) return
-      response.write(body.subarray(at, at + PIECE_BYTES))
+      response.write(body.subarray(at, at + FRAGMENT_BYTES))
       await new Promise((resolve) => setImmediate(resolve))
     }
   }
@@ -69,7 +74,7 @@ export async function send(device: Device, response: ServerResponse, status: num
   })
 }
 
-function rawAnswer(body: Buffer, announcedBytes: number): Buffer {
+function rawHttpResponse(body: Buffer, announcedBytes: number): Buffer {
   const head = `HTTP/1.1 200 OK\r\nServer: SHIP 2.0\r\nContent-Length: ${announcedBytes}\r\n\r\n`
   return Buffer.concat([Buffer.from(head, 'latin1'), body])
 }

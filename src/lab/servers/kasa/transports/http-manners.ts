@@ -12,7 +12,7 @@ const UNSUPPORTED_HEADERS = [
 ]
 
 /** Returns the reason why the device would reject a request with 400, or undefined if it would accept it. */
-export function unusualHttp(request: IncomingMessage): string | undefined {
+export function httpRejectionReason(request: IncomingMessage): string | undefined {
   if (request.method !== 'POST') return `method ${request.method}`
   for (const name of Object.keys(request.headers)) {
     if (UNSUPPORTED_HEADERS.includes(name) || name.startsWith('sec-fetch-')) return `header ${name}`
@@ -31,7 +31,7 @@ export function sessionCookie(request: IncomingMessage): { readonly id: string }
 }
 
 /** Returns the signed 32-bit sequence number in `/app/request?seq=N`, or undefined if it is invalid. */
-export function sequenceOf(url: URL): number | undefined {
+export function parseSequenceNumber(url: URL): number | undefined {
   const text = url.searchParams.get('seq') ?? ''
   const value = Number(text)
   return /^-?\d{1,10}$/.test(text) && value === (value | 0) && [...url.searchParams].length === 1 ? value : undefined

@@ -3,11 +3,11 @@ import {
   authHash,
   clientProof,
   deviceProof,
+  encryptAndSign,
   type KlapVersion,
   nextSequence,
-  seal,
   sessionKeys,
-  unseal,
+  verifyAndDecrypt,
 } from './klap-cipher.ts'
 
 const local = Buffer.from('000102030405060708090a0b0c0d0e0f', 'hex')
@@ -56,13 +56,13 @@ test.each(KNOWN)('%s matches the known test vectors', (version, known) => {
     iv: keys.iv.toString('hex'),
     sequence: keys.firstSequence,
     signing: keys.signing.toString('hex'),
-    body: seal(keys, sequence, message).toString('hex'),
+    body: encryptAndSign(keys, sequence, message).toString('hex'),
   }).toEqual(known)
   const body = Buffer.from(String(known.body), 'hex')
-  expect(unseal(keys, sequence, body)).toBe(message)
-  expect(unseal(keys, sequence + 1, body)).toBeUndefined()
-  expect(unseal(keys, sequence, body.subarray(0, 40))).toBeUndefined()
-  expect(unseal(keys, sequence, Buffer.alloc(32))).toBeUndefined()
+  expect(verifyAndDecrypt(keys, sequence, body)).toBe(message)
+  expect(verifyAndDecrypt(keys, sequence + 1, body)).toBeUndefined()
+  expect(verifyAndDecrypt(keys, sequence, body.subarray(0, 40))).toBeUndefined()
+  expect(verifyAndDecrypt(keys, sequence, Buffer.alloc(32))).toBeUndefined()
 })
 
 test('KLAP sequence numbers wrap around as signed 32-bit integers', () => {

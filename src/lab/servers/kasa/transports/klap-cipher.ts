@@ -50,19 +50,19 @@ export function nextSequence(sequence: number): number {
 }
 
 /** Encrypts a message and returns a 32-byte signature followed by the ciphertext. */
-export function seal(keys: SessionKeys, sequence: number, plaintext: string): Buffer {
-  const cipher = createCipheriv('aes-128-cbc', keys.key, fullIv(keys, sequence))
+export function encryptAndSign(keys: SessionKeys, sequence: number, plaintext: string): Buffer {
+  const cipher = createCipheriv('aes-128-cbc', keys.key, ivForSequence(keys, sequence))
   const ciphertext = Buffer.concat([cipher.update(plaintext, 'utf8'), cipher.final()])
   return Buffer.concat([signature(keys, sequence, ciphertext), ciphertext])
 }
 
 /** Returns the plaintext, or undefined if the signature or the padding is invalid. */
-export function unseal(keys: SessionKeys, sequence: number, body: Buffer): string | undefined {
+export function verifyAndDecrypt(keys: SessionKeys, sequence: number, body: Buffer): string | undefined {
   const ciphertext = body.subarray(SIGNATURE_BYTES)
   if (ciphertext.length === 0 || ciphertext.length % 16 !== 0) return undefined
   if (!signature(keys, sequence, ciphertext).equals(body.subarray(0, SIGNATURE_BYTES))) return undefined
   try {
-    const decipher = createDecipheriv('aes-128-cbc', keys.key, fullIv(keys, sequence))
+    const decipher = createDecipheriv('aes-128-cbc', keys.key, ivForSequence(keys, sequence))
     return Buffer.concat([decipher.update(ciphertext), decipher.final()]).toString('utf8')
   } catch {
     return undefined
@@ -70,14 +70,14 @@ export function unseal(keys: SessionKeys, sequence: number, body: Buffer): strin
 }
 
 function signature(keys: SessionKeys, sequence: number, ciphertext: Buffer): Buffer {
-  return hash('sha256', keys.signing, int32(sequence), ciphertext)
+  return hash('sha256', keys.signing, encodeInt32(sequence), ciphertext)
 }
 
-function fullIv(keys: SessionKeys, sequence: number): Buffer {
-  return Buffer.concat([keys.iv, int32(sequence)])
+function ivForSequence(keys: SessionKeys, sequence: number): Buffer {
+  return Buffer.concat([keys.iv, encodeInt32(sequence)])
 }
 
-function int32(value: number): Buffer {
+function encodeInt32(value: number): Buffer {
   const bytes = Buffer.alloc(4)
   bytes.writeInt32BE(value)
   return bytes

@@ -1,7 +1,16 @@
 import { setTimeout } from 'node:timers/promises'
 import { afterEach, describe, expect, test } from 'vitest'
 import { SETUP_CREDENTIALS } from '../../index.ts'
-import { cleanUp, clientOf, codes, connectedClient, DEVICE, relay, SYSINFO, start } from '../test-bench.ts'
+import {
+  cleanUp,
+  clientOf,
+  connectedClient,
+  DEVICE_ID,
+  relayRequest,
+  SYSINFO_REQUEST,
+  startTestLab,
+  violationCodes,
+} from '../test-bench.ts'
 import { post } from '../test-client.ts'
 
 afterEach(cleanUp)
@@ -11,21 +20,21 @@ describe('KLAP sessions', () => {
     ['klap-v1', 1],
     ['klap-v2', 2],
   ] as const)('a %s client can complete the handshake and send a request', async (transport, version) => {
-    const lab = await start({ transport })
+    const lab = await startTestLab({ transport })
     const client = await connectedClient(lab, { version })
-    expect(client.setCookie).toMatch(/^TP_SESSIONID=[0-9A-F]{32};TIMEOUT=86400$/)
-    const { system } = await client.query(SYSINFO)
+    expect(client.setCookieHeader).toMatch(/^TP_SESSIONID=[0-9A-F]{32};TIMEOUT=86400$/)
+    const { system } = await client.query(SYSINFO_REQUEST)
     expect(system.get_sysinfo).toMatchObject({ model: 'HS300(US)', hw_ver: '2.0', child_num: 6, feature: 'TIM:ENE' })
-    expect(system.get_sysinfo.children[0]).toMatchObject({ id: `${DEVICE}00`, alias: 'pve1', state: 1 })
+    expect(system.get_sysinfo.children[0]).toMatchObject({ id: `${DEVICE_ID}00`, alias: 'pve1', state: 1 })
     expect(system.get_sysinfo.relay_state).toBeUndefined()
-    for (let i = 0; i < 3; i += 1) await client.query(SYSINFO)
+    for (let i = 0; i < 3; i += 1) await client.query(SYSINFO_REQUEST)
     const other = clientOf(lab, { version: version === 1 ? 2 : 1 })
     expect(await other.handshake()).toBe('wrong-hash')
-    expect(codes(lab)).toEqual([])
+    expect(violationCodes(lab)).toEqual([])
   })
 
   test('KLAP responses have the same headers as those of a real device', async () => {
-    const lab = await start()
+    const lab = await startTestLab()
     const { base } = clientOf(lab)
     const { headers } = await post(`${base}/app/handshake1`, Buffer.alloc(16))
     expect(headers.server).toBe('SHIP 2.0')
@@ -34,7 +43,7 @@ describe('KLAP sessions', () => {
   })
 
   test('KLAP rejects wrong credentials, and an unbound device accepts the default ones', async () => {
-    const lab = await start({ credentials: SETUP_CREDENTIALS })
+    const lab = await startTestLab({ credentials: SETUP_CREDENTIALS })
     expect(await clientOf(lab).handshake()).toBe('wrong-hash')
     expect(await clientOf(lab, SETUP_CREDENTIALS).handshake()).toBe(200)
     lab.strip('strip').setCredentials({ username: '', password: '' })
@@ -42,7 +51,7 @@ describe('KLAP sessions', () => {
   })
 
   test('KLAP rejects a second handshake that does not prove the secret', async () => {
-    const lab = await start()
+    const lab = await startTestLab()
     const { base } = clientOf(lab)
     const first = await post(`${base}/app/handshake1`, Buffer.alloc(16))
     const cookie = String(first.headers['set-cookie']).split(';')[0]!
@@ -50,55 +59,55 @@ describe('KLAP sessions', () => {
     expect((await post(`${base}/app/handshake2`, Buffer.alloc(32))).status).toBe(403)
     expect((await post(`${base}/app/handshake1`, Buffer.alloc(15))).status).toBe(400)
     expect((await post(`${base}/elsewhere`, Buffer.alloc(0))).status).toBe(404)
-    expect(codes(lab)).toEqual(['malformed-request'])
+    expect(violationCodes(lab)).toEqual(['malformed-request'])
   })
 
   test('a wrong sequence number or signature ends a KLAP session', async () => {
-    const lab = await start()
+    const lab = await startTestLab()
     const skipping = await connectedClient(lab)
     skipping.sequence += 1
-    expect((await skipping.send(SYSINFO)).status).toBe(403)
+    expect((await skipping.send(SYSINFO_REQUEST)).status).toBe(403)
     skipping.sequence -= 2
-    expect((await skipping.send(SYSINFO)).status).toBe(403)
+    expect((await skipping.send(SYSINFO_REQUEST)).status).toBe(403)
     const spoilt = await connectedClient(lab)
     spoilt.sequence += 1
-    const body = spoilt.body(SYSINFO)
+    const body = spoilt.body(SYSINFO_REQUEST)
     body[0] = body[0]! ^ 1
     const url = `${spoilt.base}/app/request?seq=${spoilt.sequence}`
     expect((await post(url, body, { Cookie: spoilt.cookie })).status).toBe(403)
     expect((await post(`${spoilt.base}/app/request?seq=x`, body, { Cookie: spoilt.cookie })).status).toBe(400)
-    expect(codes(lab)).toEqual(['bad-sequence', 'bad-signature', 'malformed-request'])
+    expect(violationCodes(lab)).toEqual(['bad-sequence', 'bad-signature', 'malformed-request'])
   })
 
   test('KLAP rejects a replayed request', async () => {
-    const lab = await start()
+    const lab = await startTestLab()
     const client = await connectedClient(lab)
-    await client.query(relay(3, 0))
+    await client.query(relayRequest(3, 0))
     client.sequence -= 1
-    expect((await client.send(relay(3, 0))).status).toBe(403)
+    expect((await client.send(relayRequest(3, 0))).status).toBe(403)
   })
 
   test('KLAP returns 400 for unusual HTTP headers and for cookies with attributes', async () => {
-    const lab = await start()
+    const lab = await startTestLab()
     const client = await connectedClient(lab)
-    expect((await client.send(SYSINFO, { 'Accept-Language': '*' })).status).toBe(400)
-    expect((await client.send(SYSINFO, { 'Sec-Fetch-Mode': 'cors' })).status).toBe(400)
-    expect((await client.send(SYSINFO, { Cookie: client.setCookie })).status).toBe(400)
-    expect((await client.send(SYSINFO, { Connection: 'close, x' })).status).toBe(400)
-    expect((await client.send(SYSINFO, { Connection: 'Upgrade', Upgrade: 'h2c' })).status).toBe(400)
-    expect((await client.send(SYSINFO, { Expect: '100-continue' })).status).toBe(400)
+    expect((await client.send(SYSINFO_REQUEST, { 'Accept-Language': '*' })).status).toBe(400)
+    expect((await client.send(SYSINFO_REQUEST, { 'Sec-Fetch-Mode': 'cors' })).status).toBe(400)
+    expect((await client.send(SYSINFO_REQUEST, { Cookie: client.setCookieHeader })).status).toBe(400)
+    expect((await client.send(SYSINFO_REQUEST, { Connection: 'close, x' })).status).toBe(400)
+    expect((await client.send(SYSINFO_REQUEST, { Connection: 'Upgrade', Upgrade: 'h2c' })).status).toBe(400)
+    expect((await client.send(SYSINFO_REQUEST, { Expect: '100-continue' })).status).toBe(400)
     const fetched = await fetch(`${client.base}/app/handshake1`, { method: 'POST', body: Buffer.alloc(16) })
     expect(fetched.status).toBe(400)
-    expect(codes(lab).toSorted()).toEqual(['cookie-with-attributes', ...Array(6).fill('unusual-http')])
+    expect(violationCodes(lab).toSorted()).toEqual(['cookie-with-attributes', ...Array(6).fill('unusual-http')])
   })
 
   test('a KLAP session can end after one request, on demand, by timeout, on restart or when the device is replaced', async () => {
-    const lab = await start({ timeScale: 1000 })
+    const lab = await startTestLab({ timeScale: 1000 })
     const strip = lab.strip('strip')
     strip.set({ sessionDiesAfterOneRequest: true })
     const client = await connectedClient(lab)
-    await client.query(SYSINFO)
-    expect((await client.send(SYSINFO)).status).toBe(403)
+    await client.query(SYSINFO_REQUEST)
+    expect((await client.send(SYSINFO_REQUEST)).status).toBe(403)
     strip.set({ sessionDiesAfterOneRequest: false })
     for (const kill of [
       () => strip.expireSessions(),
@@ -107,24 +116,26 @@ describe('KLAP sessions', () => {
     ]) {
       strip.set({ sessionTimeoutSeconds: 86_400 })
       const fresh = await connectedClient(lab)
-      await fresh.query(SYSINFO)
+      await fresh.query(SYSINFO_REQUEST)
       await kill()
-      expect((await fresh.send(SYSINFO)).status).toBe(403)
+      expect((await fresh.send(SYSINFO_REQUEST)).status).toBe(403)
     }
     strip.set({ sessionTimeoutSeconds: 86_400 })
     const last = await connectedClient(lab)
     await lab.act({ kind: 'strip-reboot', strip: 'strip', outlets: 'last' })
     expect(await lab.until((state) => state.strips[0]!.reachable, 5000)).toBe(true)
     await lab.settled()
-    await expect.poll(() => last.send(SYSINFO).then((answer) => answer.status, failed), { timeout: 5000 }).toBe(403)
-    expect(codes(lab)).toEqual([])
+    await expect
+      .poll(() => last.send(SYSINFO_REQUEST).then((answer) => answer.status, failed), { timeout: 5000 })
+      .toBe(403)
+    expect(violationCodes(lab)).toEqual([])
     function failed() {
       return 'failed'
     }
   })
 
   test('a throttled KLAP handshake fails like a wrong password until the client waits', async () => {
-    const lab = await start()
+    const lab = await startTestLab()
     lab.strip('strip').set({ throttledHandshakeMs: 300 })
     expect(await clientOf(lab).handshake()).toBe(200)
     expect(await clientOf(lab).handshake()).toBe('wrong-hash')

@@ -4,12 +4,12 @@ import {
   type Credentials,
   clientProof,
   deviceProof,
+  encryptAndSign,
   type KlapVersion,
   nextSequence,
   type SessionKeys,
-  seal,
   sessionKeys,
-  unseal,
+  verifyAndDecrypt,
 } from './klap-cipher.ts'
 
 const SEED_BYTES = 16
@@ -28,7 +28,7 @@ export type DecryptResult =
   | { readonly ok: true; readonly text: string; seal(text: string): Buffer }
   | { readonly ok: false; readonly violation?: ViolationCode; readonly detail: string }
 
-export type SessionRules = {
+export type SessionSettings = {
   readonly version: KlapVersion
   readonly credentials: Credentials
   readonly timeoutSeconds: number
@@ -59,7 +59,7 @@ export class KlapSessions {
    * Handles the first handshake. Returns a session ID and the device's seed and proof, or undefined if the client's
    * seed has the wrong length.
    */
-  begin(local: Buffer, rules: SessionRules): { readonly id: string; readonly body: Buffer } | undefined {
+  begin(local: Buffer, rules: SessionSettings): { readonly id: string; readonly body: Buffer } | undefined {
     if (local.length !== SEED_BYTES) return undefined
     const now = this.#realMs()
     const throttled = now - this.#lastHandshakeMs < rules.throttleMs
@@ -76,7 +76,7 @@ export class KlapSessions {
 
   /** Handles the second handshake. A wrong proof drops the session. */
   confirm(id: string, proof: Buffer): boolean {
-    const session = this.#find(id, Number.POSITIVE_INFINITY)
+    const session = this.#findSession(id, Number.POSITIVE_INFINITY)
     if (session === undefined) return false
     if (session.open || !session.proof.equals(proof)) {
       this.drop(id)
@@ -90,25 +90,26 @@ export class KlapSessions {
    * Decrypts a request. The session is dropped unless the request has the next sequence number and a valid signature.
    */
   open(id: string, sequence: number, body: Buffer, timeoutSeconds: number): DecryptResult {
-    const session = this.#find(id, timeoutSeconds * 1000)
+    const session = this.#findSession(id, timeoutSeconds * 1000)
     if (session === undefined) return { ok: false, detail: 'no such session' }
-    if (!session.open) return this.#refuse(id, 'malformed-request', 'a request before the second handshake')
+    if (!session.open)
+      return this.#rejectAndDropSession(id, 'malformed-request', 'a request before the second handshake')
     const expected = nextSequence(session.sequence)
     if (sequence !== expected) {
-      return this.#refuse(id, 'bad-sequence', `expected sequence number ${expected}, got ${sequence}`)
+      return this.#rejectAndDropSession(id, 'bad-sequence', `expected sequence number ${expected}, got ${sequence}`)
     }
-    const text = unseal(session.keys, sequence, body)
-    if (text === undefined) return this.#refuse(id, 'bad-signature', 'a body with an invalid signature')
+    const text = verifyAndDecrypt(session.keys, sequence, body)
+    if (text === undefined) return this.#rejectAndDropSession(id, 'bad-signature', 'a body with an invalid signature')
     session.sequence = sequence
-    return { ok: true, text, seal: (answer) => seal(session.keys, sequence, answer) }
+    return { ok: true, text, seal: (answer) => encryptAndSign(session.keys, sequence, answer) }
   }
 
-  #refuse(id: string, violation: ViolationCode, detail: string): DecryptResult {
+  #rejectAndDropSession(id: string, violation: ViolationCode, detail: string): DecryptResult {
     this.drop(id)
     return { ok: false, violation, detail }
   }
 
-  #find(id: string, timeoutMs: number): Session | undefined {
+  #findSession(id: string, timeoutMs: number): Session | undefined {
     const session = this.#sessions.find((candidate) => candidate.id === id)
     if (session === undefined || this.#realMs() - session.bornMs < timeoutMs) return session
     this.drop(id)

@@ -1,17 +1,17 @@
 import { createCipheriv, createDecipheriv, createHash, hash, hkdfSync, pbkdf2Sync } from 'node:crypto'
 import type { Device } from '../device.ts'
-import { isObject, MAC, parseObject, type Reply } from '../reply.ts'
+import { DEVICE_MAC_ADDRESS, isObject, parseObject, type Reply } from '../reply.ts'
 import type { Credentials } from './klap-cipher.ts'
 import { startVerifier, type Verifier } from './tpap-verifier.ts'
-import { empty, json, type TransportResult, type WebRequest } from './web-server.ts'
+import { emptyResponse, jsonResponse, type TransportResult, type WebRequest } from './web-server.ts'
 
-const ITERATIONS = 3000
+const PBKDF2_ITERATIONS = 3000
 const MAX_FAILED_LOGINS = 15
 const BAD_PARAMETERS = { error_code: -1008 }
 
 type Session = { readonly stok: string; readonly key: Buffer; readonly nonce: Buffer; sequence: number }
 
-const decoded = (value: unknown) => Buffer.from(String(value), 'base64')
+const decodeBase64 = (value: unknown) => Buffer.from(String(value), 'base64')
 
 /**
  * Implements TPAP as device owners describe it in python-kasa's pull request 1592. It supports one session at a time,
@@ -27,33 +27,33 @@ export class TpapServer {
     this.#device = device
   }
 
-  clear(): void {
+  clearSession(): void {
     this.#verifier = undefined
     this.#session = undefined
   }
 
   handle({ url, body, port }: WebRequest, credentials: Credentials): TransportResult {
-    if (url.pathname.startsWith('/stok=')) return this.#open(url.pathname, body)
-    if (url.pathname !== '/') return empty(403)
+    if (url.pathname.startsWith('/stok=')) return this.#decryptRequest(url.pathname, body)
+    if (url.pathname !== '/') return emptyResponse(403)
     const { method, params } = parseObject(body.toString()) ?? {}
-    if (method !== 'login' || !isObject(params)) return json({ error_code: -1003 })
+    if (method !== 'login' || !isObject(params)) return jsonResponse({ error_code: -1003 })
     const reply = this.#login(params, credentials, port)
     const changes = this.#device.faults.tpapAnswers
-    return json(isObject(reply.result) ? { ...reply, result: { ...reply.result, ...changes } } : reply)
+    return jsonResponse(isObject(reply.result) ? { ...reply, result: { ...reply.result, ...changes } } : reply)
   }
 
   #login(params: Reply, credentials: Credentials, port: number): Reply {
-    if (this.failedLogins >= MAX_FAILED_LOGINS) return this.#refusal(-2101, 5)
-    if (params.sub_method === 'pake_register') return this.#register(params, credentials)
-    if (params.sub_method === 'pake_share') return this.#share(params)
+    if (this.failedLogins >= MAX_FAILED_LOGINS) return this.#loginErrorReply(-2101, 5)
+    if (params.sub_method === 'pake_register') return this.#handlePakeRegister(params, credentials)
+    if (params.sub_method === 'pake_share') return this.#handlePakeShare(params)
     if (params.sub_method !== 'discover') return BAD_PARAMETERS
     return {
       error_code: 0,
-      result: { mac: MAC, tpap_preferred: true, tpap: { tls: 0, dac: 0, noc: 0, pake: [2], port } },
+      result: { mac: DEVICE_MAC_ADDRESS, tpap_preferred: true, tpap: { tls: 0, dac: 0, noc: 0, pake: [2], port } },
     }
   }
 
-  #refusal(code: number, lockedMinute: number): Reply {
+  #loginErrorReply(code: number, lockedMinute: number): Reply {
     const failedAttempts = this.failedLogins
     return {
       error_code: code,
@@ -61,9 +61,9 @@ export class TpapServer {
     }
   }
 
-  #register(params: Reply, { username, password }: Credentials): Reply {
+  #handlePakeRegister(params: Reply, { username, password }: Credentials): Reply {
     const offers = (list: unknown, wanted: unknown) => Array.isArray(list) && list.includes(wanted)
-    const theirs = decoded(params.user_random)
+    const theirs = decodeBase64(params.user_random)
     const isSound =
       params.username === hash('md5', 'admin') &&
       params.passcode_type === 'userpw' &&
@@ -75,24 +75,28 @@ export class TpapServer {
     const [ours, salt] = [site.randomBytes(32), site.randomBytes(16)]
     const passcode = faults.tpapUsesName ? `${username}/${password}` : hash('sha1', password)
     const context = createHash('sha256').update('PAKE V1').update(theirs).update(ours).digest()
-    this.#verifier = startVerifier(context, pbkdf2Sync(passcode, salt, ITERATIONS, 80, 'sha256'), site.randomBytes(40))
+    this.#verifier = startVerifier(
+      context,
+      pbkdf2Sync(passcode, salt, PBKDF2_ITERATIONS, 80, 'sha256'),
+      site.randomBytes(40),
+    )
     const result = {
       dev_random: ours.toString('base64'),
       dev_salt: salt.toString('base64'),
       dev_share: this.#verifier.share.toString('base64'),
       cipher_suites: 1,
-      iterations: ITERATIONS,
+      iterations: PBKDF2_ITERATIONS,
       encryption: 'aes_128_ccm',
       extra_crypt: faults.tpapUsesName ? undefined : { type: 'password_shadow', params: { passwd_id: 2 } },
     }
     return { error_code: 0, result }
   }
 
-  #share(params: Reply): Reply {
-    const agreed = this.#verifier?.finish(decoded(params.user_share), decoded(params.user_confirm))
+  #handlePakeShare(params: Reply): Reply {
+    const agreed = this.#verifier?.finish(decodeBase64(params.user_share), decodeBase64(params.user_confirm))
     this.#verifier = undefined
     this.failedLogins = agreed === undefined ? this.failedLogins + 1 : 0
-    if (agreed === undefined) return this.#refusal(-2203, 0)
+    if (agreed === undefined) return this.#loginErrorReply(-2203, 0)
     const { randomBytes } = this.#device.site
     const stok = randomBytes(16).toString('hex')
     const sequence = randomBytes(3).readUIntBE(0, 3)
@@ -106,31 +110,35 @@ export class TpapServer {
     return { error_code: 0, result: { dev_confirm: agreed.confirm.toString('base64'), stok, start_seq: sequence } }
   }
 
-  #open(path: string, body: Buffer): TransportResult {
+  #decryptRequest(path: string, body: Buffer): TransportResult {
     const session = this.#session
-    if (session === undefined || path !== `/stok=${session.stok}/ds`) return json({ error_code: -2203 })
+    if (session === undefined || path !== `/stok=${session.stok}/ds`) return jsonResponse({ error_code: -2203 })
     const nonce = Buffer.from(session.nonce)
     nonce.writeUInt32BE(session.sequence, 8)
     session.sequence += 1
     const isNext = body.subarray(0, 4).equals(nonce.subarray(8))
-    const text = isNext ? unseal(session.key, nonce, body) : undefined
+    const text = isNext ? decryptMessage(session.key, nonce, body) : undefined
     if (text !== undefined)
-      return { text, seal: (answer) => seal(session.key, nonce, answer), endSession: () => this.clear() }
+      return {
+        text,
+        seal: (answer) => encryptMessage(session.key, nonce, answer),
+        endSession: () => this.clearSession(),
+      }
     this.#device.recordViolation(
       isNext ? 'bad-signature' : 'bad-sequence',
       'a request that does not fit its TPAP session',
     )
-    this.clear()
-    return json({ error_code: -2203 })
+    this.clearSession()
+    return jsonResponse({ error_code: -2203 })
   }
 }
 
-function seal(key: Buffer, nonce: Buffer, text: string): Buffer {
+function encryptMessage(key: Buffer, nonce: Buffer, text: string): Buffer {
   const cipher = createCipheriv('aes-128-ccm', key, nonce, { authTagLength: 16 })
   return Buffer.concat([nonce.subarray(8), cipher.update(text), cipher.final(), cipher.getAuthTag()])
 }
 
-function unseal(key: Buffer, nonce: Buffer, body: Buffer): string | undefined {
+function decryptMessage(key: Buffer, nonce: Buffer, body: Buffer): string | undefined {
   try {
     const decipher = createDecipheriv('aes-128-ccm', key, nonce, { authTagLength: 16 }).setAuthTag(body.subarray(-16))
     return decipher.update(body.subarray(4, -16), undefined, 'utf8') + decipher.final('utf8')

@@ -7,11 +7,11 @@ import { createHash, createHmac, ECDH, hkdfSync } from 'node:crypto'
 
 type Point = readonly [x: bigint, y: bigint, z: bigint]
 
-const P = 2n ** 256n - 2n ** 224n + 2n ** 192n + 2n ** 96n - 1n
-const ORDER = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n
-const G = decode('036b17d1f2e12c4247f8bce6e563a440f277037d812deb33a0f4a13945d898c296')
-const M = decode('02886e2f97ace46e55ba9dd7242579f2993b64e16ef3dcab95afd497333d8fa12f')
-const N = decode('03d8bbd6c639c62937b04d997f38c3770719c629d7014d49a24b4f98baa1292b49')
+const FIELD_PRIME = 2n ** 256n - 2n ** 224n + 2n ** 192n + 2n ** 96n - 1n
+const CURVE_ORDER = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n
+const GENERATOR = decodePoint('036b17d1f2e12c4247f8bce6e563a440f277037d812deb33a0f4a13945d898c296')
+const SPAKE2_POINT_M = decodePoint('02886e2f97ace46e55ba9dd7242579f2993b64e16ef3dcab95afd497333d8fa12f')
+const SPAKE2_POINT_N = decodePoint('03d8bbd6c639c62937b04d997f38c3770719c629d7014d49a24b4f98baa1292b49')
 
 export type Verifier = {
   readonly share: Buffer
@@ -24,25 +24,36 @@ export type Verifier = {
 
 /** Starts an exchange. `stretched` holds the 80 bytes that PBKDF2 derived from the passcode. */
 export function startVerifier(context: Buffer, stretched: Buffer, random: Buffer): Verifier {
-  const reduce = (bytes: Buffer) => BigInt(`0x${bytes.toString('hex')}`) % ORDER
+  const reduce = (bytes: Buffer) => BigInt(`0x${bytes.toString('hex')}`) % CURVE_ORDER
   const w0 = reduce(stretched.subarray(0, 40))
   const w1 = reduce(stretched.subarray(40))
   const y = reduce(random)
-  const share = encode(plus(times(G, y), times(N, w0)))
+  const share = encodePoint(addPoints(multiplyPoint(GENERATOR, y), multiplyPoint(SPAKE2_POINT_N, w0)))
   return {
     share,
     finish(clientShare, clientConfirm) {
       let client: Point
       try {
-        client = decode(clientShare.toString('hex'))
+        client = decodePoint(clientShare.toString('hex'))
       } catch {
         return undefined
       }
-      const z = encode(times(plus(client, times(M, ORDER - w0)), y))
-      const v = encode(times(G, (w1 * y) % ORDER))
+      const z = encodePoint(multiplyPoint(addPoints(client, multiplyPoint(SPAKE2_POINT_M, CURVE_ORDER - w0)), y))
+      const v = encodePoint(multiplyPoint(GENERATOR, (w1 * y) % CURVE_ORDER))
       const nobody = Buffer.alloc(0)
       const transcript = createHash('sha256')
-      for (const part of [context, nobody, nobody, encode(M), encode(N), clientShare, share, z, v, encodeMinimal(w0)]) {
+      for (const part of [
+        context,
+        nobody,
+        nobody,
+        encodePoint(SPAKE2_POINT_M),
+        encodePoint(SPAKE2_POINT_N),
+        clientShare,
+        share,
+        z,
+        v,
+        encodeShortestInteger(w0),
+      ]) {
         transcript.update(Buffer.of(part.length, 0, 0, 0, 0, 0, 0, 0)).update(part)
       }
       const main = transcript.digest()
@@ -60,42 +71,48 @@ export function startVerifier(context: Buffer, stretched: Buffer, random: Buffer
 }
 
 /** Encodes a number in as few bytes as possible. A sign byte is added only if it makes the length even. */
-function encodeMinimal(value: bigint): Buffer {
+function encodeShortestInteger(value: bigint): Buffer {
   const digits = value.toString(16)
   const hex = digits.length % 2 === 0 ? digits : `0${digits}`
   return Buffer.from(hex.length % 4 === 2 && hex >= '8' ? `00${hex}` : hex, 'hex')
 }
 
-function decode(hex: string): Point {
+function decodePoint(hex: string): Point {
   const full = String(ECDH.convertKey(hex, 'prime256v1', 'hex', 'hex', 'uncompressed'))
   return [BigInt(`0x${full.slice(2, 66)}`), BigInt(`0x${full.slice(66)}`), 1n]
 }
 
-function encode([x, y, z]: Point): Buffer {
+function encodePoint([x, y, z]: Point): Buffer {
   let inverse = 1n
-  for (let power = z, rest = P - 2n; rest > 0n; rest >>= 1n, power = (power * power) % P) {
-    if (rest & 1n) inverse = (inverse * power) % P
+  for (let power = z, rest = FIELD_PRIME - 2n; rest > 0n; rest >>= 1n, power = (power * power) % FIELD_PRIME) {
+    if (rest & 1n) inverse = (inverse * power) % FIELD_PRIME
   }
-  const hex = (value: bigint) => ((((value * inverse) % P) + P) % P).toString(16).padStart(64, '0')
+  const hex = (value: bigint) =>
+    ((((value * inverse) % FIELD_PRIME) + FIELD_PRIME) % FIELD_PRIME).toString(16).padStart(64, '0')
   return Buffer.from(`04${hex(x)}${hex(y)}`, 'hex')
 }
 
 /** Adds two points. `rise / run` is the slope of the line through them, or of the tangent if they are equal. */
-function plus([x1, y1, z1]: Point, [x2, y2, z2]: Point): Point {
-  const [a, b, c, z] = [(x1 * z2) % P, (x2 * z1) % P, (y1 * z2) % P, (z1 * z2) % P]
-  const rise = (a === b ? 3n * (x1 * x1 - z1 * z1) : y2 * z1 - c) % P
-  const run = (a === b ? 2n * y1 * z1 : b - a) % P
-  const square = (run * run) % P
-  const cube = (square * run) % P
-  const x = (rise * rise * z - square * (a + b)) % P
-  return [(run * x) % P, (rise * (square * a - x) - cube * c) % P, (cube * z) % P]
+function addPoints([x1, y1, z1]: Point, [x2, y2, z2]: Point): Point {
+  const [a, b, c, z] = [
+    (x1 * z2) % FIELD_PRIME,
+    (x2 * z1) % FIELD_PRIME,
+    (y1 * z2) % FIELD_PRIME,
+    (z1 * z2) % FIELD_PRIME,
+  ]
+  const rise = (a === b ? 3n * (x1 * x1 - z1 * z1) : y2 * z1 - c) % FIELD_PRIME
+  const run = (a === b ? 2n * y1 * z1 : b - a) % FIELD_PRIME
+  const square = (run * run) % FIELD_PRIME
+  const cube = (square * run) % FIELD_PRIME
+  const x = (rise * rise * z - square * (a + b)) % FIELD_PRIME
+  return [(run * x) % FIELD_PRIME, (rise * (square * a - x) - cube * c) % FIELD_PRIME, (cube * z) % FIELD_PRIME]
 }
 
-function times(point: Point, factor: bigint): Point {
+function multiplyPoint(point: Point, factor: bigint): Point {
   let sum = point
   for (const bit of factor.toString(2).slice(1)) {
-    sum = plus(sum, sum)
-    if (bit === '1') sum = plus(sum, point)
+    sum = addPoints(sum, sum)
+    if (bit === '1') sum = addPoints(sum, point)
   }
   return sum
 }

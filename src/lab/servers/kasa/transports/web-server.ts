@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { Device } from '../device.ts'
-import { deliver, send } from './http-answer.ts'
-import { sessionCookie, unusualHttp } from './http-manners.ts'
+import { deliverDeviceResponse, sendHttpResponse } from './http-answer.ts'
+import { httpRejectionReason, sessionCookie } from './http-manners.ts'
 
 const MAX_BODY_BYTES = 16_384
 
@@ -15,8 +15,11 @@ export type TransportResult =
   | PlainResponse
   | { readonly text: string; seal(answer: string): Buffer; endSession(): void }
 
-export const empty = (status: number): PlainResponse => ({ status, body: Buffer.alloc(0) })
-export const json = (value: object): PlainResponse => ({ status: 200, body: Buffer.from(JSON.stringify(value)) })
+export const emptyResponse = (status: number): PlainResponse => ({ status, body: Buffer.alloc(0) })
+export const jsonResponse = (value: object): PlainResponse => ({
+  status: 200,
+  body: Buffer.from(JSON.stringify(value)),
+})
 
 type WebContext = {
   readonly device: Device
@@ -34,7 +37,7 @@ export function createWebServer(context: WebContext): Server {
   const take = (request: IncomingMessage, response: ServerResponse) => {
     request.on('error', () => {})
     response.on('error', () => {})
-    exchange(context, request, response).catch((error: unknown) => {
+    serveRequest(context, request, response).catch((error: unknown) => {
       request.socket.destroy()
       process.emitWarning(`the lab's strip failed: ${String(error)}`)
     })
@@ -44,7 +47,7 @@ export function createWebServer(context: WebContext): Server {
   return server
 }
 
-async function exchange(context: WebContext, request: IncomingMessage, response: ServerResponse): Promise<void> {
+async function serveRequest(context: WebContext, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const { device } = context
   if (!context.answers()) return
   const leave = device.enter()
@@ -61,37 +64,37 @@ async function exchange(context: WebContext, request: IncomingMessage, response:
       return
     }
     if (!context.answers()) return
-    await answer(context, request, response, body)
+    await dispatchRequest(context, request, response, body)
   } finally {
     request.socket.removeListener('close', leave)
     leave()
   }
 }
 
-async function answer(
+async function dispatchRequest(
   context: WebContext,
   request: IncomingMessage,
   response: ServerResponse,
   body: Buffer,
 ): Promise<void> {
   const { device } = context
-  const odd = unusualHttp(request)
+  const odd = httpRejectionReason(request)
   const cookie = sessionCookie(request)
   if (odd !== undefined || cookie === 'unclean') {
     if (odd !== undefined) device.recordViolation('unusual-http', odd)
     else device.recordViolation('cookie-with-attributes', 'the cookie holds more than the session')
-    return send(device, response, 400, Buffer.alloc(0))
+    return sendHttpResponse(device, response, 400, Buffer.alloc(0))
   }
   const url = new URL(request.url ?? '/', 'http://strip.invalid')
   const port = request.socket.localPort ?? 0
   const handled = await context.handle({ url, body, port, cookie: cookie === 'none' ? '' : cookie.id })
   if ('status' in handled) {
     if (handled.setCookie !== undefined) response.setHeader('Set-Cookie', handled.setCookie)
-    return send(device, response, handled.status, handled.body)
+    return sendHttpResponse(device, response, handled.status, handled.body)
   }
   const answered = await device.query(handled.text, context.transport(), request.socket)
   if (device.faults.sessionDiesAfterOneRequest) handled.endSession()
-  if (context.answers()) await deliver(device, response, answered, handled.seal)
+  if (context.answers()) await deliverDeviceResponse(device, response, answered, handled.seal)
 }
 
 async function readBody(request: IncomingMessage): Promise<Buffer | undefined> {

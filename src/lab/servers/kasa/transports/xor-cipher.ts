@@ -1,9 +1,9 @@
-const FIRST_KEY = 171
+const INITIAL_KEY = 171
 
 /** Encrypts with the legacy cipher, which XORs each byte with the previous ciphertext byte, starting with 171. */
-export function xorSeal(plaintext: string): Buffer {
+export function xorEncrypt(plaintext: string): Buffer {
   const bytes = Buffer.from(plaintext, 'utf8')
-  let key = FIRST_KEY
+  let key = INITIAL_KEY
   for (let index = 0; index < bytes.length; index += 1) {
     key ^= bytes[index] as number
     bytes[index] = key
@@ -11,9 +11,9 @@ export function xorSeal(plaintext: string): Buffer {
   return bytes
 }
 
-export function xorUnseal(ciphertext: Buffer): string {
+export function xorDecrypt(ciphertext: Buffer): string {
   const bytes = Buffer.alloc(ciphertext.length)
-  let key = FIRST_KEY
+  let key = INITIAL_KEY
   for (let index = 0; index < ciphertext.length; index += 1) {
     bytes[index] = (ciphertext[index] as number) ^ key
     key = ciphertext[index] as number
@@ -23,7 +23,7 @@ export function xorUnseal(ciphertext: Buffer): string {
 
 /** Encrypts a message and prefixes its length as a big-endian 32-bit number. TCP uses this prefix; UDP does not. */
 export function xorFrame(plaintext: string): Buffer {
-  const body = xorSeal(plaintext)
+  const body = xorEncrypt(plaintext)
   const frame = Buffer.alloc(4 + body.length)
   frame.writeUInt32BE(body.length)
   body.copy(frame, 4)

@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net'
 import type { Device, DeviceResponse } from '../device.ts'
-import { wireGarbage } from './wire-garbage.ts'
-import { xorFrame, xorUnseal } from './xor-cipher.ts'
+import { invalidPayload } from './wire-garbage.ts'
+import { xorDecrypt, xorFrame } from './xor-cipher.ts'
 
 const MAX_FRAME_BYTES = 16_384
-const PIECE_BYTES = 5
+const FRAGMENT_BYTES = 5
 
 /** Serves one connection of the legacy protocol, reassembling requests that arrive in fragments. */
 export function serveXor(device: Device, socket: Socket, answers: () => boolean): void {
@@ -29,7 +29,7 @@ export function serveXor(device: Device, socket: Socket, answers: () => boolean)
     const request = pending.subarray(4, 4 + length)
     pending = Buffer.from(pending.subarray(4 + length))
     working = true
-    exchange(device, socket, request, answers)
+    serveRequest(device, socket, request, answers)
       .catch((error: unknown) => {
         socket.destroy()
         process.emitWarning(`the lab's strip failed: ${String(error)}`)
@@ -40,7 +40,7 @@ export function serveXor(device: Device, socket: Socket, answers: () => boolean)
   })
 }
 
-async function exchange(device: Device, socket: Socket, request: Buffer, answers: () => boolean): Promise<void> {
+async function serveRequest(device: Device, socket: Socket, request: Buffer, answers: () => boolean): Promise<void> {
   const leave = device.enter()
   if (leave === undefined) {
     socket.resetAndDestroy()
@@ -48,15 +48,15 @@ async function exchange(device: Device, socket: Socket, request: Buffer, answers
   }
   socket.once('close', leave)
   try {
-    const answer = await device.query(xorUnseal(request), 'legacy-xor', socket)
-    if (answers()) await deliver(device, socket, answer)
+    const answer = await device.query(xorDecrypt(request), 'legacy-xor', socket)
+    if (answers()) await deliverDeviceResponse(device, socket, answer)
   } finally {
     socket.removeListener('close', leave)
     leave()
   }
 }
 
-async function deliver(device: Device, socket: Socket, answer: DeviceResponse): Promise<void> {
+async function deliverDeviceResponse(device: Device, socket: Socket, answer: DeviceResponse): Promise<void> {
   if (answer.how === 'silence') return
   if (answer.how === 'cut') {
     socket.resetAndDestroy()
@@ -67,7 +67,7 @@ async function deliver(device: Device, socket: Socket, answer: DeviceResponse): 
     return
   }
   const frame = xorFrame(answer.text)
-  await send(device, socket, answer.twice ? Buffer.concat([frame, frame]) : frame)
+  await sendFrame(device, socket, answer.twice ? Buffer.concat([frame, frame]) : frame)
   if (device.faults.closesConnections) socket.end()
 }
 
@@ -76,7 +76,7 @@ function sendGarbage(device: Device, socket: Socket, answer: Extract<DeviceRespo
   switch (answer.garbage) {
     case 'not-json':
     case 'not-an-object':
-      socket.write(xorFrame(wireGarbage(answer.garbage)))
+      socket.write(xorFrame(invalidPayload(answer.garbage)))
       break
     case 'empty':
       socket.write(Buffer.alloc(4))
@@ -96,13 +96,13 @@ function sendGarbage(device: Device, socket: Socket, answer: Extract<DeviceRespo
   }
 }
 
-async function send(device: Device, socket: Socket, frame: Buffer): Promise<void> {
+async function sendFrame(device: Device, socket: Socket, frame: Buffer): Promise<void> {
   if (!device.faults.fragmentAnswers) {
     socket.write(frame)
     return
   }
-  for (let at = 0; at < frame.length && !socket.destroyed; at += PIECE_BYTES) {
-    socket.write(frame.subarray(at, at + PIECE_BYTES))
+  for (let at = 0; at < frame.length && !socket.destroyed; at += FRAGMENT_BYTES) {
+    socket.write(frame.subarray(at, at + FRAGMENT_BYTES))
     await new Promise((resolve) => setImmediate(resolve))
   }
 }

@@ -43,12 +43,17 @@ export function klapHandshake({ endpoint, account, runtime }: TransportContext):
     if (second.status !== 200) {
       return handshakeFailure('session-lost', `it returned HTTP ${second.status} for the second handshake`)
     }
-    const request = requester(endpoint, given.cookie, deriveKeys(local, remote, match.auth), match.version)
+    const request = createRequestSender(endpoint, given.cookie, deriveKeys(local, remote, match.auth), match.version)
     return { ok: true, value: { timeoutSeconds: given.timeoutSeconds, request } }
   }
 }
 
-function requester(endpoint: Endpoint, cookie: string, keys: KlapKeys, version: KlapVersion): Session['request'] {
+function createRequestSender(
+  endpoint: Endpoint,
+  cookie: string,
+  keys: KlapKeys,
+  version: KlapVersion,
+): Session['request'] {
   let seq = keys.firstSeq
   return async (question, signal, mayLeave) => {
     seq = nextSeq(seq)

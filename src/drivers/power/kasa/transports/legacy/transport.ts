@@ -27,7 +27,7 @@ export class XorTransport implements Transport {
   forget(): void {}
 
   /** There is nothing to prepare, because each request opens its own connection. */
-  async makeReady(): Promise<void> {}
+  async prepareSession(): Promise<void> {}
 
   exchange(question: string, signal: AbortSignal, mayLeave = alwaysSend): Promise<ExchangeResult> {
     if (signal.aborted) {

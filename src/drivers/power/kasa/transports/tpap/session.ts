@@ -12,7 +12,7 @@ import {
   parseFirstReply,
   requestFailure,
   type Session,
-  type Step,
+  type StepResult,
   type TransportContext,
 } from '../session.ts'
 import { accountPasscode, defaultPasscode, type PasswordFormat } from './passcode.ts'
@@ -30,57 +30,62 @@ const TAG_BYTES = 16
 const MAX_ITERATIONS = 200_000
 const PAKE_UNBOUND = 0
 const PAKE_ACCOUNT = [2, 5]
-const LOGIN_REFUSED = [-2203, -2101, -1501]
+const LOGIN_REJECTED_CODES = [-2203, -2101, -1501]
 
-const bytes = z
+const base64BytesSchema = z
   .string()
   .min(1)
   .transform((text) => Buffer.from(text, 'base64'))
-const integer = z.coerce.number().int()
-const token = z
+const integerSchema = z.coerce.number().int()
+const tokenSchema = z
   .string()
   .regex(/^[!-~]*$/)
   .optional()
 
-const envelope = z.object({
+const envelopeSchema = z.object({
   error_code: z.number(),
   result: z.unknown().optional(),
   error_info: z.object({ lockedMinute: z.number() }).optional().catch(undefined),
 })
-const offer = z.object({
+const loginOptionsSchema = z.object({
   mac: z.string().catch(''),
   tpap: z.object({
-    tls: integer.catch(0),
-    dac: integer.catch(0),
-    user_hash_type: integer.catch(0),
-    pake: z.array(integer).catch([]),
+    tls: integerSchema.catch(0),
+    dac: integerSchema.catch(0),
+    user_hash_type: integerSchema.catch(0),
+    pake: z.array(integerSchema).catch([]),
   }),
 })
-const challenge = z.object({
-  dev_random: bytes,
-  dev_salt: bytes,
-  dev_share: bytes,
-  cipher_suites: integer,
-  iterations: integer.min(1).max(MAX_ITERATIONS),
+const challengeSchema = z.object({
+  dev_random: base64BytesSchema,
+  dev_salt: base64BytesSchema,
+  dev_share: base64BytesSchema,
+  cipher_suites: integerSchema,
+  iterations: integerSchema.min(1).max(MAX_ITERATIONS),
   encryption: z.string().transform((name) => name.toLowerCase().replaceAll('-', '_')),
   extra_crypt: z
     .object({ type: z.string().toLowerCase(), params: z.record(z.string(), z.unknown()) })
     .partial()
     .nullish(),
 })
-const grant = z.object({ dev_confirm: bytes, sessionId: token, stok: token, start_seq: integer })
+const sessionGrantSchema = z.object({
+  dev_confirm: base64BytesSchema,
+  sessionId: tokenSchema,
+  stok: tokenSchema,
+  start_seq: integerSchema,
+})
 
-type Offer = z.output<typeof offer>
+type LoginOptions = z.output<typeof loginOptionsSchema>
 type Passcode = { readonly type: 'userpw' | 'default_userpw'; of(storedAs: PasswordFormat): string | undefined }
 
-const unsupported = (variant: string): ExchangeFailure =>
+const unsupportedVariantFailure = (variant: string): ExchangeFailure =>
   handshakeFailure('unsupported', `it speaks TPAP with ${variant}, which is not supported: ${COMPATIBILITY_HINT}`)
 
 /** Implements TPAP: a SPAKE2+ login in which both sides prove that they know the password, then AES-CCM requests. */
 export function tpapHandshake(link: TransportContext): Handshake {
   const pause = new LoginBackoff(() => link.runtime.monoMs())
   return async (signal) => {
-    const offered = await askOffer(link.endpoint, signal)
+    const offered = await fetchLoginOptions(link.endpoint, signal)
     if (!offered.ok) return offered
     const passcode = passcodeFor(link, offered.value)
     if (!passcode.ok) return passcode
@@ -101,26 +106,27 @@ function postLogin(endpoint: Endpoint, params: object, signal: AbortSignal) {
 }
 
 /** Queries the device's login options. This request is anonymous and does not count as a login attempt. */
-async function askOffer(endpoint: Endpoint, signal: AbortSignal): Promise<Step<Offer>> {
+async function fetchLoginOptions(endpoint: Endpoint, signal: AbortSignal): Promise<StepResult<LoginOptions>> {
   const first = parseFirstReply(await postLogin(endpoint, { sub_method: 'discover' }, signal), 'TPAP')
   if (!first.ok) return first
-  const answer = envelope.safeParse(first.value).data
-  if (answer?.error_info?.lockedMinute) return denial(answer)
-  const value = offer.safeParse(answer?.result).data
+  const answer = envelopeSchema.safeParse(first.value).data
+  if (answer?.error_info?.lockedMinute) return loginDeniedFailure(answer)
+  const value = loginOptionsSchema.safeParse(answer?.result).data
   if (value === undefined) return handshakeFailure('foreign', 'it does not offer TPAP')
-  return value.tpap.tls === 0 ? { ok: true, value } : unsupported('TLS')
+  return value.tpap.tls === 0 ? { ok: true, value } : unsupportedVariantFailure('TLS')
 }
 
-function passcodeFor({ account }: TransportContext, { mac, tpap }: Offer): Step<Passcode> {
+function passcodeFor({ account }: TransportContext, { mac, tpap }: LoginOptions): StepResult<Passcode> {
   if (tpap.pake.includes(PAKE_UNBOUND))
     return { ok: true, value: { type: 'default_userpw', of: () => defaultPasscode(mac) } }
-  if (!tpap.pake.some((kind) => PAKE_ACCOUNT.includes(kind))) return unsupported('a login other than by password')
-  const own = account.bestGuess()
+  if (!tpap.pake.some((kind) => PAKE_ACCOUNT.includes(kind)))
+    return unsupportedVariantFailure('a login other than by password')
+  const own = account.likeliestCredentials()
   if (typeof own === 'string') return handshakeFailure('denied', `it is bound to an account, and ${own}`)
   return { ok: true, value: { type: 'userpw', of: (storedAs) => accountPasscode(own, storedAs, mac) } }
 }
 
-function denial({ error_code: code, error_info: info }: z.output<typeof envelope>): ExchangeFailure {
+function loginDeniedFailure({ error_code: code, error_info: info }: z.output<typeof envelopeSchema>): ExchangeFailure {
   const what = info?.lockedMinute
     ? `it refuses every login for ${info.lockedMinute} min, after too many failed ones`
     : `it refuses the username and password with error ${code} (if the account is right, ${COMPATIBILITY_HINT})`
@@ -133,25 +139,27 @@ async function loginStep<T>(
   params: object,
   shape: z.ZodType<T>,
   signal: AbortSignal,
-): Promise<Step<T>> {
+): Promise<StepResult<T>> {
   const reply = await postLogin(endpoint, { sub_method: step, ...params }, signal)
   if (!reply.ok) return handshakeFailure(reply.cause, reply.what)
-  const answer = envelope.safeParse(parseJson(reply.body.toString())).data
+  const answer = envelopeSchema.safeParse(parseJson(reply.body.toString())).data
   if (answer !== undefined && answer.error_code !== 0) {
     // Firmware rejects a proof with various codes, and may count each rejection towards a lockout.
-    const counts = step === 'pake_share' || LOGIN_REFUSED.includes(answer.error_code)
-    return counts ? denial(answer) : unsupported(`a login that fails with error ${answer.error_code}`)
+    const counts = step === 'pake_share' || LOGIN_REJECTED_CODES.includes(answer.error_code)
+    return counts
+      ? loginDeniedFailure(answer)
+      : unsupportedVariantFailure(`a login that fails with error ${answer.error_code}`)
   }
   const value = shape.safeParse(answer?.result).data
-  return value === undefined ? unsupported(`an unknown response to ${step}`) : { ok: true, value }
+  return value === undefined ? unsupportedVariantFailure(`an unknown response to ${step}`) : { ok: true, value }
 }
 
 async function logIn(
   { endpoint, runtime }: TransportContext,
-  { tpap }: Offer,
+  { tpap }: LoginOptions,
   passcode: Passcode,
   signal: AbortSignal,
-): Promise<Step<Session>> {
+): Promise<StepResult<Session>> {
   const random = runtime.randomBytes(32)
   const registration = {
     username: tpap.user_hash_type === 1 ? hash('sha256', 'admin').toUpperCase() : hash('md5', 'admin'),
@@ -161,12 +169,13 @@ async function logIn(
     passcode_type: passcode.type,
     stok: null,
   }
-  const registered = await loginStep(endpoint, 'pake_register', registration, challenge, signal)
+  const registered = await loginStep(endpoint, 'pake_register', registration, challengeSchema, signal)
   if (!registered.ok) return registered
   const asked = registered.value
-  if (asked.cipher_suites !== SUITE_P256_SHA256 || asked.encryption !== CIPHER) return unsupported('another cipher')
+  if (asked.cipher_suites !== SUITE_P256_SHA256 || asked.encryption !== CIPHER)
+    return unsupportedVariantFailure('another cipher')
   const secret = passcode.of(asked.extra_crypt ?? {})
-  if (secret === undefined) return unsupported('another form of password hash')
+  if (secret === undefined) return unsupportedVariantFailure('another form of password hash')
   const w = await promisify(pbkdf2)(secret, asked.dev_salt, asked.iterations, 80, 'sha256')
   const proof = prove({
     context: hash('sha256', Buffer.concat([Buffer.from('PAKE V1'), random, asked.dev_random]), 'buffer'),
@@ -182,15 +191,15 @@ async function logIn(
     // The nonce asks the device for a certificate. That certificate only identifies the manufacturer, so it is ignored.
     dac_nonce: tpap.dac ? runtime.randomBytes(32).toString('base64') : undefined,
   }
-  const granted = await loginStep(endpoint, 'pake_share', share, grant, signal)
+  const granted = await loginStep(endpoint, 'pake_share', share, sessionGrantSchema, signal)
   if (!granted.ok) return granted
   const { dev_confirm: confirm, sessionId, stok, start_seq: firstSeq } = granted.value
   if (confirm.length !== proof.verifierConfirm.length || !timingSafeEqual(confirm, proof.verifierConfirm)) {
     return handshakeFailure('denied', 'it accepted the login, but cannot prove that it knows the password')
   }
   const id = sessionId || stok
-  if (!id) return unsupported('an unknown response to pake_share')
-  const request = requester(endpoint, `/stok=${id}/ds`, proof.sharedKey, firstSeq)
+  if (!id) return unsupportedVariantFailure('an unknown response to pake_share')
+  const request = createRequestSender(endpoint, `/stok=${id}/ds`, proof.sharedKey, firstSeq)
   return { ok: true, value: { timeoutSeconds: DEFAULT_TIMEOUT_SECONDS, request } }
 }
 
@@ -198,7 +207,12 @@ async function logIn(
  * Returns the function that sends requests. A message consists of a sequence number, the ciphertext and the tag. The
  * nonce ends with the sequence number.
  */
-function requester(endpoint: Endpoint, path: string, sharedKey: Buffer, firstSeq: number): Session['request'] {
+function createRequestSender(
+  endpoint: Endpoint,
+  path: string,
+  sharedKey: Buffer,
+  firstSeq: number,
+): Session['request'] {
   const derive = (name: string, length: number) =>
     Buffer.from(hkdfSync('sha256', sharedKey, `tp-kdf-salt-aes128-${name}`, `tp-kdf-info-aes128-${name}`, length))
   const key = derive('key', 16)
@@ -214,7 +228,7 @@ function requester(endpoint: Endpoint, path: string, sharedKey: Buffer, firstSeq
     const reply = await post(endpoint, path, body, { 'Content-Type': 'application/octet-stream' }, signal, mayLeave)
     if (!reply.ok) return requestFailure(reply.cause, reply.what, reply.connected)
     // An unencrypted reply is never accepted, even if it reports success.
-    const clear = envelope.safeParse(parseJson(reply.body.toString())).data
+    const clear = envelopeSchema.safeParse(parseJson(reply.body.toString())).data
     if (reply.status !== 200 || clear !== undefined) {
       return requestFailure(
         'session-lost',

@@ -8,8 +8,8 @@ import { createECDH, createHmac, ECDH, hash, hkdfSync } from 'node:crypto'
 const CURVE = 'prime256v1'
 const PRIME = 0xffffffff00000001000000000000000000000000ffffffffffffffffffffffffn
 const ORDER = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n
-const M = '02886e2f97ace46e55ba9dd7242579f2993b64e16ef3dcab95afd497333d8fa12f'
-const N = '03d8bbd6c639c62937b04d997f38c3770719c629d7014d49a24b4f98baa1292b49'
+const POINT_M = '02886e2f97ace46e55ba9dd7242579f2993b64e16ef3dcab95afd497333d8fa12f'
+const POINT_N = '03d8bbd6c639c62937b04d997f38c3770719c629d7014d49a24b4f98baa1292b49'
 
 export type ProverInput = {
   readonly context: Buffer
@@ -41,7 +41,7 @@ export function prove(input: ProverInput): Proof | undefined {
   const { m, n, ours, theirs, z, v } = points
   const identities = [input.idProver, input.idVerifier].map((id) => Buffer.from(id ?? ''))
   const transcript = [input.context, ...identities, m, n, ours, theirs, z, v, encodeW0(scalar(input.w0))]
-  const main = hash('sha256', Buffer.concat(transcript.map(withLength)), 'buffer')
+  const main = hash('sha256', Buffer.concat(transcript.map(withLengthPrefix)), 'buffer')
   const keys = Buffer.from(hkdfSync('sha256', main, '', 'ConfirmationKeys', 64))
   return {
     share: ours,
@@ -52,11 +52,11 @@ export function prove(input: ProverInput): Proof | undefined {
 }
 
 function computePoints({ w0, w1, x, verifierShare }: ProverInput) {
-  const m = validatePoint(Buffer.from(M, 'hex'))
-  const n = validatePoint(Buffer.from(N, 'hex'))
+  const m = validatePoint(Buffer.from(POINT_M, 'hex'))
+  const n = validatePoint(Buffer.from(POINT_N, 'hex'))
   try {
     const theirs = validatePoint(verifierShare)
-    const ours = add(keyOf(scalar(x)).getPublicKey(), multiply(m, scalar(w0)))
+    const ours = add(ecdhFromSecret(scalar(x)).getPublicKey(), multiply(m, scalar(w0)))
     const unmasked = add(theirs, negate(multiply(n, scalar(w0))))
     return { m, n, ours, theirs, z: multiply(unmasked, scalar(x)), v: multiply(unmasked, scalar(w1)) }
   } catch {
@@ -69,33 +69,34 @@ function computePoints({ w0, w1, x, verifierShare }: ProverInput) {
  * length and its top bit is set.
  */
 function encodeW0(w0: bigint): Buffer {
-  const bytes = bytesOf(w0)
+  const bytes = bigIntToBytes(w0)
   const first = bytes.findIndex((byte) => byte !== 0)
   return bytes.subarray(first % 2 === 1 && bytes.readInt8(first) < 0 ? first - 1 : first)
 }
 
-function withLength(part: Buffer): Buffer {
+function withLengthPrefix(part: Buffer): Buffer {
   const length = Buffer.alloc(8)
   length.writeUInt32LE(part.length)
   return Buffer.concat([length, part])
 }
 
-const numberOf = (bytes: Buffer): bigint => BigInt(`0x${bytes.toString('hex')}`)
-const bytesOf = (value: bigint): Buffer => Buffer.from(value.toString(16).padStart(64, '0'), 'hex')
-const scalar = (bytes: Buffer): bigint => numberOf(bytes) % ORDER
+const bytesToBigInt = (bytes: Buffer): bigint => BigInt(`0x${bytes.toString('hex')}`)
+const bigIntToBytes = (value: bigint): Buffer => Buffer.from(value.toString(16).padStart(64, '0'), 'hex')
+const scalar = (bytes: Buffer): bigint => bytesToBigInt(bytes) % ORDER
 const mod = (value: bigint): bigint => ((value % PRIME) + PRIME) % PRIME
-const xOf = (point: Buffer): bigint => numberOf(point.subarray(1, 33))
-const yOf = (point: Buffer): bigint => numberOf(point.subarray(33))
-const pointAt = (x: bigint, y: bigint): Buffer => Buffer.concat([Buffer.of(4), bytesOf(mod(x)), bytesOf(mod(y))])
+const xOf = (point: Buffer): bigint => bytesToBigInt(point.subarray(1, 33))
+const yOf = (point: Buffer): bigint => bytesToBigInt(point.subarray(33))
+const pointAt = (x: bigint, y: bigint): Buffer =>
+  Buffer.concat([Buffer.of(4), bigIntToBytes(mod(x)), bigIntToBytes(mod(y))])
 const negate = (point: Buffer): Buffer => pointAt(xOf(point), -yOf(point))
 
 /** Returns the point in uncompressed form, and throws if it is not on the curve. */
 const validatePoint = (point: Buffer): Buffer =>
   ECDH.convertKey(point, CURVE, undefined, undefined, 'uncompressed') as Buffer
 
-function keyOf(secret: bigint): ECDH {
+function ecdhFromSecret(secret: bigint): ECDH {
   const key = createECDH(CURVE)
-  key.setPrivateKey(bytesOf(secret))
+  key.setPrivateKey(bigIntToBytes(secret))
   return key
 }
 
@@ -104,9 +105,9 @@ function keyOf(secret: bigint): ECDH {
  * coordinate. Of the two points with that x, the correct one gives the x of (k + 1)P when P is added.
  */
 function multiply(point: Buffer, k: bigint): Buffer {
-  const even = validatePoint(Buffer.concat([Buffer.of(2), keyOf(k).computeSecret(point)]))
+  const even = validatePoint(Buffer.concat([Buffer.of(2), ecdhFromSecret(k).computeSecret(point)]))
   const odd = negate(even)
-  return xOf(add(even, point)) === numberOf(keyOf(k + 1n).computeSecret(point)) ? even : odd
+  return xOf(add(even, point)) === bytesToBigInt(ecdhFromSecret(k + 1n).computeSecret(point)) ? even : odd
 }
 
 function add(one: Buffer, other: Buffer): Buffer {
