@@ -11,7 +11,7 @@ import { ChannelServer } from '../../src/lab/servers/channels/channel-server.ts'
 import { WebhookEmulator } from '../../src/lab/servers/channels/webhook.ts'
 import { alertUpdate } from '../../src/store/alerts/samples.ts'
 import type { BenchModule } from '../row.ts'
-import { measureGrowth } from './grown.ts'
+import { measureGrowth } from './measure.ts'
 
 const ALERT_SCALE = { of: 'alerts', usual: 500 }
 const ALERTS_PER_POST = 10

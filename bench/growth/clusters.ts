@@ -13,7 +13,7 @@ import { FakeCluster } from '../../test/faces/fake-cluster.ts'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
 import { PowerNight } from '../../test/sim/power/power-night.ts'
 import type { BenchModule, BenchRow } from '../row.ts'
-import { measureGrowth, memoizeBySize, type ScalingBenchmark } from './grown.ts'
+import { measureGrowth, memoizeBySize, type ScalingBenchmark } from './measure.ts'
 import { UPDATE_PLAN_BENCHMARK } from './update-plan.ts'
 
 const NODES = 5

@@ -9,7 +9,7 @@ import { SystemClock } from '../../src/app/system-clock.ts'
 import { analyzeRebootFiles } from '../../src/cli/journal/judge.ts'
 import { breadcrumb } from '../../src/store/samples.ts'
 import type { BenchModule } from '../row.ts'
-import { measureGrowth, type PreparedRun } from './grown.ts'
+import { measureGrowth, type PreparedRun } from './measure.ts'
 
 /** Measures how the cost grows with the number and size of files. */
 export const benchFileScaling: BenchModule = async () => [

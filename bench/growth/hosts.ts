@@ -12,7 +12,7 @@ import { statusOf } from '../../src/http/views/status.ts'
 import { openStore } from '../../src/store/open.ts'
 import { calibratedRow } from '../calibration.ts'
 import type { BenchModule, BenchRow } from '../row.ts'
-import { measureGrowth, memoizeBySize, type ScalingBenchmark } from './grown.ts'
+import { measureGrowth, memoizeBySize, type ScalingBenchmark } from './measure.ts'
 import { LargeSite, LargeSiteDaemon, largeSiteYaml, parseConfigOrThrow } from './site.ts'
 
 const HOST_SCALE = { of: 'hosts', usual: 500 }

@@ -2,7 +2,7 @@ import { forecastUpdate, type UpdateForecastInput } from '../../src/core/updates
 import { newRun } from '../../src/core/updates/orders.ts'
 import { realCore } from '../../test/sim/core.ts'
 import { UpdateNight } from '../../test/sim/updates/update-night.ts'
-import { memoizeBySize, type ScalingBenchmark } from './grown.ts'
+import { memoizeBySize, type ScalingBenchmark } from './measure.ts'
 
 /**
  * Returns the data that `updates plan` reads from three nodes with `count` guests, a fifth of which are managed by HA.

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { commandIdentity } from '../io/process/configured-words.ts'
+import { commandIdentity } from '../io/process/command-secrets.ts'
 import { alertUpdate } from './alerts/samples.ts'
 import { openBreadcrumbFolder } from './breadcrumbs.ts'
 import { replaceLegacyIds } from './former-ids.ts'

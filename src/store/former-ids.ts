@@ -1,5 +1,5 @@
 import type { DatabaseSync } from 'node:sqlite'
-import { redactLegacyDeviceIds } from '../io/process/configured-words.ts'
+import { redactLegacyDeviceIds } from '../io/process/command-secrets.ts'
 
 /** Any text that contains a legacy device ID contains one of these strings. */
 const LEGACY_ID_MARKERS = ['command [', 'fence_'] as const

@@ -397,10 +397,10 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   'refused logins in a row at a BMC or a TPAP device': {
     constants: ['LOGINS_BEFORE_BACKOFF', 'FIRST_PAUSE_MS', 'MAX_PAUSE_MS'].map(
-      (name) => `src/drivers/power/login-pause.ts ${name}`,
+      (name) => `src/drivers/power/login-backoff.ts ${name}`,
     ),
     tests: [
-      'src/drivers/power/login-pause.test.ts > refused logins are spaced out, until the credentials change or one is accepted',
+      'src/drivers/power/login-backoff.test.ts > refused logins are spaced out, until the credentials change or one is accepted',
     ],
   },
   'outlets listed for a power device': {

@@ -1,7 +1,7 @@
 import { type DecodedText, decodeConfigurationFile } from '../../config/saved-text.ts'
 import { MAX_FILE_BYTES, tooLargeMessage } from '../../config/yaml/document.ts'
 import { durationText } from '../../core/phrase.ts'
-import { readFileBounded } from '../../io/process/read-within.ts'
+import { readFileBounded } from '../../io/process/read-bounded.ts'
 
 /** The timeout for reading from a pipe, as in `--config <(sops -d ...)`. */
 const PIPE_READ_TIMEOUT_MS = 30_000

@@ -1,6 +1,6 @@
 import { SecretMissing } from '../../config/secret.ts'
 import type { HttpFailure, HttpResponse } from '../../io/http-client/call.ts'
-import { withoutSecrets } from '../../io/process/last-words.ts'
+import { withoutSecrets } from '../../io/process/last-output-line.ts'
 import type { NotifyFailure, SendOutcome } from '../../ports/notifier.ts'
 
 type SendFailure = Extract<SendOutcome, { ok: false }>

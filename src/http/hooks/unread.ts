@@ -1,6 +1,6 @@
 import type { AlertSeverity, AlertUpdate } from '../../core/alert-catalog/types.ts'
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
-import { withoutSecrets } from '../../io/process/last-words.ts'
+import { withoutSecrets } from '../../io/process/last-output-line.ts'
 import { bodyTooLarge } from '../answers.ts'
 import { severityOf, truncateWithEllipsis } from './converted.ts'
 import type { HookCall, HookContext, OversizedBody } from './hook.ts'

@@ -1,6 +1,6 @@
 import { durationText } from '../../../core/phrase.ts'
-import { secretArguments } from '../../../io/process/configured-words.ts'
-import { lastOutputLine } from '../../../io/process/last-words.ts'
+import { secretArguments } from '../../../io/process/command-secrets.ts'
+import { lastOutputLine } from '../../../io/process/last-output-line.ts'
 import { type ChildOutcome, runChild } from '../../../io/process/run-child.ts'
 import type { Message, Notifier, NotifyFailure, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import { catchMissingSecret, sendFailure } from '../outcome.ts'

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { commandIdentity } from '../../../io/process/configured-words.ts'
+import { commandIdentity } from '../../../io/process/command-secrets.ts'
 import {
   type DeviceError,
   type DeviceIdentity,

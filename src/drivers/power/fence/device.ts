@@ -1,5 +1,5 @@
 import { basename } from 'node:path'
-import { addressWithoutSecrets } from '../../../io/process/configured-words.ts'
+import { addressWithoutSecrets } from '../../../io/process/command-secrets.ts'
 import { runChild } from '../../../io/process/run-child.ts'
 import {
   type DeviceError,

@@ -1,5 +1,5 @@
 import { Secret, SecretMissing } from '../../../config/secret.ts'
-import { secretArguments } from '../../../io/process/configured-words.ts'
+import { secretArguments } from '../../../io/process/command-secrets.ts'
 import type { FenceSettings } from './driver.ts'
 
 export type AgentAction = 'on' | 'off' | 'status' | 'monitor' | 'list' | 'list-status'

@@ -1,6 +1,6 @@
 import { basename } from 'node:path'
 import { durationText } from '../../../core/phrase.ts'
-import { lastOutputLine } from '../../../io/process/last-words.ts'
+import { lastOutputLine } from '../../../io/process/last-output-line.ts'
 import type { ChildOutcome } from '../../../io/process/run-child.ts'
 import type { DeviceError, DeviceErrorCode, OutletReading } from '../../../ports/power-device.ts'
 

@@ -11,8 +11,8 @@ import {
   type TransportKind,
   type TransportLabel,
 } from './transports/exchange.ts'
+import { FifoLock } from './transports/fifo-lock.ts'
 import { requestFailure } from './transports/session.ts'
-import { FifoLock } from './transports/turn.ts'
 
 const BACKOFF_AFTER_DISCONNECT_MS = 250
 

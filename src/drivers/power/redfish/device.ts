@@ -3,7 +3,7 @@ import { z } from 'zod'
 import type { HttpResponse } from '../../../io/http-client/call.ts'
 import type { DeviceIdentity, DeviceOutcome, OutletReading, PowerDevice } from '../../../ports/power-device.ts'
 import { basicAuthorization, httpRequest, originOf, parseJsonResponse } from '../http-request.ts'
-import { LoginBackoff } from '../login-pause.ts'
+import { LoginBackoff } from '../login-backoff.ts'
 import {
   type DeviceCall,
   type DeviceProtocol,

@@ -1,7 +1,7 @@
-import { lastOutputLine } from '../../../../io/process/last-words.ts'
+import { lastOutputLine } from '../../../../io/process/last-output-line.ts'
 import { runChild } from '../../../../io/process/run-child.ts'
 import type { DeviceErrorCode, DeviceOutcome } from '../../../../ports/power-device.ts'
-import { LoginBackoff } from '../../login-pause.ts'
+import { LoginBackoff } from '../../login-backoff.ts'
 import { failed } from '../../verified-device.ts'
 import type { IpmiSettings } from './driver.ts'
 

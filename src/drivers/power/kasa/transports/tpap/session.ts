@@ -2,7 +2,7 @@ import { createCipheriv, createDecipheriv, hash, hkdfSync, pbkdf2, timingSafeEqu
 import { promisify } from 'node:util'
 import { z } from 'zod'
 import { parseJson } from '../../../../../core/json.ts'
-import { LoginBackoff } from '../../../login-pause.ts'
+import { LoginBackoff } from '../../../login-backoff.ts'
 import { COMPATIBILITY_HINT, type ExchangeFailure } from '../exchange.ts'
 import { type Endpoint, post } from '../http.ts'
 import {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { LoginBackoff } from './login-pause.ts'
+import { LoginBackoff } from './login-backoff.ts'
 
 test('refused logins are spaced out, until the credentials change or one is accepted', () => {
   let minute = 0

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { lastOutputLine, withoutSecrets } from './last-words.ts'
+import { lastOutputLine, withoutSecrets } from './last-output-line.ts'
 import type { ChildOutcome } from './run-child.ts'
 
 const said = (stdout: string, stderr: string, more: Partial<ChildOutcome> = {}): ChildOutcome => ({

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { readFileBounded } from './read-within.ts'
+import { readFileBounded } from './read-bounded.ts'
 
 let folder: string
 beforeAll(() => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { secretArguments } from './configured-words.ts'
-import { withoutSecrets } from './last-words.ts'
+import { secretArguments } from './command-secrets.ts'
+import { withoutSecrets } from './last-output-line.ts'
 
 describe('redacting echoed arguments', () => {
   test.each([

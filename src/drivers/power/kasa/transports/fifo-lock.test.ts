@@ -1,6 +1,6 @@
 import { setImmediate as nextLoop } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { FifoLock } from './turn.ts'
+import { FifoLock } from './fifo-lock.ts'
 
 const signal = () => new AbortController().signal
 
