@@ -136,7 +136,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: ['test/limits/http.test.ts > a body nested 33 deep gets 400, and its text becomes an alert'],
   },
   'labels of an alert': {
-    constants: ['src/http/hooks/converted.ts LABEL_LIMITS.max', 'src/http/hooks/converted.ts OF_LABELS.valueLength'],
+    constants: ['src/http/hooks/converted.ts LABEL_LIMITS.max', 'src/http/hooks/converted.ts LABEL_LIMITS.valueLength'],
     tests: ['src/http/hooks/alertmanager.test.ts > long labels are truncated with a note, without merging two alerts'],
   },
   'annotations of an alert': {

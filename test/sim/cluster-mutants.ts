@@ -44,8 +44,8 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     name: 'unavailable storage is ignored',
     edits: edit(
       'cluster/feeds.ts',
-      'blockingStorageProblem: blockingStorageProblem(model),',
-      'blockingStorageProblem: undefined,',
+      'storageTrouble: blockingStorageProblem(model),',
+      'storageTrouble: undefined,',
     ),
     first: 'cluster: a shared storage',
   },
