@@ -6,7 +6,7 @@ const LOG = new URL('./log.ts', import.meta.url).href
 
 function run(lines: string) {
   const source = `
-    import { forceExitAfter, endOnInternalError, ignoreOutputErrors } from '${LAST_RESORT}'
+    import { forceExitAfter, exitOnInternalError, ignoreOutputErrors } from '${LAST_RESORT}'
     import { createLog } from '${LOG}'
     ${lines}`
   return spawnSync(process.execPath, ['--input-type=module', '-e', source], { encoding: 'utf8', timeout: 30_000 })
@@ -14,7 +14,7 @@ function run(lines: string) {
 
 const CLUMSY = `
   setInterval(() => {}, 1000)
-  endOnInternalError(createLog('info'))
+  exitOnInternalError(createLog('info'))
   const clumsy = () => { throw Object.assign(new Error('clumsy'), { password: 'hunter2' }) }`
 
 test('an uncaught error ends the process and logs its stack trace, but none of its other properties', () => {

@@ -139,7 +139,7 @@ describe.concurrent('an incomplete configuration', () => {
     for (const { stdout } of [none, missing, partial]) expect(stdout).toBe('')
   })
 
-  test('the environment variables of the original deployment are a sufficient configuration', async (context) => {
+  test('the environment variables alone are a sufficient configuration', async (context) => {
     const site = await openSite(context)
     const { strips, hosts } = site.lab.state()
     const daemon = site.start({

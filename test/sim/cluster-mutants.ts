@@ -42,11 +42,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'unavailable storage is ignored',
-    edits: edit(
-      'cluster/feeds.ts',
-      'storageTrouble: blockingStorageProblem(model),',
-      'storageTrouble: undefined,',
-    ),
+    edits: edit('cluster/feeds.ts', 'storageTrouble: blockingStorageProblem(model),', 'storageTrouble: undefined,'),
     first: 'cluster: a shared storage',
   },
   {

@@ -65,7 +65,7 @@ it.each([
   ['read: everybody', [expect.stringContaining('the page, the API')]],
   ['read: login', []],
   ['listen: 127.0.0.1', []],
-  ['listen: 127.0.0.1, url: "https://w.example.org"', [expect.stringContaining('reaches https://w.example.org can')]],
+  ['listen: 127.0.0.1, url: "https://w.example.org"', [expect.stringContaining('can reach https://w.example.org can')]],
 ])('with http: { %s } the audit says what is open to the network', async (http, sentences) => {
   const loaded = loadConfiguration({ file: 'w.yaml', text: `http: { ${http} }`, env: {} })
   if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))

@@ -134,7 +134,10 @@ describe('a query', () => {
 
   it('querying an unknown or ambiguous node returns the valid names', async () => {
     const watch = bench.startWatch()
-    expect(await watch.reboots('pve1')).toMatchObject({ ok: false, sentence: expect.stringContaining('has been seen') })
+    expect(await watch.reboots('pve1')).toMatchObject({
+      ok: false,
+      sentence: expect.stringContaining('has responded yet'),
+    })
     bench.cluster.poll()
     expect(await watch.reboots('pve9')).toEqual({
       ok: false,

@@ -23,7 +23,7 @@ async function waysBack(fed: Readonly<Record<string, Partial<UpsHostPolicy>>>, w
   site.deliver({ kind: 'power-site', site: { ...main, nodes } })
   const parts = await rehearsed(site)
   return parts
-    .filter(({ sentence }) => /woken|wake it/.test(sentence))
+    .filter(({ sentence }) => /woken|wake it|Wake-on-LAN/.test(sentence))
     .map(({ about, result, sentence }) => `${about} ${result}: ${sentence}`)
 }
 

@@ -46,7 +46,7 @@ about('a postponed stage', () => {
 
   story('can be postponed again, and shuts nothing down if mains returns in time', () => {
     const site = postponed()
-    expect(site.postpone(5 * MINUTE).sentence).toMatch(/begin in 28 min.*, 5 min later.*would allow \d+ min/)
+    expect(site.postpone(5 * MINUTE).sentence).toMatch(/begin in 28 min.*, 5 min later.*by another \d+ min/)
     site.run(27 * MINUTE)
     comesBack(site)
     expect(site.actions).toEqual([])
