@@ -62,7 +62,10 @@ export type AlertRecord = {
   readonly since: At
   /** The time when the condition became false, if the alert has not resolved yet. */
   readonly overSince?: At
-  /** The alert as it was reported. It must resolve with the same labels, even if the configuration has changed. */
+  /**
+   * The alert as it was reported when it fired. Its resolution must carry the same labels, even if the configuration
+   * has changed since.
+   */
   readonly fired?: {
     readonly labels: Labels
     readonly fingerprint: string

@@ -25,9 +25,9 @@ export type MessageAlert = {
   /** The number of alerts that this one inhibits, such as those for the guests and services of a dead host. */
   readonly folded: number
   /**
-   * This is set only for channels that track alert state. `isMoment` means that the alert is over but is presented as
-   * firing, because it would otherwise not be delivered. `forMs` is how long it keeps firing unless it is resent, and
-   * is negative if that time has passed.
+   * The alert's state, for channels such as Alertmanager that track it. `isMoment` is true if the alert has already
+   * ended but is sent as firing, because the channel would otherwise not deliver it. `forMs` is how long the alert
+   * keeps firing unless it is resent, and is negative if that time has passed.
    */
   readonly state?: { readonly isMoment: boolean; readonly forMs: number }
 }

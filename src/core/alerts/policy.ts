@@ -20,8 +20,8 @@ export type AlertPolicy = {
   readonly expireAfterMs: number
   readonly quietHours?: QuietHours
   /**
-   * How long this relay waits for the primary relay to deliver a message. It is 0 on the primary, and undefined without
-   * a second relay.
+   * How long this watchdog waits for the primary one to deliver a message, if two watchdogs relay the same alerts. It
+   * is 0 on the primary, and undefined if there is only one.
    */
   readonly relayWaitMs?: number
   /** The names of the built-in alerts that are disabled. */

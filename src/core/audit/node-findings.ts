@@ -43,9 +43,9 @@ export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFact
 type NodeRef = { readonly cluster: string; readonly node: string }
 
 /**
- * Reports a watchdog device that is open although the node does not self-fence. If HA has services, the device will be
- * used again; otherwise it is a needless risk that every fresh install has. If watchdog-mux has a client at this point,
- * it is the HA manager.
+ * Reports a watchdog device that is open although HA is not active on the node. If the cluster has HA services, the
+ * device will be used again. Otherwise it is an unnecessary risk, which every new Proxmox installation has. In this
+ * situation, the only possible client of watchdog-mux is the HA manager.
  */
 function openDeviceFinding(
   facts: NodeFacts,

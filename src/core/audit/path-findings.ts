@@ -4,7 +4,7 @@ import type { AlertingDependency, AlertingPath, AuditedCluster, AuditFinding, Au
 
 type AddressOwner = { readonly cluster: string; readonly words: string; readonly node: string }
 
-/** Finds single points of failure on the path from a dead host to the person who is notified. */
+/** Finds single points of failure that could prevent a person from being notified when a host goes down. */
 export function alertingPathFindings({ clusters, path }: AuditInput): readonly AuditFinding[] {
   const places = new Map(clusters.flatMap((each) => [...addressOwnersOf(each)]))
   return [...runsOnClusterFindings(path, places), ...dependencyFindings(path, places)]

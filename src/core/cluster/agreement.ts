@@ -27,7 +27,7 @@ export type RatedView = {
 /** The result of comparing the views of all nodes. */
 export type ViewComparison = {
   readonly views: Readonly<Record<string, RatedView>>
-  /** The node whose view is trusted, which is the most recently read node with quorum. */
+  /** The node whose report of the cluster state is trusted. This is the most recently polled node that has quorum. */
   readonly believed?: string
   readonly differences: readonly ViewDifference[]
   /**
@@ -36,8 +36,9 @@ export type ViewComparison = {
    */
   readonly splitBrain?: string
   /**
-   * The reason to doubt the trusted view: another quorate view lists different members, or a view without quorum sees a
-   * node that the quorate ones do not. A view without quorum can block an action but never permit one.
+   * The reason to doubt the trusted report of the cluster state: another node with quorum lists different members, or a
+   * node without quorum sees a member that the nodes with quorum do not. A report from a node without quorum can block
+   * an action but never permit one.
    */
   readonly doubt?: string
 }
@@ -79,7 +80,10 @@ function freshestQuorateNode(judged: readonly RatedView[]): string | undefined {
   return best?.node
 }
 
-/** Prepares a view for comparison. Views that were not read recently are skipped. */
+/**
+ * Prepares one node's view of the cluster for comparison with the others. Returns undefined if the node was not polled
+ * recently.
+ */
 function comparableViewOf(view: NodeView | undefined, standing: ViewQuality): ComparableView[] {
   const status = view?.status?.value
   if (view?.status === undefined || status === undefined || (standing !== 'fresh' && standing !== 'no-quorum'))

@@ -26,8 +26,8 @@ export type ViewContext = {
 }
 
 /**
- * Returns the newest reading of a cluster-wide field. Nodes without quorum are ignored, because their data about others
- * may be outdated. A node that stopped responding still counts while its reading is fresh.
+ * Returns the newest reading of a cluster-wide field. Nodes without quorum are ignored, because their data about other
+ * nodes may be outdated. If a node has stopped responding, its last reading is still used until it becomes stale.
  */
 export function newestTrustedReading<F extends ViewField>(
   asked: ViewContext,
@@ -42,7 +42,7 @@ export function newestTrustedReading<F extends ViewField>(
   return best
 }
 
-/** Returns the reading of a field from one node's own view. */
+/** Returns the latest value that one particular node reported for a field. */
 export function readingOfNode<F extends ViewField>(
   asked: ViewContext,
   view: NodeView,

@@ -17,7 +17,7 @@ export type BootStartVerdict =
 const CLOCK_TOLERANCE_S = 60
 /** A node lists its running tasks and the newest finished ones, 25 in total (pve-common, PVE/RESTEnvironment.pm). */
 const TASK_LIST_LENGTH = 25
-/** Consoles and backups do not change the state of a stopped guest. */
+/** The console and backup task types, which do not change the state of a stopped guest. */
 const HARMLESS_TASKS = new Set(['vzdump', 'vncproxy', 'spiceproxy'])
 const BULK_STOP_TASKS = new Set([
   'stopall',
@@ -63,7 +63,8 @@ export function evaluateBootStart(
   }
   if (own !== undefined && endedOk(own))
     return unwantedVerdict('it was not on the node, or not set to start at boot, when the node booted')
-  // `startall` did not run or ended early, for example without quorum, so rely on what was observed since the boot.
+  // The `startall` task did not run or ended early, for example because quorum was missing. Rely instead on what the
+  // watchdog has observed since the node booted.
   if (!boot.steady.includes(guest.id))
     return unwantedVerdict('it was moved to its node, or set to start at boot, after the boot')
   const nodes = [...new Set(tasks.map(({ node }) => node))].filter((node) => !isWhole || node !== guest.node)
@@ -99,8 +100,8 @@ export function wasOperatedSince(guest: GuestRef, sinceS: number, tasks: readonl
 }
 
 /**
- * Reports whether a guest with no known start was created or restored after its node booted, or was not due to start at
- * that boot. Returns false if a start may have dropped off the task list.
+ * Reports whether a guest that is not known to have been started was either created or restored after its node booted,
+ * or not due to start at that boot. Returns false if the node's task list is too short to rule out a start.
  */
 export function isNewSinceBoot(guest: GuestRef, boot: NodeBoot, tasks: readonly Task[]): boolean {
   const own = startallTaskOf(guest.node, boot, tasks)
@@ -152,7 +153,7 @@ function isStartedByRoot({ upid }: Task): boolean {
 const unwantedVerdict = (why: string): BootStartVerdict => ({ is: 'unwanted', why })
 const unsureVerdict = (why: string): BootStartVerdict => ({ is: 'unsure', why })
 
-/** The observed state of one boot of a node. */
+/** The information that the watchdog has collected about a node's guests since the node last booted. */
 export type NodeBoot = {
   /** The sequence number of this boot among the observed boots of the node. */
   readonly number: number
@@ -160,7 +161,10 @@ export type NodeBoot = {
   /** The uptime that the node last reported, and the time of that reading. */
   readonly uptimeS: number
   readonly at: At
-  /** True if the boot was observed early enough to be sure that a guest not seen running was never started. */
+  /**
+   * True if the watchdog polled the node soon enough after it booted to be sure that any guest it has not seen running
+   * was never started.
+   */
   readonly caught: boolean
   /** True if the node has finished starting its guests. */
   readonly settled: boolean

@@ -28,7 +28,8 @@ export function updateBootRecords(before: BootsByNode, model: ClusterModel): Boo
 function updateBootRecord(before: BootsByNode, node: NodeModel, model: ClusterModel): NodeBoot | undefined {
   const { own, online } = node
   const known = before[node.name]
-  // Wait until the guests are known, or they would all appear to have arrived after the boot.
+  // Wait until the guest list has been read. Otherwise all guests would appear to have been added after the node
+  // booted.
   if (known === undefined && model.sections.resources?.fresh !== true) return undefined
   // Use only the status that the node reports itself, because other nodes may report outdated data about it.
   if (own?.fresh !== true || online !== true) return known

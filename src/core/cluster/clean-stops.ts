@@ -40,8 +40,8 @@ export function updateCleanStopIndicators(before: CleanStopIndicators, model: Cl
     const ageMs = elapsedMs(at, model.at)
     const isBack = known?.gone === true && node.isThere === true && sign === undefined
     const isOver = ageMs > (gone ? CLEAN_STOP_RETENTION_MS : UNCONFIRMED_STOP_MS)
-    // During a reboot the LRM stays in maintenance mode until the node goes down. If it is active again, it was only
-    // slow to leave an earlier maintenance.
+    // During a reboot, the node's local resource manager (LRM) stays in maintenance mode until the node goes down. If
+    // the LRM becomes active again, the node was not rebooting but was only slow to leave an earlier maintenance.
     const hasLeftMaintenance = known?.byMaintenance && node.isThere === true && node.lrm?.mode === 'active'
     if (isBack || (sign === undefined && (isOver || hasLeftMaintenance))) continue
     const byMaintenance = sign === undefined ? known?.byMaintenance : node.lrm?.mode === 'maintenance'
@@ -50,15 +50,15 @@ export function updateCleanStopIndicators(before: CleanStopIndicators, model: Cl
   return after
 }
 
-/** Returns the clean stops of the nodes that have actually gone down. */
+/** Returns the intentional shutdowns and reboots of those nodes that have actually gone down. */
 export function completedCleanStops(signs: CleanStopIndicators): Readonly<Record<string, CleanStop>> {
   const gone = Object.entries(signs).filter(([, sign]) => sign.gone)
   return Object.fromEntries(gone.map(([node, { kind, at }]) => [node, { kind, at }]))
 }
 
 /**
- * Merges the clean stops found in the cluster state with those found in journals. The journals take precedence unless
- * their result is a guess.
+ * Merges the intentional shutdowns and reboots found in the cluster state with those found in the nodes' journals. A
+ * result from a journal takes precedence unless it is only a guess.
  */
 export function mergeCleanStops<S extends CleanStop = CleanStop>(
   signs: Readonly<Record<string, S>>,

@@ -18,7 +18,10 @@ export type ComparableView = {
   readonly read: Pick<TimedReading<ClusterStatus>, 'at' | 'since'>
 }
 
-/** Describes the differences between the views, and returns the first one that casts doubt on the trusted view. */
+/**
+ * Describes how the nodes' views of the cluster differ. Also returns the first difference that suggests that the
+ * trusted view may be wrong.
+ */
 export function differencesOf(comparables: readonly ComparableView[]): {
   differences: readonly ViewDifference[]
   doubt?: string
@@ -39,8 +42,8 @@ function membershipDifferences(comparables: readonly ComparableView[], name: str
     listsAsOnline(comparable, name),
   )
   if (seers.length === 0 || deniers.length === 0) return []
-  // A node without quorum always sees itself and often no other node, so neither is a reason to distrust the quorate
-  // nodes.
+  // A node without quorum always lists itself as a member, and often lists no other node. Neither fact is a reason to
+  // distrust the nodes that have quorum.
   const others = seers.filter((comparable) => comparable.quorate || comparable.node !== name)
   return [
     {
@@ -76,8 +79,8 @@ function configurationDifferences(comparables: readonly ComparableView[]): Rated
 }
 
 /**
- * Splits the views into two groups by a yes-or-no fact. Views that were last polled before the fact changed are
- * ignored.
+ * Splits the nodes into those that report a given fact as true and those that report it as false. Nodes that were last
+ * polled before the fact changed are ignored.
  */
 function partitionConflictingViews(
   comparables: readonly ComparableView[],

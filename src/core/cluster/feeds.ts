@@ -11,7 +11,10 @@ import { blockingStorageProblem } from './storage-trouble.ts'
 import type { ClusterViews } from './types.ts'
 import { uninterruptibleTasks } from './uncut-tasks.ts'
 
-/** Additional inputs, including the clean stops by node that were detected from journals or the cluster state. */
+/**
+ * Additional inputs, including each node's intentional shutdown or reboot as detected from its journal or from the
+ * cluster state.
+ */
 export type PeersOptions = { readonly cleanStops?: Readonly<Record<string, CleanStop>>; readonly pollMs?: number }
 export type PeersSources = PeersOptions & {
   readonly views: ClusterViews
@@ -93,7 +96,10 @@ function bootTimesOf(nodes: readonly NodeModel[]): NonNullable<PeersView['boots'
   return Object.fromEntries(reported)
 }
 
-/** Ignores the clean stops of nodes that are online, because they have either not stopped yet or are already back. */
+/**
+ * Removes the recorded shutdowns and reboots of nodes that are online, because those nodes have either not stopped yet
+ * or are already back.
+ */
 function cleanStopsOfAbsentNodes(stops: Readonly<Record<string, CleanStop>>, nodes: readonly NodeModel[]) {
   const there = new Set(nodes.filter(({ isThere }) => isThere === true).map(({ name }) => name))
   return Object.fromEntries(Object.entries(stops).filter(([node]) => !there.has(node)))

@@ -1,7 +1,7 @@
 import { type At, elapsedMs } from '../time.ts'
 import type { Section, TimedReading } from './types.ts'
 
-/** The default poll interval of the most frequently read sections. */
+/** The default interval for polling the cluster data that is read most frequently. */
 export const DEFAULT_POLL_MS = 15_000
 
 /** Cluster data older than this is not used for decisions. The power cycle safety checks apply the same limit. */
@@ -10,7 +10,7 @@ export const MAX_VIEW_AGE_MS = 60_000
 const MINUTE = 60_000
 const HOUR = 60 * MINUTE
 
-/** The age at which each section becomes stale, as a number of polls or as a fixed time. */
+/** The age at which each kind of polled cluster data becomes stale, as a number of polls or as a fixed time. */
 const MAX_AGE_BY_SECTION: Readonly<Record<Section, { readonly polls: number } | { readonly ms: number }>> = {
   status: { polls: 4 },
   resources: { polls: 4 },
@@ -22,7 +22,7 @@ const MAX_AGE_BY_SECTION: Readonly<Record<Section, { readonly polls: number } | 
   votes: { polls: 16 },
   replication: { polls: 16 },
   ceph: { polls: 16 },
-  // These sections are read in batches and rarely change.
+  // The following kinds of data are read in batches and rarely change, so they stay valid for longer.
   guests: { ms: 2 * HOUR },
   version: { ms: 2 * HOUR },
   backups: { ms: 30 * MINUTE },

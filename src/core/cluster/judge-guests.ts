@@ -32,7 +32,8 @@ export function buildGuestModels(sources: GuestSources): readonly GuestModel[] {
       const known = settings.get(id)
       const result = results.get(vmid)
       const backupJob = backups && (uncovered?.has(id) ? 'none' : backupJobStateOf(row, backups.value))
-      // The fields are listed explicitly, because object spread dominates the cost with hundreds of guests per second.
+      // The fields are listed explicitly for speed. This code runs for hundreds of guests per second, and object spread
+      // would take most of its time.
       return {
         id,
         vmid,

@@ -24,14 +24,14 @@ export type NodeSources = {
   readonly resources: TrustedReading<Resources> | undefined
 }
 
-/** Builds a model of every node that appears in any view or has an endpoint. */
+/** Builds a model of every node that has an API endpoint or that any node lists as a cluster member. */
 export function buildNodeModels(sources: NodeSources): readonly NodeModel[] {
   const { asked, believed } = sources
   const views = Object.values(asked.views.views)
   const names = new Set<string>([
     ...(believed?.members.map(({ name }) => name) ?? []),
     ...views.map(({ node }) => node),
-    // Without a trusted view, fall back to the last reported members.
+    // If no node with quorum has responded recently, fall back to the last reported list of members.
     ...(believed === undefined
       ? views.flatMap(({ status }) => status?.value.members.map(({ name }) => name) ?? [])
       : []),
@@ -44,7 +44,7 @@ function buildNodeModel(name: string, sources: NodeSources): NodeModel {
   const view = asked.views.views[name]
   const judged = asked.agreement.views[name]
   const member = believed?.members.find((each) => each.name === name) ?? lastKnownMember(asked, name)
-  // A node that the trusted view does not list is no longer a member of the cluster.
+  // A node that is missing from the trusted member list has been removed from the cluster.
   const online = believed?.members.some((each) => each.name === name && each.online)
   const row = online === true ? resources?.value.nodes.find(({ node }) => node === name) : undefined
   const lrm = ha?.value.lrms.find(({ node }) => node === name)
@@ -82,7 +82,8 @@ function isNodePresent(name: string, { views, agreement }: ViewContext): boolean
   if (own?.status === undefined) return undefined
   const standing = agreement.views[name]?.standing
   if (own.errors.status === undefined && (standing === 'fresh' || standing === 'no-quorum')) return true
-  // Nodes that the watchdog cannot reach may still see this one.
+  // The node does not respond. Unless it is standalone, its presence is unknown, because it may still be connected to
+  // other nodes that the watchdog cannot reach.
   return own.status.value.members.length === 1 ? false : undefined
 }
 
@@ -98,11 +99,11 @@ function inMaintenance(name: string, ha: HaStatus | undefined, isThere: boolean 
 }
 
 /**
- * Infers from the LRM mode whether a node is rebooting or shutting down. The LRM records the mode before it stops, and
- * it remains until the next start (pve-ha-manager, PVE/HA/LRM.pm, `shutdown_request`).
- *
- * Journals are more reliable: some policies record a reboot as a shutdown, and a package update also sets restart mode.
- * Unrequested maintenance precedes both kinds of stop and is treated as a reboot, which has the shorter grace period.
+ * Infers from the mode of a node's local resource manager (LRM) whether the node is rebooting or shutting down. The LRM
+ * records its mode before it stops, and the mode remains until the next start (pve-ha-manager, PVE/HA/LRM.pm,
+ * `shutdown_request`). Journals are more reliable, because some policies record a reboot as a shutdown, and a package
+ * update also sets restart mode. If the LRM enters maintenance mode without an operator's request, either kind of stop
+ * may follow. That case is treated as a reboot, which has the shorter grace period.
  */
 function stopKindFromLrm(
   name: string,

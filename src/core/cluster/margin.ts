@@ -17,7 +17,8 @@ export function marginWithPartialQdevice(
   connected: number,
 ): QuorumMargin {
   const margin = quorumMargin(status, votes, qdevice)
-  // If only one node is connected to the QDevice, its votes are lost along with that node and so add no margin.
+  // If only one node is connected to the QDevice, the QDevice's votes are lost when that node fails, so they do not
+  // help the cluster survive a failure.
   if (qdevice?.state !== 'failed' || connected < 2) return margin
   const others = quorumMargin(status, votes, { ...qdevice, state: 'connected' })
   const survivesFailures = Math.max(margin.survivesFailures, Math.min(others.survivesFailures, connected - 1))
@@ -40,7 +41,7 @@ export function quorumMargin(
     expectedVotes: expected,
     neededVotes,
   } = expectedVotes([...names], votes ?? [], qdevice)
-  // Nodes that are in corosync.conf but not in the view are offline.
+  // A node that is in corosync.conf but not in the reported member list counts as offline.
   const isOnline = (node: string) => status.members.some(({ name, online }) => name === node && online)
   const nodes = [...names].map((name) => ({ name, online: isOnline(name), votes: votesOf(name) }))
   const state = qdevice?.state ?? 'none'

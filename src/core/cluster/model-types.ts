@@ -27,9 +27,12 @@ export type ClusterModel = {
   /** The time when the model was built. */
   readonly at: At
   readonly agreement: ViewComparison
-  /** True if there is a fresh view with quorum. Otherwise the model holds only the last known values. */
+  /**
+   * True if a node with quorum has recently reported the cluster state. Otherwise the model holds only the last known
+   * values.
+   */
   readonly trusted: boolean
-  /** The quorum margin according to the trusted view. */
+  /** How many votes the cluster can lose and still have quorum, according to the trusted node. */
   readonly margin?: QuorumMargin
   /** The votes per node. Undefined if no node reports them; each node then counts as one vote. */
   readonly votes?: readonly NodeVotes[]
@@ -44,7 +47,7 @@ export type ClusterModel = {
   /** All known tasks, newest first. Running tasks have no end time. */
   readonly tasks: readonly Task[]
   readonly ceph?: TrustedReading<Ceph>
-  /** The age and freshness of the newest reading of each cluster-wide section. */
+  /** The age and freshness of the newest reading of each kind of cluster-wide data. */
   readonly sections: Readonly<Partial<Record<Section, SectionState>>>
   /** The API endpoints that have not responded successfully yet, with their errors. */
   readonly unreached: Readonly<Record<string, ReadError>>
@@ -56,9 +59,12 @@ export type NodeModel = {
   readonly name: string
   readonly nodeId?: number
   readonly ip?: string
-  /** Whether the node is online in the trusted view. Undefined if there is no trusted view. */
+  /** Whether the node is online according to a node with quorum. Undefined if no such node has responded recently. */
   readonly online?: boolean
-  /** How far the node's own view can be trusted. It is also `silent` if the node has no endpoint. */
+  /**
+   * How far the cluster state reported by this node can be trusted. The value is `silent` if the node has never
+   * responded or has no API endpoint.
+   */
   readonly standing: ViewQuality
   /** True if the node has its own endpoint and that endpoint has responded at least once. */
   readonly asked: boolean
@@ -74,8 +80,8 @@ export type NodeModel = {
    */
   readonly inMaintenance: boolean
   /**
-   * Whether the other nodes see this node, preferring those with quorum. For a standalone node, whether it responds.
-   * Undefined if unknown.
+   * Whether the other nodes list this node as a member. Reports from nodes with quorum take precedence. A standalone
+   * node counts as present if it responds. Undefined if unknown.
    */
   readonly isThere?: boolean
   /** The kind of clean stop, if the last status of the node's local resource manager (LRM) indicates one. */
@@ -93,7 +99,7 @@ export type NodeModel = {
   /** The node's clock minus the watchdog's clock, in seconds. */
   readonly clockOffsetS?: number
   readonly errors: Readonly<Partial<Record<Section, ReadError>>>
-  /** The age of each section of the node's own view, in milliseconds. */
+  /** The age in milliseconds of each kind of data that was polled from this node. */
   readonly ages: Readonly<Partial<Record<Section, number>>>
 }
 

@@ -52,7 +52,7 @@ function countUnseenVotes(
   // The votes cannot be counted until the vote configuration and the QDevice status have been read.
   if (!all.some((view) => isSectionRead(view, 'votes')) || !witnesses.every((view) => isSectionRead(view, 'qdevice')))
     return undefined
-  // Both values come from corosync.conf, so they are valid even without quorum.
+  // The votes of the nodes and of the QDevice come from corosync.conf, so they are valid even without quorum.
   const votes = all.flatMap((view) => view.votes ?? []).toSorted((a, b) => elapsedMs(a.at, b.at))[0]?.value ?? []
   const device = all.flatMap(({ qdevice }) => qdevice?.value ?? []).find(({ state }) => state !== 'none')
   const names = new Set([...nodes.map(({ name }) => name), ...votes.map((each) => each.node)])
@@ -72,7 +72,8 @@ function countUnseenVotes(
     else if (!wasOff) others[name] = votesOf(name)
     if (host !== undefined && wasOff) awayBefore.push(host)
   }
-  // The QDevice gives no votes if every relevant node last reported that it had lost the connection.
+  // The QDevice's votes are left out if every node that may still be running last reported having no connection to the
+  // QDevice.
   const rest = missing.filter((name) => name === node || !isOff(name))
   const isLost = [...witnesses, ...rest.map((name) => views[name])].every(hasNoQdevice)
   if (device !== undefined && !isLost) others['the QDevice'] = qdeviceVotes

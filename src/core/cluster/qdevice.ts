@@ -8,16 +8,18 @@ export const QDEVICE_DAEMON_STOPPED = 'corosync-qdevice is not running there'
 export type QDeviceReading = TimedReading<QDevice> & { readonly node: string }
 
 /**
- * Combines the QDevice states that the nodes report. Each node runs its own daemon, so a failure on any node counts. A
- * node whose daemon is stopped responds as if there were no QDevice (pve-cluster 9.1.6, PVE/API2/ClusterConfig.pm
- * returns `{}` without the socket), so that response is believed only if no other node has one.
+ * Combines the QDevice states that the nodes report. Each node runs its own QDevice daemon, so a failure on any node
+ * counts. A node whose daemon is stopped responds as if there were no QDevice (pve-cluster 9.1.6,
+ * PVE/API2/ClusterConfig.pm returns `{}` without the socket). That response is therefore accepted only if no other node
+ * reports a QDevice.
  */
 export function combinedQdevice<W extends QDeviceReading>(readings: readonly W[]): W | undefined {
   const failed = readings.find(({ value }) => value.state === 'failed')
   if (failed !== undefined) return failed
   const having = readings.filter(({ value }) => value.state !== 'none')
   for (const dead of readings.filter(({ value }) => value.state === 'none')) {
-    // If the QDevice was just added or removed, some nodes have not been polled since.
+    // Compare only reports from the same time, because some nodes may not have been polled since the QDevice was added
+    // or removed.
     const device = having.find((other) => reportedConcurrently(dead, other, 'qdevice'))
     if (device === undefined) continue
     return { ...dead, value: { ...device.value, state: 'failed', words: QDEVICE_DAEMON_STOPPED } }

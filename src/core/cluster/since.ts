@@ -2,7 +2,7 @@ import type { QDevice } from '../state/features/update-observation.ts'
 import { type At, elapsedMs } from '../time.ts'
 import type { ClusterStatus, HaStatus, Section, TimedReading } from './types.ts'
 
-/** For each polled section, a function that extracts the values on which nodes can disagree. */
+/** For each kind of polled data, a function that extracts the values on which nodes can disagree. */
 const COMPARED_FACTS: Readonly<Partial<Record<Section, (value: never) => Readonly<Record<string, unknown>>>>> = {
   status: ({ quorate, configVersion, members }: ClusterStatus) => ({
     quorum: quorate,

@@ -36,7 +36,10 @@ export type ApiFailure = (typeof API_FAILURES)[number]
 
 export type ReadError = { readonly at: At; readonly code: ApiFailure; readonly sentence: string }
 
-/** The sections that are polled. Each has its own age and error, so one failure does not affect the others. */
+/**
+ * The kinds of data, called sections, that are polled from a node. Each has its own age and error, so a failure to read
+ * one does not affect the others.
+ */
 export const SECTIONS = [
   'version',
   'status',
@@ -87,7 +90,7 @@ export type NodeView = {
 export type ClusterViews = {
   /** The name of the cluster in the watchdog's configuration. */
   readonly cluster: string
-  /** The name of the cluster in Proxmox, once a view has reported it. */
+  /** The name of the cluster in Proxmox, once a node has reported it. */
   readonly ownName?: string
   readonly views: Readonly<Record<string, NodeView>>
   /** The API endpoints that have not responded successfully yet, with their errors. */
@@ -117,7 +120,8 @@ export type HaStatus = {
   readonly quorate: boolean
   readonly master?: { readonly node: string; readonly timestampS: number }
   /**
-   * HA can be disarmed since pve-ha-manager 5.1.3 (Proxmox VE 9.2, or an updated 9.1). Older versions give `unknown`.
+   * Whether HA is armed. Disarming was added in pve-ha-manager 5.1.3 (Proxmox VE 9.2, or an updated 9.1), so the value
+   * is `unknown` on older versions.
    */
   readonly armed: 'armed' | 'standby' | 'disarming' | 'disarmed' | 'unknown'
   readonly resourceMode?: string
@@ -311,7 +315,10 @@ export type Updates = {
     readonly to: string
     readonly origin?: string
   }[]
-  /** True if the list could not be read, which requires Sys.Modify. `pending` is then empty and meaningless. */
+  /**
+   * True if the list of pending updates could not be read, which requires the Sys.Modify privilege. `pending` is then
+   * empty and meaningless.
+   */
   readonly pendingUnknown?: boolean
   readonly runningKernel?: string
   /** The newest installed kernel. The caller must account for a pinned kernel. */

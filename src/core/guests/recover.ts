@@ -82,8 +82,8 @@ function guestStorageProblem({ node, needs = [] }: GuestModel, { storages, ceph 
 }
 
 /**
- * Blocks a reset if other VMs hang too. A VM counts once it misses a ping, or if it has been idle about as long as this
- * one without being pinged yet.
+ * Blocks the reset of a VM if other VMs appear to be hung too. Another VM counts as hung if it has missed a guest agent
+ * ping, or if it has not been pinged yet but has been idle for about as long as this VM.
  */
 function multipleHangsHold({ guest, model, tracks, policy, now }: RecoveryContext): Hold | undefined {
   const ownMs = Math.max(policy.afterMs, inactiveMs(tracks.get(guest.id) ?? INITIAL_GUEST_MONITOR_STATE, now))

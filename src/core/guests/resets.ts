@@ -14,8 +14,8 @@ import type {
 import { type At, elapsedMs } from '../time.ts'
 
 /**
- * The updated tracking state of a VM. `witness` names the source if it revealed a watchdog expiry that was not yet
- * counted.
+ * The updated tracking state of a VM. If a new expiry of the VM's watchdog was detected, `witness` names the source
+ * that reported it.
  */
 export type TrackUpdate = GuestMonitorState & { readonly witness?: ResetSource }
 
@@ -30,7 +30,10 @@ const MAX_LINES = 20
 
 export type QemuEvent = { readonly vmid: number; readonly event: string; readonly line: string }
 
-/** `qmeventd -v` logs `100: got QMP event: WATCHDOG` (qmeventd.c of qemu-server 9.2.6). */
+/**
+ * Extracts QEMU events from journal lines. `qmeventd -v` logs them as `100: got QMP event: WATCHDOG` (qmeventd.c of
+ * qemu-server 9.2.6).
+ */
 export function qemuEventsIn(lines: readonly string[]): readonly QemuEvent[] {
   return lines.flatMap((line) => {
     const parsed = line.includes('got QMP event') ? parseLine(line) : undefined
@@ -85,7 +88,8 @@ export function recordPageFaults(track: GuestMonitorState, { faults }: VmSample,
 }
 
 /**
- * Records a guest boot. `bootstatus` stays set for the whole boot, so it counts only if the boot is known to be new.
+ * Records a boot of a guest. The watchdog driver's `bootstatus` flag stays set until the next boot, so the flag
+ * indicates a new watchdog reset only if this boot is known to be new.
  */
 export function recordGuestBoot({ record, signs }: GuestMonitorState, boot: GuestBoot, now: At): TrackUpdate {
   // The agent may start before the driver is loaded, so wait for the driver before evaluating the boot.
@@ -127,8 +131,8 @@ export function classifyUnexplainedRestart(
 }
 
 /**
- * Records a watchdog expiry. If another source already reported one that this source has not, both are treated as the
- * same expiry.
+ * Records that a VM's watchdog expired. If another source has already reported an expiry that this source has not, the
+ * two reports are counted as one expiry.
  */
 function recordExpiry(track: GuestMonitorState, witness: ResetSource, now: At): TrackUpdate {
   return isReportPendingFrom(track, witness) ? markExpiryReportedBy(track, witness) : countExpiry(track, witness, now)

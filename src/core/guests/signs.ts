@@ -11,7 +11,10 @@ const MIN_MISSED_PINGS = 3
  */
 const AGENT_STOPPED_AFTER_MS = 10 * MINUTE_MS
 
-/** Records a status sample. If the previous one is older than `maxGapMs`, everything derived from it is discarded. */
+/**
+ * Records a status sample of a VM. If the previous sample is older than `maxGapMs`, everything derived from that older
+ * sample is discarded.
+ */
 export function recordSample(before: GuestMonitorState, sample: VmSample, now: At, maxGapMs: number): TrackUpdate {
   const followed = resetTrackIfProcessChanged(before, sample)
   const { sampledAt } = followed.signs
@@ -94,8 +97,9 @@ export function isHung(track: GuestMonitorState, { afterMs }: GuestRecoveryPolic
 type TrackedGuest = { readonly track: GuestMonitorState }
 
 /**
- * Selects the VMs whose agents to call in this poll. Three queues take turns so that none starves: VMs that missed a
- * ping or restarted, inactive VMs, and routine checks. Within a queue, the longest wait goes first.
+ * Selects the VMs whose guest agents are called in this poll. VMs are taken in turn from three queues, so that no queue
+ * is starved: VMs that missed a ping or restarted, inactive VMs, and VMs due for a routine check. Within a queue, the
+ * VM that has waited longest goes first.
  */
 export function dueAgentCalls<T extends TrackedGuest>(
   all: readonly T[],

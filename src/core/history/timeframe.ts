@@ -18,7 +18,8 @@ export type Timeframe = (typeof TIMEFRAMES)[number][0]
 const TIMEFRAME_TOLERANCE_S = 60
 
 /**
- * Returns the finest timeframe that reaches back to `fromS`. If none does, it returns the longest with `reaches` false.
+ * Returns the timeframe with the finest resolution that goes back to `fromS`. If none goes back that far, returns the
+ * longest timeframe with `reaches` set to false.
  */
 export function timeframeFor(
   fromS: number,

@@ -30,7 +30,7 @@ export function unreportedImageNotices(
 ): { news: ImageNotice[]; memory: ImageCheckHistory } {
   const news: ImageNotice[] = []
   const known = new Map(before.images.map((each) => [each.image, each]))
-  // An image is forgotten only if all files were read and none refers to it.
+  // An image is removed from the history only if all files could be read and none of them refers to the image.
   const kept = new Map(report.unread.length > 0 ? known : [])
   const failedBefore = new Map(before.failures)
   const failures = new Map<string, number>()
@@ -44,7 +44,8 @@ export function unreportedImageNotices(
     const { image, state, why } = checked
     const last = known.get(image)
     if (state !== 'missing' && why !== undefined) fail(image, why, REGISTRY_FAILURES_TO_REPORT)
-    // Tags such as `latest` are tracked by digest, so unknown updates are reported only for version tags.
+    // A failure to look up newer versions is reported only for version tags, because tags such as `latest` are tracked
+    // by their digest instead.
     else if (checked.updatesUnknown !== undefined && /:v?\d[^/]*$/.test(image) && !image.includes('@'))
       fail(`Updates of ${image}`, checked.updatesUnknown, REGISTRY_FAILURES_TO_REPORT)
     news.push(...imageChangeNotices(checked, last))

@@ -34,7 +34,8 @@ export function inventoryOf(
     .toSorted((a, b) => rank(a.guest) - rank(b.guest) || a.guest.vmid - b.guest.vmid)
     .map(({ cluster, guest, groups }) => {
       const name = sanitizeName(guest.name)
-      // Skip addresses that two guests share, because Ansible could otherwise patch the guest that has no snapshot.
+      // Skip addresses that two guests share. Otherwise Ansible could take a snapshot of one guest and then patch the
+      // other.
       const own = guest.addresses.filter(
         (each) => (addresses.get(each) ?? 0) <= Number(guest.running !== false) && !DOCKER_BRIDGE_ADDRESS.test(each),
       )

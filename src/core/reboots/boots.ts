@@ -78,7 +78,8 @@ function takeLinesOfNextBoot(boot: string[], first: string): string[] {
 /** The number of lines that are kept from the start and from the end of each boot. */
 const MAX_LINES = 4_000
 /**
- * The number of older HA and quorum lines that are kept. A line from days earlier can show that a watchdog was open.
+ * The number of older log lines about HA and quorum that are kept. A line that is days old can still show that the
+ * node's watchdog device was open.
  */
 const MAX_OLDER_HA_LINES = 2_000
 const HA_PROGRAM_PATTERN = /corosync|pmxcfs|pve-cluster|pve-ha-|watchdog-mux/
@@ -103,7 +104,7 @@ export class RecentBootsCollector {
     const border = this.#boundaryDetector.look(text)
     if (border !== 'none') {
       const early = border === 'before-it' ? takeLinesOfNextBoot(this.#currentBoot.end, text) : []
-      // A login banner before the journal does not count as a boot.
+      // Skip text that contains no journal lines, such as a login banner, so that it is not counted as a boot.
       if (this.#currentBoot.hasJournalLines) this.#boots = [...this.#boots, this.#currentBoot].slice(1 - this.#maxBoots)
       this.#currentBoot = new BootLineBuffer(early)
     }

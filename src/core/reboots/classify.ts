@@ -143,7 +143,10 @@ const isUnknownCause = (cause: RebootCause) => cause === 'abrupt-undetermined' |
 /** Formats a cause such as `power-loss` as `power loss`. */
 const formatCause = (cause: RebootCause) => cause.replaceAll('-', ' ')
 
-/** Lists the missing evidence that would have revealed more. The list is empty if the cause is certain. */
+/**
+ * Lists the missing evidence that would have helped to determine why the node rebooted. The list is empty if the cause
+ * is certain.
+ */
 function missingEvidence(evidence: RebootEvidence, { cause, confidence }: RebootDiagnosis): string[] {
   if (confidence === 'certain') return []
   const { previous, copy, current, also } = evidence

@@ -34,7 +34,10 @@ const EXTENDED_NETCONSOLE_PREFIX = /^(?:[^,;\s]+,)?(\d+),\d+,\d+,[^;]*;/
 /** Priorities from this value upward come from programs that write to /dev/kmsg, not from the kernel. */
 const FIRST_USERSPACE_PRIORITY = 8
 
-/** Returns the clues in netconsole lines, which may be plain or extended (`2,471,28773688,-;softdog: ...`). */
+/**
+ * Returns the netconsole lines that may explain a reboot. The lines may be in the plain or the extended format
+ * (`2,471,28773688,-;softdog: ...`).
+ */
 export function netconsoleClues(lines: readonly string[]): { readonly kind: ClueKind; readonly text: string }[] {
   return lines.flatMap((text) => {
     const header = EXTENDED_NETCONSOLE_PREFIX.exec(text)

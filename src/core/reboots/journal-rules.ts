@@ -17,7 +17,7 @@ const EXPIRY_WARNING_WINDOW_MS = 15_000
 /** An active watchdog resets the node at most about 86 s after it loses quorum, and the last 30 s may not be synced. */
 const QUORUM_LOSS_WINDOW_MS = 120_000
 const STALL_EVIDENCE_WINDOW_MS = 300_000
-/** `Journal stopped` can be followed by a few late lines. */
+/** The number of late log lines that may still follow the message `Journal stopped`. */
 const MAX_TRAILING_LINES = 3
 
 /** The rules that examine the boot's own log, ordered from conclusive evidence to mere warning signs. */
@@ -42,7 +42,8 @@ function detectCleanStop(end: BootLogTail, { current, also }: RebootEvidence): R
   const stopped = clueIfAtEndOfLog(end, lastClue(end.clues, 'journal-stopped'))
   const target = lastClue(end.clues, 'rebooting', 'powering-off')
   const stands = target !== undefined && (end.beforeEndMs(target) ?? Infinity) < FENCE_EVIDENCE_WINDOW_MS
-  // rsyslog stops long before systemd reaches its target, so a syslog ends with the reboot request and rsyslog's exit.
+  // During a shutdown, rsyslog stops long before systemd finishes. A syslog file therefore ends with the reboot request
+  // and rsyslog's exit message.
   const syslog = clueIfAtEndOfLog(end, lastClue(end.clues, 'syslog-stopped'))
   const isInOrder = stands && (target.line.identifier === 'systemd' || syslog !== undefined)
   if (stopped === undefined && !isInOrder) return undefined
@@ -124,7 +125,8 @@ function detectWatchdogMuxExit(end: BootLogTail, recent: readonly Clue[]): Reboo
 }
 
 /**
- * Reports whether a log has only kernel lines, as kern.log does. `did not stop` could then also be from a clean stop.
+ * Reports whether a log has only kernel lines, as kern.log does. In such a log, the message `watchdog did not stop`
+ * could also come from a clean shutdown.
  */
 function hasOnlyKernelLines({ lines }: BootLogTail): boolean {
   return lines.every((text) => (parseLine(text)?.identifier ?? KERNEL) === KERNEL)
@@ -137,8 +139,8 @@ function findUnrecoveredQuorumLoss({ clues }: BootLogTail): Clue | undefined {
 }
 
 /**
- * Infers a self-fence from a recent quorum loss with HA active. Older versions of watchdog-mux do not sync the expiry
- * message.
+ * Infers that the node's watchdog reset it if the node had recently lost quorum while HA was active. This is needed
+ * because older versions of watchdog-mux do not flush their expiry message to disk.
  */
 function inferUnloggedSelfFence(end: BootLogTail, { also }: RebootEvidence): RebootDiagnosis | undefined {
   const quorum = findUnrecoveredQuorumLoss(end)

@@ -54,7 +54,10 @@ function unlessCancelledBy(clue: Clue | undefined, end: Clue | undefined): Clue 
   return clue !== undefined && end !== undefined && end.index > clue.index ? undefined : clue
 }
 
-/** Excludes the CRM's lines, because its watchdog is independent of the LRM's. */
+/**
+ * Reports whether a log line comes from a program other than the HA cluster resource manager (CRM), whose watchdog is
+ * independent of the local resource manager's.
+ */
 function isNotFromCrm({ line }: Clue): boolean {
   return line.identifier !== 'pve-ha-crm'
 }

@@ -15,12 +15,13 @@ export type BootLogTail = {
   readonly beforeEndMs: (clue: Clue) => number | undefined
 }
 
-/** Lines can be logged slightly out of order. */
+/** The tolerance for log lines whose timestamps are slightly out of order. */
 const REORDER_TOLERANCE_MS = 1_000
 
 /**
- * Appends the newer lines of the watchdog's copy to the node's journal, because the last half minute rarely reaches the
- * disk. A copy that ends earlier than the journal is ignored. Returns undefined if there are no lines.
+ * Extends the journal read from the node's disk with newer lines from the copy that the watchdog collected while the
+ * node was running. The last half minute before a crash rarely reaches the disk. A copy that ends earlier than the
+ * journal is ignored. Returns undefined if there are no lines.
  */
 export function mergeBootLogTail({ previous, copy }: RebootEvidence): BootLogTail | undefined {
   const disk = isEmpty(previous) ? undefined : previous

@@ -55,8 +55,9 @@ export const CLUE_PATTERNS: readonly CluePattern[] = [
   { kind: 'quorum-lost', by: /^pmxcfs$/, says: /^\[status\] notice: node lost quorum$/ },
   { kind: 'quorum-back', by: /^corosync$/, says: /^\s*\[QUORUM\] This node is within the primary component/ },
   { kind: 'quorum-back', by: /^pmxcfs$/, says: /^\[status\] notice: node has quorum$/ },
-  // Only a lock that the LRM loses leads to a reset. A CRM that loses `ha_manager_lock` closes its watchdog at once
-  // (pve-ha-manager 3.6.1 to 5.2.0, PVE/HA/CRM.pm, `lost_manager_lock`).
+  // The node is reset only if its local resource manager (LRM) loses its lock. A cluster resource manager that loses
+  // `ha_manager_lock` closes its watchdog immediately (pve-ha-manager 3.6.1 to 5.2.0, PVE/HA/CRM.pm,
+  // `lost_manager_lock`).
   { kind: 'lock-lost', by: /^pve-ha-lrm$/, says: /^(?:lost lock 'ha_agent_|status change \w+ => lost_agent_lock$)/ },
   {
     kind: 'lock-back',
@@ -121,8 +122,9 @@ export const CLUE_PATTERNS: readonly CluePattern[] = [
     says: /^(?:EXT4-fs \(\S+\): (?:recovery complete|INFO: recovery required)|XFS \(\S+\): (?:Starting|Ending) recovery|BTRFS info \(device \S+\): start tree-log replay|FAT-fs \(\S+\): Volume was not properly unmounted)/,
   },
   { kind: 'recovered-disk', by: /^systemd-fsck$/, says: /(?:: recovering journal$|not properly unmounted)/ },
-  // The first digit of a bank's status shows whether the error was uncorrected (2) and enabled for reporting (1).
-  // Firmware leaves other entries at every start (Linux 6.14, arch/x86/include/asm/mce.h, MCI_STATUS_UC and _EN).
+  // The first hex digit of a machine check status shows whether the error was uncorrected (2) and enabled for reporting
+  // (1). Other entries are ignored, because firmware leaves them at every boot (Linux 6.14, arch/x86/include/asm/mce.h,
+  // MCI_STATUS_UC and _EN).
   {
     kind: 'hardware-failed',
     by: /^kernel$/,

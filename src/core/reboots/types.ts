@@ -55,7 +55,10 @@ export type RebootVerdict = {
 /** The journal lines of one boot, oldest first. */
 export type BootRecord = {
   readonly lines: readonly string[]
-  /** True if the end of the boot is missing, because reading was cut short or the copy stops earlier. */
+  /**
+   * True if the last log lines of the boot are missing, because reading was interrupted or the watchdog's copy of the
+   * journal ends too early.
+   */
   readonly endMissing: boolean
 }
 
@@ -89,9 +92,12 @@ export type ExternalEvidence = {
 export type RebootEvidence = {
   readonly node: string
   readonly previous?: BootRecord
-  /** The start of the current boot. */
+  /** The first journal lines of the current boot. */
   readonly current?: BootRecord
-  /** The watchdog's copy of the end of the previous boot, which may include lines that never reached the disk. */
+  /**
+   * The last journal lines of the previous boot, as the watchdog collected them at the time. They may include lines
+   * that never reached the node's disk.
+   */
   readonly copy?: BootRecord
   readonly also: ExternalEvidence
 }

@@ -7,7 +7,8 @@ const NETCONSOLE_CAUSES: readonly (readonly [ClueKind, RebootCause, Confidence])
   ['panic', 'panic', 'certain'],
   ['sysrq-reset', 'hard-reset', 'certain'],
   ['softdog-fired', 'watchdog-reset', 'certain'],
-  // `reboot -f` logs the same message without stopping anything first, so this is only probable.
+  // A clean reboot is only probable here, because `reboot -f` logs the same message without stopping any services
+  // first.
   ['kernel-restarts', 'clean-reboot', 'probable'],
   ['kernel-powers-off', 'clean-shutdown', 'probable'],
   ['stall', 'host-stall', 'probable'],
@@ -81,8 +82,8 @@ export function detectHardwareError(evidence: RebootEvidence): RebootDiagnosis |
 const FENCE_ACKNOWLEDGED_PATTERN = /fencing: acknowledged - got agent lock for node '/
 
 /**
- * Returns the line in which the peers took over the node's lock. It shows that HA was active, but not why the node
- * died.
+ * Returns the log line in which another node acquired this node's HA lock. The line shows that HA was active on this
+ * node, but not why the node went down.
  */
 export function findPeerFenceLine({ also }: RebootEvidence): EvidenceLine | undefined {
   const text = also.peerLines?.find((line) => FENCE_ACKNOWLEDGED_PATTERN.test(line))

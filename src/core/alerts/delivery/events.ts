@@ -59,7 +59,10 @@ export function chunkEventsByIncident(
   return chunks
 }
 
-/** Lower values are sent first: firing alerts by severity, then resolutions, then digests, then updates. */
+/**
+ * The delivery priority of firing alerts, by severity. Lower values are sent first. Resolutions, digests and updates
+ * follow, in that order.
+ */
 const FIRING_PRIORITY: Readonly<Record<AlertSeverity, number>> = { emergency: 0, critical: 10, warning: 20, info: 30 }
 const REMINDER_PENALTY = 5
 const RESOLVED_PRIORITY = 50

@@ -31,7 +31,10 @@ export type AttemptContext = {
   readonly sent: string
 }
 
-/** A failing delivery lets other messages go first every few attempts, in case the channel rejects only this one. */
+/**
+ * After this many failed attempts, a delivery lets other messages go first, in case the channel rejects only this
+ * message.
+ */
 const YIELD_EVERY_ATTEMPTS = 3
 const YIELD_DELAY_MS = 15_000
 

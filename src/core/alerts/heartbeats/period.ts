@@ -1,4 +1,7 @@
-/** Heartbeats that arrive within this time count as one, because they come from replicas, retries or double clicks. */
+/**
+ * Heartbeats that arrive within this time of each other count as one, because they are duplicates from replicated
+ * senders or retries.
+ */
 export const BURST_WINDOW_MS = 5_000
 /** The number of recent intervals that are kept. */
 export const KEPT_INTERVALS = 20
@@ -13,7 +16,10 @@ const MAX_REPLICA_DELAY_MS = 45_000
  * interval.
  */
 const MAX_REPLICA_DELAY_FRACTION = 0.4
-/** No interval is learned until the heartbeats span this much time, because a user may just be testing the URL. */
+/**
+ * A sender's interval is not estimated until its heartbeats span this much time, because a user may just be testing the
+ * heartbeat URL.
+ */
 const MIN_LEARNING_SPAN_MS = 90_000
 /**
  * The period is learned after three heartbeats if their two intervals differ by at most this factor, and otherwise

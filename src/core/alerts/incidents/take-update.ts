@@ -13,8 +13,8 @@ export type KnownIncidents = {
   readonly firing: Incident | undefined
   readonly last: Incident | undefined
   /**
-   * Reports whether a notification was already sent or queued for this notice. It is called if a newer notice is
-   * stored.
+   * Reports whether a notification was already sent or queued for the incoming notice. This function is called when the
+   * store already holds a newer notice.
    */
   readonly wasNotified: () => boolean
   /** True if alerts are forwarded to an Alertmanager, which may send them back. */
@@ -116,7 +116,8 @@ function updateFiringIncident(firing: Incident, update: AlertUpdate, nowMs: numb
   const { severity, annotations, labels, link, extra } = update
   const incident: Incident = {
     ...firing,
-    // A built-in alert may first arrive through another source, but only the watchdog may resolve it.
+    // A built-in alert may first arrive through another source. Its source is then corrected, because only the watchdog
+    // may resolve its own alerts.
     source: update.source === 'own' ? 'own' : firing.source,
     severity,
     annotations,
@@ -159,7 +160,8 @@ function applyResolvedUpdate(
         ...firing,
         status: 'resolved',
         endsMs: over,
-        // Prometheus repeats the last annotations in a resolution, but other sources send none.
+        // Keep the annotations of the firing alert, because sources other than Prometheus send none when an alert
+        // resolves.
         annotations: { ...firing.annotations, ...annotations },
         ...(link === undefined ? {} : { link }),
         updatedMs: nowMs,

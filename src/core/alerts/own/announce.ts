@@ -49,16 +49,21 @@ const MULTI_INSTANCE_ALERTS = [
   'WatchdogPairMismatch',
 ] as const
 
-/** Clears alerts whose cause was known only to the previous process. They are raised again if they still apply. */
+/**
+ * Clears the alerts whose cause was known only to the process that ran before the restart. They are raised again if
+ * they still apply.
+ */
 function clearPreviousProcessAlerts(context: AlertContext): void {
-  // An instance that becomes the leader also receives `started`, although its process has not restarted.
+  // A watchdog instance also receives the `started` input when it becomes the leader, although its process has not
+  // restarted.
   const isTakeover = context.state.roundNow.now?.pair !== undefined
   for (const { name, subject } of alertsIn(context.state.alerts)) {
     const isOrphan = name === 'ProxmoxOutletNotOn' && subject.startsWith(ORPHANED_OUTLET_PREFIX)
     if (isOrphan) clearAlert(context, 'ProxmoxOutletNotOn', subject, '')
     if (isTakeover) continue
     if (name === 'WatchdogConfigurationRefused' || name === 'WatchdogHttpUnavailable') clearAlert(context, name, '', '')
-    // If `pair` was removed from the configuration, nothing else would ever resolve these alerts.
+    // If `pair` (running several watchdog instances) was removed from the configuration, nothing else would ever
+    // resolve the alerts about those instances.
     const ofPair = MULTI_INSTANCE_ALERTS.find((each) => each === name)
     if (ofPair !== undefined)
       clearAlert(context, ofPair, subject, 'The problem has not recurred since the watchdog was restarted.')

@@ -108,7 +108,8 @@ export class AlertContext {
   #isBooting(host: HostPolicy): boolean {
     const until = this.state.hosts[host.name]?.bootGraceUntil
     if (until === undefined || reached(until, this.now)) return false
-    // The deadline may come from an earlier boot, and the clock may have been set back, so limit it by the uptime.
+    // The deadline may have been set before the watchdog's machine rebooted, and the clock may have been set back
+    // since. In that case the time since startup limits the grace period.
     return until.bootId === this.now.bootId || sinceStartMs(this.state, this.now) < host.bootGraceMs
   }
 

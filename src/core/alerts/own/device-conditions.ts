@@ -27,7 +27,8 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
     isTouched: devicesChanged,
     judge: deviceCheck((now) => {
       if (now.reachable !== false) return now.reachable === true ? 'over' : 'unsure'
-      // The device is reachable but rejects the request. A separate alert reports that.
+      // A device that rejects the credentials or the protocol is still reachable, and separate alerts report those
+      // errors.
       if (now.lastError?.code === CREDENTIALS_REFUSED || now.lastError?.code === PROTOCOL_UNSUPPORTED) return 'over'
       return now.troubleTold ? 'holds' : 'unsure'
     }),
@@ -139,8 +140,8 @@ function outletFaultCondition(codes: readonly OutletFault['code'][], summary: st
       const ref = splitOutletKey(key)
       if (hostsOnOutlet(context.state, ref).length === 0) return 'ended'
       if (faultsOf(context, key).length > 0) return 'holds'
-      // A fault is not recorded on the first failed reading after a restart, so an unknown state must not resolve the
-      // alert.
+      // After a restart, the first failed reading of an outlet does not record a fault yet. An unknown outlet state
+      // must therefore not resolve the alert.
       const state = context.state.devicesNow[ref.device]?.readings[ref.outlet]?.state ?? 'unknown'
       return state === 'unknown' ? 'unsure' : 'over'
     },

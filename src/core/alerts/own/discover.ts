@@ -60,7 +60,7 @@ const OUTAGE_CONDITIONS = conditionsNamed(['PowerNodeNotOff', 'PowerHostNotBack'
 export function openNewAlerts(context: AlertContext): void {
   const { changes } = context.draft
   openPowerOperationAlerts(context)
-  // Opening an alert appends to `changes`, so read the length before the loop.
+  // Opening an alert appends to `changes`, so read the length first to keep the loop from visiting the new entries.
   const count = changes.length
   for (let at = 0; at < count; at += 1) {
     const change = changes[at]
@@ -136,7 +136,10 @@ function openPowerPlanAlerts(context: AlertContext): void {
   for (const { name } of ups.units) openAlertsWhoseConditionHolds(context, UPS_RUNTIME_CONDITIONS, name)
 }
 
-/** Checks all power operations every time. There are few of them, and they can become overdue without any change. */
+/**
+ * Evaluates the alerts of all power operations on every call. There are few operations, and one can become overdue
+ * without any change to the state.
+ */
 function openPowerOperationAlerts(context: AlertContext): void {
   for (const operation of operationsIn(context.state.intents)) {
     const isNew = context.isFreshStart || context.before.intents[operation.id] !== operation

@@ -118,7 +118,8 @@ export const hostConditions: Record<HostAlertName, Condition> = {
   ProxmoxMaxPowerCycles: {
     isTouched: (before, after, host) =>
       hostRecordChanged(before, after, host) || powerControlChanged(before, after, host),
-    // A reply does not prove that the host is healthy, so the alert lasts until the lockout is cleared.
+    // A single reply does not prove that the host is healthy, so the alert keeps firing until power cycles are allowed
+    // for the host again.
     judge: inServiceHostCheck((context, host) =>
       context.state.hosts[host.name]?.lockout === undefined ? 'over' : 'holds',
     ),
@@ -132,7 +133,8 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     judge: unhealthyHostCheck((_context, _host, now) => {
       if (now === undefined || now.verdict === 'unknown') return 'unsure'
       if (now.refusedSince === undefined) return 'over'
-      // A restart resets the timer for blocked recoveries, so keep the alert unchanged until the timer expires again.
+      // Restarting the watchdog resets the timer that measures how long a recovery has been blocked, so leave the alert
+      // unchanged until that timer expires again.
       return now.heldTold === true ? 'holds' : 'unsure'
     }),
     summary: (_context, host) => `${host} is dead, and its recovery is blocked`,

@@ -166,7 +166,8 @@ function addNotice(
   const labels = withHostLabels(context, name, subject, { ...labelsOf(context, name, subject), ...severity })
   let atMs = Math.round(context.now.wallMs)
   const made = noticeUpdate(labels, SUMMARIES[name](subject, sentence, code), sentence, atMs)
-  // Notices with the same fingerprint need distinct start times.
+  // Two notices with the same fingerprint and start time would be treated as duplicates, so each needs its own start
+  // time.
   while (notices.some(({ fingerprint, startsMs }) => fingerprint === made.fingerprint && startsMs === atMs)) atMs += 1
   notices.push({ ...made, startsMs: atMs })
 }

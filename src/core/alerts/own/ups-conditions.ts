@@ -170,7 +170,7 @@ function upsCheck(
     const unit = ups === undefined ? undefined : upsPolicyOf(ups, name)
     if (unit === undefined) return 'ended'
     const now = context.state.upsNow[name]
-    // Leave the alert unchanged until this process has polled the UPS.
+    // Leave the alert unchanged until the UPS has been polled at least once since the watchdog started.
     return now === undefined ? 'unsure' : judge(context, unit, now)
   }
 }

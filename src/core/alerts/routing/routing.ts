@@ -18,8 +18,9 @@ export type Inhibition = {
 type RoutableAlert = { readonly labels: Labels; readonly severity: AlertSeverity }
 
 /**
- * Parses the matchers of a policy. Configuration validation rejects invalid ones. If one gets here anyway, its route
- * matches everything and its inhibition rule is ignored, because too many alerts are better than none.
+ * Parses the matchers of a policy. Configuration validation rejects invalid matchers. If an invalid matcher appears
+ * anyway, its route matches everything and its inhibition rule is ignored, because too many alerts are better than
+ * none.
  */
 export function compileRouting(policy: AlertPolicy): Routing {
   return {

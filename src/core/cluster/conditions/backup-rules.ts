@@ -56,7 +56,10 @@ const backupFailedRule: Rule = {
   },
 }
 
-/** Reports whether a failed backup still matters. It does not if all jobs of the guest are disabled. */
+/**
+ * Reports whether a failed backup should still trigger an alert. It should not if all backup jobs of the guest are
+ * disabled.
+ */
 function isFailedBackupRelevant({ backupJob, lastBackup }: GuestModel, { at }: ClusterModel): boolean {
   if (backupJob === 'none') return at.wallMs / 1000 - (lastBackup?.endS ?? 0) < MANUAL_BACKUP_ALERT_S
   return backupJob !== 'disabled'

@@ -104,8 +104,8 @@ function observationsOf(
 ): AlertObservation[] {
   const { name } = rule
   if (held.suppressedBy !== undefined) {
-    // Suppression does not affect an alert that is already firing, because its cause was real. It only clears a pending
-    // alert.
+    // Suppression clears only a pending alert. An alert that is already firing is left unchanged, because it began
+    // before the reason to suppress it arose.
     return open === undefined || open.firing ? [] : [{ name, subject, holds: false, sentence: held.suppressedBy }]
   }
   const holds: AlertObservation = {

@@ -59,7 +59,8 @@ const timeSkewRule: Rule = {
   holding({ model }) {
     const reported = model.nodes.filter(({ clockOffsetS }) => clockOffsetS !== undefined)
     if (reported.length < 2) return []
-    // The watchdog's own clock (offset 0) is included, and breaks the tie between two nodes.
+    // Include the watchdog's own clock (offset 0) in the median, so that it decides which clock is wrong in a two-node
+    // cluster.
     const middle = median([0, ...reported.map(({ clockOffsetS = 0 }) => clockOffsetS)])
     return conditionsPerNode(reported, ({ name, clockOffsetS = 0 }) => {
       const off = clockOffsetS - middle
