@@ -4,7 +4,7 @@ type AuditCodeDefinition = { readonly severity: FindingSeverity; readonly why: s
 export const AUDIT_CODES = {
   'fence-near': {
     severity: 'critical',
-    why: 'The journal shows that the node’s watchdog is about to reset it, and no sign of recovery since.',
+    why: 'The journal shows that the node’s watchdog is about to reset it, and shows no sign that the node has recovered since.',
   },
   'stale-marker': {
     severity: 'critical',
@@ -28,7 +28,7 @@ export const AUDIT_CODES = {
   },
   nowayout: {
     severity: 'info',
-    why: 'Such a device cannot be stopped: even a clean exit of watchdog-mux resets the node.',
+    why: 'A watchdog device with nowayout set cannot be stopped: even a clean exit of watchdog-mux resets the node.',
   },
   'mux-missing': {
     severity: 'warning',
@@ -108,7 +108,7 @@ export const AUDIT_CODES = {
   },
   'node-without-endpoint': {
     severity: 'info',
-    why: 'Its view of the cluster cannot be compared with the views of the other nodes.',
+    why: 'The node’s view of the cluster cannot be compared with the views of the other nodes.',
   },
   'certificate-unchecked': {
     severity: 'warning',
@@ -121,7 +121,7 @@ export const AUDIT_CODES = {
   },
   'fping-missing': {
     severity: 'info',
-    why: 'The fallback, ping, probes one host at a time, which is slow with many hosts.',
+    why: 'The ping command, which is used as a fallback, probes one host at a time, which is slow with many hosts.',
   },
   'state-on-tmpfs': {
     severity: 'critical',

@@ -97,7 +97,7 @@ function imminentResetFindings({ node, journal, inside }: NodeFacts, about: Node
           finding(
             'device-unfed',
             `${unfed.name} on ${node}${unfed.identity === undefined ? '' : ` (${unfed.identity})`} is running, but no process is feeding it.`,
-            'Expect a reset within its timeout; find out what opened it.',
+            'Expect the node to reset when the device’s timeout expires. Find out which program opened the device.',
             about,
           ),
         ]),

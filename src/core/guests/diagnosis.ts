@@ -84,6 +84,6 @@ export function whyHangTestIsUnsafe(facts: WatchdogFacts): string | undefined {
   const { verdict, sentence } = diagnose(facts)
   if (verdict !== 'fed') return sentence
   const action = facts.settings.current?.action
-  if (action !== 'reset') return `Its watchdog’s action is ${action}, so it would not come back.`
+  if (action !== 'reset') return `Its watchdog’s action is ${action}, so the VM would not restart after a hang.`
   return facts.inspection === undefined ? `The agent cannot run commands. ${facts.trouble}` : undefined
 }

@@ -57,7 +57,7 @@ export function externalHold(guest: GuestModel, model: ClusterModel, lock = gues
   if (!model.trusted || guest.running !== true || model.sections.tasks?.fresh !== true) {
     return {
       code: 'cluster-unknown',
-      sentence: 'No node with quorum has recently reported its state and tasks.',
+      sentence: 'No node with quorum has recently reported the VM’s state and tasks.',
     }
   }
   if (lock !== undefined) return { code: 'locked', sentence: `It is locked (${lock}).` }
@@ -151,7 +151,10 @@ export function siteHold(state: State, target: HoldTarget, now: At): Hold | unde
   if (hold !== undefined && hold.code !== 'dry-run') return hold
   const own = target.guestHost
   if (state.policy.hosts.some(({ name, levels }) => name === own && levels.length > 0)) {
-    return { code: 'has-power-device', sentence: `It is recovered as host ${own}, by its power device.` }
+    return {
+      code: 'has-power-device',
+      sentence: `This VM is also configured as host ${own}, so its power device is used to recover it.`,
+    }
   }
   if (roundOf(state).referencesAnswer === false) {
     return {

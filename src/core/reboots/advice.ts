@@ -5,7 +5,7 @@ export const ADVICE: Readonly<Record<RebootCause, string>> = {
   'quorum-loss-fence':
     'Check the corosync links and the votes. A second link or a QDevice helps the cluster keep quorum after a failure.',
   'ha-client-expired':
-    'Find out what kept pve-ha-lrm or pve-ha-crm from running for a minute: load, hung storage, pmxcfs.',
+    'Find out what kept pve-ha-lrm or pve-ha-crm from running for a minute, such as high load, hung storage or a problem with pmxcfs.',
   'ha-client-died':
     'Find out why the HA daemon exited: check the preceding journal lines for an OOM kill or an interrupted update.',
   'watchdog-daemon-stopped':
@@ -13,7 +13,7 @@ export const ADVICE: Readonly<Record<RebootCause, string>> = {
   'watchdog-daemon-crashed':
     'Find out why watchdog-mux exited: an OOM kill, or a manual kill. It must keep running while HA is active.',
   'watchdog-reset':
-    'Check netconsole and the last minute of the journal for what starved the watchdog: load, hung storage, quorum.',
+    'Check netconsole and the last minute of the journal to see why the watchdog was not fed, such as high load, hung storage or lost quorum.',
   'host-stall': 'Check its disks, cables, disk controller and memory, then its load.',
   'hardware-error':
     'Undo any overclocking, update firmware and microcode, then test memory, CPU and power supply. A machine check decoder can name the faulty part.',
@@ -21,9 +21,9 @@ export const ADVICE: Readonly<Record<RebootCause, string>> = {
   'power-loss': 'Check the outlet, the cable, the power supply and the UPS.',
   'hard-reset': 'Find out who had access to the machine, and check the event log of its management controller.',
   'own-cycle': 'Find out why it stopped responding: `events --host` shows what happened before the power cycle.',
-  'clean-reboot': 'Nothing, if it was intended.',
-  'clean-shutdown': 'Nothing, if it was intended.',
-  update: 'Nothing: it runs the new kernel.',
+  'clean-reboot': 'No action is needed if this was intentional.',
+  'clean-shutdown': 'No action is needed if this was intentional.',
+  update: 'No action is needed. The node is running the new kernel.',
   'abrupt-undetermined': 'To catch the cause next time, set up netconsole and pstore, and monitor its outlet and UPS.',
   'cannot-tell': 'To catch the cause next time, keep a persistent journal, grant Sys.Syslog, and set up netconsole.',
 }

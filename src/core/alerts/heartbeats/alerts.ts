@@ -34,7 +34,9 @@ export function missingHeartbeatAlert(
     })
   }
   const usual =
-    usualMs === undefined ? 'Its interval is not known yet.' : `One is expected every ${durationText(usualMs)}.`
+    usualMs === undefined
+      ? 'Its heartbeat interval is not known yet.'
+      : `One is expected every ${durationText(usualMs)}.`
   return buildHeartbeatAlert(expectation, HEARTBEAT_MISSING, nowMs - quietMs, {
     summary: `${name} has stopped sending heartbeats`,
     description: `No heartbeat from ${senderDisplayName(name, watched)} for ${quiet}. ${usual} It is down or cannot reach this watchdog, and may be unable to send its own alerts.`,

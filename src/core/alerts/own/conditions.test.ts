@@ -160,7 +160,7 @@ const EXAMPLES: readonly Example[] = [
       rig.record('pve2', { mappingSuspect: { at: rig.now, sentence: 'pve2 answers although it is off.' } }),
     why: 'pve2 answers although it is off. pve2 is not power-cycled until you run proxmox-watchdog outlets verify pve2.',
     end: (rig) => rig.record('pve2', { mappingSuspect: undefined }),
-    over: 'The outlet mapping of pve2 is no longer in doubt.',
+    over: 'The outlet configured for pve2 is no longer suspected to be the wrong one.',
   },
   {
     name: 'OutletNameMismatch',
@@ -334,7 +334,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => guestHung(rig, true, 'web1 hangs.'),
     why: 'web1 hangs.',
     end: (rig) => guestHung(rig, false, ''),
-    over: 'It is no longer considered hung.',
+    over: 'The VM is no longer considered hung.',
   },
   {
     name: 'WatchdogDrillFailed',

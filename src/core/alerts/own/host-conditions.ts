@@ -177,7 +177,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     summary: (_context, host) => `${host} may be mapped to the wrong outlet`,
     why: (context, host) =>
       `${hostStateOf(context, host).record?.mappingSuspect?.sentence ?? ''} ${host} is not power-cycled until you run proxmox-watchdog outlets verify ${host}.`.trim(),
-    end: (_context, host) => `The outlet mapping of ${host} is no longer in doubt.`,
+    end: (_context, host) => `The outlet configured for ${host} is no longer suspected to be the wrong one.`,
   },
   OutletNameMismatch: outletMismatchCondition(
     'outlet-name-mismatch',

@@ -104,7 +104,7 @@ export const observedConditions: Record<ObservedAlertName, Condition> = {
   ...clusterConditions,
   WatchdogChannelFailing: raisedCondition(
     (channel) => `The channel ${channel} is not accepting messages`,
-    'It is accepting messages again.',
+    'The channel is accepting messages again.',
   ),
   WatchdogDeadLetters: raisedCondition(
     (channel) => `Messages for ${channel === '' ? 'a channel' : channel} could not be delivered`,
@@ -113,7 +113,7 @@ export const observedConditions: Record<ObservedAlertName, Condition> = {
   ProxmoxGuestHung: raisedCondition((subject, description) => {
     const [cluster, ...id] = subject.split('/')
     return `VM ${guestDisplayNameFromDescription(description, id.join('/'))} in cluster ${cluster} is hung`
-  }, 'It is no longer considered hung.'),
+  }, 'The VM is no longer considered hung.'),
   WatchdogUplinkDown: raisedCondition(
     'The site’s uplink is down: alerts are queued',
     'External channels can be reached again.',
@@ -123,7 +123,7 @@ export const observedConditions: Record<ObservedAlertName, Condition> = {
   WatchdogPairDegraded: raisedCondition('Not all watchdog instances are healthy', 'All instances are healthy.'),
   WatchdogPairFlapping: raisedCondition(
     'The leader role keeps switching between the watchdog instances',
-    'The leader is stable again.',
+    'The leader role has stopped switching between the watchdog instances.',
   ),
   WatchdogPairMismatch: raisedCondition(
     'The watchdog instances have conflicting configurations, versions or names',

@@ -105,7 +105,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => read(rig, { status: ['OL', 'RB'] }),
     why: 'It needs a new battery. Its status is OL RB.',
     end: (rig) => read(rig, {}),
-    over: 'It no longer reports a worn battery.',
+    over: 'The UPS no longer reports a worn battery.',
   },
   {
     name: 'UpsOverload',
@@ -113,7 +113,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => read(rig, { status: ['OL', 'OVER'] }),
     why: 'It is overloaded. Its status is OL OVER.',
     end: (rig) => read(rig, {}),
-    over: 'It is no longer overloaded.',
+    over: 'The UPS is no longer overloaded.',
   },
   {
     name: 'UpsBypass',
@@ -121,7 +121,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => read(rig, { status: ['BYPASS'] }),
     why: 'It is on bypass: a power failure would cut its load at once. Its status is BYPASS.',
     end: (rig) => read(rig, {}),
-    over: 'It is no longer on bypass.',
+    over: 'The UPS is no longer on bypass.',
   },
   {
     name: 'UpsOff',
@@ -129,7 +129,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => read(rig, { status: ['OFF'] }),
     why: 'It reports that its output is off. Its status is OFF.',
     end: (rig) => read(rig, {}),
-    over: 'It no longer reports that it is off.',
+    over: 'The UPS no longer reports that it is off.',
   },
   {
     name: 'UpsAlarm',
@@ -145,7 +145,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => read(rig, { testFailed: 'Done and error' }),
     why: 'It failed its last self-test: Done and error. Its status is OL.',
     end: (rig) => read(rig, {}),
-    over: 'It no longer reports a failed self-test.',
+    over: 'The UPS no longer reports a failed self-test.',
   },
   {
     name: 'UpsBudgetTooSmall',

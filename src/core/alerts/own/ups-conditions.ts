@@ -84,16 +84,16 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
   UpsReplaceBattery: upsProblemCondition(
     'replace-battery',
     'needs a new battery',
-    'It no longer reports a worn battery.',
+    'The UPS no longer reports a worn battery.',
   ),
-  UpsOverload: upsProblemCondition('overload', 'is overloaded', 'It is no longer overloaded.'),
-  UpsBypass: upsProblemCondition('bypass', 'is on bypass and gives no protection', 'It is no longer on bypass.'),
-  UpsOff: upsProblemCondition('off', 'reports that it is off', 'It no longer reports that it is off.'),
+  UpsOverload: upsProblemCondition('overload', 'is overloaded', 'The UPS is no longer overloaded.'),
+  UpsBypass: upsProblemCondition('bypass', 'is on bypass and gives no protection', 'The UPS is no longer on bypass.'),
+  UpsOff: upsProblemCondition('off', 'reports that it is off', 'The UPS no longer reports that it is off.'),
   UpsAlarm: upsProblemCondition('alarm', 'reports an alarm', 'Its alarm has cleared.'),
   UpsTestFailed: upsProblemCondition(
     'test-failed',
     'did not pass its self-test',
-    'It no longer reports a failed self-test.',
+    'The UPS no longer reports a failed self-test.',
   ),
   UpsBudgetTooSmall: {
     isTouched: powerSitesChanged,
@@ -123,7 +123,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
       lastEventMessage(context, 'power-node-not-off', host) ??
       `The shutdown is retried while the battery lasts, and the rest of the power failure plan continues.`,
     end: (context, host) =>
-      lastEventMessage(context, 'power-node-off', host) ?? `The plan no longer waits for ${host}.`,
+      lastEventMessage(context, 'power-node-off', host) ?? `The power failure plan no longer waits for ${host}.`,
   },
   PowerReturnStuck: {
     isTouched: outagesChanged,

@@ -96,7 +96,7 @@ const notBackedUpRule: Rule = {
     if (subject === '') return isAnyEnabled ? 'A backup job is enabled.' : 'No guest needs a backup any more.'
     const isStillUncovered = findGuestById(context.model, subject)?.backedUp === false
     return isStillUncovered
-      ? 'No backup job is enabled, so one alert now covers all guests.'
+      ? 'No backup job is enabled, so this alert is replaced by a single alert for all guests.'
       : describeBackupCoverageResolution(subject, context)
   },
 }

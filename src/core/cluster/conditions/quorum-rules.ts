@@ -180,7 +180,7 @@ const viewsDisagreeRule: Rule = {
       {
         subject: CLUSTER_SUBJECT,
         sentence: [...(agreement.splitBrain === undefined ? [] : [agreement.splitBrain]), ...sentences].join(' '),
-        suppressedBy: isJoining ? 'A node that has just booted is joining.' : undefined,
+        suppressedBy: isJoining ? 'A node that has just booted is still joining the cluster.' : undefined,
       },
     ]
   },
