@@ -52,8 +52,8 @@ export const localCalendar: Calendar = {
 }
 
 /**
- * Makes the default subcommand of a group (such as `outlets list`) report an extra word as an unknown command.
- * Otherwise commander would report a misspelled subcommand as "too many arguments".
+ * Makes a command group (such as `outlets`) report a misspelled subcommand as an unknown command. Otherwise commander
+ * would pass the word to the default subcommand (`outlets list`) and report "too many arguments".
  */
 export function rejectUnknownSubcommands(group: Command, byDefault: Command): Command {
   return byDefault.allowExcessArguments().hook('preAction', ({ args }) => {

@@ -50,7 +50,8 @@ export class Client {
     if (body === undefined) return this.#incompatibleServerError('its response is not JSON')
     if (status >= 400 && !('noWith' in route && route.noWith === status)) return this.#failureFromResponse(status, body)
     const parsed = route.answer.safeParse(withBothNames(name, body))
-    // Parsing drops the deprecated field names, so they are added back because `--json` must still print them.
+    // Parsing drops the deprecated field names from the response. They are added back here, because `--json` must still
+    // print them.
     if (parsed.success) return { ok: true, value: withBothNames(name, parsed.data) as RouteResponse<Name> }
     const issue = parsed.error.issues[0]
     return this.#incompatibleServerError(`${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'unexpected response'}`)

@@ -127,8 +127,8 @@ async function inspectDevice({ driver, setup }: DriverWithSetup, target: SetupTa
 }
 
 /**
- * Applies a `--set` value. Maps such as a fence agent's options are merged. Secret references and other values are
- * replaced.
+ * Applies a value given with `--set` to a device setting. A map, such as a fence agent's options, is merged with the
+ * existing map. Any other value, including a secret reference, replaces the existing one.
  */
 function applyOverride(own: unknown, given: unknown): unknown {
   return isRecord(own) && !('env' in own) && isRecord(given) ? { ...own, ...given } : given

@@ -14,7 +14,8 @@ export type NodeWatchdogTarget = {
 const POLL_INTERVAL_MS = 500
 
 /**
- * Prints each step of arming or disarming until it ends. The watchdog continues even if this command is interrupted.
+ * Prints the progress of arming or disarming a node's watchdog device until the operation ends. The daemon continues
+ * the operation even if this command is interrupted.
  */
 export async function followNodeWatchdog(cli: Cli, client: Client, followed: NodeWatchdogTarget): Promise<Exit> {
   const { node, cluster, goal } = followed

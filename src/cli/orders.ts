@@ -36,7 +36,10 @@ async function withCanonicalNames(
     : { ...order, target: await canonicalName(client, 'host', order.target) }
 }
 
-/** Returns the requester for the event history, such as `cli:anna`. Under sudo it is the invoking user, not root. */
+/**
+ * Returns the name under which the user is recorded in the event history, such as `cli:anna`. Under sudo, this is the
+ * user who ran sudo rather than root.
+ */
 export function requesterName(env: NodeJS.ProcessEnv): string {
   const name = env.SUDO_USER || currentUserName()
   return `cli:${name.replaceAll(/[^\w.@-]/g, '-').slice(0, 48)}`

@@ -90,8 +90,8 @@ function explainProblems(text: string, file: string, problems: readonly Problem[
       return { readable: read.document !== undefined, problems: read.problems }
     },
     /**
-     * Alertmanager's validation errors are included, because a line may be valid YAML at several indentation levels but
-     * correct at only one.
+     * Checks a candidate correction against Alertmanager's rules as well as the YAML syntax, because a line may be
+     * valid YAML at several indentation levels but correct at only one.
      */
     load(changed: string) {
       const { document: source, problems: found } = readDocument(changed, file, readAlertmanagerScalar)

@@ -18,7 +18,10 @@ export type UpdateFlags = { readonly only?: readonly string[] } & { readonly [Na
 
 const PLAN_TIMEOUT_MS = 900_000
 const POLL_INTERVAL_MS = 1_000
-/** The watchdog is unreachable while its own host reboots, but a script must not wait forever for it to return. */
+/**
+ * How long to wait for an unreachable watchdog. The watchdog is unreachable while its own host reboots, but a script
+ * must not wait forever.
+ */
 const MAX_UNREACHABLE_MS = 1_800_000
 
 export async function status(cli: Cli, client: Client, flags: UpdateFlags): Promise<Exit> {
@@ -116,7 +119,7 @@ async function followUpdate(cli: Cli, client: Client, afterId: number): Promise<
   let waitsFor: string | undefined
   let awaySinceMs: number | undefined
   for (; !stop.aborted; await sleep(POLL_INTERVAL_MS, stop)) {
-    // Fetch the state first, so that the events include everything that led to it.
+    // Fetch the state of the update before the events, so that the events include everything that led to that state.
     const reply = await client.call('updates')
     const news = await client.call('events', { query: { after, limit: MAX_EVENTS } })
     const live = reply.ok ? reply.value.run : undefined

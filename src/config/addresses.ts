@@ -27,8 +27,9 @@ export function isOwnAddress(address: string, ownAddresses: readonly string[]): 
 }
 
 /**
- * Returns the probe to use for the default gateway when no reference is configured. Returns undefined if a reference is
- * configured, no host uses ICMP, the gateway is itself a host, or all hosts are on loopback.
+ * Returns the probe for the default gateway, which is used to test the watchdog's own network if `references` is empty.
+ * Returns undefined if a reference is configured, no host uses ICMP, the gateway is itself a monitored host, or all
+ * hosts have loopback addresses.
  */
 export function defaultGatewayProbe(
   { references, hosts }: Configuration,

@@ -163,7 +163,10 @@ function findDuplicateProbes({ probes, path }: ProbedTarget): ConfigFinding[] {
 
 type SlowestProbe = { readonly ms: number; readonly name: string; readonly path: Path }
 
-/** Returns the slowest probe. All probes run concurrently, so the slowest one determines how long a round takes. */
+/**
+ * Returns the slowest probe. All probes run concurrently, so the slowest one determines how long a round of probes
+ * takes.
+ */
 function slowestProbe(watched: readonly ProbedTarget[], { probes }: Registries): SlowestProbe | undefined {
   let slowest: SlowestProbe | undefined
   for (const { probes: own, path } of watched) {
@@ -196,7 +199,10 @@ function toDeviceConfiguration(parsed: unknown, { drivers }: Registries) {
   return {
     name,
     driver,
-    /** Identifies the physical device, usually by its address. It is empty if the driver has no such setting. */
+    /**
+     * The value that identifies the physical device, usually its address. It is empty if the driver has no such
+     * setting.
+     */
     endpoint: declaration.endpoint(settings),
     /** The settings as parsed by the driver's schema. They are opaque to all other code. */
     settings: settings as unknown,

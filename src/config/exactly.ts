@@ -1,4 +1,4 @@
-/** Resolves to `Value` only if it has no field, at any depth, that `Type` lacks. */
+/** A type that equals `Value` only if every field of `Value`, at any depth, also exists in `Type`. */
 type Exact<Value, Type> = Value extends readonly (infer Item)[]
   ? readonly Exact<Item, Type extends readonly (infer Wanted)[] ? Wanted : never>[]
   : Value extends object

@@ -112,8 +112,8 @@ function trimSecret(text: string, form: SecretForm): string {
 }
 
 /**
- * A probable mistake in a secret. `words` is the description that follows the secret's name in the message, and never
- * contains any part of the secret.
+ * A probable mistake in the value of a secret. `words` describes the mistake for use in a message, and never contains
+ * any part of the secret.
  */
 export type SecretProblem = { readonly usable: boolean; readonly words: string; readonly remedy: string }
 

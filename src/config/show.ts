@@ -91,7 +91,8 @@ function fillDefaults(configuration: Configuration, written: RawConfiguration, s
 }
 
 /**
- * Orders the keys of a section as in the schema. In list entries, the written keys come first and the defaults follow.
+ * Orders the keys of a section as in the schema. In a list entry, the keys that the user wrote come first, followed by
+ * the keys that have default values.
  */
 function keysInOrder(value: Record<string, unknown>, properties: Record<string, JsonSchema>, path: Path): string[] {
   const written = Object.keys(value)

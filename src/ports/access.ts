@@ -8,13 +8,16 @@ export type Identity = {
   readonly via: 'password' | 'token' | 'proxy' | 'openid'
 }
 
-/** Controls who may read and act through the HTTP port. */
+/** Controls who may read data and perform actions through the HTTP port. */
 export interface Access {
   /** Returns the access settings of the current configuration. */
   settings(): { readonly read: 'local' | 'everybody' | 'login'; readonly port: number; readonly url?: string }
   /** Returns the login service, which is loaded on the first call. */
   logins(): Promise<LoginManager>
-  /** Records an audit event that names the caller, for requests whose own events do not. */
+  /**
+   * Records an audit event that names the caller. It is used for requests that do not otherwise produce an event with
+   * the caller's name.
+   */
   record(sentence: string): void
 }
 
@@ -45,7 +48,10 @@ export interface LoginManager {
   /** Checks a password and starts a session. Failed attempts are counted per `source` address. */
   logIn(name: string, password: string, source: string): Promise<Result<NewSession, LoginFailure>>
   logOut(session: string): Result
-  /** Returns the URL to redirect the browser to. The browser must keep `attempt` until it returns. */
+  /**
+   * Starts an OpenID Connect login and returns the provider's URL to redirect the browser to. The browser must keep the
+   * `attempt` value until the provider redirects it back.
+   */
   startOpenId(redirectUri: string): Promise<Result<{ url: string; attempt: string }, OpenIdFailure>>
   finishOpenId(callback: URL, attempt: string): Promise<Result<NewSession, OpenIdFailure>>
 }

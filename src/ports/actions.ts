@@ -12,9 +12,12 @@ export type VmActionRequest =
   | { readonly do: 'reset-vm' }
   /** Sets the VM's watchdog device, or removes it if `device` is undefined. */
   | { readonly do: 'set-watchdog'; readonly device: WatchdogDevice | undefined }
-  /** Makes the guest's systemd feed the watchdog. */
+  /** Configures systemd in the guest to send keep-alives to the VM's watchdog device. */
   | { readonly do: 'set-up-feeding' }
-  /** Panics the guest's kernel, which reboots by itself after `fallbackS` if nothing resets it. */
+  /**
+   * Causes a kernel panic in the guest. If nothing resets the VM, the kernel reboots by itself after `fallbackS`
+   * seconds.
+   */
   | { readonly do: 'hang-vm'; readonly fallbackS: number }
 
 export type SnapshotActionRequest =
@@ -38,15 +41,18 @@ export type Action = {
   /** Additional details about the target, which are used to decide whether the action is blocked. */
   readonly target?: HoldTarget
   /**
-   * The timeout, after which the result counts as unclear. Without it, the runner does not wait for HA to apply the
-   * change.
+   * The time after which the result of the action is considered unknown. If it is not set, the action returns without
+   * waiting for Proxmox HA to apply the change.
    */
   readonly limitMs?: number
 }
 
 /** The only way to change a cluster. A blocked action fails with a code that names the reason. No method throws. */
 export interface Actions {
-  /** Runs an action of the power failure plan or of a rolling update, which the engine has committed. */
+  /**
+   * Runs an action of the power failure plan or of a rolling update. The engine has already committed the action to its
+   * state.
+   */
   run(action: PlanAction | UpdateAction): Promise<ActionResult>
   /** Runs an action for a service. The caller must first store any state that it would need after a restart. */
   perform(action: Action, signal?: AbortSignal): Promise<ActionResult>

@@ -14,7 +14,10 @@ import type { CommitOutcome } from './journal.ts'
 /** A batch of alerts that arrived together and is acknowledged as a whole. Rows are dispatched in ID order. */
 export type InboxRow = { readonly id: number; readonly receivedMs: number; readonly incoming: readonly InboxItem[] }
 
-/** The kinds of small key-value records that the alert path stores. Each owner defines its own JSON value. */
+/**
+ * The kinds of small key-value records that the alerting subsystem stores. The component that owns a kind defines the
+ * format of its JSON value.
+ */
 export const RECORD_KINDS = ['heartbeat', 'drill', 'channel', 'images', 'relay', 'patching', 'pair'] as const
 export type RecordKind = (typeof RECORD_KINDS)[number]
 
@@ -63,7 +66,10 @@ export interface AlertRows {
   /** Returns all events of every group that has a due event. The most urgent and oldest group comes first. */
   dueHeld(nowMs: number, limit: number): readonly HeldEvent[]
   removeHeld(ids: readonly number[]): void
-  /** Reports whether an event with this key is held for this receiver or was already routed to it. */
+  /**
+   * Reports whether an alert event with this key is buffered for this receiver or has already been routed to the
+   * receiver.
+   */
   knowsEvent(receiver: string, key: string): boolean
 
   insertNotification(notification: WithoutId<Notification>, events: readonly AlertEvent[]): Notification
@@ -75,8 +81,8 @@ export interface AlertRows {
   openNotificationsOf(incident: number): readonly Notification[]
 
   /**
-   * Queues a delivery, skipping events whose key the channel has already been given. The keys of `reminder` and
-   * `update` events include their time, so those can repeat. Returns undefined if no event is left.
+   * Queues a delivery, skipping alert events whose key has already been queued for the channel. The keys of `reminder`
+   * and `update` events include a timestamp, so those events can repeat. Returns undefined if all events were skipped.
    */
   insertDelivery(delivery: WithoutId<Delivery>, events: readonly AlertEvent[]): Delivery | undefined
   updateDelivery(delivery: Delivery): void
@@ -96,21 +102,26 @@ export interface AlertRows {
   queuedAbout(channel: string, incidents: readonly number[], except: number, limit: number): readonly Delivery[]
   /**
    * Removes the events of these incidents from a queued delivery and returns the number of events left. `into` is the
-   * delivery that now covers them. Without it, `keyState` reports them as `unknown`.
+   * ID of the delivery that now carries the removed events. If `into` is omitted, `keyState` reports those events as
+   * `unknown`.
    */
   removeDeliveryEvents(delivery: number, incidents: readonly number[], into?: number): number
   /** Returns the queued deliveries that have expired. */
   expiredDeliveries(nowMs: number, limit: number): readonly Delivery[]
   /**
-   * Returns the state of the delivery that carries this key on a channel, or `dropped` if the event was sent by other
-   * means. Returns undefined if the key was never routed to the channel.
+   * Returns the state of the delivery that carries the alert event with this key on a channel, or `dropped` if the
+   * event was sent by other means. Returns undefined if the event was never routed to the channel.
    */
   keyOn(channel: string, key: string): Delivery['state'] | undefined
-  /** Returns the state of a key across all channels. It is `delivered` as soon as any channel has delivered it. */
+  /**
+   * Returns the delivery state of the alert event with this key across all channels. The state is `delivered` as soon
+   * as any channel has delivered the event.
+   */
   keyState(key: string): 'delivered' | 'held' | 'unknown'
 
   /**
-   * Returns the reference of the channel's message that shows an incident, along with all incidents in that message.
+   * Returns a reference to the message that was posted to the channel about an incident, along with all incidents in
+   * that message.
    */
   messageOf(channel: string, incident: number): PostedMessage | undefined
   putMessage(channel: string, ref: string, incidents: readonly number[], nowMs: number): void
@@ -121,22 +132,28 @@ export interface AlertRows {
   forget(kind: RecordKind, key: string): void
 
   /**
-   * Returns the earliest time at which the dispatcher has work: held events, escalation steps, reminders, silences or
-   * expiries.
+   * Returns the earliest time at which the dispatcher must process a buffered event, an escalation step, a reminder, a
+   * silence or an expired item.
    */
   nextDueMs(nowMs: number): number | undefined
   /** Shifts the timestamps of all rows written since `sinceMs` (by the old clock) after the wall clock has jumped. */
   shiftTimes(sinceMs: number, byMs: number): void
-  /** Resets to now any due time that is implausibly far ahead, so that a wrong clock cannot delay alerts. */
+  /**
+   * Resets any due time that is implausibly far in the future to the current time, so that a wrong clock cannot delay
+   * alerts.
+   */
   clampDue(nowMs: number, max: DueTimeLimits): void
 }
 
-/** The furthest that each kind of due time can legitimately lie in the future, in milliseconds. */
+/** The maximum time, in milliseconds, by which each kind of due time can legitimately be ahead of the current time. */
 export type DueTimeLimits = {
   readonly deliveryMs: number
-  /** The limit for events that wait for their group or for the other relay. */
+  /**
+   * The maximum delay for alert events that are waiting to be grouped, or waiting for the other relay instance to
+   * deliver them.
+   */
   readonly heldMs: number
-  /** The limit for events that wait for quiet hours to end. */
+  /** The maximum delay for alert events that are waiting for quiet hours to end. */
   readonly quietMs: number
   readonly stepMs: number
   readonly reminderMs: number
@@ -174,7 +191,8 @@ export type ChannelQueue = {
 export type TransactionResult<T> = Result<{ value: T }, CodedFailure>
 
 /**
- * The persistent storage of the alert path. It shares its database file and its single writer with the engine's state.
+ * The persistent storage of the alerting subsystem. It shares its database file and its single writer with the engine's
+ * state.
  */
 export interface AlertStore {
   /**

@@ -19,7 +19,7 @@ export type SilenceRequest = {
   readonly comment: string
 }
 
-/** The result of a drill or test message on one channel. */
+/** The result of sending a scheduled or manual test message through one channel. */
 export type ChannelTestResult = {
   readonly channel: string
   readonly ok: boolean
@@ -38,7 +38,9 @@ export type DrillReport = {
   readonly legs: readonly ChannelTestResult[]
 }
 
-/** The status of one of a channel's servers, each of which receives every alert. `awaySinceMs` is wall clock time. */
+/**
+ * The status of one server of a channel that sends every alert to several servers. `awaySinceMs` is a wall clock time.
+ */
 export type ServerStatus = {
   readonly name: string
   readonly awaySinceMs?: number
@@ -86,7 +88,7 @@ export type AlertingStatus = {
   readonly inbox: number
   readonly firing: Readonly<Record<string, number>>
   readonly drill?: DrillReport
-  /** The start time of the last drill that succeeded on every channel. */
+  /** The start time of the last delivery test that succeeded on every channel. */
   readonly drillOkMs?: number
   readonly drillDueMs?: number
   readonly heartbeatsOut: readonly OutgoingHeartbeatStatus[]
@@ -101,8 +103,8 @@ export type IncomingHeartbeat = {
 }
 
 /**
- * The operations that the API, the command line and the web page use on the alert path. Expected failures are returned,
- * not thrown.
+ * The alerting operations that are available to the API, the command line and the web page. Expected failures are
+ * returned, not thrown.
  */
 export interface Alerting {
   status(): AlertingStatus
@@ -122,7 +124,10 @@ export interface Alerting {
   accept(incoming: readonly InboxItem[]): Promise<CommitOutcome>
   /** Records an incoming heartbeat. The code is `unknown` if no heartbeat with this name is expected. */
   heartbeat(name: string, beat: IncomingHeartbeat): Promise<AlertAnswer>
-  /** Returns the delivery state of each key, in response to a query from the other relay. */
+  /**
+   * Returns the delivery state of the alert events with these keys. It answers queries from the second watchdog
+   * instance, which relays the same alerts.
+   */
   relayStates(keys: readonly string[]): Readonly<Record<string, EventDeliveryState>>
   /**
    * Counts a webhook response for the metrics. The result is `accepted`, `unauthorized`, `invalid`, `too-large` or

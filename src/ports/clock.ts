@@ -1,6 +1,6 @@
 import type { At } from '../core/time.ts'
 
-/** The only source of time, so that tests and the lab can replace it. */
+/** The only source of time in the program, so that tests and the simulator can replace it. */
 export interface Clock {
   now(): At
   /** The speed of this clock relative to real time. It is 1 except in the simulator. */

@@ -99,7 +99,10 @@ export interface ClusterWatch {
    * once.
    */
   mobility(guest: string, node: string, signal?: AbortSignal, batch?: object): Promise<ApiOutcome<MigrationConstraints>>
-  /** Fetches the current status of a node's storages, through another node if it has no endpoint. */
+  /**
+   * Fetches the current status of a node's storages. If the node has no API endpoint configured, the request goes
+   * through another node.
+   */
   storages?(node: string, signal?: AbortSignal): Promise<ApiOutcome<readonly StorageStatus[]>>
   /** Returns the status of a failed task with the reason from its log, or only the status if the log cannot be read. */
   explainTask?(upid: string, status: string, signal?: AbortSignal): Promise<string>

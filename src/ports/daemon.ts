@@ -26,10 +26,16 @@ export interface Daemon {
   /** Returns an immutable snapshot of the whole state as of the last commit. */
   state(): State
   now(): At
-  /** Explains the verdict on one host and what happens next. Returns undefined if the host is not monitored. */
+  /**
+   * Explains the current assessment of one host and what the watchdog will do next. Returns undefined if the host is
+   * not monitored.
+   */
   explain(host: string): HostExplanation | undefined
   events(query: EventQuery): readonly StoredEvent[] | Promise<readonly StoredEvent[]>
-  /** Passes an operator's order to the core and resolves with the response after the commit. Never rejects. */
+  /**
+   * Submits an operator's request to the decision logic, and resolves with the response once the resulting changes are
+   * committed. Never rejects.
+   */
   order(order: OperatorRequest): Promise<OrderAnswer>
   health(): DaemonHealth
   /** Returns the health status that outgoing heartbeats report. Undefined if nothing needs it. */
@@ -46,8 +52,8 @@ export interface Daemon {
    */
   reboots?(node: string, boot?: number): Promise<RebootsAnswer>
   /**
-   * Audits what could reset a node, what the next failure would affect, and what alerting depends on. It fetches fresh
-   * data and never rejects.
+   * Checks for conditions that could reset a node, for what the next failure would affect, and for the dependencies of
+   * alerting. The audit fetches fresh data and never rejects.
    */
   audit?(): Promise<readonly AuditFinding[]>
   /** Returns the service that Ansible uses while it patches guests. It is loaded on the first call. */
@@ -67,7 +73,7 @@ export interface Daemon {
   /** Exports the current state in the format that `plan FILE` reads. It contains no secrets. */
   exportState(): unknown
   /**
-   * Calls `listener` with each event after the attempt to store it, even if that failed. Returns a function that
+   * Calls `listener` for each event after trying to store the event, even if storing failed. Returns a function that
    * unsubscribes.
    */
   subscribe(listener: (event: Event) => void): () => void
@@ -87,9 +93,11 @@ export type HostExplanation = {
   readonly verdict: Verdict
   /** The host's status in one sentence. */
   readonly sentence?: string
-  /** Every safety guard that applies to this host, with whether it is currently blocking and why. */
+  /**
+   * The safety checks that apply to this host. Each entry says whether the check is currently blocking action, and why.
+   */
   readonly guards: readonly { readonly code: string; readonly holds: boolean; readonly sentence: string }[]
-  /** What the watchdog will do next, and when if that is known. */
+  /** The watchdog's next action for this host, and its time if known. */
   readonly next: { readonly sentence: string; readonly at?: At }
 }
 
@@ -111,19 +119,19 @@ export type EventQuery = {
 }
 
 /**
- * `live` means that the main loop is running and the store is writable. `ready` means that the first round has also
- * finished.
+ * The health of the daemon. `live` means that the main loop is running and the store is writable. `ready` means that
+ * the first round of probes has also finished.
  */
 export type DaemonHealth = {
   readonly live: boolean
   readonly ready: boolean
   /** One sentence per problem. The list is empty if the daemon is live and ready. */
   readonly reasons: readonly string[]
-  /** The delay with which the last round started. */
+  /** How late the last round of probes started, in milliseconds. */
   readonly loopLagMs: number
   readonly lastRoundAt?: At
   readonly rounds: number
-  /** The number of rounds that started late or were skipped. */
+  /** The number of probe rounds that started late or were skipped. */
   readonly lateRounds: number
 }
 

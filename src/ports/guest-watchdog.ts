@@ -8,7 +8,10 @@ import type {
   WatchdogDevice,
 } from '../core/state/features/guests.ts'
 
-/** `guest` is a name, a number or an ID such as `qemu/100`. `cluster` is needed only if that is ambiguous. */
+/**
+ * Identifies a guest by name, by number or by an ID such as `qemu/100`. `cluster` is needed only if guests in several
+ * clusters match.
+ */
 export type GuestName = { readonly guest: string; readonly cluster?: string }
 export type GuestCommandRequest = GuestName & { readonly by: string }
 

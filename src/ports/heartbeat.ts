@@ -9,7 +9,10 @@ export type HeartbeatReport = {
   readonly sender: string
 }
 
-/** `skipped` means that nothing was sent, because this service detects a failure by a missing heartbeat. */
+/**
+ * The result of sending a heartbeat. `skipped` means that a failure report was deliberately not sent, because the
+ * service detects failures by the absence of heartbeats.
+ */
 export type HeartbeatOutcome = Result<{ skipped?: true }, Failure<{ code: string; retryAfterMs?: number }>>
 
 /**

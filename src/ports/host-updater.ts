@@ -6,8 +6,8 @@ import type { ShellFailure } from './node-shell.ts'
 export interface HostUpdater {
   readonly cluster: string
   /**
-   * Reads a node's facts without changing anything. `unit` names the upgrade to report on. The call ends within a
-   * minute.
+   * Reads a node's update status without changing anything. `unit` names the upgrade to report on. The call ends within
+   * a minute.
    */
   inspect(
     node: string,

@@ -11,7 +11,7 @@ export interface Journal {
   load(): Snapshot
   /** Writes the persistent changes, the events and the new inbox alerts in one transaction. */
   commit(changes: readonly Change[], events: readonly Event[], incoming?: readonly InboxItem[]): CommitOutcome
-  /** Saves rows that `commit` could not write to preallocated space, so that the next `load` includes them. */
+  /** Uses preallocated disk space to save rows that `commit` failed to write, so that the next `load` includes them. */
   reserve?(changes: readonly Change[]): CommitOutcome
   close(): void
 }
@@ -20,8 +20,8 @@ export interface Journal {
 export type ServiceJournal = {
   readonly state: () => Pick<Snapshot, ServiceChange['collection']>
   /**
-   * Returns true once all changes are committed. Returns false, and changes nothing, if the state cannot be written, if
-   * this instance does not lead, or if it is called from within a decision or one of its effects.
+   * Commits the changes and returns true. Returns false, and changes nothing, if the state cannot be written, if this
+   * instance is not the leader, or if the call is made while the engine is processing a decision or its effects.
    */
   readonly write: (changes: readonly ServiceChange[]) => boolean
 }
@@ -44,9 +44,12 @@ export type Breadcrumb = {
 }
 
 export interface Breadcrumbs {
-  /** Writes a breadcrumb, and syncs the file and its directory before returning. */
+  /** Writes the record of an outlet that was switched off, and syncs the file and its directory before returning. */
   put(breadcrumb: Breadcrumb): CommitOutcome
   remove(operation: string): CommitOutcome
-  /** Returns the readable breadcrumbs and the names of unreadable files, which are left in place. */
+  /**
+   * Returns the records of outlets that were switched off, and the names of any unreadable files, which are left in
+   * place.
+   */
   list(): { readonly marks: readonly Breadcrumb[]; readonly unreadable: readonly string[] }
 }

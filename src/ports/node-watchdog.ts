@@ -42,7 +42,8 @@ export interface NodeWatchdogs {
   /** Resolves once disarming has started or was refused. Use `work` to follow its progress. */
   disarm(request: DisarmRequest): Promise<NodeWatchdogAnswer>
   /**
-   * Runs the same checks as `disarm` and returns the reason why it would do nothing, or undefined if it would start.
+   * Runs the same checks as `disarm` without disarming. Returns the reason why `disarm` would do nothing, or undefined
+   * if disarming would start.
    */
   whyNotDisarm(request: DisarmRequest): Promise<NodeWatchdogAnswer | undefined>
   arm(name: NodeName & { readonly by: string }): Promise<NodeWatchdogAnswer>

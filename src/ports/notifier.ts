@@ -36,15 +36,12 @@ export const NOTIFY_FAILURES = [
 export type NotifyFailure = (typeof NOTIFY_FAILURES)[number]
 
 /**
- * The result of one attempt to send a message.
- *
- * On success, `ref` is an opaque reference for `edit` and `readBack`. `note` tells users if the message was only partly
- * accepted, for example for one of two recipients. `rest` is set if the remaining recipients are worth a retry, which
- * gets it as `progress` and skips those who already have the message.
- *
- * On failure, `advice` says what to do next: retry no sooner than `retryAfterMs` (`later`), retry as plain text
- * (`plain`), send a new message because the one to edit is gone (`anew`), or give up (`never`). The sentence is shown
- * to users and contains no secrets, not even inside a URL.
+ * The result of one attempt to send a message. On success, `ref` is an opaque reference for `edit` and `readBack`.
+ * `note` tells users if the message was only partly accepted, for example for one of two recipients. `rest` is set if
+ * the remaining recipients should be retried. The retry receives this value as `progress` and skips the recipients who
+ * already have the message. On failure, `advice` says what to do next: retry no sooner than `retryAfterMs` (`later`),
+ * retry as plain text (`plain`), send a new message because the one to edit is gone (`anew`), or give up (`never`). The
+ * error message is shown to users and contains no secrets, not even inside a URL.
  */
 export type SendOutcome = Result<
   { ref?: string; note?: string; rest?: string },
@@ -61,8 +58,8 @@ export type SendOutcome = Result<
 export type ReadBackResult = Result<{ found: boolean }>
 
 /**
- * One server of a stateful channel, which expires alerts unless they are resent. Concurrent calls are executed in
- * order.
+ * A server that stores firing alerts and expires them unless they are resent periodically. Concurrent calls are
+ * executed in order.
  */
 export interface StatefulServer {
   /** The server's host and port. */
@@ -85,9 +82,9 @@ export interface Notifier {
   readonly name: string
   readonly type: string
   /**
-   * Whether the notifier can edit a message after sending it. `end` means that it can only withdraw the message, which
-   * is requested once all its alerts are resolved or acknowledged. If the request also has new events, the notifier
-   * posts those too.
+   * Whether the notifier can edit a message after sending it. The value `end` means that the notifier can only withdraw
+   * a message. Withdrawal is requested once all alerts in the message are resolved or acknowledged, and any new events
+   * in the same request are posted too.
    */
   readonly edits: boolean | 'end'
   /**
@@ -113,7 +110,10 @@ export interface ChannelDriver<Settings = unknown> {
   readonly rate: RateLimit
   /** Whether the channel works without the internet uplink. The configuration can override this. */
   readonly local?: boolean
-  /** True if the channel passes alerts to a system that sends them back, so it does not reach a person by itself. */
+  /**
+   * True if the channel passes alerts to a system that sends them back to the watchdog. Such a channel does not notify
+   * a person by itself.
+   */
   readonly loops?: boolean
   /** The schemes of the driver's short URLs, without the colon. The list is empty if there is no short form. */
   readonly schemes: readonly string[]

@@ -36,7 +36,7 @@ export type LeaderPermit = Result<unknown, CodedFailure<'not-leader'>>
 
 export const NO_LONGER_LEADER = failure('not-leader', 'This instance is no longer the leader.')
 
-/** Returns the failure for an order that was accepted locally but not confirmed by etcd. */
+/** Returns the error for an operator's request that was accepted locally but not confirmed by etcd. */
 export function notReplicatedFailure({ sentence }: Failure): CodedFailure<'not-copied'> {
   return failure(
     'not-copied',
@@ -68,8 +68,8 @@ export interface Leadership extends LeaderGate {
   /** Confirms that a command may be sent. It is called when the command reaches the front of its device's queue. */
   permitCommand(command: Command): Promise<LeaderPermit>
   /**
-   * Switches on any outlets that no other instance is known to take care of, unless `signal` aborts. It then gives up
-   * the leadership without waiting for the lease to expire.
+   * Switches outlets that are off back on, unless another instance is known to be responsible for them or `signal`
+   * aborts. This instance then gives up the leadership without waiting for its lease to expire.
    */
   stop(signal: AbortSignal): Promise<void>
 }
@@ -80,7 +80,7 @@ export type InstanceStatus = {
   readonly version: string
   readonly url?: string
   readonly problems: readonly string[]
-  /** The sections in which that instance's configuration differs from the local one. */
+  /** The configuration sections that differ between the described instance and the local one. */
   readonly differences: readonly string[]
   readonly heardAt: At
   readonly sightings: SharedVerdicts
@@ -101,7 +101,7 @@ export type PairStatus = {
   readonly instances: readonly InstanceStatus[]
 }
 
-/** The view of the leader election that the API, the command line and the web page use. */
+/** The interface through which the API, the command line and the web page access the leader election. */
 export interface PairControl extends LeaderGate {
   status(): PairStatus
 }

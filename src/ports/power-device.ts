@@ -20,7 +20,7 @@ export const DEVICE_ERROR_CODES = [
 ] as const
 export type DeviceErrorCode = (typeof DEVICE_ERROR_CODES)[number]
 
-/** `sentence` is shown to users and never contains a secret. */
+/** An error from a power device. Its `sentence` is shown to users and never contains a secret. */
 export type DeviceError = {
   readonly code: DeviceErrorCode
   readonly sentence: string
@@ -61,7 +61,9 @@ export function reportedFaults(
 }
 
 export type DeviceIdentity = {
-  /** The unique ID that the device reports. It is pinned on first use. */
+  /**
+   * The unique ID that the device reports. The watchdog records it on first contact to detect a different device later.
+   */
   readonly deviceId: string
   readonly model: string
   readonly firmware?: string
@@ -88,10 +90,10 @@ export interface PowerDevice {
   readAll(signal: AbortSignal): Promise<DeviceOutcome<readonly OutletReading[]>>
   read(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>>
   /**
-   * Switches an outlet off. No request is sent later than `withinMs` (default `OFF_SEND_DEADLINE_MS`) after the call.
-   * After that the call fails, and `mayHaveLanded` says whether anything was sent. If `signal` aborts, the driver
-   * cancels whatever it still can. `onAfterSeconds` repeats the value passed to `arm`, for devices whose timer can only
-   * be set together with the power-off.
+   * Switches an outlet off. The driver must send its requests within `withinMs` (default `OFF_SEND_DEADLINE_MS`) of the
+   * call. Once that deadline has passed, the call fails, and `mayHaveLanded` says whether anything was sent. If
+   * `signal` aborts, the driver cancels whatever it still can. `onAfterSeconds` repeats the value passed to `arm`, for
+   * devices whose timer can only be set together with the power-off.
    */
   turnOff(
     outlet: string,
@@ -110,8 +112,8 @@ export interface PowerDevice {
 }
 
 /**
- * Describes how a device's outlets are addressed. An outlet is `required` for a strip, and `none` is for a single
- * switch such as a BMC. If `names` is set, it lists all valid outlets.
+ * Describes how a device's outlets are addressed. `required` means that an outlet must be named, as on a power strip,
+ * and `none` means that the device is a single switch, such as a BMC. If `names` is set, it lists all valid outlets.
  */
 export type OutletAddressing = {
   readonly outlet: 'required' | 'none' | 'optional'
@@ -138,7 +140,10 @@ export interface PowerDriver<Settings = unknown> {
    * device.
    */
   endpoint(settings: Settings): string
-  /** Returns undefined if these settings send no secret unencrypted. A driver that never does so omits this method. */
+  /**
+   * Describes the secret that these settings would send unencrypted, or returns undefined if there is none. Drivers
+   * that never send a secret unencrypted omit this method.
+   */
   secretInClear?(settings: Settings): UnencryptedSecret | undefined
   /**
    * Returns the maximum duration of one power-off or power-on in milliseconds, including retries. After this time, a

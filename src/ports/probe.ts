@@ -14,8 +14,8 @@ export type ProbeAnswer = {
   readonly id: string
   readonly says: ProbeOutcome
   /**
-   * The layer of the host that the reply shows to be alive. For example, a TCP connection that is accepted but sends no
-   * banner only shows that the kernel is running.
+   * The part of the host (its kernel or a service) that the reply proves to be working. For example, a TCP connection
+   * that is accepted but sends no banner only proves that the kernel is running.
    */
   readonly proves: Proof
   readonly durationMs: number
@@ -49,8 +49,8 @@ export interface ProbeDriver<Settings = unknown, Deps = unknown> {
   readonly kind: string
   readonly schema: SettingsSchema<Settings>
   /**
-   * Returns the highest layer of a host that a reply can show to be alive. For example, TCP without a banner only shows
-   * that the kernel is running.
+   * Returns the most that a reply can prove about a host with these settings. For example, a TCP probe that expects no
+   * banner can only prove that the kernel is running.
    */
   provesWith(settings: Settings): Proof
   /** Returns the longest time that one probe waits, in milliseconds. The check interval must be longer. */

@@ -4,7 +4,10 @@ export type EventDeliveryState = 'delivered' | 'held' | 'unknown'
 
 export type RelayAnswer = Result<{ states: Readonly<Record<string, EventDeliveryState>> }, CodedFailure>
 
-/** An authenticated client that asks the other relay which events it has delivered. It never throws. */
+/**
+ * An authenticated client that asks the second watchdog instance, which relays the same alerts, which events that
+ * instance has delivered. The client never throws.
+ */
 export interface RelayPeer {
   ask(keys: readonly string[], signal: AbortSignal): Promise<RelayAnswer>
 }

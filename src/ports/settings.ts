@@ -6,7 +6,10 @@ import type { z } from 'zod'
  */
 export type SettingsSchema<Settings> = z.ZodObject & z.ZodType<Settings>
 
-/** The output type of a schema. A secret is any value with a `reveal` method, because it may come from a short URL. */
+/**
+ * The type of the settings that a schema produces. Secrets are typed as any value with a `reveal` method, because they
+ * may be extracted from a channel URL instead of being configured directly.
+ */
 export type SettingsOf<Schema extends z.ZodType> = WithRevealableSecrets<z.output<Schema>>
 
 type WithRevealableSecrets<Value> = Value extends { reveal(): string }

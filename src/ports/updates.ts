@@ -5,9 +5,12 @@ import type { UpdateForecast } from '../core/updates/forecast/types.ts'
 
 export type PlanAnswer = Result<{ forecast: UpdateForecast }, CodedFailure>
 
-/** The operator's controls for rolling updates. Current and past runs are in the state. No method throws. */
+/**
+ * The operator's controls for rolling updates. Current and past updates are read from the daemon's state instead. No
+ * method throws.
+ */
 export interface UpdatesControl {
-  /** Submits an order and resolves after the commit. */
+  /** Submits an operator's request, and resolves once the resulting changes are committed. */
   order(order: UpdateOrder): Promise<OrderAnswer>
   /** Runs `apt-get update` on the hosts and changes nothing else. It can take minutes if a mirror hangs. */
   plan(options: RunOptions): Promise<PlanAnswer>
@@ -15,14 +18,14 @@ export interface UpdatesControl {
   windowOpensInMs(): number
 }
 
-/** The rolling update logic that the engine uses once it has been loaded. */
+/** The interface through which the engine calls the rolling update code, which is loaded separately. */
 export interface UpdatesModule {
   readonly step: DecisionStep
 }
 
 /**
- * The response to an order. `code` is stable. `intent` is the ID of the power operation that executes the order, if it
- * exists yet.
+ * The response to an operator's request. `code` is a stable identifier of the result. `intent` is the ID of the power
+ * operation that carries out the request, if one has been created.
  */
 export type OrderAnswer = {
   readonly ok: boolean

@@ -11,12 +11,12 @@ export interface UpsWatch {
   /** Returns the most recent NUT variables of the UPS with this configured name. */
   variables(ups: string): Readonly<Record<string, string>>
   /**
-   * Logs in to upsd for a host that draws power from the UPS, so that the primary waits for that host. `release` logs
-   * it out.
+   * Logs in to upsd on behalf of a host that draws power from the UPS, so that the primary upsmon waits for that host
+   * to shut down. `release` ends the login.
    */
   hold(ups: string, host: string): void
   release(ups: string, host: string): void
-  /** Returns the state of each host's LOGIN, with the reason if upsd refuses it. */
+  /** Returns whether each host is logged in to upsd, along with the reason if upsd refused the login. */
   logins(ups: string): Readonly<Record<string, { readonly held: boolean; readonly refused?: string }>>
   /** Lists the instant commands that the UPS supports, such as `test.battery.start.quick`. */
   commands(ups: string): Promise<UpsAnswer & { readonly commands: readonly string[] }>

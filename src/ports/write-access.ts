@@ -10,11 +10,17 @@ import type { Vm, VmApi, VmOutcome } from './vms.ts'
 // These interfaces extend the read-only ports with every method that changes a cluster. Only the runner in
 // engine/actions/ may call them, which test/tidy.test.ts enforces. No method throws.
 
-/** Contains the task's result for actions that wait for their task, such as starting or stopping a guest. */
+/**
+ * The result of a cluster action. It includes the result of the Proxmox task if the action waits for one, as starting
+ * or stopping a guest does.
+ */
 export type ClusterActionOutcome = ApiOutcome<TaskOutcome | undefined>
 
 export interface WritableCluster extends ClusterWatch {
-  /** Carries out an action through the API. An action of several calls stops at the first that fails. */
+  /**
+   * Carries out an action through the API. If the action needs several API calls, it stops at the first call that
+   * fails.
+   */
   act(action: ClusterAction, signal?: AbortSignal): Promise<ClusterActionOutcome>
   vms?(signal: AbortSignal): WritableVms
   restorePoints?(guest: GuestLocation, signal?: AbortSignal): WritableRestorePoints

@@ -119,8 +119,8 @@ function buildInitialDevices(
 ): InitialDevice[] {
   const { identity, setup, section } = found
   const isHub = setup.hubSchema !== undefined
-  // A single host is assumed to be on the device's only outlet. This does not apply to a smart home hub, whose only
-  // switch could control anything.
+  // If there is one host and the device has one outlet, assume that this outlet powers the host. This does not apply to
+  // a smart home hub, whose only switch could control anything.
   const isObvious = !isHub && identity.outlets.length === 1 && hosts.length === 1 && hosts[0]?.outlet === undefined
   const outlets = identity.outlets.map((outlet) => ({
     ...outlet,

@@ -21,7 +21,7 @@ const HOST_FAULTS = {
   shutdown: 'shut a host down cleanly',
 } as const
 
-/** Arguments are converted to lowercase because all names in the simulated cluster are lowercase. */
+/** Converts an argument to lowercase, because all names in the simulated cluster are lowercase. */
 const lowerCaseName = (name: string) => name.toLowerCase()
 
 /**

@@ -68,7 +68,8 @@ async function explainFromWatchdog(cli: Cli, given: string, { boot, json }: Opti
     return found.client.call('reboots', { node, query, timeoutMs: TIMEOUT_MS })
   }
   const all = await call({})
-  // If the reboot is not in the list, request it by number so that the watchdog's response explains why.
+  // If the requested reboot is not in the list, request it by number, so that the watchdog responds with the reason why
+  // it is unavailable.
   const reply = all.ok && !all.value.reboots.some((each) => each.boot === boot) ? await call({ boot }) : all
   if (!reply.ok) return fail(cli, reply)
   const reboot = reply.value.reboots.find((each) => each.boot === boot)

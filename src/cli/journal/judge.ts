@@ -88,8 +88,8 @@ function isLiveJournal(lines: readonly JournalLine[], now: Date): boolean {
   const last = lines.at(-1)
   if (last?.host === undefined) return false
   const local = new Date(now.getTime() - now.getTimezoneOffset() * 60_000)
-  // journalctl's short format has no year, so both formats are tried. The journal's time zone is assumed to be either
-  // this machine's or UTC.
+  // Format the current time both as an ISO timestamp and in journalctl's short format, which has no year, so that it
+  // can be compared with the last log line. The journal is assumed to use either this machine's time zone or UTC.
   const moments = [now, local].flatMap((date) => {
     const short = `${date.toUTCString().slice(8, 11)} ${date.toISOString().slice(8, 10)} ${date.toISOString().slice(11, 19)}`
     return [parseLine(`${date.toISOString()} x y: `), parseLine(`${short} x y: `)]
@@ -146,7 +146,10 @@ async function readJournalFile(file: string, max = 2): Promise<Result<Journal>> 
 /** Matches a time of day near the start of a line, which suggests a log line. */
 const STARTS_WITH_TIME = /^.{0,40}?\d\d?[:.h]\d\d[:.m]\d\d/
 
-/** Parses the lines of one boot, and sets `why` if they are unusable. Login banners and shell prompts are skipped. */
+/**
+ * Parses the log lines of one boot, skipping login banners and shell prompts. If the lines are unusable, the `why`
+ * field of the result gives the reason.
+ */
 function parseBoot(texts: readonly string[]): { readonly lines: readonly JournalLine[]; readonly why?: string } {
   const lines: JournalLine[] = []
   let unread: string | undefined
@@ -184,7 +187,10 @@ function isTruncatedByPager(lines: readonly JournalLine[]): boolean {
 }
 
 const OUT_OF_ORDER_MESSAGE = 'an older part after a newer one: put the oldest file first (cat syslog.1 syslog)'
-/** The clock is assumed to be corrected by less than this amount after a boot. */
+/**
+ * The largest backward correction of the system clock that is expected after a boot. If the timestamps in a journal go
+ * back further than this, the journal is considered out of order.
+ */
 const MAX_CLOCK_CORRECTION_MS = 12 * 3_600_000
 
 function isChronological(boots: readonly (readonly JournalLine[])[]): boolean {

@@ -21,7 +21,7 @@ export type TrackedSwitchRequest = {
   readonly subject: SwitchTarget
   readonly wanted: SwitchAction
   readonly operation: string | undefined
-  /** Only events after this ID belong to the request. */
+  /** The ID of the last event before the power request. Only later events can belong to the request. */
   readonly afterId: number
 }
 
@@ -71,8 +71,8 @@ export async function followSwitchRequest(cli: Cli, client: Client, followed: Tr
 }
 
 /**
- * Fetches the status and then the events. In this order, an operation that has disappeared from the status always has
- * its final event in the list.
+ * Fetches the status first and the events second. This order guarantees that if an operation is no longer in the
+ * status, its final event is among the fetched events.
  */
 async function pollStatusAndEvents(client: Client, after: number) {
   const status = await client.call('status')
@@ -93,7 +93,10 @@ function isInRequestedState(status: Status, { wanted, subject }: TrackedSwitchRe
   return outlets.length > 0 && outlets.every(({ state }) => state === wanted)
 }
 
-/** Prints the steps of an operation. On a terminal, a status line below them shows what it is waiting for. */
+/**
+ * Prints the steps of a power operation. On a terminal, a status line below the steps shows what the operation is
+ * waiting for.
+ */
 class ProgressView {
   readonly #cli: Cli
   readonly #paint: Paint

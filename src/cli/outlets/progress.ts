@@ -104,7 +104,7 @@ export class SwitchProgress {
     if (!ours) return false
     if (event.code === 'mapping-suspect') this.#isMappingSuspect = true
     const end = EXIT_BY_EVENT[this.#requestedAction][event.code]
-    // After a failure, the operation may start again on a fallback device, so only the last outcome counts.
+    // A failed power operation may be retried on a fallback device, so the latest outcome determines the exit status.
     if (end !== undefined) this.exit = this.#isMappingSuspect && end !== 'ok' ? 'unproven' : end
     if (event.code === 'cycle-fallback' || event.code === 'cycle-planned') this.exit = undefined
     return true

@@ -62,8 +62,8 @@ function summaryLines({ quorum, ha, ceph, guests, troubles: listed }: Cluster, {
 }
 
 /**
- * If more than this many API sections of a node cannot be read, the node is probably down, so only their number is
- * shown.
+ * The maximum number of failed API queries that are listed for one node. If more have failed, the node is probably
+ * down, so only their number is shown.
  */
 const MAX_LISTED_SECTIONS = 4
 

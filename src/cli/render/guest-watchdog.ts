@@ -45,8 +45,8 @@ function guestDriverText({ inside, trouble, sentence }: GuestWatchdogResponse): 
 }
 
 /**
- * Renders the remaining setup steps, ending with a newline. The result is empty if there are none, unless `--os` was
- * given.
+ * Renders the steps that remain to set up a guest's watchdog, ending with a newline. Returns an empty string if no
+ * steps remain and `--os` was not given.
  */
 export function renderSetupInstructions(
   { verdict, system, guest, inside }: GuestWatchdogResponse,

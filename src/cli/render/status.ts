@@ -23,8 +23,8 @@ import { deviceLines, operationLines } from './power.ts'
 export type { Canvas } from '../text/canvas.ts'
 
 /**
- * The number of problems listed at the top. The others appear in the tables below, or in the output of `cluster` and
- * `ups status`.
+ * The maximum number of problems listed at the top of the `status` output. Further problems appear in its tables, or in
+ * the output of `cluster` and `ups status`.
  */
 const MAX_SHOWN_PROBLEMS = 5
 
@@ -166,7 +166,10 @@ function hostRemarkLines(host: Host, { paint, columns }: Canvas): string[] {
   })
 }
 
-/** Lists the reference targets that are not responding. */
+/**
+ * Lists the reference targets (addresses such as the gateway, which are probed to test the watchdog's own network) that
+ * are not responding.
+ */
 function referenceLines(status: Status, paint: Paint): string[] {
   const odd = status.references.filter(({ answers }) => answers !== true)
   const width = largest(odd.map(({ name }) => name.length))

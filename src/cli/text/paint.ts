@@ -8,7 +8,10 @@ export type Style = keyof typeof ANSI_STYLE_CODES
 
 export type Paint = (style: Style | undefined, text: string) => string
 
-/** Our own colour codes carry this random number, which distinguishes them from escape sequences in untrusted text. */
+/**
+ * A random number that is embedded in this program's colour codes to distinguish them from escape sequences in
+ * untrusted text.
+ */
 const COLOUR_NONCE = randomInt(1_000_000_000, 10_000_000_000)
 const OWN_COLOUR_PATTERN = new RegExp(`\\u001b\\[${COLOUR_NONCE};(\\d+)m`)
 

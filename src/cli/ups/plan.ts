@@ -30,7 +30,10 @@ export async function planPowerFailure(cli: Cli, given: string | undefined, supp
   return plan.exit
 }
 
-/** Extracts the file argument from `--ups rack now.json`, where the variadic `--ups` option has consumed it. */
+/**
+ * Extracts the file name from a command line such as `--ups rack now.json`. The `--ups` option accepts several values,
+ * so it consumes the file name too.
+ */
 function splitFileFromOptions(options: PlanOptions): { readonly file?: string; readonly options: PlanOptions } {
   const names = options.ups ?? []
   const last = names.at(-1)
@@ -67,7 +70,7 @@ export async function rehearsePowerFailure(cli: Cli, options: PlanOptions): Prom
     const canvas = canvasOf(cli.terminal)
     const { renderRehearsal } = await import('../render/ups-rehearsal.ts')
     const { renderUpsPlan } = await import('../render/ups-plan.ts')
-    // The risks are omitted because the checks already list them.
+    // The plan is rendered without its risks, because the results of the rehearsal already list them.
     cli.terminal.out(`${renderRehearsal(parts, canvas)}\n\n${renderUpsPlan(forecast, [], canvas)}`)
   }
   return parts.some(({ result }) => result === 'failed') ? 'no' : plan.exit

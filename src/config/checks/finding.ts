@@ -22,7 +22,8 @@ export function describeUnknownName(
   section: string,
 ): Pick<ConfigFinding, 'message' | 'suggestion'> {
   const suggestion = closestMatch(name, known)
-  // A name that differs only in its number (pve3 next to pve1 and pve2) is a missing entry, not a typo.
+  // Treat a name that differs from a known one only in its number (pve3 when pve1 and pve2 exist) as a missing entry
+  // rather than a typo.
   const isNumbered = suggestion?.replaceAll(/\d+/g, '') === name.replaceAll(/\d+/g, '')
   if (suggestion !== undefined && !isNumbered) return { message: `there is no ${what} called ${name}`, suggestion }
   const others = [...new Set(known)].slice(0, 10).join(', ')

@@ -136,8 +136,8 @@ class EnvironmentOverlay {
     const found = devices.flatMap((device, index) => (isRecord(device) && device.driver === 'kasa' ? [index] : []))
     const nameAt = (index: number) => entryNameOrDefault(devices[index], DEFAULT_STRIP_NAME)
     if (wanted.length > 0 && found.length > 1) {
-      // Only KASA_IP is an error here, because KASA_USERNAME and KASA_PASSWORD may have been set for the `discover`
-      // command.
+      // With several Kasa devices, it is unclear which one the KASA_* variables refer to. Only KASA_IP is reported as
+      // an error, because KASA_USERNAME and KASA_PASSWORD may have been set for the `discover` command.
       const names = found.map(nameAt).join(', ')
       if (wanted.includes('KASA_IP'))
         this.#addProblem(
@@ -215,7 +215,10 @@ class EnvironmentOverlay {
   }
 }
 
-/** Returns the name of an entry, or `otherwise` if the name is not a string. The schema reports that later. */
+/**
+ * Returns the name of a list entry, or `otherwise` if the name is not a string. Schema validation reports an invalid
+ * name later.
+ */
 function entryNameOrDefault(entry: unknown, otherwise: string): string {
   return isRecord(entry) && typeof entry.name === 'string' ? entry.name : otherwise
 }

@@ -156,10 +156,10 @@ function invalidValueProblem(issue: Issue, path: Path, context: IssueContext): P
   return createProblem(issue.message, path, context, {
     suggestion: instead === undefined ? suggestionFor(issue, value) : undefined,
     instead,
-    // A custom rule that involves several keys may report an absent key, but that does not mean that the key is
-    // required.
+    // A custom validation rule that involves several keys may report its error at a key that is absent. Such a key must
+    // not be described as required.
     required: issue.code !== 'custom',
-    // Mention that a list or map was found only if the error is about the type of the value.
+    // The message says that a list or a map was found only if the error is about the type of the value.
     showShape: issue.code === 'invalid_type',
   })
 }

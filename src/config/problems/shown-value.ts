@@ -14,7 +14,8 @@ export function formatValueForMessage(value: unknown): string | undefined {
   if (value === null || value === undefined) return undefined
   if (Array.isArray(value)) return 'a list'
   if (typeof value === 'object') return 'a map'
-  // A missing colon can make a password part of the preceding value.
+  // Do not show a value that contains a word such as "password". If a colon is missing, YAML can make the next line,
+  // and the password on it, part of this value.
   if (typeof value === 'string' && SECRET_WORD_PATTERN.test(value)) return undefined
   const text = String(value)
     .replaceAll(/\/\/[^/@\s]*@/g, '//***@')

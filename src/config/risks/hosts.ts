@@ -179,7 +179,10 @@ export const referenceIsHostRisk: RiskRule = ({ references, hosts }) => {
   })
 }
 
-/** Warns about hosts that can never be power-cycled, because nothing would be left to confirm their failure. */
+/**
+ * Warns about hosts that can never be power-cycled, because the watchdog would have no other node or probe target with
+ * which to confirm that they have failed.
+ */
 export const unrecoverableHostRisk: RiskRule = (configuration, surroundings) => [
   ...soleEndpointRisks(configuration),
   ...missingReferenceRisks(configuration, surroundings),

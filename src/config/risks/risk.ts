@@ -105,7 +105,8 @@ export function configuredComponents({
     ...(http.openId === undefined ? [] : [{ name: 'http.openId', settings: http.openId }]),
     ...expectations.map(({ name, ...settings }) => ({ name, settings })),
     ...proxmox.map(({ cluster, auth, ...settings }) => {
-      // Messages must use the key names from the file.
+      // Rename the credentials to `token` or `login`, because messages must use the same key names as the configuration
+      // file.
       const given = auth.kind === 'token' ? { token: auth } : { login: auth }
       return { name: `the Proxmox cluster ${cluster}`, settings: { ...settings, ...given } }
     }),

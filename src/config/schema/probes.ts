@@ -10,7 +10,8 @@ const MAX_PROBES = 16
 function probeEntry(probes: Registries['probes']): z.ZodType<ProbeEntry> {
   const kinds = Object.keys(probes)
   const byName = z.enum(kinds).superRefine((kind, context) => {
-    // A bare name uses the defaults, so it is an error if the kind has required settings.
+    // A probe that is given only by name uses the default settings, so this form is an error for a probe that has
+    // required settings.
     const parsed = (probes[kind] as Registries['probes'][string]).schema.safeParse({}, { error: defaultIssueMessage })
     const issue = parsed.error?.issues[0]
     if (issue === undefined) return
@@ -24,7 +25,7 @@ function probeEntry(probes: Registries['probes']): z.ZodType<ProbeEntry> {
     .strictObject(shape)
     .refine((entry) => Object.keys(entry).length === 1, {
       error: 'one probe kind is expected in each entry of the list',
-      // This avoids a second error for an entry whose kind was already reported as unknown.
+      // Skip this check if the entry already has an error, so that an unknown kind of probe is not reported twice.
       when: ({ issues }) => issues.length === 0,
     })
     .meta({ minProperties: 1, maxProperties: 1 })

@@ -53,6 +53,6 @@ export function normalizeWord(text: string): string {
     .trim()
   const [, double, single] = QUOTED_WORD_PATTERN.exec(plain) ?? []
   const word = (double ?? single ?? plain).trim()
-  // Dashes are kept in text that has several words.
+  // Typographic dashes are converted only in a single word. Text with several words is left unchanged.
   return /\s/.test(word) ? word : word.replaceAll(DASHES, '-')
 }

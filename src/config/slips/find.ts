@@ -67,7 +67,7 @@ function findSyntaxFix(
     if (!consumeBudget(budget, 2 * changed.length)) break
     const now = judge.load(changed)
     const isFurther = isValidYaml(now) || firstProblemLine(now) > Math.max(brokenAt, edit.index + 1)
-    // An edit is rejected if the line now parses but still has a problem.
+    // Reject the edit if parsing gets no further than before, or if the edited line still has a problem.
     if (!isFurther || now.problems.some(({ line }) => line === edit.index + 1)) continue
     if (best === undefined || problemScore(now) < problemScore(best.judged)) best = { edit, lines: edited, judged: now }
     if (now.problems.length === 0) break

@@ -50,7 +50,8 @@ export function toPlainData(document: Document.Parsed, scalar: ScalarConverter =
       for (let length = path.length; length >= 0; length--) {
         const place = walk.places.get(pathKey(path.slice(0, length)))
         if (place === undefined) continue
-        // A missing value is reported at the key of its parent, where the user will look first.
+        // If the value is missing, return the position of its parent's key, since that is where the user will look
+        // first.
         const wantsKey = at === 'key' || length < path.length
         return wantsKey ? (place.key ?? place.value) : place.value
       }
