@@ -11,7 +11,10 @@ export const EXIT_CODES = {
   failed: [5, 'A power operation could not be carried out.'],
   unproven: [6, '`outlets verify` could not confirm which outlet powers the host.'],
   usage: [64, 'The command line is wrong, or a confirmation is needed and there is no terminal.'],
-  unavailable: [69, 'The watchdog or the device is not responding, or the watchdog cannot do that now.'],
+  unavailable: [
+    69,
+    'The watchdog or the device is not responding, or the watchdog cannot handle the request at the moment.',
+  ],
   software: [70, 'Internal error.'],
   cannotCreate: [73, 'A file already exists or cannot be written.'],
   state: [74, 'The state cannot be used: another watchdog has locked it, or its disk cannot be written now.'],
@@ -20,7 +23,7 @@ export const EXIT_CODES = {
   noPermission: [77, 'Permission denied.'],
   configuration: [78, 'The configuration is missing or wrong, or names a state directory that cannot be used.'],
   interrupted: [130, 'Interrupted; the watchdog continues the operation.'],
-  brokenPipe: [141, 'The reader of the output closed the pipe.'],
+  brokenPipe: [141, 'The program reading the output closed the pipe.'],
 } as const satisfies Record<string, readonly [number, string]>
 
 export type Exit = keyof typeof EXIT_CODES

@@ -48,7 +48,7 @@ export const VARIABLES = [
   {
     name: 'FAILURE_THRESHOLD',
     sets: '`rounds.failureThreshold`',
-    meaning: 'Consecutive rounds with no reply after which a host counts as dead.',
+    meaning: 'Number of consecutive probe rounds without a reply after which a host is considered dead.',
     example: '3',
   },
   {

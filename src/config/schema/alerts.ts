@@ -39,8 +39,11 @@ export const receiverSchema = section({
     ),
   escalateAfterMs: duration(1000, DAY_MS)
     .prefault('5m')
-    .describe('A message that is not confirmed within this time also goes to the next step of the chain.'),
-  criticalAllAtOnce: z.boolean().default(false).describe('Send critical alerts to every step of the chain at once.'),
+    .describe('If a message is not confirmed within this time, it is also sent to the next channel in `chain`.'),
+  criticalAllAtOnce: z
+    .boolean()
+    .default(false)
+    .describe('Send critical alerts to all channels in `chain` at once instead of one after another.'),
   until: z
     .enum(['delivered', 'acknowledged'])
     .default('delivered')
@@ -61,7 +64,7 @@ export const routeSchema = section(
     receivers: z
       .array(z.string().min(1))
       .max(64)
-      .describe('The receivers to notify. With an empty list the alert is only recorded.'),
+      .describe('The receivers to notify. If the list is empty, the alert is recorded but not sent.'),
     goOn: z.boolean().default(false).describe('Also try the following routes after this one has matched.'),
   },
   { matchers: 'match', severities: 'severity', goOn: 'continue' },
@@ -125,7 +128,9 @@ export const alerts = section({
     .describe('A firing alert that nobody has acknowledged is sent again after this time. `0s` disables reminders.'),
   expireAfterMs: duration(MINUTE_MS, MAX_TIMER_MS)
     .prefault('3d')
-    .describe('A message that could not be delivered within this time becomes a dead letter.'),
+    .describe(
+      'A message that could not be delivered within this time is no longer retried and is listed by `alerts dead`.',
+    ),
   quietHours,
   runbookUrl: z
     .url({ protocol: /^https?$/, error: 'an address with http or https is expected' })

@@ -15,12 +15,12 @@ const commonKeys = () => ({
     .boolean()
     .optional()
     .describe(
-      'The channel works without the Internet uplink. A failed uplink is reported through local channels. Default: false, except for `command`.',
+      'Whether the channel works without an Internet connection. An Internet outage is reported through such channels. Default: false, except for `command`.',
     ),
   rate: section(
     {
       burst: z.int().min(1).max(1000).describe('How many messages may be sent at once.'),
-      refillMs: duration(0, HOUR_MS).describe('After a burst, the time between two messages.'),
+      refillMs: duration(0, HOUR_MS).describe('The time between two messages once the `burst` limit has been reached.'),
     },
     { refillMs: 'every' },
   )

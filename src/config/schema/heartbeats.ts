@@ -31,7 +31,9 @@ const expectedHeartbeatSchema = section({
   name: entryName().describe('Name of the sender, which must call /heartbeats/NAME.'),
   everyMs: duration(1000, 30 * DAY_MS)
     .optional()
-    .describe('Expected time between two heartbeats. If it is not set, the watchdog learns it.'),
+    .describe(
+      'Expected time between two heartbeats. If it is not set, the watchdog infers the interval from the heartbeats that it receives.',
+    ),
   graceMs: duration(0, 30 * DAY_MS)
     .optional()
     .describe('How late a heartbeat may be. Default: twice the period, at least `90s`.'),
@@ -60,7 +62,7 @@ export function deadmanSchema(probes: Registries['probes']) {
         section({
           name: entryName().describe('The name used for this address in messages.'),
           address: networkAddress().describe('A public address of the monitored site.'),
-          probes: probeList(probes, ['https']).describe('The probes to run in each round.'),
+          probes: probeList(probes, ['https']).describe('The probes that are used to check this address.'),
         }),
       )
       .max(MAX_ENTRIES)

@@ -28,8 +28,10 @@ export const hooks = section({
   .describe('Accepts alerts on the HTTP port: /hooks/alertmanager, /hooks/proxmox, /hooks/generic. See docs/hooks.md.')
 
 export const relay = section({
-  token: secret('token').describe('The secret that both relays share.'),
-  peer: z.url({ protocol: /^https?$/ }).describe('The other relay, such as `http://10.0.0.8:8000`.'),
+  token: secret('token').describe('The secret shared by the two watchdog instances that relay alerts.'),
+  peer: z
+    .url({ protocol: /^https?$/ })
+    .describe('The URL of the other watchdog instance that relays alerts, such as `http://10.0.0.8:8000`.'),
   tls: tlsSchema().optional(),
   waitMs: duration(0, 3_600_000)
     .prefault('0s')
@@ -39,5 +41,5 @@ export const relay = section({
 })
   .optional()
   .describe(
-    'Pairs this watchdog with a second one that receives the same webhooks. One delivers the alerts, and the other takes over if that fails.',
+    'Pairs this watchdog with a second one that receives the same webhooks. One of them delivers the alerts, and the other takes over if delivery fails.',
   )

@@ -95,6 +95,6 @@ export function referenceSchema(probes: Registries['probes']) {
   return section({
     name: entryName().describe('Name of the reference, such as `gateway`.'),
     address: networkAddress().describe('Host name or IP address to probe.'),
-    probes: probeList(probes, DEFAULT_REFERENCE_PROBES).describe('The probes to run in each round.'),
+    probes: probeList(probes, DEFAULT_REFERENCE_PROBES).describe('The probes that are used to check this address.'),
   })
 }

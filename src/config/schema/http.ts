@@ -12,10 +12,10 @@ const HTTPS_OR_LOOPBACK = /^https:|^http:\/\/(?:localhost|127(?:\.\d+){3}|\[::1\
 const roles = {
   operators: stringListSchema
     .default([])
-    .describe('Groups whose members may read and act. `"*"` matches every authenticated user.'),
+    .describe('Groups whose members may view the status and perform actions. `"*"` matches every authenticated user.'),
   viewers: stringListSchema
     .default([])
-    .describe('Groups whose members may only read. `"*"` matches every authenticated user.'),
+    .describe('Groups whose members have read-only access. `"*"` matches every authenticated user.'),
 }
 const hasRole = (given: Record<keyof typeof roles, readonly string[]>) =>
   given.operators.length + given.viewers.length > 0
@@ -28,7 +28,7 @@ const tls = section({
 
 const proxy = section({
   secret: secret('token').describe(
-    'The secret that the proxy sends as `X-Proxy-Secret`. Without it the headers are ignored.',
+    'The secret that the proxy sends as `X-Proxy-Secret`. The user and group headers are ignored in requests that lack this secret.',
   ),
   userHeader: headerNameSchema.default('Remote-User').describe('The header with the name of the user.'),
   groupsHeader: headerNameSchema.default('Remote-Groups').describe('The header with the groups of the user.'),
@@ -49,7 +49,7 @@ const openId = section({
   scopes: stringListSchema.default(['profile', 'email', 'groups']).describe('The scopes to ask for, besides `openid`.'),
   groupsClaim: nonEmptyString
     .default('groups')
-    .describe('The claim with the groups, in the ID token or the user info.'),
+    .describe('The claim in the ID token or the user info that lists the user’s groups.'),
   ...roles,
 }).refine(hasRole, ROLE_EXPECTED)
 
@@ -76,7 +76,7 @@ export const http = section({
       'Serves HTTPS instead of HTTP on the port. The files are read again when they change. A relative path is resolved against the folder of this file.',
     ),
   proxy: proxy.optional().describe('Trusts users who were authenticated by a reverse proxy.'),
-  openId: openId.optional().describe('Login by OpenID Connect. Needs `url`.'),
+  openId: openId.optional().describe('Enables login through OpenID Connect. Requires `http.url`.'),
 })
   .refine((given) => given.openId === undefined || given.url !== undefined, {
     path: ['openId'],

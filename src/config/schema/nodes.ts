@@ -47,11 +47,11 @@ const bootGate = section({
   intervalMs: duration(1_000, MINUTE_MS).prefault('2s').describe('Pause between two attempts.'),
   timeoutMs: duration(1_000, 60 * MINUTE_MS)
     .prefault('5m')
-    .describe('After this time the guests start anyway, with an alert.'),
+    .describe('The maximum time that a node waits at boot. After that, its guests start anyway and an alert fires.'),
   except: z
     .array(entryName())
     .prefault([])
-    .describe('Nodes that do not wait, such as the one that runs the NAS as a guest.'),
+    .describe('Nodes that start their guests without waiting, such as the one that runs the NAS as a guest.'),
 })
 
 const networkRescue = section({
@@ -62,7 +62,7 @@ const networkRescue = section({
   ignore: z
     .array(z.string().regex(/^\w[\w.-]{0,14}$/, 'the name of an interface, such as vmbr1, is expected'))
     .prefault([])
-    .describe('Bridges that are never repaired.'),
+    .describe('Network bridges to exclude from automatic repair.'),
   intervalMs: duration(MINUTE_MS, 24 * 60 * MINUTE_MS)
     .prefault('3m')
     .describe('Minimum time between two repair attempts.'),
@@ -76,9 +76,11 @@ export const nodes = section({
     .array(entryName())
     .min(1, 'at least one host is expected')
     .optional()
-    .describe('The hosts that have the package. By default, every host of a cluster under `proxmox`.'),
+    .describe('The hosts on which the node package is installed. By default, every host of a cluster under `proxmox`.'),
   bootGate: bootGate.prefault({}).describe('What must be ready before a node starts its guests at boot.'),
-  networkRescue: networkRescue.prefault({}).describe('Restores the address of a bridge that has lost it.'),
+  networkRescue: networkRescue
+    .prefault({})
+    .describe('Restores the IP address of a network bridge that has lost its address.'),
   pinInterfaces: z
     .boolean()
     .default(false)
@@ -86,7 +88,9 @@ export const nodes = section({
   witnesses: z
     .boolean()
     .default(false)
-    .describe('Set up netconsole and pstore on the nodes, and receive netconsole here.'),
+    .describe(
+      'Set up netconsole and pstore on the nodes to capture kernel crash messages, and receive the netconsole messages on this machine.',
+    ),
   watchdogAddress: z
     .string()
     .refine((text) => isIP(text) !== 0 && !text.includes('%'), 'an IP address is expected')

@@ -21,7 +21,7 @@ const tls = section({
 )
 
 const login = section({
-  username: nonEmptyString.describe('A user of etcd with `readwrite` on the prefix.'),
+  username: nonEmptyString.describe('An etcd user that has `readwrite` permission on the key prefix.'),
   password: secret().describe('The password of the etcd user.'),
 })
 
@@ -48,14 +48,14 @@ export const pair = section({
   leaseMs: duration(2_000, 300_000)
     .prefault('15s')
     .describe('How long the leader may fail to renew its lease before another instance takes over.'),
-  timeoutMs: duration(100, 60_000).prefault('2s').describe('How long one endpoint may take to answer.'),
+  timeoutMs: duration(100, 60_000).prefault('2s').describe('The timeout for a request to one etcd endpoint.'),
   witnesses: z
     .int()
     .min(0)
     .max(8)
     .default(1)
     .describe(
-      'How many other instances must have probed a host before it is power-cycled. With fewer, the power cycle is delayed (see `aloneFor`).',
+      'How many other watchdog instances must have probed a host before the host is power-cycled. If fewer have done so, the power cycle is delayed (see `aloneFor`).',
     ),
   aloneForMs: duration(0, 86_400_000)
     .prefault('15m')
@@ -78,5 +78,5 @@ export const pair = section({
   })
   .optional()
   .describe(
-    'Runs several instances of the watchdog, of which only the leader acts. A change needs a restart. See docs/pair.md.',
+    'Runs several instances of the watchdog, of which only the elected leader takes action. Changing this section requires a restart. See docs/pair.md.',
   )

@@ -22,7 +22,7 @@ const outletSchema = section({
   outlet: outletIdSchema().describe(
     'Number or name of the outlet, as `discover` lists it. Kasa and Shelly count from 0.',
   ),
-  label: z.string().max(64).optional().describe('A label for what is plugged into it.'),
+  label: z.string().max(64).optional().describe('A label that describes what is plugged into the outlet.'),
   protected: z
     .boolean()
     .default(false)

@@ -17,7 +17,7 @@ const endpointSchema = section({
   node: entryName()
     .optional()
     .describe(
-      'The name that the node has in the cluster. The watchdog reports it if a different node responds at this URL.',
+      'The name that the node has in the cluster. The watchdog reports a problem if a different node responds at this URL.',
     ),
   tls: tlsSchema().optional(),
 })
@@ -75,7 +75,7 @@ const clusterSchema = section({
     .boolean()
     .default(true)
     .describe(
-      'Keep a copy of the end of every node’s journal here, so that its last lines survive a crash. Needs Sys.Syslog.',
+      'Keep a copy of the end of every node’s journal on this machine, so that its last lines survive a crash. Needs Sys.Syslog.',
     ),
   ssh,
 }).refine((given) => (given.token === undefined) !== (given.login === undefined), {
@@ -130,7 +130,7 @@ export const guests = section({
       .describe('An outage ends once the guest agent has been responding for this long.'),
   })
     .prefault({})
-    .describe('Timing and limits for `recover`.'),
+    .describe('Timing and limits for the automatic reset of unresponsive VMs (`recover`).'),
 })
   .prefault({})
   .describe('Automatic actions on the guests of the Proxmox clusters.')

@@ -45,10 +45,10 @@ export const rounds = section({
     .min(1)
     .max(1000)
     .default(3)
-    .describe('Consecutive rounds with no reply after which a host counts as dead.'),
+    .describe('Number of consecutive probe rounds without a reply after which a host is considered dead.'),
 })
   .prefault({})
-  .describe('Each round probes all hosts and references once, in parallel.')
+  .describe('Settings for probe rounds. In each round, all hosts and reference targets are probed once, in parallel.')
 
 export const onWedged = z.enum(['alert', 'cycle'])
 
@@ -86,7 +86,9 @@ export const recovery = section({
     .describe('An outage ends, and its count of power cycles is reset, once the host has been healthy for this long.'),
   cycleSpacingMs: duration(0, DAY_MS)
     .prefault('60s')
-    .describe('Minimum time between the end of one power cycle and the start of the next, of any host.'),
+    .describe(
+      'Minimum time between the end of one power cycle and the start of the next, even if they are for different hosts.',
+    ),
   onWedged: onWedged
     .default('alert')
     .describe('What to do if a host’s kernel responds but its services do not: `alert` only, or `cycle`.'),

@@ -43,7 +43,7 @@ export const updates = section({
     host: z.string().min(1).describe('The host that is updated first.'),
     pauseMs: duration(0, 7 * DAY_MS)
       .prefault('30m')
-      .describe('How long the canary must stay up before the next host is updated.'),
+      .describe('How long the first updated host (the canary) must stay up before the next host is updated.'),
   })
     .optional()
     .describe('Try the update on one host first.'),
@@ -65,7 +65,9 @@ export const updates = section({
   unmovableGuests: z
     .enum(['refuse', 'shut-down'])
     .default('refuse')
-    .describe('Whether a guest that cannot be migrated stops the run, or is shut down for the reboot.'),
+    .describe(
+      'What to do if a guest cannot be migrated: stop the update, or shut the guest down while its host reboots.',
+    ),
   shutDownTags: nameListSchema()
     .prefault(['update-shutdown'])
     .describe('Guests with one of these tags are shut down for a reboot instead of being migrated.'),
@@ -98,7 +100,9 @@ export const updates = section({
   ),
   migrationDeadlineMs: deadlineSchema('1h').describe('How long one migration may take.'),
   upgradeDeadlineMs: deadlineSchema('1h').describe('How long the upgrade of one host may take. dpkg is never killed.'),
-  rebootDeadlineMs: deadlineSchema('15m').describe('After this time a reboot counts as hung.'),
+  rebootDeadlineMs: deadlineSchema('15m').describe(
+    'A host that has not finished rebooting after this time is considered hung.',
+  ),
 })
   .optional()
   .describe('Rolling updates of Proxmox hosts (docs/rolling-updates.md). `updates: {}` enables them with the defaults.')

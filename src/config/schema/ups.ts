@@ -75,19 +75,23 @@ export const stageSchema = section(
     name: entryName().describe('Name of the stage.'),
     afterMs: duration(0, 24 * HOUR_MS)
       .optional()
-      .describe('The stage begins after this time on battery.'),
+      .describe('This shutdown stage begins once the UPS has been on battery for this long.'),
     chargeBelowPercent: percentSchema()
       .optional()
-      .describe('The stage begins when the charge falls below this percentage.'),
+      .describe('This shutdown stage begins when the battery charge falls below this percentage.'),
     runtimeBelowMs: duration(0, 24 * HOUR_MS)
       .optional()
-      .describe('The stage begins when the estimated runtime of the UPS falls below this.'),
+      .describe('This shutdown stage begins when the estimated runtime of the UPS falls below this duration.'),
     shedTags: z
       .array(z.string().min(1))
       .max(MAX_ENTRIES)
       .prefault([])
       .describe('Guests with one of these tags are shut down.'),
-    hosts: z.array(z.string().min(1)).max(MAX_ENTRIES).prefault([]).describe('Hosts that are shut down, guests first.'),
+    hosts: z
+      .array(z.string().min(1))
+      .max(MAX_ENTRIES)
+      .prefault([])
+      .describe('The hosts to shut down in this stage. The guests of each host are shut down first.'),
   },
   { shedTags: 'shed' },
 ).refine((given) => (given.afterMs ?? given.chargeBelowPercent ?? given.runtimeBelowMs) !== undefined, {
@@ -121,7 +125,9 @@ export const ups = section(
     debounceMs: duration(0, 10 * MINUTE_MS)
       .prefault('30s')
       .describe('A power failure shorter than this is only recorded.'),
-    marginMs: duration(0, HOUR_MS).prefault('2m').describe('Battery runtime that the plan keeps in reserve.'),
+    marginMs: duration(0, HOUR_MS)
+      .prefault('2m')
+      .describe('The battery runtime to keep as a safety margin when scheduling shutdowns.'),
     guestDownMs: duration(5_000, HOUR_MS)
       .prefault('3m')
       .describe('Shutdown timeout for guests that have no `down=` in their Proxmox startup settings.'),
@@ -137,7 +143,7 @@ export const ups = section(
     haDeadlineMs: duration(10_000, HOUR_MS)
       .prefault('2m')
       .describe(
-        'How long HA may take to disarm. With pve-ha-manager older than 5.1.3, ten more minutes are allowed for the local resource managers.',
+        'How long to wait for Proxmox high availability (HA) to be disarmed. With pve-ha-manager older than 5.1.3, ten more minutes are allowed for the local resource managers.',
       ),
     stableMs: duration(0, 24 * HOUR_MS)
       .prefault('5m')
@@ -145,7 +151,9 @@ export const ups = section(
     returnChargePercent: percentSchema()
       .default(20)
       .describe('Hosts are not started until the battery charge has reached this percentage.'),
-    firmwareWaitMs: duration(0, HOUR_MS).prefault('2m').describe('How long a host may take to start by itself.'),
+    firmwareWaitMs: duration(0, HOUR_MS)
+      .prefault('2m')
+      .describe('How long to wait for a host to power on by itself after mains power returns.'),
     bootPatienceMs: duration(MINUTE_MS, 4 * HOUR_MS)
       .prefault('10m')
       .describe('How long to wait for a host to boot before trying the next start method.'),
