@@ -32,7 +32,10 @@ const breadcrumbSchema = z.looseObject({
   holdMs: z.number(),
 })
 
-/** The size limit for a breadcrumb file, which is larger than any valid one. */
+/**
+ * The size limit for a breadcrumb file, which records an outlet that must be switched back on. Every valid file is
+ * smaller than this.
+ */
 const MAX_BREADCRUMB_BYTES = 64 * 1024
 /** In a directory with more files than this, breadcrumbs are removed by file name only, without reading each file. */
 const MAX_FILES_TO_READ = 1_000

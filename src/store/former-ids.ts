@@ -52,7 +52,7 @@ function scrubColumn(database: DatabaseSync, table: string, column: string): num
   let renewed = 0
   for (const { text } of texts as { text: string }[]) {
     const now = replaceLegacyIds(text)
-    // Skip false matches, for which re-encoding the JSON only changes the formatting.
+    // Skip values that contain no legacy ID and differ only because their JSON was reformatted.
     if (now === text || !mayContainArguments(text)) continue
     update.run(now, text)
     renewed += 1

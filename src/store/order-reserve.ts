@@ -59,7 +59,8 @@ export class JournalWithReserve implements Journal {
       loaded[collection] = value === undefined ? others : { ...others, [key]: value }
     }
     const snapshot = loaded as Snapshot
-    // After a crash between a commit and the clearing of the reserve, the journal's ID counter is the newer one.
+    // If the process crashed after a commit but before clearing the reserve file, that file holds an outdated ID
+    // counter. The higher counter from the database is used in that case.
     const [before, after] = [stored.meta.meta, snapshot.meta.meta]
     return before !== undefined && before.nextId > (after?.nextId ?? 0) ? { ...snapshot, meta: stored.meta } : snapshot
   }

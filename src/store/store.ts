@@ -25,7 +25,7 @@ export type Store = Journal & {
   readonly file: string
   /** The alert tables in the same database. */
   readonly alerts: AlertStore
-  /** The tails of the nodes' journals in the same database. */
+  /** The most recent lines of each node's system journal, which are stored in the same database. */
   readonly tails: JournalTails
   /** Returns the matching events, newest first. */
   events(query: EventQuery): EventsOutcome
@@ -67,7 +67,10 @@ export class SqliteStore implements Store {
   readonly #events: EventWriter
   readonly #retention: Retention
   readonly #alertRetention: AlertRetention
-  /** The rows that must still be quarantined. That happens before any other write, which could overwrite them. */
+  /**
+   * The unreadable rows that have not been moved to the quarantine table yet. They are moved before any other write,
+   * because that write could overwrite them.
+   */
   #unreadable: readonly UnreadableRow[]
 
   constructor(database: DatabaseSync, settings: Settings) {

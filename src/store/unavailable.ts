@@ -5,8 +5,9 @@ import type { Store } from './store.ts'
 import { MemoryJournalTails } from './tails/memory-tails.ts'
 
 /**
- * Replaces a state that cannot be opened, for example on a full or failing disk. It is empty and every commit fails, so
- * no new operation starts, but outlets that have breadcrumbs can still be switched on.
+ * Returns a placeholder store for use when the state database cannot be opened, for example on a full or failing disk.
+ * The store is empty and every commit fails, so no new power operation starts. Outlets that are recorded in breadcrumb
+ * files can still be switched back on.
  */
 export function unavailableStore(file: string, why: StoreFailure): Store {
   return {

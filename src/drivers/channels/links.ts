@@ -13,7 +13,10 @@ export function alertLinks(alert: MessageAlert): { readonly word: string; readon
   return found.flatMap(({ word, address }) => (address === undefined ? [] : [{ word, address }]))
 }
 
-/** Returns the lines of an alert without the URLs that `links` returns. A value that is not a web URL stays as text. */
+/**
+ * Returns the text lines of an alert, leaving out the URLs that are shown as links. A value that is not a web URL stays
+ * in the text.
+ */
 export function linesWithoutLinks(alert: MessageAlert, message: Message): string[] {
   const { pageUrl, runbookUrl, link, ...rest } = alert
   const asText = {

@@ -94,7 +94,7 @@ function createFormatter(timeZone: string): Intl.DateTimeFormat | undefined {
   try {
     return new Intl.DateTimeFormat('sv-SE', { dateStyle: 'short', timeStyle: 'short', timeZone })
   } catch {
-    // An unknown time zone must not prevent a message from being sent.
+    // The error is ignored, because an unknown time zone must not prevent a message from being sent.
     return undefined
   }
 }

@@ -56,8 +56,8 @@ export type DeviceOptions = {
    */
   readonly readsSlowly?: boolean
   /**
-   * Whether a slow external program does the switching. It only has to start before the deadline, and then runs until
-   * it times out or the host responds.
+   * Whether a slow external program does the switching. Such a program only has to be started before the power-off
+   * deadline. It then keeps running until it finishes, its own timeout expires or the host responds again.
    */
   readonly switchesSlowly?: boolean
 }

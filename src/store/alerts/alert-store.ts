@@ -149,7 +149,7 @@ export function oldestWaiting(sql: AlertSql): OldestPendingTimes {
 }
 
 function oldestCriticalDeliveryMs(sql: AlertSql, state: 'queued' | 'sending'): number | undefined {
-  // At most one delivery per channel is being sent, so the general index is enough for that state.
+  // At most one delivery per channel is in the state `sending`, so the index by state finds those rows quickly enough.
   const index = state === 'queued' ? 'delivery_critical' : 'delivery_by_state'
   return sql.number(
     `select created_ms from (

@@ -236,8 +236,9 @@ function keyOn(sql: AlertSql, channel: string, key: string): Delivery['state'] |
 }
 
 /**
- * Returns the delivery state of an event, for the other relay. If in doubt it returns `unknown`, so that the other
- * relay delivers the event too. That includes dead letters and dropped deliveries.
+ * Returns the delivery state of an event, so that a peer instance can decide whether to deliver the event itself. In
+ * doubtful cases, including deliveries that failed permanently or were dropped, the result is `unknown` and the peer
+ * delivers the event too.
  */
 function keyState(sql: AlertSql, key: string): 'delivered' | 'held' | 'unknown' {
   const states = sql
@@ -280,15 +281,15 @@ const MUTABLE_COLUMNS = [
 const INSERT_DELIVERY = insertInto('delivery', [...IMMUTABLE_COLUMNS, ...MUTABLE_COLUMNS])
 const UPDATE_DELIVERY = updateStatement('delivery', MUTABLE_COLUMNS)
 
-/** Returns the values for `INSERT_DELIVERY`. A delivery that is due at once is not marked as waiting. */
+/** Returns the values for `INSERT_DELIVERY`. The `waiting` column is set only if the delivery is not due yet. */
 function insertValuesOf(delivery: WithoutId<Delivery>): SQLInputValue[] {
   const { notification, channel, receiver, createdMs, dueMs } = delivery
   return [notification, channel, receiver, createdMs, ...mutableValues(delivery, dueMs > createdMs)]
 }
 
 /**
- * Returns the values for `UPDATE_DELIVERY`, including the ID. The row is marked as waiting until the next query finds
- * it due.
+ * Returns the values for `UPDATE_DELIVERY`, including the ID. The `waiting` column is always set, and is cleared by the
+ * next query that finds that the delivery is due.
  */
 function updateValuesOf(delivery: Delivery): SQLInputValue[] {
   return [...mutableValues(delivery, true), delivery.id]

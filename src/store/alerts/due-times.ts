@@ -15,8 +15,8 @@ const NEXT_SILENCE_QUERIES = [
 
 type ClampStatement = readonly [what: keyof DueTimeLimits, statement: string]
 /**
- * The statements that reset due times that are too far in the future. Silences are excluded because they may end at any
- * time, and expiries because a late one does no harm.
+ * The SQL statements that move due times back if they are too far in the future. The end times of silences are left
+ * alone, because any end time is valid. Expiry times are left alone too, because expiring late does no harm.
  */
 const CLAMP_STATEMENTS: readonly ClampStatement[] = [
   ['stepMs', `update notification set next_step_ms = ? where state = 'open' and next_step_ms > ?`],
@@ -78,8 +78,8 @@ export function dueTimeRows(sql: AlertSql): Pick<AlertRows, 'nextDueMs' | 'shift
 type Table = keyof typeof LOCAL_TIME_COLUMNS
 
 /**
- * Returns the last ID of each table at the time the state was opened. A clock jump is only detected while the process
- * runs, so these IDs separate the rows that it wrote from older ones, however large the jump is.
+ * Returns the highest row ID of each table at the time the database was opened. A clock jump can only be detected while
+ * this process runs. These IDs distinguish the rows that this process wrote from older rows, however large the jump is.
  */
 function lastIds(sql: AlertSql): Readonly<Record<Table, number>> {
   const last = Object.keys(LOCAL_TIME_COLUMNS).map((table) => [table, sql.number(`select max(id) from ${table}`) ?? 0])

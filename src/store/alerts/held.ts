@@ -57,8 +57,9 @@ function knowsEvent(sql: AlertSql, receiver: string, key: string): boolean {
 }
 
 /**
- * Returns as many whole groups as fit into `limit`. A group is only split if it exceeds the limit by itself. Among
- * groups of equal severity, the one that has been due the longest comes first.
+ * Returns up to `limit` postponed alert events that are now due. Events of the same alert group are returned together,
+ * unless that group alone exceeds the limit. Among groups of equal severity, the one that has been due the longest
+ * comes first.
  */
 function dueHeld(sql: AlertSql, nowMs: number, limit: number): readonly HeldEvent[] {
   const events: HeldEvent[] = []
@@ -74,7 +75,8 @@ function dueHeld(sql: AlertSql, nowMs: number, limit: number): readonly HeldEven
 }
 
 /**
- * Reads the due groups before any is modified. Each has at least one event, so no more than `limit` groups are needed.
+ * Returns the alert groups that are due, reading all of them before any is modified. Every group has at least one
+ * event, so `limit` groups are enough to supply `limit` events.
  */
 function dueGroups(sql: AlertSql, nowMs: number, limit: number): readonly Group[] {
   return SEVERITIES_BY_URGENCY.flatMap((_, urgency) =>

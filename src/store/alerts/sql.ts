@@ -6,7 +6,7 @@ import { append } from '../../core/long-lists.ts'
 /** An unreadable row of an alert table that was moved to the `quarantine` table. */
 export type UnreadableAlert = { readonly table: string; readonly id: number; readonly reason: string }
 
-/** Runs the SQL statements of the alert path and caches their prepared form. All methods throw SQLite errors. */
+/** Runs SQL statements on the alert tables and caches the prepared statements. All methods throw SQLite errors. */
 export class AlertSql {
   readonly #database: DatabaseSync
   readonly #wallMs: () => number
@@ -162,8 +162,8 @@ export function isTextRecord(value: unknown): value is Readonly<Record<string, s
 }
 
 /**
- * Decodes an event from a row of `held`, `notification_event` or `delivery_event`. A corrupt kind does not prevent it
- * from being sent.
+ * Decodes an alert event from a row of the table `held`, `notification_event` or `delivery_event`. If the `kind` column
+ * is corrupt, the event is treated as `firing`, so that it is still sent.
  */
 export function eventOf(row: Row): AlertEvent {
   return {

@@ -17,7 +17,10 @@ import { identityOf, type PostableAlert, toPostableAlerts } from './postable.ts'
 type SendFailure = Extract<SendOutcome, { ok: false }>
 
 const RETRY_ADVICE_PRIORITY: readonly SendFailure['advice'][] = ['later', 'plain', 'anew', 'never']
-/** How long to wait for the other healthy servers after one server has accepted the alerts. */
+/**
+ * After one server has accepted the alerts, this is how long to wait for the remaining healthy servers to accept them
+ * too.
+ */
 const OTHER_SERVERS_WAIT_MS = 250
 
 /**
@@ -208,7 +211,8 @@ class AlertmanagerServer implements StatefulServer {
     this.#pendingCount += 1
     const sent = this.#lastRequest
       .then(() => catchMissingSecret(() => this.#post(request, AbortSignal.any([signal, this.#closing]))))
-      // An internal error becomes an outcome, because the caller may no longer be awaiting this request.
+      // An unexpected exception is converted to a failed result, because the caller may no longer be awaiting this
+      // request and would not catch it.
       .catch((error) =>
         sendFailure('agent-failed', 'later', `the integration failed: ${error?.name}`, { mayHaveArrived: true }),
       )

@@ -28,7 +28,9 @@ export type PostOptions = {
   readonly nowMs: number
   /** How long a firing alert stays active if it is not pushed again. */
   readonly firingForMs: number
-  /** Whether to send a minimal form that cannot be rejected, with no URL and a single annotation. */
+  /**
+   * Whether to send a minimal alert that Alertmanager cannot reject. Such an alert has no URL and a single annotation.
+   */
   readonly plain: boolean
 }
 

@@ -53,8 +53,8 @@ export type DiscordSettings = SettingsOf<typeof schema>
 export const discordDriver = {
   type: 'discord',
   schema,
-  // Discord's headers reported a limit of 5 requests in 2 s per webhook. The headers are honoured regardless of this
-  // rate.
+  // Discord's response headers were observed to allow 5 requests in 2 s per webhook. The client also obeys those
+  // headers, independently of the rate that is set here.
   rate: { burst: 5, refillMs: 1000 },
   schemes: ['discord'],
   fromUrl,

@@ -179,7 +179,10 @@ class SmtpSession {
     await this.#runStep((done) => connection.login({ user: login.user, pass: login.pass }, (error) => done(error)))
   }
 
-  /** Sends the mail. `begun` is called after the server accepts the envelope, when the whole body is written. */
+  /**
+   * Sends the mail. The callback `begun` runs once the server has accepted the envelope and the whole body is being
+   * written.
+   */
   async send({ from, to }: SmtpSettings, message: Buffer, begun: () => void): Promise<SmtpSuccess> {
     const body = Readable.from(bodyWithCallback(message, begun), { objectMode: false })
     const envelope = { from, to: [...to], size: message.length }
@@ -196,7 +199,10 @@ class SmtpSession {
     this.#connection.close()
   }
 
-  /** Closes the connection immediately unless QUIT was sent. The TCP socket is left to the TLS socket that owns it. */
+  /**
+   * Closes the connection immediately unless QUIT was sent. With TLS, only the TLS socket is destroyed, because it owns
+   * the underlying TCP socket.
+   */
   close(): void {
     if (this.#hasQuit) return
     const socket = this.#connection._socket

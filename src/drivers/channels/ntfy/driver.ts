@@ -50,7 +50,10 @@ const URL_PARAMETER_ALIASES = {
   firebase: 'firebase',
   email: 'email',
 }
-/** `delay` is rejected rather than ignored, because an alert must not be delayed on purpose. */
+/**
+ * The ntfy options that are accepted in a short URL but have no effect. `delay` is not among them and causes an error,
+ * because an alert must not be delayed on purpose.
+ */
 const IGNORED_URL_PARAMETERS = [
   'title',
   'tags',

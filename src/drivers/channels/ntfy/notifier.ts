@@ -72,14 +72,17 @@ export class NtfyNotifier implements Notifier {
         return answer.ok ? toPostResult(answer, access, plain) : noResponseFailure(answer)
       })
       if (outcome.ok && edit !== undefined) await this.#clearNotification(edit, access, signal)
-      // For alerts, the message reference is kept only if the notification can be cleared later. For other messages, it
-      // is needed to verify delivery.
+      // The reference to a sent alert is returned only if it can be used to clear the notification later. Other kinds
+      // of message always return their reference, because it is needed to verify delivery.
       const isRemembered = !outcome.ok || message.kind !== 'alerts' || outcome.ref?.split(' ').length === 3
       return isRemembered ? outcome : { ok: true }
     })
   }
 
-  /** Clears an outdated notification on a best-effort basis. A stale one is harmless and must not delay a message. */
+  /**
+   * Tries to remove an outdated notification from phones. Failures are ignored, because an outdated notification is
+   * harmless and removing it must not delay new messages.
+   */
   async #clearNotification(ref: string, access: TopicCredentials, signal: AbortSignal): Promise<void> {
     const [, , sequence] = ref.split(' ')
     const nowMs = performance.now()
@@ -111,7 +114,8 @@ export class NtfyNotifier implements Notifier {
     try {
       const access = this.#credentials()
       const { topic, secrets } = access
-      // `since` is a time, because a message ID would return only the later messages.
+      // The `since` parameter is given as a time. Given a message ID, ntfy would return only the messages after that
+      // one.
       const answer = await this.#call(`/${topic}/json?poll=1&since=${time}&id=${id}`, access, signal)
       if (!answer.ok) return { ok: false, sentence: answer.sentence }
       if (answer.status !== 200)

@@ -24,8 +24,8 @@ export type Post = { readonly text: string; readonly mrkdwn: false; readonly blo
 export type LayoutOptions = { readonly message: Message; readonly plain: boolean; readonly mention: readonly string[] }
 
 /**
- * Splits the alerts from index `from` onward into posts. The more alerts there are, the more each is truncated, but
- * none is omitted. Resuming at a later post yields the same grouping.
+ * Splits the alerts from index `from` onward into posts. Alerts are shortened more if there are many, but none is
+ * omitted. A retry that starts at a later post groups the remaining alerts in the same way.
  */
 export function partsFrom(from: number, layout: LayoutOptions): Iterable<MessagePart<Post>> {
   return layout.plain ? plainTextPosts(from, layout) : blockPosts(from, layout)

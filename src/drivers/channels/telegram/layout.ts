@@ -15,8 +15,8 @@ const MAX_HEADLINE_LENGTH = 300
 export type Post = { readonly text: string; readonly parse_mode?: 'HTML' }
 
 /**
- * Splits the alerts from index `from` onward into posts. The more alerts there are, the more each is truncated, but
- * none is omitted. Resuming at a later post yields the same grouping.
+ * Splits the alerts from index `from` onward into posts. Alerts are shortened more if there are many, but none is
+ * omitted. A retry that starts at a later post groups the remaining alerts in the same way.
  */
 export function* partsFrom(from: number, message: Message, plain: boolean): Generator<MessagePart<Post>> {
   const form = plain ? PLAIN_FORMAT : HTML_FORMAT

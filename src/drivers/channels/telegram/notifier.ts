@@ -87,8 +87,8 @@ export class TelegramNotifier implements Notifier {
       const id = old[index]
       if (id === undefined) return this.#client.post(chat, body, signal)
       const edited = await this.#client.edit(chat, id, body, signal)
-      // If the chat has blocked the bot, the message is not sent again. That would fail too, and the other chats would
-      // get a duplicate.
+      // If the edit failed because the chat has blocked the bot, no new message is sent in its place. A new message
+      // would be blocked too, and the other chats would get a duplicate.
       return !edited.ok && edited.advice === 'never' ? edited : resendIfEditRejected(edited, plain)
     }
     const way = { withinMs: this.#settings.timeout, signal, now: this.#now }

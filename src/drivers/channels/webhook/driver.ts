@@ -60,7 +60,10 @@ export type Method = (typeof METHODS)[number]
 
 /** The body format that a short URL specifies. */
 export type BodyFormat = {
-  /** Whether to send only these fields, as shoutrrr does with `template=json`. */
+  /**
+   * Whether to omit the standard payload and send only the title, the message and the extra fields, as shoutrrr does
+   * with `template=json`.
+   */
   readonly only: boolean
   readonly titleKey?: string | undefined
   readonly messageKey?: string | undefined

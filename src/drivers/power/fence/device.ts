@@ -212,8 +212,9 @@ export class FenceDevice implements PowerDevice {
 }
 
 /**
- * Reports whether a numbered outlet is missing from the list. `fence_apc_snmp` reports any value other than "on" as
- * OFF, including the "no such instance" of SNMP v2c and v3.
+ * Reports whether an outlet number is missing from the device's list of outlets. This check is needed because
+ * `fence_apc_snmp` reports an outlet that does not exist as OFF: it treats every value other than "on" that way,
+ * including the "no such instance" response of SNMP v2c and v3.
  */
 function isUnlistedOutletNumber(outlet: string, listed: readonly OutletReading[]): boolean {
   const isNumber = (text: string) => /^\d+$/.test(text)

@@ -108,7 +108,8 @@ class HomeAssistantProtocol implements DeviceProtocol {
     const doubt = this.#unconfirmedCommand
     if (doubt === undefined) return
     if (isNewValue && shown.state === (watts >= MIN_LOAD_WATTS ? 'on' : 'off')) doubt.reports += 1
-    // Without a sensor, reloading the integration is the only way for an operator to confirm the state.
+    // If there is no power sensor, an operator can confirm the state only by reloading the integration in Home
+    // Assistant, which changes `last_changed`.
     const isReloaded = this.#lastWatts === undefined && shown.last_changed !== doubt.shown.last_changed
     if (hasSwitched || isReloaded || doubt.reports >= READINGS_NEEDED_TO_CONFIRM) this.#unconfirmedCommand = undefined
   }

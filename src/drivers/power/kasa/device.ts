@@ -254,10 +254,10 @@ export class KasaDevice implements PowerDevice {
   }
 
   /**
-   * Sends a switch command. A command to a plug contains no ID, so the device is identified before each attempt.
-   * Otherwise a strip that took over the address would switch all its outlets. Retries to a plug start with a
-   * handshake, for firmware that drops the session after each request. A strip's child ID may come from an earlier
-   * reading (`seen`), because any other device would reject it.
+   * Sends a switch command. A command for a single plug contains no ID, so a power strip that had taken over the plug's
+   * address would switch all its outlets. The device is therefore identified before each attempt. Each retry to a plug
+   * starts with a new handshake, because some firmware drops the session after every request. A command for a strip may
+   * reuse the outlet ID from an earlier reading (`seen`), because any other device would reject that ID.
    */
   async #switch(
     outlet: string,

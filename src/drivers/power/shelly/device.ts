@@ -19,8 +19,8 @@ import { type ResolvedSettings, ShellyClient } from './client.ts'
 import { GEN_1, GEN_2, type Relay, type RelaySettings, type ShellyConfig } from './generations.ts'
 
 /**
- * The maximum age of a relay state that may be sent back to the device. An older one could undo a change that someone
- * has made since.
+ * How long a relay state that was read from the device may still be written back to it. Writing an older state could
+ * undo a change that someone has made in the meantime.
  */
 const MAX_STATE_AGE_MS = 2000
 

@@ -53,8 +53,8 @@ const gen1StatusSchema = z
   .transform(({ relays, meters, overtemperature: isHot }) =>
     relays.map(({ ison, has_timer, overpower, overtemperature }, index): Relay => {
       const meter = meters.length === relays.length ? meters[index] : undefined
-      // A model without a meter reports a constant and no energy total. Treating its 0 W as a reading would block
-      // recovery.
+      // A model without a power meter reports a constant power value and no energy total. If its 0 W were treated as a
+      // real measurement, the watchdog would not recover the host.
       const measures = meter?.total !== undefined && meter.is_valid !== false
       const errors = [...(isHot || overtemperature ? ['overtemp'] : []), ...(overpower ? ['overpower'] : [])]
       return { outlet: String(index), on: ison, hasTimer: has_timer, errors, watts: measures ? meter.power : undefined }

@@ -101,7 +101,10 @@ class TasmotaProtocol implements DeviceProtocol {
     return sent.ok ? SUCCESS_OUTCOME : sent
   }
 
-  /** Checks that the firmware has a timer by clearing it. The timer itself is set by the OFF command. */
+  /**
+   * Checks that the firmware supports a power-on timer by sending the command that clears the timer. The timer is
+   * started later, as part of the power-off command.
+   */
   async arm(outlet: string, seconds: number, call: DeviceCall): Promise<DeviceOutcome<void>> {
     if (seconds * 1000 >= 2 ** 31) return failed('not-supported', 'its timer cannot run that long')
     return this.disarm(outlet, call)

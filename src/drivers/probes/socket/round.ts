@@ -66,7 +66,8 @@ export async function probeAllTargets<Settings extends { readonly timeout: numbe
     const asked = targets.length - left - before
     before += asked
     const paceMs = asked === 0 ? Number.POSITIVE_INFINITY : (left / asked) * lookEveryMs
-    // Concurrency is raised if the remaining targets would not leave one full timeout for hosts that hang.
+    // At the current pace, less than one full timeout may be left when the last target is started. In that case, more
+    // workers are added.
     if (left > 0 && paceMs > leftMs - longestMs)
       widenTo(workers.length + requiredConcurrency(left, longestMs, leftMs, 0))
   }

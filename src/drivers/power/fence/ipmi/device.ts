@@ -99,7 +99,8 @@ class IpmiProtocol implements DeviceProtocol {
       cipher: this.#ipmitool.cipher,
       privlvl: privilege,
       ipmitool_path: ipmitool,
-      // The agent need not wait, because the state is read back anyway.
+      // The fence agent does not need to wait after switching, because the driver reads the power state back
+      // afterwards.
       power_wait: 0,
     }
     return new FenceDevice('bmc', { agent, options, plugOption: 'plug', timeout })

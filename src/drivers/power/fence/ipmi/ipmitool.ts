@@ -19,7 +19,8 @@ const KNOWN_ERRORS: readonly (readonly [RegExp, DeviceErrorCode, string])[] = [
   [/RAKP 2 HMAC is invalid/, 'credentials-refused', 'it refuses the password'],
   [/unauthorized name/, 'credentials-refused', 'it does not know the username'],
   [/insufficient resources/, 'refused', 'it has no free session'],
-  // No user is named when a session is opened, so "invalid role" at that step refers to the cipher suite.
+  // The request that opens a session contains no user name. An "invalid role" error at that step is therefore caused by
+  // the cipher suite, not by the user's privileges.
   [
     /Error in open session response|invalid \w+ algorithm|no matching cipher suite|is not what we requested/,
     'protocol-unsupported',

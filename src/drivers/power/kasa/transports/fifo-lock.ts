@@ -1,4 +1,7 @@
-/** This is enough for all callers of one strip. A longer queue means that calls are piling up on a dead device. */
+/**
+ * The maximum number of callers that may wait for the lock, which is enough for normal use of one power strip. A longer
+ * queue means that calls are piling up because the device does not respond.
+ */
 const MAX_WAITING = 64
 
 /** A mutex that serves callers in order of arrival. */

@@ -10,7 +10,10 @@ import {
   socketFailure,
 } from './exchange.ts'
 
-/** Real devices send far smaller responses, so a larger one comes from something else. */
+/**
+ * The size limit for a response. Kasa devices send far less, so a larger response must come from another kind of
+ * server.
+ */
 const MAX_REPLY_BYTES = 256 * 1024
 
 export type Endpoint = { readonly address: string; readonly port: number; readonly timeoutMs: number }
@@ -87,7 +90,7 @@ export function post(
 
 function timeoutFailure(endpoint: Endpoint, path: string, connected: boolean): Failure {
   const limit = durationText(endpoint.timeoutMs)
-  // The session token is removed from the path.
+  // The path is shown without the session token, which is secret.
   const what = connected ? `no complete response to ${path.replace(/\?.*|\/stok=[^/]*/, '')}` : 'no connection'
   return { cause: 'timeout', what: `${what} on port ${endpoint.port} within ${limit}` }
 }
