@@ -6,7 +6,9 @@ import type { ProbeDeps } from './deps.ts'
 const schema = z.strictObject({
   timeout: duration(200)
     .prefault('3s')
-    .describe('How long to wait for a reply, across all attempts. The longest value applies to all ICMP targets.'),
+    .describe(
+      'How long to wait for a reply, across all attempts. If ICMP targets have different timeouts, the longest one applies to all of them.',
+    ),
   retries: z
     .int()
     .min(1)

@@ -30,7 +30,7 @@ const publicSettings = {
     .optional()
     .describe('The user name for basic authentication.'),
   tls: tlsSchema().optional(),
-  timeout: duration(100, 60_000).default(10_000).describe('The timeout for each server.'),
+  timeout: duration(100, 60_000).default(10_000).describe('The timeout for a request to one Alertmanager server.'),
   firingFor: duration(2 * MINUTE_MS, 168 * HOUR_MS)
     .default(5 * MINUTE_MS)
     .describe(
@@ -46,7 +46,9 @@ export const schema = z
   .strictObject({
     ...publicSettings,
     password: secret().optional().describe('The password for `user`, given as a secret.'),
-    token: secret('token').optional().describe('Sent as `Authorization: Bearer TOKEN`, instead of user and password.'),
+    token: secret('token')
+      .optional()
+      .describe('A token that is sent as `Authorization: Bearer TOKEN`, instead of user and password.'),
   })
   .superRefine(({ user, password, token }, context) => {
     if ((user === undefined) !== (password === undefined)) {

@@ -45,7 +45,7 @@ const publicSettings = {
     .describe(
       'How the connection is encrypted: `starttls` (the server must offer it), `tls` (implicit TLS) or `none`. ' +
         'On port 465 `starttls` means `tls`, too. ' +
-        'A password is never sent over `none`.',
+        'A password is never sent over an unencrypted connection.',
     ),
   user: z
     .string()

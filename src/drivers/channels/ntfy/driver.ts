@@ -17,7 +17,9 @@ export const schema = z
         z.string().regex(TOPIC_PATTERN, 'a topic has 1 to 64 letters, digits, dashes and underscores'),
         secret('token'),
       ])
-      .describe('The topic. On a public server, anyone who knows it can read the messages, so give it as a secret.'),
+      .describe(
+        'The ntfy topic to publish to. On a public server, anyone who knows the topic can read the messages, so give it as a secret.',
+      ),
     token: secret('token').optional().describe('An access token, if the server requires one.'),
     username: z.string().min(1).optional().describe('A user name to use with `password` instead of a token.'),
     password: secret().optional().describe('Password of the user.'),

@@ -22,7 +22,7 @@ export const schema = z
       .describe(
         'The URL to which each message is posted as JSON. If the URL contains a token or password, give it as a secret.',
       ),
-    token: secret('token').optional().describe('Sent as `Authorization: Bearer TOKEN`.'),
+    token: secret('token').optional().describe('A token that is sent as `Authorization: Bearer TOKEN`.'),
     headers: z
       .record(
         z

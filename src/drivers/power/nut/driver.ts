@@ -30,12 +30,12 @@ const schema = z.strictObject({
     .boolean()
     .default(false)
     .describe(
-      'Use `outlet.N.load.on.delay` as the device’s built-in power-on timer. Enable this only if the model takes the delay in seconds and cancels the timer on -1.',
+      'Use `outlet.N.load.on.delay` as the device’s built-in power-on timer. Enable this only if the model takes the delay in seconds and cancels the timer when the delay is -1.',
     ),
   tls: tlsSchema().optional(),
   timeout,
   verifyWithin: verifyWithin.describe(
-    "How long upsd may take to report a new state or a lost device. Make it longer than the `pollfreq` of NUT's driver.",
+    "How long upsd may take to report a new state of an outlet, or that the device has stopped responding. Set this higher than the `pollfreq` of NUT's driver.",
   ),
 })
 

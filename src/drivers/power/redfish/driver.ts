@@ -6,7 +6,7 @@ import { slowestCommandMs, timingSettings } from '../timing.ts'
 
 const schema = z
   .strictObject({
-    address: networkAddress().describe('Host name or IP address of the BMC, not of the host.'),
+    address: networkAddress().describe('Host name or IP address of the BMC, not of the server that it manages.'),
     port: port()
       .optional()
       .describe('The TCP port of the BMC’s web interface. The default is 443, or 80 without https.'),

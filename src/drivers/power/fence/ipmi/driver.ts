@@ -7,7 +7,7 @@ import { slowestCommandMs, timingSettings } from '../../timing.ts'
 const programPathSchema = () => z.string().regex(/^\/[^\s'"\\\0]+$/, 'a full path without spaces or quotes is expected')
 
 const schema = z.strictObject({
-  address: networkAddress().describe('Host name or IP address of the BMC, not of the host.'),
+  address: networkAddress().describe('Host name or IP address of the BMC, not of the server that it manages.'),
   port: port().default(623).describe('UDP port of IPMI over LAN.'),
   username: z
     .string()
