@@ -82,9 +82,9 @@ function toProbeTarget(of: string, address: string, probe: ProbeConfiguration): 
 const markAsFallbackReference = (reference: ReferencePolicy): ReferencePolicy => ({ ...reference, standsIn: true })
 
 /**
- * Adds the default gateway as an ICMP reference target if none is configured. Otherwise, with only one host running,
- * the watchdog could not distinguish a fault in its own network from a dead host. A gateway that ignores ICMP can only
- * block a recovery, never cause one.
+ * Adds the default gateway as a reference target (an address that is pinged to verify the watchdog's own network) if
+ * none is configured. Without one, a watchdog that monitors only one running host could not distinguish a fault in its
+ * own network from a dead host. If the gateway ignores pings, that can prevent a power cycle but never cause one.
  */
 export function withGatewayReference(configuration: Configuration, gateway = defaultGateway()): Configuration {
   const icmp = defaultGatewayProbe(configuration, gateway)

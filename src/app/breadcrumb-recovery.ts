@@ -46,7 +46,10 @@ type PendingBreadcrumb = {
 export class BreadcrumbRecovery {
   readonly #parts: BreadcrumbRecoveryParts
   readonly #closing = new AbortController()
-  /** The breadcrumb files that are still to be processed. The next one is at the end of the list. */
+  /**
+   * The breadcrumb files (records of outlets left off) that are still to be processed, with the next one at the end of
+   * the list.
+   */
   #pendingBreadcrumbs: PendingBreadcrumb[] = []
   /** The number of pending breadcrumbs per device, or undefined until all breadcrumbs have been read. */
   #pendingCountByDevice: Map<string, number> | undefined = new Map()
@@ -58,7 +61,8 @@ export class BreadcrumbRecovery {
   }
 
   /**
-   * Returns the breadcrumbs to process during startup. If there are too many, it returns none and `run` processes them.
+   * Returns the breadcrumbs (records of outlets left off) to process during startup. If there are too many, it returns
+   * none, and `run` processes them later.
    */
   begin(): StartupBreadcrumbs {
     const { breadcrumbs } = this.#parts

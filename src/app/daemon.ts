@@ -196,12 +196,13 @@ export class RunningDaemon implements Daemon {
   }
 
   start(storeLost: string | undefined): void {
-    // With several instances, local breadcrumb files are not acted on until the shared state in etcd has been checked.
+    // If several instances run, the local records of outlets left off are ignored until the shared state in etcd has
+    // been checked.
     const { breadcrumbs, unreadBreadcrumbs } =
       this.pair === undefined ? this.#breadcrumbRecovery.begin() : { breadcrumbs: [] }
     this.#engine.start(breadcrumbs, storeLost, unreadBreadcrumbs)
-    // Starting the engine creates a power operation for each outlet that was left off. Waking the engine sends their
-    // first commands before anything else runs.
+    // Starting the engine creates a power operation for each outlet that was left off. This input makes the engine send
+    // the first command of each operation before anything else runs.
     this.#engine.feed({ kind: 'wake' })
     // Reloading and stopping both wait on this promise, so neither can run before the services have started.
     this.#currentReload = this.#startServices(storeLost)
@@ -217,7 +218,10 @@ export class RunningDaemon implements Daemon {
     this.#backgroundLoops = Promise.all([this.#backgroundLoops, this.#probeRounds.run(), this.#deviceChecks.run()])
   }
 
-  /** Resolves when all components are loaded. Power is restored to outlets without waiting for it. */
+  /**
+   * A promise that resolves when all components are loaded. Outlets that were left off are turned on without waiting
+   * for this promise.
+   */
   get loaded(): Promise<void> {
     return this.#servicesLoaded.promise
   }

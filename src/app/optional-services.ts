@@ -162,8 +162,8 @@ export class OptionalServices {
   }
 
   /**
-   * Creates the update service. It is needed even if `updates` was removed from the configuration during a run, so that
-   * the run can be aborted.
+   * Creates the rolling update service. If `updates` was removed from the configuration during an update, the service
+   * is still needed so that the update can be aborted.
    */
   async #createUpdates({ updates }: Configuration): Promise<UpdateLoop | undefined> {
     if (updates === undefined && activeUpdateRun(this.#parts.state()) === undefined) return undefined

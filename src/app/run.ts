@@ -59,8 +59,8 @@ export async function runDaemon(options: RunOptions): Promise<ExitReason> {
   const forgive = exitOnInternalError(log)
   const ending = Promise.withResolvers<ExitReason>()
   const hurry = new AbortController()
-  // These handlers stay installed until the exit. Otherwise a signal during startup would leave outlets off, and a
-  // signal just before the exit would hide the exit code.
+  // The signal handlers stay installed from startup until the process exits. Without them, a signal during startup
+  // would kill the process while outlets are still off, and a signal just before the exit would replace the exit code.
   onStopSignals(
     (signal) => {
       log.info(

@@ -102,8 +102,9 @@ function hasNothingToDo({ hosts, alerting }: Configuration): boolean {
 const UNUSABLE_DIRECTORY_CODES: readonly StoreFailure['code'][] = ['permission', 'read-only', 'not-a-directory']
 
 /**
- * Explains why the state directory is unusable. If it contains no state, the setting is wrong and a retry cannot help.
- * Otherwise the disk is at fault and the supervisor should retry.
+ * Explains why the state directory is unusable. If the directory contains no state, the configured path is assumed to
+ * be wrong, so a retry cannot help. Otherwise the disk is assumed to be at fault, and the supervisor should restart the
+ * daemon.
  */
 function stateDirectoryFailure({ code, sentence }: StoreFailure, configuration: Configuration): StartupFailure {
   const { stateDirectory } = configuration
@@ -143,7 +144,8 @@ type StoreOpenReport = {
 
 /**
  * Describes any loss of stored state, so that an operator can review it. Unreadable rows may have held power cycle
- * counts or pinned device identities. Breadcrumb files without a database mean that running power operations were lost.
+ * counts or pinned device identities. If there are breadcrumb files (records of outlets left off) but no database, the
+ * power operations that were in progress have been lost.
  */
 function describeStateLoss(
   found: StoreOpenReport,
@@ -161,8 +163,8 @@ function describeStateLoss(
 }
 
 /**
- * Reports whether the daemon must run without its store, which is the case if the disk is full or failing, or if
- * breadcrumbs show that outlets are still off.
+ * Reports whether the daemon must start even though its database cannot be opened. This is the case if the disk is full
+ * or failing, or if an earlier process left outlets off.
  */
 function mustRunWithoutStore(failure: StoreFailure, breadcrumbs: BreadcrumbFolder): boolean {
   if (failure.code === 'full' || failure.code === 'io') return true
@@ -207,8 +209,8 @@ async function rebuildComponents(
   clock: Clock,
 ): Promise<ReloadedComponents> {
   if (!loaded.ok) return loaded
-  // The HTTP listener keeps its original settings until a restart, so the audit must check those. Access rules change
-  // immediately.
+  // The HTTP listener keeps its original address, port and TLS settings until a restart, so the audit checks those
+  // instead of the reloaded ones. Access rules take effect immediately.
   const { listen, port, tls } = running.http
   const configuration = {
     ...loaded.configuration,

@@ -55,7 +55,8 @@ export class PacedClock implements Clock {
     return {
       wallMs: this.#origin.wallMs + Math.floor(passedMs),
       bootId: real.bootId,
-      // The time is scaled from the machine's boot, so that it stays continuous when the lab restarts.
+      // The accelerated time is derived from the time since the machine booted, so that it stays continuous when the
+      // lab restarts.
       monoMs: Math.floor(real.monoMs * this.pace),
     }
   }

@@ -10,8 +10,8 @@ type AccessParts = Pick<LoginServiceOptions, 'clock' | 'log'> & {
 }
 
 /**
- * The wait for the database lock is long enough for a `users` command to commit, but short enough not to delay a probe
- * round.
+ * The timeout for the database lock. It is long enough for a `users` command to commit, but too short to delay a round
+ * of host probes.
  */
 const STORE_WAIT_MS = 50
 

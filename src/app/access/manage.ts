@@ -77,8 +77,9 @@ function checkPassword(password: string) {
 }
 
 /**
- * Runs `use` on the account store. When run as root, it first switches to the owner of the directory. That way the
- * service can open any new files, and cannot use a symlink to make root write elsewhere.
+ * Runs `use` on the account store. If the process runs as root, it first switches to the user that owns the directory.
+ * This lets the service open any new files, and prevents the service user from redirecting root's writes with a
+ * symlink.
  */
 function withAccounts<Value>(directory: string, use: (store: AccountFile) => StoreResult<Value>): StoreResult<Value> {
   const store = new AccountFile(directory, STORE_WAIT_MS)

@@ -132,7 +132,10 @@ export class AlertService {
     return this.#webhookAuth
   }
 
-  /** Handles the alerts that the core raised. If they could not be committed to the inbox, they are sent directly. */
+  /**
+   * Handles the alerts that the core state machine raised. If they could not be saved to the database, they are sent
+   * directly.
+   */
   take(incoming: readonly InboxItem[], committed: boolean): void {
     if (committed) this.path.wake()
     else this.path.notifyDirectly(incoming)
@@ -167,8 +170,8 @@ export class AlertService {
   }
 
   /**
-   * Tracks which channels have undeliverable notifications. This includes those from before a restart, which are not
-   * reported again.
+   * Resolves the alert about undeliverable notifications for each channel that no longer has any. Notifications left
+   * over from before a restart are tracked too, but do not raise the alert again.
    */
   #checkDeadLetters(): void {
     for (const { channel, dead } of this.path.status().channels) {

@@ -24,7 +24,9 @@ const MAX_PROBLEMS = 8
 const MAX_PROBLEM_CHARACTERS = 400
 
 const CHILD_SCRIPT = fileURLToPath(new URL('./reading.ts', import.meta.url))
-/** The child process is short-lived, so it gets a large young generation to avoid frequent garbage collections. */
+/**
+ * The child process is short-lived, so V8 is given a large young-generation heap to avoid frequent garbage collections.
+ */
 const NODE_FLAGS = [
   '--disable-warning=ExperimentalWarning',
   `--max-old-space-size=${MAX_HEAP_MIB}`,

@@ -11,8 +11,8 @@ type ImageServiceParts = {
   readonly clock: Clock
   readonly store: Pick<AlertStore, 'transact'>
   /**
-   * With several instances, only the leader checks images. A follower would mark findings as reported without sending
-   * them.
+   * The leadership check. If several instances run, only the leader checks images, because a follower would mark
+   * findings as reported without sending them.
    */
   readonly gate?: LeaderGate
   readonly feed: (input: Input) => void
@@ -70,8 +70,8 @@ export class ImageService {
     const { news, memory } = unreportedImageNotices(report, this.#lastCheck?.memory ?? EMPTY_IMAGE_CHECK_HISTORY)
     for (const each of news) {
       feed({ kind: 'noted', ...each })
-      // The delay gives each notification a distinct timestamp, which is all that distinguishes those with the same
-      // name.
+      // The delay gives each notification its own timestamp, because notifications with the same name are distinguished
+      // only by their timestamps.
       await clock.sleep(5)
     }
     // The result is stored last, so that a crash causes a duplicate notification rather than a lost one.

@@ -128,8 +128,8 @@ function proxmoxSection(lab: Lab, tokenFile: string): string[] {
 }
 
 /**
- * Returns the `updates` section. Two guests have local disks, which have to be copied. A node boots in under two
- * minutes, so a reboot that takes five counts as hung.
+ * Returns the `updates` section of the lab's configuration. It allows copying local disks, because two guests have
+ * them. The reboot deadline is five minutes, because a simulated node boots in under two.
  */
 function updatesSection(lab: Lab): string[] {
   return lab.world.clusters.length === 0

@@ -64,8 +64,8 @@ export async function runLab(options: LabRunOptions): Promise<LabRunResult> {
   )
   let remove = () => {}
   try {
-    // Load these modules first. Otherwise the watchdog would load them while the lab's clock is running, and would
-    // mistake the pause for a system suspend.
+    // These modules are imported first. Otherwise the watchdog would import them while the lab's accelerated clock is
+    // running, and would mistake the delay for a system suspend.
     await Promise.all([
       import('../proxmox/cluster-service.ts'),
       import('../ups/ups-service.ts'),

@@ -67,7 +67,7 @@ export class PairService {
     this.#instanceInfo = this.#instanceInfoOf(configuration)
   }
 
-  /** Reports whether this instance sends reminders for an incident that it raised. */
+  /** Reports whether this watchdog instance is responsible for sending reminders about an incident that it raised. */
   reminds(incident: Incident): boolean {
     return roundOf(this.#parts.state()).pair?.role !== 'follower' || !isIncidentOwnedByLeader(incident)
   }

@@ -97,8 +97,8 @@ export class ClusterService {
   }
 
   /**
-   * Reports all observations again after a leadership change, because the core discarded those made in the previous
-   * role.
+   * Reports all cluster observations again after a leadership change, because the core state machine discarded the ones
+   * that this instance made in its previous role.
    */
   roleChanged(): void {
     this.#guests.roleChanged()

@@ -41,8 +41,8 @@ export class HostNodeMatcher {
   }
 
   /**
-   * Returns the configured host that corresponds to a node. An unknown node is matched by name, because the power
-   * failure plan then passes a host name instead of a node name.
+   * Returns the configured host that corresponds to a node. If the cluster has not reported that node, `node` is
+   * treated as a host name, because the power failure plan passes host names in that case.
    */
   hostOf(cluster: string, node: string, views: ClusterViews | undefined): string | undefined {
     const ips = new Map<string, string | undefined>()

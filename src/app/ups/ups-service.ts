@@ -102,8 +102,8 @@ export class UpsService {
   }
 
   /**
-   * Holds a NUT login for each host until it is confirmed off, because the NUT primary waits for all logins to end
-   * before it cuts the power.
+   * Stays logged in to the NUT server on behalf of each host until that host is confirmed to be off, because the
+   * primary upsmon waits for all clients to log out before it cuts the power.
    */
   #syncLogins(): void {
     const { state } = this.#parts
@@ -141,7 +141,8 @@ export class UpsService {
   /** Sends the current state of the cluster to the core. */
   async #reportCluster(watch: ClusterWatch, signal: AbortSignal): Promise<void> {
     const { clock, feed, hostOf } = this.#parts
-    // Until the first response arrives, the core keeps the state that it already has.
+    // Nothing is reported until a node has responded, so that the core state machine keeps its previous data about the
+    // cluster.
     if (Object.keys(watch.views().views).length === 0) return
     const permissions = await this.#permissionsOf(watch, signal)
     if (signal.aborted) return
@@ -194,9 +195,9 @@ export class UpsService {
 }
 
 /**
- * Returns the sections to poll during a power failure. The plan must see a `noout` flag that an operator has just set,
- * or it would treat the flag as its own and clear it later. Ceph is skipped once the plan has shut a node down,
- * because it may then respond slowly.
+ * Returns the kinds of cluster data to poll during a power failure. Ceph is included so that the shutdown plan sees a
+ * `noout` flag that an operator has just set. Otherwise the plan would assume that it had set the flag itself, and
+ * would clear it later. Once the plan has shut a node down, Ceph is skipped because it may respond slowly.
  */
 function sectionsToPollInOutage(state: State, cluster: string): readonly Section[] {
   const site = state.powerSites[cluster]

@@ -49,7 +49,10 @@ export type FindingCode = (typeof FINDING_CODES)[number]
 
 export type AlertmanagerFinding = {
   readonly code: FindingCode
-  /** An `error` means that alerts are lost or the file is rejected. A `warning` means that this may happen. */
+  /**
+   * The severity of the finding. `error` means that alerts are lost or that Alertmanager rejects the file, and
+   * `warning` means that one of these may happen.
+   */
   readonly severity: FindingSeverity
   readonly path: Path
   /** Whether the finding points to the key or to its value. */

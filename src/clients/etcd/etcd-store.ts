@@ -49,7 +49,7 @@ export class EtcdStore implements SharedStore {
   async read(folders: readonly string[]): Promise<SharedStoreResult<{ entries: EtcdEntries }>> {
     const name = folders.join()
     const known = this.#cache.get(name)
-    // The range ends at "0", the character after "/" in ASCII.
+    // To cover all keys under a prefix that ends in "/", the range ends at "0", which is the next ASCII character.
     const ranges = folders.map((folder) => ({
       key: this.#encodeKey(folder),
       range_end: this.#encodeKey(`${folder.slice(0, -1)}0`),

@@ -86,7 +86,8 @@ export class EtcdGateway {
       post(new URL(`/v3/${path}`, endpoint), made.agent, JSON.stringify(body), this.#settings.timeoutMs, token)
     const first = await send()
     const answer = !first.ok && first.code === 'stale-connection' && !this.#isClosed ? await send() : first
-    // Dropping the agent makes the next request reread the TLS files, so that a renewed certificate needs no restart.
+    // Discarding the HTTP agent makes the next request read the TLS files again, so that a renewed certificate takes
+    // effect without a restart.
     if (
       !answer.ok &&
       (answer.code === 'tls' || answer.code === 'unreachable') &&

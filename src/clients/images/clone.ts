@@ -18,7 +18,7 @@ export async function clone({ url, branch, login }: Repository, folder: string, 
       GIT_CONFIG_COUNT: login === undefined ? '0' : '2',
       GIT_CONFIG_KEY_0: 'http.extraHeader',
       GIT_CONFIG_VALUE_0: `Authorization: Basic ${Buffer.from(login ?? '').toString('base64')}`,
-      // Redirects are disabled because git would send the header to the redirect target too.
+      // Redirects are disabled because git would also send the Authorization header to the redirect target.
       GIT_CONFIG_KEY_1: 'http.followRedirects',
       GIT_CONFIG_VALUE_1: 'false',
     },

@@ -86,7 +86,7 @@ const compare = (a: readonly number[], b: readonly number[]) =>
 
 export type TagUpdates = {
   readonly newerTag?: string
-  /** The newest tags of the same minor and major version, if `newerTag` is not one of them. */
+  /** The newest tags within the current minor version and within the current major version, excluding `newerTag`. */
   readonly closerTags?: readonly string[]
   /** A tag with a higher version that may or may not be an update. It is set only if there is no `newerTag`. */
   readonly unclearTag?: string

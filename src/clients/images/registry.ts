@@ -40,7 +40,10 @@ const DEFAULT_RATE_LIMIT_PAUSE_MS = 3_600_000
 type RegistryResponse = HttpResponse | Failure
 type RegistryRequest = { readonly method: 'GET' | 'HEAD'; readonly url: URL; readonly repository: string }
 
-/** A client for one registry during one check. Calls must not overlap. A failure means "unknown", never "missing". */
+/**
+ * A client for one registry during one image check. Calls must not overlap. A failed call means that the state of the
+ * image is unknown, never that the image is missing.
+ */
 export class Registry {
   readonly #registrySettings: RegistryAccess
   readonly #authorizations = new Map<string, string>()
@@ -161,7 +164,8 @@ export class Registry {
     realm.searchParams.set('scope', field('scope') ?? `repository:${repository}:pull`)
     const answer = await this.#call('GET', realm, basic)
     if (!answer.ok) return answer
-    // Trying a wrong password for each image would lock the account.
+    // After a rejected login, no more requests are sent, because retrying a wrong password for each image would lock
+    // the account.
     if (answer.status === 401 && basic !== undefined) this.#fatalFailure = this.#httpFailure(answer)
     if (answer.status !== 200) return this.#httpFailure(answer)
     const body = parseJsonObject(answer.text)

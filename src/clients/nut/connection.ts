@@ -176,8 +176,8 @@ export class NutConnection {
     this.#closeReason = why
     this.#socket.removeAllListeners('data')
     this.#signal?.removeEventListener('abort', this.#abort)
-    // The connection is reset rather than closed, because the kernel would keep retransmitting and a power-off command
-    // could arrive minutes late.
+    // The connection is reset rather than closed. After a normal close, the kernel would keep retransmitting
+    // unacknowledged data, so a power-off command could arrive minutes late.
     if (this.#pendingRequest !== undefined && this.#tcpSocket.readyState === 'open')
       this.#tcpSocket.on('error', () => {}).resetAndDestroy()
     this.#socket.destroy()

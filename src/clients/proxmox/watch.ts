@@ -173,7 +173,8 @@ class PollingClusterWatch implements WritableCluster {
   }
 
   #pollingScopeOf(poller: EndpointPoller): { readonly all: boolean; readonly once: boolean } {
-    // The roles are recomputed, because the response that the poller has just received may have changed them.
+    // The roles of the endpoints are reassigned, because the response that the poller has just received may have
+    // changed them.
     this.#roles = assignRoles(this.#pollers)
     this.#clusterWidePoller = chooseClusterWidePoller(
       this.#roles,

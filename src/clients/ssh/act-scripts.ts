@@ -20,8 +20,8 @@ export const NODE_COMMAND_SCRIPTS: Readonly<Record<NodeCommand, string>> = {
 systemctl mask watchdog-mux.service >/dev/null 2>&1 || refuse 'systemd could not mask watchdog-mux'
 echo done
 `,
-  // If watchdog-mux receives SIGTERM while no HA service is connected, it closes the device with the magic character,
-  // which stops the timer.
+  // If watchdog-mux receives SIGTERM while no HA service is connected, it performs a "magic close" of the watchdog
+  // device, which stops the timer.
   'stop-mux': `${SCRIPT_PRELUDE}
 pid=$(systemctl show -p MainPID --value watchdog-mux.service 2>/dev/null)
 [ -e /run/watchdog-mux.active ] && refuse 'clients are connected to watchdog-mux: stopping it now would reset the node'

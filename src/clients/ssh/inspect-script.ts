@@ -1,6 +1,7 @@
 /**
- * This script reports everything that could reset a node. It must not open /dev/watchdog, because closing the device
- * without the magic character resets the node. `find -lname` and `[ -e ]` do not open files.
+ * This script reports everything that could reset a node. It must not open /dev/watchdog, because closing that device
+ * without first writing the magic character "V" resets the node. It therefore uses `find -lname` and `[ -e ]`, which do
+ * not open files.
  */
 export const INSPECT_NODE_SCRIPT = `set -u
 LC_ALL=C

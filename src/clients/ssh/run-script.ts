@@ -92,7 +92,10 @@ export function unexpectedOutput(node: string): ShellFailure {
   return { ok: false, code: 'malformed-answer', sentence, mayHaveHappened: true }
 }
 
-/** Creates the directory of the known hosts file. ssh does not create it, and would treat the host as new each time. */
+/**
+ * Creates the directory of the known hosts file. Without the directory, ssh cannot save host keys and treats every host
+ * as new on each connection.
+ */
 function prepareKnownHosts(file: string): string | undefined {
   try {
     mkdirSync(dirname(file), { recursive: true, mode: 0o700 })

@@ -97,7 +97,8 @@ export const checkDeadManInhibition: Check = ({ inhibitions, options }) =>
   inhibitions
     .filter(({ target, source }) => {
       const labels = deadManLabels(options)
-      // An alert that matches both sides of a rule cannot be inhibited by another alert that matches both sides.
+      // If an alert matches both the source and the target of an inhibit rule, it cannot be inhibited by another alert
+      // that also matches both.
       return allMatch(target, labels) && !(source.length > 0 && allMatch(source, labels))
     })
     .map(({ entry, equal }) =>

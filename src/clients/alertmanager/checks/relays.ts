@@ -16,7 +16,8 @@ export function postsToRelay({ options }: Pick<AlertmanagerModel, 'options'>, { 
 }
 
 /**
- * Checks that every alert goes to two relays. Each needs its own entry, because Alertmanager tracks delivery per entry.
+ * Checks that every alert is sent to two relays. Each relay needs its own `webhook_configs` entry, because Alertmanager
+ * tracks delivery per entry.
  */
 export const checkRelayRedundancy: Check = (model) => {
   const { receivers, root, webhooks, options } = model

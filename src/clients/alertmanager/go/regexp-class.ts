@@ -79,8 +79,8 @@ function parseClassCharacter(rest: string): { readonly codePoint: number; readon
 }
 
 /**
- * Translates the text after a backslash into a class without brackets or a single character. `before` is added to the
- * length.
+ * Translates an escape sequence, given the text after its backslash. The result is either a single character or the
+ * content of a character class. `before` is added to the returned source length.
  */
 export function translateEscape(rest: string, before = 0): RegExpFragment {
   const letter = rest[0] ?? ''

@@ -88,7 +88,7 @@ class GoRegExpParser {
       if (set === undefined) pieces.push(...this.#parseTerms(flags))
       else {
         flags = set
-        // In Go, a repetition after a bare flag group applies to the expression before the flags.
+        // In Go, a repetition operator after a flag group such as `(?i)` applies to the expression before that group.
         if (/^(?:[*+?]|\{\d+(?:,\d*)?\})/.test(this.#remainingSource())) this.strange = true
       }
     }

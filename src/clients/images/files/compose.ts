@@ -17,8 +17,9 @@ export type Compose = { readonly services: readonly Service[]; readonly includes
 const MAX_DEPTH = 8
 
 /**
- * Returns the images of each Compose file, by its path. An included or extended file sees the variables of the project
- * that uses it, which take precedence over its own. `read` returns the text of a file, or '' if there is none.
+ * Returns the images of each Compose file, keyed by the file's path. In an included or extended file, the variables of
+ * the including project take precedence over the file's own. `read` returns the text of a file, or an empty string if
+ * the file does not exist.
  */
 export function imagesInCompose(
   files: ReadonlyMap<string, Compose>,

@@ -254,7 +254,8 @@ function applyImageOverrides(found: FoundImage[], { name: file, kustomization }:
     }
     const others = uses.filter(({ text }) => splitReference(text).name !== name)
     const matching = new Set(uses.map(({ text }) => text).filter((text) => splitReference(text).name === name))
-    // An override that sets a version is checked even without a match, because it may apply to a remote base.
+    // An image override that sets a tag or digest is checked even if no local resource uses that image, because the
+    // override may apply to a remote Kustomize base.
     return [...others, ...(newTag || digest ? [name] : [...matching]).map(change)]
   }, found)
 }

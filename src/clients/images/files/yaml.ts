@@ -168,7 +168,7 @@ function imagesInValues(holder: YamlValue, outer: ImageDefaults, isList = false)
 
 function imageFromParts(named: YamlValue, parts: YamlValue, defaults: ImageDefaults): ImageUse {
   if (parts.at('imagePullPolicy').text === 'Never') return createImageUse(named.text, named.line, 'is never pulled')
-  // Policies such as Kyverno's use the same key for patterns that match images.
+  // Policy engines such as Kyverno use the `image` key for wildcard patterns, which are not image references.
   if (/[*?]|^!/.test(named.text)) return createImageUse(named.text, named.line, 'is a pattern')
   const written = splitReference(named.text)
   if (!defaults.isChart) {

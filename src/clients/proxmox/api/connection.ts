@@ -21,8 +21,8 @@ type BodyLimit = {
   /** The maximum size of the body after decompression. */
   readonly maxBytes: number
   /**
-   * With `fail`, a longer body is an error. With `keep-end`, only its end is kept, and up to 16 times the limit is
-   * read.
+   * How to handle a body that exceeds `maxBytes`. `fail` returns an error. `keep-end` reads up to 16 times the limit
+   * and keeps only the end of the body.
    */
   readonly onOverflow: 'fail' | 'keep-end'
 }

@@ -229,8 +229,8 @@ function withTimestamps(answer: RawResponse, sent: At, at: At): TextResponse {
     text: answer.text,
     droppedBytes: answer.droppedBytes,
     at,
-    // The `Date` header is truncated to whole seconds, so half a second is added. It is ignored if the response was
-    // slow, because the node could have read its clock at any point during the call.
+    // The `Date` header is truncated to whole seconds, so half a second is added. The header is ignored if the response
+    // was slow, because the node could have read its clock at any point during the call.
     ...(Number.isNaN(date) || at.monoMs - sent.monoMs > MAX_CLOCK_SAMPLE_MS ? {} : { clockS: date / 1000 + 0.5 }),
     clockOursS: (sent.wallMs + at.wallMs) / 2000,
   }

@@ -126,7 +126,8 @@ async function requestStop(
   { force, timeoutMs }: ActionOf<'stop-guest'>,
 ): Promise<ApiOutcome<unknown>> {
   if (force !== true) return order('shutdown', { timeout: Math.max(1, Math.round(timeoutMs / 1_000)), forceStop: 1 })
-  // A pending shutdown holds the guest's lock. Since 8.2, this parameter cancels it first (PVE/API2/Qemu.pm).
+  // A pending shutdown task holds the guest's lock. Since Proxmox VE 8.2, `overrule-shutdown` cancels that task before
+  // stopping the guest (PVE/API2/Qemu.pm).
   const outcome = await order('stop', { 'overrule-shutdown': 1 })
   // Versions before Proxmox VE 8.2 reject `overrule-shutdown`, so the request is retried without it.
   return !outcome.ok && outcome.code === 'rejected' ? order('stop') : outcome

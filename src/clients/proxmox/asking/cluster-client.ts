@@ -18,7 +18,8 @@ export type ClusterClient = {
 }
 
 /**
- * These failures are worth retrying on another endpoint. Missing permissions and objects are the same on every node.
+ * These failures are worth retrying on another endpoint. A missing permission or a missing object is not, because every
+ * node would return the same error.
  */
 const FAILOVER_CODES: ReadonlySet<ApiFailure> = new Set([
   'unreachable',

@@ -46,7 +46,10 @@ export type PollerParts = {
 
 type PollTask = { readonly reader: SectionReader; dueMs: number; begun: number; applied: number }
 
-/** Polls each section of one endpoint at its own interval, independently of all other endpoints. */
+/**
+ * Polls each section (a kind of data, such as storage status) of one endpoint at its own interval, independently of all
+ * other endpoints.
+ */
 export class EndpointPoller {
   readonly endpoint: Endpoint
   readonly #parts: PollerParts
@@ -167,7 +170,7 @@ export class EndpointPoller {
       const wanted = this.#parts.wanted(this)
       if (!wanted.all || (isClusterWide(section) && !wanted.once)) {
         task.dueMs = beganMs + pollMs
-        // This endpoint no longer polls the section, so its last error is irrelevant.
+        // This endpoint no longer polls this kind of data, so the last error for that data is cleared.
         return this.#clearError(section)
       }
     }

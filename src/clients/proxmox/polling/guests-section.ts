@@ -105,7 +105,10 @@ export class GuestsSection implements SectionReader<'guests'> {
   }
 }
 
-/** Returns a cache key made of the guest's resource fields that suggest a configuration change when they change. */
+/**
+ * Returns a cache key built from those fields of a guest's resource row whose change suggests that the guest's
+ * configuration has changed.
+ */
 function guestCacheKey({ status, name, tags, lock, template, cpus, memoryMaxBytes, haState }: GuestRow): string {
   return JSON.stringify([status, name, tags, lock, template, cpus, memoryMaxBytes, haState])
 }

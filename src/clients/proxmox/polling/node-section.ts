@@ -45,7 +45,8 @@ export class NodeSection implements SectionReader<'node'> {
         return known.bootId
       }
     }
-    // One entry is enough to get a cursor. pvedaemon would treat 0 as no limit and send the whole journal.
+    // One journal entry is enough to obtain a cursor, which contains the boot ID. pvedaemon would treat a limit of 0 as
+    // unlimited and send the whole journal.
     const params = { node: asking.node, lastentries: 1 }
     const journal = await asking.ask({ method: 'GET', path: '/nodes/{node}/journal', params })
     const part = journal.ok ? readJournal(JSON.stringify({ data: journal.value.data }), 0) : undefined

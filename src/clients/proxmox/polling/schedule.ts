@@ -27,7 +27,7 @@ const POLL_SCHEDULES: Readonly<Record<Section, PollSchedule>> = {
   qdevice: { lane: 'steady', every: { polls: 4 } },
   votes: { lane: 'steady', every: { polls: 4 }, once: true },
   replication: { lane: 'steady', every: { polls: 4 } },
-  // This runs on every poll, but reads only the guests whose cached settings are out of date.
+  // The guest reader runs on every poll, but reads only the guests whose cached settings are out of date.
   guests: { lane: 'slow', every: { polls: 1 } },
   ceph: { lane: 'slow', every: { polls: 4 }, once: true },
   version: { lane: 'slow', every: { minutes: 10 } },
@@ -37,7 +37,10 @@ const POLL_SCHEDULES: Readonly<Record<Section, PollSchedule>> = {
   updates: { lane: 'slow', every: { minutes: 60 } },
 }
 
-/** Forbidden and unsupported sections are retried rarely, because they change only when an operator intervenes. */
+/**
+ * Requests that are forbidden or unsupported are retried only rarely, because the result does not change until an
+ * operator intervenes.
+ */
 const SLOW_RETRY_MS = 600_000
 const SLOW_RETRY_CODES: ReadonlySet<ApiFailure> = new Set(['forbidden', 'not-supported'])
 

@@ -115,7 +115,8 @@ export class TaskLogs {
     if (task.endS !== undefined) {
       known.log = log
     } else if (log.end === undefined) {
-      // The task is still running, and was missing from the list only because another node does not know of it yet.
+      // The task is still running. It was missing from the task list only because the node that returned the list does
+      // not know about it yet.
       known.tries += 1
     } else {
       known.log = log

@@ -4,8 +4,9 @@ import { flag, maybeText, number, optional, type Row, row, rows, text } from './
 const HA_ARMED_STATES = ['armed', 'standby', 'disarming', 'disarmed'] as const
 
 /**
- * Parses `GET /cluster/ha/status/current` and, if available, `GET /cluster/ha/status/manager_status`. The second is
- * needed for the HA state of each node, and because the first describes the LRMs only in display text.
+ * Parses `GET /cluster/ha/status/current` and, if available, `GET /cluster/ha/status/manager_status`. The manager
+ * status is needed because it contains the HA state of each node, and because the current status describes the local
+ * resource managers (LRMs) only in display text.
  */
 export function readHa(current: unknown, manager: unknown): HaStatus | undefined {
   const items = rows(current)
@@ -54,13 +55,12 @@ function readLrm(item: Row, given: Row | undefined, isBusy: boolean): Lrm {
 }
 
 /**
- * Derives from an LRM's state whether it holds its watchdog. An LRM opens the watchdog with the agent lock, and closes
- * it when it goes idle, is disarmed, or has no service left in maintenance (PVE/HA/LRM.pm, pve-ha-manager 3.6.1 to
- * 5.2.0).
- *
- * The display text (PVE/API2/HA/Status.pm, since 5.1.3) says `active`, `standby`, or `released` while HA is disarmed.
- * It is used only if the state is unknown, because it can mislead. It says `standby` or `released` for an LRM that has
- * lost its lock and is about to be reset, and `active` for one in maintenance that has closed its watchdog.
+ * Determines from its state whether a local resource manager (LRM) holds its watchdog open. An LRM opens the watchdog
+ * when it acquires the agent lock, and closes the watchdog when it goes idle, is disarmed, or has no service left in
+ * maintenance (PVE/HA/LRM.pm, pve-ha-manager 3.6.1 to 5.2.0). The display text (PVE/API2/HA/Status.pm, since 5.1.3)
+ * shows `active`, `standby`, or, while HA is disarmed, `released`. That text is used only if the state is unknown,
+ * because it can be misleading: it shows `standby` or `released` for an LRM that has lost its lock and is about to be
+ * reset, and `active` for an LRM in maintenance that has closed its watchdog.
  */
 function lrmWatchdogState(agent: string, words: string, dead: boolean, isBusy: boolean): Lrm['watchdog'] {
   switch (agent) {

@@ -7,7 +7,8 @@ import type { ReceivedRequest, Script } from './pve-server.ts'
 export type FakeEndpoint = Endpoint & { script: Script; readonly asked: ReceivedRequest[]; closed: boolean }
 
 /**
- * Creates an endpoint that uses virtual time and no sockets. It responds immediately, or times out if the script hangs.
+ * Creates a fake endpoint that uses virtual time and no sockets. A call returns immediately, or times out if the
+ * scripted response never arrives.
  */
 export function fakeEndpoint(name: string, clock: Clock, script: Script, timeoutMs = 10_000): FakeEndpoint {
   const closing = new AbortController()

@@ -41,8 +41,8 @@ function servicesDown(report: ScriptReport): string[] {
   if (!report.has('unit')) return ['systemd']
   return [
     ...['pve-cluster', 'pvedaemon', 'pveproxy', 'pvestatd'],
-    // These services are always enabled, but corosync does not run on a standalone node, and the HA services do not run
-    // while watchdog-mux is masked.
+    // corosync and the HA services are always enabled, but are not always expected to run: corosync does not run on a
+    // standalone node, and the HA services do not run while watchdog-mux is masked.
     ...(report.all('exists').includes('/etc/corosync/corosync.conf') ? ['corosync'] : []),
     ...(systemdUnitState(report, 'watchdog-mux').masked ? [] : ['pve-ha-lrm', 'pve-ha-crm']),
   ].filter((name) => systemdUnitState(report, name).enabled && !systemdUnitState(report, name).active)
