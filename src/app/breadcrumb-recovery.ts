@@ -159,7 +159,7 @@ export class BreadcrumbRecovery {
     if (orphans.length > 0) {
       const count = orphans.length === 1 ? '1 outlet' : `${orphans.length} outlets`
       sentences.push(
-        `The watchdog turned off ${count} whose device is no longer configured: ${abbreviateList(orphans)}. Restore power by hand, then remove the matching breadcrumbs from ${this.#parts.breadcrumbs.folder}.`,
+        `The watchdog turned off ${count} whose device is no longer configured: ${abbreviateList(orphans)}. Restore power by hand, then remove the files that record those outlets from ${this.#parts.breadcrumbs.folder}.`,
       )
     }
     if (sentences.length > 0) this.#parts.note('breadcrumb-orphaned', sentences.join(' '))

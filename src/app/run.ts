@@ -122,7 +122,9 @@ function outletsLeftOffWarnings({ env, stateDirectory }: RunOptions): string[] {
         `Outlet ${device}/${outlet} of ${target} was turned off by the watchdog and is still off. Fix the problem above and start the watchdog now, or turn the outlet on by hand.`,
     )
   const more = names.length - MAX_LISTED_OUTLETS
-  return more > 0 ? [...sentences, `And ${more} more: see the breadcrumbs in ${breadcrumbs.folder}.`] : sentences
+  return more > 0
+    ? [...sentences, `And ${more} more: each outlet that is still off is recorded in a file in ${breadcrumbs.folder}.`]
+    : sentences
 }
 
 /** Reloads on SIGHUP until `ending` resolves, then stops the daemon. `hurry` aborts the graceful stop. */

@@ -122,7 +122,7 @@ function stateDirectoryHint({ file, stateDirectory }: Configuration): string {
   }
   const owner = ownerOf(stateDirectory)
   const own = process.getuid?.()
-  const firstLook = 'To try it as an ordinary user, add `--state-directory ./state`.'
+  const firstLook = 'To try the watchdog as an ordinary user, add `--state-directory ./state`.'
   if (owner === undefined || owner === own) return firstLook
   return `It belongs to user ${owner}, but the watchdog runs as user ${own}. For a container's volume, run \`chown -R ${own}:${process.getgid?.()}\`. ${firstLook}`
 }
@@ -154,7 +154,7 @@ function describeStateLoss(
 ): string | undefined {
   if (found.recovered !== undefined) return `${found.sentence ?? 'The state was corrupt.'} Nothing was deleted.`
   if (found.created === true && breadcrumbs.names().length > 0) {
-    return `There was no state in ${stateDirectory}, only breadcrumbs of outlets that the watchdog turned off. The state was lost, and a new one was created.`
+    return `There was no state in ${stateDirectory}, only files that record which outlets the watchdog turned off. The state was lost, and a new database was created.`
   }
   if (found.unreadable.length === 0) return undefined
   if (found.unreadable.length === 1)

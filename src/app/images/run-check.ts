@@ -64,7 +64,7 @@ function loginOf({ username, password }: Account, place: string, unread: Located
     return password === undefined ? {} : { login: `${username}:${password.reveal()}` }
   } catch (error) {
     if (!(error instanceof SecretMissing)) throw error
-    unread.push({ place, why: `Its password is missing: ${error.message}.` })
+    unread.push({ place, why: `The configured password is missing: ${error.message}.` })
     return {}
   }
 }

@@ -128,7 +128,7 @@ function endpointWarnings(
         ]
       : []),
     ...(clockOffsetS !== undefined && Math.abs(clockOffsetS) > MAX_CLOCK_OFFSET_S
-      ? [`Its clock is ${Math.abs(clockOffsetS)} s ${clockOffsetS > 0 ? 'ahead of' : 'behind'} the watchdog's.`]
+      ? [`The node's clock is ${Math.abs(clockOffsetS)} s ${clockOffsetS > 0 ? 'ahead of' : 'behind'} the watchdog's.`]
       : []),
     ...(quorate ? [] : ['It has no quorum.']),
   ]

@@ -51,7 +51,7 @@ export class GuestService {
         name,
         subject,
         holds: false,
-        sentence: 'Its cluster is no longer monitored.',
+        sentence: 'The cluster of this VM is no longer monitored.',
       })
     }
   }

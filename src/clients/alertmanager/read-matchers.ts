@@ -47,7 +47,7 @@ export function parseLegacyMatchers(entry: YamlEntry, operator: Operator, notes:
 function reportInvalidMatcher(entry: YamlEntry, sentence: string, notes: FindingCollector): void {
   const remedy = sentence.includes('regular expression')
     ? 'Use only Go syntax. To exclude values, use a negative matcher such as alertname!~"...".'
-    : 'Write it as severity="critical" or alertname=~"Host.*", in single quotes where YAML needs them.'
+    : 'Write the matcher as severity="critical" or alertname=~"Host.*", in single quotes where YAML needs them.'
   notes.addError(entry, 'matcher-invalid', `A matcher cannot be parsed: ${sentence}.`, remedy)
 }
 
@@ -56,7 +56,7 @@ function warnIfUntranslatable(entry: YamlEntry, { test, name }: Matcher, notes: 
   notes.findings.push(
     finding('warning', 'matcher-not-understood', entry, {
       sentence: `The regular expression for \`${name}\` cannot be evaluated by this check.`,
-      why: 'It is treated as never matching, so the findings for this route may be wrong.',
+      why: 'The expression is treated as never matching, so the findings for this route may be wrong.',
       remedy: 'Check the routing with `amtool config routes test`, or simplify the expression.',
     }),
   )

@@ -47,7 +47,7 @@ const KNOWN_ETCD_ERRORS: readonly (readonly [RegExp, EtcdCode, string])[] = [
   [
     /request is too large|larger than max/,
     'too-large',
-    'A row exceeds etcd’s request size limit. Raise its `--max-request-bytes`.',
+    'A record exceeds etcd’s request size limit. Raise `--max-request-bytes` in etcd.',
   ],
   [/requested lease not found/, 'no-lease', 'The lease has expired.'],
   [/no leader|leader changed|request timed out/, 'no-quorum', 'This etcd member cannot reach a quorum.'],

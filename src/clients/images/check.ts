@@ -64,7 +64,7 @@ export async function checkImages(request: CheckRequest): Promise<ImageReport> {
 /** Downgrades `missing` to `unknown` if it is not certain that the image will be pulled. */
 function downgradeIfUncertain(verdict: ImageVerdict, doubt: string | undefined): ImageVerdict {
   if (verdict.state !== 'missing' || doubt === undefined) return verdict
-  return { state: 'unknown', why: `${verdict.why} However, it may never be pulled: ${doubt}.` }
+  return { state: 'unknown', why: `${verdict.why} However, the image may never be pulled: ${doubt}.` }
 }
 
 function collectImages({ sources, ignore }: CheckRequest): {
@@ -118,12 +118,13 @@ async function checkReference(
   const isTagGone = head.ok && !head.exists
   const reasons = [
     failure?.sentence,
-    isTagGone && 'The registry no longer has its tag.',
+    isTagGone && 'The registry no longer has the tag of this image.',
     listed?.ok &&
       !listed.tags.includes(tag) &&
       'The registry’s tag list is incomplete: the current tag is missing from it.',
-    unclearTag && `${unclearTag} has a higher number, but may be another variant or a stray tag.`,
-    listed === undefined && pin === undefined && 'Its tag is not a version, and no digest is pinned.',
+    unclearTag &&
+      `${unclearTag} has a higher number, but may be another variant or an unrelated tag rather than an update.`,
+    listed === undefined && pin === undefined && 'The image’s tag is not a version, and no digest is pinned.',
   ]
   return {
     state: 'exists',

@@ -34,7 +34,8 @@ export function joinReference({ name, tag, digest }: ReferenceParts): string {
 
 /** Parses and validates a reference locally, because some registries respond to a malformed one with 500. */
 export function parseReference(text: string): Result<{ reference: Reference }> {
-  const invalid = (why: string) => ({ ok: false, sentence: `It is not a valid reference: ${why}.` }) as const
+  const invalid = (why: string) =>
+    ({ ok: false, sentence: `The image name is not a valid reference: ${why}.` }) as const
   const { name, tag, digest } = splitReference(text)
   if (name.length > MAX_NAME_LENGTH) return invalid(`the name must have at most ${MAX_NAME_LENGTH} characters`)
   const [first = '', ...rest] = name.split('/')

@@ -38,7 +38,7 @@ export function readingOf(
     .map((token) => STATUS_ALIASES[token] ?? token)
   // upsd reports WAIT until the driver has connected. A driver that cannot read its UPS leaves the status empty.
   if (tokens.length === 0 || (/\bWAIT\b/i.test(status) && !tokens.includes('OL') && !tokens.includes('OB'))) {
-    return { ...base, hearing: 'waiting', status: [], sentence: 'Its driver has not reported a status yet.' }
+    return { ...base, hearing: 'waiting', status: [], sentence: 'The UPS driver has not reported a status yet.' }
   }
   const nominalWatts = parseQuantity(variables['ups.realpower.nominal'], WATTS)
   const loadPercent = parseQuantity(variables['ups.load'], PERCENT)

@@ -28,7 +28,9 @@ export const checkCriticalDelivery: Check = (model) => {
       way.entry.get(key),
       {
         sentence: `Critical alerts to ${way.receiver} are muted at certain times (${names}).`,
-        why: always ? 'While it is muted, fewer people are notified.' : 'While it is muted, nobody is notified.',
+        why: always
+          ? 'While the route is muted, fewer people are notified.'
+          : 'While the route is muted, nobody is notified.',
         remedy: 'Use quiet hours only on routes for alerts that can wait.',
       },
       'key',
@@ -45,7 +47,8 @@ export const checkInhibitScope: Check = ({ inhibitions }) =>
       const any = source.length === 0 ? 'Any alert' : 'One alert anywhere'
       return finding(critical ? 'error' : 'warning', 'inhibits-everywhere', entry, {
         sentence: 'This rule has no `equal` labels.',
-        why: `${any} that matches its source mutes everything that matches its target${critical ? ', critical alerts too' : ''}, on every host.`,
-        remedy: 'Name the labels that both must share, such as equal: [host] or equal: [cluster, namespace].',
+        why: `${any} that matches the rule’s source matchers mutes every alert that matches its target matchers${critical ? ', critical alerts too' : ''}, on every host.`,
+        remedy:
+          'Name the labels that the source and target alerts must share, such as equal: [host] or equal: [cluster, namespace].',
       })
     })

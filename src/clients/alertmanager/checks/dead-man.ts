@@ -27,7 +27,8 @@ export const checkDeadMansSwitch: Check = (model) => {
       finding('error', 'watchdog-nowhere', receiverEntry(first, root), {
         sentence: `${options.deadMan} goes to ${first.receiver}, which notifies nobody.`,
         why: 'This alert always fires, so that its absence reveals a failure of Alertmanager, Prometheus or their network. With this route, the failure would go unnoticed.',
-        remedy: "Give it its own route to the relay and to an external dead man's switch, repeated about every minute.",
+        remedy:
+          "Give this alert its own route to the relay and to an external dead man's switch, repeated about every minute.",
       }),
     ]
   }
@@ -39,9 +40,10 @@ export const checkDeadMansSwitch: Check = (model) => {
 
 function sharedRouteFinding({ options, root }: AlertmanagerModel, way: Route): AlertmanagerFinding {
   return finding('warning', 'watchdog-shared', receiverEntry(way, root), {
-    sentence: `${options.deadMan} goes to ${way.receiver} with everything else, about every ${formatDuration(effectiveRepeatIntervalMs(way))}.`,
+    sentence: `${options.deadMan} goes to ${way.receiver} together with ordinary alerts, about every ${formatDuration(effectiveRepeatIntervalMs(way))}.`,
     why: 'People learn to ignore the repeated message, and will not notice when it stops.',
-    remedy: 'Give it its own route, before the others, to a receiver that expects it and pages when it stops.',
+    remedy:
+      'Give this alert its own route, placed before the others, to a service that pages you when the alert stops arriving.',
   })
 }
 
@@ -58,8 +60,9 @@ function checkDedicatedRoute(model: AlertmanagerModel, way: Route): Alertmanager
         repeat.isPresent ? repeat : way.entry,
         {
           sentence: `${options.deadMan} is sent to ${way.receiver} only about every ${formatDuration(everyMs)}.`,
-          why: 'If the alert stops arriving, it takes even longer than that to notice.',
-          remedy: 'Set group_interval: 30s and repeat_interval: 45s on its route: it is then sent every minute.',
+          why: 'If the alert stops arriving, detecting the outage takes longer than this interval.',
+          remedy:
+            'Set group_interval: 30s and repeat_interval: 45s on the alert’s route, so that the alert is sent every minute.',
         },
       ),
     )
@@ -70,7 +73,7 @@ function checkDedicatedRoute(model: AlertmanagerModel, way: Route): Alertmanager
         sentence: `${options.deadMan} goes to ${way.receiver}, which has no webhook.`,
         why: 'People are unlikely to notice that a routine message has stopped arriving.',
         remedy:
-          "Use `webhook_configs` to send it to a service that expects it: the relay, another watchdog, Healthchecks or Dead Man's Snitch.",
+          "Use `webhook_configs` to send the alert to a service that detects its absence: the relay, another watchdog, Healthchecks or Dead Man's Snitch.",
       }),
     )
   }
@@ -82,8 +85,8 @@ function checkDedicatedRoute(model: AlertmanagerModel, way: Route): Alertmanager
         way.entry.get(way.mutedIn.length > 0 ? 'mute_time_intervals' : 'active_time_intervals'),
         {
           sentence: `${options.deadMan} is muted at certain times.`,
-          why: 'While it is muted, the dead man’s switch either raises a false alarm or cannot detect an outage.',
-          remedy: 'Remove the time intervals from its route.',
+          why: 'While the alert is muted, the dead man’s switch either raises a false alarm or cannot detect an outage.',
+          remedy: 'Remove the time intervals from the alert’s route.',
         },
         'key',
       ),
@@ -106,8 +109,8 @@ export const checkDeadManInhibition: Check = ({ inhibitions, options }) =>
         sentence: `This rule may mute ${options.deadMan}.`,
         why:
           equal.length === 0
-            ? 'Whenever its source fires anywhere, the heartbeat stops and causes a false alarm.'
-            : `The rule applies if both alerts have the same labels ${equal.join(', ')}, which includes the case that neither has them.`,
+            ? 'Whenever any alert matches the rule’s source matchers, the heartbeat stops and causes a false alarm.'
+            : `The rule applies if both alerts have the same values for ${equal.join(', ')}, or if neither alert has these labels.`,
         remedy: `Add alertname!="${options.deadMan}" to the target matchers.`,
       }),
     )

@@ -17,7 +17,7 @@ export const checkRouteReceivers: Check = ({ route, receivers }) => {
       finding('error', 'receiver-undefined', receiver, {
         sentence: `There is no receiver ${name}.`,
         why: FILE_REJECTED,
-        remedy: 'Define it in `receivers`, or use an existing receiver.',
+        remedy: 'Define the receiver in `receivers`, or use an existing receiver.',
       }),
     ]
   })
@@ -26,7 +26,7 @@ export const checkRouteReceivers: Check = ({ route, receivers }) => {
 function unquotedNullFinding(inherited: string, entry: Parameters<typeof finding>[2]): AlertmanagerFinding {
   return finding('warning', 'receiver-null', entry.get('receiver'), {
     sentence: 'An unquoted null is not a valid receiver name.',
-    why: `YAML reads it as an empty value, so the route inherits its receiver from ${inherited}.`,
+    why: `YAML reads an unquoted null as an empty value, so the route inherits its receiver from ${inherited}.`,
     remedy: 'Write receiver: "null", and quote the name in `receivers` too.',
   })
 }
@@ -48,7 +48,7 @@ function unnamedReceiverFinding({ entry }: Receiver): AlertmanagerFinding {
   return finding('error', 'receiver-unnamed', entry, {
     sentence: 'A receiver has no name.',
     why: FILE_REJECTED,
-    remedy: 'Give it a name. To call it null, use quotes: name: "null".',
+    remedy: 'Give the receiver a name. If the name should be null, use quotes: name: "null".',
   })
 }
 
@@ -56,15 +56,15 @@ function duplicateReceiverFinding({ entry, name }: Receiver): AlertmanagerFindin
   return finding('error', 'receiver-twice', entry.get('name'), {
     sentence: `There are two receivers called ${name}.`,
     why: FILE_REJECTED,
-    remedy: 'Merge their integrations into one receiver.',
+    remedy: 'Merge the integrations of both receivers into one receiver.',
   })
 }
 
 function unusedReceiverFinding({ entry, name }: Receiver): AlertmanagerFinding {
   return finding('warning', 'receiver-unused', entry.get('name'), {
     sentence: `No route uses the receiver ${name}.`,
-    why: 'It never sends a notification.',
-    remedy: 'Use it in a route, or remove it.',
+    why: 'This receiver never sends a notification.',
+    remedy: 'Use the receiver in a route, or remove it.',
   })
 }
 

@@ -35,7 +35,7 @@ export const checkRelayRedundancy: Check = (model) => {
       {
         sentence: `No receiver posts to ${redactedUrl(relayHookUrl(relay))}.`,
         why: 'This relay gets no alerts from this Alertmanager.',
-        remedy: 'Add an entry for it to `webhook_configs`, next to the entry for the other relay.',
+        remedy: 'Add an entry for this relay to `webhook_configs`, next to the entry for the other relay.',
       },
       'key',
     ),
@@ -73,9 +73,10 @@ function singleRelayFinding(hooks: readonly Webhook[]): AlertmanagerFinding {
   return finding('warning', 'one-relay', webhookUrlEntry(hook), {
     sentence: `The receiver ${hook.receiver.name} posts to one relay only, ${redactedUrl(url)}${twice}.`,
     why: looksLikeLoadBalancer(url)
-      ? 'It looks like a load balancer: each alert reaches only one relay, and is lost if that relay fails.'
+      ? 'The URL looks like a load balancer: each alert reaches only one relay, and is lost if that relay fails.'
       : 'While that relay is down, nobody is notified, and alerts that fire and resolve in the meantime are lost.',
-    remedy: 'Run a second relay elsewhere, and give each its own entry. The relays agree on which one notifies.',
+    remedy:
+      'Run a second relay elsewhere, and give each relay its own entry in `webhook_configs`. The relays agree on which one sends each notification.',
   })
 }
 

@@ -21,19 +21,19 @@ export const checkRootRoute: Check = ({ route }) => {
     reportError(
       route.entry,
       'The root route has matchers.',
-      'Move them to a child route. The root route must match every alert.',
+      'Move the matchers to a child route. The root route must match every alert.',
     )
   }
   if (route.goOn)
     reportError(
       route.entry.get('continue'),
       'The root route sets `continue`.',
-      'Remove it. The root route has no siblings.',
+      'Remove `continue`, because the root route has no siblings to continue to.',
     )
   for (const key of ['mute_time_intervals', 'active_time_intervals']) {
     const entry = route.entry.get(key)
     if (entry.items().length > 0)
-      reportError(entry, 'The root route has time intervals.', 'Move them to a child route.')
+      reportError(entry, 'The root route has time intervals.', 'Move the time intervals to a child route.')
   }
   return findings
 }
@@ -67,7 +67,7 @@ function duplicateIntervalFinding(entry: YamlEntry): AlertmanagerFinding {
   return finding('error', 'time-interval-twice', entry, {
     sentence: `There are two time intervals called ${entry.text()}.`,
     why: FILE_REJECTED,
-    remedy: 'Merge their times into one interval.',
+    remedy: 'Merge the two definitions into one time interval.',
   })
 }
 
@@ -79,7 +79,7 @@ function undefinedIntervals(route: Route, known: ReadonlySet<string | undefined>
       finding('error', 'time-interval-undefined', entry, {
         sentence: `There is no time interval ${entry.text() ?? 'of this name'}.`,
         why: FILE_REJECTED,
-        remedy: 'Define it in `time_intervals`.',
+        remedy: 'Define the time interval in `time_intervals`.',
       }),
     )
 }
@@ -104,7 +104,7 @@ export const checkRepeatInterval: Check = ({ route }) =>
         repeat.isPresent ? repeat : entry.get('group_interval'),
         {
           sentence: '`repeat_interval` is the same as `group_interval`.',
-          why: 'When the group is next evaluated, the last notification is not yet older than `repeat_interval`, so it repeats only every second interval.',
+          why: 'When the group is next evaluated, the last notification is not yet older than `repeat_interval`, so the notification repeats only every second interval.',
           remedy:
             'Make `repeat_interval` a little shorter than the period that you want, and `group_interval` a fraction of it.',
         },

@@ -81,8 +81,8 @@ export const checkWebhookUrls: Check = ({ webhooks }) =>
       finding('warning', 'url-may-redirect', webhookUrlEntry(hook), {
         sentence: `${redactedUrl(url)} may respond with a redirect: ${suspicion}.`,
         why: follows
-          ? 'Alertmanager follows it, and most redirects (301, 302, 303) turn the POST into an empty GET that counts as delivered: the alert is lost without notice.'
-          : 'Alertmanager does not follow it: every notification fails.',
+          ? 'Alertmanager follows redirects, and most of them (301, 302, 303) turn the POST into an empty GET that counts as delivered: the alert is lost without notice.'
+          : 'Alertmanager does not follow the redirect, so every notification fails.',
         remedy: 'Use the final URL. Run with `--probe` to test it.',
       }),
     ]
@@ -113,7 +113,8 @@ export const checkFollowRedirects: Check = (model) =>
         {
           sentence: `Alertmanager follows redirects for ${hook.receiver.name}${flag === true ? '' : ', which is the default'}.`,
           why: 'After a 301, 302 or 303, the POST becomes an empty GET, which counts as delivered: the alert is lost without notice.',
-          remedy: 'Set follow_redirects: false in its `http_config`: a redirect is then an error, retried and counted.',
+          remedy:
+            'Set follow_redirects: false in the webhook’s `http_config`, so that a redirect counts as an error and the notification is retried.',
         },
         flag === true ? 'key' : 'value',
       ),

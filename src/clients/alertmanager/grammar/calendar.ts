@@ -10,10 +10,11 @@ type CalendarRangeKind = 'weekdays' | 'daysOfMonth' | 'months' | 'years'
 type CalendarProblem = { readonly words: string; readonly remedy: string }
 
 const RANGE_SYNTAX_HINTS: Readonly<Record<CalendarRangeKind, string>> = {
-  weekdays: "Write it as monday or 'monday:friday'; a range may not cross the end of the week, which is saturday.",
-  daysOfMonth: "Write it as 1, '1:15' or '-3:-1' for the last three days.",
-  months: "Write it as december, 12 or 'june:august'; a range may not cross the end of the year.",
-  years: "Write it as 2026 or '2026:2028'.",
+  weekdays:
+    "Write a weekday or a range such as monday or 'monday:friday'; a range may not cross the end of the week, which is saturday.",
+  daysOfMonth: "Write a day of the month or a range, such as 1, '1:15' or '-3:-1' for the last three days.",
+  months: "Write a month or a range, such as december, 12 or 'june:august'; a range may not cross the end of the year.",
+  years: "Write a year or a range, such as 2026 or '2026:2028'.",
 }
 
 export function validateRange(text: string, kind: CalendarRangeKind): CalendarProblem | undefined {

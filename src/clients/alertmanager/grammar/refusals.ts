@@ -48,7 +48,7 @@ function validateValue(entry: YamlEntry, type: string, notes: FindingCollector):
       entry,
       'malformed',
       `${entryDisplayName(entry)} is not a single value.`,
-      'Give it a single value.',
+      'Set the key to a single value.',
     )
   }
   const trouble = VALUE_VALIDATORS[type]?.(text, entry)
@@ -59,13 +59,18 @@ function validateValue(entry: YamlEntry, type: string, notes: FindingCollector):
 
 function validateList(list: YamlEntry, type: string, notes: FindingCollector): void {
   if (!Array.isArray(list.value)) {
-    const remedy = 'Write each of its entries on a line that begins with a dash.'
+    const remedy = 'Write each list entry on a line that begins with a dash.'
     return notes.addError(list, 'malformed', `${entryDisplayName(list)} is not a list.`, remedy)
   }
   for (const item of list.items()) {
     const isEmpty = item.value === null && Object.hasOwn(SECTION_SCHEMAS, type)
     if (isEmpty)
-      notes.addError(item, 'malformed', `An entry of ${entryDisplayName(list)} is empty.`, 'Complete it or remove it.')
+      notes.addError(
+        item,
+        'malformed',
+        `An entry of ${entryDisplayName(list)} is empty.`,
+        'Fill in the entry or remove it.',
+      )
     else validateValue(item, type, notes)
   }
 }
@@ -76,7 +81,7 @@ function validateMap(map: YamlEntry, type: string, notes: FindingCollector): voi
       map,
       'malformed',
       `${entryDisplayName(map)} is not a map.`,
-      'Write `name: value` pairs below it.',
+      'Write `name: value` pairs below this key.',
     )
   }
   for (const [, value] of map.fields()) {

@@ -54,7 +54,7 @@ export const CROSS_FIELD_RULES: Readonly<Record<string, CrossFieldRule>> = {
     const remedy =
       start === end
         ? 'Set a later end time.'
-        : `Split it into two ranges: one from ${from} to 24:00, and one from 00:00 to ${to}.`
+        : `Split the time range into two ranges: one from ${from} to 24:00, and one from 00:00 to ${to}.`
     const sentence = start === end ? 'The time range is empty.' : 'A time range cannot cross midnight.'
     notes.addError(entry, 'time-interval-invalid', sentence, remedy)
   },
@@ -83,7 +83,7 @@ export const CROSS_FIELD_RULES: Readonly<Record<string, CrossFieldRule>> = {
   telegram(entry, notes) {
     checkEnum(entry, 'parse_mode', ['Markdown', 'MarkdownV2', 'HTML'], notes)
     if (!/^[-+]?0+$/.test(entry.get('chat_id').text() ?? '')) return
-    notes.addError(entry.get('chat_id'), 'malformed', '`chat_id` is 0.', 'Set it to the ID of the chat.')
+    notes.addError(entry.get('chat_id'), 'malformed', '`chat_id` is 0.', 'Set this key to the ID of the chat.')
   },
   jira: (entry, notes) => checkEnum(entry, 'api_type', ['auto', 'cloud', 'datacenter'], notes),
   victorops(entry, notes) {
@@ -97,7 +97,7 @@ export const CROSS_FIELD_RULES: Readonly<Record<string, CrossFieldRule>> = {
     const given = ['target_arn', 'topic_arn', 'phone_number'].filter((key) => hasValue(entry, key)).length
     if (given % 2 === 1) return
     const sentence = `${entryDisplayName(entry)} does not have exactly one of \`topic_arn\`, \`target_arn\` and \`phone_number\`.`
-    notes.addError(entry, given === 0 ? 'key-missing' : 'keys-conflict', sentence, 'Set exactly one of them.')
+    notes.addError(entry, given === 0 ? 'key-missing' : 'keys-conflict', sentence, 'Set exactly one of these keys.')
   },
   sigv4(entry, notes) {
     if (hasValue(entry, 'access_key') === hasValue(entry, 'secret_key')) return

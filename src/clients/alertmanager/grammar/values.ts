@@ -22,7 +22,7 @@ const valueProblem = (words: string, remedy: string, code?: FindingCode): ValueP
   code,
 })
 
-const DURATION_HINT = 'Write it with its unit: 30s, 5m, 4h or 1d12h.'
+const DURATION_HINT = 'Write the duration with a unit, such as 30s, 5m, 4h or 1d12h.'
 /** Matches the syntax of Go's `time.ParseDuration`. */
 const GO_DURATION = /^[-+]?(?:0|(?:(?:\d+\.?\d*|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+)$/
 /** These patterns match the number syntax that gopkg.in/yaml.v2 accepts (resolve.go). */
@@ -64,9 +64,11 @@ export const VALUE_VALIDATORS: Readonly<Record<string, ValueValidator>> = {
   goDuration: (text, entry) =>
     isNumber(text, entry) || GO_DURATION.test(text)
       ? undefined
-      : valueProblem('is not a duration', 'Write it as 10s or 1m30s.'),
+      : valueProblem('is not a duration', 'Write the duration in a form such as 10s or 1m30s.'),
   timeSpan: (text) =>
-    GO_DURATION.test(text) ? undefined : valueProblem('is not a duration', 'Write it as 30s, 1m30s or 1h.'),
+    GO_DURATION.test(text)
+      ? undefined
+      : valueProblem('is not a duration', 'Write the duration in a form such as 30s, 1m30s or 1h.'),
   url: (text) => urlProblem(httpUrlError(text)),
   secretUrl: (text) => (text === '<secret>' ? undefined : urlProblem(httpUrlError(text))),
   anyUrl: (text) => {
@@ -79,7 +81,7 @@ export const VALUE_VALIDATORS: Readonly<Record<string, ValueValidator>> = {
     if (trouble !== undefined) {
       return valueProblem(
         `is not a valid template: ${trouble}`,
-        'Check its braces; only a few functions are available in a URL.',
+        'Check the braces of the template; only a few functions are available in a URL.',
         'url-invalid',
       )
     }
@@ -102,7 +104,7 @@ export const VALUE_VALIDATORS: Readonly<Record<string, ValueValidator>> = {
       ? undefined
       : valueProblem(
           'is not a time zone',
-          'Write it as Europe/Berlin, with exact capitalization, or as UTC.',
+          'Use UTC or a time zone name such as Europe/Berlin, with exact capitalization.',
           'time-interval-invalid',
         ),
   weekdays: (text) => validateCalendarRange(text, 'weekdays'),

@@ -164,7 +164,7 @@ test('a file that is broken or too large is named, and the others are read', () 
     found: [{ text: 'd' }],
     unread: [
       { place: 'a.yaml', why: 'Line 1 is not valid YAML.' },
-      { place: 'b.yaml', why: 'It is larger than 8 MiB.' },
+      { place: 'b.yaml', why: 'The file is larger than 8 MiB.' },
       { place: 'c.yaml' },
     ],
   })

@@ -54,7 +54,7 @@ export function findImages(
       const { code = 'nested too deeply' } = error as NodeJS.ErrnoException
       if (!(error instanceof RangeError) && !Object.hasOwn(error as Error, 'code')) throw error
       const why =
-        code === 'EFBIG' ? `It is larger than ${MAX_FILE_BYTES / 1024 ** 2} MiB.` : `It cannot be read (${code}).`
+        code === 'EFBIG' ? `The file is larger than ${MAX_FILE_BYTES / 1024 ** 2} MiB.` : `It cannot be read (${code}).`
       unread.push({ place: name, why })
     }
   }

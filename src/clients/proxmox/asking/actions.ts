@@ -169,7 +169,7 @@ export async function waitForTask(
 ): Promise<ApiOutcome<TaskOutcome>> {
   const node = upid.split(':')[1] ?? ''
   if (!upid.startsWith('UPID:') || node === '') {
-    return failure('malformed-answer', 'The reply to the action is not a task ID (UPID:...).')
+    return failure('malformed-answer', 'The response from the Proxmox API is not a task ID (UPID:...).')
   }
   const began = cluster.clock.now()
   let last = ''

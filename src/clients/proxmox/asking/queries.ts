@@ -79,7 +79,10 @@ export async function fetchHistory(
   if (!outcome.ok) return outcome
   const points = readHistory(outcome.value.data)
   if (points !== undefined) return { ok: true, value: points }
-  return failure('malformed-answer', `The response to GET ${place.path} is not round-robin data.`)
+  return failure(
+    'malformed-answer',
+    `The response to GET ${place.path} does not contain valid metric history (RRD data).`,
+  )
 }
 
 type HistoryLocation = {
