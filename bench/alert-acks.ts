@@ -14,7 +14,10 @@ const ROUNDS = 3
 const MIN_RATE_RATIO = 0.5
 const MAX_P99_RATIO = 3
 
-/** Measures how fast the daemon durably acknowledges alerts over HTTP, compared with the same hooks without a store. */
+/**
+ * Measures how fast the daemon stores and acknowledges alerts that arrive over HTTP. The baseline is the same webhook
+ * endpoint without a database.
+ */
 export const benchAlertAcks: BenchModule = async () => {
   const sink = await ChannelServer.open(new WebhookEmulator())
   const daemon = await AlertDaemon.start(`${sink.url}/hook`)

@@ -11,7 +11,7 @@ const PROGRAM = fileURLToPath(new URL('../bin/proxmox-watchdog', import.meta.url
 export const TOKEN = 'token-of-the-bench'
 export const PORT = 18_994
 
-/** Runs the real daemon with hooks and one webhook channel. */
+/** Runs the real daemon with its alert webhook endpoints enabled and one outgoing webhook channel. */
 export class AlertDaemon {
   readonly directory: string
   readonly #child: ChildProcess
@@ -22,7 +22,8 @@ export class AlertDaemon {
   }
 
   /**
-   * Starts the daemon. `alerts` adds keys to that section of the configuration, and `rate` is the channel's rate limit.
+   * Starts the daemon. `alerts` holds extra keys for the `alerts` section of the configuration, and `rate` is the rate
+   * limit of the notification channel.
    */
   static async start(
     channelUrl: string,

@@ -3,7 +3,10 @@ import { type BenchRow, rowWithMaxRatio } from './row.ts'
 /** The CPU time of the calibration workload on the reference machine, for which the benchmark limits were set. */
 const REFERENCE_MS = 10
 const ROWS = 10_000
-/** The runs are timed together, because the kernel counts CPU time in steps of several milliseconds. */
+/**
+ * The number of calibration runs. They are timed together, because the kernel counts CPU time in steps of several
+ * milliseconds.
+ */
 const RUNS = 10
 
 /**

@@ -28,7 +28,8 @@ async function measureOnce(): Promise<number> {
   site.configure((configuration) => ({
     ...configuration,
     recovery: { ...configuration.recovery, startupGrace: '0s' },
-    // The strip is checked only at startup, so that any later traffic belongs to the recovery.
+    // The power strip is polled only at startup, so that any later traffic to it comes from the power cycle that is
+    // being measured.
     deviceCheck: '1h',
   }))
   const running = await InProcess.start(site, clock)

@@ -4,7 +4,9 @@ import { serveHooks } from '../src/http/hooks/serve-hooks.ts'
 import type { Alerting } from '../src/ports/alerting.ts'
 import type { Daemon } from '../src/ports/daemon.ts'
 
-/** This program serves the real hooks with a stub that acknowledges alerts without storing them. */
+/**
+ * This program serves the real alert webhook endpoints, backed by a stub that acknowledges alerts without storing them.
+ */
 const alerting = {
   accept: () => new Promise((resolve) => setImmediate(() => resolve({ ok: true }))),
   countHook: () => {},

@@ -97,8 +97,8 @@ async function timeToRender(
   part: keyof typeof SELECTORS,
   maxMs?: number,
 ): Promise<BenchRow> {
-  // When run from a Git checkout, the daemon bundles the page on the first request. This request keeps that out of the
-  // measurement.
+  // When the daemon runs from a Git checkout, it bundles the page on the first request. Fetch the page once here, so
+  // that bundling is not measured.
   await fetch(site.url)
   const times: number[] = []
   for (let run = 0; run < PAGE_LOADS; run += 1) {
@@ -214,14 +214,14 @@ async function dispatchUpdates({
 }
 
 async function readPageMemory(devtools: CDPSession): Promise<{ mb: number; nodes: number }> {
-  // Removed DOM nodes are released only with the next frame.
+  // Wait for the next frame, because the browser does not release removed DOM nodes before then.
   await sleep(200)
   await devtools.send('HeapProfiler.collectGarbage')
   const { usedSize } = await devtools.send('Runtime.getHeapUsage')
   return { mb: usedSize / 1e6, nodes: (await devtools.send('Memory.getDOMCounters')).nodes }
 }
 
-/** Scrolls from top to bottom at 50 px per frame, which is like a brisk flick. */
+/** Scrolls the page from top to bottom at 50 px per frame, which is the speed of a fast swipe. */
 async function measureScrolling(
   browser: Browser,
   url: string,

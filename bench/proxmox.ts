@@ -17,7 +17,8 @@ const CLOCK_SPEEDUP = 60
 const WARM_UP_POLLS = 40
 const POLLS = 40
 /**
- * Data age is measured on a slower clock, because otherwise a brief stall of the machine would count as a missed poll.
+ * The age of the cluster data is measured with a smaller clock speedup, because otherwise a brief stall of the machine
+ * would count as a missed poll.
  */
 const STALENESS_CLOCK_SPEEDUP = 10
 const POLLS_WITH_DEAD_NODE = 4
@@ -96,7 +97,7 @@ async function withClusterWatch<T>(
     },
     { clock, random: Math.random },
   )
-  // The cluster views are rebuilt after each change, as they are in the real daemon.
+  // Rebuild the cluster state after each change, as the real daemon does.
   watch.subscribe(() => watch.views())
   try {
     return await measure(watch, clock, server)

@@ -39,7 +39,7 @@ async function measureDetectionLatency(): Promise<readonly BenchRow[]> {
   try {
     await running.seesAllUp()
     const polled = await timePowerFailures(site, running, () => {})
-    // This is what `ups notify` does when upsmon runs it as its NOTIFYCMD.
+    // Trigger an immediate poll, as the `ups notify` command does when upsmon runs it as NOTIFYCMD.
     const notified = await timePowerFailures(site, running, () => running.daemon.upsControl()?.look())
     return [
       latencyRow('a UPS on battery is reported, by poll, slowest', Math.max(...polled)),

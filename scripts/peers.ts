@@ -11,8 +11,8 @@ const INSTALL_TIMEOUT_MS = 1_200_000
 /**
  * Provides the third-party programs that tests use, such as fping, a BMC simulator, fence agents and promtool.
  * Installed programs are preferred unless `PEERS_UNPACK=1` is set, and the others are unpacked into `.cache/peers/`.
- * The result goes to `.cache/peers/peers.json`, which maps each name to an absolute path or null and lists `reasons`
- * for missing programs. If a program is unavailable, its tests are skipped with that reason.
+ * The result is written to `.cache/peers/peers.json`, which maps each name to an absolute path or null and lists
+ * `reasons` for missing programs. If a program is unavailable, its tests are skipped with that reason.
  */
 export async function installPeers(report: (line: string) => void): Promise<void> {
   mkdirSync(CACHE_DIR, { recursive: true })
@@ -20,7 +20,7 @@ export async function installPeers(report: (line: string) => void): Promise<void
   const apt = new Apt(join(CACHE_DIR, 'apt'), signal)
   const paths: Record<string, string | null> = {}
   const reasons: Record<string, string> = {}
-  // The recipes run sequentially, because they share one download directory and one package cache.
+  // The programs are unpacked one at a time, because they share one download directory and one package cache.
   for (const recipe of RECIPES) {
     const isUnpacked = recipe.ownRoot === true || recipe.alwaysUnpacked === true || process.env.PEERS_UNPACK === '1'
     const installed = isUnpacked ? undefined : findInstalled(recipe.name)
@@ -30,8 +30,8 @@ export async function installPeers(report: (line: string) => void): Promise<void
         ? { reason: 'only root can run a separate Debian system' }
         : await unpackRecipe(recipe, CACHE_DIR, apt, signal, report)
     for (const name of [recipe.name, ...(recipe.also ?? [])]) {
-      // A recipe's additional programs are always in the same directory as its main program, even if they are installed
-      // system-wide.
+      // Additional programs from the same packages are always in the same directory as the main program, even if they
+      // are installed system-wide.
       paths[name] = 'path' in found ? join(dirname(found.path), name) : null
       if ('reason' in found) reasons[name] = found.reason
     }

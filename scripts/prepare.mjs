@@ -30,9 +30,9 @@ async function prepare() {
 }
 
 /**
- * Replaces the symlink that an npm bug creates with a directory. `npm install -g` of a git URL also passes `-g` when it
- * installs the clone's dependencies, which links the temporary clone into the global package directory
- * (github.com/npm/cli/issues/6984).
+ * Works around an npm bug by replacing a symlink with a directory. When `npm install -g` installs from a Git URL, it
+ * also passes `-g` to the installation of the clone's dependencies. That creates a symlink to the temporary clone in
+ * the global package directory (github.com/npm/cli/issues/6984).
  */
 function unlinkFromGlobal() {
   const place = join(env.npm_config_global_prefix ?? env.npm_config_prefix ?? '', 'lib/node_modules/proxmox-watchdog')
@@ -44,8 +44,8 @@ function unlinkFromGlobal() {
 }
 
 /**
- * Copies Node into the package, because the dependencies that npm installed through the symlink are deleted with the
- * temporary clone.
+ * Copies the Node binary into the package, because the dependencies that npm installed in its temporary clone are
+ * deleted together with that clone.
  */
 function packNode() {
   const modules = join(root, 'node_modules')

@@ -97,8 +97,8 @@ if (checks.length > 0) console.log('Checking types and lint.')
 const checkResults = checks.map(async ([name, [program, ...words]]) => ({ name, ...(await runTool(program, words)) }))
 if (!isQuickSuite && files.some(needsPeers)) await installPeers((line) => console.error(line))
 const failedChecks: TestWithReason[] = (await Promise.all(checkResults)).filter(({ exitCode }) => exitCode !== 0)
-// The program is built only for a whole suite that passed its checks. Running from source is faster for a few files,
-// and code that fails the checks may not build.
+// The program is built only if a whole suite is being run and the static checks have passed. Running from source is
+// faster for a few files, and code that fails the checks may not build.
 const BUILT_PROGRAM = runsWholeSuite && failedChecks.length === 0 && !receivedSignal ? buildProgram() : ''
 const deepSuiteEnv = suite === 'deep' ? Object.assign({}, ...Object.values(DEEP_TEST_FILES), process.env) : {}
 const testResults = await runVitest(args, {

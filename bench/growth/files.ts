@@ -23,7 +23,8 @@ export const benchFileScaling: BenchModule = async () => [
 ]
 
 /**
- * Prepares a startup with `count` breadcrumb files. The daemon reads and sorts all of them before it acts on the first.
+ * Prepares a daemon startup with `count` files that record unfinished power operations. The daemon reads and sorts all
+ * of these files before it acts on the first one.
  */
 function prepareStartup(count: number): PreparedRun {
   const directory = mkdtempSync(join(tmpdir(), 'bench-growth-'))

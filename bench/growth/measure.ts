@@ -7,7 +7,10 @@ const MAX_GROWTH = 15
 const SCALE_FACTOR = 10
 /** The time to spend on measuring one benchmark, including its setup. */
 const BUDGET_MS = 1_500
-/** An exceeded limit may be due to noise, so it is reported only after this many pairs of measurements. */
+/**
+ * A benchmark can exceed its limit because of noise, so a failure is reported only after this many pairs of
+ * measurements.
+ */
 const PAIRS_BEFORE_FAILURE = 5
 /**
  * Work that is faster than this is repeated within one measurement, so that a single garbage collection does not
@@ -51,8 +54,8 @@ export async function measureGrowth({ name, of, usual, prepare }: ScalingBenchma
 }
 
 /**
- * The objects of the last run are kept alive through the next garbage collection. Otherwise V8 would free their hidden
- * classes and compiled code, and the next measurement would include recompiling it.
+ * Keeps the objects of the last run alive through the next garbage collection. Otherwise V8 would free their hidden
+ * classes and compiled code, and the next measurement would include the time to compile that code again.
  */
 const lastRun: { works?: readonly PreparedRun[] } = {}
 

@@ -22,10 +22,10 @@ const INTERVAL_MS = 30_000
 const WATTS_PER_HOST = 80
 
 /**
- * Returns the configuration of a large site. Half of the hosts are in one cluster and the rest in many small ones. Each
- * is on a strip of 24 outlets, with its own BMC as a fallback. This exposes code that scans all hosts for each host,
- * device or cluster. Each `site` has different host names, because V8 interns equal strings and ten small sites would
- * otherwise benefit from the CPU cache.
+ * Returns the configuration of a large site. Half of the hosts are in one cluster, and the rest are in many small
+ * clusters. Each host is plugged into a 24-outlet power strip and has its own BMC as a fallback. This layout exposes
+ * code that scans all hosts for each host, device or cluster. Each `site` number gives different host names, because V8
+ * interns equal strings and ten small sites would otherwise benefit from the CPU cache.
  */
 export function largeSiteYaml(hosts: number, site = 0): string {
   const indexes = Array.from({ length: hosts }, (_, index) => index)

@@ -205,7 +205,8 @@ function firingAlertsTable(size: PanelSize) {
   // This excludes the common alert named just `Watchdog`, which always fires.
   const alerts = `ALERTS{alertstate="firing",alertname=~"(${families})[A-Z].*"}`
   const about = `label_join(${alerts}, "about", " ", ${SUBJECT_LABELS.map((label) => `"${label}"`).join(', ')})`
-  // Runbook anchors are lower-case alert names. PromQL cannot change case, so a value mapping does it.
+  // The anchors in the runbook are the alert names in lower case. PromQL cannot change case, so a Grafana value mapping
+  // converts the names.
   const sections: StateMappings = Object.fromEntries(ALERT_NAMES.map((name) => [name, [name.toLowerCase(), 'blue']]))
   return tablePanel('Prometheus alerts', size, {
     about: 'Alerts from the bundled rules that were firing at the end of the time range.',

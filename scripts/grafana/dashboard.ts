@@ -82,7 +82,10 @@ const DATA_SOURCE_VARIABLE: Variable = {
   refresh: 1,
 }
 
-/** The path matches `runbook_url` in the alert rules, so that one search and replace updates both. */
+/**
+ * The dashboard variable that holds the location of the runbook. It uses the same path as `runbook_url` in the alert
+ * rules, so that one search and replace updates both.
+ */
 const RUNBOOK_VARIABLE: Variable = {
   name: 'runbook',
   description: 'Where you read the runbook',
@@ -123,7 +126,10 @@ export function labelVariable({ name, label, values, many }: LabelVariableSpec):
   }
 }
 
-/** The step is at least one minute. Grafana increases it for long time ranges, and the rate window grows with it. */
+/**
+ * The events that are marked on the graphs. Their queries use a step of at least one minute. For long time ranges,
+ * Grafana increases both the step and the rate window.
+ */
 const ANNOTATIONS = [
   {
     name: 'Power cycles',

@@ -5,7 +5,7 @@ import { countOrZero, enumStateQuery, increaseInRange, orPlaceholderSeries } fro
 
 const HOST_MATCHERS = 'cluster=~"$cluster",host=~"$host"'
 const OUTLET_LABELS = 'device, outlet, label, host'
-/** An outlet is named after its host, or after its label if it powers something else. */
+/** The legend names an outlet after the host that it powers, or uses the outlet's label if it does not power a host. */
 const OUTLET_LEGEND = '{{host}}{{label}} ({{device}}/{{outlet}})'
 
 const POWER_CYCLES_EXPR = `round(increase(proxmox_watchdog_host_power_cycles_total{${HOST_MATCHERS}}[$__range]))`

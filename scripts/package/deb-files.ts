@@ -100,8 +100,8 @@ ${'='.repeat(80)}
 const gzipBest = (text: string | Buffer) => gzipSync(text, { level: 9 })
 
 /**
- * Rewrites the systemd unit for a git checkout to use the package's paths. The resulting unit does not start without a
- * configuration file.
+ * Converts the systemd unit that is written for a Git checkout into one that uses the package's paths. The resulting
+ * unit does not start without a configuration file.
  */
 function packagedSystemdUnit(ofClone: Buffer): string {
   return ofClone

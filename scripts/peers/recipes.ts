@@ -5,15 +5,15 @@ export type Recipe = {
   /** Other programs from the same packages, each of which gets its own key. */
   readonly also?: readonly string[]
   /**
-   * Alternative groups of packages. The first group that apt knows is unpacked, with all dependencies that the system
-   * lacks.
+   * Alternative groups of packages. The first group that is available in apt is unpacked, with all dependencies that
+   * the system lacks.
    */
   readonly packages: readonly (readonly string[])[]
   /** The packages to unpack without their dependencies, most of which the program does not need. */
   readonly bare?: readonly string[]
   /**
-   * Restricts `packages` and their dependencies to names with this prefix. A kernel's full name changes with each
-   * update.
+   * Only packages and dependencies whose names start with this prefix are used. It is a prefix because the full name of
+   * a kernel package changes with each update.
    */
   readonly only?: string
   /** Glob patterns of large files that no test needs. They are deleted after unpacking. */
@@ -30,7 +30,10 @@ export type Recipe = {
   readonly python?: true
   /** Restricts the program to the fonts in its packages, so that a page looks the same on every machine. */
   readonly fonts?: true
-  /** A command that runs once after unpacking. The program counts as missing unless the output matches. */
+  /**
+   * A command that is run once after unpacking, to check that the program works. The program is treated as missing
+   * unless the output matches `says`.
+   */
   readonly check: { readonly args: readonly string[]; readonly says: RegExp }
 }
 
@@ -85,7 +88,8 @@ export const RECIPES: readonly Recipe[] = [
     alwaysUnpacked: true,
     check: { args: ['--version'], says: /NET-SNMP version/ },
   },
-  // The dependencies of these packages are only for their web interfaces, which the tests do not use.
+  // These packages are unpacked without their dependencies, which are needed only for web interfaces that the tests do
+  // not use.
   {
     name: 'prometheus',
     also: ['promtool'],
@@ -192,8 +196,8 @@ export const RECIPES: readonly Recipe[] = [
   { name: 'sshd', packages: [['openssh-server']], check: { args: ['-?'], says: /OpenSSH_/ } },
   // Debian's upsd keeps its certificate in an NSS database.
   { name: 'certutil', packages: [['libnss3-tools']], check: { args: ['-H'], says: /certutil/ } },
-  // These packages are only unpacked, because their install scripts start services. The programs need only their
-  // libraries.
+  // These packages are unpacked rather than installed, because their install scripts would start services. The programs
+  // need only their libraries.
   {
     name: 'upsd',
     also: ['dummy-ups', 'upsmon', 'upsc', 'upsrw', 'upscmd'],

@@ -143,7 +143,8 @@ function wrapperScript(recipe: Recipe, program: string, root: string): string {
   const libraries = ['usr/lib', 'lib'].flatMap((dir) => {
     const folders = existsSync(join(root, dir)) ? readdirSync(join(root, dir)) : []
     const native = folders.filter((name) => name.includes('-linux-gnu'))
-    // libpulse loads one of its own libraries from an absolute path.
+    // Add the pulseaudio directory to the library path, because libpulse otherwise looks for one of its own libraries
+    // at an absolute path.
     const pulse = native.map((name) => join(name, 'pulseaudio')).filter((name) => existsSync(join(root, dir, name)))
     return [...native, ...pulse, ''].map((name) => join('$root', dir, name).replace(/\/$/, ''))
   })
@@ -168,7 +169,7 @@ function wrapperScript(recipe: Recipe, program: string, root: string): string {
 }
 
 function recipeFingerprint(recipe: Recipe): string {
-  // The result depends on the user, because only root can open a raw socket.
+  // The fingerprint includes the kind of user, because a program that needs a raw socket works only for root.
   const user = process.getuid?.() === 0 ? 'root' : 'user'
   const inputs = [
     JSON.stringify(recipe),

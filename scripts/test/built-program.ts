@@ -7,8 +7,8 @@ import { fileURLToPath } from 'node:url'
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
 /**
- * Builds the program into a directory that is removed on exit. It has no `src/`, which the launcher would otherwise
- * prefer.
+ * Builds the program into a directory that is removed on exit. That directory contains no `src/`, because the launcher
+ * would otherwise run the sources instead of the build.
  */
 export function buildProgram(): string {
   const home = mkdtempSync(join(tmpdir(), 'watchdog-built-'))

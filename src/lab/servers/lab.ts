@@ -180,7 +180,8 @@ export class Lab {
   #recordSyncError(error: unknown): void {
     if (!(error instanceof LabError)) throw error
     process.emitWarning(error.message)
-    // Only the first few errors are kept, because they are enough to show that the sockets cannot be updated.
+    // Only the first few errors are kept, because they are enough to diagnose a failure to open or close the lab's
+    // sockets.
     if (this.#syncErrors.length < 10) this.#syncErrors.push(error)
   }
 }

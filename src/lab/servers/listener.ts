@@ -48,7 +48,8 @@ export class Listener {
   }
 
   /**
-   * Reports whether the port responds. Check this before each response, because it also applies to open connections.
+   * Reports whether the port currently responds. Check this before sending each response, because a port that stops
+   * responding must also stay silent on connections that are already open.
    */
   isResponding(): boolean {
     return this.#mode === 'answering'
@@ -62,7 +63,7 @@ export class Listener {
       const before = this.#mode
       this.#mode = mode
       const work = this.#pendingModeChange.then(() => this.#applyModeChange(before, mode))
-      // The caller receives any error, while the queue continues with the next change.
+      // A failed mode change is reported to its caller, and must not block the changes that are queued after it.
       this.#pendingModeChange = work.catch(() => {})
       return work
     }
@@ -74,8 +75,8 @@ export class Listener {
   }
 
   async #applyModeChange(before: ListenerMode, mode: ListenerMode): Promise<void> {
-    // A dead machine leaves its connections hanging. They are reset when it comes back or when the server process
-    // exits.
+    // Connections to a dead machine stay open without any response. They are reset when the machine comes back or when
+    // the simulated server process exits.
     if (mode !== 'silent' && !(before === 'answering' && mode === 'accepting')) this.#resetConnections()
     if (mode === 'silent') {
       if (this.#blackhole !== undefined) return

@@ -42,7 +42,10 @@ export type LabOptions = {
   readonly ports?: Partial<LabPorts>
   /** The model to emulate, by default `HS300`. */
   readonly kasaModel?: KasaModel
-  /** If set, this emulator serves the strips instead of the Kasa emulator. It listens on the `klap` port. */
+  /**
+   * If set, this class emulates the power strips instead of the default Kasa emulator. It listens on the port that is
+   * configured as `klap`.
+   */
   readonly switchServer?: new (
     site: SwitchEnvironment,
     login: Login,

@@ -13,13 +13,13 @@ const FILLER_CONNECT_TIMEOUT_MS = 40
 
 /**
  * A listening socket with a full accept queue that is never drained. The kernel drops every further SYN, so connection
- * attempts time out instead of being refused, as they do with a dead machine. This needs no privileges.
+ * attempts time out, just as they would for a dead machine. This technique needs no privileges.
  */
 export type Blackhole = { end(): Promise<void> }
 
 /**
- * Takes over the listening socket of `server`, and resolves when connection attempts to it time out. A child process
- * holds the socket. The child reads a pipe from this process, so it exits whenever this process dies.
+ * Takes over the listening socket of `server`, and resolves once connection attempts to that socket time out. A child
+ * process holds the socket. The child reads from a pipe to this process, so it exits whenever this process dies.
  */
 export async function blackholePort(server: Server, address: string, port: number): Promise<Blackhole> {
   const child = await spawnSocketHolder(server)

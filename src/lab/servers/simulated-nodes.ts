@@ -110,7 +110,10 @@ export class SimulatedNodes implements NodeAccess {
     return result.ok ? result : failed('refused', result.sentence)
   }
 
-  /** Updates each node from the state of its host, and makes the Proxmox API report the same packages and kernels. */
+  /**
+   * Updates each simulated node to match the state of its host, and makes the emulated Proxmox API report that node's
+   * packages and kernels.
+   */
   #syncNodes(): void {
     for (const { node, inside } of this.#nodes) {
       inside.follow()

@@ -54,7 +54,10 @@ export async function startLab(options: LabOptions): Promise<Lab> {
   }
 }
 
-/** Starts upsd if the lab has a UPS. `lab` is a function because the lab is created later, before the first request. */
+/**
+ * Starts upsd if the lab has a UPS. The `lab` parameter is a getter, because the lab object is created after this call
+ * but before the first request arrives.
+ */
 async function openUpsd(
   world: World,
   addresses: Readonly<Record<string, string>>,
@@ -66,7 +69,10 @@ async function openUpsd(
   return UpsdServer.open(addressOf(addresses, 'upsd'), port, parts)
 }
 
-/** Creates the Proxmox API. `lab` is a function because the lab is created later, before the first request. */
+/**
+ * Creates the emulated Proxmox API. The `lab` parameter is a getter, because the lab object is created after this call
+ * but before the first request arrives.
+ */
 function createProxmoxApi(options: LabOptions, world: World, timeScale: number, lab: () => Lab): PveApi {
   const given = options.proxmox ?? {}
   const wall = new NodeWallClock((given.wallStartMs ?? Date.now)(), world.nowMs, given.wallScale ?? timeScale)

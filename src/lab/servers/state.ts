@@ -44,7 +44,10 @@ export type LabNodeState = {
   readonly lrm: string
 }
 
-/** The state of a Proxmox cluster. Each node entry shows that node's own view; the other fields show the true state. */
+/**
+ * The state of a simulated Proxmox cluster. Each node's entry shows the cluster as that node sees it, and the other
+ * fields show the actual state.
+ */
 export type LabClusterState = {
   readonly name: string
   readonly nodes: readonly LabNodeState[]

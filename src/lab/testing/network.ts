@@ -2,15 +2,15 @@ import { once } from 'node:events'
 import { createServer } from 'node:net'
 
 /**
- * A process reserves a subnet by listening on this host number and port in it. No lab server or daemon uses this
- * address.
+ * A process reserves a /24 subnet by listening on this port at the subnet's address with this last octet. No lab server
+ * or daemon uses that address.
  */
 const RESERVATION_ENDPOINT = { host: 254, port: 8001 }
 
 let subnetCounter = process.pid
 /**
- * Reserves a loopback /24 for the lifetime of this process, so that no other lab in any process uses it. It starts at
- * 127.128, because the default subnet of the lab is below that.
+ * Reserves a loopback /24 for the lifetime of this process, so that no other lab in any process uses the same subnet.
+ * The search starts at 127.128, to stay clear of the lab's default subnet.
  */
 export async function claimNetwork(): Promise<string> {
   for (;;) {

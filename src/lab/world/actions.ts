@@ -19,7 +19,7 @@ type HostActionVariants =
   | { readonly kind: 'press-power-button'; readonly host: string }
   /** Holds the power button for five seconds, which forces the host into standby without a shutdown. */
   | { readonly kind: 'hold-power-button'; readonly host: string }
-  /** Makes the host hang on each of its next few boots; `boots` is their number. */
+  /** Makes the host hang during each of its next `boots` boots. */
   | { readonly kind: 'break-boot'; readonly host: string; readonly boots: number }
   | { readonly kind: 'set-boot-time'; readonly host: string; readonly bootMs: number }
   /** Sets the watts that the running host draws in addition to its idle power. */
@@ -37,8 +37,8 @@ type StripActionVariants =
   /** Sets whether the firmware supports countdown timers. Removing support also cancels all running timers. */
   | { readonly kind: 'set-timers'; readonly strip: string; readonly supported: boolean }
   /**
-   * Puts a different device at the power strip's address. To simulate the worst case, its relays still power the same
-   * hosts.
+   * Simulates a different device taking over the power strip's address. As the worst case, the new device's relays
+   * still power the same hosts.
    */
   | { readonly kind: 'swap-identity'; readonly strip: string; readonly deviceId: string }
 
@@ -73,7 +73,7 @@ type SiteActionVariants = {
   readonly kind: 'gateway-down' | 'gateway-up' | 'isolate-watcher' | 'rejoin-watcher' | 'mains-off' | 'mains-on'
 }
 
-/** Any change that can be made to the lab from outside, represented as data. */
+/** A command that changes the simulated world, such as hanging a host. Actions are plain data. */
 export type Action = HostActionVariants | StripActionVariants | UpsActionVariants | SiteActionVariants | ClusterAction
 export type HostAction = HostActionVariants
 export type StripAction = StripActionVariants

@@ -49,7 +49,7 @@ export function isHostPowered(world: World, host: Host): boolean {
   return host.supplies.some((outlet) => outlet.on && outlet.strip.powered)
 }
 
-/** Updates the host after its power supply may have changed. `through` is the outlet that changed. */
+/** Updates the state of a host that may have lost or regained power. `through` is the outlet that changed. */
 export function updateHostPower(world: World, host: Host, by: PowerChangeCause, through?: Outlet): void {
   const powered = isHostPowered(world, host)
   if (powered === host.powered) {

@@ -88,7 +88,10 @@ export type Ups = {
   readonly baseWatts: number
   readonly chargingWatts: number
   readonly lowPercent: number
-  /** Whether the UPS's own circuit breaker is on. The UPS has mains power only if the site has it too. */
+  /**
+   * Whether the UPS's own circuit breaker is on. The UPS has mains power only if this breaker is on and the site has
+   * mains power.
+   */
   inputOn: boolean
   /** The battery charge at `meteredAtMs`. */
   chargeWattMs: number

@@ -21,7 +21,8 @@ export type HostSpec = {
   /** The name of the host's cluster, by default `main`. */
   readonly cluster?: string
   /**
-   * The host's outlets. It runs while any of them has power. If there are none, it is plugged into the wall or a UPS.
+   * The outlets that the host is plugged into. The host runs while any of them has power. A host without outlets is
+   * plugged directly into the mains or a UPS.
    */
   readonly supplies: readonly OutletAddress[]
   /** The time from power-on until user space responds, by default 90 s. */

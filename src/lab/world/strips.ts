@@ -22,8 +22,8 @@ export function isStripReachable(world: World, strip: Strip): boolean {
 }
 
 /**
- * Sends a command to one outlet. The caller must check that the strip is reachable when it sends the command, because a
- * delayed command still applies if the strip has become unreachable since.
+ * Sends a command to one outlet. The caller must first check that the power strip is reachable. That is not checked
+ * here, because a delayed command takes effect even if the strip has become unreachable in the meantime.
  */
 export function sendRelayCommand(world: World, outlet: Outlet, on: boolean, delivery: RelayDelivery = {}): void {
   if (delivery.applies !== false) {

@@ -1,7 +1,10 @@
 import type { Cluster } from './cluster/types.ts'
 import type { Host, HostState, Outlet, OutletTimer, PowerChangeCause, Strip, Ups } from './machines.ts'
 
-/** Records that a host lost power. Tests use these records as the ground truth for the watchdog's safety. */
+/**
+ * Records that a host lost power. Tests use these records to verify that the watchdog cut the power only when it was
+ * safe to do so.
+ */
 export type PowerCut = {
   readonly atMs: number
   readonly host: string
@@ -42,7 +45,10 @@ export type World = {
   readonly clusters: Cluster[]
   gatewayUp: boolean
   mainsOn: boolean
-  /** Whether the watchdog's own network is down. It then reaches nothing, while the hosts still reach each other. */
+  /**
+   * Whether the watchdog's own network is down. In that case the watchdog cannot reach any host or device, but the
+   * hosts can still reach each other.
+   */
   watcherIsolated: boolean
   /** The scheduled events, sorted by time and then by the order in which they were scheduled. */
   readonly queue: QueuedEvent[]

@@ -118,7 +118,10 @@ function respondWithoutSession(message: Buffer): Buffer | undefined {
   return Buffer.concat([Buffer.alloc(9), Buffer.of(response.length), response])
 }
 
-/** Builds a response, which swaps the request's addresses and uses the next network function. */
+/**
+ * Builds an IPMI response. The request's source and destination addresses are swapped, and its network function code is
+ * incremented by one.
+ */
 function buildResponse(request: Buffer, data: readonly number[]): Buffer {
   const [responder = 0, netFn = 0, , requester = 0, sequence = 0, command = 0] = request
   const summed = (bytes: number[]) => [...bytes, -bytes.reduce((sum, byte) => sum + byte) & 0xff]

@@ -2,7 +2,8 @@ import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:
 import type { Login } from '../switches/switch-server.ts'
 
 /**
- * For each cipher suite: its authentication, integrity and confidentiality algorithms, its hash, and its MAC length.
+ * The authentication, integrity and confidentiality algorithms, the hash function and the MAC length of each cipher
+ * suite.
  */
 const CIPHER_SUITES = {
   3: { algorithms: [1, 1, 1], hash: 'sha1', checkBytes: 12 },
@@ -24,8 +25,8 @@ export type Bmc = {
   readonly login: Login | undefined
   readonly cipher: keyof typeof CIPHER_SUITES
   /**
-   * How the BMC rejects a cipher suite other than its own. A suite that it advertises may still be unused or limited in
-   * its privilege table.
+   * How the BMC rejects a cipher suite other than the configured one. Even an advertised suite can be rejected, if the
+   * BMC's privilege table marks it as unused or limits its privilege level.
    */
   readonly otherSuite: 'unknown' | 'unused' | 'limited' | 'ignored'
   /** The user's highest privilege level: 2 is user, 3 is operator and 4 is administrator. */

@@ -4,7 +4,9 @@ export type StoredAlert = {
   readonly fingerprint: string
   readonly startsMs: number
   readonly endsMs: number
-  /** True if the client sent no end time, so that `resolve_timeout` determines it. */
+  /**
+   * True if the client sent no end time for the alert, in which case the end time is derived from `resolve_timeout`.
+   */
   readonly timeout: boolean
   readonly updatedMs: number
   readonly generatorUrl: string
@@ -82,7 +84,10 @@ export class AlertmanagerGroups {
     }
   }
 
-  /** Reports whether an empty group has been cleaned up. The next alert then starts a new group, which waits again. */
+  /**
+   * Reports whether an empty alert group has been cleaned up. If so, the next alert starts a new group, which waits for
+   * `group_wait` again.
+   */
   #isCleanedUp({ alerts, nextMs, hasFlushed }: Group, nowMs: number): boolean {
     return hasFlushed && alerts.size === 0 && nowMs - (nextMs - this.#route.groupIntervalMs) >= CLEANUP_INTERVAL_MS
   }

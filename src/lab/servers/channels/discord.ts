@@ -87,8 +87,8 @@ export class DiscordEmulator implements ChannelEmulator {
   }
 
   /**
-   * Makes edits of a message fail. With `foreign`, another webhook posted it. With `old`, it is more than an hour old
-   * and has been edited too often.
+   * Makes edits of a message fail. The reason `foreign` simulates a message that another webhook posted, and `old`
+   * simulates one that is more than an hour old and has been edited too often.
    */
   blockEdits(id: string, why: EditRejectionReason): void {
     this.#uneditableMessages.set(id, why)

@@ -29,7 +29,10 @@ const FIELD_VALIDATORS: Readonly<Record<string, (value: unknown) => boolean>> = 
   sequence_id: isString,
 }
 
-/** Parses a publish request, or returns the error that ntfy would. Unknown fields are ignored. */
+/**
+ * Parses a publish request. If it is invalid, returns the same error as the real ntfy server. Unknown fields are
+ * ignored.
+ */
 export function parsePublishRequest(
   text: string,
   limits: { messageLimit: number; titleLimit: number | undefined },

@@ -10,7 +10,9 @@ export type NtfyOptions = {
   readonly messageLimit?: number
   /** The maximum title size in bytes. Only some servers have this limit. */
   readonly titleLimit?: number
-  /** The number of requests allowed in a burst. After that, one is allowed every `refillMs`. */
+  /**
+   * The number of requests allowed in a burst. After the burst, one request is allowed every `refillMs` milliseconds.
+   */
   readonly burst?: number
   readonly refillMs?: number
   /** Returns the wall-clock time in milliseconds. */

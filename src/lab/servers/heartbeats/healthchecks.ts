@@ -97,8 +97,8 @@ export class HealthchecksEmulator implements ChannelEmulator {
   }
 
   /**
-   * Records a ping. A success with a different run ID than the start leaves the run open, so the real service would
-   * mark the check as down after its grace time.
+   * Records a ping. If a success ping has a different run ID than the start ping, the job run stays open, so the real
+   * service would mark the check as down after its grace time.
    */
   #recordPing(check: LabCheck, ping: LabPing): void {
     check.pings.push(ping)

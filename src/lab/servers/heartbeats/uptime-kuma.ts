@@ -8,7 +8,7 @@ const GRACE_PERIOD_MS = 1_000
 
 /**
  * Reports whether a monitor without retries would have been marked as down between the first of these successful pushes
- * and `untilMs`. That happens if no push arrives for its interval plus one second (`bufferTime` in
+ * and `untilMs`. A monitor goes down if no push arrives within its interval plus one second (`bufferTime` in
  * server/model/monitor.js of Uptime Kuma 2.5.3).
  */
 export function wouldMonitorGoDown(pushesMs: readonly number[], intervalMs: number, untilMs: number): boolean {

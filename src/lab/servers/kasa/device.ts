@@ -7,8 +7,8 @@ import { parseObject, type RequestContext, type RequestKind } from './reply.ts'
 import { BoundedLog, type LoggedQuery, type ProtocolViolation, type ViolationCode } from './violations.ts'
 
 /**
- * The lab services that an emulated device uses. `catchUp` runs the events that are due, and `changed` updates the
- * sockets to match the simulation.
+ * The parts of the lab that an emulated device uses. `catchUp` runs the simulated events that are due, and `changed`
+ * updates the network sockets to match the simulation.
  */
 export type DeviceEnvironment = {
   readonly world: World
@@ -29,8 +29,8 @@ const MAX_LOG_ENTRIES = 500
 const MAX_SCHEDULED_FAULTS = 100
 
 /**
- * Holds the state that all transports of a device share: its faults, its request log and its JSON protocol. It serves
- * one query at a time.
+ * Holds the state that all transports of an emulated device share: the injected faults, the request log and the JSON
+ * protocol. The device serves one query at a time.
  */
 export class Device {
   readonly strip: Strip
@@ -83,7 +83,10 @@ export class Device {
     }
   }
 
-  /** Executes a decrypted request and applies any scheduled fault. `client` is the connection on which it arrived. */
+  /**
+   * Executes a decrypted request and applies any scheduled fault. `client` is the connection on which the request
+   * arrived.
+   */
   async query(text: string, transport: string, client: Socket): Promise<DeviceResponse> {
     const request = parseObject(text)
     if (request === undefined) {

@@ -4,7 +4,7 @@ export type StripFaults = {
   sessionDiesAfterOneRequest: boolean
   /**
    * A handshake within this many milliseconds of the previous one fails as if the password were wrong. The interval is
-   * in real time, and 0 disables it.
+   * measured in real time, and 0 disables this fault.
    */
   throttledHandshakeMs: number
   /** The time that the device takes to respond to a handshake, in milliseconds of real time. */
@@ -85,8 +85,8 @@ export type RequestFault = { readonly count: number; readonly of?: 'switching' |
   /** The command gets no response, and is applied after `delayMs` of simulated time. */
   | { readonly kind: 'late-command'; readonly delayMs: number }
   /**
-   * The command is lost, and the client's kernel retransmits it until it arrives after `delayMs` of real time. It still
-   * arrives if the client has closed the connection, but not if the client has reset it.
+   * The command is lost, and the client's kernel retransmits it until it arrives after `delayMs` of real time. The
+   * command still arrives if the client has closed the connection normally, but not after a TCP reset.
    */
   | { readonly kind: 'held-command'; readonly delayMs: number }
   /** The command is applied and acknowledged, and then applied again after `delayMs` of simulated time. */

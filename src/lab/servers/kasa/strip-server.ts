@@ -159,7 +159,7 @@ export class StripServer {
   /** Updates the sockets to match the simulated world. */
   async follow(): Promise<void> {
     if (this.#strip.boots !== this.#lastBootCount) {
-      // Power-cycling the strip closes the legacy port that was enabled through the account setting.
+      // When the strip restarts, it closes the legacy protocol port that was enabled in the account settings.
       this.#lastBootCount = this.#strip.boots
       this.#awaitsDiscovery = this.faults.deafUntilDiscovered
       if (this.#transport === 'legacy-xor') this.#transport = this.#defaultTransport
@@ -178,7 +178,7 @@ export class StripServer {
   }
 
   async stop(): Promise<void> {
-    // Some listeners do not exist if startup failed partway.
+    // The listeners may be undefined, because startup can fail before all of them are opened.
     await Promise.all([this.#httpListener?.stop(), this.#legacyListener?.stop(), this.#discovery?.stop()])
   }
 

@@ -4,8 +4,8 @@ import { Agent, type IncomingHttpHeaders, request } from 'node:http'
 import { connect, type Socket } from 'node:net'
 
 /*
- * These clients exist only to test the emulator. They share no code with it, so that the same bug on both sides cannot
- * go unnoticed.
+ * These clients exist only to test the Kasa emulator. They share no code with the emulator, because a bug in shared
+ * code would go unnoticed.
  */
 
 const digest = (name: string, ...parts: (string | Buffer)[]) =>
@@ -28,7 +28,8 @@ export function post(
 ): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
     const asked = request(url, { method: 'POST', agent, headers: { 'Content-Length': body.length, ...headers } })
-    // The request's own timeout starts only after connecting, which never happens if the device is unresponsive.
+    // A separate timer is needed, because Node's request timeout starts only after the connection is established, which
+    // never happens if the device is unresponsive.
     const late = () => asked.destroy(new RequestTimeout())
     const timer = setTimeout(late, timeoutMs)
     asked.on('close', () => clearTimeout(timer))

@@ -17,7 +17,10 @@ export function managerVersion({ version: which }: ApiCall): string {
   return `pve-manager/${full}/${repoid}`
 }
 
-/** This route does not report votes, and it still returns `quorate: 1` after the QDevice is lost. */
+/**
+ * Handles `GET /cluster/status`. As in Proxmox, the response contains no vote counts, and still has `quorate: 1` after
+ * the QDevice is lost.
+ */
 export const clusterStatus: RouteHandler = ({ world, cluster, node, faults }) => {
   const { members, quorate } = clusterSeenBy(world, cluster, node)
   const name = faults.ownName ?? cluster.ownName

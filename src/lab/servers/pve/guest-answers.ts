@@ -12,7 +12,8 @@ import { PveHttpError } from './refusal.ts'
 const PRESSURE_METRICS = ['cpusome', 'cpufull', 'iosome', 'iofull', 'memorysome', 'memoryfull'] as const
 
 /**
- * Returns a guest's entry in `/cluster/resources`. If its node has stopped reporting, only configured fields remain.
+ * Returns a guest's entry in `/cluster/resources`. If the guest's node has stopped reporting, the entry contains only
+ * the fields that come from the configuration.
  */
 export function guestRow(call: ApiCall, view: GuestView, services: readonly ServiceView[]): Record<string, unknown> {
   const { guest, status } = view

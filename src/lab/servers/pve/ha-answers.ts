@@ -36,7 +36,10 @@ export const getCurrentHaStatus: RouteHandler = (call) => {
   return items
 }
 
-/** Reports whether the status has a fencing entry, which pve-ha-manager 5.1.3 added together with `disarm-ha`. */
+/**
+ * Reports whether the HA status includes a fencing entry. pve-ha-manager 5.1.3 added that entry together with the
+ * `disarm-ha` command.
+ */
 function hasFencingStatus(call: ApiCall): boolean {
   return isVersion9(call) && call.cluster.disarmsHa
 }
@@ -66,7 +69,8 @@ function serviceStatusEntry(call: ApiCall, { sid, node, state, requested }: Serv
 }
 
 /**
- * Returns the status entry of an LRM. The watchdog state appears only in the status text, and is not always accurate.
+ * Returns the HA status entry of a node's local resource manager (LRM). The watchdog state appears only in the status
+ * text, and is not always accurate.
  */
 function lrmStatusEntry(call: ApiCall, name: string, lrm: LrmView | undefined) {
   const { wall } = call
@@ -158,8 +162,8 @@ export const haResources: RouteHandler = (call) => {
 }
 
 /**
- * Changes the requested state of an HA resource. The HA manager applies it in its next round, and the node's LRM
- * releases its lock much later.
+ * Changes the requested state of an HA resource. The HA manager applies the change in its next iteration, but the
+ * node's local resource manager does not release its lock until much later.
  */
 export const setHaResource: RouteHandler = ({ cluster, node, parameters, delays }) => {
   const service = cluster.ha.services.find(({ sid }) => sid === parameters.sid)

@@ -141,8 +141,8 @@ export const nodeReplication: RouteHandler = (call) => {
 }
 
 /**
- * Schedules a replication job to run within a minute. Proxmox VE 9 requires a privilege on the guest; earlier versions
- * require one on `/storage`.
+ * Schedules a replication job to run within a minute. Proxmox VE 9 requires a privilege on the guest, whereas earlier
+ * versions require a privilege on `/storage`.
  */
 export const scheduleReplicationNow: RouteHandler = (call) => {
   const { cluster, node, caller, parameters, world } = call
@@ -201,7 +201,10 @@ export const getNodeTime: RouteHandler = ({ wall, world, node }) => {
 
 const CEPH_NOT_INSTALLED_ERROR = 'binary not installed: /usr/bin/ceph-mon'
 
-/** Returns the Ceph status. Any flag causes a health warning, and `pause` is reported as `pauserd,pausewr`. */
+/**
+ * Returns the Ceph status. Setting any OSD flag causes a health warning, and the `pause` flag is reported as
+ * `pauserd,pausewr`.
+ */
 export const getCephStatus: RouteHandler = ({ cluster: { cephFlags } }) => {
   if (cephFlags === undefined) throw new PveHttpError(500, CEPH_NOT_INSTALLED_ERROR)
   if (cephFlags.size === 0) return { health: { status: 'HEALTH_OK', checks: {} } }

@@ -170,9 +170,10 @@ export class PveApi {
       const why = `failed to get address info for: ${name}: Name or service not known`
       throw new PveHttpError(500, `hostname lookup '${name}' failed - ${why}`)
     }
-    // The magic packet is sent by the node that received the request.
+    // A Wake-on-LAN request is not proxied, because the node that received it sends the magic packet itself.
     if (route.path === '/nodes/{node}/wakeonlan') return asked
-    // Every node stores the RRD data of all nodes, so such routes work even if the target is unreachable.
+    // Routes that are not proxied work even if the target node is unreachable. For example, every node stores the RRD
+    // data of all nodes.
     if (route.method.proxyto !== 'node') return found.node
     if (!receivesFrom(found.cluster, asked, found.node) || !receivesFrom(found.cluster, found.node, asked)) {
       throw new PveHttpError(595, 'No route to host', { afterMs: this.#delays.unreachableMs })

@@ -48,7 +48,7 @@ function storageResources(call: ApiCall): object[] {
         id: `storage/${node.name}/${storage.name}`,
         storage: storage.name,
         node: node.name,
-        // For an offline node, this is the last status that it reported.
+        // The storage of an offline node keeps the last status that the node reported.
         status: !known || active ? 'available' : 'unknown',
         shared: toFlag(storage.shared),
         plugintype: storage.type,

@@ -26,8 +26,8 @@ const INSTALLED_PACKAGES = [
 ] as const
 
 /**
- * Lists the installed packages. The running kernel is a field of `proxmox-ve`, and each installed kernel has its own
- * entry.
+ * Lists the installed packages. The running kernel is reported in a field of the `proxmox-ve` entry, and each installed
+ * kernel has its own entry.
  */
 export const listPackageVersions: RouteHandler = ({ node, version }) => {
   const row = (name: string, installed: string) => ({

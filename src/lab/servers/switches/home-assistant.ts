@@ -10,13 +10,13 @@ const BAD_REQUEST = { status: 400, body: '400: Bad Request' }
 const powerSensorId = (index: number) => `sensor.outlet_${index}_power`
 
 /**
- * Emulates Home Assistant's REST API in front of a strip. Like the real one, it serves cached states, and a service
- * call succeeds even if it never reaches the device.
+ * Emulates the REST API of a Home Assistant server that controls a power strip. Like the real server, it returns cached
+ * states, and a service call succeeds even if the command never reaches the device.
  */
 export class HomeAssistantServer extends HttpSwitchServer {
   /**
-   * A `polling` integration reads the device only on `update_entity`. A `push` integration receives updates from the
-   * device, but never notices if it goes offline.
+   * A `polling` integration reads the device only when `update_entity` is called. A `push` integration receives updates
+   * from the device, but never notices when the device goes offline.
    */
   integration: 'polling' | 'push' = 'polling'
   /** The entity domain. Some Home Assistant integrations expose a smart plug as a light. */

@@ -76,7 +76,7 @@ export class NutPduServer extends SwitchServer {
   }
 
   // Returns the supported instant commands. This method and the following ones emulate the NUT driver, so they can also
-  // be used behind a real upsd.
+  // serve as the driver for a real upsd.
 
   commands(): string[] {
     const own = this.site.strip.outlets.map(({ index }) => `outlet.${index + 1}`)

@@ -35,7 +35,10 @@ abstract class ShellyServer extends HttpSwitchServer {
 const timerSeconds = ({ timer }: Outlet) => (timer === undefined || timer.fired ? undefined : timer.delayMs / 1000)
 
 export class ShellyGen1Server extends ShellyServer {
-  /** Whether the device has a power meter. A Shelly 1 has none, but its status still includes a meter entry. */
+  /**
+   * Whether the device has a power meter. A Shelly 1 has no meter, although its status response still includes a meter
+   * entry.
+   */
   hasMeter = true
 
   protected answer({ url, headers }: SwitchRequest): SwitchResponse {

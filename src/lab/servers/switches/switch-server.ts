@@ -9,8 +9,8 @@ import { Listener, type ListenerMode } from '../listener.ts'
 export type Login = { readonly username: string; readonly password: string }
 
 /**
- * The lab services that an emulated device uses. `catchUp` runs the events that are due, and `changed` updates the
- * sockets to match the simulation.
+ * The parts of the lab that an emulated device uses. `catchUp` runs the simulated events that are due, and `changed`
+ * updates the network sockets to match the simulation.
  */
 export type SwitchEnvironment = { readonly world: World; readonly strip: Strip; catchUp(): void; changed(): void }
 
@@ -27,8 +27,8 @@ export abstract class SwitchServer {
   /** The required credentials, or undefined if authentication is disabled. */
   login: Login | undefined
   /**
-   * Simulates an outage of the hub, such as Home Assistant, through which the device is controlled. The listener must
-   * be updated after this changes.
+   * Simulates an outage of the hub, such as Home Assistant, that controls the device. After changing this field, update
+   * the listening socket so that the change takes effect.
    */
   isHubDown = false
   protected readonly site: SwitchEnvironment

@@ -6,8 +6,8 @@ import type { Cluster, Node } from './types.ts'
 import { findNode } from './view.ts'
 
 /**
- * The time that a node takes to leave maintenance mode. The HA manager processes the command in its next round, and the
- * node's LRM does so one round later.
+ * The time that a node takes to leave maintenance mode. The HA manager processes the command in its next iteration, and
+ * the node's local resource manager follows one iteration later.
  */
 const MAINTENANCE_EXIT_DELAY_MS = 20_000
 
@@ -52,7 +52,7 @@ export function actOnNode(world: World, action: NodeAction): LabActionResult {
 }
 
 function setPartitioned(cluster: Cluster, node: Node, cut: boolean): LabActionResult {
-  // The empty string represents the QDevice, whose link is affected too.
+  // The node's link to the QDevice is cut or restored too. The empty string stands for the QDevice.
   for (const other of ['', ...cluster.nodes.map(({ name }) => name)]) {
     if (other === node.name) continue
     for (const link of [`${other}>${node.name}`, `${node.name}>${other}`]) setLinkCut(cluster, link, cut)

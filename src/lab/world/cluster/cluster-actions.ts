@@ -3,7 +3,10 @@ type ClusterSelector = { readonly cluster?: string }
 type LinkAction =
   /** Cuts or restores the node's corosync links to all other nodes. The watchdog can still reach its API. */
   | { readonly kind: 'partition' | 'rejoin'; readonly host: string }
-  /** Cuts or restores one direction of a link: `host` stops receiving from `from`, which still receives from `host`. */
+  /**
+   * Cuts or restores one direction of a corosync link. While it is cut, the node `host` receives no messages from the
+   * node `from`, but messages in the other direction still arrive.
+   */
   | { readonly kind: 'partition-from' | 'rejoin-from'; readonly host: string; readonly from: string }
   | ({ readonly kind: 'qdevice-down' | 'qdevice-up' } & ClusterSelector)
 
@@ -48,7 +51,7 @@ type HaAction =
   | ({ readonly kind: 'disarm-ha'; readonly mode: 'freeze' | 'ignore' } & ClusterSelector)
   | ({ readonly kind: 'arm-ha' } & ClusterSelector)
 
-/** Any change that can be made to a lab cluster, represented as data. */
+/** A command that changes a simulated cluster. Actions are plain data. */
 export type ClusterAction = LinkAction | GuestAction | StorageAction | NodeAction | HaAction
 
 const CLUSTER_ACTION_KINDS: Readonly<Record<ClusterAction['kind'], true>> = {

@@ -75,7 +75,10 @@ function isServiceMovable({ state }: Service): boolean {
   return state === 'started' || state === 'stopped' || state === 'migrate'
 }
 
-/** Completes fencing once the node's agent lock has expired. Until then, the node might still run its services. */
+/**
+ * Completes the fencing of a node once its HA agent lock has expired. Until then, the node might still be running its
+ * services.
+ */
 function completeFencing(world: World, cluster: Cluster, master: Node, node: Node): void {
   const freeMs = node.lrm.lockMs + AGENT_LOCK_TIMEOUT_MS
   if (world.nowMs < freeMs) return scheduleStepAt(world, cluster, freeMs)
@@ -126,9 +129,9 @@ function updateService(world: World, cluster: Cluster, master: Node, service: Se
 }
 
 /**
- * Starts a migration that a user requested, or one that moves a service off a node in maintenance or back afterwards.
- * The HA manager does this in its next round, does not check for free memory, and retries a failed migration forever
- * (`next_state_started` in PVE/HA/Manager.pm of pve-ha-manager 5.2.0).
+ * Starts a migration that a user requested, or one that moves a service off a node in maintenance or back to that node
+ * afterwards. The HA manager does this in its next iteration, does not check for free memory, and retries a failed
+ * migration forever (`next_state_started` in PVE/HA/Manager.pm of pve-ha-manager 5.2.0).
  */
 function beginMigration(world: World, cluster: Cluster, master: Node, service: Service, guest: Guest): void {
   const isDrained = cluster.ha.nodeStates[service.node] === 'maintenance'
@@ -151,8 +154,8 @@ function beginMigration(world: World, cluster: Cluster, master: Node, service: S
 }
 
 /**
- * Applies a change to a service's requested state, including to or from `ignored`, in the HA manager's next round.
- * Returns whether there is such a change.
+ * Applies a change of a service's requested state, including a change to or from `ignored`, in the HA manager's next
+ * iteration. Returns whether the requested state has changed.
  */
 function applyRequestedState(world: World, cluster: Cluster, master: Node, service: Service, guest: Guest): boolean {
   const { requested, state } = service

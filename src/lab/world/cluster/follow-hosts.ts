@@ -46,7 +46,7 @@ function applyHostState(world: World, cluster: Cluster, node: Node, before: Host
       return beginNodeShutdown(world, cluster, node)
     case 'hung':
     case 'wedged':
-      // If the boot itself hung, the node was not running, so nothing changes.
+      // This call has no effect if the host hung while booting, because the Proxmox services were not running yet.
       return stopResponding(world, node, now)
     case 'booting':
     case 'standby':
@@ -78,7 +78,7 @@ function markRunning(world: World, node: Node): void {
   node.running = true
   node.lrm.mode = 'active'
   node.lrm.stampMs = world.nowMs
-  // The node starts without any known peers.
+  // A node that has just started has not yet received messages from any other node.
   for (const peer of Object.values(node.peers)) Object.assign(peer, { heard: false, member: false })
 }
 
@@ -97,7 +97,10 @@ function markNotRunning(world: World, node: Node): void {
   node.running = false
 }
 
-/** Begins a clean shutdown. The guests stop while the node is still a member, and its LRM reports the shutdown mode. */
+/**
+ * Begins a clean shutdown. The guests stop while the node is still a cluster member, and the node's local resource
+ * manager reports the shutdown mode.
+ */
 function beginNodeShutdown(world: World, cluster: Cluster, node: Node): void {
   const reboots = node.host.bootAfterShutdown
   if (!node.running) return

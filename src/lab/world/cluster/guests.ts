@@ -47,7 +47,7 @@ function startOnbootGuests(world: World, cluster: Cluster, node: Node): void {
 
 const guestLabel = ({ type, vmid }: Guest) => `${type === 'lxc' ? 'CT' : 'VM'} ${vmid}`
 
-/** Reports whether a node can run guests, which it cannot while it is down or shutting down. */
+/** Reports whether a node can run guests. A node that is down or shutting down cannot. */
 export function canRunGuests(node: Node | undefined): node is Node {
   return node?.running === true && node.stopping === undefined
 }

@@ -23,7 +23,7 @@ const DAEMON_PIDS: Readonly<Record<string, number>> = {
   'pve-ha-lrm': 144,
   pvescheduler: 150,
 }
-/** The PID of the LRM, which watchdog-mux logs to identify its client. */
+/** The PID of the HA local resource manager, which watchdog-mux logs to identify its client. */
 export const LRM_PID = 144
 
 /** Appends a line to the journal of a running node. Timestamps never decrease. */
@@ -59,7 +59,9 @@ export function beginBoot(cluster: Cluster, node: Node, startMs: number): void {
   if (node.boots.length > MAX_BOOTS) node.boots.shift()
 }
 
-/** Ends the current boot. If the end is abrupt, lines that were not yet on disk are lost. */
+/**
+ * Ends the journal of the current boot. If the node went down abruptly, the lines that were not yet on disk are lost.
+ */
 export function endBoot(world: World, node: Node, abrupt: boolean): void {
   const boot = node.boots.at(-1)
   if (boot === undefined || boot.endMs !== undefined) return

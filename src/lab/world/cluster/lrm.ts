@@ -51,7 +51,8 @@ function updateLrmState(world: World, cluster: Cluster, node: Node): void {
 function stepActiveLrm(world: World, cluster: Cluster, node: Node): void {
   const { lrm } = node
   if (!node.quorate) {
-    // The last watchdog update is dated to the link failure, which happened before corosync detected it.
+    // Count the watchdog timeout from the moment when the link failed, which is a few seconds before corosync detected
+    // the failure.
     lrm.starvedSinceMs ??= node.quorumSinceMs - LEAVE_DELAY_MS
     lrm.lockMs = lrm.starvedSinceMs
     const lostMs = node.quorumSinceMs + LRM_ROUND_MS
@@ -113,13 +114,19 @@ function setLrmState(world: World, cluster: Cluster, node: Node, state: LrmState
   cluster.changed = true
 }
 
-/** Reports whether an idle LRM has a reason to acquire its lock (`active_service_count` in PVE/HA/LRM.pm). */
+/**
+ * Reports whether the node has active HA services, which make its idle local resource manager acquire its lock
+ * (`active_service_count` in PVE/HA/LRM.pm).
+ */
 function hasActiveServices(cluster: Cluster, node: Node): boolean {
   const rests = ['ignored', 'error', 'stopped', 'freeze', 'disabled']
   return cluster.ha.services.some((service) => service.node === node.name && !rests.includes(service.state))
 }
 
-/** Reports whether the node has any HA service that is not ignored, which keeps an active LRM from going idle. */
+/**
+ * Reports whether the node has any HA service that is not ignored. Such a service keeps the node's local resource
+ * manager from becoming idle.
+ */
 function hasManagedServices(cluster: Cluster, node: Node): boolean {
   return cluster.ha.services.some((service) => service.node === node.name && service.state !== 'ignored')
 }

@@ -4,15 +4,15 @@ import { scheduleStepAt } from './touch.ts'
 import type { Cluster, Node, Peer } from './types.ts'
 
 /**
- * With corosync 3 and Proxmox's timings, an unresponsive node is dropped after about 7 s and rejoins 3 s after it is
- * back.
+ * With corosync 3 and Proxmox's timings, an unresponsive node is dropped from the cluster after about 7 s, and rejoins
+ * 3 s after it responds again.
  */
 export const LEAVE_DELAY_MS = 7_000
 export const JOIN_DELAY_MS = 3_000
 
 /**
- * Reports whether messages from `peer` reach `node`. corosync uses the hosts' network, and single links can also be
- * cut.
+ * Reports whether corosync messages from `peer` reach `node`. This depends on the network of both hosts, and on whether
+ * the link between them has been cut.
  */
 export function receivesFrom(cluster: Cluster, node: Node, peer: Node): boolean {
   if (!node.running || !peer.running || node.host.netCut || peer.host.netCut) return false
@@ -30,9 +30,9 @@ export function membersOf(cluster: Cluster, node: Node): readonly Node[] {
 }
 
 /**
- * Updates each node's view of the membership. If a link is cut in one direction, only the node that receives nothing
- * drops its peer. Real corosync behaves like this for a few seconds, and it is the harder case for the watchdog's
- * safety checks.
+ * Updates each node's list of cluster members. If a link is cut in one direction, only the node that no longer receives
+ * messages drops the other node. Real corosync behaves like this for a few seconds, and such disagreement is the harder
+ * case for the watchdog's safety checks.
  */
 export function updateMembership(world: World, cluster: Cluster): void {
   for (const node of cluster.nodes) {

@@ -43,7 +43,10 @@ function endMigration(task: Task, trouble: string | undefined): void {
   task.status = trouble.startsWith('online migrate failure') ? 'migration problems' : 'migration aborted'
 }
 
-/** Moves a guest to its target and reverses its replication. A VM keeps running, whereas a container is restarted. */
+/**
+ * Moves a guest to the target node and reverses the direction of its replication job. A VM keeps running, whereas a
+ * container is restarted.
+ */
 export function moveGuest(world: World, cluster: Cluster, guest: Guest, target: Node): void {
   for (const job of cluster.replications) {
     if (job.guest === guest.id && job.target === target.name) Object.assign(job, { target: guest.node })

@@ -48,7 +48,8 @@ function hasQdeviceVote(cluster: Cluster, node: Node): boolean {
 }
 
 /**
- * Updates each node's quorum from its own vote count. Without quorum, its view of the cluster file system is frozen.
+ * Determines whether each node has quorum, based on the votes that it can see. A node without quorum stops receiving
+ * changes to the cluster file system.
  */
 export function updateQuorum(world: World, cluster: Cluster): void {
   const needed = neededVotes(cluster)

@@ -84,7 +84,10 @@ export type NodeSpec = {
   readonly address?: string
   readonly cpus?: number
   readonly memoryBytes?: number
-  /** The MAC address for Wake-on-LAN (`pvenode config set --wakeonlan`). Proxmox cannot wake a node without it. */
+  /**
+   * The MAC address for Wake-on-LAN (`pvenode config set --wakeonlan`). Proxmox cannot wake a node that has no such
+   * address.
+   */
   readonly wakeAddress?: string
   readonly updates?: readonly { readonly package: string; readonly from: string; readonly to: string }[]
   readonly runningKernel?: string
@@ -106,8 +109,8 @@ export type ClusterSpec = {
   /** The Proxmox VE release, by default `9.2`. */
   readonly version?: ProxmoxVersion
   /**
-   * Whether HA can be disarmed and reports that state, which needs pve-ha-manager 5.1.3. By default this is true for
-   * 9.2.
+   * Whether the cluster supports disarming HA and reporting that state, which requires pve-ha-manager 5.1.3. The
+   * default is true for Proxmox VE 9.2.
    */
   readonly disarmsHa?: boolean
   /** The nodes. By default, every host of the cluster is a node with one vote. */

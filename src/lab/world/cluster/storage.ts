@@ -12,7 +12,9 @@ export function isStorageActive(world: World, storage: Storage, node: Node): boo
   return server?.state === 'up' && !server.netCut && !node.host.netCut
 }
 
-/** pmxcfs keeps pvestatd's last report of an active storage for this long, even if its node reboots. */
+/**
+ * After pvestatd last reported a storage as active, pmxcfs keeps that status for this long, even if the node reboots.
+ */
 const STORAGE_STATUS_TTL_MS = 300_000
 
 /** Reports whether `/cluster/resources` still lists the storage as available although it is no longer mounted. */

@@ -1,7 +1,7 @@
 import type { Host, HostState } from '../machines.ts'
 import type { BackupJobSpec, BackupSpec, ProxmoxVersion, ReplicationSpec } from './spec.ts'
 
-/** One node's view of another node. */
+/** What one cluster node knows about another node. */
 export type Peer = {
   /** Whether this node currently receives corosync messages from the peer. */
   heard: boolean
@@ -11,28 +11,33 @@ export type Peer = {
    */
   member: boolean
   /**
-   * When the peer left the cluster, and which guests it was running then. This node keeps reporting those guests as
-   * running.
+   * The time at which the peer left the cluster. This node keeps reporting the guests that the peer was running at that
+   * time as running.
    */
   lostMs: number
   ranWhenLost: readonly string[]
 }
 
 export type LrmState = 'wait_for_agent_lock' | 'active' | 'lost_agent_lock' | 'maintenance'
-/** The operating mode that an LRM reports. */
+/** The operating mode that a node's HA local resource manager (LRM) reports. */
 export type LrmMode = 'active' | 'restart' | 'shutdown' | 'maintenance'
 export type Lrm = {
   state: LrmState
-  /** The mode that the LRM last wrote, which remains visible while it is not running. */
+  /** The mode that the local resource manager last wrote. The mode remains visible after the manager has stopped. */
   mode: LrmMode
   sinceMs: number
-  /** When the LRM began waiting to become active or idle. */
+  /** The time at which the local resource manager began waiting to become active or idle. */
   waitsSinceMs: number | undefined
-  /** The LRM's last timestamp in the cluster file system. It keeps advancing while the LRM runs with quorum. */
+  /**
+   * The last timestamp that the local resource manager wrote to the cluster file system. It keeps advancing while the
+   * manager is running and the node has quorum.
+   */
   stampMs: number
-  /** When the agent lock was last renewed. The lock expires 120 s later. */
+  /** The time at which the node's HA agent lock was last renewed. The lock expires 120 s later. */
   lockMs: number
-  /** When the LRM stopped feeding watchdog-mux while still being its client. */
+  /**
+   * The time at which the local resource manager stopped sending updates to watchdog-mux while still connected to it.
+   */
   starvedSinceMs: number | undefined
   /** The number of steps that have elapsed in the countdown to a watchdog reset. */
   fenceWords: number
@@ -51,11 +56,11 @@ export type Boot = {
   readonly startMs: number
   endMs: number | undefined
   readonly lines: JournalEntry[]
-  /** Lines up to this time are on disk and survive a crash. */
+  /** The journal lines up to this time are on disk and survive a crash. */
   syncedMs: number
 }
 
-/** How a node's most recent boot ended. */
+/** How the node last went down. */
 export type BootEndReason = 'clean-reboot' | 'clean-shutdown' | 'abrupt'
 
 /** A snapshot of the cluster file system from when a node lost quorum. The node keeps reporting this state. */
@@ -106,7 +111,10 @@ export type Node = {
   /** The number of the most recent boot in which the guests with `onboot` were started. */
   autostarted: number
   maintenance: boolean
-  /** The LRM keeps reporting maintenance mode until this time, even though the mode has been disabled. */
+  /**
+   * After maintenance mode has been disabled, the node's local resource manager keeps reporting that mode until this
+   * time.
+   */
   leavesMaintenanceMs?: number
   clockSkewMs: number
   wakeAddress?: string
@@ -131,7 +139,7 @@ export type Guest = {
   node: string
   running: boolean
   sinceMs: number
-  /** When a pending start of the guest completes. */
+  /** The time at which the guest will be running, if it is currently starting. */
   startsAtMs: number | undefined
   /** Whether the pending start was triggered by the node's boot. */
   startsWithNode: boolean
@@ -143,7 +151,10 @@ export type Guest = {
   readonly agent: boolean
   lock: string | undefined
   watchdog: string | undefined
-  /** The state inside the guest. Access it through `systemOf`, which keeps it up to date. */
+  /**
+   * The state of the operating system inside the guest. Access this field through `systemOf`, which keeps it up to
+   * date.
+   */
   system?: GuestSystem
   readonly addresses: readonly string[]
   snapshots: { readonly name: string; readonly description: string; readonly atMs: number }[]
@@ -180,7 +191,10 @@ export type Service = { -readonly [K in keyof ServiceView]: ServiceView[K] } & {
   target: string | undefined
   /** The target node of a migration that is waiting in the HA manager's command queue. */
   askedTo?: string
-  /** The node that the service left when that node entered maintenance mode. The service returns there afterwards. */
+  /**
+   * The node that the service was moved away from when that node entered maintenance mode. The service returns to that
+   * node when the maintenance ends.
+   */
   maintenanceNode?: string
 }
 
@@ -191,7 +205,7 @@ export type HaState = {
   /** When the HA manager lock was last renewed. This is meaningful only while the master node is unhealthy. */
   masterStampMs: number
   masterHealthy: boolean
-  /** Whether the master released its lock, so that the next master need not wait for it to expire. */
+  /** Whether the HA master released its lock, so that the next master does not have to wait for the lock to expire. */
   masterReleased: boolean
   readonly nodeStates: Record<string, NodeState>
   readonly unknownSinceMs: Record<string, number>
@@ -230,7 +244,9 @@ export type Task = {
   readonly lines: string[]
 }
 
-/** A replication job. Its run history is derived from how long it has been healthy or failing. */
+/**
+ * A replication job. Its past runs are not stored, but are computed from how long the job has been healthy or failing.
+ */
 export type Replication = ReplicationSpec & {
   readonly guest: string
   readonly everyMs: number

@@ -12,7 +12,10 @@ export type GuestView = {
   /** The guest's node according to the observing node, which may be out of date. */
   readonly node: string
   readonly status: 'running' | 'stopped' | 'unknown'
-  /** When the status was last received. This is the current time if the guest's node is still reachable. */
+  /**
+   * The time at which the guest's status was last received. This is the current time if the guest's node is still
+   * reachable.
+   */
   readonly asOfMs: number
 }
 export type HaView = {
@@ -23,7 +26,10 @@ export type HaView = {
   readonly lrms: Readonly<Record<string, LrmView>>
 }
 
-/** The cluster as one running node sees it. Without quorum, much of this is stale but is not marked as such. */
+/**
+ * The cluster state as one running node sees it. If the node has no quorum, much of this data is out of date, and
+ * nothing marks it as stale.
+ */
 export type NodeView = {
   readonly members: readonly string[]
   readonly quorate: boolean

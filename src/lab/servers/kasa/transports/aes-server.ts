@@ -9,7 +9,8 @@ const SESSION_EXPIRED_CODE = 9999
 type Session = { readonly id: string; readonly key: Buffer; readonly iv: Buffer; token?: string }
 
 /**
- * Implements "securePassthrough" of older Tapo firmware. It has one session, so a new handshake ends the previous one.
+ * Implements the "securePassthrough" protocol of older Tapo firmware. The device supports only one session, so a new
+ * handshake ends the previous session.
  */
 export class AesServer {
   readonly #device: Device

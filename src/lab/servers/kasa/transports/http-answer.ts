@@ -4,7 +4,10 @@ import { corruptSignature, invalidPayload } from './wire-garbage.ts'
 
 const FRAGMENT_BYTES = 7
 
-/** Sends the device's response, or simulates the fault that replaces it. `seal` encrypts text for this request. */
+/**
+ * Sends the device's response, or simulates an injected fault instead. `seal` encrypts the response text for this
+ * request.
+ */
 export async function deliverDeviceResponse(
   device: Device,
   response: ServerResponse,

@@ -55,7 +55,7 @@ async function serveRequest(context: WebContext, request: IncomingMessage, respo
     request.socket.resetAndDestroy()
     return
   }
-  // The device is unlocked when the client disconnects or the response is complete.
+  // The device can accept the next request once the client disconnects or the response is complete.
   request.socket.once('close', leave)
   try {
     const body = await readBody(request)
