@@ -2,7 +2,7 @@
 
 /** Formats a duration in milliseconds, such as `1 min 35 s` for 95000 or `10 min` for 600000. */
 export function durationText(ms: number): string {
-  // Timeouts can be set as low as 100 ms, and must not read as 0 s.
+  // Timeouts can be as short as 100 ms, and must not be displayed as 0 s.
   if (ms >= 100 && ms < 500) return `${Math.round(ms)} ms`
   const seconds = Math.max(0, Math.round(ms / 1000))
   if (seconds < 60) return `${seconds} s`

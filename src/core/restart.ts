@@ -50,8 +50,8 @@ function recordMachineBoot(draft: Draft): void {
 }
 
 /**
- * Processes the breadcrumb files that were too numerous to read at start-up. Their outlets may have been recorded as
- * turned off by hand in the meantime, which is corrected here.
+ * Processes the files that record turned-off outlets (breadcrumbs) if there were too many to read at start-up. In the
+ * meantime, those outlets may have been wrongly recorded as turned off by hand, which is corrected here.
  */
 export function handleLateBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
   const { startedAt, marksUnread } = roundOf(draft.state)
@@ -111,8 +111,8 @@ function resumeOperation(draft: Draft, operation: PowerOperation): void {
 }
 
 /**
- * Skips the operation IDs that breadcrumb files still use. IDs restart after the state is lost, and a new operation
- * with the same ID would delete the file.
+ * Skips the operation IDs that still occur in the files that record turned-off outlets (breadcrumbs). IDs restart after
+ * the state is lost, and a new operation with the same ID would delete such a file.
  */
 function reserveIds(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[], lastId: number): void {
   const { nextId } = metaOf(draft.state)
@@ -124,7 +124,10 @@ function reserveIds(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[], lastI
   if (free !== nextId) draft.putMeta({ nextId: free })
 }
 
-/** Removes obsolete breadcrumb files, and turns on the outlets that the remaining files record as off. */
+/**
+ * Processes the files that record turned-off outlets (breadcrumbs). It removes the obsolete files, and turns on the
+ * outlets that the others name.
+ */
 function processBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
   const live = new Set(Object.keys(draft.state.intents))
   const served = new Set<string>()
@@ -139,8 +142,8 @@ function processBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[
 }
 
 /**
- * Reports whether a breadcrumb file is obsolete, because another operation is switching its outlet or the outlet is off
- * on purpose.
+ * Reports whether a file that records a turned-off outlet is obsolete, because another operation is switching the
+ * outlet or the outlet is off on purpose.
  */
 function isBreadcrumbObsolete(state: State, { intent: operation, device, outlet }: FoundBreadcrumb): boolean {
   const key = outletKey({ device, outlet })
@@ -151,7 +154,10 @@ function isBreadcrumbObsolete(state: State, { intent: operation, device, outlet 
   )
 }
 
-/** Turns on an outlet that a breadcrumb file records as off, after the record of its power operation was lost. */
+/**
+ * Turns on an outlet whose power operation was lost from the state, using the file that was written when the outlet was
+ * turned off.
+ */
 function restoreFromBreadcrumb(draft: Draft, crumb: FoundBreadcrumb): void {
   const known = draft.state.intents[crumb.intent]
   const ref = { device: crumb.device, outlet: crumb.outlet }
@@ -181,7 +187,8 @@ function restoreFromBreadcrumb(draft: Draft, crumb: FoundBreadcrumb): void {
     step: 'turning-on',
     attempts: 0,
     offCommittedAt: crumb.offAt,
-    // The device's timer may be running, and would undo a later OFF unless it is disarmed.
+    // The device's auto-on timer may be running. Unless it is disarmed, it could turn the outlet on after a later OFF
+    // command.
     timerArmed: 'yes',
     offMayLandUntil: later(draft.now, device.slowestCommandMs),
   }

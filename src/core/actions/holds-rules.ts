@@ -56,7 +56,10 @@ export const dryRun = (sentence: string): HoldRule<'dry-run'> => ({
   },
 })
 
-/** A plan that has shut hosts down must also bring them back, so it keeps the mode in which it began. */
+/**
+ * A power failure plan that has shut hosts down must also start them again, so the plan keeps the mode that applied
+ * when the power failure began.
+ */
 export const dryRunAtOutageStartRule: HoldRule = {
   code: 'dry-run',
   when: 'The mode was dry-run when the power failure began.',
@@ -84,7 +87,10 @@ const REQUEST_DESCRIPTIONS = {
 }
 type RequestOwner = keyof typeof REQUEST_DESCRIPTIONS
 
-/** Returns a rule that applies while a pause, maintenance or update keeps `blocked` from cutting the host's power. */
+/**
+ * Returns a rule that applies while a pause, maintenance or update forbids cutting the host's power for the purpose
+ * `blocked`.
+ */
 export const hostRequestRule = <Code extends string>(
   code: Code,
   owner: Exclude<RequestOwner, 'other'>,
@@ -142,8 +148,9 @@ function affectedHostsOf(state: State, { node, host, guestHost }: HoldTarget): r
 }
 
 /**
- * Returns a rule that applies while the host installs packages. It does not depend on the lease, which may have expired
- * while the watchdog was down. An operator overrides it by pausing the update.
+ * Returns a rule that applies while the host installs packages. The rule ignores the update's lease on the host,
+ * because the lease may have expired while the watchdog was down. An operator can override the rule by pausing the
+ * update.
  */
 export const installingPackagesRule = (holds: 'always' | 'unless-paused'): HoldRule<'updating'> => ({
   code: 'updating',
@@ -159,7 +166,7 @@ export const installingPackagesRule = (holds: 'always' | 'unless-paused'): HoldR
   },
 })
 
-/** An update of any host blocks the action, because it also migrates guests to and from other hosts. */
+/** An update of any host blocks the action, because an update also migrates guests to and from other hosts. */
 export const anyHostUpdateRule: HoldRule = {
   code: 'updating',
   when: 'Any host is being updated.',
@@ -176,8 +183,8 @@ export const guestPatchingRule = (when: string): HoldRule => ({
 })
 
 /**
- * A power failure lasts from the first second on battery until the plan has brought everything back. A plan in dry-run has
- * shut nothing down, so then it ends as soon as mains returns.
+ * A power failure lasts from the first second on battery until all hosts and guests are running again. In dry-run mode
+ * nothing was shut down, so the power failure ends as soon as mains power returns.
  */
 function isPowerFailure(state: State, now: At): boolean {
   return state.policy.ups !== undefined && (anyOnBattery(state, now) || activePowerOutage(state)?.dryRun === false)

@@ -55,7 +55,10 @@ const SWITCH_HOLDS = {
   'dry-run': [dryRun('The mode is dry-run: actions are only reported, nothing is switched.')],
 } as const
 
-/** These rows are checked before power is cut, so they use the guard codes. Turning an outlet on is never blocked. */
+/**
+ * These rules are checked before power is cut, so they report the same codes as the guards in codes.ts. Turning an
+ * outlet on is never blocked.
+ */
 const SWITCH_ROWS = {
   'switch-recovery': {
     what: 'Power-cycle a dead host',
@@ -169,8 +172,8 @@ export type SwitchPurpose = keyof typeof SWITCH_ROWS
 type HoldCodeOf<Purpose> = Purpose extends SwitchPurpose ? GuardCode : string
 
 /**
- * Returns everything that keeps an action of this purpose from running on this target now. An empty list means that it may
- * run. A caller that reacts to some reasons in a way of its own can ask for those `reasons` alone.
+ * Returns everything that currently blocks an action of this purpose on this target. An empty list means that the
+ * action may run. Pass `reasons` to check only some of the reasons.
  */
 export function holdsOn<Purpose extends ActionPurpose>(
   state: State,

@@ -8,8 +8,8 @@ import type { State } from '../state/types.ts'
 export type SharedSetting = 'ha-disarmed' | 'ha-maintenance' | 'noout'
 
 /**
- * A feature that relies on a shared cluster setting. It is derived from that feature's stored state, so the two cannot
- * disagree.
+ * A feature that relies on a shared cluster setting. This record is derived from the feature's stored state, so the two
+ * cannot disagree.
  */
 export type SettingOwner = {
   /** The owner's ID, which is `ups`, `update` or `disarm/NODE`. */
@@ -19,11 +19,11 @@ export type SettingOwner = {
   /** Whether this owner needs the setting to stay as it is. */
   readonly needs: boolean
   /**
-   * Whether this owner has to undo the setting, because it set it or joined an owner that did. A setting without such
-   * an owner was made by hand.
+   * Whether this owner has to undo the setting, because the owner either applied the setting or shares it with an owner
+   * that did. A setting without such an owner was made by hand.
    */
   readonly undoes: boolean
-  /** Whether the action that undoes the setting has been sent, so that it may end at any moment. */
+  /** Whether the action that undoes the setting has been sent, so that the setting may be reverted at any moment. */
   readonly isUndoing?: boolean
   /** The way HA treats its resources while it is disarmed. */
   readonly mode?: 'freeze' | 'ignore'
@@ -73,7 +73,10 @@ function disarmsAsSettingOwners({ disarms }: State, cluster: string): readonly S
     }))
 }
 
-/** The power failure plan needs its settings until its nodes are back, even before it has applied them. */
+/**
+ * The power failure plan counts as needing its cluster settings until its nodes are running again, even before it has
+ * applied those settings.
+ */
 function powerPlanAsSettingOwner(state: State, cluster: string, setting: SharedSetting): SettingOwner | undefined {
   const outage = activePowerOutage(state)
   if (outage === undefined || setting === 'ha-maintenance') return undefined
@@ -91,7 +94,8 @@ function updateAsSettingOwner(state: State, cluster: string, setting: SharedSett
   const about = { id: 'update', reason: `the update of ${host.host}` }
   if (setting !== 'ha-disarmed') {
     const isSet = (setting === 'noout' ? host.noout : host.maintenance) !== undefined
-    // In its last step the update may have cleared `noout` already, so no other owner may leave that to it.
+    // In its last step, the update may already have cleared `noout`, so other features must not rely on the update to
+    // clear that flag.
     return { ...about, needs: isSet && host.step !== 'returning-guests', undoes: isSet }
   }
   if (host.haRelease?.way !== 'disarm') return undefined

@@ -5,8 +5,8 @@ import type { HostPolicy } from '../state/policy.ts'
 export type RoundResult = 'up' | 'kernel-only' | 'silent' | 'unknown'
 
 /**
- * Combines one round of probe results for a host. The result is `kernel-only` if the kernel replies but no working
- * userland probe does. It is `silent` only if every probe that could prove the host alive ran and worked.
+ * Combines one round of probe results for a host. The result is `kernel-only` if the kernel replies but the services do
+ * not. The result is `silent` only if every probe that could prove the host alive ran correctly and got no reply.
  */
 export function classifyRound(host: HostPolicy, answers: readonly Evidence[]): RoundResult {
   let kernelLife = false

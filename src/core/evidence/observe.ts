@@ -42,8 +42,8 @@ export function discardEvidenceAfterStall(draft: Draft): void {
     })
     return
   }
-  // The timestamp is refreshed only occasionally. That is enough to detect a stall of two intervals, and saves a state
-  // change in most decisions.
+  // The timestamp is refreshed only occasionally. That is enough to detect a process stall of two probe intervals, and
+  // avoids a state change in most decisions.
   if (monoGap > limit / 40 || wallGap > limit / 40) draft.put('roundNow', 'now', { ...round, lastTickAt: draft.now })
 }
 
@@ -132,7 +132,10 @@ function isSeenByPeersDespiteFailures(draft: Draft, { name, cluster }: HostPolic
   return elapsedMs(view.at, draft.now) <= 2 * draft.state.policy.intervalMs + VIEW_LAG_MS
 }
 
-/** Corosync would have noticed a dead node after this long, so the kernel is alive regardless of the probe results. */
+/**
+ * Corosync would have noticed a dead node by now, so a node that its peers still see has a running kernel, regardless
+ * of the probe results.
+ */
 function isSeenByPeersForLong(draft: Draft, since: At | undefined): boolean {
   return since !== undefined && elapsedMs(since, draft.now) >= SEEN_BY_PEERS_WEDGED_AFTER_MS
 }
@@ -234,7 +237,8 @@ function observeReferences(draft: Draft, number: number, byHost: EvidenceByHost)
   const answered = asked.some((answers) => answers.some(({ says }) => says === 'life'))
   const couldAsk = asked.some((answers) => answers.some(({ says }) => says !== 'probe-broken'))
   const referencesAnswer = asked.length === 0 || (!configured && asked.length === 1 && !answered) ? undefined : answered
-  // If no target could be probed, only the broken probe is reported. Power cycles are still blocked.
+  // If no reference target could be probed, the broken probe is reported instead of a network failure. Power cycles are
+  // still blocked.
   const beganNow = couldAsk ? draft.now : undefined
   const isolatedSince = referencesAnswer === false ? (round.isolatedSince ?? beganNow) : undefined
   if (isolatedSince !== undefined && round.isolatedSince === undefined) {

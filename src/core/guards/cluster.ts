@@ -9,7 +9,7 @@ import type { PeersView, UnseenVotes } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
 import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
 
-/** The maximum age of a usable view of the cluster. */
+/** The maximum age at which a node's report of the cluster status is still used. */
 export const MAX_CLUSTER_VIEW_AGE_MS = 60_000
 
 /**
@@ -21,8 +21,8 @@ const DISRUPTIVE_PURPOSES: readonly Purpose[] = ['recovery', 'update']
 /** Guards based on what the cluster's members report. They do not apply if Proxmox is not configured. */
 export const clusterGuards: readonly Guard[] = [
   { code: 'peers-unknown', purposes: ['recovery', 'update'], check: checkPeersUnknown },
-  // The power failure plan does not need the cluster's membership. But a host that is not matched to a node is blocked,
-  // because the `peers-see-it` guard cannot protect it.
+  // The power failure plan may cut power without knowing the cluster's membership. The exception is a host that is not
+  // matched to a Proxmox node, because the watchdog cannot check whether other nodes still see that host.
   { code: 'peers-unknown', purposes: ['ups'], check: ({ state, host }) => whyUnmatched(state, host.name) },
   { code: 'peers-see-it', purposes: ['recovery', 'update', 'ups'], check: withPeerView(checkPeersSeeHost) },
   { code: 'split-brain-risk', purposes: DISRUPTIVE_PURPOSES, check: withPeerView((view) => view.viewsDisagree) },
@@ -78,8 +78,8 @@ export const clusterGuards: readonly Guard[] = [
 type ViewCheck = (view: PeersView, situation: GuardContext) => string | undefined
 
 /**
- * The source of information about a host in its cluster. `alone` means that it is the only node, so only its own
- * reports exist. `unheard` means that it has peers, but their view is missing or unreliable.
+ * The source of information about a host in its cluster. `alone` means that the host is the only node, so only its own
+ * reports exist. `unheard` means that there are other nodes, but their reports are missing or unreliable.
  */
 type PeerViewSource =
   | { readonly from: 'nobody' }
@@ -127,7 +127,7 @@ function isSingleNode({ state, host: { cluster } }: GuardContext): boolean {
   return policyIndex(state.policy).clusters.get(cluster)?.length === 1 && feedsOf(state).peersAsked?.[cluster] === 1
 }
 
-/** Lists the unseen nodes that could form a quorum of their own. Returns undefined if they lack the votes. */
+/** Lists the unreachable nodes that could form a quorum of their own. Returns undefined if they have too few votes. */
 function describeRivalPartition({ state, host }: GuardContext, elsewhere: UnseenVotes): string | undefined {
   const { neededVotes, hosts, awayBefore, others } = elsewhere
   const isKnownOff = knownOffPredicate(state)

@@ -15,13 +15,17 @@ export type GuardContext = {
   readonly unresponsive: UnresponsiveHosts
   /** Reports whether the given host is blocked by any guard other than the one for mass failures (`storm`). */
   readonly isHeldAnyway: (host: HostPolicy) => boolean
-  /** The power operation that is rechecking the guards before its OFF. It must not block itself. */
+  /**
+   * The power operation that is rechecking the guards before it cuts power. The guards ignore this operation, so that
+   * it does not block itself.
+   */
   readonly self?: PowerOperation
 }
 
 /**
- * One reason not to cut power. `check` returns a message if the guard blocks, and `purposes` lists what it applies to.
- * An operator knows more than the watchdog, so only the guards that protect a safety guarantee apply to operators.
+ * One reason not to cut power. `check` returns a message if the guard blocks, and `purposes` lists the kinds of request
+ * that the guard applies to. An operator knows more than the watchdog, so only the guards that protect a safety
+ * guarantee apply to operators.
  */
 export type Guard = {
   readonly code: GuardCode

@@ -19,7 +19,7 @@ function checkFormerLeader({ state, host, self, now }: GuardContext): string | u
   for (const key of allOutlets(host).map(outletKey)) {
     const debt = inheritedDebts[key]
     if (debt === undefined) continue
-    // An outlet that reads as on may have been turned off and on again in the meantime.
+    // Even if the outlet is on now, the former leader may have turned it off and on again in the meantime.
     if (self?.id === debt.operation && self.kind === 'cycle') {
       return `The former leader may already have cycled outlet ${key}, so it is not turned off again.`
     }
@@ -31,8 +31,8 @@ function checkFormerLeader({ state, host, self, now }: GuardContext): string | u
 
 function checkSeenByOtherInstance({ state, host, purpose }: GuardContext): string | undefined {
   const lives = (seen: SharedVerdict | undefined) => {
-    // The power failure plan has just shut the host down, and the verdicts of other instances lag by a few rounds, so
-    // only their latest reply counts.
+    // The power failure plan has just shut the host down, and other instances need a few probe rounds to declare it
+    // down. Therefore only the result of their latest round counts.
     if (purpose === 'ups') return seen?.answerMs !== undefined
     // The kernel of a host that hangs during a reboot may still reply.
     if (purpose === 'update') return seen?.verdict === 'up'

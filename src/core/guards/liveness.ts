@@ -102,8 +102,8 @@ function checkBootingAfterBlackout({ state, now, host, hostNow }: GuardContext):
 }
 
 /**
- * Gives the node's network rescue time to restore its address. This does not apply to a wedged host, which still has
- * its address, or during the host's own power cycle.
+ * Gives the node's network rescue service time to restore a lost IP address. This does not apply to a host whose kernel
+ * still replies, because that host has its address, or while the host is being power-cycled.
  */
 function checkNetworkRescue({ now, host, hostNow, self }: GuardContext): string | undefined {
   if (host.rescueWaitMs === undefined || hostNow?.verdict !== 'down' || self !== undefined) return undefined

@@ -15,7 +15,10 @@ import type { At } from '../time.ts'
 import type { Guard, GuardContext } from './guard.ts'
 import { ALL_PURPOSES, RECOVERY_ONLY } from './guard.ts'
 
-/** A power operation that cannot turn its outlets on for this long no longer keeps hosts on other devices waiting. */
+/**
+ * If a power operation has been unable to turn its outlets on for this long, it stops blocking the operations on other
+ * power devices.
+ */
 export const STUCK_AFTER_MS = 900_000
 const DAY_MS = 86_400_000
 
@@ -104,7 +107,7 @@ function checkDeviceReachable({ state, host, self }: GuardContext): string | und
 
 /**
  * Allows one power operation at a time, with a pause in between. Starting a host after a power failure interrupts
- * nothing, so it skips the pause and may overlap with other starts.
+ * nothing, so such a start skips the pause and may overlap with other starts.
  */
 function checkCycleInFlight({ state, now, host, self, purpose }: GuardContext): string | undefined {
   const isStart = purpose === 'ups' && activePowerOutage(state)?.hosts[host.name]?.offAt !== undefined
@@ -136,8 +139,8 @@ export function allowsConcurrentStart(
 }
 
 /**
- * Reports whether an operation has finished cutting power but may linger: its ON keeps failing, or it is an OFF that
- * still has to disarm a device timer.
+ * Reports whether an operation will cut no more power but may remain unfinished, because turning the outlet on keeps
+ * failing or a device timer still has to be disarmed.
  */
 function hasFinishedCutting({ barrier, kind }: PowerOperation): boolean {
   return barrier === 'stuck' || (kind === 'off' && barrier === 'holding')
@@ -203,9 +206,12 @@ export function countCyclesInLastDay(state: State, record: HostRecord, now: At):
   return record.cycleTimes.filter((at) => sinceMs(state, at, now) < DAY_MS).length
 }
 
-/** Enforces the cycle limits per outage and per 24 hours, and the lockout, which outlasts both. */
+/**
+ * Enforces the power cycle limits per outage and per 24 hours. A host that was locked out stays blocked even after
+ * those limits have reset.
+ */
 function checkCycleLimit({ state, now, record, self }: GuardContext): string | undefined {
-  // A cycle that has begun is already counted.
+  // A power cycle that has begun is already included in the count, so it is not checked against the limit again.
   if (self !== undefined && self.barrier !== 'checking') return undefined
   if (record.lockout !== undefined) return record.lockout.sentence
   const { maxCyclesPerOutage, maxCyclesPerDay } = state.policy

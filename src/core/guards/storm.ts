@@ -14,9 +14,9 @@ import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
 export const stormGuards: readonly Guard[] = [{ code: 'storm', purposes: RECOVERY_ONLY, check: checkStorm }]
 
 /**
- * Returns the hosts of a cluster that are down, wedged, unknown, or missed the last round. Hosts that are off, shut
- * down, taken over by a request or locked out are excluded. A single missed round counts, because in a mass failure the
- * hosts rarely fail in the same round.
+ * Returns the hosts of a cluster that are down, hung or in an unknown state, or that missed the last probe round. It
+ * excludes hosts that are off, shut down, locked out, or controlled by another feature such as maintenance. A single
+ * missed round counts, because in a mass failure the hosts rarely fail in the same round.
  */
 export function unresponsiveHostNames(state: State, cluster: string): string[] {
   const names: string[] = []

@@ -8,7 +8,8 @@ import type { ClusterModel } from '../cluster/model-types.ts'
 export const LRM_IDLE_MS = 640_000
 
 /**
- * An LRM that has not written its status for this long does not hold the watchdog, or its node would have been reset.
+ * If an HA local resource manager (LRM) has not written its status for this long, it cannot be holding the watchdog,
+ * because its node would have been reset by now.
  */
 const STALE_LRM_S = 600
 

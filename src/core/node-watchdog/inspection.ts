@@ -6,7 +6,7 @@ export type NodeWatchdogFacts = {
   readonly marker: boolean
   /** Whether /dev/watchdog or /dev/watchdogN exists. The device is not opened. */
   readonly deviceNode: boolean
-  /** Processes that hold a watchdog device open. */
+  /** The processes that hold a watchdog device open. */
   readonly holders: readonly DeviceHolder[]
   readonly devices: readonly NodeWatchdogDevice[]
   /** The loaded watchdog kernel modules and their relevant parameters. */
@@ -110,7 +110,10 @@ function optionalField<K extends string, T>(key: K, value: T | undefined): { rea
   return (value === undefined || value === '' ? {} : { [key]: value }) as { readonly [key in K]?: T }
 }
 
-/** Reports whether the holder is watchdog-mux, by the kernel's process name, which is truncated to 15 characters. */
+/**
+ * Reports whether the process that holds the device is watchdog-mux. It compares the kernel's process name, which is
+ * truncated to 15 characters.
+ */
 export function isWatchdogMux({ command }: DeviceHolder): boolean {
   return command === 'watchdog-mux'
 }

@@ -23,7 +23,7 @@ export function observeForDisarm(model: ClusterModel | undefined, parts: DisarmO
   const alone = model.nodes.length === 1
   const cost = alone ? false : here?.costsQuorum
   const { busy } = haTransition(model)
-  // The transition that disarming itself causes does not count as HA being busy.
+  // While HA is being disarmed, its activity is expected and does not count as HA being busy.
   const moving = ha?.armed === 'disarming' ? undefined : busy
   // While HA is being rearmed, its status may still read `disarmed`, which a new disarm request would mistake for
   // success.

@@ -18,7 +18,10 @@ export function isDisarmedByPerson({ armed, owners }: DisarmObservation): boolea
   return (armed === 'disarmed' || armed === 'disarming') && !owners.some(({ undoes }) => undoes)
 }
 
-/** Returns the reason to refuse disarming. It is checked at the start, and again while nothing has been changed yet. */
+/**
+ * Returns the reason to refuse disarming, if there is one. The check runs when the request arrives, and is repeated
+ * until the first change is made.
+ */
 export function checkDisarm(request: DisarmTarget, observation: DisarmObservation): Hold<DisarmRefusal> | undefined {
   const { node, cluster } = request
   if (!observation.trusted) {
@@ -57,7 +60,8 @@ function checkPermanentDisarm(request: DisarmTarget, observation: DisarmObservat
 }
 
 /**
- * Returns the reason not to stop watchdog-mux, based on an inspection of the node. Connected clients only cause a wait.
+ * Returns the reason not to stop watchdog-mux, based on an inspection of the node. If watchdog-mux still has clients,
+ * the disarm is delayed rather than refused.
  */
 export function checkMuxCanStop(node: string, facts: NodeWatchdogFacts): Hold<DisarmRefusal> | undefined {
   if (!facts.root)

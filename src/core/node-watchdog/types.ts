@@ -6,7 +6,7 @@ import type { NodeWatchdogFacts } from './inspection.ts'
 /** The latest observations, from which the next step is decided. */
 export type DisarmObservation = {
   readonly now: At
-  /** Whether there is a fresh view from a node with quorum. */
+  /** Whether a node with quorum has recently reported the status of the cluster. */
   readonly trusted: boolean
   /** The HA state. It is `unknown` before Proxmox VE 9.2, or if it could not be read. */
   readonly armed: 'armed' | 'standby' | 'disarming' | 'disarmed' | 'unknown'

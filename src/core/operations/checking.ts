@@ -101,7 +101,8 @@ export function blockingGuards(draft: Draft, operation: PowerOperation): Hold<Gu
 }
 
 /**
- * Counts the cycle and records the ON deadline in the same transaction, before the first command that leads to the OFF.
+ * Counts the power cycle and records the deadline for restoring power. Both are stored in one transaction, before any
+ * command to cut power is sent.
  */
 function beginPowerCut(draft: Draft, operation: PowerOperation): void {
   const slowest = Math.max(...operation.legs.map((leg) => slowestCommandMsOf(draft, leg)))

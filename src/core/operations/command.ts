@@ -4,10 +4,16 @@ import type { Command, CommandOp, OutletProgress, PowerOperation } from '../stat
 import { metaOf } from '../state/initial.ts'
 import { later } from '../time.ts'
 
-/** A command that cannot be sent within this time is dropped, because the data behind it is stale. */
+/**
+ * A command that cannot be sent within this time is dropped, because the observations that it was based on are out of
+ * date.
+ */
 const COMMAND_SEND_DEADLINE_MS = 5_000
 const DEFAULT_MAX_COMMAND_MS = 60_000
-/** The device's own timer runs this much longer than the off time, so that it never fires before the watchdog's ON. */
+/**
+ * The device's auto-on timer runs this much longer than the off time, so that it never fires before the watchdog turns
+ * the outlet on.
+ */
 export const TIMER_SLACK_MS = 60_000
 
 export function autoOnTimerSeconds({ holdMs }: PowerOperation): number {

@@ -7,21 +7,22 @@ import type { HostPolicy } from '../state/policy.ts'
 import { type At, elapsedMs, later, reached } from '../time.ts'
 import { autoOnTimerSeconds, issueCommand, putOperation } from './command.ts'
 
-/** The interval between probes of a host while its OFF is in flight. */
+/** The interval between probes of a host while the command to cut its power is in flight. */
 const PROBE_INTERVAL_MS = 2_000
 const FINAL_PROBE_PREFIX = 'last look: '
 
 /**
  * Returns how long an OFF command may still be sent after the final probe or the operator's request. The policy
- * overrides this only for devices that run on a different clock.
+ * overrides this only if the watchdog's clock runs faster than that of the devices.
  */
 function offSendDeadlineMs({ state }: Draft): number {
   return state.policy.offLeavesWithinMs ?? OFF_SEND_DEADLINE_MS
 }
 
 /**
- * Reports whether the final probe is fresh enough for an OFF, and repeats it if not. Both clocks are checked, because
- * the monotonic clock stops during a suspend, and a jump of the wall clock costs only one more probe.
+ * Reports whether the final probe is recent enough to cut power, and repeats the probe if it is not. The wall clock is
+ * checked too, because the monotonic clock stops during a suspend. If the wall clock jumps, the only cost is an extra
+ * probe.
  */
 export function ensureFreshFinalProbe(draft: Draft, operation: PowerOperation): boolean {
   const look = operation.finalProbe
@@ -59,8 +60,8 @@ export function issueOffCommand(draft: Draft, operation: PowerOperation, index: 
 }
 
 /**
- * Reports whether a reply from the host cancels the operation, which is the case if it began because the host seemed
- * dead.
+ * Reports whether a reply from the host cancels the operation. That is the case if the operation began because the host
+ * seemed dead.
  */
 const isCancelledByReply = ({ finalProbe, verifiesMapping }: PowerOperation): boolean =>
   finalProbe !== undefined && verifiesMapping !== true

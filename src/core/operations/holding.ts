@@ -8,14 +8,14 @@ import { issueCommand, putOperation } from './command.ts'
 import { abortAndRestorePower, abortReasonIfBackOn, startTurningOn } from './turning-off.ts'
 
 /**
- * The delays after the OFF at which the outlet mapping is checked. A host that still replies is not powered by that
- * outlet.
+ * The delays after a power cut at which the host is probed. A host that still replies is not powered by the outlet that
+ * was turned off.
  */
 export const MAPPING_PROBE_DELAYS_MS: readonly number[] = [10_000, 20_000]
 
 /**
- * Handles an operation whose outlets are verified off. A cycle waits for its off time to pass; a requested OFF
- * finishes.
+ * Handles an operation whose outlets are confirmed to be off. A power cycle waits for its off time to pass, and a
+ * power-off operation finishes.
  */
 export function stepOffPeriod(draft: Draft, operation: PowerOperation): void {
   if (operation.aborted !== undefined) return abortAndRestorePower(draft, operation)
@@ -41,8 +41,8 @@ function endOffPeriod(draft: Draft, operation: PowerOperation): void {
 }
 
 /**
- * Returns when the off time ends. Within one boot it is measured on the monotonic clock. After a reboot the wall clock
- * may be wrong, so it ends at most `holdMs` after this process started.
+ * Returns when the off time ends. Within one boot, the time is measured on the monotonic clock. After a reboot the wall
+ * clock may be wrong, so the off time ends at most `holdMs` after this process started.
  */
 export function offPeriodEnd(draft: Draft, operation: PowerOperation): At {
   const allOffAt = operation.allOffAt ?? draft.now

@@ -7,7 +7,10 @@ import { later, reached } from '../time.ts'
 import { putOperation } from './command.ts'
 import { applyProbeResults } from './final-probe.ts'
 
-/** A host that replies to a probe sent this long after its verified OFF is powered by another outlet. */
+/**
+ * If a host replies to a probe that was sent this long after its outlet was confirmed off, the host must be powered by
+ * another outlet.
+ */
 const STILL_ALIVE_AFTER_MS = 10_000
 /** If another host stops responding within this time after the OFF, the outlet is assumed to power that host. */
 const OTHER_HOST_FAILURE_WINDOW_MS = 60_000

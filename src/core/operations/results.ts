@@ -78,10 +78,10 @@ function handleIdentifyResult(draft: Draft, operation: PowerOperation, command: 
   }
 }
 
-/** The device's timer is only a backup, so the cycle continues even if it could not be armed. */
+/** The device's auto-on timer is only a backup, so the power cycle continues even if the timer could not be armed. */
 function handleArmResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
   const ok = result.outcome === 'ok'
-  // An attempt that timed out may have armed the timer, so it has to be disarmed later.
+  // A command that timed out may still have armed the device's timer, so the timer has to be disarmed later.
   const mayBe = ok || result.outcome === 'ambiguous'
   updateOutletProgress(draft, operation.id, command.leg, {
     timerArmed: mayBe ? 'yes' : 'refused',
@@ -106,7 +106,7 @@ function handleOffResult(draft: Draft, operation: PowerOperation, command: Comma
   const leg = operation.legs[command.leg] as OutletProgress
   const sent = result.outcome !== 'not-sent' && result.outcome !== 'failed'
   const landsUntil = later(draft.now, slowestCommandMsOf(draft, leg))
-  // The operation has moved on, but the OFF command that was sent may still take effect.
+  // The operation has advanced to a later step, but the OFF command that was sent may still take effect.
   if (leg.step !== 'turning-off') {
     if (sent) updateOutletProgress(draft, operation.id, command.leg, { offMayLandUntil: landsUntil })
     return

@@ -8,7 +8,7 @@ import { autoOnTimerSeconds, issueCommand, putOperation, slowestCommandMsOf, upd
 import { ensureFreshFinalProbe, issueOffCommand, keepProbingDuringOff } from './final-probe.ts'
 
 const MAX_POWER_OFF_ATTEMPTS = 3
-/** The interval between reads of an outlet whose OFF may still take effect. */
+/** The interval between reads of an outlet while an earlier OFF command may still take effect. */
 export const REREAD_INTERVAL_MS = 2_000
 
 /**
@@ -29,7 +29,7 @@ export function stepTurningOff(draft: Draft, operation: PowerOperation): void {
   else keepProbingDuringOff(draft, current)
 }
 
-/** Returns a reason to abort if a person or the device has turned an outlet back on after its verified OFF. */
+/** Returns a reason to abort if a person or the device has turned an outlet back on after it was confirmed off. */
 export function abortReasonIfBackOn(draft: Draft, { legs }: PowerOperation): PowerOperation['aborted'] {
   for (const { ref, step, offConfirmedAt } of legs) {
     const device = draft.state.devicesNow[ref.device]
@@ -49,7 +49,8 @@ function stepOutletOff(draft: Draft, operation: PowerOperation, index: number): 
     const sentence = `Outlet ${outletKey(leg.ref)} could not be turned off: ${leg.lastError?.sentence ?? 'it stays on.'}`
     return putOperation(draft, operation.id, { aborted: { code: 'off-failed', sentence } })
   }
-  // The device is identified again after a restart, or after another request took over.
+  // The device's identity is checked again after a restart, or after the operation was reassigned to a request with
+  // higher priority.
   if (leg.identityOk !== true) return issueCommand(draft, operation, index, 'identify')
   if (leg.step === 'arming') {
     return issueCommand(draft, operation, index, 'arm', { armSeconds: autoOnTimerSeconds(operation) })
@@ -75,8 +76,8 @@ function isPreparingForOff({ step, identityOk }: OutletProgress): boolean {
 }
 
 /**
- * Handles an OFF that has definitely had no effect. Before a retry, the device is identified and the host is probed
- * again.
+ * Handles an OFF command that has definitely had no effect. Before a retry, the device is identified and the host is
+ * probed again.
  */
 export function handleIneffectiveOff(
   draft: Draft,

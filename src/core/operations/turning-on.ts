@@ -58,8 +58,8 @@ function stepOutletOn(draft: Draft, operation: PowerOperation, index: number): v
   if (leg.command !== undefined) return
   if (leg.nextAt !== undefined && !reached(leg.nextAt, draft.now)) return draft.wakeBy(leg.nextAt)
   if (leg.step === 'on') {
-    // The device's timer is no longer needed. If it cannot be disarmed, it is harmless, because the outlet is already
-    // on.
+    // The device's auto-on timer is no longer needed. A failure to disarm the timer is harmless, because the outlet is
+    // already on.
     if (needsTimerDisarm(leg)) issueCommand(draft, operation, index, 'disarm')
     return
   }
@@ -67,7 +67,7 @@ function stepOutletOn(draft: Draft, operation: PowerOperation, index: number): v
   issueCommand(draft, operation, index, leg.step === 'settling' ? 'read' : 'on')
 }
 
-/** Schedules a read to verify an ON that the device has acknowledged. */
+/** Schedules a read of the outlet to verify an ON command that the device has acknowledged. */
 export function handlePowerOnAcknowledged(draft: Draft, operation: PowerOperation, index: number): void {
   const leg = operation.legs[index] as OutletProgress
   const soonest = later(draft.now, SETTLE_MS)
@@ -177,8 +177,8 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
 }
 
 /**
- * Records which outlets a recovery cycle switched. If the host comes back, that proves that they power it. Other
- * operations prove nothing.
+ * Records which outlets a recovery cycle switched. If the host then comes back, those outlets are proven to power the
+ * host. Other kinds of operation provide no such proof.
  */
 function outageWithCycledOutlets(
   draft: Draft,
@@ -190,7 +190,9 @@ function outageWithCycledOutlets(
   return { outage: { ...outage, cycledBy: isRecovery ? legs.map(({ ref }) => outletKey(ref)) : undefined } }
 }
 
-/** Returns the latest time at which a device timer can fire if it is unknown when it was armed. */
+/**
+ * Returns the latest time at which a device's auto-on timer can fire, for cases in which the time of arming is unknown.
+ */
 function latestTimerExpiry(draft: Draft, operation: PowerOperation): At {
   return later(draft.now, operation.holdMs + 2 * TIMER_SLACK_MS)
 }

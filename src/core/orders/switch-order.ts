@@ -23,8 +23,8 @@ import { refuseOperatorRequest, respondToOperator, unknownHostMessage } from './
 type SwitchOrder = Extract<OperatorRequest, { order: 'switch' }>
 
 /**
- * The time that the outlet stays off in a verification cycle. It only has to cover the two probes that show which host
- * went down.
+ * The time that the outlet stays off in a verification cycle. It only needs to be long enough for the two probes that
+ * show which host went down.
  */
 export const VERIFICATION_OFF_TIME_MS = 30_000
 
@@ -118,7 +118,8 @@ function refusalsOf(draft: Draft, order: SwitchOrder, target: string): Hold<Guar
   const live = operationOnTarget(draft.state, target)
   return refusalsFor(draft.state, subject, 'operator', draft.now).filter(({ code }) => {
     if (code === 'protected-outlet') return !order.protected
-    // A request to turn a host off takes over its running power cycle, but a second cycle has to wait.
+    // A request to turn a host off replaces a power cycle that is running on that host, but a request for a second
+    // cycle has to wait.
     return code !== 'cycle-in-flight' || live === undefined || order.goal !== 'off'
   })
 }
@@ -129,9 +130,9 @@ function isTurnedOffByWatchdog({ state }: Draft, target: string): boolean {
 }
 
 /**
- * Reports whether a host is down although its outlets are on, so that an ON would have no effect. In doubt it returns
- * false. A reading from before the host stopped responding counts only after a clean shutdown, because the outlet may
- * have been turned off since.
+ * Reports whether a host is down although its outlets are on, so that turning them on would have no effect. Returns
+ * false if that is uncertain. An outlet reading from before the host stopped responding counts only after a clean
+ * shutdown, because the outlet may have been turned off since.
  */
 function isDownWithPower(draft: Draft, host: HostPolicy): boolean {
   const { state, now } = draft
@@ -193,7 +194,10 @@ function turnOn(draft: Draft, order: SwitchOrder, target: string): void {
   respondToOperator(draft, true, 'turning-on', `${order.target} is being turned on.`)
 }
 
-/** Ends earlier operator requests for the same outlets, under any name, so that only the latest one applies. */
+/**
+ * Ends earlier operator requests for the same outlets, whether they named the host or the outlet, so that only the
+ * latest request applies.
+ */
 function endEarlierRequests(draft: Draft, target: string): void {
   const keys = outletKeysOf(draft, target)
   for (const request of Object.values(draft.state.claims)) {
@@ -259,7 +263,7 @@ function createOperatorRequest(
     ...(order.protected ? { overridesProtected: true } : {}),
     ...fields,
   })
-  // The requester is reported here, because the events of the power operation do not name them.
+  // The operator's name is reported here, because the events of the power operation do not include it.
   const what =
     order.goal === 'cycle' ? `a power cycle of ${order.target}` : `${order.target} to be turned ${order.goal}`
   draft.report('claim-made', `${order.by} asked for ${what}: ${asClause(order.reason)}.`, { host: target })

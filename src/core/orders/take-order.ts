@@ -118,7 +118,8 @@ function clearLockout(draft: Draft, order: Extract<OperatorRequest, { order: 'cl
   const outage =
     record.outage === undefined ? undefined : { ...record.outage, cycles: 0, wouldCycles: 0, wouldCycleAt: undefined }
   draft.putRecord(order.host, { lockout: undefined, mappingSuspect: undefined, cycleTimes: [], outage })
-  // Warnings that come from the device's own data cannot be cleared, so they are repeated.
+  // Outlet conflicts are derived from what the device reports and cannot be cleared, so the response mentions them
+  // again.
   const host = hostOf(draft.state, order.host)
   const doubts = host === undefined ? [] : outletConflicts(draft.state, host).map((doubt) => ` ${doubt.sentence}`)
   const sentence = `Cleared ${list(cleared)} of ${order.host}.${doubts.join('')}`

@@ -7,7 +7,10 @@ import { type At, reached } from '../time.ts'
 export type LeaderKnowledge = {
   /** Whether a leader is registered in etcd and the local copy of the shared state is up to date. */
   readonly isInformed: boolean
-  /** Whether the OFF may have been sent after this instance's term ended, so that the leader does not know about it. */
+  /**
+   * Whether the OFF command may have been sent after this instance lost leadership, in which case the new leader does
+   * not know about the command.
+   */
   readonly mayBeLate: boolean
 }
 
@@ -28,12 +31,14 @@ export function decideOwnBreadcrumb(
     legs.some(({ ref, offCommittedAt }) => outletKey(ref) === key && offCommittedAt !== undefined),
   )
   if (operation === undefined) {
-    // A leader that does not know about an OFF assumes that a person turned the outlet off.
+    // A leader that has no record of the OFF command assumes that a person turned the outlet off, and would leave it
+    // off.
     const mayBeOurs = known.mayBeLate || metaOf(state).forcedDryRun !== undefined
     return outlet?.personOffSince === undefined || mayBeOurs ? 'pay' : 'forget'
   }
   if (operation.id !== debt.intent || operation.kind === 'off') return 'forget'
-  // The leader may be unable to reach the device, so this instance steps in after the deadline.
+  // The leader may be unable to reach the device, so this instance turns the outlet on itself once the deadline has
+  // passed.
   if (known.isInformed) return operation.mustBeOnBy !== undefined && reached(operation.mustBeOnBy, now) ? 'pay' : 'wait'
   const isHolding = operation.barrier === 'all-off' || operation.barrier === 'holding'
   return isHolding && sinceMs(state, debt.offAt, now) < debt.holdMs ? 'wait' : 'pay'

@@ -28,7 +28,7 @@ export function decideWithMultipleInstances(state: State, input: Input, now: At,
   return mergeDecisions(mergeDecisions(before.decision(), { ...main, events }), after.decision())
 }
 
-/** A takeover is handled like a restart. */
+/** Becoming the leader is handled like a restart of a single instance. */
 function asSingleInstanceInput(input: Input): Input {
   if (input.kind !== 'pair' || input.takeover === undefined) return input
   return { kind: 'started', breadcrumbs: input.takeover.breadcrumbs }
@@ -42,8 +42,8 @@ function applyPairInput(draft: Draft, { pair, rows = [], takeover, doubt, stoodS
   for (const { collection, key, value } of rows) draft.put(collection, key, value)
   if (stoodStill === true) forgetEvidence(draft)
   if (takeover !== undefined) {
-    // The restart logic does not check for a stall, because a new process has no old probe results. A new leader may
-    // have some.
+    // The restart logic does not discard probe results from before a process stall, because a new process has none. An
+    // instance that has just become the leader may have such results, so they are discarded here.
     discardEvidenceAfterStall(draft)
     recordTakeover(draft, takeover)
   }

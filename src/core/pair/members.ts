@@ -58,7 +58,10 @@ export function sharedVerdictsOf(
   return hosts
 }
 
-/** A single reply from the kernel proves the host alive, even though the `wedged` verdict needs several rounds. */
+/**
+ * A single reply from the kernel proves that the host is alive, even though it takes several rounds to classify the
+ * host as `wedged`.
+ */
 function sharedVerdict({ verdict, wedgedRounds }: LiveHostState): LiveHostState['verdict'] {
   return wedgedRounds > 0 && verdict !== 'up' ? 'wedged' : verdict
 }
@@ -103,7 +106,7 @@ export function describeDegradedInstances(
 ): string | undefined {
   const sentences = gone.map((name) => `${name} is not responding.`)
   for (const { name, problems } of others) {
-    // A problem that the leader also has is covered by its own alert.
+    // A problem that the leader also has is omitted, because the leader raises a separate alert for it.
     const theirs = problems.filter((problem) => !own.problems.includes(problem))
     if (theirs.length > 0) sentences.push(`${name} ${abbreviatedList(theirs)}.`)
   }

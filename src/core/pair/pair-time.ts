@@ -24,9 +24,9 @@ export function sharedClockMsAt({ pairMs, at }: TimeAnchor, now: At): number {
 }
 
 /**
- * Returns the mapping from shared to local time after reading the leader's latest write, `head`. It returns `known` if
- * that is still accurate. `maxAgeMs` is the maximum age of that write, if known. The result underestimates elapsed
- * time, so that no off time or grace period is cut short.
+ * Returns the mapping from shared to local time after reading `head`, the leader's latest write. Returns `known` if
+ * that mapping is still accurate. `maxAgeMs` is an upper bound on the age of the write. The result underestimates
+ * elapsed time, so that no off time or grace period is cut short.
  */
 export function updateTimeAnchor(
   known: TimeAnchor | undefined,

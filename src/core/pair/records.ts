@@ -26,7 +26,9 @@ export type Leader = { readonly name: string; readonly lease: string; readonly u
 /** The record that the leader rewrites in every transaction. */
 export type HeadRecord = {
   readonly format: number
-  /** A transaction counter that spans all terms. If it decreases, etcd was restored from a backup. */
+  /**
+   * A transaction counter that continues across changes of leader. If it decreases, etcd was restored from a backup.
+   */
   readonly count: number
   /** The value of the transaction counter when a row last changed. */
   readonly rowsAt: number

@@ -26,7 +26,8 @@ export function recordTakeover(draft: Draft, { name, from, leaseMs }: Takeover):
   const debts = Object.fromEntries(Object.entries(inheritedDebts).filter(([, { until }]) => !reached(until, draft.now)))
   for (const { operation, leg } of outletsPossiblyOff(draft.state)) {
     const heldMs = leg.offConfirmedAt === undefined ? 0 : sinceMs(draft.state, leg.offConfirmedAt, draft.now)
-    // The former leader needs one lease period to notice, then one command to read the outlet and one to switch it.
+    // The former leader needs one lease period to notice that it has lost leadership, and then the time for two
+    // commands: one to read the outlet and one to switch it.
     const leftMs = Math.max(0, operation.holdMs - heldMs) + leaseMs + 2 * slowestCommandMsOf(draft, leg)
     debts[outletKey(leg.ref)] = { operation: operation.id, until: later(draft.now, leftMs) }
   }
@@ -52,8 +53,8 @@ export function outletsPossiblyOff(state: State): { operation: PowerOperation; l
 }
 
 /**
- * Discards an outlet's reading, because one from before the former leader's OFF would look as if the outlet had been
- * turned back on.
+ * Discards an outlet's reading. A reading from before the former leader turned the outlet off would wrongly suggest
+ * that the outlet is on again.
  */
 function forgetReading(draft: Draft, { ref }: OutletProgress): void {
   const device = draft.state.devicesNow[ref.device]

@@ -18,8 +18,8 @@ import { reportUpsProblems } from '../ups/battery/units.ts'
 import { isReplicatedChange, LOCAL_ALERTS } from './rows.ts'
 
 /**
- * Matches the events that are based on this instance's own observations. Other events would repeat, because they depend
- * on rows that only the leader writes.
+ * Matches the events that are based on this instance's own observations. Other events would be reported again and
+ * again, because they depend on rows that only the leader writes.
  */
 const LOCAL_EVENT_CODES = /^(?:host-|probe-|self-isolated|power-device-|high-power|watchdog-|store-|configuration-)/
 const SHARED_ALERTS = Object.keys(BUILT_IN_ALERTS).filter((name) => !LOCAL_ALERTS.has(name))
@@ -101,8 +101,8 @@ function evaluateAllAlerts(draft: Draft, before: State, input: Input): void {
 }
 
 /**
- * Tracks a power cycle that this instance cannot advance. It ends once its outlets read as on, and raises an alert if
- * they do not.
+ * Tracks a power cycle that this instance cannot advance. The cycle ends once its outlets are reported as on, and an
+ * alert is raised if they stay off.
  */
 function followOperation(draft: Draft, operation: PowerOperation): void {
   const { id, legs, barrier, mustBeOnBy } = operation

@@ -78,10 +78,11 @@ function endEarly(draft: Draft, operation: PowerOperation, code: string, sentenc
  */
 function convertOperation(draft: Draft, operation: PowerOperation, kind: 'off' | 'on', request: PowerRequest): void {
   if (kind === 'off' && hostPolicyOfTarget(draft.state, operation.target)?.mappingHash !== operation.mappingHash) {
-    // These outlets no longer belong to the target. They are turned on, and a new operation turns the right ones off.
+    // These outlets no longer belong to the target. They are turned back on, and a new operation turns the target's
+    // current outlets off.
     return endEarly(draft, operation, 'outranked', describeRequest(request))
   }
-  // A cycle request is used only once, so it must not resume when the request that replaced it ends.
+  // A request for a power cycle is used only once, so the cycle must not resume when the request that replaced it ends.
   if (draft.state.claims[operation.claim.id]?.goal === 'cycle') endRequest(draft, operation.claim.id)
   const backToOff = kind === 'off' && (operation.barrier === 'all-on' || operation.barrier === 'stuck')
   draft.put('intents', operation.id, {
@@ -219,8 +220,8 @@ export function createOperation(
 }
 
 /**
- * Reports whether the host appears dead. An operator who cycles a dead host would not want its power cut if it has just
- * come back.
+ * Reports whether the host appears dead. An operator who power-cycles a dead host would not want the power cut if the
+ * host has just come back.
  */
 function seemsDead(draft: Draft, target: string): boolean {
   const seen = draft.state.hostsNow[target]

@@ -6,15 +6,18 @@ import type { State } from '../state/types.ts'
 import { OUTLET_PREFIX } from './arbiter.ts'
 import { offOnPurposePredicate } from './outlets.ts'
 
-/** Reports whether maintenance, an update, a requested OFF or the power failure plan has taken over the host. */
+/**
+ * Reports whether the host is controlled by maintenance, an update, a power-off request or the power failure plan,
+ * rather than by automatic recovery.
+ */
 export function isManagedElsewhere(state: State, host: HostPolicy): boolean {
   const takenBy = takenOverTargets(state.claims)
   return (takenBy !== undefined && isTakenOver(host, takenBy)) || offOnPurposePredicate(state)(host)
 }
 
 /**
- * The targets that a request other than recovery has taken over or wants off. Pauses are excluded, because they do not
- * suppress alerts.
+ * The hosts and outlets that a feature other than recovery controls or wants to keep off. Paused hosts are excluded,
+ * because a pause does not suppress alerts.
  */
 const takenOverTargets = cachedPerCollection((requests: State['claims']): ReadonlySet<string> | undefined => {
   const targets = new Set<string>()

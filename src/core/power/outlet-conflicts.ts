@@ -18,7 +18,10 @@ export type OutletConflict = {
  */
 export type OutletFacts = Pick<State, 'policy' | 'pins' | 'hosts'>
 
-/** Returns the conflicts of a host's outlets, optionally on one device only. A device that was never read has none. */
+/**
+ * Returns the conflicts of a host's outlets, optionally on one device only. No conflicts are reported for a device that
+ * has never been read.
+ */
 export function outletConflicts(facts: OutletFacts, host: HostPolicy, device?: string): OutletConflict[] {
   const doubts: OutletConflict[] = []
   for (const level of host.levels) {
@@ -154,7 +157,7 @@ export function hostsNamedBy(policy: Policy, alias: string): string[] {
   const found: string[] = []
   for (let from = 0; from < words.length; from += 1) {
     for (let to = Math.min(words.length, from + maxWords); to > from; to -= 1) {
-      // `nas 2` is a different machine from `nas`.
+      // A name that is followed by a number does not match, because `nas 2` is a different machine from `nas`.
       if (!isNumber(words[to - 1]) && isNumber(words[to])) continue
       const hosts = byWords.get(words.slice(from, to).join(' '))
       if (hosts === undefined) continue

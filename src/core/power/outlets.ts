@@ -228,7 +228,8 @@ function rememberAliases(draft: Draft, pin: PinnedDeviceIdentity, readings: Read
     const ref = { device: pin.device, outlet }
     const called = hostsNamedBy(draft.state.policy, alias)
     for (const host of hostsOnOutlet(draft.state, ref)) {
-      // Renaming an outlet after its host confirms the configuration.
+      // If the outlet's new name matches the configured host, the name confirms the configuration and needs no
+      // verification.
       if (called.includes(host.name)) continue
       markMappingSuspect(
         draft,
@@ -312,7 +313,10 @@ function startBootGrace(draft: Draft, ref: DeviceRef): void {
   }
 }
 
-/** Marks the mapping as suspect if the host replied between two readings that show its outlet without power. */
+/**
+ * Marks the host's configured outlet as possibly wrong if the host replied between two readings that show the outlet
+ * without power.
+ */
 function observeMapping(
   draft: Draft,
   host: HostPolicy,
@@ -336,8 +340,8 @@ function observeMapping(
 }
 
 /**
- * Reports whether a meter may still show a value from before the host started. Waiting is harmless, because a wrong
- * outlet that draws nothing powers no other machine.
+ * Reports whether a meter may still show a value from before the host started. Waiting for a newer value is harmless:
+ * even if the configured outlet is wrong, it draws no power and so feeds no other machine.
  */
 function meterMayLag({ state, now }: Draft, { name }: HostPolicy): boolean {
   const { bootGraceUntil, backAt, outage } = hostRecordOf(state, name)

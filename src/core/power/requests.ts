@@ -47,7 +47,7 @@ export function blockingRequestOf(state: State, target: string, purpose: Purpose
 
 /**
  * Returns the effective request for a target, which is the unblocked one with the highest priority, or the newest if
- * several tie. A `hands-off` request only blocks others, so it is never chosen.
+ * several tie. A `hands-off` request only blocks other requests, so it is never chosen.
  */
 export function winningRequestOf(state: State, target: string): PowerRequest | undefined {
   let winner: PowerRequest | undefined
@@ -99,7 +99,7 @@ function hasOutlivedDuration(draft: Draft, request: PowerRequest, end: At): bool
   return leftMs <= 0
 }
 
-/** Reports whether a power cycle is running for the request, which must not expire in the meantime. */
+/** Reports whether a power cycle is running for the request. The request must not expire until that cycle ends. */
 function hasRunningCycle(state: State, request: string): boolean {
   return cyclingRequests(state.intents).has(request)
 }
@@ -116,7 +116,10 @@ export function describeRequest(request: PowerRequest): string {
   return `The ${what} of ${on} by ${request.by} (${request.reason})`
 }
 
-/** Says who made a request and why. The reason `by hand` is omitted, because the CLI and the page send it by default. */
+/**
+ * Describes who made a request and why. The reason `by hand` is omitted, because the CLI and the web page send it by
+ * default.
+ */
 export function startedBy({ by, reason }: PowerRequest): string {
   return reason === 'by hand' ? `started by ${by}` : `started by ${by}, reason: ${reason}`
 }

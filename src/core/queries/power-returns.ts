@@ -8,17 +8,15 @@ import { upsHostOf } from './supply.ts'
 /** A possible return of power. `what` describes it for a message, such as `UPS rack came back`. */
 export type PowerReturn = { readonly at: At; readonly what: string }
 
-/**
- * Returns the times at which a host may have regained power after a blackout that the power failure plan did not see.
- */
+/** Returns the times at which a host may have regained power after a blackout that the watchdog did not observe. */
 export function possiblePowerReturns(state: State, host: HostPolicy): readonly PowerReturn[] {
   const { rebootedAt } = metaOf(state)
   const returns = rebootedAt === undefined ? [] : [{ at: rebootedAt, what: 'the watchdog’s machine booted' }]
   for (const unit of upsHostOf(state.policy.ups, host.name)?.units ?? []) {
     const restoredAt = state.upsUnits[unit]?.restoredAt
     if (restoredAt !== undefined) returns.push({ at: restoredAt, what: `UPS ${unit} came back` })
-    // upsd may start long after mains returns. Until then, the only signs are other nodes and power devices coming
-    // back.
+    // upsd may start long after mains power returns. Until then, the only sign that power is back is that other nodes
+    // and power devices respond again.
     const silentSince = state.upsNow[unit]?.silentSince
     if (silentSince === undefined) continue
     returns.push(...powerReturnsOfNeighbours(state, host).filter(({ at }) => elapsedMs(silentSince, at) > 0))

@@ -73,10 +73,10 @@ export function powerSourceOf(state: State, unit: UpsUnitPolicy, now: At): UpsPo
 }
 
 /**
- * Returns why recovery no longer waits for a UPS whose state is unknown, or undefined if it still waits. Its upsd may
- * run on the dead host, and anything that outlasts the battery must be on mains. Another UPS can confirm this;
- * otherwise it is assumed after a further delay. The watchdog must also have waited since its own start, because the
- * clock may have jumped.
+ * Returns why recovery no longer waits for a UPS whose state is unknown, or undefined if recovery still waits. The wait
+ * must end, because upsd may run on the dead host, and any machine that outlasts the battery must be on mains power.
+ * Another UPS can confirm that mains is present; otherwise this is assumed after a further delay. The wait is also
+ * measured from the start of this process, because the clock may have jumped.
  */
 export function whyUpsNoLongerBlocks(state: State, unit: UpsUnitPolicy, now: At): string | undefined {
   const silentSince = state.upsNow[unit.name]?.silentSince
@@ -154,9 +154,10 @@ export function upsesInUnknownState(state: State, now: At): readonly string[] {
 }
 
 /**
- * Reports whether the return of mains is confirmed. `said` means that a UPS that was on battery reports `OL`. `awaited`
- * means that one may still report it. `nobody` means that they stay on bypass or have been unreachable for longer than
- * their batteries last; upsd may run on a host that has to be started.
+ * Reports whether the return of mains power is confirmed. `said` means that a UPS that was on battery now reports `OL`.
+ * `awaited` means that a UPS may still do so. `nobody` means that no confirmation is expected, because the UPSes stay
+ * on bypass or have been unreachable for longer than their batteries last. In that case, upsd may run on a host that
+ * has yet to be started.
  */
 export function mainsConfirmation(
   state: State,

@@ -154,8 +154,8 @@ function openOutage(draft: Draft, host: HostPolicy, now: LiveHostState): void {
 }
 
 /**
- * Locks the host out and alerts once it has reached the power cycle limit and has failed to boot after the last cycle.
- * Returns the updated refusals.
+ * Locks the host out and raises an alert once the host has reached the power cycle limit and has failed to boot after
+ * the last cycle. Returns the updated refusals.
  */
 function lockOutAtLimit(
   draft: Draft,
@@ -209,14 +209,18 @@ function recordRefusals(
 }
 
 /**
- * Returns the messages of the blocking guards, or else why the last power cycle was cancelled, or else an empty string.
+ * Explains why a host is not being power-cycled. Returns the messages of the blocking guards or, if there are none, the
+ * reason why the last cycle was cancelled. Returns an empty string if neither exists.
  */
 export function whyNotCycled(refusals: readonly Hold<GuardCode>[], { abandoned }: LiveHostState): string {
   if (refusals.length > 0) return refusals.map(({ sentence }) => sentence).join(' ')
   return abandoned === undefined ? '' : `The last power cycle was cancelled: ${abandoned.sentence}`
 }
 
-/** Requests a power cycle. After a cancelled one, it backs off exponentially, starting at one round. */
+/**
+ * Requests a power cycle. After a cancelled cycle, the next request is delayed with an exponential backoff that starts
+ * at one probe round.
+ */
 function tryCycle(draft: Draft, host: HostPolicy, now: LiveHostState): void {
   if (now.abandoned !== undefined) {
     const rounds = Math.min(2 ** (now.abandoned.times - 1), MAX_WAIT_ROUNDS)

@@ -9,8 +9,9 @@ import { elapsedMs, later, reached } from '../time.ts'
 type MappingVerification = NonNullable<HostRecord['verifying']>
 
 /**
- * Evaluates a supervised cycle. The mapping is proven if the host went down with its outlet and came back, and no other
- * host was affected. Missed probes show that it went down; its uptime does if it came back between two rounds.
+ * Evaluates a test power cycle. The outlet is proven to power the host if the host went down and came back, and no
+ * other host was affected. Missed probes show that the host went down. If it came back between two probe rounds, its
+ * uptime is used instead.
  */
 export function watchVerification(draft: Draft, host: HostPolicy, now: LiveHostState): void {
   const verifying = draft.state.hosts[host.name]?.verifying
@@ -29,7 +30,10 @@ export function watchVerification(draft: Draft, host: HostPolicy, now: LiveHostS
   draft.wakeBy(verifying.until)
 }
 
-/** Records outlets as proven to power a host, which overrides their names on the device. */
+/**
+ * Records that these outlets are proven to power a host. Their names on the device are then no longer checked against
+ * the host's name.
+ */
 export function markOutletsProven(draft: Draft, host: string, outlets: readonly string[]): void {
   const { provenOutlets = [] } = hostRecordOf(draft.state, host)
   if (outlets.every((outlet) => provenOutlets.includes(outlet))) return

@@ -16,7 +16,10 @@ import type {
   State,
 } from './types.ts'
 
-/** Sleeps are capped, because a clock that boots in 1970 puts deadlines decades away. */
+/**
+ * The longest sleep between decisions. A limit is needed because deadlines appear decades away if the clock is set to
+ * 1970 at boot.
+ */
 const MAX_SLEEP_MS = 3_600_000
 
 /**

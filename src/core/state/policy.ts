@@ -18,12 +18,15 @@ export type Policy = {
   readonly maxCyclesPerOutage: number
   readonly maxCyclesPerDay: number
   readonly clearAfterHealthyMs: number
-  /** Minimum time between the end of one cycle and the start of the next, over all hosts. */
+  /** The minimum time between the end of one power cycle and the start of the next, across all hosts. */
   readonly cycleSpacingMs: number
   readonly onWedged: 'alert' | 'cycle'
   /** An alert is raised if a guard blocks the recovery of a dead host for longer than this. */
   readonly heldAlertAfterMs: number
-  /** An unresponsive host that draws at most this much counts as shut down rather than hung. 0 disables the guard. */
+  /**
+   * An unresponsive host that draws at most this many watts counts as shut down rather than hung. A value of 0 disables
+   * this check.
+   */
   readonly standbyWatts: number
   /**
    * If too many hosts have been down for this long although the reference targets respond, one host is power-cycled as
@@ -55,13 +58,16 @@ export type HostPolicy = {
   readonly name: string
   readonly address: string
   readonly cluster: string
-  /** The name of its Proxmox node, or `NO_NODE`. If it is missing, the node is found by name or address. */
+  /**
+   * The name of the host's Proxmox node, or `NO_NODE`. If the field is undefined, the node is matched by the host's
+   * name or address.
+   */
   readonly node?: string
   /** The host's probes, such as `icmp` or `https:8006`, each with what a reply proves about the host. */
   readonly channels: readonly { readonly name: string; readonly proves: 'kernel' | 'userland' | 'none' }[]
   /**
-   * The host's outlets. Those of one level are switched together, and the next level is the fallback. A host without
-   * levels is only monitored.
+   * The host's outlets, grouped into levels. The outlets of one level are switched together, and each later level is a
+   * fallback. A host without outlets is only monitored.
    */
   readonly levels: readonly (readonly DeviceRef[])[]
   readonly mappingHash: string

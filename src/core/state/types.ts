@@ -45,7 +45,9 @@ export type HostRecord = {
   }
 }
 
-/** An outage of a host, from the verdict `down` or `wedged` until it has been healthy for long enough. */
+/**
+ * An outage of a host, which lasts from when the host is found down or hung until it has been healthy for long enough.
+ */
 export type Outage = {
   readonly id: string
   readonly startedAt: At
@@ -129,7 +131,7 @@ const DURABLE_COLLECTIONS = {
   updateRuns: rowsOfType<UpdateRun>(),
   /** Node watchdogs that are disarmed or have to be armed again, by `CLUSTER/NODE`. */
   disarms: rowsOfType<DisarmRow>(),
-  /** Reset budgets and counts of VMs, by `CLUSTER/qemu/VMID`. */
+  /** The record of each VM's resets, which is used to enforce the reset limits, by `CLUSTER/qemu/VMID`. */
   guestRecords: rowsOfType<GuestRecord>(),
   meta: rowsOfType<Meta>(),
 }
@@ -189,7 +191,7 @@ export type ProbeRoundState = {
   readonly key: 'now'
   readonly round: number
   readonly at: At
-  /** The start time of this process, which gives a lower bound for the age of anything older. */
+  /** The start time of this process. Anything from before the start is at least as old as the process. */
   readonly startedAt: At
   readonly graceFrom: At
   readonly lastTickAt: At
@@ -210,8 +212,8 @@ export type ProbeRoundState = {
 /** The data that other components supply for the guards. A component that is not configured supplies nothing. */
 export type ClusterFeeds = {
   /**
-   * The view of each Proxmox cluster, by the cluster name of the hosts. A cluster has no entry until one of its nodes
-   * has reported.
+   * The reported status of each Proxmox cluster, by the cluster name in the hosts' configuration. A cluster has no
+   * entry until one of its nodes has reported.
    */
   readonly peers: Readonly<Record<string, PeersView>>
   /** The clusters whose nodes are polled. */
@@ -221,7 +223,8 @@ export type ClusterFeeds = {
 }
 
 /**
- * What the members of one Proxmox cluster report about the configured hosts. Hosts that are not its nodes are omitted.
+ * The status that the members of one Proxmox cluster report about the configured hosts. Hosts that are not nodes of the
+ * cluster are omitted.
  */
 export type PeersView = {
   /** The time at which this view of the cluster was read from a reliable node. */
@@ -235,16 +238,19 @@ export type PeersView = {
   readonly unmatched?: Readonly<Record<string, string>>
   /** The node that runs the watchdog's guest, if it may be one of the unmatched hosts. */
   readonly ownNodeWithoutHost?: string
-  /** Hosts that the quorate view sees as members. */
+  /** The hosts that the nodes with quorum report as cluster members. */
   readonly members: readonly string[]
-  /** A description of any disagreement between the nodes' views. */
+  /** A description of any disagreement between the nodes about the state of the cluster. */
   readonly viewsDisagree?: string
   readonly haBusy?: string
   /** The nodes that are being fenced, for which an HA transition is the expected result of their failure. */
   readonly fencedNodes: readonly string[]
   readonly costsQuorum: readonly string[]
   readonly storageTrouble?: string
-  /** The time since which there has been any storage problem. The core sets it when it receives the view. */
+  /**
+   * The time since which the cluster has had any storage problem. The core sets this field when it receives the
+   * cluster's status.
+   */
   readonly storageTroubleSince?: At
   readonly tasks: Readonly<Record<string, string>>
   readonly cleanStops: Readonly<Record<string, { readonly kind: 'rebooting' | 'shut-down'; readonly at: At }>>
@@ -255,7 +261,7 @@ export type PeersView = {
   readonly boots?: Readonly<Record<string, { readonly at: At; readonly readAt: At }>>
   /** The number of nodes in the cluster, including those that are not configured as hosts. */
   readonly size?: number
-  /** For each host that is a node, what the other nodes report about it. Its own view is excluded. */
+  /** The reports of the other nodes about each host that is a node. A host's report about itself is excluded. */
   readonly words?: Readonly<Record<string, PeerReports>>
 }
 
@@ -267,8 +273,8 @@ export type PeerReports = {
   /** The nodes that saw the host as a member at their last poll. */
   readonly seenBy: readonly string[]
   /**
-   * The unreachable voters that could have quorum if none of the reporting nodes has it. It is undefined until they are
-   * known.
+   * The unreachable nodes and QDevice that could have quorum among themselves if none of the reporting nodes has
+   * quorum. The field is undefined until their votes are known.
    */
   readonly elsewhere?: UnseenVotes
 }
@@ -341,8 +347,8 @@ export type DevicePoll =
 /** An input to the core. */
 export type Input =
   /**
-   * The process has started. `unreadBreadcrumbs` is set if there are too many breadcrumb files to read at start-up, and
-   * `lastId` is their highest operation ID.
+   * The process has started. `unreadBreadcrumbs` is set if there are too many files that record turned-off outlets to
+   * read at start-up, and `lastId` is the highest operation ID among those files.
    */
   | {
       readonly kind: 'started'
@@ -351,8 +357,8 @@ export type Input =
       readonly unreadBreadcrumbs?: { readonly lastId: number }
     }
   /**
-   * Delivers, in batches, the breadcrumb files that were too numerous to read at start-up. The first batch arrives once
-   * all have been read.
+   * Delivers, in batches, the files that record turned-off outlets if there were too many to read at start-up. The
+   * first batch arrives once all have been read.
    */
   | { readonly kind: 'marks-found'; readonly breadcrumbs: readonly FoundBreadcrumb[] }
   /** A new configuration. `moved` lists the hosts whose address or probes have changed. */
@@ -361,7 +367,10 @@ export type Input =
   /** The results of a probe outside the rounds, such as the final probe before an OFF or a mapping check. */
   | { readonly kind: 'probed'; readonly evidence: readonly Evidence[] }
   | DevicePoll
-  /** Several device polls in one batch, because every decision iterates over all hosts. */
+  /**
+   * Several device polls, which are delivered as one batch to save work, because every decision iterates over all
+   * hosts.
+   */
   | { readonly kind: 'devices-looked-at'; readonly looks: readonly DevicePoll[] }
   | { readonly kind: 'command-result'; readonly command: string; readonly result: CommandResult }
   | { readonly kind: 'operator'; readonly order: OperatorRequest }
@@ -493,6 +502,6 @@ export type PairInput = {
   readonly takeover?: Takeover
   /** The reason why the rows may be incomplete. Automatic switching is then suspended until an operator resumes it. */
   readonly doubt?: string
-  /** Whether this instance was stalled: a whole lease expired in etcd without it noticing. */
+  /** Whether this process was stalled for so long that its etcd lease expired unnoticed. */
   readonly stoodStill?: boolean
 }

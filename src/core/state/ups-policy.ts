@@ -2,7 +2,7 @@
 export type UpsPolicy = {
   readonly units: readonly UpsUnitPolicy[]
   readonly hosts: readonly UpsHostPolicy[]
-  /** The stages, in order. Everything keeps running until the first is due. */
+  /** The shutdown stages, in order. All hosts and guests keep running until the first stage is due. */
   readonly stages: readonly StagePolicy[]
   /** A power failure that is shorter than this is recorded, but does not start the plan. */
   readonly debounceMs: number
@@ -18,7 +18,7 @@ export type UpsPolicy = {
   readonly nodeDeadlineMs: number
   /** The time that HA gets to release the watchdogs. */
   readonly haDeadlineMs: number
-  /** Mains has to last this long before it counts as back. */
+  /** The time for which mains power must be continuously present before it counts as restored. */
   readonly stableMs: number
   /** The minimum battery charge at which hosts are started again. */
   readonly returnChargePercent: number

@@ -102,8 +102,8 @@ export function cephBlockers({ ceph }: UpdateClusterState): Hold[] {
 }
 
 /**
- * Returns the conditions that are checked only before a host is changed, because its own update raises alerts and
- * delays replication.
+ * Returns the blocking conditions that are checked only before work on a host begins, because the update itself raises
+ * alerts and delays replication.
  */
 export function updateStartBlockers(state: State, policy: UpdatesPolicy, context: HostContext, now: At): Hold[] {
   const { site, node, alerts, patching } = context

@@ -65,7 +65,8 @@ export function inspectedHostContextOf(
   if (!seen.ok) return seen
   const { inspected } = seen.context
   if (inspected.ok) return { ok: true, context: { ...seen.context, facts: inspected.facts } }
-  // Once work on the host has begun, a lost connection must not leave it out of service.
+  // Once work on the host has begun, an SSH failure counts as temporary, so that a lost connection does not leave the
+  // host out of service.
   return { ok: false, code: 'ssh', sentence: inspected.sentence, lasting: host.startedAt === undefined }
 }
 

@@ -128,8 +128,8 @@ function abortUpdate(
 }
 
 /**
- * Returns the resumed run. If it had stopped itself, its deadlines and attempts are reset, and untouched hosts are
- * checked again.
+ * Returns the resumed update. If the update had stopped because of a problem, its deadlines and attempt counters are
+ * reset, and the hosts that it has not changed yet are checked again.
  */
 function resumedRun(run: UpdateRun, now: At): UpdateRun {
   const going = { ...run, turn: run.turn + 1, paused: undefined, waiting: undefined }

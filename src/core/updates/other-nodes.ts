@@ -3,7 +3,7 @@ import type { UpdateClusterState, UpdateNode, UpdateObservation } from '../state
 import { HOST_STEPS } from '../state/features/updates.ts'
 import type { UpdateRunEditor } from './run-edit.ts'
 
-/** Nodes report each other's uptime with different delays. */
+/** The tolerance for comparing uptimes, because nodes report each other's uptime with different delays. */
 const UPTIME_SLACK_S = 30
 
 /**
@@ -19,7 +19,7 @@ export function watchOtherNodes(edit: UpdateRunEditor, observation: UpdateObserv
     edit.setHost({ uptimes: Object.fromEntries(others.map(({ node, uptimeS }) => [node, uptimeS])) })
   const hasRebooted = ({ node, uptimeS }: UpdateNode) =>
     uptimeS > 0 && uptimeS + UPTIME_SLACK_S < (uptimes?.[node] ?? 0)
-  // An abort must continue despite an offline node, which has its own alert.
+  // An aborted update must finish its cleanup even if another node is offline. That node raises a separate alert.
   const isAborted = edit.run.abortedBy !== undefined
   const gone = others.filter((node) => hasRebooted(node) || (!node.online && !isAborted))
   if (gone.length === 0) return
@@ -29,8 +29,8 @@ export function watchOtherNodes(edit: UpdateRunEditor, observation: UpdateObserv
 }
 
 /**
- * Reports whether all other nodes appear offline. A node that has just booted may have the QDevice's vote before it
- * sees them.
+ * Reports whether all other nodes appear offline. A node that has just booted may gain quorum through the QDevice
+ * before it sees the other nodes.
  */
 export function areOtherNodesOffline({ nodes }: UpdateClusterState, host: string): boolean {
   return nodes.length > 1 && nodes.every((node) => node.host === host || !node.online)

@@ -47,7 +47,8 @@ export function placeGuests(policy: UpdatesPolicy, context: HostContext, reboots
       const why = tie ?? list(others.map((other) => `${other.node} ${refusal(other)}`))
       const placement = unmovablePlacement(policy, context, guest, why, reboots)
       placed.set(guest, placement)
-      // An offline node may have room once it is back.
+      // The obstacle is only temporary if a node is offline, because that node may have room for the guest once it is
+      // back.
       const lasting = tie !== undefined || others.every(acceptsGuests)
       if (placement.way === 'blocked')
         objections.push({ code: 'guest-unmovable', sentence: placement.sentence, lasting })
@@ -151,7 +152,8 @@ function unmovablePlacement(
   why: string,
   reboots: boolean,
 ): Placement {
-  // An HA guest cannot stay, because in maintenance HA would try to move it forever.
+  // An HA guest cannot stay on the node, because HA would keep trying to move the guest while the node is in
+  // maintenance.
   if (!reboots && !guest.ha) return placement(guest, 'stay', `keeps running, since there is no reboot and ${why}`)
   const comesBack = guest.onboot && !guest.ha
   if (guest.runsWatchdog && !comesBack) {
@@ -166,8 +168,8 @@ function unmovablePlacement(
     const advice = `To have it shut down meanwhile, ${tag}set updates.unmovableGuests: shut-down`
     return placement(guest, 'blocked', `cannot leave ${context.host}: ${why}. ${advice}`)
   }
-  // On the watchdog's own host, any guest may be running the watchdog, and nothing would start it again after a
-  // shutdown.
+  // On the watchdog's own host, any guest may be the one that runs the watchdog. If that guest were shut down, nothing
+  // would start it again.
   if ((guest.runsWatchdog || context.runsWatchdog) && comesBack) {
     return placement(guest, 'with-host', `stops and starts with the reboot: ${why}`)
   }

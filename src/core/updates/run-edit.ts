@@ -18,7 +18,10 @@ import { sinceMs, sinceStartMs } from '../state/since.ts'
 import type { At } from '../time.ts'
 
 export const MAX_ATTEMPTS = 3
-/** Proxmox shows a change, and HA acts on a command, within two rounds of ten seconds. */
+/**
+ * The time to wait for an action to become visible. Proxmox shows a change, and HA acts on a command, within two rounds
+ * of ten seconds.
+ */
 export const SETTLE_MS = 30_000
 const BRIEF_WAIT_MS = 5 * 60_000
 const ACTION_LIMIT_MS = 10 * 60_000
@@ -41,7 +44,10 @@ export class UpdateRunEditor {
     return this.draft.state.updateRuns[this.#id] as UpdateRun
   }
 
-  /** The current host. An active run always has one, because it ends with its last host. */
+  /**
+   * The host that is being updated. An active update always has such a host, because the update ends when its last host
+   * is finished.
+   */
   get host(): HostUpdate {
     return currentHost(this.run) as HostUpdate
   }
@@ -94,7 +100,10 @@ export class UpdateRunEditor {
     if (this.run.waiting?.sentence !== sentence) this.set({ waiting: { code, sentence } })
   }
 
-  /** Waits with a deadline. It counts from the last progress, so alternating reasons do not extend it. */
+  /**
+   * Waits with a deadline. The deadline is measured from the last progress, so a change in the reason for waiting does
+   * not extend it.
+   */
   wait(code: string, sentence: string, deadlineMs = this.#deadlineMs()): void {
     const { waiting } = this.run
     const since = waiting?.since ?? this.draft.now
@@ -103,7 +112,10 @@ export class UpdateRunEditor {
     else if (waiting?.sentence !== sentence || waiting.since !== since) this.set({ waiting: { code, sentence, since } })
   }
 
-  /** Waits for a few minutes at most. Use it for a possible outage, because the update suppresses the host's alerts. */
+  /**
+   * Waits for a few minutes at most. Use this method if the host may be down, because the update suppresses the host's
+   * alerts.
+   */
   waitBriefly(code: string, sentence: string): void {
     const { waiting } = this.run
     const since = waiting?.since ?? this.draft.now

@@ -68,8 +68,8 @@ function stepRun(draft: Draft, run: UpdateRun, input: Input): void {
 }
 
 /**
- * Reports whether a host has come up after the update gave up waiting for it. It may then run guests for days, so its
- * alerts and recovery must be enabled again.
+ * Reports whether a host has come up after the update gave up waiting for it. The host may then run guests for days, so
+ * its alerts and recovery must be enabled again.
  */
 function isHostUpAfterUpdateStopped(state: State, run: UpdateRun): boolean {
   const host = currentHost(run)

@@ -88,7 +88,10 @@ function resetForRetry(ask: Attempt): Attempt {
   }
 }
 
-/** Clamps a time from an earlier boot to now, because it lies in the future if the clock was set back. */
+/**
+ * Limits a time from an earlier boot to the current time, because such a time appears to be in the future if the clock
+ * was set back.
+ */
 function clampToNow(at: At, now: At): At {
   return at.bootId !== now.bootId && at.wallMs > now.wallMs ? now : at
 }

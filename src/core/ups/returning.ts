@@ -13,7 +13,8 @@ import type { OutageEditor } from './outage-edit.ts'
 import { endOutage } from './report.ts'
 
 /**
- * After this time, anything that is still down is left to recovery and to the operators, who were notified long before.
+ * After this time, the plan ends. Hosts and guests that are still down are left to automatic recovery and to the
+ * operators, who were notified long before.
  */
 const MAX_RESTORE_MS = 24 * 3_600_000
 /** After this multiple of the boot timeout, HA is armed and guests are started even if a node is missing. */
@@ -127,8 +128,8 @@ function resetTimeOnBattery({ outage, state, now }: OutageEditor): Record<string
 }
 
 /**
- * Resets a host after mains fails again. One that is up starts over, and one that was starting counts as off until it
- * replies.
+ * Resets a host's progress after mains power fails again. A host that is up goes through its shutdown stage again, and
+ * a host that was starting counts as off until it replies.
  */
 function hostProgressAfterRepeatedFailure(edit: OutageEditor, host: HostProgress): Partial<HostProgress> {
   endPlanCycleRequests(edit, host.host)

@@ -112,9 +112,10 @@ export function budgetRisk(state: State, policy: UpsPolicy, unit: string): PlanR
 const NO_START_METHOD_REMEDY = 'Give it `mac` in `ups.hosts`, or an outlet (`power`).'
 
 /**
- * Returns how each staged host would be restarted, going through the stages in reverse. Proxmox can wake a node only
- * from another running node and with its MAC address (`POST /nodes/{node}/wakeonlan`, PVE/API2/Nodes.pm in pve-manager
- * 9.2), so it cannot wake the first host. A packet from the watchdog has neither requirement.
+ * Returns how each host of a shutdown stage would be restarted, going through the stages in reverse. Proxmox can wake a
+ * node only from another running node, and only if it knows the MAC address (`POST /nodes/{node}/wakeonlan`,
+ * PVE/API2/Nodes.pm in pve-manager 9.2). Proxmox therefore cannot wake the first host, whereas the watchdog can send a
+ * packet itself.
  */
 export function restartMethodsOf(
   policy: UpsPolicy,

@@ -109,8 +109,9 @@ function cephFlagsOf({ checks }: Ceph): readonly string[] {
 }
 
 /**
- * Summarizes the state of HA. It holds no watchdog if it is disarmed, or if it manages nothing and its LRMs are idle. A
- * version that reports its armed state can be disarmed as a whole; on older ones, each service is set to `ignored`.
+ * Summarizes the state of HA. HA holds no watchdog if it is disarmed, or if it manages no services and its local
+ * resource managers are idle. A version of HA that reports its armed state can be disarmed as a whole; in older
+ * versions, each service is set to `ignored`.
  */
 function powerPlanHaStateOf(model: ClusterModel, lacks: PowerPlanCluster['lacks']): PowerPlanHaState {
   const ha = model.ha?.value

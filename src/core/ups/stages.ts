@@ -83,8 +83,8 @@ function stageDueReasonForHost(edit: OutageEditor, host: HostProgress, index: nu
 }
 
 /**
- * Reports whether a stage may begin. Stages run in order, but in an urgent shutdown all prepare at once and only the
- * nodes go in order.
+ * Reports whether a stage may begin. Stages normally run in order. In an urgent shutdown, all stages begin at once, and
+ * only the shutdown commands to the nodes are sent in order.
  */
 function mayStageBegin(edit: OutageEditor, index: number): boolean {
   const { state, policy, outage, now } = edit

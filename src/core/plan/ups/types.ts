@@ -21,7 +21,7 @@ export type Forecast = {
   readonly hosts: readonly ForecastHost[]
   readonly clusters: readonly ForecastCluster[]
   readonly timeline: readonly ForecastTimelineEntry[]
-  /** The assumed time at which mains returns. */
+  /** The assumed time at which mains power returns. */
   readonly mainsBackAfterMs?: number
   /** The value `horizon` means that the simulation had not finished after one day. */
   readonly ends: 'over' | 'horizon'
@@ -46,7 +46,7 @@ export type UpsForecast = {
   /** The load of each host, in watts if it is metered. `restRatio` is the share of the remaining load. */
   readonly loads: readonly { readonly host: string; readonly watts?: number; readonly ratio: number }[]
   readonly restRatio: number
-  /** The charge when mains returns. */
+  /** The battery charge at the time when mains power returns. */
   readonly leftPercent?: number
   /** The time at which the battery ran out under load. */
   readonly emptyAfterMs?: number

@@ -67,7 +67,9 @@ export type ActionOf<Kind extends ClusterAction['do']> = Extract<ClusterAction, 
 /** An action of the power failure plan, which never migrates guests. */
 export type ActionWithCluster = Exclude<ClusterAction, ActionOf<'migrate-guest'>> & { readonly cluster: string }
 
-/** An action as it is sent after its ID has been committed. After `limitMs`, its outcome counts as unclear. */
+/**
+ * A cluster action together with its stored ID. If there is no result after `limitMs`, the outcome counts as unclear.
+ */
 export type PlanAction = ActionWithCluster & { readonly id: string; readonly limitMs: number }
 
 /**
@@ -109,8 +111,8 @@ export function describeAction(action: ClusterAction & { readonly cluster: strin
 }
 
 /**
- * The stored record of an action and its retries. It is part of the state of the feature that sends the action, so it
- * is committed first. The field names are part of the released format.
+ * The stored record of an action and its retries. The record is part of the state of the feature that sends the action,
+ * so it is committed before the action is sent. The field names are part of the released format.
  */
 export type Attempt = {
   readonly attempts: number
@@ -119,7 +121,7 @@ export type Attempt = {
   readonly askedAt?: At
   /** An action that has no result by this time counts as lost. */
   readonly lostAt?: At
-  /** Whether the last action was accepted. It is then repeated only if it has no effect. */
+  /** Whether the last action was accepted. An accepted action is repeated only if it turns out to have no effect. */
   readonly taken?: boolean
   /** The earliest time of the next retry. */
   readonly nextAt?: At

@@ -20,17 +20,17 @@ export type DisarmRow = {
   /** Whether the operator accepts that a reset of the node could cost quorum. */
   readonly acceptsQuorumLoss: boolean
   /**
-   * Whether this request is responsible for arming HA again, because it has disarmed HA, is about to, or shares that
-   * with another request.
+   * Whether this request is responsible for arming HA again, because it has disarmed HA, is about to do so, or shares
+   * that responsibility with another request.
    */
   readonly haAsked: boolean
   /** Whether watchdog-mux has been, or is about to be, masked or stopped. */
   readonly muxTouched: boolean
-  /** The time at which the current goal was set. */
+  /** The time at which the current goal (armed or disarmed) was set. */
   readonly since: At
-  /** The time of the last request to HA for this goal. */
+  /** The time at which HA was last asked to arm or disarm for the current goal. */
   readonly askedAt?: At
-  /** The time at which the goal was reached. */
+  /** The time at which the node's watchdog reached the requested state. */
   readonly settledAt?: At
   /** A status message for the user. */
   readonly note: string

@@ -35,13 +35,16 @@ export type VmSample = {
   readonly vmid: number
   /** QEMU's run state (`running`, `paused`, `watchdog`, `io-error`, ...), `stopped`, or `unresponsive`. */
   readonly state: string
-  /** The node and PID of the QEMU process. A start, restore, rollback or migration changes it; a reset does not. */
+  /**
+   * The node and PID of the QEMU process. A start, restore, rollback or migration changes this value, but a reset does
+   * not.
+   */
   readonly process?: string
   readonly uptimeS: number
   readonly lock?: string
   /**
-   * The bytes read from disk, written to disk and sent. Received bytes are excluded, because broadcasts also reach a
-   * hung VM.
+   * The total number of bytes that the VM has read from disk, written to disk and sent over the network. Received bytes
+   * are excluded, because broadcasts also reach a hung VM.
    */
   readonly activityBytes: number
   /** The number of minor page faults since the guest booted, from its balloon driver. */
@@ -65,7 +68,7 @@ export type GuestBoot = {
 export type GuestInspection = {
   readonly kernel: string
   readonly module: 'loaded' | 'available' | 'missing'
-  /** Files that blacklist the module. */
+  /** The files that blacklist the watchdog's kernel module. */
   readonly blacklists: readonly string[]
   /** The programs that hold a watchdog device open, each with the device's name. */
   readonly feeders: readonly { readonly timer: string; readonly program: string }[]
@@ -101,7 +104,10 @@ export type GuestRecord = {
   }
 }
 
-/** The observations of a VM from consecutive polls. They are not stored, and are collected again after a gap. */
+/**
+ * The observations of a VM from consecutive polls. They are not stored, and are collected again if polling was
+ * interrupted.
+ */
 export type GuestObservations = {
   readonly sample?: VmSample
   readonly sampledAt?: At

@@ -23,7 +23,7 @@ export type SharedVerdict = {
   readonly loss: number
 }
 
-/** Probe results by host. Hosts without a reliable verdict are omitted. */
+/** Probe results by host name. Hosts whose state is not reliably known are omitted. */
 export type SharedVerdicts = Readonly<Record<string, SharedVerdict>>
 
 /** The current state of the other instances. It is not persisted. */

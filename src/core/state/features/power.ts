@@ -10,10 +10,16 @@ export type Goal = 'on' | 'off' | 'cycle' | 'hands-off'
 /** The expiry of a request. With `release`, it lasts until its owner ends it. */
 export type RequestExpiry = { readonly at: At } | { readonly renewedAt: At; readonly ttlMs: number } | 'release'
 
-/** A request about a target's power. A request does nothing by itself; the arbiter chooses which one to carry out. */
+/**
+ * A request to change or protect the power state of a host or outlet. A request does nothing by itself;
+ * power/arbiter.ts chooses which request to carry out.
+ */
 export type PowerRequest = {
   readonly id: string
-  /** A counter that increases with each change, so that an operation knows which version of the request it serves. */
+  /**
+   * A counter that increases with each change, so that an operation knows which version of the request it is carrying
+   * out.
+   */
   readonly revision: number
   /**
    * The target, which is a host's name, `outlet:DEVICE/OUTLET` for an outlet without a host, or `*` to pause all hosts.
@@ -24,7 +30,7 @@ export type PowerRequest = {
   readonly by: string
   readonly reason: string
   readonly goal: Goal
-  /** The purposes whose requests for the same target are ignored while this one exists. */
+  /** The kinds of request that are ignored for the same target while this request exists. */
   readonly blocks: readonly Purpose[]
   readonly until: RequestExpiry
   readonly madeAt: At
@@ -113,7 +119,10 @@ export type PowerOperation = {
   readonly outage?: string
   readonly epoch: number
   readonly claim: { readonly id: string; readonly revision: number }
-  /** A hash of the target's outlets when the operation was created, so that a reload cannot retarget it. */
+  /**
+   * A hash of the target's outlets when the operation was created, so that a configuration reload cannot redirect the
+   * operation to other outlets.
+   */
   readonly mappingHash: string
   readonly legs: readonly OutletProgress[]
   /** Descriptions of the evidence that led to the operation. */
@@ -143,11 +152,17 @@ export type PowerOperation = {
   readonly aborted?: { readonly code: string; readonly sentence: string }
   readonly overridesProtected?: boolean
   readonly verifiesMapping?: boolean
-  /** Whether the target stopped responding after the OFF, as it must if the mapping is correct. */
+  /** Whether the target stopped responding after the power cut, as it must if the right outlet is configured. */
   readonly sawSilence?: boolean
-  /** The hosts that responded when the OFF was decided. If one goes down right after the OFF, the mapping is wrong. */
+  /**
+   * The hosts that were responding when the power cut was decided. If one of them goes down right after the cut, the
+   * wrong outlet is configured.
+   */
   readonly othersAlive?: readonly string[]
-  /** The other hosts that have missed one probe since the OFF. They are probed again before that counts. */
+  /**
+   * The other hosts that have missed one probe since the power cut. They are probed again before they count as
+   * affected.
+   */
   readonly othersSilent?: readonly string[]
   readonly mappingProbes?: number
   readonly turningOnSince?: At
@@ -171,7 +186,8 @@ export type Command = {
   /** The deadline for sending an OFF command. After it, the command is dropped. */
   readonly sendBefore: At
   /**
-   * The seconds after which the device turns the outlet on by itself. It is set for `arm` and the `off` that follows.
+   * The number of seconds after which the device turns the outlet on by itself. It is set for the `arm` command and for
+   * the `off` command that follows.
    */
   readonly armSeconds?: number
 }

@@ -3,7 +3,10 @@
  * -r`.
  */
 
-/** Facts that need no network access or lock. They are polled every few seconds while a host upgrades or reboots. */
+/**
+ * The facts about a host that it can report without network access or the package lock. They are polled every few
+ * seconds while the host upgrades or reboots.
+ */
 export type HostFacts = {
   readonly bootId: string
   readonly boot: BootFacts
@@ -29,8 +32,8 @@ export type BootFacts = {
   /** Whether the administrator has pinned `nextKernel`. */
   readonly pinned: boolean
   /**
-   * The reason why the boot loader cannot clear a one-shot entry, such as `GRUB cannot write to LVM`. It is undefined
-   * if it can.
+   * The reason why the boot loader cannot clear a one-shot entry, such as `GRUB cannot write to LVM`. The field is
+   * undefined if one-shot entries work.
    */
   readonly noOneShot?: string
   /** The previous kernel, which is the boot default while a new kernel is being tried. */

@@ -25,7 +25,7 @@ export type UpdateObservation = {
   readonly alerts: readonly string[]
   /** Whether Ansible is patching guests. */
   readonly patching: boolean
-  /** The state of each cluster. An entry is undefined if no node with quorum has just responded. */
+  /** The state of each cluster. An entry is undefined unless a node with quorum responded during this observation. */
   readonly sites: Readonly<Record<string, UpdateClusterState | undefined>>
   readonly hosts: Readonly<Record<string, HostObservation>>
 }
@@ -82,8 +82,9 @@ export type QuorumMargin = {
   /** Whether losing each online node would cost quorum. */
   readonly losingCosts: Readonly<Record<string, boolean>>
   /**
-   * The quorum margin of the nodes that still reach the QDevice. It is set only if other nodes do not. The other fields
-   * then describe those other nodes, and decisions use them because such nodes lose quorum first.
+   * The quorum margin of the nodes that still reach the QDevice. It is set only if some nodes have lost contact with
+   * the QDevice. The other fields then describe the nodes without contact, and are used for decisions because those
+   * nodes lose quorum first.
    */
   readonly withQdevice?: QuorumMargin
 }
@@ -91,7 +92,7 @@ export type QuorumMargin = {
 /** The state of a quorate cluster, limited to what a rolling update needs. */
 export type UpdateClusterState = {
   readonly margin: QuorumMargin
-  /** A description of any disagreement between the nodes' views. */
+  /** A description of any disagreement between the nodes about the state of the cluster. */
   readonly doubt?: string
   readonly nodes: readonly UpdateNode[]
   readonly guests: readonly UpdateGuest[]

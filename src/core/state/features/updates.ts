@@ -64,8 +64,8 @@ export type UpdateRun = {
   /** The hosts, in the order in which they are updated. */
   readonly hosts: readonly HostUpdate[]
   /**
-   * A counter that increases with each step, action, result and operator request. An observation that began at an
-   * earlier value is discarded.
+   * A counter that increases with each step, action, result and operator request. An observation is discarded if the
+   * counter has changed since the observation began.
    */
   readonly turn: number
   readonly lastAction?: SentAction
@@ -102,7 +102,10 @@ export type HostUpdate = {
   readonly since: At
   readonly startedAt?: At
   readonly finishedAt?: At
-  /** The result so far. `incomplete` means that packages may have changed, and the host is not verified to run them. */
+  /**
+   * The result so far. `incomplete` means that packages may have changed, but the host has not been verified to work
+   * with them.
+   */
   readonly result: 'not-updated' | 'incomplete' | 'updated' | 'up-to-date'
   /** The result of the last check. `restartsCluster` is true if a package restarts corosync, HA or the network. */
   readonly work?: {
@@ -121,7 +124,10 @@ export type HostUpdate = {
   readonly keptStopped?: readonly string[]
   /** Whether a guest that the reboot started unintentionally could not be shut down again. */
   readonly leftRunning?: true
-  /** These three fields are set before their action is sent, and removed once it is undone. */
+  /**
+   * The fields `maintenance`, `noout` and `trial` record changes that have to be undone. Each is set before the change
+   * is requested, and removed once the change is undone.
+   */
   readonly maintenance?: true
   readonly noout?: 'requested' | 'set'
   readonly trial?: 'requested' | 'set'
@@ -135,8 +141,8 @@ export type HostUpdate = {
   /** Whether the host has replied to probes since the update gave up waiting for it to boot. */
   readonly upSinceStop?: true
   /**
-   * The state of the upgrade unit. It is `running` from before the unit starts until the host reports otherwise,
-   * because dpkg may be active.
+   * The state of the systemd unit that runs the upgrade. It is recorded as `running` before the unit starts and until
+   * the host reports otherwise, because dpkg may be active.
    */
   readonly upgrade?: {
     readonly attempt: number
@@ -193,7 +199,9 @@ export type UpdateWork =
   | HostAction
   | ActionOf<'migrate-guest' | 'stop-guest' | 'start-guest' | 'ceph-flags' | 'quiet-ha' | 'arm-ha'>
 
-/** An update action as it is sent after its ID has been committed. After `limitMs`, its outcome counts as unclear. */
+/**
+ * An update action together with its stored ID. If there is no result after `limitMs`, the outcome counts as unclear.
+ */
 export type UpdateAction = {
   readonly id: string
   readonly cluster: string

@@ -56,7 +56,10 @@ export type UpsReading = {
   readonly alarm?: string
   /** The value of ups.test.result, if the last self-test failed. */
   readonly testFailed?: string
-  /** The reason why upsd rejects the LOGIN. While it does, the NUT primary does not wait for the watchdog's hosts. */
+  /**
+   * The reason why upsd rejects the LOGIN command. Without a login, the NUT primary does not wait for the watchdog's
+   * hosts to shut down.
+   */
   readonly loginRefused?: string
   /** A message about a failed or unusual poll, which never contains a secret. */
   readonly sentence?: string
@@ -66,7 +69,7 @@ export type UpsReading = {
 export type PowerPlanCluster = {
   readonly cluster: string
   readonly at: At
-  /** Whether the data comes from a fresh view with quorum. Otherwise it is the last known state. */
+  /** Whether a node with quorum has recently reported this data. Otherwise the data is the last known state. */
   readonly trusted: boolean
   readonly nodes: readonly PowerPlanNode[]
   readonly guests: readonly PowerPlanGuest[]
@@ -113,7 +116,10 @@ export type PowerPlanGuest = {
   readonly order?: number
   readonly upMs?: number
   readonly downMs?: number
-  /** Whether HA manages the guest. HA then starts and stops it, unless HA is disarmed or ignores it. */
+  /**
+   * Whether HA manages the guest. If so, HA starts and stops the guest, unless HA is disarmed or is set to ignore the
+   * guest.
+   */
   readonly ha: boolean
   readonly locked: boolean
   /** The kind of lock, such as `backup`, `snapshot` or `migrate`. */

@@ -14,21 +14,21 @@ export type StoredUpsState = {
   readonly since: At
   readonly heardAt: At
   /**
-   * The last time at which the UPS was found on mains after being on battery or unreachable, when its hosts may have
-   * lost power.
+   * The last time at which the UPS was found on mains power after being on battery or unreachable. Its hosts may have
+   * lost power before then.
    */
   readonly restoredAt?: At
   readonly low: boolean
   /**
-   * The state of the forced shutdown flag. `latched` means that it was already set at the first poll, so it is only
-   * reported. `ordered` means that it was seen being set, so it is obeyed until the shutdown has run.
+   * The state of the UPS's forced shutdown flag. `latched` means that the flag was already set at the first poll, so it
+   * is only reported. `ordered` means that the flag appeared later, so the hosts are shut down.
    */
   readonly fsd: 'none' | 'latched' | 'ordered'
   readonly chargePercent?: number
   readonly runtimeMs?: number
   /**
-   * The sensors that have ever reported a non-zero value. If any other sensor reads zero, the UPS is assumed not to
-   * have it.
+   * The sensors that have ever reported a non-zero value. If any other sensor reads zero, the UPS is assumed to lack
+   * that sensor.
    */
   readonly tells?: readonly ('charge' | 'volts')[]
 }
@@ -68,7 +68,7 @@ export type PowerOutage = {
   readonly phase: 'on-battery' | 'returning' | 'over'
   /** Whether the steps are only reported, because the mode is dry-run. */
   readonly dryRun: boolean
-  /** Set, with the reason, once all remaining hosts have to shut down at once. */
+  /** The time and the reason, if all remaining hosts have to shut down at once. */
   readonly urgent?: { readonly at: At; readonly code: 'low-battery' | 'forced-shutdown'; readonly sentence: string }
   readonly mainsBackAt?: At
   readonly returningAt?: At
@@ -93,7 +93,10 @@ export type UpsOutageUsage = {
   /** The time on battery before mains last failed again. */
   readonly earlierMs?: number
   readonly since?: At
-  /** The energy drawn from the battery in watt-milliseconds, if the UPS reports its power. */
+  /**
+   * The time spent on battery before `since`, or the total time if `since` is undefined. The count restarts when mains
+   * power fails again.
+   */
   readonly wattMs: number
   readonly meteredAt?: At
   readonly lowestChargePercent?: number
@@ -110,7 +113,7 @@ export type StageProgress = {
   readonly name: string
   readonly plan: StagePolicy
   /**
-   * The postponed time on battery at which the stage begins. It replaces the configured time while an operator's
+   * The time on battery after which a postponed stage begins. It replaces the configured time while an operator's
    * postponement applies.
    */
   readonly postponedToMs?: number
@@ -130,9 +133,12 @@ export type StageProgress = {
 }
 
 export type OutageHostStep =
-  /** The plan has not touched the host. */
+  /** The power failure plan has taken no action on the host. */
   | 'running'
-  /** The host's stage has begun, and it waits for HA, Ceph's flags and the hosts before it. */
+  /**
+   * The host's stage has begun. The host is waiting for HA to be disarmed, for the Ceph flags to be set, and for
+   * earlier hosts to shut down.
+   */
   | 'preparing'
   | 'stopping-guests'
   | 'shutting-down'

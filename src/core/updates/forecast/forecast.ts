@@ -87,7 +87,7 @@ function forecastHost(question: UpdateForecastInput, update: HostUpdate, startMs
   }
   const { pending } = context.checked
   const { boot, objections, ...played } = simulateHostUpdate(question, update, context, pending, startMs)
-  // The model omits temporary conditions, so they are checked against the real cluster.
+  // The simulation ignores temporary blocking conditions, so those are checked against the real cluster.
   const passing = [
     ...clusterBlockers(state, context, now),
     ...updateStartBlockers(state, policy, context, now),

@@ -28,8 +28,8 @@ export function enterMaintenance(edit: UpdateRunEditor, context: HostContext): v
 }
 
 /**
- * Reports whether HA has to choose the guest's target. An HA rule that prefers this node makes HA refuse a requested
- * migration, or undo it.
+ * Reports whether HA has to choose the node that the guest moves to. If an HA rule prefers the current node, HA refuses
+ * or undoes any requested migration.
  */
 function isLeftToHa({ host }: UpdateRunEditor, move: GuestMove): boolean {
   return move.way === 'migrate' && (move.returns > 0 || host.notes.includes(haChoseTargetNote(move)))
@@ -55,8 +55,8 @@ export function drain(edit: UpdateRunEditor, context: HostContext): void {
 }
 
 /**
- * Returns a message about the guest's last failed task, or an empty string. HA accepts every command, so only its tasks
- * show why one had no effect.
+ * Returns a message about the guest's last failed task, or an empty string. HA accepts every command, so only the task
+ * list shows why a command had no effect.
  */
 export function lastFailureOf(guest: UpdateGuest | undefined): string {
   return guest?.lastFailure === undefined ? '' : ` The last task of ${guest.name} ended with: ${guest.lastFailure}.`

@@ -21,8 +21,8 @@ export function needsCanaryObservation({ policy, host, run }: UpdateRunEditor): 
 }
 
 /**
- * Checks that the canary stays online, does not reboot and keeps its services running. Resuming the run restarts the
- * observation period.
+ * Checks that the first updated host (the canary) stays online, does not reboot and keeps its services running.
+ * Resuming the update restarts the observation period.
  */
 export function observeCanary(edit: UpdateRunEditor, context: InspectedHostContext): void {
   const { host, since, observedBootId = context.facts.bootId } = edit.host
@@ -36,7 +36,10 @@ export function observeCanary(edit: UpdateRunEditor, context: InspectedHostConte
   else edit.rest('canary', `The canary ${host} is being observed for ${durationText(pauseMs)}.`)
 }
 
-/** Finishes a host that is back in service. A deferred problem stops the run now, even after its last host. */
+/**
+ * Finishes the update of a host that is back in service. If a problem was recorded earlier, the update stops now, even
+ * if this was the last host.
+ */
 export function finishHost(edit: UpdateRunEditor): void {
   const { draft } = edit
   const { host, result, trouble } = edit.host

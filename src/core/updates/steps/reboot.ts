@@ -20,8 +20,8 @@ type Reboot = NonNullable<HostUpdate['reboot']>
 const GUARD_WAIT_MS = 2 * 60_000
 
 /**
- * Reports whether the new kernel is booted as a one-time trial. A fallback from an earlier run requires a trial
- * regardless of the current policy.
+ * Reports whether the new kernel is booted as a one-time trial. If an earlier update fell back to the old kernel, a
+ * trial is required regardless of the configuration.
  */
 export function usesKernelTrialBoot(policy: UpdatesPolicy, boot: BootFacts): boolean {
   const isWanted = policy.onHungReboot === 'cycle' || boot.fallbackKernel !== undefined
@@ -63,8 +63,8 @@ export function reboot(edit: UpdateRunEditor, context: InspectedHostContext): vo
 }
 
 /**
- * Returns the stopped guests that Proxmox starts at boot. It skips HA guests (`startall` in PVE/API2/Nodes.pm), except
- * while HA ignores them, as it does during a reboot in a two-node cluster.
+ * Returns the stopped guests that Proxmox starts at boot. Proxmox skips HA guests (`startall` in PVE/API2/Nodes.pm)
+ * unless HA is ignoring them, which is the case during a reboot in a two-node cluster.
  */
 export function guestsStartedByReboot({ site, node }: Pick<HostContext, 'site' | 'node'>): readonly UpdateGuest[] {
   const isHaReleased = otherNodeOfTwoNodeCluster(site, node.node) !== undefined
@@ -88,7 +88,8 @@ export function awaitBoot(edit: UpdateRunEditor, observation: UpdateObservation)
   if (!node.online || areOtherNodesOffline(site, host) || missesSurvivor)
     return edit.wait('not-member', `${host} has booted, but has not rejoined the cluster.`)
   if (edit.isBlockedBy(serviceBlockers(seen.context))) return
-  // The cluster is read after the new boot ID, so the confirmed storages are from this boot.
+  // The cluster status is read after the host has reported its new boot ID, so the storages were confirmed after the
+  // reboot.
   const confirmed = node.storages.filter((storage) => storage.confirmed).map(({ storage }) => storage)
   const missing = storages.filter((name) => !confirmed.includes(name))
   if (missing.length > 0) {
@@ -128,7 +129,7 @@ function handleHostUnreachable(edit: UpdateRunEditor, expected: Reboot, sshError
   if (draft.state.hostsNow[host]?.verdict === 'up') {
     return edit.stop('ssh', `${late}: it responds to probes, but not to SSH. ${sshError}`)
   }
-  // The operator who aborted the run may be working at the console.
+  // The host is not power-cycled after an abort, because the operator may be working at its console.
   if (run.abortedBy !== undefined)
     return edit.stop('reboot-hung', `${late}. To end the run without it, abort with --force.`)
   // After a hang during shutdown, the one-shot boot entry is still unused, so it takes a second power cycle to reach

@@ -14,7 +14,10 @@ const HA_RETURN_MS = 90_000
 /** Proxmox begins to start guests a little after its services are up. */
 const ONBOOT_WAIT_MS = 90_000
 
-/** Starts the guests that were shut down, unless Proxmox already has. HA guests follow after the maintenance ends. */
+/**
+ * Starts the guests that were shut down, unless Proxmox has already started them. HA guests are started later, after HA
+ * maintenance has ended.
+ */
 export function startGuests(edit: UpdateRunEditor, context: HostContext): void {
   // HA ignores the shutdown of a guest that it regards as stopped, so such guests are shut down before HA is armed
   // again.
@@ -136,8 +139,8 @@ export function returnGuests(edit: UpdateRunEditor, context: HostContext): void 
 }
 
 /**
- * Reports whether the update has to undo a cluster setting. A setting that existed before the update was made by hand,
- * and is kept. No other feature can own one while an update is active.
+ * Reports whether the update has to undo a cluster setting. A setting that existed before the update must have been
+ * made by hand, because no other feature can own a setting while an update is active. Such a setting is kept.
  */
 function hasToUndo({ draft, host }: UpdateRunEditor, setting: SharedSetting): boolean {
   return settingOwnersOf(draft.state, host.cluster, setting).some(({ id }) => id === 'update')
@@ -181,7 +184,7 @@ function migrateBack(edit: UpdateRunEditor, context: HostContext, move: GuestMov
     edit.wait('ha-moving', `HA has not moved ${name} back to ${context.host} yet.`)
     return false
   }
-  // A person may have stopped the guest on the other node, so it is not started.
+  // A person may have stopped the guest on the other node, so the update does not start it.
   if (!running)
     return !edit.isSettling() && giveUpOnGuest(edit, move, `${name} was moved to ${node}, and is not running.`)
   if (hasNewerPackages(edit, context, node) && guest.guest.startsWith('qemu/')) {

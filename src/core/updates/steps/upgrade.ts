@@ -6,7 +6,10 @@ import type { InspectedHostContext } from '../host-context.ts'
 import type { UpdateRunEditor } from '../run-edit.ts'
 import { releaseWatchdogs } from './two-nodes.ts'
 
-/** An upgrade may restart the network and sshd, but that never takes this long. */
+/**
+ * The time after which an unreachable host is reported. An upgrade may restart the network and sshd, but that never
+ * takes this long.
+ */
 const UNREACHABLE_MS = 5 * 60_000
 
 /**
@@ -34,7 +37,9 @@ export function upgrade(edit: UpdateRunEditor, context: InspectedHostContext): v
   )
 }
 
-/** Decides on the reboot from the host's current state, regardless of what the check predicted. */
+/**
+ * Decides whether to reboot from the host's current state, regardless of what the check before the upgrade predicted.
+ */
 function afterUpgrade(edit: UpdateRunEditor, context: InspectedHostContext): void {
   const rebootReasons = rebootReasonsOf(context.facts)
   const reboots = rebootReasons.length > 0

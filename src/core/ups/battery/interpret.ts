@@ -61,9 +61,9 @@ function detectWorkingSensors(
 }
 
 /**
- * Removes implausible values. A charge of 0 is dropped if the UPS has no such sensor, or is on battery without `LB`,
- * which would come long before. A runtime of 0 is dropped because many drivers report it when they have no estimate
- * (nutdrv_qx without `runtimecal`).
+ * Removes implausible values. A charge of 0 is dropped if the UPS has no charge sensor, or if it is on battery without
+ * the low-battery flag `LB`, which is set long before a battery is empty. A runtime of 0 is dropped because many
+ * drivers report 0 when they have no estimate (nutdrv_qx without `runtimecal`).
  */
 function dropImplausibleValues(raw: UpsReading, tells: InterpretedReading['tells']): UpsReading {
   const { chargePercent, runtimeMs, ...rest } = raw

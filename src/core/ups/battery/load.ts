@@ -11,7 +11,7 @@ import type { OutageEditor } from '../outage-edit.ts'
  */
 const ASSUMED_OTHER_LOAD_RATIO = 0.2
 
-/** The interval at which the energy is summed up. Each update costs a write. */
+/** The interval at which the energy total is updated. Each update causes a write to the state store. */
 const METER_EVERY_MS = 15_000
 
 export type UpsLoadShares = {

@@ -15,7 +15,7 @@ import { type At, elapsedMs } from '../../time.ts'
 /** A new process waits this long for its own reading of a UPS before it acts on the stored one. */
 const FIRST_READING_WAIT_MS = 30_000
 
-/** Returns the UPSes that put the host on battery and whose status is reliable enough to act on. */
+/** Returns the host's UPSes that are on battery and whose status is reliable enough to act on. */
 export function dischargingUpses(
   state: State,
   policy: UpsPolicy,
@@ -30,9 +30,9 @@ export function dischargingUpses(
 }
 
 /**
- * Reports whether an on-battery status is reliable enough to act on. A stored status from the same boot is, after a
- * short wait. One from an earlier boot is not, because mains may have returned long ago, and shutting down again would
- * cause a boot loop.
+ * Reports whether an on-battery status is reliable enough to act on. A status that was stored during the same boot is
+ * trusted after a short wait. A status from an earlier boot is not trusted, because mains power may have returned long
+ * ago, and shutting down again would cause a boot loop.
  */
 function isBatteryStatusReliable(state: State, row: StoredUpsState, now: At): boolean {
   if (state.upsNow[row.unit]?.heard !== undefined) return true
@@ -148,8 +148,8 @@ export function urgencyOf(
 }
 
 /**
- * Reports whether a forced shutdown applies to a host. It applies even on mains, because the NUT primary will cut the
- * UPS. For a host with redundant UPSes, all of them must be in forced shutdown, off or unreachable.
+ * Reports whether a forced shutdown applies to a host. It applies even on mains power, because the NUT primary will
+ * turn off the UPS output. For a host with redundant UPSes, all of them must be in forced shutdown, off or unreachable.
  */
 export function isUnderForcedShutdown(state: State, { units, onBatteryWhen }: UpsHostPolicy): boolean {
   const isOrdered = (unit: string): boolean => state.upsUnits[unit]?.fsd === 'ordered'

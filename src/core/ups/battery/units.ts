@@ -8,7 +8,10 @@ import type { UpsPolicy, UpsUnitPolicy } from '../../state/ups-policy.ts'
 import { elapsedMs } from '../../time.ts'
 import { type InterpretedReading, interpretReading } from './interpret.ts'
 
-/** The maximum age of the stored UPS state. It is short on battery, because a restart continues from it. */
+/**
+ * The maximum age of the stored UPS state. The limit is short on battery, because a restarted watchdog continues from
+ * the stored state.
+ */
 const PERSIST_ON_BATTERY_MS = 15_000
 const PERSIST_ON_MAINS_MS = 10 * 60_000
 
@@ -100,9 +103,9 @@ function needsPersisting(row: StoredUpsState, before: StoredUpsState): boolean {
 }
 
 /**
- * Classifies the forced shutdown (FSD) flag. It stays set after power returns, so obeying it at start-up would cause
- * repeated shutdowns. It is obeyed only if it appeared while the watchdog was connected, or while the UPS was
- * continuously on battery.
+ * Classifies the forced shutdown (FSD) flag. The flag stays set after power returns, so obeying it at start-up would
+ * cause repeated shutdowns. The flag is obeyed only if it appeared while the watchdog was connected, or while the UPS
+ * was continuously on battery.
  */
 function classifyFsd(
   draft: Draft,
@@ -219,7 +222,7 @@ export function reportUpsProblems(draft: Draft, policy: UpsPolicy): void {
 
 function trackUpsResponsiveness(draft: Draft, unit: UpsUnitPolicy, now: LiveUpsState): ReportedUpsProblem[] {
   const { silentSince, told: reported, reading } = now
-  // A UPS that reports `OFF` has its own event.
+  // A UPS that reports `OFF` is not reported as unresponsive, because a separate event covers that status.
   if (silentSince === undefined || reportsOutputOff(now)) {
     if (reported.includes('silent')) draft.report('ups-heard', `UPS ${unit.name} is responding again.`)
     return []

@@ -60,8 +60,9 @@ export function groupByShutdownOrder<G extends { readonly order?: number }>(
 }
 
 /**
- * Reports, once, that a guest cannot be shut down or started now, because it is locked or its task failed. It is
- * retried without blocking the others, so that no battery is spent on a backup and healthy guests do not stay down.
+ * Reports, once, that a guest cannot be shut down or started now, because the guest is locked or its task failed. The
+ * other guests do not wait for the retries, so that no battery time is spent waiting for a backup and healthy guests do
+ * not stay down.
  */
 export function recordGuestBlocked(edit: OutageEditor, key: string, why: string): void {
   const guest = edit.outage.guests[key]

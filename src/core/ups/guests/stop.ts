@@ -45,7 +45,8 @@ export function collectGuests(edit: OutageEditor, host: HostProgress): void {
     const key = guestKey({ cluster, guest: guest.guest })
     const before = edit.outage.guests[key]
     if (before !== undefined && before.step !== 'running' && before.step !== 'given-up') continue
-    // HA would restart a guest that the plan stops. It stops its guests itself when their node shuts down.
+    // If HA could not be disarmed, it would restart any HA guest that the plan stops. Such guests are skipped, because
+    // HA stops them itself when their node shuts down.
     const step = guest.ha && isRefused ? 'left' : 'to-stop'
     edit.setGuest(key, { ...newGuestProgress(edit, cluster, guest, host.host), step })
   }
@@ -181,7 +182,10 @@ function trackMigratedGuest(edit: OutageEditor, guest: GuestProgress, { node }: 
   edit.setGuest(guestKey(guest), { ...guest, ...fresh, node, host, step })
 }
 
-/** Reports whether the guest was seen stopped after the request, which also covers a lost response. */
+/**
+ * Reports whether the guest was seen stopped after the shutdown request. This check works even if the response to the
+ * request was lost.
+ */
 function hasStopped(edit: OutageEditor, { cluster, guest, ask, stopAskedAt }: GuestProgress): boolean {
   const site = edit.site(cluster)
   const from = ask.askedAt ?? stopAskedAt

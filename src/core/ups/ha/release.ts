@@ -45,7 +45,8 @@ export function releaseHaWatchdogs(edit: OutageEditor, name: string): HaReleaseS
       ? recordReleaseFailed(edit, name, 'the HA status was never read')
       : waitForHaRelease(edit, cluster)
   }
-  // If the plan has rearmed HA itself, that may not be visible yet, so HA is disarmed again.
+  // A status that shows HA as inactive is trusted only if the plan has not changed HA before. If the plan has just
+  // rearmed HA, the status may be outdated, so HA is disarmed again.
   if (cluster.ha === 'armed' && site.ha.quiet && cluster.haWay === undefined) return recordNothingToRelease(edit, name)
   if (cluster.ha === 'quieting' && site.ha.quiet && wasReadAfterRequest(cluster.haAsk, site))
     return recordHaReleased(edit, name)
@@ -57,8 +58,8 @@ export function releaseHaWatchdogs(edit: OutageEditor, name: string): HaReleaseS
 }
 
 /**
- * Reports whether HA is active although the plan recorded it as disarmed: it was recorded too early, or HA was armed
- * since.
+ * Reports whether HA is active although the plan recorded it as disarmed. Either the record was made too early, or HA
+ * has been armed since.
  */
 function isHaActiveAgain({ ha, haSince }: ClusterProgress, site: PowerPlanCluster | undefined): boolean {
   if (ha !== 'free' && ha !== 'quiet') return false
@@ -76,7 +77,10 @@ function isHaReleaseOverdue(edit: OutageEditor, since: At): boolean {
   return elapsedMs(since, now) >= limitMs
 }
 
-/** Reports whether the cluster was read after the request, which also covers a lost response. */
+/**
+ * Reports whether the cluster status was read after the request was sent. Such a status shows the result even if the
+ * response was lost.
+ */
 function wasReadAfterRequest({ askedAt }: Attempt, { at, trusted }: PowerPlanCluster): boolean {
   return trusted && (askedAt === undefined || elapsedMs(askedAt, at) > 0)
 }
@@ -107,7 +111,7 @@ function requestHaRelease(edit: OutageEditor, cluster: ClusterProgress, site: Po
   if (isBusy || !mayRetry(edit.draft, cluster.haAsk)) return waitForHaRelease(edit, cluster)
   // The HA resources are recorded before they are changed, so that they can be restored.
   const services = cluster.haWay === undefined ? ha.services : cluster.haServices
-  // Services that were set to `ignored` must be restored the same way, even if a freeze has ended since.
+  // Services that were set to `ignored` must be restored one by one, even if HA has left `freeze` mode since.
   const way = cluster.haWay === 'ignore' ? 'ignore' : ha.way
   if (way === 'ignore' && services.length === 0) {
     recordServicesIgnored(edit, name)
@@ -211,8 +215,8 @@ function isStartingGuestsWhileHaFrozen(
 }
 
 /**
- * Reports whether HA's settings are restored. The watchdogs are no indication, because an LRM may hold one regardless
- * of what HA manages.
+ * Reports whether HA's settings are restored. The node watchdogs are not checked, because an HA local resource manager
+ * (LRM) may hold its watchdog regardless of which services HA manages.
  */
 function isHaRestored({ haWay, haServices }: ClusterProgress, { ha }: PowerPlanCluster): boolean {
   if (haWay === 'disarm') return ha.disarmed !== true

@@ -10,8 +10,9 @@ import { bootTimeOf } from './signs-of-life.ts'
 const BOOT_TIME_TOLERANCE_MS = 5 * 60_000
 
 /**
- * Whether an earlier decision to shut a host down still applies, given that it may have lost power since. `booted`
- * means that it has rebooted and is not on battery. `unsure` means that its uptime or UPS status is not known yet.
+ * Whether an earlier decision to shut a host down still applies, given that the host may have lost power since.
+ * `booted` means that the host has rebooted and is not on battery. `unsure` means that its uptime or UPS status is not
+ * known yet.
  */
 export type ShutdownValidity = 'applies' | 'booted' | 'unsure'
 
@@ -74,8 +75,8 @@ export function lastBatteryReportAt(edit: OutageEditor, host: HostProgress): At 
 }
 
 /**
- * A UPS that stopped responding on battery still counts as on battery. But upsd often starts later than the nodes after a
- * blackout, so that status says nothing about a host that has booted since it was read.
+ * Reports whether the host has booted since its UPS last reported being on battery. An unresponsive UPS keeps its last
+ * status, but upsd often starts later than the nodes after a blackout, so that status may be outdated.
  */
 export function isBatteryStatusOutdated(edit: OutageEditor, host: HostProgress): boolean {
   const boot = bootTimeOf(edit.state, host.host)

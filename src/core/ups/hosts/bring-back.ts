@@ -42,7 +42,7 @@ export function restartHosts(edit: OutageEditor): void {
   const ranks = [...new Set(edit.hosts().map(({ stage }) => stage))].sort((a, b) => b - a)
   for (const rank of ranks) {
     const own = edit.hosts().filter(({ stage }) => stage === rank)
-    // Hosts with fewer attempts go first, because one that was already tried may just be booting slowly.
+    // Hosts with fewer start attempts go first, because a host that was already tried may just be booting slowly.
     own.sort((a, b) => a.ask.attempts - b.ask.attempts)
     for (const { host } of own) stepHost(edit, host)
     const waited = edit
@@ -144,8 +144,8 @@ function startMethodTimeoutMs(
 }
 
 /**
- * Returns how long to wait for the firmware to start a host. It is 0 if the host never lost power, and a full boot time
- * if the next method would cut power without a meter reading.
+ * Returns how long to wait for the firmware to start a host. The wait is 0 if the host never lost power. It is a full
+ * boot time if the next start method would cut power and no meter can show whether the host is booting.
  */
 function firmwareStartTimeoutMs(edit: OutageEditor, host: HostProgress): number {
   if (hadUninterruptedPower(edit, host)) return 0
@@ -158,8 +158,8 @@ function firmwareStartTimeoutMs(edit: OutageEditor, host: HostProgress): number 
 }
 
 /**
- * Reports whether a host is up again. One that was never verified off may just be shutting down slowly, so it must
- * reply after its shutdown deadline.
+ * Reports whether a host is up again. A host that was never confirmed off may just be shutting down slowly, so only a
+ * reply after its shutdown deadline counts.
  */
 function isAlive(edit: OutageEditor, host: HostProgress): boolean {
   const verdict = edit.state.hostsNow[host.host]?.verdict
@@ -231,9 +231,9 @@ function mayHaveBeenWoken({ state, now }: OutageEditor, { host, ask, fed, way }:
 }
 
 /**
- * Power-cycles a host to start it, but only if it is certainly not running, so that a slow boot is not interrupted.
- * This happens once per attempt and one host at a time. A cycle that was cancelled before cutting power is requested
- * again.
+ * Power-cycles a host to start it, but only if the host is certainly not running, so that a slow boot is not
+ * interrupted. This happens once per attempt and one host at a time. A cycle that was cancelled before cutting power is
+ * requested again.
  */
 function powerCycleToStart(edit: OutageEditor, host: HostProgress, wayAt: At): void {
   const { state, now, policy } = edit

@@ -48,8 +48,8 @@ export function shutHostDown(edit: OutageEditor, name: string): void {
 }
 
 /**
- * Reports whether a host's shutdown may continue. It is cancelled if mains returns before the first node of the stage
- * has been told to shut down.
+ * Reports whether a host's shutdown may continue. The shutdown is cancelled if mains power returns before the first
+ * node of the stage has received its shutdown command.
  */
 function mayContinue(edit: OutageEditor, host: HostProgress): boolean {
   return edit.outage.stages[host.stage]?.committedAt !== undefined || isShutdownWarranted(edit, host)
@@ -61,8 +61,8 @@ function cancelShutdown(edit: OutageEditor, host: HostProgress): void {
 
 function currentShutdownValidity(edit: OutageEditor, host: HostProgress): ShutdownValidity {
   const { begunAt, batteryHeardAt } = edit.outage.stages[host.stage] ?? {}
-  // The host may already have been booting when its stage began. One that has accepted the command is shutting down
-  // anyway.
+  // The host may already have been booting when its stage began, so the time of the last on-battery report is used.
+  // That does not apply to a host that has accepted the shutdown command, because it is shutting down anyway.
   const decidedAt = host.ask.taken === true ? begunAt : (batteryHeardAt ?? begunAt)
   return shutdownValidityOf(edit, host, decidedAt ?? host.since)
 }
@@ -282,7 +282,8 @@ function waitForHostOff(edit: OutageEditor, host: HostProgress): void {
   if (stands === 'booted') return recordHostRebooted(edit, host)
   const { nodeDeadlineMs } = edit.policy
   const leftMs = nodeDeadlineMs - elapsedMs(from, edit.now)
-  // The deadline may have passed during a blackout, and then the host did not fail to shut down.
+  // If the deadline passed during a blackout, the host may have lost power and rebooted, so the missed deadline is not
+  // reported at once.
   if (leftMs > 0) edit.draft.wakeIn(leftMs)
   else if (stands === 'applies' || edit.draft.hasReached(later(roundOf(edit.state).startedAt, nodeDeadlineMs))) {
     return recordShutdownOverdue(edit, host, from)

@@ -11,9 +11,9 @@ import { loadPercentOf } from '../battery/load.ts'
 import type { OutageEditor } from '../outage-edit.ts'
 
 /**
- * The gap between starting two machines on one UPS. Power supplies draw an inrush current, and disks draw three times
- * their normal power while spinning up. If the UPS does not report its load, the gap covers a whole POST with all fans
- * running.
+ * The delay between starting two machines on one UPS. Power supplies draw an inrush current, and disks draw three times
+ * their normal power while spinning up. If the UPS does not report its load, the delay covers a whole power-on
+ * self-test with all fans running.
  */
 const START_GAP_MS = 15_000
 const UNMETERED_START_GAP_MS = 60_000
@@ -45,13 +45,13 @@ function msUntilUpsHasCapacity(edit: OutageEditor, host: HostProgress, unit: str
   const { fed = 1, started = [] } = hostStartsByUps(edit.outage.hosts).get(unit) ?? {}
   const others = started.filter((one) => one.host !== host.host)
   const load = loadPercentOf(edit.state, edit.policy, unit, edit.now)
-  // The outlet only delivers power again after its off time.
+  // A power cycle starts the host only after the outlet's off time has passed.
   const pauseMs = host.fed.startBy[host.way ?? 0] === 'outlet' ? edit.policy.outletHoldMs : 0
   const apartMs = Math.max(...others.map((one) => remainingGapMs(edit, one, load))) - pauseMs
   const waitMs = apartMs + host.ask.attempts * DELAY_PER_ATTEMPT_MS
   if (waitMs > 0) return waitMs
   if (load === undefined) return 0
-  // The UPS powered all of these hosts before, so a host that is the only one booting is never refused.
+  // The UPS powered all of these hosts before the failure, so a host may always start if no other host is booting.
   const isAnyBooting = others.some(hasStartAttempt)
   const takes = host.takesPercent ?? MAX_UPS_LOAD_PERCENT / fed
   return isAnyBooting && load + BOOT_POWER_RATIO * takes > MAX_UPS_LOAD_PERCENT ? RECHECK_MS : 0
@@ -61,7 +61,7 @@ type UpsHostStarts = { readonly fed: number; readonly started: readonly HostProg
 
 /**
  * Returns, for each UPS, the number of hosts that it powers and the recently started hosts that delay the next start.
- * Of the hosts that are already up, only the last one started counts.
+ * Among the hosts that are already up, only the most recently started one is included.
  */
 const hostStartsByUps = memoized((hosts: PowerOutage['hosts']): ReadonlyMap<string, UpsHostStarts> => {
   const found = new Map<string, { fed: number; started: HostProgress[]; up?: HostProgress }>()
@@ -99,7 +99,8 @@ function remainingGapMs(edit: OutageEditor, one: HostProgress, load: number | un
 }
 
 /**
- * Returns the latest time at which the plan may have switched the host on. A start that is in progress counts as now.
+ * Returns the latest time at which the plan may have switched the host on. For a start that is in progress, it returns
+ * the current time.
  */
 function switchedOnAt({ state, now }: OutageEditor, one: HostProgress): At | undefined {
   const cycle = powerCycleOfHost(state, one.host)
@@ -142,9 +143,9 @@ export function wokenAt({ fed, ask }: HostProgress, now: At): At {
 }
 
 /**
- * Returns how long until a host's outlet may be cycled, or 0 if it can be cycled now. Cycles run one at a time, so that
- * a wrong outlet is noticed. A host that is already off loses nothing, so it only waits until the previous host has
- * power again.
+ * Returns how long until a host's outlet may be power-cycled, or 0 if it may be cycled now. Cycles run one at a time,
+ * so that a wrongly configured outlet is noticed. A cycle cannot harm a host that is already off, so such a host only
+ * waits until the previous host has power again.
  */
 export function msUntilOutletMayCycle(
   { state, now }: OutageEditor,

@@ -7,8 +7,8 @@ import { type Battery, batteryOf, urgencyOf } from '../battery/runtime.ts'
 import { HA_RELEASE_MS, lrmWaitMs, shutdownEstimateOf, stageDurationMs } from './budget.ts'
 
 /**
- * A stage that begins early because of the battery runtime has a window of at least this length, because the runtime
- * that a UPS reports fluctuates.
+ * The minimum width of the range of battery runtimes in which a stage begins early to give HA time to release the
+ * watchdogs. A narrower range could be missed, because the runtime that a UPS reports fluctuates.
  */
 const MIN_EARLY_START_WINDOW_MS = 2 * 60_000
 
@@ -76,8 +76,8 @@ function dueByBudget(question: StageDueInput, index: number, { runtimeMs }: Batt
 }
 
 /**
- * Estimates when a stage will be due, for display only. Returns infinity if the UPS reports too little, and undefined
- * if the host is not on battery.
+ * Estimates when a stage will be due, for display only. Returns infinity if the UPS reports too little data for an
+ * estimate, and undefined if the host is not on battery.
  */
 function dueInMs(question: StageDueInput, index: number): number | undefined {
   if (stageDueReason(question, index) !== undefined) return 0
@@ -143,7 +143,7 @@ export function upcomingStages(state: State, outage: PowerOutage, now: At): read
     const hosts = Object.values(outage.hosts).filter((host) =>
       sheds ? host.stage < 0 || host.stage >= index : host.stage === index && host.step === 'running',
     )
-    // Hosts with the same cluster and UPSes are due at the same time.
+    // Hosts with the same cluster and the same UPSes reach a stage at the same time, so only one of them is evaluated.
     const kinds = new Map(hosts.map((host) => [`${host.cluster} ${host.fed.onBatteryWhen} ${host.fed.units}`, host]))
     const due = [...kinds.values()].flatMap((host) => {
       const question = { state, policy, outage, host, now }

@@ -80,7 +80,7 @@ function stageBegunFailure({ name }: StageProgress): CodedFailure {
   return failure('stage-begun', `Stage ${name} has begun.`)
 }
 
-/** In dry-run a stage is only reported, so it never finishes. */
+/** In dry-run mode, a stage is only reported and never finishes, so it does not count as in progress. */
 function stageInProgress({ stages, dryRun }: PowerOutage): CodedFailure | undefined {
   const stage = stages.find(({ begunAt, finishedAt }) => begunAt !== undefined && finishedAt === undefined)
   return stage === undefined || dryRun ? undefined : stageBegunFailure(stage)
