@@ -83,7 +83,7 @@ const REQUEST_DESCRIPTIONS = {
   operator: 'The host is paused.',
   maintenance: 'The host is in maintenance.',
   update: 'The host is being updated.',
-  other: 'Another feature has taken the host over.',
+  other: 'Another feature of the watchdog currently controls the host.',
 }
 type RequestOwner = keyof typeof REQUEST_DESCRIPTIONS
 
@@ -169,7 +169,7 @@ export const installingPackagesRule = (holds: 'always' | 'unless-paused'): HoldR
 /** An update of any host blocks the action, because an update also migrates guests to and from other hosts. */
 export const anyHostUpdateRule: HoldRule = {
   code: 'updating',
-  when: 'Any host is being updated.',
+  when: 'A rolling update is in progress on any host.',
   check(state) {
     const update = Object.values(state.claims).find(({ purpose }) => purpose === 'update')
     return update && `Host ${update.target} is being updated.`
@@ -233,7 +233,7 @@ export const upsUnknownRule: HoldRule<'ups-unknown'> = {
 
 export const haMustStayDisarmedRule: HoldRule = {
   code: 'power-failure',
-  when: 'The power failure plan may take quorum away, or is still starting the nodes.',
+  when: 'The power failure plan may cause the cluster to lose quorum, or is still starting the nodes.',
   check: (state, { cluster = '' }) =>
     planNeedsHaDisarmed(state, cluster) ? 'HA stays disarmed until the power failure is over.' : undefined,
 }

@@ -139,13 +139,13 @@ export const HOLDS = {
     ...GUEST_HOLDS,
     store: [storeUnavailableRule()],
     work: [...GUEST_HOLDS.work, guestPatchingRule('The VM may be the one that is being patched.')],
-    'dry-run': [dryRun('The mode is dry-run; otherwise it would be reset now.')],
+    'dry-run': [dryRun('The mode is dry-run; otherwise the VM would be reset now.')],
   },
   'missed-start': {
     what: 'Start a guest that a boot did not start',
     ...GUEST_HOLDS,
     store: [],
-    'dry-run': [dryRun('The mode is dry-run; otherwise it would be started now.')],
+    'dry-run': [dryRun('The mode is dry-run; otherwise the guest would be started now.')],
   },
   patching: {
     what: 'Take, roll back or remove a snapshot for guest patching',

@@ -18,5 +18,5 @@ function checkRequestAge({ state, self, now }: GuardContext): string | undefined
   const madeAt = state.claims[self.claim.id]?.madeAt ?? self.createdAt
   const ms = sinceMs(state, madeAt, now)
   if (ms <= MAX_OPERATOR_REQUEST_AGE_MS) return undefined
-  return `It was requested ${durationText(ms)} ago and could not be carried out in time. Repeat the request if you still want it.`
+  return `The power cut was requested ${durationText(ms)} ago and could not be carried out in time. Repeat the request if you still want it.`
 }

@@ -55,11 +55,15 @@ function checkAlreadyBooting({ state, host }: GuardContext): string | undefined 
     ({ device, outlet }) => state.devicesNow[device]?.readings[outlet]?.watts ?? 0,
   )
   const sum = watts.reduce((all, one) => all + one, 0)
-  return sum > state.policy.standbyWatts ? `${host.name} draws ${sum.toFixed(0)} W: it is booting.` : undefined
+  return sum > state.policy.standbyWatts
+    ? `${host.name} draws ${sum.toFixed(0)} W, which shows that it is booting.`
+    : undefined
 }
 
 function checkHasPowerDevice({ host }: GuardContext): string | undefined {
-  return host.levels.length > 0 ? undefined : `No power device is configured for ${host.name}: it is only watched.`
+  return host.levels.length > 0
+    ? undefined
+    : `No power device is configured for ${host.name}, so the watchdog only monitors it.`
 }
 
 function checkProtectedOutlet({ state, host, self }: GuardContext): string | undefined {

@@ -92,7 +92,9 @@ function nextArmingStep(row: DisarmRow, observation: DisarmObservation): DisarmS
     const step = restoreWatchdogMux(row, observation)
     if (step !== undefined) return step
   }
-  return row.haAsked ? restoreHa(row, observation) : finishedStep(row, 'Its watchdog is back in its previous state.')
+  return row.haAsked
+    ? restoreHa(row, observation)
+    : finishedStep(row, 'The watchdog of the node is back in its previous state.')
 }
 
 function restoreWatchdogMux({ node }: DisarmRow, { inside, now }: DisarmObservation): DisarmStep | undefined {

@@ -109,7 +109,7 @@ function outletBusyMessage(draft: Draft, target: string): string | undefined {
   const other = Object.values(draft.state.intents).find(
     (operation) => operation.target !== target && operation.legs.some(({ ref }) => keys.has(outletKey(ref))),
   )
-  return other === undefined ? undefined : `${other.target} is being switched through the same outlet.`
+  return other === undefined ? undefined : `A power operation on ${other.target} is already using the same outlet.`
 }
 
 function refusalsOf(draft: Draft, order: SwitchOrder, target: string): Hold<GuardCode>[] {
@@ -177,7 +177,7 @@ function wakeHostOnRequest(draft: Draft, order: SwitchOrder, host: HostPolicy): 
       draft,
       order,
       'unmapped',
-      `No power device is configured for ${name}: it is only watched.`,
+      `No power device is configured for ${name}, so the watchdog only monitors it.`,
       name,
     )
   }

@@ -147,7 +147,7 @@ function acceptDevice(draft: Draft, order: Extract<OperatorRequest, { order: 'ac
       draft,
       order,
       'cycle-in-flight',
-      `${owed.target} is being switched through ${order.device} right now.`,
+      `A power operation on ${owed.target} is using ${order.device} right now.`,
     )
   }
   draft.put('pins', order.device, undefined)

@@ -27,7 +27,10 @@ export function inheritedAlerts(state: State, open: readonly Incident[]): AlertU
   return firingSharedAlerts(state)
     .filter(({ fired }) => !known.has(fired.fingerprint))
     .map(({ fired, raised }) =>
-      firingUpdate(fired, `${raised?.sentence ?? ''} It was firing when this instance took over.`.trim()),
+      firingUpdate(
+        fired,
+        `${raised?.sentence ?? ''} This alert was already firing when this instance became the leader.`.trim(),
+      ),
     )
 }
 
@@ -39,7 +42,7 @@ export function endedAlerts(state: State, open: readonly Incident[], nowMs: numb
     .map((incident) =>
       resolvedUpdate(
         { ...incident, summary: incident.annotations.summary ?? '' },
-        'It is not firing on the leader.',
+        'The leader instance no longer reports this alert.',
         nowMs,
       ),
     )

@@ -66,7 +66,7 @@ function followWinningRequest(draft: Draft, operation: PowerOperation, winner: P
       return endEarly(draft, operation, 'outranked', describeRequest(winner))
   }
   if (own !== undefined || operation.barrier === 'all-on' || operation.barrier === 'stuck') return
-  endEarly(draft, operation, 'claim-ended', `The request for it (${operation.reason}) has ended.`)
+  endEarly(draft, operation, 'claim-ended', `The request that started this operation (${operation.reason}) has ended.`)
 }
 
 function endEarly(draft: Draft, operation: PowerOperation, code: string, sentence: string): void {
@@ -107,10 +107,14 @@ function convertOperation(draft: Draft, operation: PowerOperation, kind: 'off' |
       return leg.step === 'arming' ? { ...leg, step: 'turning-off', attempts: 0, nextAt: undefined } : leg
     }),
   })
-  draft.report('claim-made', `${describeRequest(request)} takes over the power operation on ${operation.target}.`, {
-    intent: operation.id,
-    host: operation.target,
-  })
+  draft.report(
+    'claim-made',
+    `${describeRequest(request)} now controls the running power operation on ${operation.target}.`,
+    {
+      intent: operation.id,
+      host: operation.target,
+    },
+  )
 }
 
 export function operationOnTarget(state: State, target: string): PowerOperation | undefined {

@@ -72,22 +72,22 @@ function describeNextAction(state: State, host: HostPolicy, now: At): Explanatio
   const { failureThreshold, intervalMs } = state.policy
   const nextRound = later(roundOf(state).at, intervalMs)
   if (seen === undefined || seen.verdict === 'unknown')
-    return { sentence: 'The next round probes it again.', at: nextRound }
+    return { sentence: 'The host will be probed again in the next round.', at: nextRound }
   if (seen.verdict === 'up' && seen.failures === 0) {
     const record = hostRecordOf(state, host.name)
     if (record.outage === undefined || seen.healthySince === undefined) return { sentence: 'Nothing: it is healthy.' }
     const at = later(seen.healthySince, state.policy.clearAfterHealthyMs)
-    return { sentence: 'Its cycle counter is cleared if it stays healthy.', at }
+    return { sentence: 'The count of power cycles will be reset if the host stays healthy.', at }
   }
   if (seen.verdict === 'up') {
     const left = failureThreshold - seen.failures
     return {
-      sentence: `It counts as down after ${count(left, 'more round')} without a reply.`,
+      sentence: `The host counts as down after ${count(left, 'more round')} without a reply.`,
       at: later(roundOf(state).at, left * intervalMs),
     }
   }
   const refusals = refusalsFor(state, host, 'recovery', now, undefined, cachedUnresponsiveHosts(state))
-  if (refusals.length === 0) return { sentence: 'It is about to be power-cycled.', at: now }
+  if (refusals.length === 0) return { sentence: 'The host is about to be power-cycled.', at: now }
   const reasons = list([...new Set(refusals.map(({ code }) => BLOCKED_BECAUSE[code]))])
   return {
     sentence: `${host.name} will not be power-cycled because ${reasons}. This is checked again every round.`,

@@ -56,7 +56,7 @@ function nodeBlockers(state: State, { site, node: own }: HostContext): Hold[] {
       // Corosync takes seconds to notice a failed node, so the probes may detect it first.
       ...waitIf((state.hostsNow[host]?.failures ?? 0) > 0, 'node-offline', `${node} is not responding to probes.`),
       ...waitIf(stopping, 'node-stopping', `${node} is shutting down, or is restarting its HA service.`),
-      ...waitIf(switched.includes(host), 'cycle-in-flight', `The power of ${node} is being switched.`),
+      ...waitIf(switched.includes(host), 'cycle-in-flight', `${node} is being turned on, turned off or power-cycled.`),
       ...waitIf(inMaintenance && node !== own.node, 'maintenance', `${node} is in HA maintenance.`),
     ]
   })

@@ -29,7 +29,7 @@ const TIMED_OUT_RESULT: ActionResult = { outcome: 'unclear', code: 'timeout', se
 const RESTARTED_RESULT: ActionResult = {
   outcome: 'unclear',
   code: 'restarted',
-  sentence: 'The watchdog was restarted meanwhile.',
+  sentence: 'The watchdog was restarted before the result arrived.',
 }
 
 /**
