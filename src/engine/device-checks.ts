@@ -18,8 +18,8 @@ export class DeviceChecks {
   #isSubmitting = false
 
   /**
-   * `isOwed` reports whether the watchdog may have left an outlet of the device off without a power operation recording
-   * that yet.
+   * `isOwed` reports whether the watchdog may have left one of the device's outlets switched off, although no power
+   * operation records this yet.
    */
   constructor(engine: Engine, clock: Clock, queues: DeviceQueues, isOwed: (device: string) => boolean = () => false) {
     this.#engine = engine
@@ -40,7 +40,10 @@ export class DeviceChecks {
     this.#closing.abort()
   }
 
-  /** Checks one device, unless a power operation is using it. The operation's own commands reveal its state. */
+  /**
+   * Checks one power device. The check is skipped while a power operation is using the device, because the operation's
+   * commands already show whether the device works.
+   */
   async #check(device: string): Promise<void> {
     if (this.#hasPendingPowerOn(device) || this.#inUse(device)) return
     const look = await this.#queues.look(device, outletsPoweringHosts(this.#engine.state.policy, device))
@@ -55,8 +58,8 @@ export class DeviceChecks {
   }
 
   /**
-   * Passes the results to the engine. With thousands of hosts a decision is slow and devices respond one by one, so the
-   * results that arrive during the pause after one decision are batched into the next.
+   * Passes the check results to the engine in batches. With thousands of hosts, each input takes the engine a long
+   * time, so this method pauses after each batch and collects the results that arrive in the meantime.
    */
   async #submitResults(): Promise<void> {
     if (this.#isSubmitting) return

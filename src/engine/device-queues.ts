@@ -24,7 +24,10 @@ export type DeviceCheckResult = Result<
   CodedFailure
 >
 
-/** A last-resort timeout. Drivers time out much earlier, but a stuck one must not block a power-on command forever. */
+/**
+ * A last-resort timeout for a call to a device driver. Drivers normally time out much earlier, but a stuck driver must
+ * not block a power-on command forever.
+ */
 export const CALL_TIMEOUT_MS = 900_000
 const DRIVER_FAILED = 'driver-failed'
 
@@ -72,7 +75,7 @@ export class DeviceQueues {
       }
       return this.#executeCommand(device, command, isWanted)
     })
-    // A driver that throws has an internal error, but the command may still have been sent.
+    // An exception from a driver is an internal error, but the command may still have reached the device.
     const result = mine.catch((error: unknown): CommandResult => {
       return { outcome: 'ambiguous', code: DRIVER_FAILED, sentence: describeDriverError(device.name, error) }
     })
@@ -90,8 +93,8 @@ export class DeviceQueues {
   }
 
   /**
-   * Aborts every power-off command in flight that is no longer wanted. With a fence agent, one can take a minute to
-   * take effect.
+   * Aborts every power-off command in flight that is no longer wanted. A command that is sent through a fence agent can
+   * take a minute to take effect.
    */
   abortUnwantedPowerOffs(): void {
     for (const off of this.#powerOffsInFlight) if (!off.isWanted()) off.end.abort()

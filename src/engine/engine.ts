@@ -35,7 +35,7 @@ export type EngineParts = {
   readonly probing: HostProber
   readonly queues: DeviceQueues
   readonly actions?: Pick<Actions, 'run'>
-  /** Returns undefined until rolling updates are configured and loaded. */
+  /** Returns the rolling update module, or undefined until it has been configured and loaded. */
   readonly updates?: () => UpdatesModule | undefined
   /** Sends one Wake-on-LAN packet. Never rejects. */
   readonly wakeOnLan?: (to: WakeOnLan) => Promise<Result> | undefined
@@ -45,8 +45,8 @@ export type EngineParts = {
   /** Called with each event after the attempt to store it, even if that failed. */
   readonly onEvents: (event: Event) => void
   /**
-   * Called with the alerts for the inbox after their commit. If the commit failed, `committed` is false, and the alerts
-   * are passed again once they have been stored. It must not throw.
+   * Called with new alerts after the attempt to store them in the inbox. If the attempt failed, `committed` is false,
+   * and the alerts are passed again once they have been stored. The callback must not throw.
    */
   readonly onIncoming?: (incoming: readonly InboxItem[], committed: boolean) => void
 }
@@ -191,7 +191,8 @@ export class Engine {
     const decision = leadership?.decide(this.state, input, now, slice) ?? decide(this.state, input, now, slice)
     const before = this.#stateKeeper.settled
     const { outcome, incoming } = this.#stateKeeper.take(decision)
-    // A postponed shutdown is stored in the power failure record, which is too large for the reserved disk space.
+    // A command that postpones a shutdown cannot be saved to the reserved disk space, because it is part of the power
+    // failure record, which is too large.
     const isPostponement = input.kind === 'operator' && input.order.order === 'postpone'
     const isLost =
       !outcome.ok && isPersistentOrder(input) && (isPostponement || !this.#stateKeeper.saveToReserve(decision))
@@ -243,8 +244,8 @@ export class Engine {
   }
 
   /**
-   * Returns a function that reports whether the current leadership term is still running. Other leaders reuse IDs, so a
-   * result from an earlier term must be ignored.
+   * Returns a function that reports whether the current leadership term is still running. Results from an earlier term
+   * must be ignored, because another leader may have reused their IDs.
    */
   #sameTermCheck(): () => boolean {
     const { leadership } = this.#parts
@@ -304,7 +305,10 @@ export class Engine {
     )
   }
 
-  /** Runs an action only if it was committed, because a restarted process would not know about it otherwise. */
+  /**
+   * Runs an action only if it has been committed to disk. Otherwise the watchdog would not know after a restart that
+   * the action had been started.
+   */
   async #runCommittedAction(action: PlanAction | UpdateAction, committed: boolean): Promise<void> {
     const isInTerm = this.#sameTermCheck()
     const result: ActionResult = !committed
@@ -365,14 +369,14 @@ export class Engine {
 }
 
 /**
- * Reports whether the input is an operator's command with a lasting effect. A command to switch power is not one,
- * because it is executed or refused at once.
+ * Reports whether the input is an operator command with a lasting effect. Commands that switch power do not count,
+ * because they are executed or refused at once.
  */
 function isPersistentOrder(input: Input): boolean {
   return input.kind === 'update-order' || (input.kind === 'operator' && input.order.order !== 'switch')
 }
 
-/** Adds a warning to a successful response that the command is in effect but has not been stored. */
+/** Adds a warning to a successful response, saying that the command is in effect but has not been stored. */
 function withNotStoredWarning(effect: Effect): Effect {
   if (effect.kind !== 'answer' || !effect.ok) return effect
   const sentence = `${effect.sentence} This is in effect but not stored, because the state cannot be written. Free space on its disk; if the watchdog restarts before that, repeat the command.`

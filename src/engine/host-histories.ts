@@ -6,8 +6,8 @@ import type { HostHistorySource, HostSample, ProbeStat, ReplyStatus } from '../p
 
 export const MAX_HISTORY_ROUNDS = 720
 /**
- * The limit for all hosts together, at 12 bytes per sample. A large site keeps fewer rounds rather than using more
- * memory.
+ * The maximum number of samples for all hosts together, at 12 bytes per sample. An installation with many hosts keeps a
+ * shorter history instead of using more memory.
  */
 export const MAX_HISTORY_SAMPLES = 72_000
 
@@ -22,14 +22,15 @@ const FIELDS_PER_SAMPLE = 3
 type Round = { readonly at: At; readonly values: Float32Array }
 
 /**
- * Keeps the recent rounds of every host for display. The data is only held in memory and does not affect any decision.
+ * Keeps the recent probe results of every host for display. The data is only held in memory and does not affect any
+ * decision.
  */
 export class HostHistories implements HostHistorySource {
   #hosts: readonly HostPolicy[] = []
   #offsets = new Map<string, number>()
   #rounds: Round[] = []
 
-  /** Records the current round. Call it once after each round. */
+  /** Records the results of the current probe round. Call this once after each round. */
   record(state: State, stats: readonly ProbeStat[]): void {
     const round = state.roundNow.now
     if (round === undefined) return

@@ -26,7 +26,7 @@ export class StateKeeper {
   readonly #journal: Journal
   #state: State
   readonly #unwrittenChanges = new Map<string, Change>()
-  /** The keys of the buffered rows that operator orders have changed. */
+  /** The keys of the buffered rows that operator commands have changed. */
   readonly #orderRowKeys = new Set<string>()
   #unwrittenEvents: Event[] = []
   #unwrittenAlerts: readonly InboxItem[] = []
@@ -112,15 +112,18 @@ function rowKey({ collection, key }: Change): string {
 const ORDER_COLLECTIONS: ReadonlySet<string> = new Set(['updateRuns', 'hosts', 'pins', 'meta'])
 
 /**
- * Reports whether a row may be saved to the reserved disk space. Requests to switch power are excluded, because they
- * must not outlive a power operation that was never stored.
+ * Reports whether a row may be saved to the disk space that is reserved for operator commands. Requests to switch power
+ * are excluded, because such a request must not survive a restart if its power operation was never stored.
  */
 function isOrderRow(change: Change): boolean {
   if (change.collection !== 'claims') return ORDER_COLLECTIONS.has(change.collection)
   return change.value === undefined || change.value.goal === 'hands-off'
 }
 
-/** Trims the alert buffer. Notes are dropped first, because they only add detail to firing alerts. */
+/**
+ * Trims the alert buffer to its size limit. Timeline notes are dropped first, because they only add detail to firing
+ * alerts.
+ */
 function trimAlertBuffer(incoming: readonly InboxItem[]): readonly InboxItem[] {
   if (incoming.length <= MAX_BUFFERED_ALERTS) return incoming
   return incoming.filter(({ kind }) => kind !== 'note').slice(-MAX_BUFFERED_ALERTS)

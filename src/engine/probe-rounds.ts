@@ -6,7 +6,7 @@ import type { HostProber, Probe, ProbeAnswer, ProbeTarget } from '../ports/probe
 
 /** One probe of a monitored host or of a reference target. */
 export type RoundTarget = {
-  /** A host's name, or `reference:NAME`. */
+  /** The name of the probed host, or `reference:NAME` for a reference target. */
   readonly of: string
   readonly name: string
   readonly kind: string
@@ -29,7 +29,10 @@ type TargetsOfKind = {
 /** The time by which a probe may exceed its deadline before it counts as broken. */
 const DEADLINE_GRACE_MS = 500
 
-/** Probes all targets of a round concurrently, with one call per probe kind, and converts the results into evidence. */
+/**
+ * Probes all targets of a round concurrently, with one call per probe kind, and converts the results into the core's
+ * input format.
+ */
 export class ProbeRounds implements HostProber {
   readonly #targets: readonly PreparedTarget[]
   readonly #targetsByKind: readonly TargetsOfKind[]
@@ -93,8 +96,8 @@ export class ProbeRounds implements HostProber {
   }
 
   /**
-   * Runs one probe kind. A probe that throws or misses its deadline counts as broken and does not delay the other
-   * kinds.
+   * Runs all probes of one kind. If the implementation throws or misses its deadline, it counts as broken and does not
+   * delay the other kinds.
    */
   async #runProbe(
     kind: string,

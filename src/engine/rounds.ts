@@ -12,7 +12,7 @@ export type RoundHealth = {
 
 /** After this many consecutive skipped rounds, the process exits so that its supervisor restarts it. */
 export const MAX_SKIPPED_ROUNDS = 3
-/** The fraction of the interval within which every target must be probed. */
+/** The fraction of the probe interval within which every target must be probed. */
 const DEADLINE_FRACTION = 0.9
 /** A round counts as late if its start is delayed by more than this fraction of the interval. */
 const LATE_FRACTION = 0.5

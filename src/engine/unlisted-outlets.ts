@@ -9,8 +9,8 @@ export function outletsPoweringHosts(policy: Policy, device: string): string[] {
 }
 
 /**
- * Completes a device's list of outlets. Fence agents and commands may omit an outlet or list it without its state. Each
- * such outlet in `wanted` is read separately, and is unknown if that fails.
+ * Completes a device's list of outlets. Fence agents and custom commands may omit an outlet or list it without its
+ * state. Each such outlet in `wanted` is read separately, and its state is reported as unknown if that read fails.
  */
 export async function withUnlistedOutlets(
   device: PowerDevice,

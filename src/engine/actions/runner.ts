@@ -46,9 +46,10 @@ const DONE: ActionResult = { outcome: 'done', code: 'done', sentence: 'The actio
 const TIMED_OUT: ActionResult = { outcome: 'unclear', code: 'timeout', sentence: 'The action timed out.' }
 
 /**
- * The only code in the daemon with write access to Proxmox and SSH. Once the caller has committed an action, the runner
- * confirms the leadership, checks the hold table and sends the action. It then verifies the result if possible, because
- * an accepted request may not have taken effect yet.
+ * Runs actions on Proxmox and over SSH. No other code in the daemon has write access to them. Once the caller has
+ * committed an action, the runner confirms that this instance is the leader, checks that no safety rule blocks the
+ * action, and sends it. The runner then verifies the result if possible, because an accepted request may not have taken
+ * effect yet.
  */
 export class ActionRunner implements Actions {
   readonly #parts: ActionRunnerParts
@@ -183,7 +184,8 @@ export class ActionRunner implements Actions {
       if (!outcome.ok) return resultOfFailure(outcome)
       if (outcome.value?.ok !== true) return taskFailed('not-stopped', outcome.value)
       if (running === undefined) return DONE
-      // For an HA guest, the task succeeds at once because it only asks HA to stop the guest.
+      // For a guest that HA manages, the Proxmox task succeeds before the guest has stopped, because the task only asks
+      // HA to stop it.
       if (signal.aborted) return { outcome: 'unclear', code: 'timeout', sentence: 'The guest is still running.' }
       await this.#parts.clock.sleep(VERIFY_INTERVAL_MS, signal)
     }

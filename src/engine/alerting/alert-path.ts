@@ -245,8 +245,8 @@ export class AlertPath implements Alerting {
   }
 
   silences(): readonly Silence[] {
-    // This reads the store directly. Otherwise each successful poll from the web page would be mistaken for proof that
-    // a full disk is writable again.
+    // The store is accessed without the transaction runner, which would mistake each successful read by the web page
+    // for proof that a full disk is writable again.
     const done = this.#parts.store.transact((rows) => rows.silences(this.#transactions.nowMs()))
     return done.ok ? done.value : []
   }
@@ -279,7 +279,7 @@ export class AlertPath implements Alerting {
     const done = this.#transactions.run(({ rows }) =>
       keys.slice(0, MAX_RELAY_KEYS).map((key) => [key, rows.keyState(key)] as const),
     )
-    // If the lookup fails, the keys count as unknown, so the other relay delivers them.
+    // If the lookup fails, no event is reported as delivered, so the other relay delivers the events itself.
     return Object.fromEntries(done.ok ? done.value : [])
   }
 
@@ -364,9 +364,9 @@ function recoverState(ledger: TransactionRunner, store: AlertStore, gone: Remove
 }
 
 /**
- * Returns how far ahead each kind of due time can legitimately be. Deliveries are retried at once, because a clock that
- * was set back while the daemon was down would delay them. A backoff that a service requested is stored with the
- * channel instead.
+ * Returns how far in the future each kind of stored due time may be. The limit for deliveries makes them due at once,
+ * because they would be delayed if the clock was set back while the daemon was down. A backoff that a notification
+ * service requested is stored with the channel instead.
  */
 function dueTimeLimits({ setup }: AlertTransaction): DueTimeLimits {
   const { policy, relayWaitMs } = setup
@@ -409,7 +409,9 @@ function channelStatuses(
 
 const MAX_HOOK_NAMES = 50
 
-/** Counts webhook responses. The names come from a fixed set, but the table is bounded as a precaution. */
+/**
+ * Counts the responses of each webhook. The set of webhook names is fixed, but their number is limited as a precaution.
+ */
 class HookCounts {
   readonly #counts = new Map<string, Map<string, number>>()
 

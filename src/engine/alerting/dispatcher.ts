@@ -26,7 +26,10 @@ export type DispatcherParts = {
 
 /** The maximum number of inbox batches to process at startup. Each takes a few milliseconds. */
 const MAX_STARTUP_BATCHES = 50
-/** The shortest sleep. It prevents spinning when work is due but blocked, for example on the other relay's response. */
+/**
+ * The shortest time that the dispatcher sleeps. This prevents a busy loop when work is due but blocked, for example
+ * while waiting for the other relay to respond.
+ */
 const MIN_SLEEP_MS = 250
 
 /** The longest sleep, which bounds the time until a clock change is noticed. */
@@ -75,8 +78,8 @@ export class Dispatcher {
   }
 
   /**
-   * Drains the inbox before the channels start, because the latest alerts may resolve those that are about to be sent.
-   * The work is bounded, so that a full inbox cannot delay delivery.
+   * Processes the inbox before the channel workers start, because it may contain resolutions of alerts that are about
+   * to be sent. The amount of work is limited, so that a full inbox cannot delay delivery.
    */
   drainInbox(): void {
     for (let turn = 0; turn < MAX_STARTUP_BATCHES; turn += 1) {

@@ -9,7 +9,7 @@ import type { Muting } from './intake/muting.ts'
 import type { AlertingSetup, AlertObservation, LogLevel } from './parts.ts'
 
 /**
- * The context of one transaction of the alert path: its rows, its configuration, and the effects to run after the
+ * The context of one alerting transaction: the database rows, the configuration, and the effects to run after the
  * commit.
  */
 export type AlertTransaction = {
@@ -65,15 +65,15 @@ type PendingTask = {
 }
 
 /**
- * Runs every transaction of the alert path. It checks for wall clock jumps before each one and runs the effects after
- * the commit. If a task throws, the transaction is rolled back and the error is rethrown.
+ * Runs every database transaction of the alert pipeline. It checks for wall clock jumps before each transaction and
+ * runs the side effects after the commit. If a task throws, the transaction is rolled back and the error is rethrown.
  */
 export class TransactionRunner {
   readonly #parts: TransactionRunnerParts
   readonly #clockJumps: ClockJumpDetector
   #writable = true
   #pendingTasks: PendingTask[] = []
-  /** The monotonic time until which ingestion has priority. */
+  /** The monotonic time until which processing is paused so that incoming alerts can be stored first. */
   #pausedUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(parts: TransactionRunnerParts) {
@@ -157,7 +157,7 @@ export class TransactionRunner {
         for (const { task } of waiting) task(work)
       })
     } catch {
-      // One task threw, so each is rerun separately to find out which.
+      // One of the tasks threw an exception, so each task is rerun in its own transaction to isolate the failure.
       for (const { run } of waiting) run()
       return
     }

@@ -12,8 +12,8 @@ import { writeIncidentChange } from './intake/incidents.ts'
 import { type AlertTransaction, addTimelineEntries, type TransactionRunner } from './ledger.ts'
 import type { AlertingSetup, AlertObservation } from './parts.ts'
 
-// This file implements the operator commands of the alert path: acknowledge, silence and replay. Each responds after
-// the commit.
+// This file implements the operator commands that acknowledge alerts, silence them and resend undelivered messages.
+// Each command responds after its transaction has been committed.
 
 /** Acknowledges an alert, which stops any escalation that waits for an acknowledgement. */
 export function acknowledge(work: AlertTransaction, id: number, by: string, comment: string): AlertAnswer {

@@ -9,8 +9,9 @@ import type { Notifier } from '../../ports/notifier.ts'
 import type { RelayPeer } from '../../ports/relay-peer.ts'
 
 /**
- * The problems and recoveries that the alert path reports about itself, which the core turns into alerts. `dead-letter`
- * is reported at most once an hour per channel, and `dead-letter-gone` once the channel has no dead letters left.
+ * The problems and recoveries that the alert pipeline reports about itself, which the core turns into alerts.
+ * `dead-letter` means that a message could not be delivered, and is reported at most once an hour per channel.
+ * `dead-letter-gone` is reported once the channel has no such messages left.
  */
 export const ALERT_OBSERVATIONS = [
   'channel-failing',
@@ -32,7 +33,10 @@ export type AlertObservation = {
 
 export type DrillSettings = {
   readonly everyMs: number
-  /** The minute of the local day at which the drill is due. If it is undefined, the drill can run at any time. */
+  /**
+   * The local time of day, in minutes since midnight, at which the scheduled delivery test runs. If it is undefined,
+   * the test can run at any time.
+   */
   readonly atMinute?: number
 }
 
@@ -50,7 +54,7 @@ export type AlertPathParts = {
   readonly random: () => number
   readonly sender: string
   readonly timeZone?: string
-  /** The client for the other relay. */
+  /** The client for the other watchdog instance that relays the same alerts. */
   readonly peer?: RelayPeer
   readonly heartbeatsIn?: HeartbeatReceiver
   readonly heartbeatsOut?: () => readonly OutgoingHeartbeatStatus[]

@@ -2,7 +2,10 @@ import type { Clock } from '../../ports/clock.ts'
 
 /** The longest delay that a Node timer supports, rounded down. */
 const MAX_TIMER_DELAY_MS = 2_000_000_000
-/** An explicit abort reason, because creating Node's default reason costs more than the rest of the wake-up. */
+/**
+ * The abort reason that is used to wake the sleeper. Without an explicit reason Node creates an exception object, which
+ * costs more than the rest of the wake-up.
+ */
 const WAKE_REASON = 'awake'
 
 /** An interruptible sleep. A wake-up between `arm` and `sleep` is not lost. */

@@ -13,9 +13,9 @@ const MIN_EVALUATION_INTERVAL_MS = 1_000
 const MAX_EVALUATION_INTERVAL_MS = 5_000
 
 /**
- * Evaluates the state that the nodes of each Proxmox cluster report, and feeds the core with the input for its guards
- * and the state of each cluster alert. It must be created even if no cluster is configured, so that it resolves alerts
- * from an earlier configuration.
+ * Evaluates the state that the nodes of each Proxmox cluster report, and passes the data for safety checks and cluster
+ * alerts to the core. The monitor must be created even if no cluster is configured, so that it resolves alerts from an
+ * earlier configuration.
  */
 export class ClusterMonitor {
   readonly #parts: ClusterMonitorParts
@@ -45,7 +45,7 @@ export class ClusterMonitor {
 
   /**
    * Replaces the set of monitored clusters. An unchanged cluster must keep the same `ClusterWatch` object. The caller
-   * must close those of removed clusters.
+   * must close the `ClusterWatch` of each removed cluster.
    */
   async reconfigure(clusters: readonly MonitoredCluster[]): Promise<void> {
     this.#configuredClusters = clusters
@@ -107,7 +107,7 @@ export class ClusterMonitor {
   }
 
   #scheduleNextEvaluation(now: At, wakes: readonly (At | undefined)[]): void {
-    // A change during the evaluation has already set the timer.
+    // If the cluster changed during this evaluation, the next evaluation is already scheduled.
     if (this.#evaluationScheduled) return
     const idle = later(now, MAX_EVALUATION_INTERVAL_MS)
     const next = wakes.reduce<At>((soonest, at) => (at !== undefined && reached(at, soonest) ? at : soonest), idle)

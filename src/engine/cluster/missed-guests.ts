@@ -62,7 +62,7 @@ export class MissedGuestStarter {
       ? confirmGuestStart(start, look.value, model)
       : { is: 'unsure' as const, why: asClause(look.sentence) }
     if (verdict.is === 'locked' || verdict.is === 'unread' || this.#isStartBlocked(node)) {
-      // The guest is considered again on the next cluster update.
+      // Undo the recorded start attempt, so that the guest is considered again on the next cluster update.
       this.#state = before
       this.#running = undefined
       return

@@ -8,7 +8,10 @@ import type { ClusterMonitorParts } from './parts.ts'
  */
 export class ObservedAlerts {
   readonly #parts: Pick<ClusterMonitorParts, 'alerts' | 'feed'>
-  /** The text of each condition that was reported as active. It is needed because a disabled alert has no row. */
+  /**
+   * The message of each alert condition that was reported as active. It is kept here because the core stores nothing
+   * for a disabled alert.
+   */
   #reported = new Map<string, string>()
 
   constructor(parts: Pick<ClusterMonitorParts, 'alerts' | 'feed'>) {
@@ -59,7 +62,7 @@ export class ObservedAlerts {
     }
   }
 
-  /** Causes all conditions to be reported again, because a reload may have enabled an alert. */
+  /** Causes all alert conditions to be reported again, because a configuration reload may have enabled an alert. */
   forget(): void {
     this.#reported.clear()
   }

@@ -21,10 +21,14 @@ export type ClusterMonitorParts = {
   /** Passes an input to the core, as `Engine.feed` does. */
   readonly feed: (input: Input) => void
   /**
-   * Returns the external data that the core last received. The monitor only changes the cluster membership data in it.
+   * Returns the external data that was last passed to the core. The monitor changes only the part that describes
+   * cluster membership.
    */
   readonly feeds: () => ClusterFeeds
-  /** Returns the core's alert rows, which show the conditions that were reported as active, even before a restart. */
+  /**
+   * Returns the core's alert records. They show which conditions were reported as active, including those reported
+   * before a restart.
+   */
   readonly alerts: () => Readonly<Record<string, AlertRecord>>
   readonly hostsOf: (cluster: string) => readonly ClusterHost[]
   /** Returns the hosts that can be power-cycled and do not belong to a monitored cluster. */
@@ -43,7 +47,9 @@ export type ClusterMonitorParts = {
    */
   readonly holdsGuests: (cluster: string, node: string) => boolean
   readonly actions: Pick<Actions, 'perform'>
-  /** Returns the evidence from each node's journal. Conditions without evidence are not evaluated. */
+  /**
+   * Returns the evidence from each node's journal. Alert conditions for which there is no evidence are not evaluated.
+   */
   readonly clues?: (cluster: string) => Omit<ExternalFacts, 'inHands' | 'powerFailure'>
   /** Returns the clean shutdowns that the journals report, keyed by node. */
   readonly cleanStops?: (cluster: string) => Readonly<Record<string, CleanStop>>

@@ -5,7 +5,10 @@ import type { ClusterMonitorParts } from './parts.ts'
 /** How often unchanged cluster data is sent to the core again, because the safety guards reject stale data. */
 const REFRESH_INTERVAL_MS = 10_000
 
-/** Sends each cluster's view of its nodes to the core when it changes, and periodically to keep it fresh. */
+/**
+ * Sends the node states that each cluster reports to the core whenever they change, and also periodically so that they
+ * do not become stale.
+ */
 export class PeersFeed {
   readonly #parts: Pick<ClusterMonitorParts, 'feeds' | 'feed'>
   #lastSentContent: string | undefined
@@ -15,7 +18,10 @@ export class PeersFeed {
     this.#parts = parts
   }
 
-  /** `asked` maps each monitored cluster to its number of endpoints. */
+  /**
+   * Sends the node states to the core if they have changed or are due for a refresh. `asked` maps each monitored
+   * cluster to its number of API endpoints.
+   */
   put(asked: Readonly<Record<string, number>>, peers: Readonly<Record<string, PeersView>>): void {
     const content = JSON.stringify([
       asked,
@@ -37,7 +43,7 @@ export class PeersFeed {
   }
 }
 
-/** Returns the content of a view without its timestamps. */
+/** Returns the node states that a cluster reported, without their timestamps. */
 function withoutTimestamps({ at: _at, boots: _boots, words = {}, ...view }: PeersView): object {
   const said = Object.entries(words).map(([host, { at, ...word }]) => [host, at !== undefined, word])
   return { ...view, words: said }

@@ -120,7 +120,10 @@ export class WatchedCluster {
   }
 }
 
-/** Adds the clean shutdowns that journals report. Each one counts until its node is back. */
+/**
+ * Adds the clean shutdowns that were found in the nodes' journals. A shutdown is included until its node is online
+ * again.
+ */
 function withJournalShutdowns(
   signs: CleanStopIndicators,
   fromJournals: Readonly<Record<string, CleanStop>>,

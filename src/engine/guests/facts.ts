@@ -26,8 +26,8 @@ export async function readWatchdogFacts(
 const MAX_AUDITED_VMS_PER_NODE = 20
 
 /**
- * Audits the running VMs that have a watchdog, except those that are known to feed it. VMs with known boot data come
- * first.
+ * Audits the running VMs that have a watchdog device, except those that are known to keep its timer refreshed. VMs for
+ * which data about the current boot is available are audited first.
  */
 export async function auditGuests(
   vms: VmApi,

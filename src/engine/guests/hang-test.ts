@@ -13,8 +13,8 @@ import type { GuestMonitor } from './monitor.ts'
 import { guestOnNode } from './tracks.ts'
 
 /**
- * The panicked kernel reboots by itself this long after the watchdog's timeout, so a failed test does not leave the VM
- * hung.
+ * If the VM's watchdog does not fire, the panicked kernel reboots by itself this many seconds after the watchdog's
+ * timeout, so that a failed test does not leave the VM hung.
  */
 const FALLBACK_REBOOT_DELAY_S = 120
 const BOOT_TIMEOUT_MS = 300_000
@@ -44,7 +44,9 @@ export function whyUntestable({ parts }: GuestMonitor, { id }: GuestModel, facts
   return whyHangTestIsUnsafe(facts) ?? externalHold({ ...guest, task }, model, facts.sample.lock)?.sentence
 }
 
-/** Hangs one guest's kernel, and proves that its watchdog brings it back and is fed again. */
+/**
+ * Deliberately hangs a VM's kernel, and verifies that the VM's watchdog resets it and is active again after the reboot.
+ */
 export class HangTest {
   progress: GuestWatchdogTest = { state: 'running', sentence: 'The guest is being checked.' }
   ended: Promise<void> = Promise.resolve()

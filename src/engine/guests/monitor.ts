@@ -28,7 +28,10 @@ export class GuestMonitor {
   readonly parts: GuestParts
   readonly tracks: GuestTracker
   #recovery: GuestRecovery
-  /** The VMs in which an operator command found a watchdog device. The cluster model can take an hour to show it. */
+  /**
+   * The VMs in which an operator command found a watchdog device. They are tracked here because the polled cluster data
+   * can take an hour to show a new device.
+   */
   readonly #vmsWithWatchdog = new Set<string>()
   readonly #unreadableNodes = new Set<string>()
   #access: { readonly at: At; readonly mayRead: (vmid: number) => boolean } | undefined
@@ -53,7 +56,10 @@ export class GuestMonitor {
     return this.parts.gate?.refusal() === undefined
   }
 
-  /** Reloads the state, because another instance may have used reset budgets and reported resets in the meantime. */
+  /**
+   * Reloads the stored VM records, because another instance may have reset VMs, which counts against their daily
+   * limits, or reported resets in the meantime.
+   */
   roleChanged(): void {
     this.tracks.reload()
     this.#recovery = new GuestRecovery(this.parts, this.tracks)
@@ -163,8 +169,8 @@ export class GuestMonitor {
     const { signs, record } = this.tracks.of(guest.id)
     const boot = await vms.boot(guest, signs.boot)
     if (!boot.ok) return
-    // Sample the VM again, because a snapshot rollback may have restored an old boot along with its watchdog reset
-    // flag.
+    // Read the VM's status again, because a snapshot rollback may have restored an earlier boot, including the flag
+    // which says that the watchdog caused that boot.
     if (boot.value.timer?.causedBoot === true && boot.value.id !== record.run.bootId) {
       const sample = await vms.sample(guest)
       if (!sample.ok) return

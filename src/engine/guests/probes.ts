@@ -25,8 +25,8 @@ export function hostOfGuest(hosts: readonly Host[], guest: Guest, known: readonl
 }
 
 /**
- * Probes a guest. It uses the verdict of the guest's entry under `hosts` if there is one, and otherwise pings the
- * guest's addresses.
+ * Checks whether a guest is reachable. If the guest is configured under `hosts`, the probe results of that host are
+ * used. Otherwise the guest's addresses are pinged.
  */
 export class GuestProbes {
   readonly #parts: Parts

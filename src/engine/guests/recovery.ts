@@ -10,7 +10,7 @@ import { type At, elapsedMs } from '../../core/time.ts'
 import type { GuestParts } from './parts.ts'
 import { type GuestTracker, guestOnNode } from './tracks.ts'
 
-/** If the final check takes longer than this, its result is considered stale. */
+/** If the last check before a VM reset takes longer than this, its result is considered stale. */
 const FINAL_CHECK_LIMIT_MS = 30_000
 const TASK_LOOKBACK_S = 3_600
 

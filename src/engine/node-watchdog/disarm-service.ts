@@ -208,7 +208,7 @@ export class DisarmService implements NodeWatchdogs {
       by,
       madeAt: now,
       acceptsQuorumLoss,
-      // Keep track of what an earlier request changed, because that must still be undone.
+      // Remember whether an earlier request asked HA to disarm, because that change must still be undone.
       haAsked: known?.haAsked ?? false,
       muxTouched: known?.muxTouched ?? false,
       since: now,
@@ -283,8 +283,8 @@ export class DisarmService implements NodeWatchdogs {
   }
 
   /**
-   * Returns the clusters that have a disarm record for a node, so that it can be armed even while its cluster is not
-   * responding.
+   * Returns the clusters that have a disarm record for a node, so that the node's watchdog can be armed even while its
+   * cluster is not responding.
    */
   #clustersWithRecord(among: readonly ClusterWatch[], node: string): readonly ClusterWatch[] {
     return among.filter(({ cluster }) => this.#runs.get(disarmKeyOf({ cluster, node }))?.row !== undefined)

@@ -61,7 +61,7 @@ export class DisarmRun {
     this.#loop = this.#runSteps()
   }
 
-  /** Switches to a new request for the same node. The caller has already stored it. */
+  /** Switches to a new request for the same node. The caller must already have stored the request. */
   replace(row: DisarmRow): void {
     const ended = this.#row === undefined
     this.#row = row
@@ -153,7 +153,8 @@ export class DisarmRun {
 
   /** Asks Proxmox HA to disarm. The record is stored first, so that the deadline for arming again survives a crash. */
   async #disarmHa(row: DisarmRow, observation: DisarmObservation): Promise<void> {
-    // If another operation has already disarmed HA, its mode is used, because HA ignores a second request.
+    // If another operation has already disarmed HA, use the disarm mode of that operation, because HA ignores a second
+    // request.
     const joined = observation.armed === 'disarmed' ? observation.owners.find(({ undoes }) => undoes) : undefined
     const asked = {
       ...row,

@@ -19,20 +19,20 @@ type PendingPowerOn = {
 }
 
 export type ElectionView = {
-  /** Reports whether etcd names a leader whose rows this instance has replicated. */
+  /** Reports whether etcd shows a current leader and this instance has a copy of that leader's state. */
   readonly isInformed: () => boolean
   /** Resolves after the next exchange with etcd, whether or not it succeeded. */
   readonly refresh: () => Promise<void>
 }
 
 /**
- * Tracks the outlets that this instance switched off as leader and must still switch on. It switches each one on,
- * unless the current leader takes care of it.
+ * Tracks the outlets that this instance switched off while it was the leader, and switches each one on again unless the
+ * current leader is going to do so.
  */
 export class PendingPowerOns {
   /**
-   * The operations whose power-off may still take effect, because etcd did not confirm its end during the leadership
-   * term.
+   * The power operations whose power-off command may still take effect, because etcd did not confirm the command's
+   * completion while this instance was the leader.
    */
   readonly mayBeLate = new Set<string>()
   readonly #parts: PairParts
@@ -40,8 +40,8 @@ export class PendingPowerOns {
   #pending = new Set<PendingPowerOn>()
   #isStopping = false
   /**
-   * Records whether the power-off command may have been sent, for each operation of this leadership term that has a
-   * breadcrumb.
+   * Records whether the power-off command may have been sent, for each power operation of this leadership term that has
+   * a recovery file (breadcrumb).
    */
   readonly #powerOffSent = new Map<string, boolean>()
 
@@ -63,16 +63,19 @@ export class PendingPowerOns {
     this.mayBeLate.add(operation)
   }
 
-  /** Loads the breadcrumb files, so that this class switches their outlets on while this instance is not the leader. */
+  /**
+   * Loads the recovery files (breadcrumbs) that record which outlets were switched off, so that those outlets are
+   * switched on again while this instance is not the leader.
+   */
   load(): void {
-    // Discard power-offs that were never sent. The next leader may not know of them, and switching the outlet on could
-    // cut its own power cycle short.
+    // Forget power-off commands that were never sent. The next leader may not know about them, so switching such an
+    // outlet on could interrupt a power cycle that the next leader has started.
     for (const [operation, hasCut] of this.#powerOffSent) if (!hasCut) this.#parts.breadcrumbs.remove(operation)
     this.#powerOffSent.clear()
     this.#pending = new Set(this.#readBreadcrumbs().map((breadcrumb) => ({ breadcrumb, failures: 0, notBeforeMs: 0 })))
   }
 
-  /** Returns the pending breadcrumbs to the engine when this instance becomes the leader. */
+  /** Hands the outlets that must still be switched on over to the engine when this instance becomes the leader. */
   release(): FoundBreadcrumb[] {
     const open = [...this.#pending].map(({ breadcrumb }) => breadcrumb)
     this.#pending = new Set()
@@ -81,8 +84,8 @@ export class PendingPowerOns {
   }
 
   /**
-   * Writes breadcrumbs for the operations of the previous leader, so that this instance restores power even if it loses
-   * etcd or its own state.
+   * Writes a recovery file (breadcrumb) for each power operation of the previous leader, so that this instance restores
+   * power even if it loses access to etcd or to its own state.
    */
   adoptInheritedOperations(): void {
     const { state, breadcrumbs, clock } = this.#parts
@@ -134,7 +137,8 @@ export class PendingPowerOns {
       return this.#recordFailure(debt, `${device} is not the device that was pinned.`)
     }
     if (found.reading?.state === 'on') return this.#completeUnlessPowerOffInFlight(debt)
-    // Read etcd again, because another leader records a power-off there before sending it.
+    // Read etcd again before switching the outlet on. If another leader is switching the outlet off, it has recorded
+    // that in etcd first.
     await this.#election.refresh()
     if (this.#decideNextAction(debt) !== 'pay') return
     const turned = await this.#send(debt, 'on')

@@ -27,8 +27,8 @@ import { LeadershipTerm } from './term.ts'
 const DONE = { ok: true } as const
 
 /**
- * Determines the role of this instance. It only leads if etcd confirms that. The local clock can end a term, but never
- * start or extend one.
+ * Determines whether this instance is the leader or a follower. The instance only acts as leader while etcd confirms
+ * its leadership. The local clock can end a leadership term, but never start or extend one.
  */
 export class Election {
   role: Role = 'follower'
@@ -47,7 +47,7 @@ export class Election {
   #stateLossReason: string | undefined
   /** The last time at which etcd showed a leader to follow, or confirmed this instance as leader. */
   #leaderSeenMs: number
-  /** The last time at which no other instance was better suited to lead. */
+  /** The last time at which this instance found no other instance that was healthier than itself. */
   #lastHealthiestMs: number
   #isSyncedWithLeader = false
   #tickWaiters: (() => void)[] = []
@@ -106,13 +106,13 @@ export class Election {
   }
 
   /**
-   * Switches to running without a leader if this instance has seen none, including itself, for a whole lease period.
+   * Switches this instance to running on its own if no instance has been seen as the leader for a whole lease period.
    */
   checkLeaderTimeout(): void {
     const { leaseMs, name } = this.#parts.settings
     if (this.role === 'detached' || this.#nowMs() - this.#leaderSeenMs < leaseMs) return
-    // If the last etcd request succeeded, the process must have been suspended. It queries etcd again before it raises
-    // an alert.
+    // If the last etcd request succeeded, the timeout means that this process was suspended. In that case etcd is
+    // queried again before an alert is raised.
     const wasSuspended = this.trouble === undefined && (this.term !== undefined || this.#isSyncedWithLeader)
     this.#stepDown(`etcd has not confirmed its leadership for ${durationText(leaseMs)}.`)
     if (wasSuspended) {
@@ -264,7 +264,8 @@ export class Election {
     }
     this.replica.advanceTo(term.count)
     this.#detectRestoredEtcd(term)
-    // Write to etcd when an instance joins, because it needs a fresh timestamp to synchronize its clock.
+    // Write to etcd when another instance joins, because the new instance needs a fresh timestamp to estimate its
+    // offset from the leader's clock.
     if (hasJoined) void term.permit()
     else term.replicatePending()
     await this.#stepDownIfUnhealthy(term)
@@ -272,8 +273,8 @@ export class Election {
   }
 
   /**
-   * Handles the case that etcd was restored from a backup before this instance became leader, which only another
-   * instance can detect.
+   * Detects that etcd was restored from a backup before this instance became the leader. The only sign of this is that
+   * another instance has seen more transactions than etcd contains.
    */
   #detectRestoredEtcd(term: LeadershipTerm): void {
     const witness = this.roster.others().find(({ ahead = 0 }) => ahead > term.count)
@@ -284,7 +285,8 @@ export class Election {
   }
 
   /**
-   * Steps down if this leader cannot do its work, after giving the other instances time to run into the same problem.
+   * Gives up the leadership if another instance has been healthier for some time. The delay shows whether the other
+   * instance develops the same problem.
    */
   async #stepDownIfUnhealthy(term: LeadershipTerm): Promise<void> {
     const { intervalMs, deviceCheckMs } = this.#parts.state().policy
@@ -297,7 +299,10 @@ export class Election {
     if ((await term.permit()).ok) this.#stepDown(`It ${problem}, unlike ${fitter.name}.`)
   }
 
-  /** Handles a lost lease. If there was no sign of trouble before, this machine was frozen, including its clocks. */
+  /**
+   * Handles the loss of the etcd lease. If no etcd error preceded the loss, this machine and its clocks must have been
+   * frozen.
+   */
   #handleLostLease(sentence: string): void {
     const stoodStill = this.trouble === undefined
     this.#stepDown(sentence)

@@ -36,7 +36,7 @@ export class Pair implements Leadership, PairControl {
     return this.#election.term
   }
 
-  /** Starts the instance as a follower. `storeLost` is the reason why its local rows are incomplete, if they are. */
+  /** Starts the instance as a follower. If the local state is incomplete, `storeLost` gives the reason. */
   start(storeLost: string | undefined): void {
     this.#election.begin(storeLost)
     // The loops run separately, so that an unresponsive etcd delays neither stepping down nor switching an outlet on.

@@ -16,7 +16,9 @@ export type PairSettings = WitnessPolicy & {
 /** This instance's replication position, which survives a restart. */
 export type ReplicationPosition = { readonly count: number; readonly anchor: TimeAnchor }
 
-/** The rows that every instance needs but that are not part of the core's state, namely the silences. */
+/**
+ * Gives access to the silences, which are replicated to every instance although they are not part of the core's state.
+ */
 export interface ExtraReplicatedRows {
   owns(path: string): boolean
   /** Returns the rows, or undefined if they cannot be read. */
@@ -38,7 +40,7 @@ export type PairParts = {
   /** Describes this instance. `settings` holds a digest of each section of the current configuration. */
   readonly about: () => { version: string; url?: string; settings: Readonly<Record<string, string>> }
   readonly measure: (host: string) => Omit<SharedVerdict, 'verdict'>
-  /** Called after the role has changed, and after the leader's rows were adopted. */
+  /** Called after this instance's role has changed, and after the leader's state has been copied from etcd. */
   readonly onChange: (what: 'role' | 'rows') => void
 }
 

@@ -7,8 +7,8 @@ import type { At } from '../../core/time.ts'
 import type { PairParts, ReplicationPosition } from './parts.ts'
 
 /**
- * After a restore, the transaction counter jumps by this amount, which is far more than any other instance can be
- * ahead.
+ * After a restore from a backup, the transaction counter is increased by this amount, so that it exceeds the counter of
+ * every other instance.
  */
 const RESTORE_COUNT_JUMP = 1_000_000
 
@@ -76,7 +76,8 @@ export class Replica {
   }
 
   /**
-   * Replaces the local silences with those from etcd, and returns the changes that do the same for the core's state.
+   * Replaces the local silences with those from etcd, and returns the changes that make the core's state match etcd
+   * too.
    */
   adopt(
     entries: EtcdEntries,
@@ -96,8 +97,8 @@ export class Replica {
   }
 
   /**
-   * Computes the starting state of a new leader. `storeLost` says why the local rows are incomplete, which only matters
-   * if etcd has no better ones.
+   * Computes the starting state of a new leader. `storeLost` gives the reason why the local state is incomplete, which
+   * only matters if etcd has no usable copy.
    */
   inherit(entries: EtcdEntries, storeLost: string | undefined): InheritedState {
     const now = this.#parts.clock.now()

@@ -34,7 +34,7 @@ type OtherInstance = {
 
 /** Tracks the other instances and their observations, and publishes this instance's own records. */
 export class Roster {
-  /** The highest transaction count that this instance has seen, if etcd is behind it. */
+  /** The highest transaction count that this instance has seen. It is only set if the count in etcd is lower. */
   countAheadOfEtcd: number | undefined
   readonly #parts: PairParts
   /** The running instances, keyed by lease. A restarted instance appears twice until its old lease expires. */
@@ -93,7 +93,9 @@ export class Roster {
     return [...this.#runningInstances.keys()].some((lease) => !before.has(lease))
   }
 
-  /** Writes this instance's records if they differ from `entries`, which is usually once per round. */
+  /**
+   * Writes this instance's records to etcd if they differ from `entries`, which usually happens once per probe round.
+   */
   async publish(entries: EtcdEntries, lease: string): Promise<SharedStoreResult> {
     const records = [
       [`${MEMBERS_KEY_PREFIX}${lease}`, JSON.stringify(this.own())],
@@ -104,8 +106,8 @@ export class Roster {
   }
 
   /**
-   * Returns the fresh observations of the other instances. A report is valid for two of its sender's rounds, measured
-   * on the local clock.
+   * Returns the recent probe results of the other instances. A report is valid for two probe intervals of the instance
+   * that sent it, measured on the local clock.
    */
   vantages(): MultiInstanceStatus['vantages'] {
     const { clock, settings } = this.#parts

@@ -21,7 +21,7 @@ export type TermStart = {
   /** False if etcd must be filled from this instance's rows. */
   readonly whole: boolean
   readonly onLost: (sentence: string) => void
-  /** Called when `trouble` changes. */
+  /** Called when writes to etcd start to fail, fail for a different reason, or succeed again. */
   readonly onTrouble: () => void
 }
 
@@ -79,14 +79,17 @@ export class LeadershipTerm {
     this.#queuedRows.set(path, row === undefined ? undefined : encodeRow(row, this.anchor, this.#parts.clock.now()))
   }
 
-  /** Advances the transaction count past what another instance has seen, so that it follows this leader again. */
+  /**
+   * Advances the transaction count beyond the count that another instance has seen, so that the other instance accepts
+   * this leader's state again.
+   */
   skipTo(count: number): void {
     this.#lastAttemptedCount = Math.max(this.#lastAttemptedCount, count)
   }
 
   /**
-   * Replicates the queued rows. It also writes at least once per lease period, which gives followers a fresh timestamp
-   * and reveals a full etcd.
+   * Writes the queued rows to etcd. A write happens at least once per lease period even if nothing is queued, which
+   * gives followers a fresh timestamp and detects when etcd has run out of space.
    */
   replicatePending(): void {
     this.#queueExtraRows()

@@ -131,7 +131,8 @@ export class PatchingService implements Patching {
       description: SNAPSHOT_DESCRIPTION,
     })
     if (taken.outcome === 'done') {
-      // Failed runs must not accumulate snapshots. The oldest is kept, because it predates the first failed run.
+      // Remove extra snapshots, so that repeated failed patch runs do not accumulate them. The oldest snapshot is kept,
+      // because it predates the first failed run.
       await this.#remove(found, own.slice(1))
       const older = own.length === 0 ? '' : ` Snapshot ${own[0]} is from before the first failed run.`
       return {
@@ -143,8 +144,8 @@ export class PatchingService implements Patching {
         runsWatchdog: isSelf,
       }
     }
-    // A backup is only a substitute if snapshots are impossible. Any other failure may indicate a full or failing
-    // storage.
+    // Fall back to a backup only if the guest does not support snapshots. Any other snapshot failure may mean that the
+    // storage is full or failing.
     const isImpossible =
       taken.code === 'task-failed'
         ? taken.sentence.includes('snapshot feature is not available')

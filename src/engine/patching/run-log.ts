@@ -47,7 +47,8 @@ export class RunLog {
     const runs = before === undefined ? [run, ...this.#runs] : this.#runs.map((each) => (each === before ? run : each))
     this.#runs = runs.slice(0, MAX_PATCH_RUNS)
     const sentence = summaryOf(run)
-    // The summary is committed first, so a crash between the two writes repeats it rather than losing it.
+    // The summary event is committed before the run's record, so that a crash between the two writes causes a duplicate
+    // summary rather than a lost one.
     if (run.state !== 'running') feed({ kind: 'noted', code: `patching-${run.state}`, sentence })
     // If the write fails, the run is still tracked in memory. A separate alert reports the disk failure.
     store.transact((rows) => {

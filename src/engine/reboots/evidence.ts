@@ -86,8 +86,8 @@ type Reboot = {
 }
 
 /**
- * Builds the evidence for one reboot. `first` means that it ended the boot in which the node was last seen, and `last`
- * that it started the current boot.
+ * Builds the evidence for one reboot. A node may have rebooted several times since it was last seen: `first` is true
+ * for the earliest of those reboots, and `last` is true for the most recent one.
  */
 function buildRebootCase(
   parts: RebootWatchParts,
@@ -97,8 +97,8 @@ function buildRebootCase(
 ): RebootCase {
   const { node, before, kernel, bootId } = begun
   const seenMs = first ? before?.seenMs : undefined
-  // A journal that ends long before the node was last seen belongs to an older boot. The boot in between is missing
-  // from the journal.
+  // If the log ends long before the node was last seen, it belongs to an older boot, and the boot in which the node was
+  // seen is missing from the journal.
   const isOther = endMs !== undefined && seenMs !== undefined && endMs < seenMs - MAX_JOURNAL_IDLE_MS
   const previous: BootRecord | undefined = isOther || lines.length === 0 ? undefined : { lines, endMissing: false }
   const lives = [seenMs, isOther ? undefined : endMs].filter((ms) => ms !== undefined)
@@ -163,8 +163,8 @@ const PEER_LOG_TOLERANCE_MS = 600_000
 const MAX_PEER_LINES = 20
 
 /**
- * Returns the lines that the HA managers of other nodes logged about this node in the window, from the local copies of
- * their journals.
+ * Returns the lines that the HA managers of other nodes logged about this node in the given time window. The lines are
+ * read from the local copies of those nodes' journals.
  */
 function peerHaLogLines(
   tails: JournalTails,

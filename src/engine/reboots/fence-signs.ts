@@ -47,7 +47,8 @@ export class FenceDetector {
   }
 
   /**
-   * Records that the peers saw the node leave cleanly. Its own journal may not have had time to report the shutdown.
+   * Records that the other nodes saw this node leave the cluster cleanly. The node may have gone down before the
+   * shutdown could be read from its own journal.
    */
   left(): void {
     if (this.#reporting.stopOver === undefined || this.#shutdownKind !== undefined) return

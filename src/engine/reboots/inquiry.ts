@@ -14,19 +14,22 @@ const RETRY_MS = 15_000
 const DEFAULT_DOWNTIME_S = 900
 
 export type RebootInvestigation = {
-  /** Returns the boot data. It is called before each attempt, because more may be known by then. */
+  /**
+   * Returns the data about the newly detected boot. It is called before each attempt to read the journal, because more
+   * data may be available by then.
+   */
   readonly begun: () => DetectedBoot
-  /** Undefined if reading journals is not allowed. */
+  /** The cluster client for reading the journal, or undefined if reading journals is not allowed. */
   readonly watch: ClusterWatch | undefined
   /** The offset of the node's clock from the watchdog's clock. */
   readonly skewS: number
-  /** How long to keep retrying the journal. */
+  /** How long to keep retrying if the journal cannot be read. */
   readonly patienceMs: number
 }
 
 /**
- * Determines the cause of each reboot, oldest first. Without a journal it uses the other evidence. Returns undefined if
- * `signal` aborts.
+ * Determines the cause of each reboot, oldest first. If the node's journal cannot be read, only the other evidence is
+ * used. Returns undefined if `signal` aborts.
  */
 export async function investigateReboots(
   parts: RebootWatchParts,

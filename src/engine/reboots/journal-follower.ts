@@ -14,13 +14,16 @@ export type FollowerParts = {
   readonly cursor?: string
   /** Reports whether the node is responding. Polling an unresponsive node would only tie up a connection. */
   readonly answers: () => boolean
-  /** Called with the new cursor and the boot that it belongs to. */
+  /** Called with the new journal cursor and the ID of the boot that the cursor points into. */
   readonly followed: (cursor: string, bootId: string | undefined) => void
-  /** Called after each poll with the lines of the last minute, if any. They reveal imminent fencing or shutdowns. */
+  /**
+   * Called after each poll with any journal lines from the last minute, which are used to detect imminent fencing or a
+   * shutdown.
+   */
   readonly live: (lines: readonly string[]) => void
   /**
-   * Called with every line after the cursor, however old. The first read has no cursor, so its lines are skipped as
-   * history.
+   * Called with all journal lines after the cursor, regardless of their age. It is not called for the first read, which
+   * has no cursor and returns past lines.
    */
   readonly newLines?: (lines: readonly string[]) => void
   readonly log?: (level: 'info' | 'warn', sentence: string) => void
@@ -104,8 +107,8 @@ export class JournalFollower {
     const newest = boots.at(-1) ?? []
     if (this.#cursor !== undefined) this.#parts.newLines?.(boots.flat())
     const boot = part.bootId ?? (boots.length === 1 ? bootIdOf(this.#cursor) : undefined)
-    // Only the newest boot is copied. For a finished boot, the API only returns lines that are safe on the node's disk
-    // anyway.
+    // Only the lines of the newest boot are copied locally. Lines that the API returns for an earlier boot are already
+    // safely stored on the node's disk.
     if (boot !== undefined && newest.length > 0) tails.add(this.#node, boot, newest)
     const now = clock.now()
     const isLive = this.#readAt !== undefined && now.monoMs - this.#readAt.monoMs <= MAX_LIVE_LINE_AGE_MS

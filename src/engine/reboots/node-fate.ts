@@ -13,7 +13,7 @@ import { JOURNAL_POLL_INTERVAL_MS, type RebootWatchCluster, type RebootWatchPart
 
 /** A node that has not responded for this long counts as unreachable, and its journal is not polled. */
 const UNREACHABLE_AFTER_MS = 60_000
-/** How long to keep retrying the journal of a node that has come back. */
+/** How long to keep trying to read the journal of a node after it has rebooted. */
 const JOURNAL_WAIT_MS = 600_000
 
 /** A newly detected boot whose cause has not been recorded yet. */
@@ -125,8 +125,8 @@ export class NodeRebootTracker {
   }
 
   /**
-   * Analyzes the most recent reboot if that has not been done yet. This is needed for a node that was never seen
-   * before, and reports no event.
+   * Analyzes the most recent reboot if that has not been done yet, which is the case for a node that the watchdog had
+   * not seen before. No event is reported for this reboot.
    */
   analyzeLatestReboot(): Promise<void> {
     if (this.#runningAnalysis !== undefined) return this.#runningAnalysis
@@ -170,8 +170,8 @@ export class NodeRebootTracker {
 
   #saveCursor(cursor: string, bootId: string | undefined): void {
     const seen = this.#lastObservation
-    // The cursor does not advance into a boot whose cause is not recorded yet, because a restarted watchdog must still
-    // find the end of the previous boot.
+    // The stored journal cursor is not advanced into a new boot until the cause of the reboot has been recorded.
+    // Otherwise the watchdog could not find the end of the previous boot after a restart.
     if (seen === undefined || (bootId !== undefined && seen.bootId !== undefined && bootId !== seen.bootId)) return
     if (this.#unexplainedBoot !== undefined) return
     this.#saveObservation({ ...seen, cursor, ...(bootId === undefined ? {} : { bootId }) })
@@ -263,7 +263,7 @@ function isLrmWatchdogActive({ state, watchdog }: Lrm): boolean {
 /** The tolerance for comparing boot times. Uptime is reported in whole seconds, and requests take time. */
 const BOOT_TIME_TOLERANCE_MS = 60_000
 
-/** Reports whether the node's observed boot is the one that followed this reboot. */
+/** Reports whether the given reboot started the boot in which the node was observed. */
 function startedObservedBoot(reboot: RebootRecord, seen: NodeObservation): boolean {
   if (reboot.bootId !== undefined && seen.bootId !== undefined) return reboot.bootId === seen.bootId
   return Math.abs(reboot.atMs - seen.bootedMs) <= BOOT_TIME_TOLERANCE_MS

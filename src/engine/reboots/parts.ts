@@ -50,7 +50,10 @@ export type RebootReporting = {
   readonly rebooted: (reboot: RebootReport) => void
   /** Called once at startup with the last reboot that a previous process recorded. */
   readonly remembered?: (reboot: NodeKey & Pick<RebootReport, 'verdict' | 'atMs'>) => void
-  /** Called when a node's watchdog is about to reset it, when that danger has passed, and after each start. */
+  /**
+   * Called when a node's watchdog is about to reset the node, when that danger has passed, and once when monitoring of
+   * the node starts.
+   */
   readonly fence: (node: NodeKey, host: string | undefined, holds: boolean, sentence: string) => void
   /**
    * Called when a node is shutting down cleanly. `isGuess` is set if that was inferred rather than read in the node's
@@ -64,8 +67,9 @@ export type RebootReporting = {
     isGuess?: true,
   ) => void
   /**
-   * Called when a node rejoins without a reboot. A clean departure that only the peers saw is reported as `shut-down`
-   * only if this callback is set, because stopping corosync for a while looks the same.
+   * Called when a node rejoins the cluster without having rebooted. If this callback is not set, a shutdown is not
+   * inferred from other nodes seeing the node leave cleanly, because temporarily stopping corosync looks the same to
+   * them.
    */
   readonly stopOver?: (node: NodeKey, host: string | undefined) => void
 }

@@ -25,15 +25,18 @@ const DAY_S = 86_400
 const READ_AFTER_BOOT_S = 45
 const MAX_LINES = 6_000
 const MAX_BYTES = 2 * 1024 * 1024
-/** A read from a cursor has an unknown size and consists mostly of the current boot, so it needs a higher limit. */
+/**
+ * The size limit for reading the journal from a cursor. It is higher than for other reads, because the size of the
+ * response is unknown and most of its lines belong to the current boot.
+ */
 const MAX_BYTES_FROM_CURSOR = 8 * 1024 * 1024
 /** The maximum number of lines to keep per boot. */
 const MAX_LINES_PER_BOOT = 2_000
 
 /**
- * Reads the end of the earlier boots and the start of the current one. The API cannot list boots, so this queries a
- * time range around the boot and widens it step by step. If the node's clock was wrong, it falls back to reading from
- * the cursor. If no earlier boot is found, the journal has none.
+ * Reads the last journal lines of earlier boots and the first lines of the current boot. The API cannot list boots, so
+ * this function queries a time range around the boot and widens it step by step. If the node's clock was wrong, it
+ * reads from the stored cursor instead. An empty list of earlier boots means that the journal contains none.
  */
 export async function readBootLogs(
   watch: ClusterWatch,
@@ -63,7 +66,8 @@ export async function readBootLogs(
 
 function bootLogsOf({ lines, bootId }: JournalExcerpt, present: string | undefined): BootLogs {
   const boots = splitBoots(lines.map(stripControlCharacters))
-  // If the node's clock was wrong at boot, all the lines belong to earlier boots.
+  // If the node's clock was wrong at boot, the queried time range may miss the current boot. In that case all returned
+  // lines belong to earlier boots.
   const endsBefore = present !== undefined && bootId !== undefined && bootId !== present
   const earlier = endsBefore ? boots : boots.slice(0, -1)
   const current = endsBefore ? [] : (boots.at(-1) ?? [])

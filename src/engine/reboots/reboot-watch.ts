@@ -110,7 +110,8 @@ export class RebootWatch {
     const { clock, tails } = this.#parts
     while (!this.#closing.signal.aborted) {
       await clock.sleep(FLUSH_MS, this.#closing.signal)
-      // Flush in batches, so that the engine can commit in between. The engine reports disk failures.
+      // Write the copied journal lines in batches, so that the engine can commit its own changes in between. Disk
+      // failures are ignored here, because the engine reports them.
       while (!this.#closing.signal.aborted && tails.flush().more === true) await clock.sleep(0, this.#closing.signal)
     }
   }

@@ -322,7 +322,8 @@ export class MemoryAlertRows implements AlertRows {
   }
 
   /**
-   * Shifts all rows, because no test has in-memory rows from an earlier process that would need different treatment.
+   * Shifts the timestamps of all rows. Rows from an earlier process would need different treatment, but no test keeps
+   * such rows in memory.
    */
   shiftTimes(sinceMs: number, byMs: number) {
     const shift = <Row extends { readonly id: number }>(table: MemoryTable<Row>) => {

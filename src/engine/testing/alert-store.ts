@@ -13,7 +13,7 @@ import { MemoryAlertRows } from './alert-rows.ts'
 
 const DISK_FULL = { ok: false, code: 'full', sentence: 'The disk is full.' } as const
 
-/** An in-memory alert store. Its contents outlive the alert path that uses it, as a file would. */
+/** An in-memory alert store. Like a database file, it keeps its contents when the alert pipeline is restarted. */
 export class MemoryAlertStore implements AlertStore {
   readonly rows = new MemoryAlertRows()
   /** While this is true, every write fails. */

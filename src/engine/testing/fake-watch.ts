@@ -16,7 +16,10 @@ export class FakeNode {
   #count = 0
   /** The offset of the node's clock from the true time. */
   errorMs = 0
-  /** Whether the view reports the boot ID. `drawsBorders` controls whether the journal marks reboots. */
+  /**
+   * Whether the node's status includes its boot ID. `drawsBorders` controls whether the journal has a separator line
+   * between boots.
+   */
   reportsBootId = true
   drawsBorders = true
   kernel = '6.14.8-2-pve'
@@ -147,7 +150,7 @@ function cursorOf({ boot, index }: { readonly boot: Boot; readonly index: number
 
 const NOT_SUPPORTED = { ok: false, code: 'not-supported', sentence: 'Not in this fake.' } as const
 
-/** A cluster of fake nodes. An unreachable node keeps its last view, as it does in the real poller. */
+/** A cluster of fake nodes. As in the real poller, the last reported status of an unreachable node is retained. */
 export class FakeWatch implements ClusterWatch {
   readonly cluster: string
   readonly nodes: readonly FakeNode[]

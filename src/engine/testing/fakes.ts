@@ -154,7 +154,7 @@ export function untilAborted(signal: AbortSignal): Promise<DeviceOutcome<never>>
   return new Promise((resolve) => signal.addEventListener('abort', () => resolve(ABORTED), { once: true }))
 }
 
-/** A policy with one host on one outlet, and one reference. */
+/** A policy with one host that is powered by one outlet, and one reference target for checking the network. */
 export const POLICY: Policy = {
   ...DEFAULT_POLICY,
   mode: 'act',
@@ -176,7 +176,7 @@ export const POLICY: Policy = {
   devices: [{ name: 'strip', driver: 'fake', slowestCommandMs: 10_000, outlets: [{ outlet: '0', protected: false }] }],
 }
 
-/** A fake prober. The host replies if `alive` is true, and the reference always replies. */
+/** A fake prober. The monitored host replies if `alive` is true, and the reference target always replies. */
 export class FakeProber implements HostProber {
   readonly #clock: ManualClock
   alive = true

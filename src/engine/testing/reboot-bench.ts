@@ -9,7 +9,7 @@ import { ManualClock } from './manual-clock.ts'
 export const MINUTE = 60_000
 export const HOUR = 60 * MINUTE
 
-/** Runs the reboot watch against two fake nodes in virtual time. */
+/** Runs `RebootWatch` against two fake nodes in virtual time. */
 export class RebootBench {
   readonly clock = new ManualClock()
   readonly pve1 = new FakeNode('pve1', this.clock)

@@ -40,8 +40,8 @@ const MIGRATION_CHECK_CACHE_MS = 2 * 60_000
 const MAX_LOGS_PER_POLL = 5
 
 /**
- * Collects the observations that an update run needs. The clusters are read last, so that their data is fresh however
- * long the hosts took.
+ * Collects the host and cluster state that a rolling update needs. The clusters are read last, so that their data is
+ * fresh even if querying the hosts took a long time.
  */
 export class UpdateObserver {
   readonly #parts: UpdateObserverParts

@@ -37,7 +37,10 @@ export class UpdateLoop implements UpdatesModule, UpdatesControl {
   #sleepAbort = new AbortController()
   #loopPromise: Promise<void> | undefined
   #planInProgress: Promise<PlanAnswer> | undefined
-  /** The time of the last automatic start. It ensures that a refused run is reported only once per window. */
+  /**
+   * The time at which an update was last started automatically. It ensures that a refused start is reported only once
+   * per update window.
+   */
   #scheduledWallMs = 0
 
   constructor(parts: UpdateLoopParts) {
@@ -119,7 +122,8 @@ export class UpdateLoop implements UpdatesModule, UpdatesControl {
     const { clock, minuteOfWeek, order } = this.#parts
     const state = this.#parts.state()
     const policy = state.policy.updates
-    // The first automatic run is delayed, because the watchdog's own host is only known once the cluster has been read.
+    // The first automatic update is delayed, because the watchdog only knows which host it runs on after it has read
+    // the cluster's state.
     if (policy?.automatic !== true || sinceStartMs(state, clock.now()) < FIRST_RUN_DELAY_MS) return
     const { wallMs } = clock.now()
     const ends = Object.values(state.updateRuns).map(({ ended }) => ended?.at.wallMs ?? wallMs)

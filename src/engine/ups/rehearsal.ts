@@ -152,7 +152,8 @@ async function checkShutdownMethod(parts: RehearsalParts, host: string, way: 'ap
 }
 
 /**
- * Checks one way of starting a host. Problems that would prevent the start are reported with the plan's risks instead.
+ * Checks one method of starting a host after a power failure. Problems that would prevent the start are not returned
+ * here, because they are reported as risks of the power failure plan.
  */
 function checkStartMethod(
   state: State,

@@ -104,7 +104,10 @@ export class ChannelWorker {
     this.#sleeper.wake()
   }
 
-  /** Queues a job that bypasses the outbox. Returns false if the queue is full or the worker has stopped. */
+  /**
+   * Queues a job in memory instead of in the channel's persistent queue. Returns false if the in-memory queue is full
+   * or the worker has stopped.
+   */
   queueDirectJob(job: DirectJob): boolean {
     if (this.#closed || this.#jobs.length >= MAX_JOBS) return false
     this.#jobs.push(job)
@@ -218,7 +221,7 @@ export class ChannelWorker {
         this.#pauseRequestedByService = settled.asked
         return
       }
-      // The result could not be recorded. It must be stored before anything else is sent.
+      // The result of the delivery attempt could not be stored. No other message is sent until storing it succeeds.
       if (this.#closed) return
       this.#sleeper.arm()
       await this.#sleeper.sleep(STORE_RETRY_MS)
@@ -332,8 +335,8 @@ async function callWithDeadline<T>(
   try {
     return await Promise.race([call(AbortSignal.any([giveUp.signal, stop])), overdue, stopped])
   } catch (error) {
-    // A notifier that throws has an internal error. The error message may contain request data, so only the error's
-    // name is reported.
+    // An exception from a notifier is an internal error. Only the error's name is reported, because its message may
+    // contain request data.
     return { failed: error instanceof Error ? error.name : 'unknown' }
   } finally {
     ended.abort('ended')

@@ -56,8 +56,8 @@ export class RemovedChannels {
 const BACKFILL_PAGE_SIZE = 50
 
 /**
- * Sends the alerts that are still firing as soon as the first channel is configured. Until then, no notifications can
- * be sent.
+ * Sends the alerts that fired while no channel was configured and are still firing, as soon as the first channel is
+ * added.
  */
 export class FirstChannelBackfill {
   /**
@@ -68,13 +68,16 @@ export class FirstChannelBackfill {
   /** The pagination cursor: the next page starts below this delivery ID. */
   #beforeId: number | undefined
 
-  /** Restarts the scan, because channels may have been added. */
+  /** Restarts the scan of undelivered messages, because channels may have been added. */
   look(): void {
     this.#scanStartMs = 0
     this.#beforeId = undefined
   }
 
-  /** Processes one page of dead letters that had no channel. Returns true if more may be left. */
+  /**
+   * Processes one page of the messages that were not delivered because no channel was configured. Returns true if more
+   * may be left.
+   */
   report(work: AlertTransaction): boolean {
     if (this.#scanStartMs === undefined) return false
     const { rows, setup, nowMs } = work

@@ -9,7 +9,9 @@ import type { Clock } from '../../../ports/clock.ts'
 import type { Message, ReadBackResult, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import type { AlertingSetup, LogLevel } from '../parts.ts'
 
-/** A job that bypasses a channel's queue. It is used for drills, tests, and alerts that could not be stored. */
+/**
+ * A job that bypasses a channel's persistent queue. Such jobs send test messages, and alerts that could not be stored.
+ */
 export type DirectJob = {
   /** The earliest time to run the job, on the monotonic clock. */
   readonly notBeforeMs: number
@@ -59,8 +61,8 @@ export class DirectDelivery {
   }
 
   /**
-   * Reports whether an event was already sent directly to a channel. Call it before sending the regular delivery, which
-   * takes over any message that is still waiting in memory.
+   * Reports whether an event was already sent to a channel from memory. Call this before sending the stored copy of the
+   * event, which replaces any copy that is still waiting in memory.
    */
   wasSent(channel: string, fact: AlertEventIdentity): boolean {
     if (this.#states.size === 0) return false
@@ -76,7 +78,8 @@ export class DirectDelivery {
     const { policy, routing } = now
     if (update.source === 'own' && policy.disabled.includes(update.labels.alertname ?? '')) return
     const wallMs = clock.now().wallMs
-    // The alert reaches the inbox once the store is writable, and waits there for quiet hours to end.
+    // During quiet hours the alert is not sent from memory. It is stored once the database is writable again, and sent
+    // when quiet hours end.
     if (isDeferredByQuietHours(policy.quietHours, update.severity, now.quietMinute(wallMs))) return
     const key = directEventKey({ ...update, kind: update.status })
     for (const name of receiversFor(routing, update)) {

@@ -86,7 +86,7 @@ export class Outbox {
       const done = await ledger.runBatched((work) => this.#recordAttempt(work, delivery, sent, outcome, goOn))
       return done.ok ? done.value : undefined
     } catch (error) {
-      // Retry without prefetching, because the next delivery may have caused the error.
+      // Record the result again without prefetching the next delivery, because prefetching may have caused the error.
       if (goOn) return this.recordAttempt(delivery, sent, outcome, false)
       onInternalError(error, `The result of a message to ${this.#channel} could not be recorded.`)
       return this.#recordStateOnly(delivery, outcome)
@@ -149,7 +149,10 @@ export class Outbox {
     return done.ok ? { failures: this.#health.failures, pauseMs: 0, asked: false } : undefined
   }
 
-  /** Turns a delivery that cannot be composed into a dead letter, so that it does not block the queue. */
+  /**
+   * Marks the next delivery as undeliverable after its message could not be composed, so that it does not block the
+   * queue.
+   */
   #deadLetterNext(error: unknown): PreparedDelivery | 'internal-error' {
     const { ledger, onInternalError } = this.#parts
     onInternalError(error, `A message for ${this.#channel} could not be composed.`)
@@ -246,9 +249,9 @@ function describeDelivery({ edit, update }: OutgoingMessage, edits: Notifier['ed
 }
 
 /**
- * Queues a separate delivery for the recipients that a partly successful message did not reach. The partial success is
- * enough to stop escalation. The new delivery uses update events, because the original events would be dropped as
- * duplicates.
+ * Queues a separate delivery for the recipients that a partly successful message did not reach. Reaching some
+ * recipients is enough to stop escalation. The new delivery uses events of the kind `update`, because the original
+ * events would be dropped as duplicates.
  */
 function queueRemainingRecipients(
   work: AlertTransaction,
@@ -274,7 +277,7 @@ function queueRemainingRecipients(
   )
 }
 
-/** Removes from another queued delivery of the channel the incidents that this message has covered. */
+/** Removes the incidents that the sent message covered from another delivery that is queued for the same channel. */
 function mergeCoveredDelivery(work: AlertTransaction, { delivery: id, incidents }: MergedDelivery, into: number): void {
   const { rows } = work
   const [other] = rows.deliveries([id])

@@ -27,8 +27,8 @@ import type { Relay } from './relay.ts'
 export type MergedDelivery = { readonly delivery: number; readonly incidents: readonly number[] }
 
 /**
- * An outgoing message with the incidents and deliveries that it covers. It is stored as `frozen` if only a part of it
- * was sent.
+ * An outgoing message with the incidents and deliveries that it covers. If only part of the message was sent, it is
+ * stored in the delivery's `frozen` field.
  */
 export type OutgoingMessage = {
   readonly message: Message
@@ -40,7 +40,7 @@ export type OutgoingMessage = {
 }
 
 export type PreparedDelivery =
-  /** No delivery is due. `dueMs` is the time at which the next one is. */
+  /** No delivery is due yet. `dueMs` is the time at which the next delivery becomes due. */
   | { readonly kind: 'idle'; readonly dueMs?: number }
   /** A delivery was dropped or postponed, so the caller should try again. */
   | { readonly kind: 'again' }
@@ -122,8 +122,8 @@ function prepareMessage(
 }
 
 /**
- * Records the resolutions that a message includes because its incidents have ended in the meantime. They are treated
- * like a merged delivery, so that they are not sent a second time.
+ * Records which incidents a message shows as resolved because they ended while it was queued. Their resolutions are
+ * treated like a merged delivery, so that they are not sent a second time.
  */
 function includedResolutions(
   { rows, nowMs }: AlertTransaction,
@@ -169,8 +169,8 @@ function shownIncidents(
 }
 
 /**
- * Reports whether a resolved alert is firing again. On a stateful channel, sending the old resolution would end the new
- * alert.
+ * Reports whether a resolved alert is firing again. On a channel that tracks alert state, such as Alertmanager, sending
+ * the old resolution would end the new alert.
  */
 function firesAgain(rows: AlertTransaction['rows'], { id, status, fingerprint }: Incident): boolean {
   const last = status === 'resolved' ? rows.lastIncident(fingerprint) : undefined
@@ -216,8 +216,8 @@ function partlySentMessage({ frozen, progress }: Delivery): OutgoingMessage | un
 export type OtherDeliveryPaths = {
   readonly relay: Relay
   /**
-   * Reports whether an event was sent from memory while the store was not writable. If not, the regular delivery takes
-   * it over.
+   * Reports whether an event was sent from memory while the store was not writable. If it was not, the caller becomes
+   * responsible for sending it.
    */
   readonly sentDirectly: (channel: string, fact: AlertEventIdentity) => boolean
 }

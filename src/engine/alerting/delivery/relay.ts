@@ -2,8 +2,8 @@ import type { Clock } from '../../../ports/clock.ts'
 import type { EventDeliveryState, RelayAnswer, RelayPeer } from '../../../ports/relay-peer.ts'
 
 /**
- * The next step for an event: query the other relay (`ask`), wait for its response (`asking`), skip the event because
- * that relay has `delivered` it, or `deliver` it locally.
+ * The next step for an alert event: query the other relay (`ask`), wait for its response (`asking`), skip the event
+ * because the other relay has sent it (`delivered`), or send the event from this instance (`deliver`).
  */
 export type RelayVerdict = 'ask' | 'asking' | 'delivered' | 'deliver'
 
@@ -57,7 +57,10 @@ export class Relay {
     return this.#peer === undefined || nowMs < this.#skipUntilMs ? 'deliver' : 'ask'
   }
 
-  /** Queries the other relay, after which `verdict` is known for these keys. Never rejects. */
+  /**
+   * Asks the other relay whether it has delivered the events with these keys, and caches the response for `verdict`.
+   * Never rejects.
+   */
   async ask(keys: readonly string[]): Promise<void> {
     const wanted = [...new Set(keys)]
     const fresh = wanted.filter((key) => !this.#queriesInFlight.has(key))

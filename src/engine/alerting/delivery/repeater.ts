@@ -35,23 +35,23 @@ type ServerResendState = {
 }
 
 /**
- * How often to check whether a server missed a message. Checks continue after each message until its request must have
- * finished.
+ * How often to check whether a server missed a message. After each message, the checks continue for as long as its
+ * request could still be in flight.
  */
 const CHECK_INTERVAL_MS = 5_000
 const MAX_RESPONSE_TIME_MS = 90_000
 /** The number of alerts per request. Prometheus' notifier uses 256 (`DefaultMaxBatchSize`). */
 const ALERTS_PER_REQUEST = 200
 /**
- * The interval for reloading firing alerts from the store. It is short enough that Alertmanager does not expire alerts
- * that the other relay sent.
+ * The interval for reloading firing alerts from the store. It is short enough that alerts which the other relay sent
+ * are resent before Alertmanager expires them.
  */
 const RELOAD_INTERVAL_MS = 4 * RESEND_MS
 
 /**
- * Resends all current alerts to each server of a stateful channel, every minute and as soon as a server recovers. Each
- * server has its own schedule, so a slow or unreachable one does not delay the others. It does nothing for other
- * channels.
+ * Resends all current alerts to each server of a stateful channel such as Alertmanager, every minute and as soon as a
+ * server recovers. Each server has its own schedule, so a slow or unreachable server does not delay the others. The
+ * class does nothing for other kinds of channel.
  */
 export class AlertResender {
   readonly #channel: string
@@ -75,7 +75,10 @@ export class AlertResender {
     this.#sleeper = new Sleeper(parts.clock)
   }
 
-  /** Starts resending if necessary. Call it whenever the channel may have become stateful. */
+  /**
+   * Starts the resend loop if the channel needs one. Call this whenever the channel may have changed to a kind that
+   * needs alerts to be resent.
+   */
   begin(): void {
     if (this.#running === undefined && this.#servers.length > 0 && !this.#stopping.signal.aborted)
       this.#running = this.#run()
@@ -93,7 +96,7 @@ export class AlertResender {
     this.begin()
   }
 
-  /** The status of each server, or undefined if the channel is not stateful. */
+  /** The status of each server, or undefined if the channel does not need alerts to be resent. */
   get status(): readonly ServerStatus[] | undefined {
     const { servers } = this.#notifier()
     return servers?.map((server) => {
@@ -348,7 +351,8 @@ class TrackedAlerts {
 
   #addRecent({ id, status, fingerprint, updatedMs }: Incident, shownUntilMs: number): void {
     if (status === 'notice') this.#held.set(`#${id}`, { incident: id, shownUntilMs })
-    // An alert that ended before it was sent went out as a one-off alert, which expires by itself.
+    // An alert that was resolved before its first delivery was sent as a one-off alert. Such an alert expires by
+    // itself, so it is not tracked.
     else if (
       status === 'resolved' &&
       this.#deliveriesOf(id).every(({ deliveredMs = updatedMs }) => deliveredMs >= updatedMs)
@@ -378,8 +382,8 @@ class TrackedAlerts {
   }
 
   /**
-   * Reports whether an incident should be resent to this channel. That includes a channel that never received it but is
-   * now the first escalation step, because the channel may be new or renamed.
+   * Reports whether an incident should be resent to this channel. This is also true if the channel never received the
+   * incident but is now its first escalation step, because the channel may be new or renamed.
    */
   #belongsOnChannel(incident: Incident): boolean {
     if (!isResentPeriodically(incident)) return false

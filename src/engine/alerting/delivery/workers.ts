@@ -9,7 +9,10 @@ import type { DirectJob } from './direct.ts'
 
 type ChannelWorkerPoolParts = WorkerParts & { readonly gone: RemovedChannels; readonly onGone: () => void }
 
-/** Container engines kill a process ten seconds after asking it to stop. */
+/**
+ * How long shutdown waits for messages in flight. It must be short, because container engines kill a process ten
+ * seconds after asking it to stop.
+ */
 const STOP_TIMEOUT_MS = 5_000
 
 /** Runs one worker per channel, and starts and stops workers as the configuration changes. */
@@ -125,8 +128,8 @@ export class ChannelWorkerPool {
 const MAX_INCIDENTS_TO_WITHDRAW = 1_000
 
 /**
- * Withdraws the open messages of a channel that is being removed. Some services repeat a message until it is
- * acknowledged, and it could not be cancelled later.
+ * Withdraws the unresolved messages of a channel that is being removed. Some services repeat a message until it is
+ * acknowledged, and the watchdog could no longer cancel the message once the channel is gone.
  */
 async function withdrawOpenMessages(
   notifier: Notifier,

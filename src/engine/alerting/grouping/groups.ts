@@ -87,7 +87,7 @@ export type FlushResult = {
   readonly ask: readonly string[]
 }
 
-/** Creates notifications for the held events whose wait is over. */
+/** Creates notifications for the buffered alert events that are now due. */
 export function flushDueGroups(work: AlertTransaction, relay: Relay): FlushResult {
   const limit = MAX_EVENTS_PER_FLUSH + relay.pendingKeyCount
   const due = work.rows.dueHeld(work.nowMs, limit)
@@ -126,7 +126,10 @@ function reroute(work: AlertTransaction, held: readonly HeldEvent[]): void {
   }
 }
 
-/** Flushes one group. `waiting` is the number of events that stay held until the other relay responds. */
+/**
+ * Creates the notifications for one group of alert events. `waiting` is the number of events that stay buffered until
+ * the other relay responds.
+ */
 function flushGroup(
   work: AlertTransaction,
   receiver: ReceiverPolicy,

@@ -27,8 +27,8 @@ import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
 import { durationText, list } from '../../../core/phrase.ts'
 import { type AlertTransaction, addTimelineEntries } from '../ledger.ts'
 
-// A notification takes a group of events through a receiver's escalation chain. It queues a delivery for each channel
-// of a step, and is reviewed whenever a delivery ends or the step times out.
+// A notification sends a group of alert events along a receiver's escalation chain. It queues a delivery for each
+// channel of the current step, and is re-evaluated whenever a delivery ends or the step times out.
 
 export type NotificationGroup = { readonly receiver: ReceiverPolicy; readonly group: string; readonly digest: boolean }
 
@@ -88,7 +88,10 @@ function openNotification(
   if (queueDeliveries(work, notification, posts, events, about) === 0) reviewNotification(work, notification.id)
 }
 
-/** Adds all local channels for an alert about the watchdog's own uplink, because only they can deliver it. */
+/**
+ * Adds all channels that work without internet access if the alert reports that the watchdog's own uplink is down,
+ * because no other channel can deliver that alert.
+ */
 function withLocalChannels(
   { setup }: AlertTransaction,
   posts: readonly EscalationTarget[],
@@ -229,8 +232,8 @@ function stillFiringIncidents(events: readonly AlertEvent[], about: readonly Inc
 }
 
 /**
- * Reports whether a channel in the chain so far has delivered all these events on behalf of another receiver. A
- * delivered resolution covers all events of its incident.
+ * Reports whether a channel in the escalation steps reached so far has already delivered all these events for another
+ * receiver. Delivering the resolution of an incident counts as delivering all its events.
  */
 function wasDeliveredElsewhere(
   work: AlertTransaction,
@@ -397,8 +400,8 @@ export const NO_CHANNEL = 'none'
 const NO_CHANNEL_PREFIX = 'No channel of the receiver'
 
 /**
- * Reports whether a dead letter never had a channel. The name is not enough, because a real channel may be called
- * `none`.
+ * Reports whether a message was undeliverable because no channel was configured. Checking the placeholder channel name
+ * is not enough, because a real channel may also be called `none`.
  */
 export function hadNoChannel({ channel, lastError }: Delivery): boolean {
   return channel === NO_CHANNEL && lastError?.sentence.startsWith(NO_CHANNEL_PREFIX) === true
@@ -414,7 +417,8 @@ export function moveToDeadLetters(work: AlertTransaction, delivery: Delivery, co
   const line = isNobodys ? sentence : `It could not be delivered by ${delivery.channel}: ${sentence}`
   addTimelineEntries(work, incidentsOf(work.rows.deliveryEvents(delivery.id)), [{ kind: 'failed', sentence: line }])
   const { channel } = delivery
-  // A missing channel raises no alert, because the operator chose that and `config check` reports it.
+  // No alert is raised if the delivery failed because no channel is configured, since that is the operator's choice and
+  // `config check` reports it.
   if (!isNobodys) {
     work.after(() =>
       work.effects.observe({

@@ -29,7 +29,7 @@ export type HeartbeatMonitorParts = {
   readonly expectations: readonly ExpectedSender[]
   /** Passes alerts to the inbox. Alerts that are not accepted are retried. */
   readonly emit: (updates: readonly AlertUpdate[]) => Promise<CommitOutcome>
-  /** Called when the state of a sender changes. */
+  /** Called when the state of an expected heartbeat changes. */
   readonly onChange?: (name: string, state: IncomingHeartbeatStatus['state']) => void
 }
 
@@ -140,8 +140,8 @@ export class HeartbeatMonitor implements Port {
     const now = this.#parts.clock.now()
     this.#detectStall(now)
     const row = this.#rows.get(name) ?? newSenderRecord(name, now)
-    // The heartbeat may have been delayed in the inbox or by a restart. It only carries a wall clock time, so the delay
-    // is computed from that.
+    // The heartbeat may have been delayed in the inbox or by a restart. The delay is computed on the wall clock,
+    // because the heartbeat has no monotonic timestamp.
     const lateMs = Math.max(0, now.wallMs - atWallMs)
     const at: At = { wallMs: now.wallMs - lateMs, bootId: now.bootId, monoMs: now.monoMs - lateMs }
     this.#updateSender(recordHeartbeat(expectation, row, beat, at))
@@ -222,8 +222,8 @@ export class HeartbeatMonitor implements Port {
 }
 
 /**
- * Parses a sender's label matchers. Returns undefined if there are none or one is invalid, because the remaining ones
- * would match too many alerts.
+ * Parses the label matchers that identify a sender's heartbeat alert. Returns undefined if there are none, and also if
+ * any is invalid, because the valid ones alone would match too many alerts.
  */
 function matchersOf({ alertMatchers = [] }: ExpectedSender): readonly Matcher[] | undefined {
   const matchers = alertMatchers.flatMap((text) => {

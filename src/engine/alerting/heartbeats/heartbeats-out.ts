@@ -16,13 +16,13 @@ export type HeartbeatFailure = { readonly code: string; readonly sentence: strin
 type HeartbeatSchedulerParts = {
   readonly clock: Clock
   readonly senders: readonly OutgoingHeartbeat[]
-  /** Returns the current health. It must be cheap, because it is called every few seconds. */
+  /** Returns the current health of the watchdog. This function must be fast, because it is called every few seconds. */
   readonly prove: () => HealthResult
   /** The name of this watchdog, which is reported as the sender. */
   readonly name: string
   /**
-   * Called when a heartbeat fails after all retries, or fails for a new reason. `failure` is undefined when it works
-   * again.
+   * Called when a heartbeat fails after all retries, or fails for a new reason. It is also called, with `failure`
+   * undefined, when sending succeeds again.
    */
   readonly onFailing?: (heartbeat: string, failure: HeartbeatFailure | undefined) => void
 }
@@ -31,8 +31,8 @@ type HeartbeatSchedulerParts = {
 export const DEBOUNCE_MS = 250
 
 /**
- * Sends regular heartbeats to external services while the watchdog is verified healthy, and reports at once when it is
- * not.
+ * Sends regular heartbeats to external services while the watchdog's health checks pass, and notifies the services at
+ * once when a check fails.
  */
 export class HeartbeatScheduler {
   readonly #parts: HeartbeatSchedulerParts
@@ -249,8 +249,8 @@ class HeartbeatLoop {
     try {
       return await Promise.race([sending ?? limit, limit])
     } catch {
-      // An internal error in one sender must not affect the others or its next attempt. The error may contain a secret,
-      // so it is not reported.
+      // An exception in one heartbeat sender must affect neither the other senders nor its own next attempt. The error
+      // is not reported, because it may contain a secret.
       return {
         ok: false,
         code: 'sender-failed',
@@ -263,7 +263,9 @@ class HeartbeatLoop {
   }
 }
 
-/** The default rate limit, which is that of Healthchecks.io. It drops pings beyond five per minute. */
+/**
+ * The default number of heartbeats per minute. It matches Healthchecks.io, which drops pings beyond five per minute.
+ */
 export const MAX_PER_MINUTE = 5
 const MINUTE_MS = 60_000
 /** The longest backoff that an external service can impose. */

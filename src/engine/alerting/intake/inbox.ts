@@ -52,8 +52,9 @@ export class InboxProcessor {
   }
 
   /**
-   * Handles an exception from processing a batch. Returns `looking` while it searches for the failing row, then that
-   * row's ID. The row is skipped until the next start. Returns undefined if no row caused the error.
+   * Handles an exception from processing a batch. Returns `looking` while the failing row is still being searched for,
+   * and the row's ID once it is found. That row is skipped until the next restart. Returns undefined if no row caused
+   * the error.
    */
   failed(): number | 'looking' | undefined {
     const at = this.#currentRowId
@@ -113,8 +114,8 @@ function incidentChangesOf(work: AlertTransaction, heard: AlertUpdate, heardMs: 
 }
 
 /**
- * Maps an alert that Alertmanager sent back to the original alert, by removing a severity label that the watchdog
- * added.
+ * Removes the severity label that the watchdog added when it forwarded an alert to Alertmanager, so that the copy which
+ * Alertmanager sends back matches the original alert.
  */
 function withoutAddedSeverity(rows: AlertTransaction['rows'], update: AlertUpdate): AlertUpdate {
   if (update.source !== 'alertmanager' || rows.lastIncident(update.fingerprint) !== undefined) return update

@@ -99,7 +99,7 @@ export class MutingSweep {
   readonly #cursors: { muted: number | undefined; firing: number | undefined } = { muted: 0, firing: 0 }
   readonly #rerunRequested = { muted: false, firing: false }
 
-  /** Requests a sweep. If one is already running, the new one starts after it. */
+  /** Requests a re-evaluation of which alerts are muted. If one is already running, the new one starts afterwards. */
   ask(at: 'muted' | 'firing'): void {
     if (this.#cursors[at] === undefined) this.#cursors[at] = 0
     else this.#rerunRequested[at] = true
@@ -111,7 +111,7 @@ export class MutingSweep {
     return false
   }
 
-  /** Processes one page, and returns true if more are left. */
+  /** Re-evaluates muting for one page of incidents, and returns true if more pages are left. */
   look(work: AlertTransaction): boolean {
     if (this.#cursors.muted !== undefined)
       this.#processPage(work, 'muted', (from) => work.rows.mutedIncidents(from, SWEEP_PAGE_SIZE))

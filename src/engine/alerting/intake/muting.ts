@@ -121,7 +121,10 @@ export class Muting {
     return counts
   }
 
-  /** Returns the inhibiting incident at the root of the chain, which is the one that is actually sent. */
+  /**
+   * Follows the chain of inhibitions and returns the incident at its root, which is the only one that people are
+   * notified of.
+   */
   #sourceOf(incident: Incident | NewIncident): number | undefined {
     if (this.#routing === undefined) return undefined
     const own = 'id' in incident ? incident.id : undefined

@@ -20,7 +20,7 @@ export type ChannelHealth = {
 
 export const INITIAL_CHANNEL_HEALTH: ChannelHealth = { failures: 0 }
 
-/** A channel is reported once it has been failing for this long. */
+/** A channel is reported as failing once its deliveries have failed for this long. */
 export const REPORT_FAILING_AFTER_MS = 900_000
 
 /** The failure codes that are caused by the message rather than the channel. */
@@ -60,8 +60,8 @@ export function updateChannelHealth(
 }
 
 /**
- * Parses the health that a previous process stored. Invalid data counts as an untried channel. An implausibly long
- * pause, caused by a wrong clock, is dropped.
+ * Parses the channel health that a previous process stored. If the data is invalid, the channel is treated as if it had
+ * never been used. An implausibly long retry pause, caused by a wrong clock, is dropped.
  */
 export function parseStoredHealth(value: unknown, nowMs: number, maxPauseMs: number): ChannelHealth {
   if (typeof value !== 'object' || value === null) return INITIAL_CHANNEL_HEALTH
@@ -93,8 +93,8 @@ type LastAttempt = { readonly atMs: number; readonly failingSinceMs: number | un
 export class UplinkMonitor {
   readonly #channels = new Map<string, LastAttempt>()
   /**
-   * Whether the uplink is down. It is undefined after a start, because it is unknown what the previous process
-   * reported.
+   * Whether the uplink is down. The value is undefined after a restart, because the state that the previous process
+   * reported is unknown.
    */
   #down: boolean | undefined
 
@@ -130,8 +130,8 @@ export class UplinkMonitor {
 const DEAD_LETTER_REPORT_INTERVAL_MS = 3_600_000
 
 /**
- * Forwards the alert path's observations about itself. Dead letters are reported at most once an hour per channel,
- * because each report may raise an alert that becomes another dead letter.
+ * Forwards the problems and recoveries that the alert pipeline reports about itself. Undeliverable messages are
+ * reported at most once an hour per channel, because each report may raise an alert that is undeliverable too.
  */
 export class AlertHealthReporter {
   readonly #clock: Clock

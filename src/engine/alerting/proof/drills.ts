@@ -29,12 +29,15 @@ type StoredDrillState = {
 }
 
 const DAY_MS = 86_400_000
-/** The delay between startup and the first drill. */
+/** The delay between startup and the first drill, which is a test of alert delivery. */
 const STARTUP_DELAY_MS = 30_000
 const MAX_SLEEP_MS = 3_600_000
 const STORE_KEY = 'state'
 
-/** Verifies the alert path by sending a drill message through every channel, on schedule and on request. */
+/**
+ * Runs drills, on schedule and on request. A drill verifies alert delivery by sending a test message through every
+ * channel.
+ */
 export class Drills {
   readonly #parts: DrillParts
   readonly #sleeper: Sleeper
@@ -81,8 +84,8 @@ export class Drills {
   }
 
   /**
-   * Runs a drill on one channel or all of them. A request for a full drill joins one that is already running. Never
-   * rejects.
+   * Tests delivery on one channel or on all of them. If a test of all channels is already running, a second request for
+   * one shares its result. Never rejects.
    */
   drill(channel: string | undefined): Promise<DrillReport> {
     if (channel !== undefined) return this.#drillChannels([channel])
@@ -124,7 +127,8 @@ export class Drills {
 
   #nextDrillMs({ everyMs, atMinute }: DrillSettings, nowMs: number): number {
     if (atMinute === undefined) return nowMs + everyMs
-    // Choose the day on which the configured time is closest to one interval from now.
+    // Choose the day on which the configured time of day is closest to the current time plus the interval between
+    // tests.
     const earliestMs = nowMs + Math.max(0, everyMs - DAY_MS / 2)
     return nextTimeOfDayMs(atMinute, this.#parts.localMinute(earliestMs), earliestMs)
   }

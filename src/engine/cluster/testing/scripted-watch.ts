@@ -5,7 +5,7 @@ import type { ApiOutcome, ClusterWatch, TaskOutcome } from '../../../ports/clust
 
 const REFUSED = { ok: false, code: 'not-supported', sentence: 'The fake does not do that.' } as const
 
-/** A cluster that reports the views that a test sets. */
+/** A fake cluster client that returns the node data which a test has set. */
 export class ScriptedWatch implements ClusterWatch {
   readonly cluster: string
   readonly started: string[] = []
@@ -69,7 +69,7 @@ export class ScriptedWatch implements ClusterWatch {
     return REFUSED
   }
 
-  /** Returns the guest as the current views describe it. */
+  /** Returns the state of a guest according to the node data that the test has set. */
   async lookAtGuest(guest: string, node: string): Promise<ApiOutcome<PreStartReading>> {
     const view = this.#views.views[node]
     const config = view?.guests?.value[guest]

@@ -7,14 +7,17 @@ import type { WritableCluster } from '../../../ports/write-access.ts'
 
 const NOT_SUPPORTED = { ok: false, code: 'not-supported', sentence: 'This test asks for nothing like it.' } as const
 
-/** A fake three-node cluster whose HA can be disarmed. One LRM releases its watchdog on each refresh. */
+/**
+ * A fake three-node cluster whose HA can be disarmed. On each refresh, one node's local resource manager releases its
+ * watchdog.
+ */
 export class HaCluster implements WritableCluster {
   readonly cluster = 'home'
   armed: 'armed' | 'standby' | 'disarming' | 'disarmed' | 'unknown' = 'armed'
   services: readonly string[] = ['vm:100']
   serviceState: string | undefined
   holding: string[] = ['pve1', 'pve2']
-  /** Simulates an LRM that waits for a worker that never ends. */
+  /** If true, a local resource manager waits forever for one of its workers to finish. */
   stuck = false
   specs: NonNullable<TestClusterSpec['specs']> = {}
   lines: readonly string[] = []
@@ -68,7 +71,10 @@ export class HaCluster implements WritableCluster {
     })
   }
 
-  /** Returns a view of this cluster for a process that may be killed. The actions of a dead process never arrive. */
+  /**
+   * Returns a cluster client for a simulated process. Once that process has been killed, its requests no longer reach
+   * the cluster.
+   */
   clientForProcess(alive: () => boolean): WritableCluster {
     const never = new Promise<never>(() => {})
     return {
