@@ -118,8 +118,8 @@ class ClientAuthenticator {
   }
 
   /**
-   * Runs the request. If the provider rejects credentials that needed encoding, it retries with them in the form body,
-   * which all providers decode.
+   * Runs the request. If the provider rejects credentials that needed encoding, the request is repeated with the
+   * credentials in the form body, which all providers decode.
    */
   async send<Value>(request: () => Promise<Value>): Promise<Value> {
     try {

@@ -18,8 +18,8 @@ export function constantTimeEquals(shown: string, wanted: string): boolean {
 }
 
 /**
- * With these parameters scrypt uses 32 MiB. glibc returns a block of that size to the operating system afterwards, but
- * would keep a smaller one.
+ * With these parameters scrypt uses 32 MiB of memory. glibc returns a freed block of that size to the operating system,
+ * whereas a smaller block would stay allocated to the process.
  */
 const SCRYPT_COST = { N: 2 ** 15, r: 8, p: 3 }
 const HASH_SCHEME_PREFIX = `scrypt:${SCRYPT_COST.N}:${SCRYPT_COST.r}:${SCRYPT_COST.p}`

@@ -14,7 +14,8 @@ export class Sessions {
   readonly #store: AccountStore
   readonly #clock: Clock
   /**
-   * Sessions that could not be stored. They last until a restart, so that a full disk does not lock out the operator.
+   * Sessions that could not be written to disk. They are kept in memory until a restart, so that a full disk does not
+   * lock out the operator.
    */
   readonly #unsavedSessions = new Map<string, StoredSession>()
 

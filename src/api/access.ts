@@ -31,8 +31,8 @@ export const HTTP_ACCESS_RULES: Readonly<Record<SocketRoute, HttpAccessRule>> = 
   inventory: { needs: 'socket' },
   reportPatching: { needs: 'socket' },
   restorePoint: { needs: 'socket' },
-  // These routes need the viewer role, because they contact nodes or return journal lines. A wall display does not use
-  // them.
+  // These routes require the viewer role, because they contact nodes or return journal lines. A status display that
+  // runs without a login does not need them.
   audit: { needs: 'viewer' },
   reboots: { needs: 'viewer' },
   nodeWatchdog: { needs: 'viewer' },

@@ -8,8 +8,8 @@ import type { UpdateRunResponse } from './updates.ts'
 import type { UpsUnit } from './ups.ts'
 
 /**
- * The private routes of the web page. The page and the server ship together, so these may change in any version. A
- * browser loads this file, so it imports schemas only as types.
+ * The internal API routes of the web page. The page and the server are released together, so these routes may change in
+ * any version. This file is also loaded by the browser, so it imports only the types of schemas.
  */
 export const PAGE_PATHS = {
   /**
@@ -30,7 +30,10 @@ export const PAGE_PATHS = {
   preview: '/api/v1/page/preview',
 } as const
 
-/** A stream sends an update at least this often, so a longer gap means a lost connection or a buffering proxy. */
+/**
+ * The server sends an update on each stream at least this often, so a longer gap means that the connection was lost or
+ * that a proxy is buffering it.
+ */
 export const HEARTBEAT_MS = 2_000
 
 /** Unix milliseconds on the watchdog's clock. Compare it with `OverviewUpdate.now`, never with the browser's clock. */
@@ -71,12 +74,14 @@ export type OverviewSections = {
     readonly lastRound?: ServerTimeMs
     /** True if probe rounds have stopped, so that the host data is old even though the connection works. */
     readonly stale: boolean
-    /** The names of the notification channels that a drill can use. */
+    /** The names of the notification channels through which a test alert can be sent. */
     readonly channels: readonly string[]
   }
   /** The power failure banner, which counts down to `next.due`. It is null if there is no power failure. */
   readonly powerFailure: (StatusMessage & { readonly since: ServerTimeMs; readonly next?: TimedSentence }) | null
-  /** The UPS status, or null if no UPS is configured. `plan` has one sentence for each stage. */
+  /**
+   * The UPS status, or null if no UPS is configured. `plan` describes each stage of the shutdown plan in one sentence.
+   */
   readonly ups: { readonly units: readonly UpsUnitRow[]; readonly plan: readonly string[] } | null
   /** The state of host updates, or null if they are not configured. `hosts` lists the hosts that can be updated. */
   readonly updates: {
@@ -126,7 +131,10 @@ export type HostRow = Pick<Host, 'address' | 'cluster' | 'verdict' | 'maxCycles'
   readonly id: string
   readonly tone: Tone
   readonly since?: ServerTimeMs
-  /** The probe results of up to `HISTORY_BAR_ROUNDS` rounds, oldest first, with one character per round. */
+  /**
+   * The probe results of the last `HISTORY_BAR_ROUNDS` probe rounds at most, oldest first, with one character per
+   * round.
+   */
   readonly answers: string
   readonly watts?: number
   /** The number of power cycles in the current outage. */
@@ -159,7 +167,7 @@ export type DeviceRow = StatusMessage & {
 }
 
 export type OutletRow = Pick<Outlet, 'outlet' | 'host' | 'state' | 'watts' | 'overLimit' | 'protected'> & {
-  /** The name by which a `switch` order addresses this outlet. */
+  /** The name that identifies this outlet in a request to switch its power. */
   readonly target: string
   readonly label?: string
   /** The notes about this outlet, or an empty string if there are none. */
@@ -196,14 +204,14 @@ export type GuestRow = {
 
 export type UpdateRunRow = {
   readonly state: UpdateRunResponse['state']
-  /** The start time of the run, or its end time once it has ended. */
+  /** The time at which the rolling update started or, if it is over, the time at which it ended. */
   readonly since: ServerTimeMs
   readonly progress: string
   readonly doneRatio: number
   readonly sentences: readonly string[]
   /**
-   * The hosts of the run, or an empty list once it has ended. For the host being updated, `since` is the start of its
-   * current step.
+   * The hosts in the rolling update, or an empty list once the update has ended. For the host being updated, `since` is
+   * the start of its current step.
    */
   readonly hosts: readonly {
     readonly name: string
@@ -229,7 +237,10 @@ export type AlertRow = Pick<Alert, 'id' | 'severity' | 'name' | 'summary'> & {
 const MAX_MATCHERS = 32
 const VALID_MATCHER = /^[\w.-]{1,200}="\P{Cc}{0,400}"$/u
 
-/** Returns a matcher for every label that can have one, so that the silence does not match other alerts. */
+/**
+ * Returns a matcher for every label of an alert that can be expressed as one, so that a silence with these matchers
+ * does not mute other alerts.
+ */
 export function matchersOf(labels: Alert['labels']): string[] {
   return Object.entries(labels)
     .map(([name, value]) => `${name}="${value.replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`)
@@ -302,7 +313,7 @@ export type PowerPlan = {
   readonly timeline: readonly { readonly afterMs: number; readonly sentence: string; readonly supposed: boolean }[]
   readonly hosts: readonly {
     readonly host: string
-    /** The stage that shuts the host down. It is missing if the host stays up. */
+    /** The stage of the power failure plan that shuts the host down. This field is missing if the host stays up. */
     readonly stage?: string
     readonly offAfterMs?: number
     readonly lostPowerAfterMs?: number

@@ -4,8 +4,9 @@ export type Route = {
   readonly method: 'GET' | 'POST'
   readonly path: string
   /**
-   * The listeners that serve the route. `both` is the read-only API. `socket` is the Unix socket, and also the HTTP
-   * port for the roles that access.ts lists. `port` is the HTTP port only.
+   * Where the route is served. `both` means the Unix socket and the HTTP port, and is used for the read-only API.
+   * `socket` means the Unix socket, and also the HTTP port for the roles that access.ts lists. `port` means only the
+   * HTTP port.
    */
   readonly on: 'both' | 'socket' | 'port'
   readonly says: string

@@ -7,8 +7,8 @@ const timestampSchema = z.looseObject({ wallMs: z.number(), bootId: z.string(), 
 const tableRowsSchema = z.record(z.string(), z.looseObject({})).default({})
 
 /**
- * The numeric UPS settings, in milliseconds or percent. They may be missing only if no host is powered by a UPS,
- * because they are unused then.
+ * The numeric UPS settings, in milliseconds or percent. They are required unless no host is powered by a UPS, in which
+ * case they are not used.
  */
 const UPS_NUMERIC_SETTINGS = [
   'debounceMs',

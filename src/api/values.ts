@@ -19,8 +19,8 @@ export const futureTimeSchema = z.object({
 export type FutureTime = z.infer<typeof futureTimeSchema>
 
 /**
- * The name of the caller for the event history, such as `cli:root`. The socket does not verify it. On the port it is
- * set from the login.
+ * The name of the caller for the event history, such as `cli:root`. The name is not verified on the Unix socket. On the
+ * HTTP port, the server derives it from the login.
  */
 export const callerNameSchema = z
   .string()

@@ -23,7 +23,7 @@ import { healthOf, STATUS_EVENT_COUNT, statusOf } from './views/status.ts'
 type AppOptions = {
   readonly daemon: Daemon
   readonly metrics: Metrics
-  /** Called with an internal error that became a 500; the caller logs it. */
+  /** Called with each internal error that caused an HTTP 500 response, so that the error can be logged. */
   readonly onFault?: (error: unknown) => void
 }
 
@@ -140,8 +140,8 @@ function restrictRoutesToLeader(app: Hono, pair: PairControl): void {
   for (const name of ['silence', 'endSilence', 'disarmNodeWatchdog', 'armNodeWatchdog'] as const) {
     const { path, noWith } = ROUTES[name]
     app.post(path, async (context, next) => {
-      // An instance that cannot find a leader sends its own notifications, so it also manages its own
-      // silences.
+      // A watchdog instance that cannot find a leader sends notifications itself, so it is also allowed to manage its
+      // own silences.
       if ((name === 'silence' || name === 'endSilence') && pair.status().role === 'detached') return next()
       const sentence = pair.refusal()
       if (sentence !== undefined) return context.json({ ok: false, code: 'not-leader', sentence }, noWith)

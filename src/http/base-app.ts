@@ -3,8 +3,8 @@ import { bodyLimit } from 'hono/body-limit'
 import { bodyTooLarge, errorResponse } from './answers.ts'
 
 /**
- * Returns an app without routes that has the common headers and error handling. `onFault` receives each error that
- * became a 500.
+ * Returns an app that has the common headers and error handling, but no routes. `onFault` is called with each error
+ * that caused an HTTP 500 response.
  */
 export function baseApp(onFault?: (error: unknown) => void): Hono {
   const app = new Hono()

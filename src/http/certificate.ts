@@ -37,7 +37,8 @@ function watchCertificate(server: HttpsServer, files: TlsFiles, first: KeyPair, 
   let reported: string | undefined
   let isReading = false
   const timer = setInterval(async () => {
-    // Reads from a hung mount would pile up and occupy the worker threads that probes need.
+    // Only one read runs at a time. If the file system hangs, further reads would pile up and occupy the worker threads
+    // that probes need.
     if (isReading) return
     isReading = true
     const read = await readKeyPair(files, inUse)

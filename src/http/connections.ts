@@ -18,7 +18,7 @@ const STALLED_REQUEST_MS = 10_000
 const WARNING_INTERVAL_MS = 60_000
 
 export type ConnectionRules = {
-  /** Called with a sentence for the log, at most once a minute. */
+  /** Called with a warning to log, at most once a minute. */
   readonly onNotice?: ((sentence: string) => void) | undefined
   /**
    * Classifies a request for eviction when all connections are busy. Reads are dropped before hook deliveries, and
@@ -29,8 +29,8 @@ export type ConnectionRules = {
 }
 
 /**
- * Limits open connections by closing the one that has been idle longest. With a plain limit, a few hundred idle
- * connections could lock out health checks and alerts.
+ * Limits the number of open connections by closing the one that has been idle longest. If new connections were simply
+ * refused at the limit, a few hundred idle ones could block health checks and incoming alerts.
  */
 export class Connections {
   readonly #rules: ConnectionRules

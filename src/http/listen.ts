@@ -25,7 +25,10 @@ type ServerListenResult = Result<{ server: Server }, CodedFailure<ListenFailureC
 const HEADERS_TIMEOUT_MS = 10_000
 const REQUEST_TIMEOUT_MS = 30_000
 const KEEP_ALIVE_MS = 10_000
-/** How often Node checks connections for timeouts. Its default of 30 s would let slow clients stay that much longer. */
+/**
+ * How often Node checks connections for timeouts. With the default of 30 s, a slow client could stay connected for up
+ * to 30 s after its timeout.
+ */
 const TIMEOUT_CHECK_INTERVAL_MS = 1_000
 const CLOSE_GRACE_MS = 1_000
 const IDLE_SWEEP_INTERVAL_MS = 20
@@ -79,7 +82,8 @@ export function closeServer(server: Server): Promise<void> {
       server.closeAllConnections()
       CONNECTIONS_BY_SERVER.get(server)?.closeAll()
     }, CLOSE_GRACE_MS)
-    // A keep-alive connection becomes idle when its response ends, which may be after the first sweep.
+    // Idle connections are closed repeatedly, because a keep-alive connection only becomes idle when its current
+    // response has ended.
     const sweep = setInterval(() => server.closeIdleConnections(), IDLE_SWEEP_INTERVAL_MS)
     server.close(() => {
       clearTimeout(cut)

@@ -1,6 +1,6 @@
 /**
- * Text is moved into buffers in chunks of this length. One growing string would be copied by each garbage collection,
- * so the scrape time would grow faster than the site.
+ * Text is copied into buffers in chunks of this length. A single growing string would be copied by each garbage
+ * collection, so the scrape time would grow faster than the number of samples.
  */
 const CHUNK_LENGTH = 16_384
 
@@ -51,8 +51,8 @@ export function labelText(labels: Readonly<Record<string, string>>): string {
   for (const name in labels) {
     text += `${text === '' ? '' : ','}${name}="${escapeLabel(labels[name] ?? '')}"`
   }
-  // `join` creates a flat string. A template would create a rope, which each of a guest's many samples would traverse
-  // again.
+  // `join` creates a flat string. A template literal would create a rope (a tree of string fragments), which would be
+  // traversed again for every sample that uses these labels.
   return text === '' ? '' : ['{', text, '}'].join('')
 }
 

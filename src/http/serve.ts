@@ -20,7 +20,7 @@ export type HttpOptions = {
   readonly port: number
   /** The local address to bind. The default is all addresses. */
   readonly host?: string
-  /** If this is set, the port serves HTTPS, and it stays closed until the files are usable. */
+  /** If this is set, the port serves HTTPS. The port is not opened until the certificate and key files are usable. */
   readonly tls?: TlsFiles
   readonly access: Access
   /**
@@ -28,7 +28,7 @@ export type HttpOptions = {
    * disabled.
    */
   readonly hooks?: () => WebhookAuth
-  /** Called with each internal error that became a 500. */
+  /** Called with each internal error that caused an HTTP 500 response. */
   readonly onFault?: (error: unknown) => void
   /** Called with a log message when a client is rejected or prevents others from being served. */
   readonly onNotice?: (sentence: string) => void

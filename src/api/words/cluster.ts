@@ -17,7 +17,10 @@ export function describeClusterState({ trusted, viewsAgree, nodes, quorum }: Clu
   return `${standing}${alone}${votes}`
 }
 
-/** Describes the votes and the margin, such as `3 of 3 votes, 2 needed; survives 1 more failure`. */
+/**
+ * Describes the quorum votes of a cluster and how many node failures it can survive, such as `3 of 3 votes, 2 needed;
+ * survives 1 more failure`.
+ */
 export function describeQuorum(quorum: Quorum, paint: Colorizer): string {
   const { votesPresent, votesExpected, votesNeeded, survivesFailures, qdevice, qdeviceVotes } = quorum
   const ofQdevice = qdevice === 'connected' ? ` (${qdeviceVotes} from the QDevice)` : ''

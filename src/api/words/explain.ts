@@ -5,8 +5,8 @@ import { formatWatts, outletName, outletRemarks } from './power.ts'
 export const PROBE_RESULTS = { life: 'ok', silence: 'no reply', 'probe-broken': 'probe broken' } as const
 
 /**
- * The guards that block a power cycle of any responding host. They are hidden for a healthy host, because they add no
- * information.
+ * The guards (safety checks) that always block a power cycle of a host that is responding. They are not shown for a
+ * healthy host, because they add no information.
  */
 const HEALTHY_HOST_GUARDS = new Set(['host-alive', 'peers-see-it', 'evidence-missing'])
 

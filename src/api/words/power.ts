@@ -72,7 +72,9 @@ const PAUSE_LABELS_BY_PURPOSE: Readonly<Record<string, string>> = {
   update: 'being updated',
 }
 
-/** The reason that the page and the command line send if the user gives none. */
+/**
+ * The default reason for an operator request. The web page and the command line send it if the user gives no reason.
+ */
 export const DEFAULT_REASON = 'by hand'
 
 function describePowerRequest({ goal, purpose, by, ends, reason }: PowerRequest): string {

@@ -36,7 +36,10 @@ export function monitoringProblems(status: Status): string[] {
   ]
 }
 
-/** Lists the warnings about a host, such as a lockout or a suspect outlet mapping. */
+/**
+ * Lists the warnings about a host, for example that it has reached its power cycle limit or may be connected to a
+ * different outlet than the configured one.
+ */
 export function hostRemarks(host: Host): string[] {
   const healthy = host.verdict === 'up'
   const doubts = host.mapping.doubts ?? []

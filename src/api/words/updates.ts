@@ -31,7 +31,7 @@ export function isDone({ step, result }: Pick<HostUpdateResponse, 'step' | 'resu
   return step === 'finished' && (result === 'updated' || result === 'up-to-date')
 }
 
-/** Describes the progress of a run: how many hosts are done, and the estimated time left. */
+/** Describes the progress of a rolling update: how many hosts are done, and the estimated time left. */
 export function progressOf({ hosts, leftMs }: UpdateRunResponse): string {
   const left = leftMs === undefined ? '' : `, about ${formatEstimate(leftMs)} left`
   return `${hosts.filter(isDone).length} of ${count(hosts.length, 'host')} done${left}`
@@ -41,7 +41,7 @@ export function isBeingUpdated({ step }: HostUpdateResponse, { ended }: UpdateRu
   return ended === undefined && step !== 'pending' && step !== 'finished'
 }
 
-/** Returns the current step of a host during the run, and its result afterwards. */
+/** Returns the current step of a host while a rolling update is running, and the host's result afterwards. */
 export function hostState(
   host: HostUpdateResponse,
   run: UpdateRunResponse,

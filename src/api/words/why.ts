@@ -13,7 +13,8 @@ export const LOG_SOURCE_LABELS: Readonly<Record<RebootVerdictReport['lines'][num
 }
 
 /**
- * Formats the confidence of a reboot verdict as a suffix, such as `, probable`. It is empty if the cause is unknown.
+ * Formats how certain the diagnosed cause of a reboot is, as a suffix such as `, probable`. The suffix is empty if the
+ * cause is unknown.
  */
 export function confidenceSuffix({ cause, confidence }: RebootVerdictReport): string {
   return cause === 'abrupt-undetermined' || cause === 'cannot-tell' ? '' : `, ${confidence}`
@@ -30,7 +31,7 @@ function confirmationHint(cause: RebootCause): string {
   return what === undefined ? '' : ` To confirm this, you would need ${what}.`
 }
 
-/** Lists other causes that leave the same evidence, and what would distinguish them. */
+/** Lists other possible causes of a reboot that would leave the same evidence, and explains how to tell them apart. */
 export function describeAlternativeCauses(verdict: RebootVerdictReport): string[] {
   return verdict.couldBe.map((cause) => `${cause}: ${REBOOT_CAUSES[cause]}${confirmationHint(cause)}`)
 }

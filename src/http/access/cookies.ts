@@ -8,8 +8,9 @@ const SAME_SITE = { session: 'Strict', attempt: 'Lax', problem: 'Strict' } as co
 type CookieKind = keyof typeof SAME_SITE
 
 /**
- * Reads the watchdog's cookies from a request and sets them on its response. HTTPS cookies have separate names, because
- * a browser would refuse to replace them over plain HTTP, which is the fallback when the proxy is down.
+ * Reads the watchdog's cookies from a request and sets them on the response. Cookies set over HTTPS have different
+ * names, because a browser does not let a plain HTTP response replace them, and users fall back to plain HTTP when the
+ * proxy is down.
  */
 export class Cookies {
   readonly #context: Context
@@ -22,7 +23,8 @@ export class Cookies {
   constructor(context: Context, access: Access, pageUrl = context.req.header('origin')) {
     const { url, port } = access.settings()
     this.#context = context
-    // Browsers share cookies between all ports of a host, and a second watchdog may run on another port.
+    // Cookie names include a hash of the port and URL, because browsers share cookies between all ports of a host and a
+    // second watchdog may run on another port.
     this.#instanceHash = hash('sha256', `${port} ${url}`).slice(0, 8)
     this.#isSecure = (pageUrl ?? context.req.header('x-forwarded-proto') ?? context.req.url).startsWith('https')
   }

@@ -37,7 +37,8 @@ export async function createAuthenticatedApp(parts: AuthenticatedAppOptions, rea
     if (visitor.mayRead) return reading.fetch(context.req.raw, context.env)
     const { path } = context.req
     if (path !== '/healthz' && path !== '/readyz') return loginRequiredResponse(context, visitor)
-    // A kubelet or a load balancer has no login, and would treat a 401 as a dead watchdog.
+    // Health checks are answered without a login, because a kubelet or a load balancer has none and would treat a 401
+    // response as a failure of the watchdog.
     const { live, ready } = daemon.health()
     return context.json({ live, ready }, live && (ready || path === '/healthz') ? 200 : 503)
   })

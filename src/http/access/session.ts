@@ -14,8 +14,8 @@ import { type AuthContext, checkCsrfToken, clientAddressOf, credentialsOf, ident
 type LoginProblem = OpenIdFailure['code'] | 'expired'
 
 /**
- * The messages for failed logins. Only the code passes through the browser, so that an attacker cannot put text on the
- * login screen.
+ * The messages for failed logins, keyed by error code. Only the code is passed through the browser, so that an attacker
+ * cannot put arbitrary text on the login screen.
  */
 const LOGIN_PROBLEM_MESSAGES: Readonly<Record<LoginProblem, string>> = {
   'not-configured': 'No identity provider is configured. Log in with a password.',
@@ -80,7 +80,7 @@ function sessionOf(context: Context, gate: AuthContext, session: string | undefi
 function addOpenIdRoutes(app: Hono, { access, logins }: AuthContext): void {
   const backToLogin = (context: Context, problem: LoginProblem) => {
     new Cookies(context, access).set('problem', problem, LOGIN_ATTEMPT_TIMEOUT_MS)
-    // The redirect is relative, because the address in http.url may be down along with the identity provider.
+    // The redirect is relative, because the address in http.url may be unreachable when the identity provider is down.
     return context.redirect(`${'../'.repeat(context.req.path.split('/').length - 2)}#/login`)
   }
   app.get(OPENID_START_PATH, async (context) => {
@@ -88,8 +88,9 @@ function addOpenIdRoutes(app: Hono, { access, logins }: AuthContext): void {
     const to = safeFragment(context.req.query('to'))
     const started = await logins.startOpenId(url + OPENID_CALLBACK_PATH)
     if (!started.ok) return backToLogin(context, started.code)
-    // The cookie must be set on the host that the browser returns to. Redirect only once, because a proxy may rewrite
-    // the Host header.
+    // The login cookie must be set for the host name to which the identity provider sends the browser back, so the
+    // browser is first redirected to that host. This happens only once, because a proxy that rewrites the Host header
+    // would cause a loop.
     if (context.req.header('host') !== new URL(url).host && context.req.query('moved') === undefined) {
       return context.redirect(`${url}${OPENID_START_PATH}?${new URLSearchParams({ to, moved: '1' })}`)
     }

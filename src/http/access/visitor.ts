@@ -14,7 +14,10 @@ export type Visitor = AuthenticationResult & {
   /** True if the client may also read restricted data, such as the audit. */
   readonly mayInspect: boolean
   readonly mayAct: boolean
-  /** Checks the login and the configuration again. Streaming responses call this while they run. */
+  /**
+   * Reports whether the client still has read access, given its current login and the current configuration. Streaming
+   * responses call this repeatedly.
+   */
   mayStillRead(): boolean
 }
 
@@ -57,7 +60,8 @@ export function identifyVisitor(context: Context, gate: AuthContext, shown = cre
  */
 function callerNameOf({ name, via }: Identity): string {
   const plain = name.replace(/[^\w.@-]/gu, '_').slice(0, 48)
-  // The hash keeps two names in a non-Latin script from becoming the same row of underscores.
+  // Unsupported characters are replaced with underscores, so a hash is appended to keep names in non-Latin scripts
+  // distinct.
   const suffix = plain === name ? '' : `-${hash('sha256', name).slice(0, 6)}`
   return `${via === 'password' ? 'web' : via}:${plain}${suffix}`
 }

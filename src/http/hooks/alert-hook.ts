@@ -45,8 +45,8 @@ export function alertHook(
       // A truncated request is not reported if its sender will retry it.
       if (!isWhole && comesAgain) return
       const { text } = parseBody(bytes, call.form)
-      // A request that was rejected before its body was read may recur often, so its notice is rate-limited like that
-      // of a retry.
+      // A request that was rejected before its body was read may be repeated often, so notifications about it are
+      // rate-limited in the same way as for senders that retry.
       const unread = { hook: source, why, text, comesAgain: comesAgain || bytes.length === 0 }
       await alerting.accept([unreadableRequestAlert(unread, call, nowMs)])
     },

@@ -144,8 +144,9 @@ function unknownFields(fields: Fields, known: ReadonlySet<string>): Fields | und
 }
 
 /**
- * Returns a notice that the receiver's `max_alerts` truncated the payload. It takes the time of the newest remaining
- * alert, so that a repeated payload yields the same notice, both here and at the other relay.
+ * Returns a notification that Alertmanager truncated the payload because of its `max_alerts` setting. The notification
+ * uses the time of the newest remaining alert, so that a repeated payload produces an identical notification on this
+ * alert relay and on its peer.
  */
 function truncationNotice(payload: Fields, count: number, taken: readonly AlertUpdate[], nowMs: number): AlertUpdate {
   const group = toStringMap(payload.groupLabels) ?? {}

@@ -84,8 +84,8 @@ export function knownSeverity(word: string): AlertSeverity | undefined {
 }
 
 /**
- * Returns the severity that a name stands for, or `warning`. An unknown name should neither drop the alert nor wake
- * anyone.
+ * Returns the severity that a name stands for. An unknown name yields `warning`, so that the alert is neither dropped
+ * nor treated as critical.
  */
 export function severityOf(word: unknown): AlertSeverity {
   return (typeof word === 'string' ? knownSeverity(word) : undefined) ?? 'warning'

@@ -81,7 +81,7 @@ export function errorReply(
   }
 }
 
-/** Returns a 503 with Retry-After, because a write that failed now may succeed in a few seconds. */
+/** Returns an HTTP 503 response with a Retry-After header, because a failed write may succeed a few seconds later. */
 export function unavailableReply(sentence: string): HookReply {
   return errorReply('unavailable', sentence, 'unavailable', { 'retry-after': '5' })
 }

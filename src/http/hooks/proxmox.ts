@@ -58,7 +58,8 @@ function noticeOf(
     alertname: alertNameOf(fields.type, word),
     severity: word,
     ...(fields.hostname === undefined ? {} : { host: fields.hostname }),
-    // The title is a label, because two mails sent in the same second may differ in nothing else.
+    // The title is included in the labels, because it may be the only difference between two notifications that are
+    // sent in the same second.
     title: truncateWithEllipsis(title, MAX_TITLE_LENGTH),
   }
   const unknown = Object.fromEntries(

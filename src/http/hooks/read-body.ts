@@ -16,7 +16,8 @@ export type Body = {
 }
 
 /**
- * An oversized body is still read up to this size, because a client that is still writing does not see the response.
+ * An oversized body is still read up to this size, because a client does not see the error response until it has
+ * finished sending.
  */
 export const MAX_READ_BYTES = 128 * 1024 * 1024
 /** The number of bytes of a truncated body that are kept for the notification. */

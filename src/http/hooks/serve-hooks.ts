@@ -25,7 +25,7 @@ export type HookServerOptions = {
    * Returns the current webhook credentials and limits. It is called for each request, so that a reload takes effect.
    */
   readonly gate: () => WebhookAuth
-  /** Called with an internal error that became a 500. */
+  /** Called with each internal error that caused an HTTP 500 response. */
   readonly onFault?: ((error: unknown) => void) | undefined
   /** Called with a log message that names a rejected client. */
   readonly onNotice?: ((sentence: string) => void) | undefined

@@ -24,8 +24,8 @@ const PEM_KEY_PATTERN = /-----BEGIN [^-]*KEY-----[^-]*(?:-----END[^-]*-----)?/g
 const URL_PASSWORD = /(:\/\/[^\s/:@]*:)[^\s/@]+@/g
 
 /**
- * A request, or part of one, that could not be parsed. `comesAgain` is true if the sender retries, so one notice per
- * hour is enough.
+ * A request, or part of one, that could not be parsed. `comesAgain` is true if the sender will retry the request, in
+ * which case the failure is reported only once per hour.
  */
 export type UnreadableRequest = {
   readonly hook: 'alertmanager' | 'proxmox' | 'generic'
@@ -62,7 +62,10 @@ export function unreadableRequestAlert(
   }
 }
 
-/** Rounds a time down to the hour. Notices with the same start time are deduplicated, so this reports one per hour. */
+/**
+ * Rounds a time down to the hour. Notifications with the same start time are deduplicated, so using the rounded time
+ * limits them to one per hour.
+ */
 function startOfHour(nowMs: number): number {
   return Math.floor(nowMs / HOUR_MS) * HOUR_MS || nowMs
 }

@@ -49,7 +49,10 @@ function collectInstances(
   }
 }
 
-/** Counts events from the time it is created. These counters are the only state that the metrics keep. */
+/**
+ * Counts the events that occur after this object is created. These counters are the only state that the metrics code
+ * keeps.
+ */
 export class EventCounters {
   readonly #eventsByCode = new Map<string, number>()
   readonly #cyclesByHost = new Map<string, number>()
@@ -73,7 +76,10 @@ export class EventCounters {
     }
   }
 
-  /** Every host and every code starts at 0, so that `increase()` sees the first event. */
+  /**
+   * The counter for every host and event code starts at 0, so that the PromQL function `increase()` detects the first
+   * event.
+   */
   collect(state: State, put: SampleRecorder): void {
     for (const [code, [severity]] of Object.entries(EVENT_CODES)) {
       put('proxmox_watchdog_events_total', { code, severity }, this.#eventsByCode.get(code) ?? 0)

@@ -18,8 +18,8 @@ const TABLES: Record<keyof OverviewTables, true> = {
 }
 
 /**
- * Holds the latest overview, with each part stamped with the version in which it last changed. This yields the changes
- * for a client at any older version without keeping a backlog.
+ * Holds the latest overview for the web page, and records the version in which each part last changed. The changes
+ * since any older version can then be computed without keeping a history.
  */
 export class OverviewTracker {
   readonly #epoch = randomUUID().slice(0, 8)

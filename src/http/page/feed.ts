@@ -81,7 +81,8 @@ export class OverviewFeed {
       await this.#refresh()
       this.#send()
     } catch (error) {
-      // End the streams, because heartbeats would suggest that the overview is still current.
+      // If the refresh fails, all streams are closed, because further heartbeats would make clients assume that their
+      // overview is still current.
       this.#options.onFault?.(error)
       return this.hangUp()
     }

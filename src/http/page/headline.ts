@@ -52,7 +52,8 @@ export function siteHeadlines(
       .filter(({ tone }) => tone === 'warning')
       .map(({ id, tone, sentence }) => ({ tone, sentence: `Power device ${id} is ${asClause(sentence)}.` })),
   ]
-  // Before the first round every host is unknown, which is not a problem.
+  // Until the first probe round has finished, the state of every host is unknown. That is expected, so it is not shown
+  // as a problem.
   if (all.some(({ tone }) => health.ready || tone === 'critical')) return all
   if (power !== null) return toned(power.tone, [power.sentence])
   return toned(health.ready && hosts.length > 0 ? 'ok' : 'unknown', [healthySentence(hosts, health.ready)])
@@ -75,8 +76,8 @@ function hostHeadlines(hosts: readonly Host[], what: string, status: Status, now
 }
 
 /**
- * The guards that do not clear on their own. They are shown in preference to temporary ones, because they need a person
- * to act.
+ * The guards (safety checks) that keep blocking a power cycle until an operator acts. They are shown in preference to
+ * guards that clear on their own.
  */
 const PERSISTENT_GUARDS = [
   'unmapped',

@@ -28,7 +28,10 @@ export const MAX_PAGE_ALERTS = 200
 const SITE_CACHE_MS = 5_000
 const STALE_AFTER_INTERVALS = 3
 
-/** Returns a function that builds the overview. The part that grows with the site is cached until its inputs change. */
+/**
+ * Returns a function that builds the overview for the web page. The part whose size depends on the number of hosts is
+ * cached until its inputs change.
+ */
 export function createOverviewBuilder(daemon: Daemon): () => Promise<Overview> {
   let last:
     | { readonly sources: readonly unknown[]; readonly at: At; readonly site: ReturnType<typeof buildSiteOverview> }

@@ -15,8 +15,8 @@ const MAX_HEAP_MIB = 256
 const CACHE_MS = 10_000
 
 /**
- * Returns a function that computes one forecast at a time. Concurrent callers share the result, and so do later ones
- * while it is still current.
+ * Returns a function that computes the power failure forecast, one computation at a time. Concurrent callers share the
+ * result, which is also reused for later callers while it is up to date.
  */
 export function createForecaster(
   daemon: Pick<Daemon, 'state' | 'now'>,

@@ -32,7 +32,10 @@ export type PreviewDetails = Pick<Preview, 'will' | 'refused' | 'typeToConfirm'>
 
 type SwitchOrderRequest = Extract<OperatorRequest, { order: 'switch' }>
 
-/** Previews an order by applying it to a throwaway copy of the state, so that the preview matches the real decision. */
+/**
+ * Previews an operator request by applying it to a temporary copy of the state, so that the preview matches what would
+ * really happen.
+ */
 export function previewOrder(daemon: Daemon, order: OperatorRequest): PreviewDetails {
   const sentence = daemon.pair?.refusal()
   if (sentence !== undefined) return { will: [], refused: { code: 'not-leader', sentence } }
@@ -65,8 +68,8 @@ export function previewOrder(daemon: Daemon, order: OperatorRequest): PreviewDet
 }
 
 /**
- * Describes an order in the future tense. The real response is in the past tense, which would be misleading before the
- * user confirms.
+ * Describes the effect of an operator request in the future tense. The actual response is not reused, because its past
+ * tense would be misleading before the user confirms.
  */
 function describeEffect(order: Exclude<OperatorRequest, SwitchOrderRequest>): string | undefined {
   const whom = (target: string) => (target === '*' ? 'all hosts' : target)
@@ -89,7 +92,10 @@ function describeEffect(order: Exclude<OperatorRequest, SwitchOrderRequest>): st
   }
 }
 
-/** Returns the reasons for the lockout, mapping warning or forced dry-run that the order would clear. */
+/**
+ * Returns the reason for each safeguard that the operator request would clear: a power cycle lockout, a warning about
+ * the outlet mapping, or a forced dry-run.
+ */
 function liftedSafeguards(order: OperatorRequest, state: State): string[] {
   if (order.order === 'resume' && order.target === '*')
     return mapDefined(state.meta.meta?.forcedDryRun, (why) => [why]) ?? []
@@ -98,8 +104,8 @@ function liftedSafeguards(order: OperatorRequest, state: State): string[] {
 }
 
 /**
- * Returns the failed hosts that would be power-cycled immediately, because the order removes the last guard that
- * protects them.
+ * Returns the failed hosts that would be power-cycled immediately, because the operator request removes the last safety
+ * check that blocks the power cycle.
  */
 function hostsLosingLastGuard(before: State, after: State, now: At): string[] {
   const isHeld = (state: State, host: HostPolicy) =>
@@ -111,8 +117,8 @@ function hostsLosingLastGuard(before: State, after: State, now: At): string[] {
 }
 
 /**
- * The guards that restrict only automatic actions. Showing them for a manual order would promise protection that does
- * not apply.
+ * The guards (safety checks) that restrict only automatic actions. They are not shown for a manual request, because
+ * that would suggest protection that does not apply.
  */
 const AUTOMATIC_ONLY_GUARDS: ReadonlySet<GuardCode> = new Set(['dry-run', 'startup-grace', 'protected-outlet'])
 
@@ -148,7 +154,7 @@ function previewSwitch(order: SwitchOrderRequest, look: ViewContext, refusal: st
   const guards: Hold<GuardCode>[] = fed
     .flatMap((host) => refusalsFor(state, host, 'recovery', now, undefined, cachedUnresponsiveHosts(state)))
     .filter(({ code, sentence }) => !AUTOMATIC_ONLY_GUARDS.has(code) && !refusal.includes(sentence))
-  // For a host that responds, the guard about too few failed rounds is redundant.
+  // If the host is responding, there is no need to also report that it has not failed enough probe rounds.
   const isAlive = guards.some(({ code }) => code === 'host-alive')
   const objections = guards.filter(({ code }) => !isAlive || code !== 'evidence-missing')
   const notes = [

@@ -161,8 +161,8 @@ function writeReplication(
 }
 
 /**
- * Writes the age of each section of data, and which sections could not be read. prometheus-pve-exporter does not have
- * these metrics.
+ * Writes the age of each kind of data polled from Proxmox, and which kinds could not be read. prometheus-pve-exporter
+ * does not have these metrics.
  */
 function writeScrapeMetrics({ views, now }: ScrapeData, text: MetricText): void {
   text.family('pve_scrape_section_age_seconds', 'gauge', 'Time since the section was last read from the node.')

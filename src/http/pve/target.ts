@@ -124,7 +124,7 @@ function nodeScrapeData(snapshot: ClusterSnapshot, view: NodeView | undefined): 
 
 function clusterWideData(snapshot: ClusterSnapshot, views: readonly NodeView[]): Partial<ScrapeData> {
   const quorate = views.filter(({ node }) => snapshot.model.agreement.views[node]?.standing === 'fresh')
-  // A node without quorum still reliably reports that fact, and the state of its own guests.
+  // Even a node without quorum reliably reports that it has no quorum, as well as the state of its own guests.
   const status = newestSection(snapshot, quorate, 'status') ?? newestSection(snapshot, views, 'status')
   const resources = newestSection(snapshot, quorate, 'resources') ?? nodeLocalResources(snapshot, views)
   const version = newestSection(snapshot, views, 'version')
@@ -157,8 +157,8 @@ function newestSection<F extends ViewSectionName>(snapshot: ClusterSnapshot, vie
 }
 
 /**
- * Returns the QDevice status that the given nodes report. If they report no QDevice, the cluster model is checked for
- * one that they should have.
+ * Returns the QDevice status that the given nodes report. If they report no QDevice although the cluster is known to
+ * have one, the cluster-wide status is taken into account too.
  */
 function qdeviceOf(snapshot: ClusterSnapshot, views: readonly NodeView[]): QDevice | undefined {
   const read = views.flatMap((view) => freshSection(snapshot, view, 'qdevice') ?? [])

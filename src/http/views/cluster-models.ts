@@ -7,8 +7,8 @@ import type { Daemon } from '../../ports/daemon.ts'
 export type WatchedClusterModel = { readonly watch: ClusterWatch; readonly model: ClusterModel }
 
 /**
- * A model is reused for this long, so that simultaneous page refreshes and scrapes share it. Ages are accurate to this
- * interval.
+ * A computed cluster model is cached for this long, so that simultaneous page refreshes and scrapes can share it.
+ * Reported ages may lag by up to this interval.
  */
 const CACHE_MS = 1_000
 

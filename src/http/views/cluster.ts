@@ -54,7 +54,10 @@ function clusterDetailsOf(model: ClusterModel): Omit<Cluster, 'troubles'> {
   }
 }
 
-/** Reports whether the nodes' views agree. Returns undefined if there are fewer than two views to compare. */
+/**
+ * Reports whether the nodes agree on the state of the cluster. Returns undefined if there are fewer than two nodes to
+ * compare.
+ */
 export function viewsAgree({ agreement }: ClusterModel): boolean | undefined {
   const compared = Object.values(agreement.views).filter(
     ({ standing }) => standing === 'fresh' || standing === 'no-quorum',
@@ -186,8 +189,8 @@ function guestOf(guest: GuestModel, { at }: ClusterModel): Guest {
 }
 
 /**
- * Reports whether a guest should be running. HA's requested state decides if HA manages the guest, and `onboot` decides
- * otherwise.
+ * Reports whether a guest should be running. This depends on the requested HA state if HA manages the guest, and on its
+ * `onboot` setting otherwise.
  */
 function shouldRun({ template, ha, onboot }: GuestModel): boolean | undefined {
   if (template) return false

@@ -11,7 +11,7 @@ import { operationsOf, outletsOf, requestOf } from './power.ts'
 
 const DAY_MS = 86_400_000
 
-/** The data that all views in one response share, so that each part is computed once. */
+/** The data that is shared while one API response is built, so that each value is computed only once. */
 export type ViewContext = {
   readonly state: State
   readonly now: At
@@ -110,7 +110,8 @@ function probeOf(host: string, probe: HostPolicy['channels'][number], look: View
   const stat = look.stats.get(statKey('host', host, probe.name))
   return {
     name: probe.name,
-    // Use what the last reply actually proved, because a probe may get a reply from the kernel only.
+    // The last reply takes precedence over the probe's definition, because a particular reply may only prove that the
+    // kernel is running.
     proves: evidence?.says === 'life' ? evidence.proves : probe.proves,
     says: evidence?.says,
     detail: evidence?.detail,

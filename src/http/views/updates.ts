@@ -62,8 +62,8 @@ function describeActivity(run: UpdateRun): string {
 }
 
 /**
- * Estimates the remaining time from the finished hosts. The canary host is excluded, because its time includes the
- * observation period after its update.
+ * Estimates the remaining time of a rolling update from the hosts that have finished. The canary host is excluded,
+ * because its duration includes the observation period after its update.
  */
 function estimateRemainingMs({ hosts }: UpdateRun, canary: string | undefined, now: At): number | undefined {
   const times = hosts.flatMap((host) =>

@@ -30,7 +30,8 @@ function Dialog({ action, who }: { action: Action; who: Session }) {
   useLayoutEffect(() => {
     const element = dialog.current
     element?.showModal()
-    // Closing the dialog, unlike removing it, returns the focus to the button that opened it.
+    // The dialog is closed explicitly, because only then does the browser return the focus to the button that opened
+    // it.
     return () => element?.close()
   }, [])
   // Focus the title instead of a field, because a phone's keyboard would cover the preview.
@@ -38,8 +39,8 @@ function Dialog({ action, who }: { action: Action; who: Session }) {
 
   const send = async ({ path, body }: Preview['call']) => {
     setOutcome('sent')
-    // Switch orders use the short timeout, because a browser may resend a pending request when its connection breaks. A
-    // late resend could start a second power cycle.
+    // Requests to switch power use the short timeout, because a browser may resend a pending request when its
+    // connection breaks. A request that is resent late could start a second power cycle.
     const timeoutMs = action.order === 'switch' ? undefined : SLOW_TIMEOUT_MS
     setOutcome(outcomeOf(await post<ActionResponse>(path, body, timeoutMs)))
   }

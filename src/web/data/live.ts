@@ -48,8 +48,8 @@ export function withCountdown({ sentence, due }: TimedSentence): string {
 }
 
 /**
- * Keeps `live` up to date while the page is visible. A hidden tab disconnects, because a browser allows only six
- * connections per server and each opened notification adds a tab.
+ * Keeps the overview up to date while the page is visible. A hidden tab disconnects, because a browser allows only six
+ * connections per server, and every notification link that the user follows opens another tab.
  */
 export function stayConnected(): void {
   let following: AbortController | undefined
@@ -76,7 +76,9 @@ export function stayConnected(): void {
   wake()
 }
 
-/** Polls the session until access is granted, because a wall display has no user to reload it. */
+/**
+ * Polls the session until read access is granted, because nobody is there to reload the page on an unattended display.
+ */
 async function awaitAccess(signal: AbortSignal): Promise<void> {
   for (await sleep(RETRY_STREAM_MS); !signal.aborted; await sleep(RETRY_STREAM_MS)) await refreshSession()
 }
@@ -86,8 +88,8 @@ async function followUpdates(signal: AbortSignal): Promise<void> {
   let streamAtMs = 0
   while (!signal.aborted) {
     const pause = sleep(POLL_MS)
-    // A request times out early in case the connection is dead. The retry uses the longer default timeout in case the
-    // link is only slow.
+    // The first attempt uses a short timeout, in case the connection is dead. A retry uses the longer default timeout,
+    // in case the network is merely slow.
     const timeoutMs = lastUpdate !== undefined && liveOverview.value.problem === undefined ? STALE_AFTER_MS : undefined
     const reply = await callApi<OverviewUpdate>(withLastVersion(PAGE_PATHS.overview), { signal, timeoutMs })
     if (isDenied(reply)) await refreshSession()

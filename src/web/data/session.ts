@@ -13,7 +13,7 @@ let sessionChangeCount = 0
 export async function refreshSession(): Promise<void> {
   const before = sessionChangeCount
   const reply = await callApi<Session>(SESSION_PATH)
-  // The server reports a login problem only once, so the previous one is kept.
+  // The server reports a login error only once, so the previous error is kept if the new response has none.
   if (reply.ok && before === sessionChangeCount) session.set({ problem: session.value?.problem, ...reply.value })
 }
 

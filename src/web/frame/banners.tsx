@@ -20,7 +20,7 @@ export function UndeliveredBanner({ remarks }: { remarks: readonly StatusMessage
     >
       <Icon name="bell" />
       <p>
-        {/* Only this label is announced, because the sentences contain ages and would be read out again every second. */}
+        {/* Screen readers announce only this label, because the messages contain elapsed times and would be read out again every second. */}
         <span class="unseen" role="alert">
           Notification trouble:{' '}
         </span>

@@ -36,8 +36,8 @@ export function Headline({
 }
 
 /**
- * Announces a new headline to screen readers. Changes to an age or a battery charge are ignored, because they happen
- * constantly.
+ * Announces a new headline to screen readers. Changes to an elapsed time or a battery charge are ignored, because they
+ * happen constantly.
  */
 export function Announcement({ tone, sentence }: Overview['headline']) {
   const gist = sentence.replace(/\b(?:[\d.]+ ?(?:%|min|[dhms](?![a-z])) ?)+/g, '')

@@ -20,7 +20,10 @@ import { ConnectionBanner, PowerFailureBanner, UndeliveredBanner } from './banne
 import { Announcement, Headline } from './headline.tsx'
 import { TopBar } from './top-bar.tsx'
 
-/** The root component. It renders on each update, and once a second for ages and countdowns. */
+/**
+ * The root component. It renders after each update from the server, and once a second to refresh elapsed times and
+ * countdowns.
+ */
 export function Page() {
   const { overview } = useObservable(liveOverview)
   const who = useObservable(session)

@@ -84,7 +84,10 @@ export function HostState({ host }: { host: HostRow }) {
   )
 }
 
-/** Probe rounds with worse results get taller marks, so that the history bar can be read without colour. */
+/**
+ * Probe rounds with worse results are drawn as taller marks, so that the probe history can be read without relying on
+ * colour.
+ */
 const ROUND_MARK_STYLES = [
   [ROUND_SYMBOLS.unknown, 'unknown', 6],
   [ROUND_SYMBOLS.all, 'ok', 6],

@@ -124,7 +124,7 @@ function Outage({ outage }: { outage: UpsOutage }) {
       <SentenceList
         of={[outageSentence(outage), ...outage.stages.map((stage) => `Stage ${describeStageProgress(stage)}`)]}
       />
-      {/* Hosts in the `running` step are hidden, because the plan reports that step until it starts to shut a host down, even if the host is already down. */}
+      {/* Hosts in the `running` step are hidden, because that step only means that the plan has not started to shut the host down. The host may in fact be down already. */}
       <DefinitionList
         rows={outage.hosts
           .filter(({ step, error }) => step !== 'running' || error)
