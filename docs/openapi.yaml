@@ -268,7 +268,7 @@ paths:
       tags: [ health ]
       operationId: health
       description: |-
-        The health of the watchdog itself; always 200. See also /healthz and /readyz.
+        Returns the health of the watchdog itself. The HTTP status is always 200. See also /healthz and /readyz.
 
         These fields also appear under their former names: `proved.healthy` as `well`.
       responses:
@@ -285,7 +285,7 @@ paths:
       description: |-
         Streams new events as server-sent events, with the event’s ID in `id` and its JSON in `data`. With `after`, stored events are sent first, so that none is missed after a reconnect.
 
-        Socket only.
+        Available only on the Unix socket.
 
         These fields also appear under their former names: `operation` as `intent`.
       parameters:
@@ -328,7 +328,7 @@ paths:
       description: |-
         Submits an order to switch power, pause, resume, start or end maintenance, clear a lockout, accept a replaced device, or postpone a power failure stage.
 
-        On the port: operators only.
+        On the HTTP port, the caller must have the operator role.
 
         These fields also appear under their former names: `operation` as `intent`.
       security:
@@ -444,7 +444,7 @@ paths:
       description: |-
         Reloads the configuration. If the new one is invalid, the old one stays in effect.
 
-        On the port: operators only.
+        On the HTTP port, the caller must have the operator role.
       security:
         - token: [ operator ]
       responses:
@@ -474,9 +474,9 @@ paths:
       tags: [ backup ]
       operationId: backup
       description: |-
-        Writes a consistent copy of the state to a new file, as the user of the watchdog.
+        Writes a consistent copy of the state to a new file, using the permissions of the user that runs the watchdog.
 
-        Socket only.
+        Available only on the Unix socket.
       requestBody:
         required: true
         content:
@@ -505,7 +505,7 @@ paths:
       description: |-
         Exports the current state as input for the `plan` command.
 
-        Socket only.
+        Available only on the Unix socket.
       responses:
         "200":
           description: Success.
@@ -570,7 +570,7 @@ paths:
       tags: [ alerts ]
       operationId: alert
       description: |-
-        One alert: its timeline, and the delivery of its notifications.
+        Returns one alert with its timeline and the delivery status of its notifications.
 
         These fields also appear under their former names: `alert.notified` as `told`, `inhibits` as `folded`.
       parameters:
@@ -615,7 +615,7 @@ paths:
     get:
       tags: [ alerting ]
       operationId: alerting
-      description: "The health of alerting: channels, queues, the last drill, heartbeats, hooks."
+      description: Returns the health of alerting, including channels, queues, the last notification drill, heartbeats and webhooks.
       responses:
         "200":
           description: Success.
@@ -675,9 +675,9 @@ paths:
       tags: [ silences ]
       operationId: silence
       description: |-
-        Mutes matching alerts for a while; they are still recorded.
+        Mutes matching alerts for a limited time. Muted alerts are still recorded.
 
-        On the port: operators only.
+        On the HTTP port, the caller must have the operator role.
       security:
         - token: [ operator ]
       requestBody:
@@ -778,7 +778,7 @@ paths:
       description: |-
         Acknowledges an alert, which stops reminders and escalation.
 
-        On the port: operators only.
+        On the HTTP port, the caller must have the operator role.
       security:
         - token: [ operator ]
       parameters:
@@ -828,7 +828,7 @@ paths:
       description: |-
         Ends a silence now; alerts that are still firing are sent.
 
-        On the port: operators only.
+        On the HTTP port, the caller must have the operator role.
       security:
         - token: [ operator ]
       parameters:
@@ -877,7 +877,7 @@ paths:
       description: |-
         Queues undeliverable messages (dead letters) for delivery again.
 
-        On the port: operators only.
+        On the HTTP port, the caller must have the operator role.
       security:
         - token: [ operator ]
       requestBody:
@@ -928,7 +928,7 @@ paths:
       description: |-
         Sends a test message through one channel or all, and waits for the results.
 
-        On the port: operators only.
+        On the HTTP port, the caller must have the operator role.
       security:
         - token: [ operator ]
       requestBody:
@@ -961,7 +961,7 @@ paths:
       description: |-
         Sends a test alert along one delivery path or all, and checks that it arrives.
 
-        On the port: operators only.
+        On the HTTP port, the caller must have the operator role.
       security:
         - token: [ operator ]
       requestBody:
@@ -1105,9 +1105,9 @@ paths:
       tags: [ nodes ]
       operationId: reboots
       description: |-
-        Why a Proxmox node rebooted. `:node` is its name, `CLUSTER/NODE` (with %2F), or its configured host name. If the newest reboot has not been analysed yet, that happens now and may take a few seconds.
+        Why a Proxmox node rebooted. `:node` is its name, `CLUSTER/NODE` (with %2F), or its configured host name. If the newest reboot has not been analysed yet, this request analyses it, which may take a few seconds.
 
-        On the port: with a login, or from this machine.
+        On the HTTP port, the caller must be logged in or connect from this machine.
       parameters:
         - name: node
           in: path
@@ -1142,7 +1142,7 @@ paths:
       description: |-
         Audits the node watchdogs, the cluster’s fault tolerance and the dependencies of alerting. Takes a few seconds.
 
-        On the port: with a login, or from this machine.
+        On the HTTP port, the caller must be logged in or connect from this machine.
       responses:
         "200":
           description: Success.
@@ -1164,7 +1164,7 @@ paths:
       description: |-
         Inspects the watchdog of one Proxmox node. Takes a few seconds.
 
-        On the port: with a login, or from this machine.
+        On the HTTP port, the caller must be logged in or connect from this machine.
 
         These fields also appear under their former names: `request` as `wish`.
       parameters:
@@ -1297,7 +1297,7 @@ paths:
       description: |-
         The progress of arming or disarming a node’s watchdog. The node is not contacted.
 
-        On the port: with a login, or from this machine.
+        On the HTTP port, the caller must be logged in or connect from this machine.
 
         These fields also appear under their former names: `request` as `wish`.
       parameters:
@@ -1351,9 +1351,9 @@ paths:
       tags: [ nodes ]
       operationId: disarmNodeWatchdog
       description: |-
-        Disarms HA in the node’s cluster temporarily, or the node’s watchdog permanently. Responds once that has started or was refused.
+        Disarms HA in the node’s cluster temporarily, or the node’s watchdog permanently. Responds once the operation has started or was refused.
 
-        On the port: operators only.
+        On the HTTP port, the caller must have the operator role.
       security:
         - token: [ operator ]
       parameters:
@@ -1409,9 +1409,9 @@ paths:
       tags: [ nodes ]
       operationId: armNodeWatchdog
       description: |-
-        Re-arms the watchdog of a node. Responds once that has started.
+        Re-arms the watchdog of a node. Responds once the operation has started.
 
-        On the port: operators only.
+        On the HTTP port, the caller must have the operator role.
       security:
         - token: [ operator ]
       parameters:
@@ -1461,7 +1461,7 @@ paths:
       description: |-
         Inspects the watchdog of one VM. Takes a few seconds.
 
-        On the port: with a login, or from this machine.
+        On the HTTP port, the caller must be logged in or connect from this machine.
       parameters:
         - name: guest
           in: query
@@ -1550,9 +1550,9 @@ paths:
       tags: [ guest-watchdog ]
       operationId: enableGuestWatchdog
       description: |-
-        Gives a VM an i6300esb watchdog. It does not restart the VM.
+        Adds an i6300esb watchdog device to a VM. The VM is not restarted.
 
-        On the port: operators only.
+        On the HTTP port, the caller must have the operator role.
       security:
         - token: [ operator ]
       requestBody:
@@ -1649,9 +1649,9 @@ paths:
       tags: [ guest-watchdog ]
       operationId: disableGuestWatchdog
       description: |-
-        Removes the watchdog of a VM. It does not restart the VM.
+        Removes the watchdog of a VM. The VM is not restarted.
 
-        On the port: operators only.
+        On the HTTP port, the caller must have the operator role.
       security:
         - token: [ operator ]
       requestBody:
@@ -1745,7 +1745,7 @@ paths:
       description: |-
         Crashes the kernel of a VM to test its watchdog. Responds once the test has started.
 
-        On the port: operators only.
+        On the HTTP port, the caller must have the operator role.
       security:
         - token: [ operator ]
       requestBody:
@@ -1782,7 +1782,7 @@ paths:
       description: |-
         The progress or result of the last test of a VM’s watchdog.
 
-        On the port: with a login, or from this machine.
+        On the HTTP port, the caller must be logged in or connect from this machine.
       parameters:
         - name: guest
           in: query
@@ -1988,7 +1988,7 @@ paths:
       description: |-
         Shows what a rolling update would do, and what would block it. Runs `apt-get update` on the hosts, which may take minutes.
 
-        On the port: operators only.
+        On the HTTP port, the caller must have the operator role.
       security:
         - token: [ operator ]
       requestBody:
@@ -2104,7 +2104,7 @@ paths:
       description: |-
         Starts a rolling update.
 
-        On the port: operators only.
+        On the HTTP port, the caller must have the operator role.
       security:
         - token: [ operator ]
       requestBody:
@@ -2156,7 +2156,7 @@ paths:
       description: |-
         Pauses the update. A migration, upgrade or reboot that has begun will finish.
 
-        On the port: operators only.
+        On the HTTP port, the caller must have the operator role.
       security:
         - token: [ operator ]
       requestBody:
@@ -2200,7 +2200,7 @@ paths:
       description: |-
         Continues an update that is paused or has stopped.
 
-        On the port: operators only.
+        On the HTTP port, the caller must have the operator role.
       security:
         - token: [ operator ]
       requestBody:
@@ -2245,7 +2245,7 @@ paths:
       description: |-
         Puts the current host back into service and ends the update.
 
-        On the port: operators only.
+        On the HTTP port, the caller must have the operator role.
       security:
         - token: [ operator ]
       requestBody:
@@ -2290,7 +2290,7 @@ paths:
       description: |-
         The guests as Ansible hosts, in the order in which they are patched.
 
-        Socket only.
+        Available only on the Unix socket.
       responses:
         "200":
           description: Success.
@@ -2370,7 +2370,7 @@ paths:
       description: |-
         Records the progress of an Ansible run. When the run ends, its summary is sent once.
 
-        Socket only.
+        Available only on the Unix socket.
       requestBody:
         required: true
         content:
@@ -2435,7 +2435,7 @@ paths:
       description: |-
         Takes a snapshot of a guest or finds a verified backup (`protect`), rolls the guest back, or removes those snapshots (`release`). Responds when the Proxmox task has ended.
 
-        Socket only.
+        Available only on the Unix socket.
       requestBody:
         required: true
         content:
@@ -2677,7 +2677,7 @@ paths:
       description: |-
         Polls every UPS now, for example after upsmon saw a change. Decisions depend only on the readings, not on this request.
 
-        On the port: operators only.
+        On the HTTP port, the caller must have the operator role.
       security:
         - token: [ operator ]
       responses:
@@ -2698,7 +2698,7 @@ paths:
       description: |-
         Checks access to every UPS, API, shell and power device that the power failure plan needs, without changing anything.
 
-        On the port: operators only.
+        On the HTTP port, the caller must have the operator role.
       security:
         - token: [ operator ]
       responses:
@@ -2729,7 +2729,7 @@ paths:
       description: |-
         The instant commands of a UPS.
 
-        On the port: with a login, or from this machine.
+        On the HTTP port, the caller must be logged in or connect from this machine.
       parameters:
         - name: ups
           in: query
@@ -2772,7 +2772,7 @@ paths:
       description: |-
         Runs a command on a UPS, such as a test of its battery, and waits until its driver has accepted it.
 
-        On the port: operators only.
+        On the HTTP port, the caller must have the operator role.
       security:
         - token: [ operator ]
       requestBody:
@@ -2817,7 +2817,7 @@ paths:
       description: |-
         Sets a variable of a UPS, and waits until its driver has accepted it.
 
-        On the port: operators only.
+        On the HTTP port, the caller must have the operator role.
       security:
         - token: [ operator ]
       requestBody:
@@ -2863,7 +2863,7 @@ paths:
       description: |-
         Sets the forced shutdown (FSD) flag of a UPS in upsd. Every system that monitors the UPS shuts down now, even on mains.
 
-        On the port: operators only.
+        On the HTTP port, the caller must have the operator role.
       security:
         - token: [ operator ]
       requestBody:
@@ -2907,7 +2907,7 @@ paths:
       description: |-
         The caller’s identity and permissions, and the available login methods. It needs no login.
 
-        Port only.
+        Available only on the HTTP port.
       responses:
         "200":
           description: Success.
@@ -2922,7 +2922,7 @@ paths:
       description: |-
         Logs in with a password and sets the session cookie. The body must be sent as `application/json`.
 
-        Port only.
+        Available only on the HTTP port.
       requestBody:
         required: true
         content:
@@ -2948,7 +2948,7 @@ paths:
       description: |-
         Ends the session.
 
-        Port only.
+        Available only on the HTTP port.
       responses:
         "200":
           description: Success.
@@ -2963,7 +2963,7 @@ paths:
       description: |-
         Receives Alertmanager webhooks (version 4). Each alert is validated separately, and unknown fields are kept.
 
-        Port only, and only if the configuration enables it. It never redirects, and 200 means that the payload has been written to disk. See docs/hooks.md.
+        Available only on the HTTP port, and only if the configuration enables it. The endpoint never redirects, and status 200 means that the payload has been written to disk. See docs/hooks.md.
       security:
         - hookToken: []
         - hookLogin: []
@@ -2990,7 +2990,7 @@ paths:
       description: |-
         Receives Proxmox notifications that use the template in docs/hooks.md.
 
-        Port only, and only if the configuration enables it. It never redirects, and 200 means that the payload has been written to disk. See docs/hooks.md.
+        Available only on the HTTP port, and only if the configuration enables it. The endpoint never redirects, and status 200 means that the payload has been written to disk. See docs/hooks.md.
       security:
         - hookToken: []
         - hookLogin: []
@@ -3017,7 +3017,7 @@ paths:
       description: |-
         Receives one alert from a script or program, in the watchdog’s own format. The response lists invalid fields, but the alert is still accepted if it has a name.
 
-        Port only, and only if the configuration enables it. It never redirects, and 200 means that the payload has been written to disk. See docs/hooks.md.
+        Available only on the HTTP port, and only if the configuration enables it. The endpoint never redirects, and status 200 means that the payload has been written to disk. See docs/hooks.md.
       security:
         - hookToken: []
         - hookLogin: []
@@ -3067,7 +3067,7 @@ paths:
       description: |-
         Receives a heartbeat from the sender with this name. The body is optional, and an invalid body still counts as a heartbeat.
 
-        Port only, and only if the configuration enables it. It never redirects, and 200 means that the payload has been written to disk. See docs/hooks.md.
+        Available only on the HTTP port, and only if the configuration enables it. The endpoint never redirects, and status 200 means that the payload has been written to disk. See docs/hooks.md.
       security:
         - hookToken: []
         - hookLogin: []
@@ -3115,7 +3115,7 @@ paths:
       description: |-
         Receives a heartbeat from the sender with this name. The body is optional, and an invalid body still counts as a heartbeat.
 
-        Port only, and only if the configuration enables it. It never redirects, and 200 means that the payload has been written to disk. See docs/hooks.md.
+        Available only on the HTTP port, and only if the configuration enables it. The endpoint never redirects, and status 200 means that the payload has been written to disk. See docs/hooks.md.
       security:
         - hookToken: []
         - hookLogin: []
@@ -3143,9 +3143,9 @@ paths:
       tags: [ relay ]
       operationId: relayHook
       description: |-
-        Returns the delivery state of events to the other relay. It requires the token that both relays share.
+        Tells the peer alert relay which notifications this relay has delivered. The request requires the token that both relays share.
 
-        Port only, and only if the configuration enables it. It never redirects, and 200 means that the payload has been written to disk. See docs/hooks.md.
+        Available only on the HTTP port, and only if the configuration enables it. The endpoint never redirects, and status 200 means that the payload has been written to disk. See docs/hooks.md.
       security:
         - hookToken: []
         - hookLogin: []
@@ -3229,7 +3229,7 @@ paths:
         These fields also appear under their former names: `proved.healthy` as `well`.
       responses:
         "200":
-          description: The loop is running and the state can be written.
+          description: The probe loop is running and the state database is writable.
           content:
             application/json:
               schema:
@@ -3241,7 +3241,7 @@ paths:
                       ready: { type: boolean }
                     required: [ live, ready ]
         "503":
-          description: The body has the reasons.
+          description: The check failed. The response body lists the reasons.
           content:
             application/json:
               schema:
@@ -3263,7 +3263,7 @@ paths:
         These fields also appear under their former names: `proved.healthy` as `well`.
       responses:
         "200":
-          description: The loop is running, the state can be written, and the first round has finished.
+          description: The probe loop is running, the state database is writable, and the first probe round has finished.
           content:
             application/json:
               schema:
@@ -3275,7 +3275,7 @@ paths:
                       ready: { type: boolean }
                     required: [ live, ready ]
         "503":
-          description: The body has the reasons.
+          description: The check failed. The response body lists the reasons.
           content:
             application/json:
               schema:
@@ -3291,7 +3291,7 @@ paths:
     get:
       tags: [ session ]
       operationId: startOpenId
-      description: Starts a login with OpenID Connect in a browser. Port only.
+      description: Starts a login with OpenID Connect in a browser. Available only on the HTTP port.
       parameters:
         - name: to
           in: query
@@ -3305,7 +3305,7 @@ paths:
     get:
       tags: [ session ]
       operationId: finishOpenId
-      description: The identity provider sends the browser back to this address. Port only.
+      description: The identity provider sends the browser back to this address. Available only on the HTTP port.
       responses:
         "302": { description: The browser is redirected. }
         default: { $ref: "#/components/responses/Error" }

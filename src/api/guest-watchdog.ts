@@ -55,7 +55,7 @@ export const GUEST_WATCHDOG_ROUTES = {
     method: 'POST',
     path: '/api/v1/guest-watchdog/enable',
     on: 'socket',
-    says: 'Gives a VM an i6300esb watchdog. It does not restart the VM.',
+    says: 'Adds an i6300esb watchdog device to a VM. The VM is not restarted.',
     body: guestWatchdogRequest.extend({
       action: watchdogActionSchema.optional().describe('the default is the VM’s current action, or `reset`'),
       inside: z.boolean().default(false).describe('also configure systemd in the guest to feed the watchdog'),
@@ -66,7 +66,7 @@ export const GUEST_WATCHDOG_ROUTES = {
     method: 'POST',
     path: '/api/v1/guest-watchdog/disable',
     on: 'socket',
-    says: 'Removes the watchdog of a VM. It does not restart the VM.',
+    says: 'Removes the watchdog of a VM. The VM is not restarted.',
     body: guestWatchdogRequest,
     answer: guestWatchdogStatusSchema,
   },

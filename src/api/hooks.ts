@@ -103,7 +103,7 @@ export const HOOKS = {
   relay: {
     method: 'POST',
     path: '/relay/states',
-    says: 'Returns the delivery state of events to the other relay. It requires the token that both relays share.',
+    says: 'Tells the peer alert relay which notifications this relay has delivered. The request requires the token that both relays share.',
     body: relayRequest,
     answer: relayResponse,
   },

@@ -70,7 +70,7 @@ The socket accepts every call from anyone who may open it. Anyone who reaches th
 Responses may gain fields. An optional field is missing if it has no value.`
 
 const HOOK_ACCESS_NOTE =
-  'Port only, and only if the configuration enables it. It never redirects, and 200 means that the payload has been written to disk. See docs/hooks.md.'
+  'Available only on the HTTP port, and only if the configuration enables it. The endpoint never redirects, and status 200 means that the payload has been written to disk. See docs/hooks.md.'
 
 const SECURITY_SCHEMES = {
   token: { type: 'http', scheme: 'bearer', description: 'An API token from `proxmox-watchdog tokens add`.' },
@@ -151,7 +151,10 @@ function healthCheck(operationId: string, healthy: string): OpenApiOperation {
   return {
     operationId,
     description: `A health check for load balancers and Kubernetes. ${access}\n\n${describeFormerNames('health')}`,
-    responses: { 200: { description: healthy, content }, 503: { description: 'The body has the reasons.', content } },
+    responses: {
+      200: { description: healthy, content },
+      503: { description: 'The check failed. The response body lists the reasons.', content },
+    },
   }
 }
 
@@ -175,27 +178,30 @@ const OTHER_ROUTES: Readonly<Record<string, OpenApiOperation>> = {
       '4XX': { description: 'The target is missing or unknown, or a login is required.' },
     },
   },
-  '/healthz': healthCheck('healthz', 'The loop is running and the state can be written.'),
-  '/readyz': healthCheck('readyz', 'The loop is running, the state can be written, and the first round has finished.'),
+  '/healthz': healthCheck('healthz', 'The probe loop is running and the state database is writable.'),
+  '/readyz': healthCheck(
+    'readyz',
+    'The probe loop is running, the state database is writable, and the first probe round has finished.',
+  ),
   [OPENID_START_PATH]: {
     operationId: 'startOpenId',
-    description: 'Starts a login with OpenID Connect in a browser. Port only.',
+    description: 'Starts a login with OpenID Connect in a browser. Available only on the HTTP port.',
     query: z.object({ to: z.string().optional().describe('the part of the page to return to, such as `#/alerts/7`') }),
     responses: REDIRECT_RESPONSES,
   },
   [OPENID_CALLBACK_PATH]: {
     operationId: 'finishOpenId',
-    description: 'The identity provider sends the browser back to this address. Port only.',
+    description: 'The identity provider sends the browser back to this address. Available only on the HTTP port.',
     responses: REDIRECT_RESPONSES,
   },
 }
 
 const ACCESS_NOTES = {
   both: '',
-  port: 'Port only.',
-  socket: 'Socket only.',
-  viewer: 'On the port: with a login, or from this machine.',
-  operator: 'On the port: operators only.',
+  port: 'Available only on the HTTP port.',
+  socket: 'Available only on the Unix socket.',
+  viewer: 'On the HTTP port, the caller must be logged in or connect from this machine.',
+  operator: 'On the HTTP port, the caller must have the operator role.',
 }
 
 function routeOperation(name: string, route: Route, schema: Schema): OpenApiOperation {

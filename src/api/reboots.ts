@@ -61,7 +61,7 @@ export const REBOOT_ROUTES = {
     on: 'socket',
     says:
       'Why a Proxmox node rebooted. `:node` is its name, `CLUSTER/NODE` (with %2F), or its configured host name. ' +
-      'If the newest reboot has not been analysed yet, that happens now and may take a few seconds.',
+      'If the newest reboot has not been analysed yet, this request analyses it, which may take a few seconds.',
     query: rebootsQuery,
     answer: reboots,
   },

@@ -57,7 +57,7 @@ export const ROUTES = {
     method: 'GET',
     path: '/api/v1/health',
     on: 'both',
-    says: 'The health of the watchdog itself; always 200. See also /healthz and /readyz.',
+    says: 'Returns the health of the watchdog itself. The HTTP status is always 200. See also /healthz and /readyz.',
     answer: health,
   },
   stream: {
@@ -92,7 +92,7 @@ export const ROUTES = {
     method: 'POST',
     path: '/api/v1/backup',
     on: 'socket',
-    says: 'Writes a consistent copy of the state to a new file, as the user of the watchdog.',
+    says: 'Writes a consistent copy of the state to a new file, using the permissions of the user that runs the watchdog.',
     body: backupRequest,
     answer: backupResponse,
   },

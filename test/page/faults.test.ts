@@ -111,7 +111,7 @@ test.each([-3, 3])('a phone whose clock is off by %i days shows ages by the cloc
   await page.reload()
   const title = `Off by ${days}`
   await site().fire({ title, startsAt: new Date(Date.now() - 2 * DAY_MS).toISOString() })
-  await shows(row(card(page, 'Firing alerts'), title), /for 2d/)
+  await shows(row(card(page, 'Firing alerts'), title), /for 2 d/)
   await shows(headline(page), /^(?!Last known)./)
   await site().fire({ title, status: 'resolved' })
 })

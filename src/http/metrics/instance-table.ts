@@ -4,22 +4,22 @@ const instanceHostLabels = ['vantage', 'host'] as const
 export const INSTANCE_METRICS = {
   proxmox_watchdog_pair_leader: {
     type: 'gauge',
-    help: 'Whether this instance is the leader.',
+    help: 'Whether this watchdog instance is the leader.',
     labels: [],
   },
   proxmox_watchdog_pair_leader_since_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the leader took over.',
+    help: 'Unix time at which the current leader became the leader.',
     labels: ['leader'],
   },
   proxmox_watchdog_pair_etcd_up: {
     type: 'gauge',
-    help: 'Whether this instance can read and write etcd.',
+    help: 'Whether this watchdog instance can read from and write to etcd.',
     labels: [],
   },
   proxmox_watchdog_pair_instance_up: {
     type: 'gauge',
-    help: 'Whether an instance holds its lease in etcd.',
+    help: 'Whether the given watchdog instance holds its lease in etcd.',
     labels: ['vantage'],
   },
   proxmox_watchdog_pair_uncopied_rows: {
@@ -34,17 +34,17 @@ export const INSTANCE_METRICS = {
   },
   proxmox_watchdog_vantage_host_up: {
     type: 'gauge',
-    help: 'Whether a host is up as seen from an instance.',
+    help: 'Whether the host is up according to the probes of the given watchdog instance.',
     labels: instanceHostLabels,
   },
   proxmox_watchdog_vantage_latency_seconds: {
     type: 'gauge',
-    help: 'Response time of the host’s fastest reply in the instance’s last round.',
+    help: 'Response time of the host’s fastest reply in the last probe round of the given watchdog instance.',
     labels: instanceHostLabels,
   },
   proxmox_watchdog_vantage_loss_ratio: {
     type: 'gauge',
-    help: 'The share of the last 20 rounds in which a host did not reply to an instance.',
+    help: 'Fraction of the last 20 probe rounds in which the given watchdog instance received no reply from the host.',
     labels: instanceHostLabels,
   },
 } as const

@@ -49,17 +49,17 @@ const CLUSTER_METRICS = {
   },
   proxmox_watchdog_cluster_qdevice_up: {
     type: 'gauge',
-    help: 'Whether the QDevice is connected on every node that reports it; missing if there is no QDevice.',
+    help: 'Whether the QDevice is connected on every node that reports it; absent if there is no QDevice.',
     labels: CLUSTER_LABELS,
   },
   proxmox_watchdog_cluster_views_agree: {
     type: 'gauge',
-    help: 'Whether the recently polled nodes agree on membership and quorum; missing if fewer than two responded.',
+    help: 'Whether the recently polled nodes agree on membership and quorum; absent if fewer than two responded.',
     labels: CLUSTER_LABELS,
   },
   proxmox_watchdog_cluster_view_age_seconds: {
     type: 'gauge',
-    help: 'Time since the cluster status was last read from the node; missing if it was never read.',
+    help: 'Time since the cluster status was last read from the node; absent if it was never read.',
     labels: NODE_LABELS,
   },
   proxmox_watchdog_cluster_node_online: {
@@ -69,12 +69,12 @@ const CLUSTER_METRICS = {
   },
   proxmox_watchdog_cluster_losing_costs_quorum: {
     type: 'gauge',
-    help: 'Whether losing this node would cost quorum; missing for an offline node.',
+    help: 'Whether the cluster would lose quorum if this node failed; absent if the node is offline.',
     labels: NODE_LABELS,
   },
   proxmox_watchdog_cluster_ha_armed: {
     type: 'gauge',
-    help: 'Whether HA is armed; missing before Proxmox VE 9.2, which first reports it.',
+    help: 'Whether HA is armed; absent on Proxmox VE versions before 9.2, which do not report it.',
     labels: CLUSTER_LABELS,
   },
   proxmox_watchdog_cluster_ha_service_state: {
@@ -84,17 +84,17 @@ const CLUSTER_METRICS = {
   },
   proxmox_watchdog_cluster_guest_running: {
     type: 'gauge',
-    help: 'Whether the guest is running; missing if unknown, such as on an offline node.',
+    help: 'Whether the guest is running; absent if unknown, for example because its node is offline.',
     labels: ['cluster', 'guest', 'name', 'node'],
   },
   proxmox_watchdog_guest_resets_total: {
     type: 'counter',
-    help: 'Resets of the VM by its own watchdog (cause watchdog or probable) or by guests.recover (cause recovery).',
+    help: 'Number of resets of the VM by its own watchdog (cause="watchdog" or "probable") or by the guests.recover feature (cause="recovery").',
     labels: ['cluster', 'guest', 'cause'],
   },
   proxmox_watchdog_cluster_storage_active: {
     type: 'gauge',
-    help: 'Whether the storage can be used on the node; missing if unknown.',
+    help: 'Whether the storage can be used on the node; absent if unknown.',
     labels: STORAGE_LABELS,
   },
   proxmox_watchdog_cluster_storage_used_ratio: {
@@ -104,7 +104,7 @@ const CLUSTER_METRICS = {
   },
   proxmox_watchdog_cluster_backup_age_seconds: {
     type: 'gauge',
-    help: 'Time since the last successful backup of the guest; missing if the task lists show none or its jobs are disabled.',
+    help: 'Time since the last successful backup of the guest; absent if the Proxmox task history has no such backup or the backup jobs of the guest are disabled.',
     labels: GUEST_LABELS,
   },
   proxmox_watchdog_cluster_guest_backed_up: {
@@ -114,22 +114,22 @@ const CLUSTER_METRICS = {
   },
   proxmox_watchdog_cluster_replication_failures: {
     type: 'gauge',
-    help: 'Consecutive failed runs of the replication job; missing while it is disabled.',
+    help: 'Number of consecutive failed runs of the replication job; absent while it is disabled.',
     labels: JOB_LABELS,
   },
   proxmox_watchdog_cluster_replication_on_hold: {
     type: 'gauge',
-    help: 'Whether the replication job may fail without an alert, since one of its nodes is in maintenance; missing while the job is disabled.',
+    help: 'Whether alerts about the replication job are suppressed because one of its nodes is in maintenance; absent while the job is disabled.',
     labels: JOB_LABELS,
   },
   proxmox_watchdog_cluster_replication_age_seconds: {
     type: 'gauge',
-    help: 'How long ago the replication job last succeeded; missing before the first time, and while it is disabled.',
+    help: 'Time since the replication job last succeeded; absent if the job has never succeeded or is disabled.',
     labels: JOB_LABELS,
   },
   proxmox_watchdog_cluster_updates_pending: {
     type: 'gauge',
-    help: 'Number of packages with pending updates; missing without the privilege to read the list.',
+    help: 'Number of packages with pending updates; absent if the watchdog lacks the privilege to list them.',
     labels: NODE_LABELS,
   },
   node_reboot_required: {
@@ -144,17 +144,17 @@ const CLUSTER_METRICS = {
   },
   proxmox_watchdog_cluster_certificate_expiry_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the certificate of the node expires.',
+    help: 'Unix time at which the certificate of the node expires.',
     labels: [...NODE_LABELS, 'file'],
   },
   proxmox_watchdog_cluster_api_calls_total: {
     type: 'counter',
-    help: 'Requests to the Proxmox API, by section.',
+    help: 'Number of requests to the Proxmox API, by endpoint and kind of data requested (the section label).',
     labels: API_CALL_LABELS,
   },
   proxmox_watchdog_cluster_api_errors_total: {
     type: 'counter',
-    help: 'Failed requests to the Proxmox API, by error code; a series appears at its first failure.',
+    help: 'Number of failed requests to the Proxmox API, by error code; a series is exported only after its first failure.',
     labels: [...API_CALL_LABELS, 'code'],
   },
   proxmox_watchdog_cluster_api_call_duration_seconds: {
@@ -172,17 +172,17 @@ const UPS_METRICS = {
   proxmox_watchdog_ups_heard: { type: 'gauge', help: 'Whether the UPS responded recently.', labels: UPS_LABELS },
   proxmox_watchdog_ups_heard_age_seconds: {
     type: 'gauge',
-    help: 'Time since the UPS last responded; missing if it has not responded since the process started.',
+    help: 'Time since the UPS last responded; absent if it has not responded since the process started.',
     labels: UPS_LABELS,
   },
   proxmox_watchdog_ups_on_battery: {
     type: 'gauge',
-    help: 'Whether the UPS is on battery; missing if unknown. A UPS that stops responding on battery still counts as on battery.',
+    help: 'Whether the UPS is on battery; absent if unknown. The value stays 1 if the UPS stops responding while on battery.',
     labels: UPS_LABELS,
   },
   proxmox_watchdog_ups_on_battery_seconds: {
     type: 'gauge',
-    help: 'How long the UPS has been on battery; 0 on mains.',
+    help: 'Time for which the UPS has been on battery, or 0 if it is on mains power.',
     labels: UPS_LABELS,
   },
   proxmox_watchdog_ups_low_battery: {
@@ -197,27 +197,27 @@ const UPS_METRICS = {
   },
   proxmox_watchdog_ups_test_failed: {
     type: 'gauge',
-    help: 'Whether the last self-test of the UPS failed; missing while it is not responding.',
+    help: 'Whether the last self-test of the UPS failed; absent while it is not responding.',
     labels: UPS_LABELS,
   },
   proxmox_watchdog_ups_login_refused: {
     type: 'gauge',
-    help: 'Whether upsd rejects the watchdog’s login, in which case the primary upsmon does not wait for its hosts to shut down.',
+    help: 'Whether upsd rejects the watchdog’s login, in which case the primary upsmon does not wait for the watchdog to shut down the hosts.',
     labels: UPS_LABELS,
   },
   proxmox_watchdog_ups_budget_need_seconds: {
     type: 'gauge',
-    help: 'Time needed to shut down everything on the UPS, based on measured times; missing if the plan shuts down nothing on it.',
+    help: 'Time needed to shut down everything that the UPS powers, based on measured shutdown times; absent if the power failure plan shuts down none of its hosts.',
     labels: UPS_LABELS,
   },
   proxmox_watchdog_ups_budget_margin_seconds: {
     type: 'gauge',
-    help: 'Battery runtime left after the shutdown time and the safety margin; negative if the battery is too small.',
+    help: 'Battery runtime that remains after subtracting the shutdown time and the safety margin; negative if the battery is too small.',
     labels: UPS_LABELS,
   },
   proxmox_watchdog_power_failure: {
     type: 'gauge',
-    help: 'Whether a power failure is at this stage: on-battery or returning.',
+    help: 'Whether a power failure is in the given phase: on-battery, or returning (mains power is back).',
     labels: ['phase'],
   },
   proxmox_watchdog_power_failure_seconds: {
@@ -227,12 +227,12 @@ const UPS_METRICS = {
   },
   proxmox_watchdog_power_failure_stage_begun: {
     type: 'gauge',
-    help: 'Whether the stage of the plan has started in the current power failure.',
+    help: 'Whether this stage of the shutdown plan has started during the current power failure.',
     labels: ['stage'],
   },
   proxmox_watchdog_power_failure_host_step: {
     type: 'gauge',
-    help: 'Step of the host in the current power failure: 1 for the current step, 0 for the others.',
+    help: 'Progress of the host through shutdown and restart in the current power failure: 1 for the current step, 0 for the others.',
     labels: [...HOST_LABELS, 'step'],
   },
   proxmox_watchdog_power_failure_host_not_back: {
@@ -242,7 +242,7 @@ const UPS_METRICS = {
   },
   proxmox_watchdog_power_failure_return_stuck: {
     type: 'gauge',
-    help: 'Whether the cluster has still not fully recovered long after mains returned.',
+    help: 'Whether recovery from a power failure is still incomplete long after mains power returned.',
     labels: [],
   },
   proxmox_watchdog_power_plan_obstacles: {
@@ -265,22 +265,22 @@ const NO_LABELS = [] as const
 export const METRICS = {
   proxmox_watchdog_host_up: {
     type: 'gauge',
-    help: 'Whether the host is up; 0 if it is wedged, down or unknown.',
+    help: 'Whether the host is up; 0 if it is down, wedged (only its kernel responds) or in an unknown state.',
     labels: HOST_LABELS,
   },
   proxmox_watchdog_host_verdict: {
     type: 'gauge',
-    help: 'State of the host: 1 for the current verdict, 0 for the others.',
+    help: 'State of the host: 1 for the current state (the verdict label), 0 for the others.',
     labels: [...HOST_LABELS, 'verdict'],
   },
   proxmox_watchdog_host_consecutive_failures: {
     type: 'gauge',
-    help: 'Consecutive probe rounds in which the host did not respond.',
+    help: 'Number of consecutive probe rounds in which the host did not respond.',
     labels: HOST_LABELS,
   },
   proxmox_watchdog_host_last_life_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the host last responded; missing if it has not responded since the process started.',
+    help: 'Unix time at which the host last responded; absent if it has not responded since the process started.',
     labels: HOST_LABELS,
   },
   proxmox_watchdog_host_hands_off: {
@@ -290,22 +290,22 @@ export const METRICS = {
   },
   proxmox_watchdog_host_power_cycles_total: {
     type: 'counter',
-    help: 'Power cycles of the host in which power was actually cut, for any reason.',
+    help: 'Number of power cycles of the host in which power was actually cut, for any reason.',
     labels: HOST_LABELS,
   },
   proxmox_watchdog_host_outage_power_cycles: {
     type: 'gauge',
-    help: 'Power cycles of the host in its current outage; the count survives a restart of the watchdog.',
+    help: 'Number of power cycles of the host in its current outage; the count survives a restart of the watchdog.',
     labels: HOST_LABELS,
   },
   proxmox_watchdog_host_power_cycle_limit: {
     type: 'gauge',
-    help: 'Maximum number of power cycles in one outage.',
+    help: 'Maximum number of power cycles of the host during one outage.',
     labels: HOST_LABELS,
   },
   proxmox_watchdog_host_would_power_cycles_total: {
     type: 'counter',
-    help: 'Power cycles that were only reported because of dry-run mode.',
+    help: 'Number of power cycles that were reported but not carried out because the watchdog is in dry-run mode.',
     labels: HOST_LABELS,
   },
   proxmox_watchdog_host_lockout: {
@@ -315,17 +315,17 @@ export const METRICS = {
   },
   proxmox_watchdog_host_mapping_suspect: {
     type: 'gauge',
-    help: 'Whether observations contradict the configured outlet of the host.',
+    help: 'Whether the host appears not to be powered by the outlet that is configured for it.',
     labels: HOST_LABELS,
   },
   proxmox_watchdog_guard_refusals_total: {
     type: 'counter',
-    help: 'Number of times a guard refused a power cycle of the host.',
+    help: 'Number of times a safety check (guard) blocked a power cycle of the host.',
     labels: [...HOST_LABELS, 'guard'],
   },
   proxmox_watchdog_guard_holding: {
     type: 'gauge',
-    help: 'Set to 1 for each guard that currently blocks a power cycle of the host.',
+    help: 'Set to 1 for each safety check (guard) that currently blocks a power cycle of the host.',
     labels: [...HOST_LABELS, 'guard'],
   },
   proxmox_watchdog_probe_success: {
@@ -346,17 +346,17 @@ export const METRICS = {
   },
   proxmox_watchdog_probe_broken_total: {
     type: 'counter',
-    help: 'Number of times the probe itself failed to run, which says nothing about the host.',
+    help: 'Number of times the probe itself failed to run, as opposed to getting no reply from the host.',
     labels: PROBE_LABELS,
   },
   proxmox_watchdog_reference_up: {
     type: 'gauge',
-    help: 'Whether the reference target responded in its last round.',
+    help: 'Whether the reference target, which is used to check the watchdog’s own connectivity, responded when it was last probed.',
     labels: ['reference'],
   },
   proxmox_watchdog_self_isolated: {
     type: 'gauge',
-    help: 'Whether all reference targets are unreachable, which suggests that the watchdog itself is cut off.',
+    help: 'Whether all reference targets are unreachable, which suggests that the watchdog itself has lost its network connection.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_storm: {
@@ -366,10 +366,14 @@ export const METRICS = {
   },
   proxmox_watchdog_outlet_on: {
     type: 'gauge',
-    help: 'Whether the outlet is on; missing if unknown.',
+    help: 'Whether the outlet is on; absent if unknown.',
     labels: OUTLET_LABELS,
   },
-  proxmox_watchdog_outlet_power_watts: { type: 'gauge', help: 'Power that the outlet draws.', labels: OUTLET_LABELS },
+  proxmox_watchdog_outlet_power_watts: {
+    type: 'gauge',
+    help: 'Power drawn from the outlet, in watts.',
+    labels: OUTLET_LABELS,
+  },
   proxmox_watchdog_outlet_power_limit_watts: {
     type: 'gauge',
     help: 'Configured power limit of the outlet.',
@@ -377,73 +381,77 @@ export const METRICS = {
   },
   proxmox_watchdog_outlet_owed_on: {
     type: 'gauge',
-    help: 'Whether the watchdog turned the outlet off and has yet to turn it on.',
+    help: 'Whether the watchdog turned the outlet off and still has to turn it back on.',
     labels: OUTLET_LABELS,
   },
   proxmox_watchdog_power_device_up: {
     type: 'gauge',
-    help: 'Whether the power device responds; missing until the first check.',
+    help: 'Whether the power device responds; absent until the first check.',
     labels: POWER_DEVICE_LABELS,
   },
   proxmox_watchdog_power_device_consecutive_failures: {
     type: 'gauge',
-    help: 'Consecutive failed checks of the power device.',
+    help: 'Number of consecutive failed checks of the power device.',
     labels: POWER_DEVICE_LABELS,
   },
   proxmox_watchdog_power_device_error: {
     type: 'gauge',
-    help: 'Set to 1 with the error code while the power device is not responding.',
+    help: 'Set to 1 while the power device is not responding; the code label gives the error.',
     labels: [...POWER_DEVICE_LABELS, 'code'],
   },
   proxmox_watchdog_power_device_identity_ok: {
     type: 'gauge',
-    help: 'Whether the identity of the power device matches the one recorded on first use; missing until the first check.',
+    help: 'Whether the identity of the power device matches the one recorded on first use; absent until the first check.',
     labels: POWER_DEVICE_LABELS,
   },
   proxmox_watchdog_power_operations: {
     formerly: 'proxmox_watchdog_plans',
     type: 'gauge',
-    help: 'Power operations in progress, by kind and phase (the barrier label).',
+    help: 'Number of power operations in progress, by kind and phase (the barrier label).',
     labels: ['kind', 'barrier'],
   },
   proxmox_watchdog_power_operation_outlets: {
     formerly: 'proxmox_watchdog_plan_outlets',
     type: 'gauge',
-    help: 'Outlets in running power operations, by their step.',
+    help: 'Number of outlets that are being switched on or off, by the current step of the operation.',
     labels: ['step'],
   },
   proxmox_watchdog_power_operation_on_overdue_seconds: {
     formerly: 'proxmox_watchdog_plan_on_overdue_seconds',
     type: 'gauge',
-    help: 'Seconds by which the most overdue power-on is late, or 0 if none is overdue.',
+    help: 'Longest time by which turning an outlet back on is overdue, or 0 if no outlet is overdue.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_events_total: {
     type: 'counter',
-    help: 'Events since the process started, by code.',
+    help: 'Number of events since the process started, by event code and severity.',
     labels: ['code', 'severity'],
   },
   proxmox_watchdog_loop_lag_seconds: {
     type: 'gauge',
-    help: 'How late the last probe round started.',
+    help: 'Delay between the scheduled and the actual start of the last probe round.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_last_round_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the last probe round started; 0 before the first.',
+    help: 'Unix time at which the last probe round started, or 0 if no round has started yet.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_rounds_total: {
     type: 'counter',
-    help: 'Probe rounds since the process started.',
+    help: 'Number of probe rounds since the process started.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_rounds_late_total: {
     type: 'counter',
-    help: 'Probe rounds that started late or were skipped.',
+    help: 'Number of probe rounds that started late or were skipped.',
     labels: NO_LABELS,
   },
-  proxmox_watchdog_store_writable: { type: 'gauge', help: 'Whether the state can be written.', labels: NO_LABELS },
+  proxmox_watchdog_store_writable: {
+    type: 'gauge',
+    help: 'Whether the watchdog can write to its state database.',
+    labels: NO_LABELS,
+  },
   proxmox_watchdog_live: {
     type: 'gauge',
     help: 'Whether the watchdog is live: 1 if /healthz returns 200, 0 if it returns 503.',
@@ -471,77 +479,77 @@ export const METRICS = {
   },
   proxmox_watchdog_channel_up: {
     type: 'gauge',
-    help: 'Whether the channel accepted its last message.',
+    help: 'Whether the notification channel accepted the last message sent to it.',
     labels: CHANNEL_LABELS,
   },
   proxmox_watchdog_channel_queue_length: {
     type: 'gauge',
-    help: 'Number of messages queued for the channel.',
+    help: 'Number of messages queued for the notification channel.',
     labels: CHANNEL_LABELS,
   },
   proxmox_watchdog_channel_oldest_queued_age_seconds: {
     type: 'gauge',
-    help: 'Age of the oldest message queued for the channel, or 0 if the queue is empty.',
+    help: 'Age of the oldest message queued for the notification channel, or 0 if the queue is empty.',
     labels: CHANNEL_LABELS,
   },
   proxmox_watchdog_channel_dead_letters: {
     type: 'gauge',
-    help: 'Messages for the channel that were rejected permanently or have expired.',
+    help: 'Number of messages for the notification channel that were rejected permanently or have expired.',
     labels: CHANNEL_LABELS,
   },
   proxmox_watchdog_channel_last_delivered_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the channel last accepted a message; missing if it never has.',
+    help: 'Unix time at which the notification channel last accepted a message; absent if it never has.',
     labels: CHANNEL_LABELS,
   },
   proxmox_watchdog_channel_deliveries_total: {
     type: 'counter',
-    help: 'Delivery attempts to the channel, by result: delivered, or the error code.',
+    help: 'Number of delivery attempts for the notification channel, by result: delivered, or the error code.',
     labels: [...CHANNEL_LABELS, 'result'],
   },
   proxmox_watchdog_drill_success: {
     type: 'gauge',
-    help: 'Whether the last notification drill succeeded on every channel; missing if none has run.',
+    help: 'Whether the last notification drill succeeded on every channel; absent if none has run.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_drill_last_run_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the last notification drill started; missing if none has run.',
+    help: 'Unix time at which the last notification drill started; absent if none has run.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_drill_last_success_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the last fully successful drill started; missing if there was none.',
+    help: 'Unix time at which the last fully successful notification drill started; absent if there was none.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_drill_last_success_age_seconds: {
     type: 'gauge',
-    help: 'Time since the last fully successful drill.',
+    help: 'Time since the last fully successful notification drill.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_drill_due_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the next drill is due; missing if none is scheduled.',
+    help: 'Unix time at which the next notification drill is due; absent if none is scheduled.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_drill_leg_success: {
     type: 'gauge',
-    help: 'Whether the last notification drill was delivered through the channel.',
+    help: 'Whether the test alert of the last notification drill was delivered through the channel.',
     labels: ['channel'],
   },
   proxmox_watchdog_drill_leg_latency_seconds: {
     type: 'gauge',
-    help: 'Delivery time of the last notification drill through the channel.',
+    help: 'Time taken to deliver the test alert of the last notification drill through the channel.',
     labels: ['channel'],
   },
   proxmox_watchdog_heartbeat_out_up: {
     type: 'gauge',
-    help: 'Whether the last outgoing heartbeat was accepted; missing if none has been sent.',
+    help: 'Whether the last outgoing heartbeat was accepted; absent if none has been sent.',
     labels: ['heartbeat', 'type'],
   },
   proxmox_watchdog_heartbeat_out_last_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the last heartbeat was sent.',
+    help: 'Unix time at which the last heartbeat was sent.',
     labels: ['heartbeat', 'type'],
   },
   proxmox_watchdog_heartbeat_in_state: {
@@ -551,7 +559,7 @@ export const METRICS = {
   },
   proxmox_watchdog_heartbeat_in_last_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the last heartbeat from the sender was received.',
+    help: 'Unix time at which the last heartbeat from the sender was received.',
     labels: ['heartbeat'],
   },
   proxmox_watchdog_update_state: {
@@ -561,12 +569,12 @@ export const METRICS = {
   },
   proxmox_watchdog_update_step_start_timestamp_seconds: {
     type: 'gauge',
-    help: 'When a host in the active rolling update reached its current step.',
+    help: 'Unix time at which a host in the active rolling update reached its current step.',
     labels: ['host', 'step'],
   },
   proxmox_watchdog_update_last_success_timestamp_seconds: {
     type: 'gauge',
-    help: 'When a host was last updated or found up to date, according to the stored update history.',
+    help: 'Unix time at which a host was last updated or found up to date, according to the stored update history.',
     labels: ['host'],
   },
   proxmox_watchdog_patching_guests: {
@@ -576,7 +584,7 @@ export const METRICS = {
   },
   proxmox_watchdog_patching_last_success_timestamp_seconds: {
     type: 'gauge',
-    help: 'When guest patching last succeeded; 0 if no stored run succeeded.',
+    help: 'Unix time at which guest patching last succeeded; 0 if no stored run succeeded.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_image_state: {
@@ -586,44 +594,48 @@ export const METRICS = {
   },
   proxmox_watchdog_image_update_available: {
     type: 'gauge',
-    help: 'Whether the image has a newer version, or the tag of its pinned digest has moved; missing if unknown.',
+    help: 'Whether the image has a newer version, or its tag now points to a different digest than the pinned one; absent if unknown.',
     labels: ['image'],
   },
   proxmox_watchdog_image_check_unread: {
     type: 'gauge',
-    help: 'Number of files, folders and repositories that the last image check could not read.',
+    help: 'Number of files, folders and repositories that the last check of container images could not read.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_image_check_timestamp_seconds: {
     type: 'gauge',
-    help: 'When images were last checked.',
+    help: 'Unix time at which container images were last checked.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_hook_requests_total: {
     type: 'counter',
-    help: 'Requests to hooks, by result: accepted, invalid, unauthorized, too-large or unavailable.',
+    help: 'Number of requests to the webhook endpoints, by result: accepted, invalid, unauthorized, too-large or unavailable.',
     labels: ['hook', 'result'],
   },
   proxmox_watchdog_node_guests_not_started: {
     type: 'gauge',
-    help: 'Whether guests that should start at boot have not run since the node booted; missing if that never happened.',
+    help: 'Whether guests that should start at boot have not run since the node booted; absent if that never happened.',
     labels: NODE_LABELS,
   },
   proxmox_watchdog_node_fence_countdown: {
     type: 'gauge',
-    help: 'Whether the node’s journal shows that its watchdog is about to reset it; missing if that never happened.',
+    help: 'Whether the node’s journal shows that its watchdog is about to reset it; absent if that never happened.',
     labels: NODE_LABELS,
   },
   proxmox_watchdog_node_rebooted_unexpectedly: {
     type: 'gauge',
-    help: 'Whether the node has rebooted unexpectedly within the last hour; missing if it never has.',
+    help: 'Whether the node has rebooted unexpectedly within the last hour; absent if it never has.',
     labels: NODE_LABELS,
   },
   ...CLUSTER_METRICS,
   ...UPS_METRICS,
   ...INSTANCE_METRICS,
-  process_start_time_seconds: { type: 'gauge', help: 'When the process started.', labels: NO_LABELS },
-  process_cpu_seconds_total: { type: 'counter', help: 'CPU time of the process, user and system.', labels: NO_LABELS },
+  process_start_time_seconds: { type: 'gauge', help: 'Unix time at which the process started.', labels: NO_LABELS },
+  process_cpu_seconds_total: {
+    type: 'counter',
+    help: 'Total user and system CPU time spent by the process, in seconds.',
+    labels: NO_LABELS,
+  },
   process_resident_memory_bytes: { type: 'gauge', help: 'Resident memory size of the process.', labels: NO_LABELS },
 } as const satisfies Record<string, Metric>
 
