@@ -55,7 +55,7 @@ test('a request whose headers or body never end gets 408 and is closed', async (
   const answers = [untilClosed(head), untilClosed(`${head}content-length: 9\r\n\r\n{`)]
   await until(() => accepted.filter(({ bytesRead }) => bytesRead > 0).length === answers.length)
   Object.assign(server, { headersTimeout: 1, requestTimeout: 3 })
-  for (const answer of answers) expect(await answer).toMatch(/^HTTP\/1\.1 408 .*in time/s)
+  for (const answer of answers) expect(await answer).toMatch(/^HTTP\/1\.1 408 .*Timed out/s)
 })
 
 test('a connection that stays idle after its response is closed', async () => {
