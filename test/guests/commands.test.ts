@@ -57,7 +57,7 @@ test('status shows which process feeds the watchdog, or why none does', async ()
     [{ module: 'missing' }, 'unfed', 'cloud kernels', 'debian'],
     [{ os: 'ubuntu', module: 'blacklisted' }, 'unfed', '/etc/modprobe.d/blacklist-watchdog.conf', 'ubuntu'],
     [{ os: 'almalinux', agent: 'restricted' }, 'unknown', 'has been disabled', 'alma'],
-    [{ os: 'mswindows' }, 'unfed', 'without a driver', 'windows'],
+    [{ os: 'mswindows' }, 'unfed', 'has no driver', 'windows'],
     [{ agent: 'stopped' }, 'unknown', 'not responding', undefined],
   ]
   for (const [software, verdict, words, system] of cases) {
