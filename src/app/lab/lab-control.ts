@@ -4,6 +4,14 @@ import { parseJson } from '../../core/json.ts'
 import { exchange } from '../../io/http-client/exchange.ts'
 import type { Lab } from '../../lab/servers/index.ts'
 import type { SimulatedNodes } from '../../lab/servers/simulated-nodes.ts'
+import {
+  DISK_ACTIONS,
+  FROZEN_STATES,
+  LINK_ACTIONS,
+  POOL_ACTIONS,
+  RESOURCE_ACTIONS,
+  SERVICE_ACTIONS,
+} from '../../lab/world/cluster/cluster-actions.ts'
 import type { Action } from '../../lab/world/index.ts'
 import { CHANNEL_COMMANDS, type ChannelCommand, type LabChannel } from './lab-channel.ts'
 
@@ -16,6 +24,16 @@ const COMMAND_SCHEMA = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('break-boot'), host: z.string(), boots: z.literal(1) }),
   z.strictObject({ kind: z.literal('new-updates') }),
   z.strictObject({ kind: z.enum(['guest-stop', 'guest-start', 'guest-hang']), guest: z.string() }),
+  z.strictObject({ kind: z.literal('guest-freeze'), guest: z.string(), state: z.enum(FROZEN_STATES) }),
+  z.strictObject({
+    kind: z.enum(['guest-resume', 'guest-oom', 'guest-disk-full', 'guest-disk-freed']),
+    guest: z.string(),
+  }),
+  z.strictObject({ kind: z.enum(DISK_ACTIONS), host: z.string(), disk: z.string() }),
+  z.strictObject({ kind: z.enum(POOL_ACTIONS), host: z.string(), pool: z.string() }),
+  z.strictObject({ kind: z.enum(SERVICE_ACTIONS), host: z.string(), service: z.string() }),
+  z.strictObject({ kind: z.enum([...RESOURCE_ACTIONS, ...LINK_ACTIONS]), host: z.string() }),
+  z.strictObject({ kind: z.enum(['ceph-warn', 'ceph-error', 'ceph-mute', 'ceph-ok']) }),
   z.strictObject({ kind: z.enum(['storage-full', 'storage-freed']), storage: z.string() }),
   z.strictObject({ kind: z.enum(['qdevice-down', 'qdevice-up', 'backup-fail', 'backup-ok']) }),
   z.strictObject({ kind: z.enum(['strip-offline', 'strip-online']), strip: z.string() }),

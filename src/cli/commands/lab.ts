@@ -65,6 +65,13 @@ export function labCommand(cli: Cli): Command {
     discordCommand,
     qdeviceCommand,
     storageCommand,
+    diskCommand,
+    poolCommand,
+    cephCommand,
+    serviceCommand,
+    memoryCommand,
+    rootDiskCommand,
+    linkCommand,
     guestCommand,
     backupCommand,
     updatesCommand,
@@ -139,14 +146,91 @@ function storageCommand(cli: Cli): Command {
     )
 }
 
+const nodeArgument = () => new Argument('[node]').default('pve1').argParser(lowerCaseName)
+
+function diskCommand(cli: Cli): Command {
+  return new Command('disk')
+    .description('make a disk fail, give it read errors, wear out an SSD, or replace the disk')
+    .addArgument(new Argument('<how>').choices(['fail', 'errors', 'wear', 'replace']))
+    .addArgument(nodeArgument())
+    .argument('[disk]', 'sda, sdb or nvme0n1 (default: sdb, or nvme0n1 for wear)', lowerCaseName)
+    .action(async (how: 'fail' | 'errors' | 'wear' | 'replace', host: string, disk?: string) =>
+      cli.end(await sendToLab(cli, { kind: `disk-${how}`, host, disk: disk ?? (how === 'wear' ? 'nvme0n1' : 'sdb') })),
+    )
+}
+
+const POOL_FAULTS = ['scrub', 'scrub-errors', 'metadata-full', 'stop', 'repair'] as const
+
+function poolCommand(cli: Cli): Command {
+  return new Command('pool')
+    .description('scrub a pool, fill its metadata, stop its writes, or repair it')
+    .addArgument(new Argument('<how>').choices(POOL_FAULTS))
+    .addArgument(nodeArgument())
+    .argument('[pool]', 'tank (ZFS) or data (LVM-thin) (default: tank, or data for metadata-full)', lowerCaseName)
+    .action(async (how: (typeof POOL_FAULTS)[number], host: string, pool?: string) =>
+      cli.end(
+        await sendToLab(cli, { kind: `pool-${how}`, host, pool: pool ?? (how === 'metadata-full' ? 'data' : 'tank') }),
+      ),
+    )
+}
+
+function cephCommand(cli: Cli): Command {
+  return new Command('ceph')
+    .description('make Ceph report a warning or an error, mute that check, or make Ceph healthy')
+    .addArgument(new Argument('<how>').choices(['warn', 'error', 'mute', 'ok']))
+    .action(async (how: 'warn' | 'error' | 'mute' | 'ok') => cli.end(await sendToLab(cli, { kind: `ceph-${how}` })))
+}
+
+function serviceCommand(cli: Cli): Command {
+  return new Command('service')
+    .description('make a node report a service as failed, or as running again')
+    .addArgument(new Argument('<how>').choices(['stop', 'start']))
+    .addArgument(nodeArgument())
+    .argument('[service]', '', lowerCaseName, 'pvescheduler')
+    .action(async (how: 'stop' | 'start', host: string, service: string) =>
+      cli.end(await sendToLab(cli, { kind: `service-${how}`, host, service })),
+    )
+}
+
+function memoryCommand(cli: Cli): Command {
+  return new Command('memory')
+    .description('use up the memory of a node, or free it again')
+    .addArgument(new Argument('<how>').choices(['full', 'freed']))
+    .addArgument(nodeArgument())
+    .action(async (how: 'full' | 'freed', host: string) =>
+      cli.end(await sendToLab(cli, { kind: `memory-${how}`, host })),
+    )
+}
+
+function rootDiskCommand(cli: Cli): Command {
+  return new Command('root-disk')
+    .description('fill up the root disk of a node, or free it again')
+    .addArgument(new Argument('<how>').choices(['full', 'freed']))
+    .addArgument(nodeArgument())
+    .action(async (how: 'full' | 'freed', host: string) => cli.end(await sendToLab(cli, { kind: `root-${how}`, host })))
+}
+
+function linkCommand(cli: Cli): Command {
+  return new Command('link')
+    .description('take the second corosync link of a node down, make it flap, or bring it back up')
+    .addArgument(new Argument('<how>').choices(['down', 'flap', 'up']))
+    .addArgument(nodeArgument())
+    .action(async (how: 'down' | 'flap' | 'up', host: string) =>
+      cli.end(await sendToLab(cli, { kind: `link-${how}`, host })),
+    )
+}
+
+const GUEST_FAULTS = ['stop', 'start', 'hang', 'freeze', 'pause', 'resume', 'oom', 'disk-full', 'disk-freed'] as const
+
 function guestCommand(cli: Cli): Command {
   return new Command('guest')
-    .description('stop or start a guest as if from Proxmox, or hang its kernel')
+    .description('stop, start, hang, freeze or resume a guest, kill it for lack of memory, or fill its disk')
     .argument('<guest>', 'the name or ID of the guest', lowerCaseName)
-    .addArgument(new Argument('<how>').choices(['stop', 'start', 'hang']))
-    .action(async (guest: string, how: 'stop' | 'start' | 'hang') =>
-      cli.end(await sendToLab(cli, { kind: `guest-${how}`, guest })),
-    )
+    .addArgument(new Argument('<how>', '`freeze` simulates an I/O error').choices(GUEST_FAULTS))
+    .action(async (guest: string, how: (typeof GUEST_FAULTS)[number]) => {
+      if (how !== 'freeze' && how !== 'pause') return cli.end(await sendToLab(cli, { kind: `guest-${how}`, guest }))
+      cli.end(await sendToLab(cli, { kind: 'guest-freeze', guest, state: how === 'pause' ? 'paused' : 'io-error' }))
+    })
 }
 
 function backupCommand(cli: Cli): Command {

@@ -88,6 +88,8 @@ export type LabState = {
   readonly cuts: readonly PowerCut[]
   readonly switchings: readonly RelayChange[]
   readonly violations: readonly ProtocolViolation[]
+  /** One entry, such as `pve1:/dev/sda`, for each time that an API request woke a sleeping disk. */
+  readonly wokenDisks: readonly string[]
 }
 
 export type LabServers = {
@@ -113,6 +115,9 @@ export function describeLab(world: World, servers: LabServers, timeScale: number
     cuts: [...world.cuts],
     switchings: [...world.switchings],
     violations: [...servers.strips.values()].flatMap((strip) => strip.violations()),
+    wokenDisks: world.clusters
+      .flatMap(({ nodes }) => nodes)
+      .flatMap(({ name, health }) => health.wokenDisks.map((disk) => `${name}:${disk}`)),
   }
 }
 

@@ -1,6 +1,6 @@
 import { hash } from '../../world/cluster/journal.ts'
 import { reachesQdevice } from '../../world/cluster/quorum.ts'
-import { clusterSeenBy, findNode } from '../../world/index.ts'
+import { type ClusterNode, clusterSeenBy, findNode } from '../../world/index.ts'
 import { type ApiCall, isVersion9, type RouteHandler } from './call.ts'
 
 const VERSIONS = {
@@ -108,11 +108,25 @@ export function nodeRow(call: ApiCall, name: string): Record<string, unknown> {
   }
   if (!online || found === undefined) return row
   const uptime = wall.toDurationSeconds(world.nowMs - found.node.bootedMs)
-  return { ...row, cpu: cpuUsage(call, name), mem: Math.floor(memory * 0.4), disk: DISK_USED_BYTES, uptime }
+  return {
+    ...row,
+    cpu: cpuUsage(call, name),
+    mem: memoryUsedBytes(found.node),
+    disk: rootUsedBytes(found.node),
+    uptime,
+  }
 }
 
 export const DISK_BYTES = 270_553_174_016
-export const DISK_USED_BYTES = 36_682_629_120
+const DISK_USED_BYTES = 36_682_629_120
+
+export function memoryUsedBytes({ memoryBytes, health }: ClusterNode): number {
+  return Math.floor(memoryBytes * (health.memoryFull === true ? 0.9801 : 0.4))
+}
+
+export function rootUsedBytes({ health }: ClusterNode): number {
+  return health.rootFull === true ? Math.ceil(DISK_BYTES * 0.94) : DISK_USED_BYTES
+}
 
 /** Returns a pseudo-random CPU usage ratio. Like a real reading, it is never a whole number. */
 export function cpuUsage({ world }: ApiCall, name: string): number {

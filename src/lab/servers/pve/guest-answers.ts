@@ -23,7 +23,7 @@ export function guestRow(call: ApiCall, view: GuestView, services: readonly Serv
     type: guest.type,
     vmid: guest.vmid,
     node: view.node,
-    status,
+    status: runStateOf(view),
     ...tagsField(guest),
     ...(guest.lock === undefined ? {} : { lock: guest.lock }),
     ...(service === undefined ? {} : { hastate: service.state }),
@@ -31,6 +31,14 @@ export function guestRow(call: ApiCall, view: GuestView, services: readonly Serv
   if (status === 'unknown') return row
   return { ...row, name: guest.name, template: toFlag(guest.template), ...usageFields(call, view), maxcpu: guest.cores }
 }
+
+/** pvestatd reports QEMU's run state in place of `running`, unless QEMU does not respond. */
+function runStateOf({ guest, status }: GuestView): string {
+  const halted = status === 'running' ? systemOf(guest).halted : undefined
+  return halted === undefined || halted === 'blocked' ? status : halted
+}
+
+const CONTAINER_DISK_BYTES = 8 * 1024 ** 3
 
 function usageFields(call: ApiCall, { guest, status, asOfMs }: GuestView) {
   const runs = status === 'running'
@@ -41,8 +49,8 @@ function usageFields(call: ApiCall, { guest, status, asOfMs }: GuestView) {
     cpu: runs ? cpuUsage(call, guest.id) / 4 : 0,
     mem: runs ? Math.floor(guest.memoryBytes / 2) : 0,
     maxmem: guest.memoryBytes,
-    disk: 0,
-    maxdisk: 0,
+    disk: runs && guest.type === 'lxc' ? Math.ceil(CONTAINER_DISK_BYTES * (guest.diskFull === true ? 0.97 : 0.2)) : 0,
+    maxdisk: guest.type === 'lxc' ? CONTAINER_DISK_BYTES : 0,
     netin: runs ? byteCounterAt(`${guest.id}/in`, uptime) : 0,
     netout: runs ? byteCounterAt(`${guest.id}/out`, busyS) : 0,
     diskread: runs ? byteCounterAt(`${guest.id}/read`, busyS) : 0,

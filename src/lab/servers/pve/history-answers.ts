@@ -1,7 +1,7 @@
 import { byteCounterAt, loadAt } from '../../world/cluster/load.ts'
 import { usedBytes } from '../../world/cluster/storage.ts'
 import { type ApiCall, isVersion9, type RouteHandler } from './call.ts'
-import { DISK_BYTES, DISK_USED_BYTES } from './cluster-answers.ts'
+import { DISK_BYTES, memoryUsedBytes, rootUsedBytes } from './cluster-answers.ts'
 import { requireLocalGuest } from './guest-answers.ts'
 import { PveHttpError } from './refusal.ts'
 
@@ -62,7 +62,8 @@ export const nodeHistory: RouteHandler = (call) => {
   const { node } = call
   return rrdPoints(call, node.boots[0]?.startMs ?? node.bootedMs, (atS) => {
     const cpu = consolidatedLoad(call, node.name, atS)
-    const memused = node.memoryBytes * (0.3 + 0.3 * loadAt(`${node.name}/memory`, atS))
+    const usual = node.memoryBytes * (0.3 + 0.3 * loadAt(`${node.name}/memory`, atS))
+    const memused = node.health.memoryFull === true ? memoryUsedBytes(node) : usual
     return {
       cpu,
       maxcpu: node.cpus,
@@ -73,7 +74,7 @@ export const nodeHistory: RouteHandler = (call) => {
       swaptotal: 0,
       swapused: 0,
       roottotal: DISK_BYTES,
-      rootused: DISK_USED_BYTES,
+      rootused: rootUsedBytes(node),
       netin: 20_000 * loadAt(`${node.name}/in`, atS),
       netout: 20_000 * loadAt(`${node.name}/out`, atS),
       ...(isVersion9(call) ? { memavailable: node.memoryBytes - memused, arcsize: 0 } : {}),

@@ -1,19 +1,22 @@
+import { SERVICES } from '../../world/cluster/node-health.ts'
 import { replicationRunStatus } from '../../world/cluster/replications.ts'
 import { isStorageActive, usedBytes } from '../../world/cluster/storage.ts'
+import type { Cluster, ClusterNode } from '../../world/index.ts'
 import { hasPrivilege } from './access.ts'
 import { type ApiCall, isVersion9, type RouteHandler } from './call.ts'
-import { cpuUsage, DISK_BYTES, DISK_USED_BYTES, managerVersion, toFlag } from './cluster-answers.ts'
+import { cpuUsage, DISK_BYTES, managerVersion, memoryUsedBytes, rootUsedBytes, toFlag } from './cluster-answers.ts'
 import { PveHttpError } from './refusal.ts'
 
 const GIB = 1024 ** 3
 
 export const nodeStatus: RouteHandler = (call) => {
   const { world, node, wall } = call
-  const used = Math.floor(node.memoryBytes * 0.4)
+  const used = memoryUsedBytes(node)
+  const rootUsed = rootUsedBytes(node)
   const load = cpuUsage(call, node.name) * node.cpus
-  const free = node.memoryBytes - used - GIB
+  const free = Math.max(0, node.memoryBytes - used - GIB)
   const kernel = `#1 SMP PREEMPT_DYNAMIC PMX ${node.runningKernel}`
-  const available = isVersion9(call) ? { available: free + GIB } : {}
+  const available = isVersion9(call) ? { available: node.memoryBytes - used } : {}
   const status = {
     uptime: wall.toDurationSeconds(world.nowMs - node.bootedMs),
     pveversion: managerVersion(call),
@@ -26,9 +29,9 @@ export const nodeStatus: RouteHandler = (call) => {
     swap: { total: 8 * GIB, used: 0, free: 8 * GIB },
     rootfs: {
       total: DISK_BYTES,
-      used: DISK_USED_BYTES,
-      free: DISK_BYTES - DISK_USED_BYTES,
-      avail: Math.floor((DISK_BYTES - DISK_USED_BYTES) * 0.9),
+      used: rootUsed,
+      free: DISK_BYTES - rootUsed,
+      avail: Math.floor((DISK_BYTES - rootUsed) * 0.9),
     },
     ksm: { shared: 0 },
     cpuinfo: {
@@ -72,41 +75,21 @@ function localStorageStatus({ world, cluster, node }: ApiCall, name: string) {
   return { type, content, shared: toFlag(shared), enabled: toFlag(!disabled), active: toFlag(active), ...sizes }
 }
 
-const SERVICES = [
-  'chrony',
-  'corosync',
-  'cron',
-  'ksmtuned',
-  'lxcfs',
-  'postfix',
-  'proxmox-firewall',
-  'pve-cluster',
-  'pve-firewall',
-  'pve-ha-crm',
-  'pve-ha-lrm',
-  'pve-lxc-syscalld',
-  'pvedaemon',
-  'pvefw-logger',
-  'pveproxy',
-  'pvescheduler',
-  'pvestatd',
-  'qmeventd',
-  'spiceproxy',
-  'sshd',
-  'syslog',
-  'systemd-journald',
-  'systemd-timesyncd',
-]
 /** These services are masked or not installed on a typical node. */
 const INACTIVE_SERVICES = ['ksmtuned', 'syslog', 'systemd-timesyncd']
 
-/** Lists the node's services. As in Proxmox, the list does not include watchdog-mux. */
-export const listServices: RouteHandler = () => {
+export const listServices: RouteHandler = ({ node, cluster }) => {
   return SERVICES.map((name) => {
-    const dead = INACTIVE_SERVICES.includes(name)
-    const [state, active, unit] = dead ? ['dead', 'inactive', 'not-found'] : ['running', 'active', 'enabled']
+    const [state, active, unit] = serviceState(node, cluster, name)
     return { service: name, name, desc: name, state, 'active-state': active, 'unit-state': unit }
   })
+}
+
+function serviceState({ health }: ClusterNode, { standalone }: Cluster, name: string): readonly string[] {
+  if (INACTIVE_SERVICES.includes(name)) return ['dead', 'inactive', 'not-found']
+  if (health.stoppedServices.has(name)) return ['failed', 'failed', 'enabled']
+  // corosync is enabled on every node, but starts only if there is a corosync.conf.
+  return name === 'corosync' && standalone ? ['dead', 'inactive', 'enabled'] : ['running', 'active', 'enabled']
 }
 
 /** Lists the node's replication jobs. This needs a cluster lock, so it fails without quorum. */
@@ -197,27 +180,4 @@ export const getSubscription: RouteHandler = ({ wall, world }) => {
 export const getNodeTime: RouteHandler = ({ wall, world, node }) => {
   const nowS = wall.s(world.nowMs, node)
   return { time: nowS, localtime: nowS, timezone: 'Etc/UTC' }
-}
-
-const CEPH_NOT_INSTALLED_ERROR = 'binary not installed: /usr/bin/ceph-mon'
-
-/**
- * Returns the Ceph status. Setting any OSD flag causes a health warning, and the `pause` flag is reported as
- * `pauserd,pausewr`.
- */
-export const getCephStatus: RouteHandler = ({ cluster: { cephFlags } }) => {
-  if (cephFlags === undefined) throw new PveHttpError(500, CEPH_NOT_INSTALLED_ERROR)
-  if (cephFlags.size === 0) return { health: { status: 'HEALTH_OK', checks: {} } }
-  const flags = [...cephFlags].map((flag) => (flag === 'pause' ? 'pauserd,pausewr' : flag)).join(',')
-  const summary = { message: `${flags} flag(s) set`, count: cephFlags.size }
-  const checks = { OSDMAP_FLAGS: { severity: 'HEALTH_WARN', summary, muted: false } }
-  return { health: { status: 'HEALTH_WARN', checks } }
-}
-
-export const setCephFlag: RouteHandler = ({ cluster: { cephFlags }, parameters }) => {
-  if (cephFlags === undefined) throw new PveHttpError(500, CEPH_NOT_INSTALLED_ERROR)
-  const { flag: name = '', value = '' } = parameters
-  if (/^(1|on|yes|true)$/i.test(value)) cephFlags.add(name)
-  else cephFlags.delete(name)
-  return null
 }

@@ -1,5 +1,6 @@
 import { agentExec, agentExecStatus, agentFileRead, agentOsInfo, agentPing } from './agent-answers.ts'
 import type { RouteHandler } from './call.ts'
+import { getCephStatus, setCephFlag } from './ceph-answers.ts'
 import {
   clusterStatus,
   getClusterOptions,
@@ -8,6 +9,7 @@ import {
   listCorosyncNodes,
   listNodes,
 } from './cluster-answers.ts'
+import { getSmart, getZfsPool, listDisks, listThinPools, listZfsPools } from './disk-answers.ts'
 import { agentInterfaces, containerInterfaces, guestConfig, guestStatus, listNodeGuests } from './guest-answers.ts'
 import {
   getCurrentHaStatus,
@@ -25,7 +27,6 @@ import { migrateGuest, migrationCheck } from './migration-answers.ts'
 import {
   backupJobs,
   clusterReplication,
-  getCephStatus,
   getNodeTime,
   getSubscription,
   listGuestsWithoutBackup,
@@ -34,7 +35,6 @@ import {
   nodeStatus,
   nodeStorage,
   scheduleReplicationNow,
-  setCephFlag,
   storageStatus,
 } from './node-answers.ts'
 import { API_SCHEMA, type ApiMethodSchema } from './parameters.ts'
@@ -43,7 +43,7 @@ import { listResources } from './resource-answers.ts'
 import { deleteSnapshot, listSnapshots, rollBackSnapshot, storageContent, takeSnapshot } from './snapshot-answers.ts'
 import { clusterLog, clusterTasks, nodeTasks, taskLog, taskStatus } from './task-answers.ts'
 import { listCertificates, listPackageVersions, listPendingUpdates } from './update-answers.ts'
-import { pendingConfig, resetVm, setConfig } from './vm-answers.ts'
+import { pendingConfig, resetVm, resumeVm, setConfig } from './vm-answers.ts'
 
 const GET_ROUTES: Readonly<Record<string, RouteHandler>> = {
   '/version': getVersion,
@@ -95,6 +95,11 @@ const GET_ROUTES: Readonly<Record<string, RouteHandler>> = {
   '/nodes/{node}/journal': getJournal,
   '/nodes/{node}/rrddata': nodeHistory,
   '/nodes/{node}/services': listServices,
+  '/nodes/{node}/disks/list': listDisks,
+  '/nodes/{node}/disks/smart': getSmart,
+  '/nodes/{node}/disks/zfs': listZfsPools,
+  '/nodes/{node}/disks/zfs/{name}': getZfsPool,
+  '/nodes/{node}/disks/lvmthin': listThinPools,
   '/nodes/{node}/apt/update': listPendingUpdates,
   '/nodes/{node}/apt/versions': listPackageVersions,
   '/nodes/{node}/certificates/info': listCertificates,
@@ -119,6 +124,7 @@ const POST_ROUTES: Readonly<Record<string, RouteHandler>> = {
   '/nodes/{node}/qemu/{vmid}/migrate': migrateGuest('qemu'),
   '/nodes/{node}/lxc/{vmid}/migrate': migrateGuest('lxc'),
   '/nodes/{node}/qemu/{vmid}/status/reset': resetVm,
+  '/nodes/{node}/qemu/{vmid}/status/resume': resumeVm,
   '/nodes/{node}/qemu/{vmid}/agent/ping': agentPing,
   '/nodes/{node}/qemu/{vmid}/agent/exec': agentExec,
   '/nodes/{node}/stopall': bulkGuestAction('stopall'),

@@ -1,3 +1,4 @@
+import { resumeGuest } from '../../world/cluster/act-on-guest.ts'
 import { resetGuest, systemOf } from '../../world/cluster/guest-system.ts'
 import { lockedMessage } from '../../world/cluster/guests.ts'
 import { hasPrivilege } from './access.ts'
@@ -52,4 +53,20 @@ export const resetVm: RouteHandler = (call) => {
   if (guest.lock !== undefined) return startTask(call, 'qmreset', `${guest.vmid}`, 0, lockedMessage(guest))
   resetGuest(call.world, call.cluster, guest)
   return startTask(call, 'qmreset', `${guest.vmid}`, 0)
+}
+
+/** Resumes a VM. Any lock except that of a backup makes the task fail. */
+export const resumeVm: RouteHandler = (call) => {
+  const errors = Object.fromEntries(
+    ['skiplock', 'nocheck']
+      .filter((name) => name in call.parameters)
+      .map((name) => [name, 'Only root may use this option.']),
+  )
+  if (Object.keys(errors).length > 0) throw new PveHttpError(400, 'Parameter verification failed.', { errors })
+  const { guest, status } = requireLocalGuest(call, 'qemu')
+  if (status !== 'running') throw new PveHttpError(500, `VM ${guest.vmid} not running`)
+  const task = (endsAs: string) => startTask(call, 'qmresume', `${guest.vmid}`, 0, endsAs)
+  if (guest.lock !== undefined && guest.lock !== 'backup') return task(lockedMessage(guest))
+  const resumed = resumeGuest(guest)
+  return task(resumed.ok ? 'OK' : resumed.sentence)
 }

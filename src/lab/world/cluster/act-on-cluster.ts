@@ -24,6 +24,19 @@ export function actOnCluster(world: World, action: ClusterAction): LabActionResu
     case 'backup-fail':
     case 'backup-ok':
       return backUpAllGuests(world, cluster, action.kind === 'backup-fail')
+    case 'ceph-warn':
+    case 'ceph-error':
+      cluster.cephFlags ??= new Set()
+      cluster.cephFault = { level: action.kind === 'ceph-warn' ? 'warn' : 'error', muted: false }
+      return actionDone(`an OSD of ${cluster.name} is ${action.kind === 'ceph-warn' ? 'down' : 'full'}`)
+    case 'ceph-mute':
+      if (cluster.cephFault === undefined) return actionRefused('not-possible-now', 'Ceph has no failing check to mute')
+      cluster.cephFault = { ...cluster.cephFault, muted: true }
+      return actionDone(`the failing Ceph check of ${cluster.name} is muted`)
+    case 'ceph-ok':
+      cluster.cephFlags ??= new Set()
+      cluster.cephFault = undefined
+      return actionDone(`the OSDs of ${cluster.name} are healthy`)
     case 'disarm-ha':
       return disarmHa(world, cluster, action.mode)
     case 'arm-ha':

@@ -2,8 +2,9 @@ import { actionDone, actionRefused, type LabActionResult } from '../actions.ts'
 import type { World } from '../types.ts'
 import type { ClusterAction } from './cluster-actions.ts'
 import { CRM_ROUND_MS } from './crm.ts'
-import { hangGuest } from './guest-system.ts'
+import { hangGuest, systemOf } from './guest-system.ts'
 import { canRunGuests, GUEST_START_MS, startErrorOf } from './guests.ts'
+import { appendJournal } from './journal.ts'
 import { addTask, backupLogLines } from './tasks.ts'
 import type { Cluster, Guest } from './types.ts'
 import { findGuest } from './view.ts'
@@ -23,6 +24,21 @@ export function actOnGuest(world: World, action: GuestAction): LabActionResult {
       return startGuest(world, cluster, guest)
     case 'guest-hang':
       return hangGuest(world, guest)
+    case 'guest-freeze':
+      if (guest.type !== 'qemu' || !guest.running)
+        return actionRefused('not-possible-now', `${guest.id} is not a running VM`)
+      systemOf(guest).halted = action.state ?? 'io-error'
+      return actionDone(`${guest.id} is frozen (${systemOf(guest).halted})`)
+    case 'guest-resume':
+      return resumeGuest(guest)
+    case 'guest-oom':
+      return killForMemory(world, cluster, guest)
+    case 'guest-disk-full':
+    case 'guest-disk-freed':
+      if (guest.type !== 'lxc')
+        return actionRefused('not-possible-now', `${guest.id} is a VM, and Proxmox cannot see how full its disk is`)
+      guest.diskFull = action.kind === 'guest-disk-full'
+      return actionDone(`the root disk of ${guest.id} is ${guest.diskFull ? '97 % full' : 'back to normal'}`)
     case 'guest-lock':
       guest.lock = action.lock
       return actionDone(`${guest.id} is locked (${action.lock})`)
@@ -60,6 +76,29 @@ export function startGuest(world: World, cluster: Cluster, guest: Guest): LabAct
   if (trouble !== undefined) return actionRefused('not-possible-now', trouble)
   guest.startsAtMs = world.nowMs + GUEST_START_MS
   return actionDone(`${guest.id} is starting`)
+}
+
+/** Continues a frozen VM. QEMU refuses that in the states that need a reset (`runstate_needs_reset`). */
+export function resumeGuest(guest: Guest): LabActionResult {
+  if (!guest.running) return actionRefused('not-possible-now', `${guest.id} is not running`)
+  const system = systemOf(guest)
+  if (system.halted === 'internal-error' || system.halted === 'guest-panicked') {
+    const sentence = `VM ${guest.vmid} qmp command 'cont' failed - Resetting the Virtual Machine is required`
+    return actionRefused('not-possible-now', sentence)
+  }
+  system.halted = undefined
+  return actionDone(`${guest.id} is running`)
+}
+
+function killForMemory(world: World, cluster: Cluster, guest: Guest): LabActionResult {
+  const node = cluster.nodes.find(({ name }) => name === guest.node)
+  if (!guest.running || !canRunGuests(node)) return actionRefused('not-possible-now', `${guest.id} is not running`)
+  const [group, task] =
+    guest.type === 'qemu' ? [`/qemu.slice/${guest.vmid}.scope`, 'kvm'] : [`/lxc/${guest.vmid}/ns/init.scope`, 'systemd']
+  const cause = 'constraint=CONSTRAINT_NONE,nodemask=(null),cpuset=/,mems_allowed=0,global_oom'
+  appendJournal(world, cluster, node, 'kernel', `oom-kill:${cause},task_memcg=${group},task=${task},pid=4711,uid=0`)
+  appendJournal(world, cluster, node, 'kernel', `Out of memory: Killed process 4711 (${task}) total-vm:9876543kB`)
+  return stopGuest(world, cluster, guest)
 }
 
 function backUpGuest(world: World, cluster: Cluster, guest: Guest, forMs: number): LabActionResult {

@@ -2,6 +2,7 @@ import { actionDone, actionRefused, type LabActionResult } from '../actions.ts'
 import type { World } from '../types.ts'
 import type { ClusterAction } from './cluster-actions.ts'
 import { appendJournal, syncJournal } from './journal.ts'
+import { actOnNodeHealth } from './node-health.ts'
 import type { Cluster, Node } from './types.ts'
 import { findNode } from './view.ts'
 
@@ -48,6 +49,8 @@ export function actOnNode(world: World, action: NodeAction): LabActionResult {
       if (cluster.qdevice === undefined) return actionRefused('not-possible-now', `${cluster.name} has no QDevice`)
       node.qdeviceStopped = action.kind === 'qdevice-daemon-stop'
       return actionDone(`corosync-qdevice of ${node.name} ${node.qdeviceStopped ? 'is stopped' : 'runs'}`)
+    default:
+      return actOnNodeHealth(world, cluster, node, action)
   }
 }
 

@@ -1,3 +1,6 @@
+/** The run states in which QEMU keeps a VM's process but does not execute it. */
+export const FROZEN_STATES = ['io-error', 'internal-error', 'guest-panicked', 'paused'] as const
+
 type ClusterSelector = { readonly cluster?: string }
 
 type LinkAction =
@@ -15,6 +18,12 @@ type GuestAction =
   | { readonly kind: 'guest-stop' | 'guest-start'; readonly guest: string }
   /** The guest's kernel hangs, while Proxmox still reports it as running. */
   | { readonly kind: 'guest-hang'; readonly guest: string }
+  /** QEMU stops executing the VM. The default state is `io-error`. */
+  | { readonly kind: 'guest-freeze'; readonly guest: string; readonly state?: (typeof FROZEN_STATES)[number] }
+  | { readonly kind: 'guest-resume'; readonly guest: string }
+  /** The node runs out of memory, and its kernel kills the guest. */
+  | { readonly kind: 'guest-oom'; readonly guest: string }
+  | { readonly kind: 'guest-disk-full' | 'guest-disk-freed'; readonly guest: string }
   | { readonly kind: 'guest-lock'; readonly guest: string; readonly lock: string }
   | { readonly kind: 'guest-unlock'; readonly guest: string }
   | { readonly kind: 'guest-tags'; readonly guest: string; readonly tags: readonly string[] }
@@ -23,6 +32,8 @@ type GuestAction =
 
 type StorageAction =
   | { readonly kind: 'storage-full' | 'storage-freed'; readonly storage: string }
+  /** Sets Ceph's health, or mutes its failing check. A cluster without Ceph gets it with the first of these. */
+  | ({ readonly kind: 'ceph-warn' | 'ceph-error' | 'ceph-mute' | 'ceph-ok' } & ClusterSelector)
   /** Runs a backup of all guests that either fails or succeeds. Later backups have the same outcome. */
   | ({ readonly kind: 'backup-fail' | 'backup-ok' } & ClusterSelector)
   /** Starts a backup of one guest, which locks it until the backup ends. */
@@ -47,12 +58,32 @@ type NodeAction =
    */
   | { readonly kind: 'qdevice-daemon-stop' | 'qdevice-daemon-start'; readonly host: string }
 
+export const DISK_ACTIONS = ['disk-fail', 'disk-errors', 'disk-wear', 'disk-replace'] as const
+export const POOL_ACTIONS = [
+  'pool-scrub',
+  'pool-scrub-errors',
+  'pool-metadata-full',
+  'pool-stop',
+  'pool-repair',
+] as const
+export const SERVICE_ACTIONS = ['service-stop', 'service-start'] as const
+export const RESOURCE_ACTIONS = ['memory-full', 'memory-freed', 'root-full', 'root-freed'] as const
+/** These act on corosync's second link, so the node stays in the cluster. */
+export const LINK_ACTIONS = ['link-down', 'link-flap', 'link-up'] as const
+
+export type NodeHealthAction = { readonly host: string } & (
+  | { readonly kind: (typeof DISK_ACTIONS)[number]; readonly disk: string }
+  | { readonly kind: (typeof POOL_ACTIONS)[number]; readonly pool: string }
+  | { readonly kind: (typeof SERVICE_ACTIONS)[number]; readonly service: string }
+  | { readonly kind: (typeof RESOURCE_ACTIONS | typeof LINK_ACTIONS)[number] }
+)
+
 type HaAction =
   | ({ readonly kind: 'disarm-ha'; readonly mode: 'freeze' | 'ignore' } & ClusterSelector)
   | ({ readonly kind: 'arm-ha' } & ClusterSelector)
 
 /** A command that changes a simulated cluster. Actions are plain data. */
-export type ClusterAction = LinkAction | GuestAction | StorageAction | NodeAction | HaAction
+export type ClusterAction = LinkAction | GuestAction | StorageAction | NodeAction | NodeHealthAction | HaAction
 
 const CLUSTER_ACTION_KINDS: Readonly<Record<ClusterAction['kind'], true>> = {
   partition: true,
@@ -64,6 +95,11 @@ const CLUSTER_ACTION_KINDS: Readonly<Record<ClusterAction['kind'], true>> = {
   'guest-stop': true,
   'guest-start': true,
   'guest-hang': true,
+  'guest-freeze': true,
+  'guest-resume': true,
+  'guest-oom': true,
+  'guest-disk-full': true,
+  'guest-disk-freed': true,
   'guest-lock': true,
   'guest-unlock': true,
   'guest-tags': true,
@@ -72,6 +108,28 @@ const CLUSTER_ACTION_KINDS: Readonly<Record<ClusterAction['kind'], true>> = {
   'migration-ok': true,
   'storage-full': true,
   'storage-freed': true,
+  'ceph-warn': true,
+  'ceph-error': true,
+  'ceph-mute': true,
+  'ceph-ok': true,
+  'disk-fail': true,
+  'disk-errors': true,
+  'disk-wear': true,
+  'disk-replace': true,
+  'pool-scrub': true,
+  'pool-scrub-errors': true,
+  'pool-metadata-full': true,
+  'pool-stop': true,
+  'pool-repair': true,
+  'service-stop': true,
+  'service-start': true,
+  'memory-full': true,
+  'memory-freed': true,
+  'root-full': true,
+  'root-freed': true,
+  'link-down': true,
+  'link-flap': true,
+  'link-up': true,
   'backup-fail': true,
   'backup-ok': true,
   'backup-start': true,

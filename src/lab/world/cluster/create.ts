@@ -3,6 +3,7 @@ import type { World } from '../types.ts'
 import { logBoot } from './boot-words.ts'
 import { beginBoot } from './journal.ts'
 import { peerOf, receivesFrom } from './membership.ts'
+import { createNodeHealth } from './node-health.ts'
 import { neededVotes, presentVotes } from './quorum.ts'
 import type { ClusterSpec, GuestSpec, NodeSpec } from './spec.ts'
 import type { Cluster, Guest, Node, Service } from './types.ts'
@@ -116,6 +117,7 @@ function createNode(world: World, spec: NodeSpec, index: number, bornMs: number)
     cpus: spec.cpus ?? 8,
     memoryBytes: spec.memoryBytes ?? 32 * GIB,
     host,
+    health: createNodeHealth(),
     running,
     hostState: host.state,
     hostEpoch: host.epoch,

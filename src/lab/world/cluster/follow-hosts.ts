@@ -3,6 +3,7 @@ import type { World } from '../types.ts'
 import { logBoot, logShutdownEnd, logShutdownStart } from './boot-words.ts'
 import { appendJournal, beginBoot, currentBoot, endBoot, syncJournal } from './journal.ts'
 import { closeWatchdog } from './lrm.ts'
+import { clearFaultsAtBoot } from './node-health.ts'
 import { scheduleStepAt } from './touch.ts'
 import type { BootEndReason, Cluster, Node } from './types.ts'
 
@@ -60,6 +61,7 @@ function startNode(world: World, cluster: Cluster, node: Node): void {
   const startMs = world.nowMs - Math.max(MIN_BOOT_MS, host.bootMs - host.kernelMs)
   beginBoot(cluster, node, startMs)
   logBoot(world, cluster, node, startMs)
+  clearFaultsAtBoot(node)
   node.bootedMs = startMs
   node.leftCleanly = false
   node.muxStopped = false

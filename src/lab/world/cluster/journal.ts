@@ -15,6 +15,7 @@ const DAEMON_PIDS: Readonly<Record<string, number>> = {
   pmxcfs: 74,
   'systemd-journald': 52,
   'systemd-logind': 61,
+  smartd: 66,
   qmeventd: 90,
   pvedaemon: 110,
   pveproxy: 121,

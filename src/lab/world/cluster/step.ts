@@ -6,6 +6,7 @@ import { stepGuests } from './guests.ts'
 import { stepLrms } from './lrm.ts'
 import { updateMembership } from './membership.ts'
 import { stepMigrations } from './migration.ts'
+import { stepNodeHealth } from './node-health.ts'
 import { updateQuorum } from './quorum.ts'
 import { updateReplications } from './replications.ts'
 import { stepTasks } from './tasks.ts'
@@ -33,6 +34,7 @@ export function stepCluster(world: World, cluster: Cluster): void {
     stepMigrations(world, cluster)
     stepGuests(world, cluster)
     stepGuestSystems(world, cluster)
+    stepNodeHealth(world, cluster)
     stepTasks(world, cluster)
     updateReplications(world, cluster)
     if (!cluster.changed) return

@@ -75,6 +75,34 @@ export type ClusterFsSnapshot = {
 }
 export type LrmView = { readonly state: LrmState; readonly mode: LrmMode; readonly stampMs: number }
 
+export type Disk = {
+  /** The kernel's name, such as `sda`. */
+  readonly name: string
+  readonly type: 'hdd' | 'nvme'
+  condition: 'ok' | 'errors' | 'worn' | 'failed'
+  /** How often the disk was replaced. Each replacement has another serial number. */
+  replacements: number
+}
+
+/** The state of a node's disks, pools, services, memory and second corosync link. */
+export type NodeHealth = {
+  readonly disks: readonly Disk[]
+  /** One entry, such as `/dev/sda`, for each time that an API request woke a sleeping disk. */
+  readonly wokenDisks: string[]
+  /** When smartd next reports the failed disks, if there are any. */
+  nextSmartdMs?: number
+  scrubEndsMs?: number
+  scrubErrors: number
+  thinMetadataFull?: boolean
+  readonly stoppedPools: Set<string>
+  readonly stoppedServices: Set<string>
+  memoryFull?: boolean
+  rootFull?: boolean
+  secondLinkUp: boolean
+  /** When the second link next changes its state, if it is flapping. */
+  nextFlapMs?: number
+}
+
 export type Node = {
   /**
    * Whether qmeventd runs with `-v` and therefore logs QEMU events, as it does when the watchdog's node package is
@@ -89,6 +117,7 @@ export type Node = {
   readonly cpus: number
   readonly memoryBytes: number
   readonly host: Host
+  readonly health: NodeHealth
   /** Whether corosync and the Proxmox daemons are running. */
   running: boolean
   /** The host's state and state change counter as of the last simulation step. */
@@ -164,6 +193,8 @@ export type Guest = {
   readonly storage: string
   readonly passthrough?: boolean
   readonly haNodes?: readonly string[]
+  /** Whether the root disk of a container is nearly full. */
+  diskFull?: boolean
   migrationFails?: boolean
   migration?: { readonly task: Task; readonly target: Node }
 }
@@ -269,7 +300,8 @@ export type Cluster = {
   readonly shutdownPolicy: 'conditional' | 'migrate'
   readonly guests: Guest[]
   /** The cluster-wide OSD flags, such as `noout`, or undefined if there is no Ceph. */
-  readonly cephFlags: Set<string> | undefined
+  cephFlags: Set<string> | undefined
+  cephFault?: { readonly level: 'warn' | 'error'; readonly muted: boolean }
   readonly storages: Storage[]
   readonly replications: Replication[]
   readonly backupJobs: readonly BackupJobSpec[]
@@ -310,7 +342,7 @@ export type GuestSystem = GuestSoftware & {
   /** Set from a hang until the next boot has finished. The guest makes no progress during that time. */
   frozen?: { readonly sinceMs: number; expiresMs?: number; rebootsMs?: number; upMs?: number }
   /** QEMU's run state if it is not `running`. `blocked` means that its monitor does not respond. */
-  halted?: 'watchdog' | 'paused' | 'io-error' | 'blocked'
+  halted?: 'watchdog' | 'paused' | 'io-error' | 'internal-error' | 'guest-panicked' | 'blocked'
   /** The `watchdog` option that takes effect at the next start. */
   pending?: { readonly watchdog: string | undefined }
   /** The output of the commands that the agent has run, keyed by PID. It is kept until it is fetched. */

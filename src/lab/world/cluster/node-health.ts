@@ -1,0 +1,206 @@
+import { actionDone, actionRefused, type LabActionResult } from '../actions.ts'
+import type { World } from '../types.ts'
+import type { NodeHealthAction } from './cluster-actions.ts'
+import { appendJournal } from './journal.ts'
+import { scheduleStepAt } from './touch.ts'
+import type { Cluster, Disk, Node, NodeHealth } from './types.ts'
+
+/** Every node has one ZFS mirror of its two spinning disks, and one LVM thin pool on its SSD. */
+export const ZFS_POOL = 'tank'
+export const THIN_POOL = 'data'
+
+/** The services that the API lists (PVE/API2/Services.pm). As in Proxmox, watchdog-mux is not among them. */
+export const SERVICES = [
+  'chrony',
+  'corosync',
+  'cron',
+  'ksmtuned',
+  'lxcfs',
+  'postfix',
+  'proxmox-firewall',
+  'pve-cluster',
+  'pve-firewall',
+  'pve-ha-crm',
+  'pve-ha-lrm',
+  'pve-lxc-syscalld',
+  'pvedaemon',
+  'pvefw-logger',
+  'pveproxy',
+  'pvescheduler',
+  'pvestatd',
+  'qmeventd',
+  'spiceproxy',
+  'sshd',
+  'syslog',
+  'systemd-journald',
+  'systemd-timesyncd',
+]
+
+/** smartd repeats its findings at this interval. */
+const SMARTD_INTERVAL_MS = 1_800_000
+/** How long a flapping link stays up, and how long it stays down. */
+const FLAP_MS = 30_000
+const SCRUB_MS = 3_600_000
+
+export function createNodeHealth(): NodeHealth {
+  const disk = (name: string, type: Disk['type']): Disk => ({ name, type, condition: 'ok', replacements: 0 })
+  return {
+    disks: [disk('nvme0n1', 'nvme'), disk('sda', 'hdd'), disk('sdb', 'hdd')],
+    wokenDisks: [],
+    scrubErrors: 0,
+    stoppedPools: new Set(),
+    stoppedServices: new Set(),
+    secondLinkUp: true,
+  }
+}
+
+/** Clears the faults that do not survive a reboot. */
+export function clearFaultsAtBoot({ health }: Node): void {
+  health.stoppedPools.clear()
+  health.stoppedServices.clear()
+  health.memoryFull = false
+}
+
+export function actOnNodeHealth(world: World, cluster: Cluster, node: Node, action: NodeHealthAction): LabActionResult {
+  if (!node.running) return actionRefused('not-possible-now', `${node.name} is not running`)
+  if ('disk' in action) return actOnDisk(world, cluster, node, action)
+  if ('pool' in action) return actOnPool(world, cluster, node, action)
+  const { health, name } = node
+  switch (action.kind) {
+    case 'service-stop':
+    case 'service-start':
+      if (!SERVICES.includes(action.service))
+        return actionRefused('not-possible-now', `${name} has no service ${action.service}; try pvescheduler`)
+      if (action.kind === 'service-stop') health.stoppedServices.add(action.service)
+      else health.stoppedServices.delete(action.service)
+      return actionDone(`${action.service} on ${name} ${action.kind === 'service-stop' ? 'has failed' : 'is running'}`)
+    case 'memory-full':
+    case 'memory-freed':
+      health.memoryFull = action.kind === 'memory-full'
+      return actionDone(`the memory of ${name} is ${health.memoryFull ? '98 % used' : 'back to normal'}`)
+    case 'root-full':
+    case 'root-freed':
+      health.rootFull = action.kind === 'root-full'
+      return actionDone(`the root disk of ${name} is ${health.rootFull ? '94 % full' : 'back to normal'}`)
+    case 'link-down':
+    case 'link-flap':
+    case 'link-up':
+      if (cluster.nodes.length < 2) return actionRefused('not-possible-now', `${name} has no other node to link to`)
+      health.nextFlapMs = action.kind === 'link-flap' ? world.nowMs + FLAP_MS : undefined
+      setSecondLink(world, cluster, node, action.kind === 'link-up')
+      return actionDone(
+        `corosync link 1 of ${name} is ${action.kind.slice('link-'.length).replace('flap', 'flapping')}`,
+      )
+  }
+}
+
+function actOnDisk(
+  world: World,
+  cluster: Cluster,
+  node: Node,
+  action: Extract<NodeHealthAction, { disk: string }>,
+): LabActionResult {
+  const { disks } = node.health
+  const disk = disks.find(({ name }) => name === action.disk.replace(/^\/dev\//, ''))
+  if (disk === undefined) {
+    const names = disks.map(({ name }) => name).join(', ')
+    return actionRefused('no-such-storage', `${node.name} has no disk ${action.disk}; its disks are ${names}`)
+  }
+  const label = `/dev/${disk.name} of ${node.name}`
+  if (action.kind === 'disk-replace') {
+    disk.condition = 'ok'
+    disk.replacements += 1
+    return actionDone(`${label} was replaced`)
+  }
+  if (action.kind === 'disk-wear') {
+    if (disk.type === 'hdd') return actionRefused('not-possible-now', `${label} is not an SSD; try nvme0n1`)
+    disk.condition = 'worn'
+    return actionDone(`${label} has 4 % of its life left`)
+  }
+  disk.condition = action.kind === 'disk-fail' ? 'failed' : 'errors'
+  for (const sector of [52_488, 52_496, 91_024]) {
+    const text = `I/O error, dev ${disk.name}, sector ${sector} op 0x0:(READ) flags 0x0 phys_seg 1 prio class 0`
+    appendJournal(world, cluster, node, 'kernel', text)
+  }
+  node.health.nextSmartdMs = world.nowMs
+  return actionDone(`${label} ${disk.condition === 'failed' ? 'has failed' : 'has read errors'}`)
+}
+
+function actOnPool(
+  world: World,
+  cluster: Cluster,
+  node: Node,
+  { kind, pool }: Extract<NodeHealthAction, { pool: string }>,
+): LabActionResult {
+  const { health } = node
+  const label = `pool ${pool} of ${node.name}`
+  const kernel = (text: string) => appendJournal(world, cluster, node, 'kernel', text)
+  const switchThinPool = (mode: string) => kernel(`device-mapper: thin: 252:4: switching pool to ${mode} mode`)
+  if (pool !== ZFS_POOL && pool !== THIN_POOL) {
+    const pools = `${ZFS_POOL} (ZFS) and ${THIN_POOL} (LVM-thin)`
+    return actionRefused('no-such-storage', `${node.name} has no pool ${pool}; its pools are ${pools}`)
+  }
+  switch (kind) {
+    case 'pool-scrub':
+    case 'pool-scrub-errors':
+      if (pool !== ZFS_POOL) return actionRefused('not-possible-now', `${label} is not a ZFS pool; try ${ZFS_POOL}`)
+      health.scrubEndsMs = world.nowMs + (kind === 'pool-scrub' ? SCRUB_MS : 0)
+      if (kind === 'pool-scrub') return actionDone(`${label} is being scrubbed for an hour`)
+      health.scrubErrors = 2
+      return actionDone(`a scrub of ${label} has found 2 errors`)
+    case 'pool-metadata-full':
+      if (pool !== THIN_POOL) return actionRefused('not-possible-now', `${label} is not a thin pool; try ${THIN_POOL}`)
+      health.thinMetadataFull = true
+      return actionDone(`the metadata of ${label} is 93 % full`)
+    case 'pool-stop':
+      health.stoppedPools.add(pool)
+      if (pool === THIN_POOL) switchThinPool('out-of-data-space (queue IO)')
+      else kernel(`WARNING: Pool '${pool}' has encountered an uncorrectable I/O failure and has been suspended.`)
+      return actionDone(`${label} no longer accepts writes`)
+    case 'pool-repair':
+      if (health.stoppedPools.delete(pool) && pool === THIN_POOL) switchThinPool('write')
+      if (pool === THIN_POOL) health.thinMetadataFull = false
+      else health.scrubErrors = 0
+      return actionDone(`${label} is repaired`)
+  }
+}
+
+/** Both ends of a link log its change. */
+function setSecondLink(world: World, cluster: Cluster, node: Node, isUp: boolean): void {
+  if (node.health.secondLinkUp === isUp) return
+  node.health.secondLinkUp = isUp
+  const line = ({ id }: Node) =>
+    isUp ? `  [KNET  ] rx: host: ${id} link: 1 is up` : `  [KNET  ] link: host: ${id} link: 1 is down`
+  for (const peer of cluster.nodes) {
+    if (peer === node || !peer.health.secondLinkUp) continue
+    appendJournal(world, cluster, node, 'corosync', line(peer))
+    appendJournal(world, cluster, peer, 'corosync', line(node))
+  }
+}
+
+/** Writes the journal lines that repeat while a fault lasts. */
+export function stepNodeHealth(world: World, cluster: Cluster): void {
+  for (const node of cluster.nodes) {
+    const { health } = node
+    if (!node.running) continue
+    if (health.nextFlapMs !== undefined && health.nextFlapMs <= world.nowMs) {
+      setSecondLink(world, cluster, node, !health.secondLinkUp)
+      health.nextFlapMs = world.nowMs + FLAP_MS
+    }
+    if (health.nextSmartdMs !== undefined && health.nextSmartdMs <= world.nowMs) {
+      const failed = health.disks.filter(({ condition }) => condition === 'failed')
+      for (const disk of failed) appendJournal(world, cluster, node, 'smartd', smartdFinding(disk))
+      health.nextSmartdMs = failed.length === 0 ? undefined : world.nowMs + SMARTD_INTERVAL_MS
+    }
+    for (const atMs of [health.nextFlapMs, health.nextSmartdMs]) {
+      if (atMs !== undefined) scheduleStepAt(world, cluster, atMs)
+    }
+  }
+}
+
+/** smartd names an NVMe disk by its controller, such as `/dev/nvme0`. */
+function smartdFinding({ name, type }: Disk): string {
+  return type === 'hdd'
+    ? `Device: /dev/${name} [SAT], FAILED SMART self-check. BACK UP DATA NOW!`
+    : `Device: /dev/${name.replace(/n\d+$/, '')}, Critical Warning (0x04): Reliability`
+}
