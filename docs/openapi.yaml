@@ -4129,7 +4129,7 @@ components:
       properties:
         cause:
           type: string
-          enum: [ quorum-loss-fence, ha-client-expired, ha-client-died, watchdog-daemon-stopped, watchdog-daemon-crashed, watchdog-reset, host-stall, hardware-error, panic, power-loss, hard-reset, own-cycle, clean-reboot, clean-shutdown, update, abrupt-undetermined, cannot-tell ]
+          enum: [ quorum-loss-fence, ha-client-expired, ha-client-died, watchdog-daemon-stopped, watchdog-daemon-crashed, watchdog-reset, host-stall, network-card-hang, hardware-error, panic, power-loss, hard-reset, own-cycle, clean-reboot, clean-shutdown, update, abrupt-undetermined, cannot-tell ]
           description: a stable code; docs/reboots.md explains each cause and what to do
         confidence:
           type: string
@@ -4156,12 +4156,12 @@ components:
           type: array
           items:
             type: string
-            enum: [ quorum-loss-fence, ha-client-expired, ha-client-died, watchdog-daemon-stopped, watchdog-daemon-crashed, watchdog-reset, host-stall, hardware-error, panic, power-loss, hard-reset, own-cycle, clean-reboot, clean-shutdown, update, abrupt-undetermined, cannot-tell ]
+            enum: [ quorum-loss-fence, ha-client-expired, ha-client-died, watchdog-daemon-stopped, watchdog-daemon-crashed, watchdog-reset, host-stall, network-card-hang, hardware-error, panic, power-loss, hard-reset, own-cycle, clean-reboot, clean-shutdown, update, abrupt-undetermined, cannot-tell ]
           description: other causes that leave the same evidence
         before:
           description: why the node was down before its power was cut
           type: string
-          enum: [ quorum-loss-fence, ha-client-expired, ha-client-died, watchdog-daemon-stopped, watchdog-daemon-crashed, watchdog-reset, host-stall, hardware-error, panic, power-loss, hard-reset, own-cycle, clean-reboot, clean-shutdown, update, abrupt-undetermined, cannot-tell ]
+          enum: [ quorum-loss-fence, ha-client-expired, ha-client-died, watchdog-daemon-stopped, watchdog-daemon-crashed, watchdog-reset, host-stall, network-card-hang, hardware-error, panic, power-loss, hard-reset, own-cycle, clean-reboot, clean-shutdown, update, abrupt-undetermined, cannot-tell ]
         boot: { type: integer, description: "the position of the reboot: -1 is the most recent, and -2 is the one before it" }
         bootId: { description: the ID of the new boot, type: string }
         began: { description: when the new boot began, $ref: "#/components/schemas/Past" }

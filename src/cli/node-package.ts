@@ -143,7 +143,7 @@ function followUpReminder(
   verb: PackageCommand,
   changed: readonly string[],
 ): string | undefined {
-  if (!nodes?.networkRescue.enabled) return undefined
+  if (!nodes?.networkRescue.enabled && !nodes?.networkCards.reset) return undefined
   const listed = changed.filter((name) => nodes.hosts.includes(name))
   if (verb === 'remove' && listed.length > 0) {
     return `A power cycle of ${list(listed)} will still be delayed to give the node time to repair its network. To remove the delay, change \`nodes.hosts\` or remove \`nodes\`.`

@@ -19,7 +19,7 @@ export function toPolicy(configuration: Configuration, ownAddresses: readonly st
   )
   const probeLists = new Map<string, HostPolicy['channels']>()
   const rescue = configuration.nodes?.networkRescue
-  const rescued = new Set(rescue?.enabled ? configuration.nodes?.hosts : [])
+  const rescued = new Set(rescue?.enabled || configuration.nodes?.networkCards.reset ? configuration.nodes?.hosts : [])
   return exactly<Policy>()({
     mode: configuration.mode,
     ...rounds,

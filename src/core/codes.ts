@@ -171,6 +171,8 @@ export const EVENT_CODES = {
   'claim-made': ['info', 'A request that affects the power of a host or outlet was recorded.'],
   'claim-ended': ['info', 'A power request ended.'],
   'boot-gate-timed-out': ['critical', 'A node started its guests although their storage was not ready.'],
+  'network-card-reset': ['warning', 'A network card of a node hung, and works again after the node reset it.'],
+  'network-card-reset-failed': ['critical', 'A network card of a node hangs, and resetting it did not help.'],
   'network-rescued': ['warning', 'A node restored the lost IP address of one of its bridges.'],
   'network-rescue-failed': ['critical', 'A node could not restore the lost IP address of one of its bridges.'],
   'patching-succeeded': ['info', 'A guest patching run has finished; the message summarizes it.'],

@@ -10,6 +10,8 @@ read_settings() {
   GATE_TRUENAS=$(normalise_list "$GATE_TRUENAS")
   GATE_PORTS=$(normalise_list "$GATE_PORTS")
   RESCUE_IGNORE=$(normalise_list "$RESCUE_IGNORE")
+  CARD_PEERS=$(normalise_list "$CARD_PEERS")
+  OFFLOADS_OFF=$(normalise_list "$OFFLOADS_OFF")
   # A URL may contain commas, so only a comma at the end of a URL is treated as a separator.
   GATE_URLS=$(printf '%s ' "$GATE_URLS" | tr '\t\n' '  ' | sed -E 's#[,;]+( |https?://)# \1#g; s/ +/ /g; s/^ | $//g')
 }
@@ -71,7 +73,7 @@ check_assignments() {
       key = line; sub(/=.*/, "", key)
       if (!(key in shipped)) return
       if (key in earlier && earlier[key] != line && earlier[key] != shipped[key] && line !~ "[$][{]?" key &&
-        (line == shipped[key] || key ~ /^GATE_(STORAGES|URLS|TRUENAS|PORTS)$|^RESCUE_IGNORE$/))
+        (line == shipped[key] || key ~ /^GATE_(STORAGES|URLS|TRUENAS|PORTS)$|^(RESCUE_IGNORE|CARD_PEERS|OFFLOADS_OFF)$/))
         refuse(key " is set twice, and the first value would be lost; keep one line")
       earlier[key] = line
     }
@@ -100,6 +102,8 @@ check_settings() (
   read_settings
   case $GATE_STORAGES in *[!A-Za-z0-9._\ -]*) expected GATE_STORAGES 'a list of storage names' ;; esac
   case $RESCUE_IGNORE in *[!A-Za-z0-9._:\ -]*) expected RESCUE_IGNORE 'a list of interface names' ;; esac
+  case $OFFLOADS_OFF in *[!A-Za-z0-9._\ -]*) expected OFFLOADS_OFF 'a list of ports or drivers' ;; esac
+  case $CARD_PEERS in *[!0-9a-fA-F.:\ ]*) expected CARD_PEERS 'a list of IP addresses' ;; esac
   case $GATE_TRUENAS in *[!]A-Za-z0-9._:/@%[\ -]*) expected GATE_TRUENAS 'a list of addresses' ;; esac
   case $GATE_PORTS in *[!]A-Za-z0-9._:%[\ -]*) expected GATE_PORTS 'a list of HOST:PORT' ;; esac
   number GATE_INTERVAL "$GATE_INTERVAL" 1 60
@@ -107,8 +111,10 @@ check_settings() (
   number RESCUE_GRACE "$RESCUE_GRACE" 0 600
   number RESCUE_DHCP_GRACE "$RESCUE_DHCP_GRACE" 0 600
   number RESCUE_INTERVAL "$RESCUE_INTERVAL" 60 86400
+  number CARD_RESET_LIMIT "$CARD_RESET_LIMIT" 1 20
   number NETCONSOLE_PORT "$NETCONSOLE_PORT" 1 65535
   case $NETWORK_RESCUE in yes | no | dry-run) ;; *) expected NETWORK_RESCUE 'yes, no or dry-run' ;; esac
+  case $CARD_RESET in yes | no | dry-run) ;; *) expected CARD_RESET 'yes, no or dry-run' ;; esac
   case $PIN_INTERFACES in yes | no) ;; *) expected PIN_INTERFACES 'yes or no' ;; esac
   case $WITNESSES in yes | no) ;; *) expected WITNESSES 'yes or no' ;; esac
   case $NETCONSOLE_ADDRESS in *[!0-9a-fA-F.:]*) expected NETCONSOLE_ADDRESS 'an IP address' ;; esac

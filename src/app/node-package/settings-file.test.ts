@@ -35,6 +35,15 @@ test('a watchdog in dry-run lets the nodes only log their rescues', () => {
   expect(settings('mode: act\nnodes: {}')).toContain("NETWORK_RESCUE='yes'")
 })
 
+test('network cards are left alone unless the configuration opts in, and are not reset in dry-run', () => {
+  expect(settings('mode: act\nnodes: {}')).not.toMatch(/CARD|OFFLOADS/)
+  const nodes = 'nodes: { networkCards: { reset: true, peers: [10.0.0.9], offloadsOff: [e1000e, eno2] } }'
+  expect(settings(`mode: act\n${nodes}`)).toContain(
+    "CARD_RESET='yes'\nCARD_RESET_LIMIT='3'\nCARD_PEERS='10.0.0.9 10.0.0.50'\nOFFLOADS_OFF='e1000e eno2'\n",
+  )
+  expect(settings(`mode: dry-run\n${nodes}`)).toContain("CARD_RESET='dry-run'")
+})
+
 test.each([
   ['nodes: { witnesses: true }', '10.0.0.50', 6666],
   ['nodes: { witnesses: true }\nnetconsole: { listen: 10.0.0.51, port: 514 }', '10.0.0.51', 514],
@@ -49,6 +58,7 @@ test.each([
   ['nodes: {}', [180_000, 180_000, undefined]],
   ['nodes: { hosts: [pve2], networkRescue: { wait: 1m } }', [undefined, 60_000, undefined]],
   ['nodes: { networkRescue: { enabled: false } }', [undefined, undefined, undefined]],
+  ['nodes: { networkRescue: { enabled: false }, networkCards: { reset: true } }', [180_000, 180_000, undefined]],
 ])('with %j a power cycle waits only where there is a rescue', (text, waits) => {
   expect(toPolicy(load(text)).hosts.map(({ rescueWaitMs }) => rescueWaitMs)).toEqual(waits)
 })
@@ -60,6 +70,8 @@ test.each([
   ['bootGate: { truenas: ["https://nas/ui/"] }', 'without a path'],
   ['bootGate: { ports: ["nas:70000"] }', 'such as nas:445'],
   ['bootGate: { timeout: 2h }', 'at most 1h'],
+  ['networkCards: { peers: [nas] }', 'an IP address'],
+  ['networkCards: { offloadsOff: ["eno1; reboot"] }', 'a port or a driver'],
   ['watchdogAddress: pi.lan', 'an IP address'],
 ])('nodes: { %s } is refused', (text, words) => {
   expect(() => load(`nodes: { ${text} }`)).toThrow(words)

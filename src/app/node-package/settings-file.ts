@@ -13,12 +13,19 @@ export function renderSettingsFile(
   node: string,
   client: string,
 ): string {
-  const { bootGate, networkRescue, witnesses } = nodes
+  const { bootGate, networkRescue, networkCards, witnesses } = nodes
   const values = {
     ...(bootGate.except.includes(node) ? {} : bootGateVariables(bootGate)),
     NETWORK_RESCUE: networkRescue.enabled && mode === 'dry-run' ? mode : yesOrNo(networkRescue.enabled),
     RESCUE_IGNORE: networkRescue.ignore.join(' '),
     RESCUE_INTERVAL: formatSeconds(networkRescue.intervalMs),
+    // An older package refuses settings that it does not know, so these are written only if they are used.
+    ...(networkCards.reset && {
+      CARD_RESET: mode === 'dry-run' ? mode : 'yes',
+      CARD_RESET_LIMIT: String(networkCards.maxResets),
+      CARD_PEERS: [...new Set([...networkCards.peers, client])].filter(isSpecificAddress).join(' '),
+    }),
+    OFFLOADS_OFF: networkCards.offloadsOff.join(' '),
     PIN_INTERFACES: yesOrNo(nodes.pinInterfaces),
     WITNESSES: yesOrNo(witnesses),
     ...(witnesses &&

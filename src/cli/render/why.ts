@@ -2,7 +2,7 @@ import type { Reboot, Reboots, RebootVerdictReport } from '../../api/reboots.ts'
 import { durationText, localTime } from '../../api/words/format.ts'
 import { confidenceSuffix, describeAlternativeCauses, downtimeSuffix, LOG_SOURCE_LABELS } from '../../api/words/why.ts'
 import { wrap, wrapLines } from '../../core/layout.ts'
-import { ADVICE } from '../../core/reboots/advice.ts'
+import { adviceFor } from '../../core/reboots/advice.ts'
 import type { RebootCause } from '../../core/reboots/types.ts'
 import { isExpectedReboot, severityOf } from '../../core/reboots/weight.ts'
 import type { Canvas } from '../text/canvas.ts'
@@ -44,6 +44,7 @@ export function renderVerdict(node: string, verdict: RebootVerdictReport, canvas
 function verdictSections(verdict: RebootVerdictReport, { paint, columns }: Canvas): string[] {
   const line = (text: string) => `  ${wrap(sanitizeLine(text), columns === 0 ? 0 : columns - 2, '    ')}`
   const { cause, sentence, missing } = verdict
+  const advice = adviceFor(verdict)
   const sections: (readonly [string, readonly string[]])[] = [
     [
       'Cause',
@@ -52,7 +53,7 @@ function verdictSections(verdict: RebootVerdictReport, { paint, columns }: Canva
     ['Evidence', evidenceLines(verdict).map((text) => wrap(`  ${text}`, columns, '      '))],
     ['Could be', describeAlternativeCauses(verdict).map(line)],
     ['Missing', missing.map((each) => line(each))],
-    ['To do', [line(ADVICE[cause]), line(`docs/reboots.md#${cause}`)]],
+    ['To do', [line(advice.text), line(`docs/reboots.md#${advice.about}`)]],
   ]
   return sections
     .filter(([, lines]) => lines.length > 0)

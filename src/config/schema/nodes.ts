@@ -71,6 +71,28 @@ const networkRescue = section({
     .describe('How long to wait for an unreachable node to repair its network before it is power-cycled.'),
 })
 
+const ipAddress = () =>
+  z.string().refine((text) => isIP(text) !== 0 && !text.includes('%'), 'an IP address is expected')
+
+const networkCards = section({
+  reset: z
+    .boolean()
+    .default(false)
+    .describe(
+      'Lets a node reset a physical port if the kernel reports a hang on it and no peer responds through it. With `mode: dry-run` the nodes only log what they would do. Not tested on hardware.',
+    ),
+  maxResets: z.int().min(1).max(20).default(3).describe('The most resets of one port in 24 hours.'),
+  peers: z
+    .array(ipAddress())
+    .max(16)
+    .prefault([])
+    .describe('IP addresses that count as peers, besides the other nodes, the default gateway and the watchdog.'),
+  offloadsOff: z
+    .array(z.string().regex(/^\w[\w.-]{0,14}$/, 'the name of a port or a driver, such as eno1 or e1000e, is expected'))
+    .prefault([])
+    .describe('Ports or drivers, such as `eno1` or `e1000e`, on which the offloads tso, gso and gro are kept off.'),
+})
+
 export const nodes = section({
   hosts: z
     .array(entryName())
@@ -81,6 +103,7 @@ export const nodes = section({
   networkRescue: networkRescue
     .prefault({})
     .describe('Restores the IP address of a network bridge that has lost its address.'),
+  networkCards: networkCards.prefault({}).describe('Prevents and ends hangs of network cards such as the e1000e.'),
   pinInterfaces: z
     .boolean()
     .default(false)
@@ -91,9 +114,7 @@ export const nodes = section({
     .describe(
       'Set up netconsole and pstore on the nodes to capture kernel crash messages, and receive the netconsole messages on this machine.',
     ),
-  watchdogAddress: z
-    .string()
-    .refine((text) => isIP(text) !== 0 && !text.includes('%'), 'an IP address is expected')
+  watchdogAddress: ipAddress()
     .optional()
     .describe(
       'The address to which the nodes send netconsole messages. By default `netconsole.listen`, or else the source address of the SSH connection.',

@@ -6,13 +6,15 @@ const NODE_PACKAGE_NAME = 'proxmox-watchdog-node'
 const MAX_MESSAGE_LENGTH = 500
 
 /**
- * The prefixes of the journal messages that the scripts in deploy/node/lib/ log. Nodes may run an older package, so do
+ * The beginnings of the journal messages that the scripts in deploy/node/lib/ log. Nodes may run an older package, so do
  * not remove any.
  */
-const EVENT_CODES_BY_PREFIX: readonly (readonly [string, EventCode])[] = [
-  ['boot gate: gave up ', 'boot-gate-timed-out'],
-  ['network rescue: failed to ', 'network-rescue-failed'],
-  ['network rescue: restored ', 'network-rescued'],
+const EVENT_CODES_BY_PREFIX: readonly (readonly [RegExp, EventCode])[] = [
+  [/^boot gate: gave up /, 'boot-gate-timed-out'],
+  [/^network rescue: failed to /, 'network-rescue-failed'],
+  [/^network rescue: restored /, 'network-rescued'],
+  [/^network card: \S+ hung and works again /, 'network-card-reset'],
+  [/^network card: \S+ still hangs/, 'network-card-reset-failed'],
 ]
 
 /** Extracts the node package's reports from journal lines. Returns the newest of each kind, in journal order. */
@@ -21,7 +23,7 @@ export function nodeReports(node: string, lines: readonly string[]): { code: Eve
   for (const text of lines) {
     const line = text.includes(NODE_PACKAGE_NAME) ? parseLine(text) : undefined
     if (line?.identifier !== NODE_PACKAGE_NAME) continue
-    const code = EVENT_CODES_BY_PREFIX.find(([start]) => line.message.startsWith(start))?.[1]
+    const code = EVENT_CODES_BY_PREFIX.find(([start]) => start.test(line.message))?.[1]
     if (code === undefined) continue
     newest.delete(code)
     newest.set(code, `On ${node}, the ${asClause(line.message.slice(0, MAX_MESSAGE_LENGTH).replace(':', ''))}.`)

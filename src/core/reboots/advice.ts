@@ -1,7 +1,7 @@
 import type { RebootCause } from './types.ts'
 
 /** Short advice for each cause. docs/reboots.md has details under the same names. */
-export const ADVICE: Readonly<Record<RebootCause, string>> = {
+const ADVICE: Readonly<Record<RebootCause, string>> = {
   'quorum-loss-fence':
     'Check the corosync links and the votes. A second link or a QDevice helps the cluster keep quorum after a failure.',
   'ha-client-expired':
@@ -15,6 +15,8 @@ export const ADVICE: Readonly<Record<RebootCause, string>> = {
   'watchdog-reset':
     'Check netconsole and the last minute of the journal to see why the watchdog was not fed, such as high load, hung storage or lost quorum.',
   'host-stall': 'Check its disks, cables, disk controller and memory, then its load.',
+  'network-card-hang':
+    'Turn off the card’s offloads: `ethtool -K PORT tso off gso off gro off`. With `nodes.networkCards`, the node keeps them off and can reset a hung card.',
   'hardware-error':
     'Undo any overclocking, update firmware and microcode, then test memory, CPU and power supply. A machine check decoder can name the faulty part.',
   panic: 'Save the full panic message. Try another kernel, and test the memory.',
@@ -26,6 +28,12 @@ export const ADVICE: Readonly<Record<RebootCause, string>> = {
   update: 'No action is needed. The node is running the new kernel.',
   'abrupt-undetermined': 'To catch the cause next time, set up netconsole and pstore, and monitor its outlet and UPS.',
   'cannot-tell': 'To catch the cause next time, keep a persistent journal, grant Sys.Syslog, and set up netconsole.',
+}
+
+/** Returns the advice for a reboot, and the cause that it is about. A hung card matters more than what ended the hang. */
+export function adviceFor({ cause, before }: { readonly cause: RebootCause; readonly before?: RebootCause }) {
+  const about = before === 'network-card-hang' && cause !== 'panic' && cause !== 'hardware-error' ? before : cause
+  return { about, text: ADVICE[about] }
 }
 
 /** The evidence that would confirm each cause, for cases where several causes leave the same logs. */

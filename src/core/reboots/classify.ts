@@ -1,4 +1,5 @@
 import { cluesIn, lastClue } from './clues.ts'
+import { detectHungCard } from './hung-card.ts'
 import { JOURNAL_RULES, watchdogWasOpen } from './journal-rules.ts'
 import { type BootLogTail, mergeBootLogTail } from './one-record.ts'
 import {
@@ -26,9 +27,23 @@ import {
 export function classifyReboot(given: RebootEvidence): RebootVerdict {
   const end = mergeBootLogTail(given)
   const evidence = withInferredHaState(given, end)
-  const findings = candidateDiagnoses(evidence, end)
+  const card = end && detectHungCard(end)
+  const hang = card?.diagnosis
+  const findings = withHungCard(candidateDiagnoses(evidence, end), hang)
   // Prefer a cause that is certain to one that is only probable, regardless of its source.
   const best = findings.find(({ confidence }) => confidence === 'certain') ?? findings[0]
+  // A hung card resets nothing by itself, so it is also named if something else is known to have ended the boot.
+  const verdictOf = (finding: RebootDiagnosis, before?: RebootCause) => {
+    if (card === undefined || (card.diagnosis.confidence === 'possible' && best !== hang))
+      return buildVerdict(evidence, finding, before === undefined ? {} : { before })
+    const lines = [...new Set([...finding.lines, ...card.diagnosis.lines])]
+    const verdict = buildVerdict(
+      evidence,
+      { ...finding, lines },
+      finding === hang ? {} : { before: card.diagnosis.cause },
+    )
+    return { ...verdict, sentence: `${verdict.sentence} ${card.sentence}` }
+  }
   const own = evidence.also.ownCycle
   if (own !== undefined) {
     const line: EvidenceLine = { source: 'watchdog', text: `${own.reason} (operation ${own.operation})` }
@@ -37,12 +52,18 @@ export function classifyReboot(given: RebootEvidence): RebootVerdict {
       confidence: 'certain',
       lines: [line, ...(best?.lines ?? [])],
     }
-    return buildVerdict(evidence, finding, best === undefined || isExternalCause(best) ? {} : { before: best.cause })
+    return verdictOf(finding, best === undefined || isExternalCause(best) ? undefined : best.cause)
   }
   if (best === undefined) return undeterminedVerdict(evidence, end)
   const earlier = isExternalCause(best) ? findings.find((finding) => !isExternalCause(finding)) : undefined
-  if (earlier === undefined) return buildVerdict(evidence, best)
-  return buildVerdict(evidence, { ...best, lines: [...best.lines, ...earlier.lines] }, { before: earlier.cause })
+  if (earlier === undefined) return verdictOf(best)
+  return verdictOf({ ...best, lines: [...best.lines, ...earlier.lines] }, earlier.cause)
+}
+
+/** Adds a hung card as the last candidate. If it is probable, it explains blocked tasks too: they wait for the network. */
+function withHungCard(findings: readonly RebootDiagnosis[], hang: RebootDiagnosis | undefined) {
+  if (hang === undefined) return findings
+  return [...findings.filter(({ cause }) => cause !== 'host-stall' || hang.confidence === 'possible'), hang]
 }
 
 /** Reports whether the cause is an external power cut or reset, which may have followed an earlier problem. */

@@ -132,7 +132,7 @@ function hasOnlyKernelLines({ lines }: BootLogTail): boolean {
   return lines.every((text) => (parseLine(text)?.identifier ?? KERNEL) === KERNEL)
 }
 
-function findUnrecoveredQuorumLoss({ clues }: BootLogTail): Clue | undefined {
+export function findUnrecoveredQuorumLoss({ clues }: BootLogTail): Clue | undefined {
   const lost = lastClue(clues, 'quorum-lost')
   const back = lastClue(clues, 'quorum-back')
   return lost !== undefined && (back === undefined || back.index < lost.index) ? lost : undefined

@@ -22,6 +22,8 @@ export type ClueKind =
   | 'softdog-fired'
   | 'panic'
   | 'stall'
+  | 'card-hang'
+  | 'link-up'
   | 'sysrq-reset'
   | 'shutdown-asked'
   | 'lrm-reboots'
@@ -96,6 +98,14 @@ export const CLUE_PATTERNS: readonly CluePattern[] = [
   { kind: 'stall', by: /^kernel$/, says: /^rcu: INFO: rcu_\w+ (?:self-)?detected stall/ },
   { kind: 'stall', by: /^kernel$/, says: /^(?:blk_update_request: |critical )?(?:I\/O|medium|target) error, dev \w+/ },
   { kind: 'stall', by: /^kernel$/, says: /^nvme nvme\d+: (?:I\/O \d+ .*timeout|controller is down)/ },
+  // igb and igc name only the bus address, and older kernels put the port after `NETDEV WATCHDOG:`.
+  { kind: 'card-hang', by: /^kernel$/, says: /^(?:\S+ ){1,2}\S+: Detected (?:Hardware|Tx) Unit Hang/ },
+  {
+    kind: 'card-hang',
+    by: /^kernel$/,
+    says: /^(?:(?:\S+ ){0,2}\S+: )?NETDEV WATCHDOG: .*transmit queue \d+ timed out/,
+  },
+  { kind: 'link-up', by: /^kernel$/, says: /^(?:\S+ ){1,4}(?:NIC )?Link is Up/ },
   { kind: 'sysrq-reset', by: /^kernel$/, says: /^sysrq: Resetting$/ },
   { kind: 'shutdown-asked', by: /^pve-ha-lrm$/, says: /^got shutdown request with shutdown policy/ },
   { kind: 'lrm-reboots', by: /^pve-ha-lrm$/, says: /^reboot LRM, / },

@@ -9,6 +9,7 @@ export const REBOOT_CAUSES = {
   'watchdog-daemon-crashed': 'watchdog-mux died, and the node’s watchdog reset it.',
   'watchdog-reset': 'Its watchdog reset it; the logs do not show why the watchdog was not fed.',
   'host-stall': 'It stalled (blocked tasks, lockups or I/O errors) until something reset it.',
+  'network-card-hang': 'Its network card hung, which cut it off from the network while its kernel kept running.',
   'hardware-error': 'Its hardware failed: the kernel logged the error at the next boot.',
   panic: 'Its kernel panicked.',
   'power-loss': 'It lost power.',
@@ -48,7 +49,7 @@ export type RebootVerdict = {
   readonly missing: readonly string[]
   /** For `abrupt-undetermined`, all causes that fit the logs. */
   readonly couldBe: readonly RebootCause[]
-  /** The reason why the node was already down before its power was cut, if the logs show it. */
+  /** The reason why the node was already down or cut off before it was reset, if the logs show it. */
   readonly before?: RebootCause
 }
 

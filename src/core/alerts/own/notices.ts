@@ -20,6 +20,8 @@ const NOTICE_BY_EVENT_CODE: Partial<Record<EventCode, NoticeName>> = {
   'cycle-fallback': 'ProxmoxPowerCycleFallback',
   'breadcrumb-honoured': 'ProxmoxBreadcrumbHonoured',
   'boot-gate-timed-out': 'ProxmoxBootGateTimedOut',
+  'network-card-reset': 'ProxmoxNetworkCardReset',
+  'network-card-reset-failed': 'ProxmoxNetworkCardResetFailed',
   'network-rescued': 'ProxmoxNetworkRescued',
   'network-rescue-failed': 'ProxmoxNetworkRescueFailed',
   'person-switched-on': 'OutletSwitchedByPerson',
@@ -194,6 +196,8 @@ const SUMMARIES: Record<NoticeName, (subject: string, sentence: string, code: Ev
   ProxmoxBreadcrumbHonoured: (target) =>
     `${targetDisplayName(target)} was left off after the state was lost: it is being turned on`,
   ProxmoxBootGateTimedOut: (host) => `${host} started its guests before their storage was ready`,
+  ProxmoxNetworkCardReset: (host) => `${host} reset a hung network card`,
+  ProxmoxNetworkCardResetFailed: (host) => `${host} could not revive a hung network card`,
   ProxmoxNetworkRescued: (host) => `${host} lost a network address and restored it`,
   ProxmoxNetworkRescueFailed: (host) => `${host} lost a network address and could not restore it`,
   OutletSwitchedByPerson: (outlet, _sentence, code) =>

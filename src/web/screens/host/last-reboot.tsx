@@ -6,7 +6,7 @@ import {
   downtimeSuffix,
   LOG_SOURCE_LABELS,
 } from '../../../api/words/why.ts'
-import { ADVICE } from '../../../core/reboots/advice.ts'
+import { adviceFor } from '../../../core/reboots/advice.ts'
 import { isExpectedReboot, severityOf } from '../../../core/reboots/weight.ts'
 import { encodedPath } from '../../data/call.ts'
 import { Card, DefinitionList } from '../../parts/card.tsx'
@@ -56,7 +56,7 @@ function RebootCauseDetails({ reboot }: { reboot: Reboot }) {
             rows={[
               ['Could be', describeAlternativeCauses(reboot).join(' ')],
               ['Missing', missing.join('; ')],
-              ['To do', ADVICE[cause]],
+              ['To do', adviceFor(reboot).text],
             ]}
           />
         </div>
