@@ -79,6 +79,12 @@ describe.skipIf(reason)('a real sshd', () => {
     expect(await shell('other').look('pve1')).toMatchObject({ ok: false, code: 'unauthorized' })
   })
 
+  test('a key that is missing, or is not a private key, is named as the reason', async () => {
+    expect((await shell('absent').look('pve1')).sentence).toMatch(/the private key .*absent does not exist/)
+    writeFileSync(join(folder, 'text'), 'not a key', { mode: 0o600 })
+    expect((await shell('text').look('pve1')).sentence).toMatch(/text is not a private key without a passphrase/)
+  })
+
   test('an sshd whose host key has changed is refused', async () => {
     expect(await shell('key').look('pve1')).toMatchObject({ ok: true })
     await stop()

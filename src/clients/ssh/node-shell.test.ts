@@ -150,6 +150,11 @@ describe('SSH failures', () => {
     expect(await shell().look('pve1')).toMatchObject({ ok: false, code, mayHaveHappened: false })
   })
 
+  test('a connection that the node closes without a word is reported with what to check', async () => {
+    fails('')
+    expect((await shell().look('pve1')).sentence).toMatch(/closed the connection without giving a reason.*fail2ban/)
+  })
+
   test('ssh is not run for a node whose address is missing or looks like an option', async () => {
     for (const name of ['pve9', 'odd', 'toString', '__proto__']) {
       expect(shell().reaches(name)).toBe(false)

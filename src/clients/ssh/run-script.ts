@@ -1,4 +1,4 @@
-import { closeSync, existsSync, fchownSync, mkdirSync, openSync, statSync } from 'node:fs'
+import { accessSync, closeSync, constants, existsSync, fchownSync, mkdirSync, openSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { durationText } from '../../core/phrase.ts'
 import type { Result } from '../../core/result.ts'
@@ -47,7 +47,7 @@ export async function runScript(
   })
   return outcome.end.kind === 'exited' && outcome.end.exitCode === 0 && !outcome.timedOut && !outcome.aborted
     ? { ok: true, stdout: outcome.stdout }
-    : failureOf(node, address, outcome, timeoutMs)
+    : failureOf(`${node} (${address})`, settings.keyFile, outcome, timeoutMs)
 }
 
 export function addressOf({ addresses }: SshSettings, node: string): string | undefined {
@@ -55,9 +55,9 @@ export function addressOf({ addresses }: SshSettings, node: string): string | un
   return address !== undefined && isAddress(address) ? address : undefined
 }
 
-function failureOf(node: string, address: string, outcome: ChildOutcome, timeoutMs: number): ShellFailure {
+/** Describes why ssh failed. `place` is the node name with its address. */
+function failureOf(place: string, keyFile: string, outcome: ChildOutcome, timeoutMs: number): ShellFailure {
   const { end, stdout, stderr } = outcome
-  const place = `${node} (${address})`
   if (end.kind === 'not-started') {
     const code = end.code === 'ENOENT' ? 'not-installed' : end.code === 'ABORTED' ? 'aborted' : 'failed'
     return { ok: false, code, sentence: `Cannot run SSH to ${place}: ${end.sentence}.`, mayHaveHappened: false }
@@ -74,7 +74,7 @@ function failureOf(node: string, address: string, outcome: ChildOutcome, timeout
     return { ok: false, code: 'refused', sentence: `${place} refused: ${sanitizeOutput(why)}.`, mayHaveHappened: false }
   }
   if (end.kind === 'exited' && end.exitCode === EXIT_CONNECTION_FAILED)
-    return connectionFailure(place, sanitizeOutput(stderr))
+    return connectionFailure(place, keyFile, sanitizeOutput(stderr))
   const how =
     end.kind === 'exited'
       ? `exited with status ${end.exitCode}`
@@ -142,15 +142,34 @@ const SSH_ERRORS: readonly (readonly [RegExp, ShellFailureCode, string])[] = [
   ],
 ]
 
-/** Classifies exit status 255, which ssh uses for all of its own errors. `place` is the node name with its address. */
-function connectionFailure(place: string, words: string): ShellFailure {
+/** Classifies exit status 255, which ssh uses for all of its own errors. */
+function connectionFailure(place: string, keyFile: string, words: string): ShellFailure {
   for (const [pattern, code, sentence] of SSH_ERRORS) {
     // A connection can also break while the script is running, so the script may have taken effect.
     if (pattern.test(words)) {
-      const detail = code === 'unreachable' && words !== '' ? ` (${words})` : ''
-      return { ok: false, code, sentence: `${place} ${sentence}${detail}.`, mayHaveHappened: code === 'unreachable' }
+      const detail = code === 'unreachable' ? ` (${words})` : ''
+      // If ssh cannot use the key, it carries on without one, and the node refuses the login.
+      const keyProblem = code === 'unauthorized' ? findKeyProblem(keyFile, words) : undefined
+      const reason =
+        keyProblem === undefined ? `${sentence}${detail}` : `cannot be reached by SSH because ${keyProblem}`
+      return { ok: false, code, sentence: `${place} ${reason}.`, mayHaveHappened: code === 'unreachable' }
     }
   }
-  const sentence = `SSH to ${place} failed${words === '' ? '' : `: ${words}`}.`
-  return { ok: false, code: 'failed', sentence, mayHaveHappened: true }
+  // ssh prints nothing at our log level if the server closes the connection during the key exchange or the login.
+  const reason =
+    words ||
+    'the node closed the connection without giving a reason. Check `journalctl -u ssh` there, and whether fail2ban blocks this machine'
+  return { ok: false, code: 'failed', sentence: `SSH to ${place} failed: ${reason}.`, mayHaveHappened: true }
+}
+
+function findKeyProblem(keyFile: string, words: string): string | undefined {
+  try {
+    accessSync(keyFile, constants.R_OK)
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'ENOENT'
+      ? `the private key ${keyFile} does not exist`
+      : `the watchdog's user cannot read the private key ${keyFile}. \`proxmox-watchdog config check\` shows how to fix that`
+  }
+  const isUnusable = /Load key .*: (?:invalid format|error in libcrypto|incorrect passphrase)/.test(words)
+  return isUnusable ? `${keyFile} is not a private key without a passphrase` : undefined
 }
