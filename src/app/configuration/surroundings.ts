@@ -20,6 +20,7 @@ export function inspectMachine(): MachineFacts {
     guest: detectGuestType(),
     gateway: defaultGateway() ?? 'none',
     fileMode,
+    isMissing,
     serviceMayRead: serviceUserCanRead,
     environmentTrouble: environmentFileProblem,
     revealSecrets: true,
@@ -29,7 +30,19 @@ export function inspectMachine(): MachineFacts {
 }
 
 function fileMode(file: string): number | undefined {
-  return statSync(file, { throwIfNoEntry: false })?.mode
+  try {
+    return statSync(file).mode
+  } catch {
+    return undefined
+  }
+}
+
+function isMissing(file: string): boolean {
+  try {
+    return statSync(file, { throwIfNoEntry: false }) === undefined
+  } catch {
+    return false
+  }
 }
 
 /**

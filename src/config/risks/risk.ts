@@ -47,6 +47,7 @@ export const RISK_CODES = [
   'secret-readable',
   'file-writable',
   'file-out-of-reach',
+  'file-missing',
   'state-out-of-reach',
   'environment-passed-over',
 ] as const
@@ -63,6 +64,8 @@ export type MachineFacts = {
   readonly gateway?: string
   /** Returns the permission bits of a file, or undefined if they cannot be read. */
   readonly fileMode?: (file: string) => number | undefined
+  /** Reports whether a file certainly does not exist. */
+  readonly isMissing?: (file: string) => boolean
   /** Reports whether the service user may read a file. Returns undefined if there is no such user. */
   readonly serviceMayRead?: (file: string) => boolean | undefined
   /** Describes the part of the service's environment file that systemd ignores, if any. */

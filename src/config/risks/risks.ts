@@ -23,7 +23,7 @@ import {
 import { etcdShutdownRisk, unprotectedEtcdRisk } from './pair.ts'
 import { exposedApiRisk, plaintextSecretRisk } from './plain.ts'
 import type { MachineFacts, Risk, RiskRule } from './risk.ts'
-import { ignoredEnvironmentRisk, unreadableFileRisk, unwritableStateRisk } from './service.ts'
+import { ignoredEnvironmentRisk, missingFileRisk, unreadableFileRisk, unwritableStateRisk } from './service.ts'
 import { dailyLimitTooLowRisk, shortBootGraceRisk, shortDetectionRisk, shortPowerOffTimeRisk } from './timing.ts'
 import {
   malformedSecretRisk,
@@ -37,6 +37,7 @@ import { noShutdownMethodRisk, noStartMethodRisk, upsWithoutHostsRisk } from './
 const RULES: readonly RiskRule[] = [
   unwritableStateRisk,
   unreadableFileRisk,
+  missingFileRisk,
   ignoredEnvironmentRisk,
   noHostsRisk,
   noPowerDeviceRisk,

@@ -1,7 +1,8 @@
 import { dirname, resolve, sep } from 'node:path'
+import type { Configuration } from '../configuration.ts'
 import { DEFAULT_STATE_DIRECTORY, SERVICE_CONFIG_FILE } from '../locate.ts'
 import { secretsOf } from '../secret.ts'
-import { configuredComponents, type Risk, type RiskRule } from './risk.ts'
+import type { Risk, RiskRule } from './risk.ts'
 
 /** The systemd unit hides these directories from the service (ProtectHome, PrivateTmp). */
 const HIDDEN_DIRECTORIES = ['/home', '/root', '/run/user', '/tmp', '/var/tmp']
@@ -28,22 +29,38 @@ export const unwritableStateRisk: RiskRule = ({ file, stateDirectory }) => {
 export const unreadableFileRisk: RiskRule = (configuration, { serviceMayRead }) => {
   const { file } = configuration
   if (file === undefined || resolve(file) !== SERVICE_CONFIG_FILE || serviceMayRead === undefined) return []
-  const secrets = configuredComponents(configuration).flatMap(({ settings }) =>
-    secretsOf(settings).flatMap(({ secret }) => ('file' in secret.source ? [secret.source.file] : [])),
+  const secrets = secretsOf(configuration).flatMap(({ secret }) =>
+    'file' in secret.source ? [secret.source.file] : [],
   )
-  return [...new Set([file, ...secrets, ...Object.values(configuration.http.tls ?? {})])].flatMap((each): Risk[] => {
+  return [...new Set([file, ...secrets, ...otherFiles(configuration)])].flatMap((each): Risk[] => {
     const isHidden = HIDDEN_DIRECTORIES.some((folder) => isWithin(resolve(each), folder))
     if (!isHidden && serviceMayRead(each) !== false) return []
-    return [
-      {
-        code: 'file-out-of-reach',
-        sentence: `The service cannot read ${each}.`,
-        remedy: isHidden
-          ? `Move it to ${dirname(SERVICE_CONFIG_FILE)}.`
-          : `sudo chgrp proxmox-watchdog ${each} && sudo chmod g+r ${each}`,
-      },
-    ]
+    // ssh refuses a private key that its group can read, so the service has to own the key.
+    const grant = sshKeys(configuration).includes(each)
+      ? `sudo chown proxmox-watchdog ${each} && sudo chmod 600 ${each}`
+      : `sudo chgrp proxmox-watchdog ${each} && sudo chmod g+r ${each}`
+    const remedy = isHidden ? `Move it to ${dirname(SERVICE_CONFIG_FILE)}.` : grant
+    return [{ code: 'file-out-of-reach', sentence: `The service cannot read ${each}.`, remedy }]
   })
+}
+
+/** Warns about keys, certificates and folders that do not exist. Another rule reports missing secrets. */
+export const missingFileRisk: RiskRule = (configuration, { isMissing }) =>
+  [...new Set(otherFiles(configuration))]
+    .filter((file) => isMissing?.(file))
+    .map((file) => ({
+      code: 'file-missing',
+      sentence: `The configuration names ${file}, which does not exist.`,
+      remedy: 'Create it, or correct the path.',
+    }))
+
+const sshKeys = ({ proxmox }: Configuration) => proxmox.flatMap(({ ssh }) => ssh?.keyFile ?? [])
+
+/** Returns the files that the configuration names, except for secrets. */
+function otherFiles(configuration: Configuration): string[] {
+  const { http, pair, images } = configuration
+  const certificates = [http.tls, pair?.tls].flatMap((tls) => Object.values(tls ?? {}))
+  return [...sshKeys(configuration), ...certificates, ...(images?.paths ?? [])]
 }
 
 /** Warns about lines in the environment file that `config check` accepts but systemd ignores. */
