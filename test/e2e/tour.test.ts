@@ -55,7 +55,8 @@ test.concurrent.for([
     for (const screen of SCREENS) {
       const command = onTerminal(['--lab', number, ...screen.split(' ')], env)
       await command.ended
-      expect(command.output(), screen).toMatch(/pve\d|ups/)
+      // The lab keeps running after the tour, so its last alert may have ended by now.
+      expect(command.output(), screen).toMatch(screen === 'alerts list' ? /pve\d|^No alert is firing/ : /pve\d|ups/)
       shown.push(command.output())
     }
     // An escape sequence that was not recognised as a colour is printed as text.
