@@ -12,7 +12,12 @@ import { health, hostReport, status } from './status.ts'
 import { UPDATE_ROUTES } from './updates.ts'
 import { UPS_ROUTES } from './ups.ts'
 
-const reloadResponse = z.object({ ok: z.boolean(), sentence: z.string() })
+const reloadResponse = z.object({
+  ok: z.boolean(),
+  sentence: z.string(),
+  applied: z.array(z.string()).optional().describe('the changed sections that are now in effect'),
+  needsRestart: z.array(z.string()).optional().describe('the changes that take effect only after a restart'),
+})
 
 export const backupRequest = z.strictObject({
   file: z

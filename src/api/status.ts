@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { PROTECTION_GAP_CODES } from '../core/protection.ts'
 import { alertingSummarySchema, selfCheck } from './alerts.ts'
 import { event } from './events.ts'
 import { instancePairSchema } from './pair.ts'
@@ -114,6 +115,10 @@ export const status = z.object({
     .array(siteProblemSchema)
     .optional()
     .describe('the problems with hosts, power and clusters, most severe first'),
+  unprotected: z
+    .array(z.object({ code: z.enum(PROTECTION_GAP_CODES), sentence: z.string(), command: z.string() }))
+    .optional()
+    .describe('the parts of the set-up that are still missing, each with the command that completes it'),
   hosts: z.array(host),
   references: z.array(referenceTargetSchema),
   devices: z.array(device),

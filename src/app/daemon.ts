@@ -3,6 +3,7 @@ import type { AuditFinding } from '../core/audit/types.ts'
 import type { EventCode } from '../core/codes.ts'
 import type { ImageCheck } from '../core/images/types.ts'
 import { situationOf } from '../core/plan/situation.ts'
+import { type ProtectionGap, protectionGaps } from '../core/protection.ts'
 import { explainHost } from '../core/recovery/explain.ts'
 import type { Result } from '../core/result.ts'
 import { initialState } from '../core/state/initial.ts'
@@ -62,11 +63,11 @@ export type DaemonParts = {
   readonly log: (level: 'info' | 'warn' | 'error', sentence: string) => void
 }
 
-export type ReloadedComponents = Result<{ assembly: DaemonComponents; note: string }>
+export type ReloadedComponents = Result<{ assembly: DaemonComponents; recordApplied: () => ReloadAnswer }>
 
 type PreparedReload = Result<{
   assembly: DaemonComponents
-  note: string
+  recordApplied: () => ReloadAnswer
   senders: AlertSenders
   useServices: () => Promise<void>
 }>
@@ -95,7 +96,8 @@ export class RunningDaemon implements Daemon {
   readonly #listeners = new Set<(event: Event) => void>()
   #probing: DaemonComponents['probing']
   #wakeOnLan: DaemonComponents['wakeOnLan']
-  #httpConfig: Configuration['http']
+  #configuration: Configuration
+  #needsRestart: readonly string[] = []
   /**
    * The power devices from a reloaded configuration. Each replaces its predecessor once no power operation is using it.
    */
@@ -113,7 +115,7 @@ export class RunningDaemon implements Daemon {
     this.#parts = parts
     this.#probing = assembly.probing
     this.#wakeOnLan = assembly.wakeOnLan
-    this.#httpConfig = assembly.configuration.http
+    this.#configuration = assembly.configuration
     this.#deviceQueues = new DeviceQueues(assembly.devices, clock)
     this.#pairService = this.#createPair()
     const journal = new JournalWithReserve(store, parts.about.stateDirectory)
@@ -287,7 +289,17 @@ export class RunningDaemon implements Daemon {
 
   /** Returns the current HTTP settings, which control who may read and who may act. */
   httpSettings(): Configuration['http'] {
-    return this.#httpConfig
+    return this.#configuration.http
+  }
+
+  protectionGaps(): readonly ProtectionGap[] {
+    const { proxmox, alerting } = this.#configuration
+    return protectionGaps(this.#engine.state, {
+      hasProxmox: proxmox.length > 0,
+      channelCount: alerting.channels.length,
+      heartbeatCount: alerting.heartbeats.length,
+      needsRestart: this.#needsRestart,
+    })
   }
 
   images(): ImageCheck | undefined {
@@ -417,7 +429,7 @@ export class RunningDaemon implements Daemon {
     const old = this.#probing
     this.#probing = probing
     this.#wakeOnLan = next.assembly.wakeOnLan
-    this.#httpConfig = configuration.http
+    this.#configuration = configuration
     this.#probeRounds.setProber(probing)
     this.#pairService?.reconfigure(configuration)
     this.#engine.reconfigure(policy, probing)
@@ -426,7 +438,9 @@ export class RunningDaemon implements Daemon {
     this.#pendingDevices = [...devices]
     await this.#replaceIdleDevices()
     await old.close()
-    return { ok: true, sentence: next.note }
+    const answer = next.recordApplied()
+    this.#needsRestart = answer.needsRestart ?? []
+    return answer
   }
 
   /** Reads the configuration and imports all modules before anything is changed, so that a reload is atomic. */

@@ -135,7 +135,9 @@ async function superviseSignals(
   hurry: AbortController,
 ): Promise<ExitReason> {
   const onReload = () => {
-    void started.daemon.reload().then(({ ok, sentence }) => (ok ? log.info(sentence) : undefined))
+    void started.daemon.reload().then(({ ok, sentence, needsRestart = [] }) => {
+      if (ok) log[needsRestart.length > 0 ? 'warn' : 'info'](sentence)
+    })
   }
   process.on('SIGHUP', onReload)
   const { http } = started

@@ -18,6 +18,7 @@ import { unavailableStore } from '../store/unavailable.ts'
 import { VERSION } from '../version.ts'
 import { createAccess } from './access/access.ts'
 import { createComponents } from './assemble.ts'
+import { ConfigurationChanges } from './configuration/changes.ts'
 import { type ReloadedConfiguration, summarizeProblems } from './configuration/read-in-child.ts'
 import { type ReloadedComponents, RunningDaemon } from './daemon.ts'
 import { type Log, logEvent } from './log.ts'
@@ -179,6 +180,7 @@ async function createDaemon(
 ): Promise<RunningDaemon> {
   const { clock, onFatal } = options
   const { loadAgain = async () => toReloadResult(options.load()) } = options
+  const changes = new ConfigurationChanges(configuration)
   return new RunningDaemon({
     about: {
       version: VERSION,
@@ -193,7 +195,7 @@ async function createDaemon(
     nodeAccess: options.nodeAccess,
     assembly: await createComponents(configuration, clock),
     PairService: configuration.pair && (await import('./pair/pair-service.ts')).PairService,
-    reassemble: async (signal) => rebuildComponents(await loadAgain(signal), configuration, clock),
+    reassemble: async (signal) => rebuildComponents(await loadAgain(signal), changes, clock),
     onFatal,
     log: (level, sentence) => options.log[level](sentence),
   })
@@ -205,32 +207,14 @@ function toReloadResult(loaded: LoadResult): ReloadedConfiguration {
 
 async function rebuildComponents(
   loaded: ReloadedConfiguration,
-  running: Configuration,
+  changes: ConfigurationChanges,
   clock: Clock,
 ): Promise<ReloadedComponents> {
   if (!loaded.ok) return loaded
-  // The HTTP listener keeps its original address, port and TLS settings until a restart, so the audit checks those
-  // instead of the reloaded ones. Access rules take effect immediately.
-  const { listen, port, tls } = running.http
-  const configuration = {
-    ...loaded.configuration,
-    pair: running.pair,
-    http: { ...loaded.configuration.http, listen, port, tls },
-  }
+  const { configuration } = loaded
   if (hasNothingToDo(configuration)) return { ok: false, sentence: 'No hosts are configured.' }
-  const late: string[] = []
-  if (configuration.stateDirectory !== running.stateDirectory) late.push('stateDirectory')
-  for (const key of ['listen', 'port', 'tls'] as const) {
-    if (JSON.stringify(loaded.configuration.http[key]) !== JSON.stringify(running.http[key])) late.push(`http.${key}`)
-  }
-  if (configuration.log.level !== running.log.level) late.push('log')
-  if (JSON.stringify(loaded.configuration.pair) !== JSON.stringify(running.pair)) late.push('pair')
-  const note = late.length === 0 ? '' : ` Changes to ${late.join(', ')} take effect at the next restart.`
-  return {
-    ok: true,
-    assembly: await createComponents(configuration, clock),
-    note: `The new configuration has been applied.${note}`,
-  }
+  const assembly = await createComponents(changes.effective(configuration), clock)
+  return { ok: true, assembly, recordApplied: () => changes.record(configuration) }
 }
 
 /**

@@ -28,6 +28,7 @@ import { patchingCommand } from './commands/patching.ts'
 import { pauseCommand } from './commands/pause.ts'
 import { planCommand } from './commands/plan.ts'
 import { proxmoxCommand } from './commands/proxmox.ts'
+import { reloadCommand } from './commands/reload.ts'
 import { resumeCommand } from './commands/resume.ts'
 import { runCommand } from './commands/run.ts'
 import { startCommand } from './commands/start.ts'
@@ -40,7 +41,7 @@ import { whyCommand } from './commands/why.ts'
 
 /** The commands grouped by task, in the order of `--help`. Each command loads its dependencies only when it runs. */
 const COMMAND_GROUPS: Readonly<Record<string, readonly ((cli: Cli) => Command)[]>> = {
-  'Run the watchdog': [runCommand, startCommand, labCommand],
+  'Run the watchdog': [runCommand, reloadCommand, startCommand, labCommand],
   'Set up': [discoverCommand, initCommand, configCommand, proxmoxCommand, nodesCommand, usersCommand, tokensCommand],
   'See what is happening': [
     statusCommand,

@@ -1,5 +1,6 @@
 import type { AuditFinding } from '../core/audit/types.ts'
 import type { ImageCheck } from '../core/images/types.ts'
+import type { ProtectionGap } from '../core/protection.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
 import type { ProbeOutcome, Verdict } from '../core/state/features/evidence.ts'
 import type { Event, OperatorRequest, State } from '../core/state/types.ts'
@@ -68,6 +69,8 @@ export interface Daemon {
   updates?(): UpdatesControl | undefined
   /** Reloads the configuration, as SIGHUP does. If the new configuration is rejected, the old one stays in effect. */
   reload(): Promise<ReloadAnswer>
+  /** Returns the parts of the set-up that are still missing. */
+  protectionGaps?(): readonly ProtectionGap[]
   /** Writes a consistent copy of the store to `file`, an absolute path that must not exist yet. */
   backup(file: string): Promise<BackupOutcome>
   /** Exports the current state in the format that `plan FILE` reads. It contains no secrets. */
@@ -170,6 +173,12 @@ export interface HostHistorySource {
   samples(host: string): readonly HostSample[]
 }
 
-export type ReloadAnswer = { readonly ok: boolean; readonly sentence: string }
+export type ReloadAnswer = {
+  readonly ok: boolean
+  readonly sentence: string
+  /** The changed sections that are now in effect. */
+  readonly applied?: readonly string[]
+  readonly needsRestart?: readonly string[]
+}
 
 export type BackupOutcome = Result<unknown, CodedFailure>

@@ -28,6 +28,8 @@ test('accounts can be managed before the first start and while the daemon runs, 
   expect((await anna.call('/api/v1/reload', {})).body).toEqual({
     ok: true,
     sentence: 'The new configuration has been applied.',
+    applied: ['http'],
+    needsRestart: [],
   })
   await daemon.reports('operator-asked', ({ sentence }) => sentence.startsWith('web:anna asked for a reload'))
   expect((await daemon.get('/metrics')).status).toBe(401)

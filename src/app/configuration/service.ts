@@ -23,6 +23,15 @@ export function addServiceEnvironment(file: string, env: NodeJS.ProcessEnv): voi
   for (const [name, value] of readEnvironmentFile(text)) env[name] ??= value
 }
 
+/**
+ * Returns a value that changes whenever the service's environment file does, or undefined if `file` is not the
+ * service's configuration. The service may not be able to read that file, so the modification time is used.
+ */
+export function environmentFileVersion(file: string | undefined): number | undefined {
+  if (file === undefined || resolve(file) !== SERVICE_CONFIG_FILE) return undefined
+  return statSync(SERVICE_ENVIRONMENT, { throwIfNoEntry: false })?.mtimeMs
+}
+
 /** Describes any part of the service's environment file that systemd would silently ignore. */
 export function environmentFileProblem(): { readonly file: string; readonly words: string } | undefined {
   try {

@@ -1,6 +1,7 @@
 import { Command } from 'commander'
 import { type Cli, fail } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
+import { reloadCommand } from './reload.ts'
 
 type CheckOptions = { readonly strict?: boolean; readonly devices?: boolean }
 
@@ -28,10 +29,7 @@ export function configCommand(cli: Cli): Command {
       cli.terminal.raw(schemaText())
       cli.end('ok')
     })
-  config
-    .command('reload')
-    .description('make the running watchdog reload its configuration, as SIGHUP does')
-    .action(async () => cli.end(await reloadConfig(cli)))
+  config.addCommand(reloadCommand(cli).description('the same as `proxmox-watchdog reload`'))
   return config
 }
 
@@ -80,16 +78,5 @@ async function showConfig(cli: Cli, file: string | undefined): Promise<Exit> {
   }
   const { showConfiguration } = await import('../../app/configuration/texts.ts')
   cli.terminal.raw(showConfiguration(loaded))
-  return 'ok'
-}
-
-async function reloadConfig(cli: Cli): Promise<Exit> {
-  const { clientOf } = await import('../client.ts')
-  const found = await clientOf(cli)
-  if (!found.ok) return fail(cli, found)
-  const reply = await found.client.call('reload')
-  if (!reply.ok) return fail(cli, reply)
-  if (!reply.value.ok) return fail(cli, { exit: 'configuration', sentence: reply.value.sentence })
-  cli.terminal.out(reply.value.sentence)
   return 'ok'
 }

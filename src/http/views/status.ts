@@ -42,6 +42,7 @@ export function statusOf(daemon: Daemon, recent: readonly StoredEvent[]): Status
     storms: Object.entries(round?.storms ?? {}).map(([cluster, at]) => ({ cluster, since: toPastTime(at, now) })),
     brokenProbes: [...(round?.brokenChannels ?? [])],
     troubles: siteProblems(daemon, hosts, look),
+    unprotected: daemon.protectionGaps?.().slice(),
     hosts,
     references: referencesOf(look),
     devices: devicesOf(state, now),

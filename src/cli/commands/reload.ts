@@ -1,0 +1,27 @@
+import { Command } from 'commander'
+import { type Cli, fail } from '../cli.ts'
+import type { Exit } from '../exit-codes.ts'
+
+export function reloadCommand(cli: Cli): Command {
+  return new Command('reload')
+    .description(
+      'make the running watchdog reload its configuration, and show what took effect and what needs a restart',
+    )
+    .action(async () => cli.end(await reload(cli)))
+}
+
+async function reload(cli: Cli): Promise<Exit> {
+  const { clientOf } = await import('../client.ts')
+  const found = await clientOf(cli)
+  if (!found.ok) return fail(cli, found)
+  const reply = await found.client.call('reload')
+  if (!reply.ok) return fail(cli, reply)
+  const { ok, sentence, applied, needsRestart = [] } = reply.value
+  if (!ok) return fail(cli, { exit: 'configuration', sentence })
+  cli.terminal.out(sentence)
+  if (applied !== undefined) cli.terminal.out(`Changed and in effect now: ${applied.join(', ') || 'nothing'}.`)
+  if (needsRestart.length > 0) {
+    cli.terminal.out('To restart the service, run: sudo systemctl restart proxmox-watchdog')
+  }
+  return 'ok'
+}

@@ -1,0 +1,75 @@
+import { list } from './phrase.ts'
+import { outletKey } from './state/features/power.ts'
+import type { HostPolicy } from './state/policy.ts'
+import type { State } from './state/types.ts'
+
+export const PROTECTION_GAP_CODES = [
+  'restart-needed',
+  'no-proxmox',
+  'no-channel',
+  'no-heartbeat',
+  'no-power-device',
+  'outlet-unproven',
+  'dry-run',
+] as const
+
+/** A part of the set-up that is still missing, with the command that completes it. */
+export type ProtectionGap = {
+  readonly code: (typeof PROTECTION_GAP_CODES)[number]
+  readonly sentence: string
+  readonly command: string
+}
+
+/** The facts about the installation that the state does not contain. */
+export type Installation = {
+  readonly hasProxmox: boolean
+  readonly channelCount: number
+  readonly heartbeatCount: number
+  /** The changed settings that only a restart applies. */
+  readonly needsRestart: readonly string[]
+}
+
+const MAX_NAMED_HOSTS = 5
+
+/** Lists what is not protected yet, in the order in which an owner should work through it. */
+export function protectionGaps(state: State, installation: Installation): ProtectionGap[] {
+  const { hasProxmox, channelCount, heartbeatCount, needsRestart } = installation
+  const { mode, hosts, updates } = state.policy
+  const gaps: ProtectionGap[] = []
+  const add = (code: ProtectionGap['code'], sentence: string, command: string) =>
+    gaps.push({ code, sentence, command: `sudo ${command}` })
+  const setup = (step: string) => `proxmox-watchdog setup ${step}`
+
+  if (needsRestart.length > 0) {
+    const sentence = `Changes to ${list(needsRestart)} take effect only after a restart.`
+    add('restart-needed', sentence, 'systemctl restart proxmox-watchdog')
+  }
+  if (!hasProxmox) add('no-proxmox', 'Guests, storage, quorum and backups are not watched.', setup('proxmox'))
+  if (channelCount === 0) add('no-channel', 'Nobody is notified when something fails.', setup('notifications'))
+  if (heartbeatCount === 0) {
+    add('no-heartbeat', 'There is no heartbeat, so nobody notices if the watchdog stops.', setup('notifications'))
+  }
+  // The watchdog never cycles the host that it runs on, so that host needs no outlet.
+  const others = hosts.filter(({ runsHere }) => !runsHere)
+  const switched = others.filter(({ levels }) => levels.length > 0)
+  // An owner who has configured some outlets has left the other hosts without one on purpose.
+  if (others.length > 0 && switched.length === 0) {
+    add('no-power-device', 'No host has a power device, so a hung host is reported but not restarted.', setup('power'))
+  }
+  const unproven = switched.filter((host) => !isOutletProven(state, host)).map(({ name }) => name)
+  const [first] = unproven
+  if (first !== undefined) {
+    const more = unproven.length - MAX_NAMED_HOSTS
+    const names = list(more > 0 ? [...unproven.slice(0, MAX_NAMED_HOSTS), `${more} more`] : unproven)
+    const subject = unproven.length === 1 ? `The outlet of ${names} has` : `The outlets of ${names} have`
+    const drain = updates?.hosts.includes(first) === true ? ' --drain' : ''
+    add('outlet-unproven', `${subject} not been verified.`, `proxmox-watchdog outlets verify ${first}${drain}`)
+  }
+  if (mode === 'dry-run')
+    add('dry-run', 'The watchdog is in dry-run, so it only reports what it would do.', setup('act'))
+  return gaps
+}
+
+function isOutletProven({ hosts }: State, { name, levels: [primary = []] }: HostPolicy): boolean {
+  return primary.every((outlet) => hosts[name]?.provenOutlets?.includes(outletKey(outlet)) === true)
+}
