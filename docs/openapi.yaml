@@ -116,6 +116,18 @@ paths:
                           enum: [ critical, warning ]
                         sentence: { type: string, description: a message that starts with the problem }
                       required: [ severity, sentence ]
+                  unprotected:
+                    description: the parts of the set-up that are still missing, each with the command that completes it
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        code:
+                          type: string
+                          enum: [ restart-needed, no-proxmox, no-channel, no-heartbeat, no-power-device, outlet-unproven, dry-run ]
+                        sentence: { type: string }
+                        command: { type: string }
+                      required: [ code, sentence, command ]
                   hosts:
                     type: array
                     items: { $ref: "#/components/schemas/Host" }
@@ -457,6 +469,14 @@ paths:
                 properties:
                   ok: { type: boolean }
                   sentence: { type: string }
+                  applied:
+                    description: the changed sections that are now in effect
+                    type: array
+                    items: { type: string }
+                  needsRestart:
+                    description: the changes that take effect only after a restart
+                    type: array
+                    items: { type: string }
                 required: [ ok, sentence ]
         "409":
           description: The request was refused, and `ok` is false.
@@ -467,6 +487,14 @@ paths:
                 properties:
                   ok: { type: boolean }
                   sentence: { type: string }
+                  applied:
+                    description: the changed sections that are now in effect
+                    type: array
+                    items: { type: string }
+                  needsRestart:
+                    description: the changes that take effect only after a restart
+                    type: array
+                    items: { type: string }
                 required: [ ok, sentence ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/backup:

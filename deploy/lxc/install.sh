@@ -1,20 +1,24 @@
 #!/bin/bash
 # Installs proxmox-watchdog in a small container. Review this script, then run it as root on a Proxmox VE 7.4 to 9 node.
-# It creates one unprivileged container and installs one Debian package in it. The node itself is not modified.
+# It creates one unprivileged container with one Debian package in it, and one API token. It installs nothing on the node.
 set -u -o pipefail
 
 # The HTTPS URL of the .deb to use if no file is given. SHA256SUMS must be in the same directory.
 PACKAGE_URL=''
+BUILD_MEMORY_MIB=1536
+API_USER=watchdog@pve
 
 usage() {
   cat <<'END'
 Usage: install.sh [options]
 
-Creates a container on this Proxmox VE node and installs proxmox-watchdog in it.
+Creates a container on this Proxmox VE node, installs proxmox-watchdog in it,
+creates its API token and continues with `proxmox-watchdog setup`.
 Run it again to upgrade that container. It prompts for missing options.
 
   --package FILE     the .deb file or its HTTPS URL (default: the newest one
-                     next to this script)
+                     next to this script, or else one that is built in the
+                     container from this copy of the repository)
   --node NAME        the node that will host the container
   --id ID            the container ID (default: the next free one)
   --name NAME        the container's host name (default: proxmox-watchdog)
@@ -25,7 +29,8 @@ Run it again to upgrade that container. It prompts for missing options.
   --gateway IP       the gateway (default: the node's gateway)
   --memory MIB       the memory size (default: 512)
   --disk GIB         the disk size (default: 4)
-  --yes              use the defaults instead of prompting
+  --yes              use the defaults instead of prompting, and print the
+                     setup command instead of running it
   --dry-run          print the commands instead of running them
   --help             show this help
 
@@ -117,36 +122,65 @@ trap 'rm -rf "$scratch"' EXIT
 beside=$(cd "$(dirname "$0")" && printf '%s\n' "$PWD"/proxmox-watchdog_*_"$arch".deb | sort -V | tail -n 1)
 [[ -f $beside ]] || beside=$PACKAGE_URL
 package=${package:-$beside}
-[[ $package ]] ||
-  die "There is no proxmox-watchdog_*_$arch.deb next to this script. Pass one with --package, or build it in a clone of the project:
-  npm run package:deb"
-if [[ $package == https://* ]]; then
-  wget -nv -P "$scratch" "$package" "${package%/*}/SHA256SUMS" || die "$package or its SHA256SUMS cannot be downloaded."
-  package=$scratch/${package##*/}
-fi
-[[ -f $package ]] || die "There is no file $package."
-package=$(realpath "$package")
+repository=$(cd "$(dirname "$0")/../.." 2>/dev/null && pwd)
 
-sums=$(dirname "$package")/SHA256SUMS
-if [[ -f $sums ]]; then
-  expected=$(awk -v file="${package##*/}" '{ sub(/^[*]?(\.\/)?/, "", $2) } $2 == file { print $1 }' "$sums")
-  [[ $(sha256sum <"$package") == "$expected  -" ]] ||
-    die "$package does not match its checksum in $sums. It is damaged or a different version. Download both files again."
+verify_package() {
+  if [[ $package == https://* ]]; then
+    wget -nv -P "$scratch" "$package" "${package%/*}/SHA256SUMS" || die "$package or its SHA256SUMS cannot be downloaded."
+    package=$scratch/${package##*/}
+  fi
+  [[ -f $package ]] || die "There is no file $package."
+  package=$(realpath "$package")
+
+  sums=$(dirname "$package")/SHA256SUMS
+  if [[ -f $sums ]]; then
+    expected=$(awk -v file="${package##*/}" '{ sub(/^[*]?(\.\/)?/, "", $2) } $2 == file { print $1 }' "$sums")
+    [[ $(sha256sum <"$package") == "$expected  -" ]] ||
+      die "$package does not match its checksum in $sums. It is damaged or a different version. Download both files again."
+  fi
+  # shellcheck disable=SC2016
+  read -r is version made_for < <(dpkg-deb --show --showformat '${Package} ${Version} ${Architecture}\n' "$package")
+  [[ ${is:-} == proxmox-watchdog ]] || die "$package is not a package of proxmox-watchdog."
+  [[ $made_for == "$arch" ]] || die "$package is for $made_for, and this node is $arch. Use the package for $arch."
+}
+
+if [[ $package ]]; then
+  verify_package
+elif [[ -f $repository/deploy/lxc/build.sh ]]; then
+  # The suffix makes each build an upgrade of the one before.
+  version=$(sed -n 's/^  "version": "\(.*\)",/\1/p' "$repository/package.json")+local$(date -u +%Y%m%d%H%M)
+else
+  die "There is no proxmox-watchdog_*_$arch.deb next to this script. Pass one with --package, or run the script in a copy of the repository."
 fi
-# shellcheck disable=SC2016
-read -r is version made_for < <(dpkg-deb --show --showformat '${Package} ${Version} ${Architecture}\n' "$package")
-[[ ${is:-} == proxmox-watchdog ]] || die "$package is not a package of proxmox-watchdog."
-[[ $made_for == "$arch" ]] || die "$package is for $made_for, and this node is $arch. Use the package for $arch."
 
 # Runs a command in the container, non-interactively and with a locale that every Debian system has.
 inside() { run pct exec "$id" -- env LC_ALL=C.UTF-8 DEBIAN_FRONTEND=noninteractive "$@" </dev/null; }
 
+# Builds the package inside the container, which gets more memory for that time.
+build_package() {
+  local limit code=0 folder=/var/tmp/proxmox-watchdog-source
+  say 'Building proxmox-watchdog in the container. This takes a few minutes.'
+  run tar -C "$repository" -czf "$scratch/source.tar.gz" --exclude=./{.git,.cache,node_modules,dist,packages} . || return
+  run pct push "$id" "$scratch/source.tar.gz" $folder.tar.gz
+  inside rm -rf $folder && inside mkdir $folder && inside tar -C $folder -xzf $folder.tar.gz --no-same-owner || return
+  inside rm $folder.tar.gz
+  limit=$(pct config "$id" 2>/dev/null | sed -n 's/^memory: //p')
+  ((${limit:=512} >= BUILD_MEMORY_MIB)) || run pct set "$id" --memory $BUILD_MEMORY_MIB
+  inside sh $folder/deploy/lxc/build.sh "$version" /var/tmp/proxmox-watchdog.deb || code=$?
+  ((limit >= BUILD_MEMORY_MIB)) || run pct set "$id" --memory "$limit"
+  return $code
+}
+
 install_package() {
-  run pct push "$id" "$package" /var/tmp/proxmox-watchdog.deb --perms 644
   # Finish any interrupted installation first, because it would block apt.
   inside dpkg --configure -a --force-confold
   # If no mirror is reachable, the package is still installed, but without fping.
   inside apt-get update -q
+  if [[ $package ]]; then
+    run pct push "$id" "$package" /var/tmp/proxmox-watchdog.deb --perms 644
+  else
+    build_package || return
+  fi
   inside apt-get install -q -y --reinstall -o Dpkg::Options::=--force-confold /var/tmp/proxmox-watchdog.deb || return
   inside rm /var/tmp/proxmox-watchdog.deb
   inside test -x /usr/bin/fping >/dev/null ||
@@ -273,7 +307,7 @@ disk=${disk:-4}
 [[ ! $(wrong_size "$disk") ]] || die "$(wrong_size "$disk")"
 [[ ! $vlan || $vlan =~ ^[1-9][0-9]{0,3}$ && $vlan -le 4094 ]] || die "$vlan is not a valid VLAN tag. Use a number from 1 to 4094."
 
-say "Container $id ($name) on $node: $disk GiB on $storage, $memory MiB, $address on $bridge, proxmox-watchdog $version."
+say "Container $id ($name) on $node: $disk GiB on $storage, $memory MiB, $address on $bridge, proxmox-watchdog $version. It gets an API token of the user $API_USER."
 confirm
 
 # --- Use an existing Debian template, or download the newest one ---
@@ -339,20 +373,78 @@ done
   die "The container has no IPv4 address after 30 s. Check that there is a DHCP server on $bridge, or pass --address."
 install_package || die "The package was not installed, for the reason above."
 unfinished=''
-[[ ! $dry_run ]] || exit 0
+if [[ $dry_run ]]; then
+  say "It would then create the user $API_USER, its roles and a token with pveum, and run \`proxmox-watchdog setup\` in the container."
+  exit 0
+fi
+trap - INT TERM HUP
+echo
+say "Container $id ($name) is running at $ip."
 
-# --- Print the next steps ---
+# --- Create the API token ---
 
-cat <<END
+# Grants the privileges that the container's configuration needs. The container's output is parsed and never executed,
+# and existing roles keep their privileges, because another installation may use them.
+grant_privileges() {
+  local commands line major
+  local role='^pveum role add (ProxmoxWatchdog[A-Za-z]+) --privs "([A-Za-z.,]+)"'
+  local acl='^pveum acl modify (/[a-z/]*) .* --roles (ProxmoxWatchdog[A-Za-z]+) --propagate ([01])$'
+  major=$(pveversion | sed 's|^pve-manager/\([0-9]*\).*|\1|')
+  commands=$(inside proxmox-watchdog proxmox role --pve "$major") || return
+  while read -r line; do
+    if [[ $line =~ $role ]]; then
+      set -- "${BASH_REMATCH[1]}" --privs "${BASH_REMATCH[2]}"
+      pveum role add "$@" 2>/dev/null || pveum role modify "$@" --append 1 || return
+    elif [[ $line =~ $acl ]]; then
+      pveum acl modify "${BASH_REMATCH[1]}" --users $API_USER --tokens "$API_USER!$token" \
+        --roles "${BASH_REMATCH[2]}" --propagate "${BASH_REMATCH[3]}" || return
+    fi
+  done <<<"$commands"
+}
 
-Container $id ($name) is running at $ip. Next, run:
+# Creates a token under a name that is still free, and copies it into the container.
+create_token() {
+  local taken number=1
+  taken=$(pveum user token list $API_USER --output-format json 2>/dev/null) ||
+    pveum user add $API_USER --comment proxmox-watchdog || return
+  token=watchdog
+  while [[ $taken == *"\"tokenid\":\"$token\""* ]]; do token=watchdog-$((++number)); done
+  pveum user token add $API_USER $token --privsep 1 --comment "proxmox-watchdog in container $id" \
+    --output-format json >"$scratch/token" || return
+  grant_privileges || return
+  pct push "$id" "$scratch/token" $token_file --perms 600
+  rm "$scratch/token"
+}
+
+token_file=/root/proxmox-token
+create_token || die "The API token was not created, for the reason above. The container is ready, so you can continue with:
+  pct enter $id
+  proxmox-watchdog setup"
+
+# --- Continue with the guided set-up ---
+
+# The node presents its custom certificate if it has one.
+certificates=$(api "/nodes/$node/certificates/info")
+fingerprint=$({ grep '"pveproxy-ssl.pem"' <<<"$certificates" || grep '"pve-ssl.pem"' <<<"$certificates"; } | field fingerprint)
+own_address=$(api /cluster/status | grep -E '"local":"?1' | field ip)
+setup=(proxmox-watchdog setup --address "${own_address:-$node}" --token-file "$token_file")
+[[ ! $fingerprint ]] || setup+=(--fingerprint "$fingerprint")
+
+if [[ ! $yes ]] && pct exec "$id" -- env LC_ALL=C.UTF-8 "${setup[@]}" --grant-later; then
+  inside rm -f $token_file
+  # The features that were chosen during the set-up may need more privileges.
+  grant_privileges || die "Some privileges were not granted, for the reason above. This command lists the missing ones:
+  pct exec $id -- proxmox-watchdog proxmox check"
+  say "The installation is complete. To use the command line, run: pct enter $id"
+else
+  cat <<END
+
+To finish the installation, run:
 
   pct enter $id
-  proxmox-watchdog discover
-  proxmox-watchdog init ADDRESS-OF-THE-STRIP --username YOU@EXAMPLE.COM \\
-    --output /etc/proxmox-watchdog/config.yaml
-
-If $node is one of the configured hosts, set "runsHere: true" for it. Otherwise
-the watchdog could cut its own power and never turn it back on. For more, see:
-/usr/share/doc/proxmox-watchdog/docs/install.md
+  ${setup[*]:0:4} \\
+    ${setup[*]:4}
+  rm $token_file
 END
+  [[ $yes ]]
+fi

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeEach, describe, expect, test } from 'vitest'
+import { roleCommands } from '../../src/core/audit/access/role-commands.ts'
 import { missingPeers, peer } from '../peers/find-peer.ts'
 
 const here = fileURLToPath(new URL('.', import.meta.url))
@@ -60,8 +61,12 @@ beforeEach(() => {
     published: ['alpine-3.22-default_20250617_amd64.tar.xz', ...templates],
     faults: [],
     log: [],
+    'role-commands': rolesOf('views'),
+    'role-commands-after': rolesOf('views', 'journals'),
   })
 })
+const rolesOf = (...features) => roleCommands({ features, user: 'watchdog@pve', token: 'watchdog', major: 9 })
+const read = (name) => readFileSync(join(node, name), 'utf8')
 function have(files) {
   for (const [name, lines] of Object.entries(files))
     writeFileSync(join(node, name), lines.map((line) => `${line}\n`).join(''))
@@ -70,7 +75,7 @@ const guest = (id) =>
   existsSync(join(node, 'guests', id)) ? readFileSync(join(node, 'guests', id), 'utf8') : undefined
 const ours = 'type: lxc\nhostname: dog\ntags: a;proxmox-watchdog\n'
 const changes = () =>
-  readFileSync(join(node, 'log'), 'utf8').match(/^(?:pct (?!status)|pveam (?:update|download)).*/gm) ?? []
+  readFileSync(join(node, 'log'), 'utf8').match(/^(?:pct (?!status|config)|pveam (?:update|download)).*/gm) ?? []
 
 const environment = (more = {}) => ({ NODE: node, PATH: `${here}lxc/node:/usr/bin:/bin`, TERM: 'dumb', ...more })
 const joined = (text) => text.replace(/\s*\n\s*/g, ' ')
@@ -194,24 +199,59 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
       64 MiB is too little memory. Use at least 200.
       Memory in MiB [512]:
       Container 101 (watchdog) on pve1: 4 GiB on local-lvm, 512 MiB, 192.168.1.50/24
-      on vmbr1, proxmox-watchdog 0.2.0.
+      on vmbr1, proxmox-watchdog 0.2.0. It gets an API token of the user watchdog@pve.
       Continue? [Y/n] y
 
-      Container 101 (watchdog) is running at 192.168.1.50. Next, run:
-
-        pct enter 101
-        proxmox-watchdog discover
-        proxmox-watchdog init ADDRESS-OF-THE-STRIP --username YOU@EXAMPLE.COM \\
-          --output /etc/proxmox-watchdog/config.yaml
-
-      If pve1 is one of the configured hosts, set "runsHere: true" for it. Otherwise
-      the watchdog could cut its own power and never turn it back on. For more, see:
-      /usr/share/doc/proxmox-watchdog/docs/install.md
+      Container 101 (watchdog) is running at 192.168.1.50.
+      The installation is complete. To use the command line, run: pct enter 101
       "
     `)
     expect({ status, left }).toEqual({ status: 0, left: [] })
     expect(guest('101')).toMatch(/^net0: name=eth0,bridge=vmbr1,ip=192\.168\.1\.50\/24,gw=192\.168\.1\.1$/m)
     expect(changes().filter((line) => line.startsWith('pveam'))).toEqual([])
+  })
+
+  test('in a copy of the repository, the installer builds the package in the container, with more memory for that time', () => {
+    expect(install(['--yes'])).toMatchObject({ status: 0, err: '' })
+    expect(read('root-100/installed')).toMatch(/^\d+\.\d+\.\d+\+local\d{12}\n$/)
+    expect(guest('100')).toMatch(/^memory: 512$/m)
+    expect(readdirSync(join(node, 'root-100/proxmox-watchdog-source'))).not.toContain('node_modules')
+
+    have({ faults: ['build'] })
+    expect(install(['--yes']).err).toMatch(/network request failed.*Container 100 is still there/)
+    expect(guest('100')).toMatch(/^memory: 512$/m)
+  })
+
+  test('the installer hands a new token to setup, and then grants what the chosen features need', async () => {
+    have({ faults: ['acme'] })
+    const { status, out } = await converse([], Array(9).fill('\n'))
+    expect(status, out).toBe(0)
+    expect(read('root-100/configured')).toBe(
+      'proxmox-watchdog setup --address 192.168.1.11 --token-file /root/proxmox-token --fingerprint 2B:FF --grant-later\n',
+    )
+    expect(read('access')).toContain('role ProxmoxWatchdogNodes Sys.Syslog\n')
+    expect(read('access')).toContain('acl /nodes ProxmoxWatchdogNodes watchdog@pve!watchdog 1\n')
+    expect(existsSync(join(node, 'root-100/proxmox-token'))).toBe(false)
+    expect(out + read('log')).not.toContain('5ec2e7')
+  })
+
+  test('the installer neither replaces a token nor takes a privilege from a role', () => {
+    const before = ['user watchdog@pve', 'token watchdog@pve!watchdog', 'role ProxmoxWatchdogView Pool.Audit']
+    have({ access: before })
+    expect(install(['--yes', '--package', file]).status).toBe(0)
+    expect(read('access').split('\n')).toEqual(expect.arrayContaining([...before, 'token watchdog@pve!watchdog-2']))
+    expect(read('root-100/proxmox-token')).toContain('watchdog@pve!watchdog-2')
+  })
+
+  test.each([
+    ['setup is interrupted', 'declined', /pct enter 100\n {2}proxmox-watchdog setup --address .*\n.*--token-file/],
+    ['the token cannot be created', 'access', /no quorum!\n.*The API token was not created/],
+  ])('if %s, the installer keeps the container and says how to continue', async (_, fault, says) => {
+    have({ faults: [fault] })
+    const { status, out } = await converse([], Array(9).fill('\n'))
+    expect(out).toMatch(says)
+    expect(status).toBe(1)
+    expect(guest('100')).toMatch(/^status: running$/m)
   })
 
   test('on Ctrl-C the installer removes the container that it created, and no other', async () => {
@@ -256,7 +296,6 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     ['another machine', ['--yes'], /not a Proxmox VE node/, { PATH: '/usr/bin:/bin' }],
     ['an unknown option', ['--ip', 'dhcp'], /no option --ip\. See install\.sh --help/],
     ['an option without its value', ['--storage', '--yes'], /--storage needs a value/],
-    ['no package', ['--yes'], /no proxmox-watchdog_\*_.*\.deb next to this script.*--package/],
     ['a node elsewhere', ['--yes', '--node', 'pve2', '--package', file], /This is pve1, .* to pve2 and run it there/],
     ['a wrong value', ['--yes', '--address', '10.1.1.0/24', '--package', file], /is a network or broadcast address/],
     [
@@ -276,6 +315,7 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     const beside = mkdtempSync(join(folder, 'beside-'))
     const copy = join(beside, 'install.sh')
     cpSync(script, copy)
+    expect(install(['--yes'], {}, copy).err).toMatch(/no proxmox-watchdog_\*_.*\.deb next to this script.*--package/)
     cpSync(file, join(beside, basename(file)))
     const sum = createHash('sha256').update(readFileSync(file)).digest('hex')
     writeFileSync(join(beside, 'SHA256SUMS'), `${sum}  ${basename(file)}\n`)
@@ -312,5 +352,7 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
 
 const unchecked = missingPeers('shellcheck')
 test.skipIf(unchecked)(`shellcheck finds nothing in the installer${unchecked ? `: ${unchecked}` : ''}`, () => {
-  expect(spawnSync(peer('shellcheck').path, [script], { encoding: 'utf8' })).toMatchObject({ stdout: '', status: 0 })
+  expect(spawnSync(peer('shellcheck').path, [script, join(script, '../build.sh')], { encoding: 'utf8' })).toMatchObject(
+    { stdout: '', status: 0 },
+  )
 })
