@@ -3424,6 +3424,25 @@ components:
               description: device readings that contradict the configured outlets
               type: array
               items: { $ref: "#/components/schemas/Refusal" }
+        recoveryProof:
+          description: the last test or real recovery that brought the host back; missing if none applies to its outlets
+          type: object
+          properties:
+            proved: { $ref: "#/components/schemas/Past" }
+            by:
+              type: string
+              enum: [ test, recovery ]
+            outlets:
+              type: array
+              items: { type: string }
+              description: the outlets that were cycled
+            noticeMs: { description: from the last reply until the host counted as down, type: number }
+            bootMs: { description: from power-on until the host responded, type: number }
+            readyMs: { description: from power-on until the node had quorum and its storages, type: number }
+            downMs: { description: how long the host was out of reach, type: number }
+            drainMs: { description: how long it took to move the guests away, type: number }
+            returnMs: { description: how long it took to move the guests back, type: number }
+          required: [ proved, by, outlets ]
         runsHere: { type: boolean }
         watchedOnly: { type: boolean, description: true if the host has no power device }
         outlets:

@@ -67,6 +67,20 @@ export const host = z.object({
     suspect: z.object({ since: pastTimeSchema, sentence: z.string() }).optional(),
     doubts: z.array(guardRefusalSchema).optional().describe('device readings that contradict the configured outlets'),
   }),
+  recoveryProof: z
+    .object({
+      proved: pastTimeSchema,
+      by: z.enum(['test', 'recovery']),
+      outlets: z.array(z.string()).describe('the outlets that were cycled'),
+      noticeMs: z.number().optional().describe('from the last reply until the host counted as down'),
+      bootMs: z.number().optional().describe('from power-on until the host responded'),
+      readyMs: z.number().optional().describe('from power-on until the node had quorum and its storages'),
+      downMs: z.number().optional().describe('how long the host was out of reach'),
+      drainMs: z.number().optional().describe('how long it took to move the guests away'),
+      returnMs: z.number().optional().describe('how long it took to move the guests back'),
+    })
+    .optional()
+    .describe('the last test or real recovery that brought the host back; missing if none applies to its outlets'),
   runsHere: z.boolean(),
   watchedOnly: z.boolean().describe('true if the host has no power device'),
   outlets: z.array(outlet),

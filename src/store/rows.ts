@@ -26,6 +26,7 @@ const hosts = z.looseObject({
       recoveredAt: timestampSchema.optional(),
       relapsedAt: timestampSchema.optional(),
       cycledBy: z.array(z.string()).readonly().optional(),
+      onAt: timestampSchema.optional(),
     })
     .optional(),
   lockout: timedNoteSchema.optional(),
@@ -42,12 +43,17 @@ const hosts = z.looseObject({
   mappingSuspect: timedNoteSchema.optional(),
   mappingVerifiedAt: timestampSchema.optional(),
   provenOutlets: z.array(z.string()).readonly().optional(),
+  proofs: z
+    .array(z.looseObject({ at: timestampSchema, outlets: z.array(z.string()).readonly() }))
+    .readonly()
+    .optional(),
   verifying: z
     .looseObject({
       intent: z.string(),
       outlets: z.array(z.string()).readonly().optional(),
       sawSilence: z.boolean(),
       offAt: timestampSchema.optional(),
+      onAt: timestampSchema.optional(),
       until: timestampSchema,
     })
     .optional(),

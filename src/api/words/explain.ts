@@ -1,6 +1,7 @@
 import type { HostReport } from '../status.ts'
 import { count, durationText, formatTimeUntil } from './format.ts'
 import { formatWatts, outletName, outletRemarks } from './power.ts'
+import { describeRecoveryProof } from './proofs.ts'
 
 export const PROBE_RESULTS = { life: 'ok', silence: 'no reply', 'probe-broken': 'probe broken' } as const
 
@@ -36,6 +37,7 @@ export function powerSentences({ host }: HostReport, between = '  '): string[] {
   if (suspect !== undefined) lines.push(`the outlet mapping may be wrong: ${suspect.sentence}`)
   else if (verifying !== undefined) lines.push('a supervised power cycle is waiting for the host to respond')
   else if (!isProven) lines.push(`not verified to power ${host.name}; test it with \`outlets verify ${host.name}\``)
+  if (host.recoveryProof !== undefined) lines.push(`recovery ${describeRecoveryProof(host.recoveryProof)}`)
   return lines
 }
 

@@ -116,6 +116,7 @@ const COLUMNS = [
   { title: 'CYCLES', right: true, spare: 2 },
   { title: 'OUTLETS', spare: 1 },
   { title: 'POWER', right: true, spare: 3 },
+  { title: 'PROVED', right: true, spare: 3 },
 ] as const
 
 function hostTable(status: Status, canvas: Canvas): string[] {
@@ -133,6 +134,7 @@ function hostTable(status: Status, canvas: Canvas): string[] {
     cyclesCell(host),
     host.outlets.map((outlet) => `${outletName(outlet)} ${outlet.state}`).join(', '),
     powerCell(host),
+    host.recoveryProof === undefined ? '' : `${durationText(host.recoveryProof.proved.agoMs)} ago`,
   ])
   const [titles = [], ...groups] = tableRows(COLUMNS, rows, canvas)
   return [...titles, ...groups.flatMap((lines, index) => [...lines, ...(remarksOf.get(ordered[index] as Host) ?? [])])]

@@ -165,6 +165,7 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
               outlets: operation.legs.map(({ ref }) => outletKey(ref)),
               sawSilence: operation.sawSilence === true,
               offAt: operation.allOffAt,
+              onAt: poweredOnAt(operation),
               since: draft.now,
               until: later(draft.now, host.bootGraceMs),
             },
@@ -180,14 +181,18 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
  * Records which outlets a recovery cycle switched. If the host then comes back, those outlets are proven to power the
  * host. Other kinds of operation provide no such proof.
  */
-function outageWithCycledOutlets(
-  draft: Draft,
-  { target, purpose, kind, aborted, legs }: PowerOperation,
-): Pick<HostRecord, 'outage'> {
+function outageWithCycledOutlets(draft: Draft, operation: PowerOperation): Pick<HostRecord, 'outage'> {
+  const { target, purpose, kind, aborted, legs } = operation
   const { outage } = hostRecordOf(draft.state, target)
   if (outage === undefined) return {}
   const isRecovery = purpose === 'recovery' && kind === 'cycle' && aborted === undefined
-  return { outage: { ...outage, cycledBy: isRecovery ? legs.map(({ ref }) => outletKey(ref)) : undefined } }
+  const cycledBy = isRecovery ? legs.map(({ ref }) => outletKey(ref)) : undefined
+  return { outage: { ...outage, cycledBy, onAt: poweredOnAt(operation) } }
+}
+
+/** Returns when the device accepted the ON. The outlet is verified on only after that, which may take a minute. */
+function poweredOnAt({ legs }: PowerOperation): At | undefined {
+  return legs[0]?.onSentAt
 }
 
 /**

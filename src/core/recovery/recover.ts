@@ -17,7 +17,7 @@ import { sinceMs } from '../state/since.ts'
 import type { LiveHostState, State } from '../state/types.ts'
 import { type At, elapsedMs, reached } from '../time.ts'
 import { watchStorms } from './storms.ts'
-import { markOutletsProven, watchVerification } from './verification.ts'
+import { recordRecoveryProof, watchVerification } from './verification.ts'
 
 /** A recovery request that is not carried out expires after this time, so that it cannot act on old probe results. */
 const REQUEST_TTL_MS = 120_000
@@ -72,8 +72,8 @@ function handleRespondingHost(draft: Draft, host: HostPolicy, now: LiveHostState
   ) {
     draft.putRecord(host.name, { bootGraceUntil: undefined, backAt: draft.now })
     const { mappingSuspect, outage, bootGraceUntil } = record
-    if (outage?.cycledBy !== undefined && mappingSuspect === undefined && !reached(bootGraceUntil, draft.now)) {
-      markOutletsProven(draft, host.name, outage.cycledBy)
+    if (outage !== undefined && mappingSuspect === undefined && !reached(bootGraceUntil, draft.now)) {
+      recordRecoveryProof(draft, host.name, outage)
     }
   }
   if (record.outage === undefined && record.lockout === undefined) return
@@ -145,12 +145,18 @@ function openOutage(draft: Draft, host: HostPolicy, now: LiveHostState): void {
         verdict: now.verdict,
         cycles: 0,
         wouldCycles: 0,
+        noticeMs: noticeMsOf(now),
       },
     })
   } else if (outage.recoveredAt !== undefined || outage.verdict !== now.verdict) {
-    const relapsedAt = outage.recoveredAt === undefined ? outage.relapsedAt : now.verdictSince
-    draft.putRecord(host.name, { outage: { ...outage, verdict: now.verdict, recoveredAt: undefined, relapsedAt } })
+    const relapse = outage.recoveredAt === undefined ? {} : { relapsedAt: now.verdictSince, noticeMs: noticeMsOf(now) }
+    draft.putRecord(host.name, { outage: { ...outage, verdict: now.verdict, recoveredAt: undefined, ...relapse } })
   }
+}
+
+function noticeMsOf({ verdict, verdictSince, lastLifeAt, lastUserlandLifeAt }: LiveHostState): number | undefined {
+  const life = verdict === 'wedged' ? lastUserlandLifeAt : lastLifeAt
+  return life && Math.max(0, Math.round(elapsedMs(life, verdictSince)))
 }
 
 /**

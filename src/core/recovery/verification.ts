@@ -1,12 +1,16 @@
 import { markMappingSuspect } from '../power/outlets.ts'
+import { primaryOutletsOf } from '../queries/proofs.ts'
 import type { Draft } from '../state/draft.ts'
 import { outletKey } from '../state/features/power.ts'
-import { feedsOf, hostRecordOf, metaOf } from '../state/initial.ts'
+import type { RecoveryProof } from '../state/features/proofs.ts'
+import { feedsOf, hostRecordOf, metaOf, roundOf } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
-import type { HostRecord, LiveHostState } from '../state/types.ts'
-import { elapsedMs, later, reached } from '../time.ts'
+import type { HostRecord, LiveHostState, Outage } from '../state/types.ts'
+import { type At, elapsedMs, later, reached } from '../time.ts'
 
 type MappingVerification = NonNullable<HostRecord['verifying']>
+
+const MAX_STORED_PROOFS = 8
 
 /**
  * Evaluates a test power cycle. The outlet is proven to power the host if the host went down and came back, and no
@@ -34,10 +38,35 @@ export function watchVerification(draft: Draft, host: HostPolicy, now: LiveHostS
  * Records that these outlets are proven to power a host. Their names on the device are then no longer checked against
  * the host's name.
  */
-export function markOutletsProven(draft: Draft, host: string, outlets: readonly string[]): void {
+function markOutletsProven(draft: Draft, host: string, outlets: readonly string[]): void {
   const { provenOutlets = [] } = hostRecordOf(draft.state, host)
   if (outlets.every((outlet) => provenOutlets.includes(outlet))) return
   draft.putRecord(host, { provenOutlets: [...new Set([...provenOutlets, ...outlets])] })
+}
+
+/** Stores a proof of a host's recovery, which also proves its outlets. */
+export function recordProof(draft: Draft, host: string, proof: RecoveryProof): void {
+  markOutletsProven(draft, host, proof.outlets)
+  const { proofs = [] } = hostRecordOf(draft.state, host)
+  const verified = proof.by === 'test' ? { mappingSuspect: undefined, mappingVerifiedAt: proof.at } : {}
+  draft.putRecord(host, { ...verified, proofs: [...proofs, proof].slice(-MAX_STORED_PROOFS) })
+}
+
+/** Stores the proof for a host that has just come back after a recovery cycle. Each cycle counts once. */
+export function recordRecoveryProof(draft: Draft, host: string, outage: Outage): void {
+  const { cycledBy: outlets, onAt, noticeMs, relapsedAt, startedAt } = outage
+  const last = hostRecordOf(draft.state, host).proofs?.at(-1)
+  if (outlets === undefined || (last !== undefined && onAt !== undefined && reached(onAt, last.at))) return
+  const deadMs = measuredSince(draft, relapsedAt ?? startedAt)
+  const downMs = deadMs === undefined ? undefined : deadMs + (noticeMs ?? 0)
+  const bootMs = measuredSince(draft, onAt)
+  recordProof(draft, host, { at: draft.now, by: 'recovery', outlets, noticeMs, bootMs, downMs })
+}
+
+/** Returns the time since `at`, or undefined if the watchdog has restarted since then and may have missed the end. */
+export function measuredSince({ state, now }: Draft, at: At | undefined): number | undefined {
+  const isWatched = at?.bootId === now.bootId && reached(roundOf(state).startedAt, at)
+  return isWatched ? Math.round(elapsedMs(at, now)) : undefined
 }
 
 /**
@@ -65,9 +94,11 @@ function finishVerification(draft: Draft, host: HostPolicy, verifying: MappingVe
   const boot = verifying.sawSilence ? 'new' : bootStatusSincePowerCut(draft, host, verifying)
   if (boot === 'unknown' && !reached(verifying.until, draft.now)) return draft.wakeBy(verifying.until)
   if (boot === 'new') {
-    draft.putRecord(host.name, { verifying: undefined, mappingSuspect: undefined, mappingVerifiedAt: draft.now })
+    draft.putRecord(host.name, { verifying: undefined })
     // Older versions did not store the outlets of a verification, and always used the host's primary outlets.
-    markOutletsProven(draft, host.name, verifying.outlets ?? (host.levels[0] ?? []).map(outletKey))
+    const { outlets = primaryOutletsOf(host), onAt, offAt } = verifying
+    const times = { bootMs: measuredSince(draft, onAt), downMs: measuredSince(draft, offAt) }
+    recordProof(draft, host.name, { at: draft.now, by: 'test', outlets, ...times })
     const how = verifying.sawSilence
       ? 'went down and came back with its outlet'
       : 'booted when its outlet was turned on'

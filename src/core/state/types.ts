@@ -9,6 +9,7 @@ import type { Evidence, Verdict } from './features/evidence.ts'
 import type { GuestRecord } from './features/guests.ts'
 import type { FormerLeaderPendingPowerOn, MultiInstanceStatus } from './features/pair.ts'
 import type { Command, CommandResult, OutletFault, PowerOperation, PowerRequest, Reading } from './features/power.ts'
+import type { RecoveryProof } from './features/proofs.ts'
 import type { UpdateObservation } from './features/update-observation.ts'
 import type { UpdateAction, UpdateOrder, UpdateRun } from './features/updates.ts'
 import type { LiveUpsState, MeasuredDurations, PowerOutage, StoredUpsState } from './features/ups.ts'
@@ -33,13 +34,16 @@ export type HostRecord = {
   readonly mappingVerifiedAt?: At
   /** The outlets, as `DEVICE/OUTLET`, that a supervised cycle or a recovery has proven to power the host. */
   readonly provenOutlets?: readonly string[]
+  /** The most recent tests and recoveries that brought the host back, newest last. */
+  readonly proofs?: readonly RecoveryProof[]
   /** Set while a supervised cycle waits for the host to respond again. */
   readonly verifying?: {
     readonly intent: string
     readonly outlets?: readonly string[]
     readonly sawSilence: boolean
-    /** The time at which the outlets were verified off. `since` is when they were turned back on. */
+    /** The times at which the outlets were verified off and turned on. `since` is when they were verified on. */
     readonly offAt?: At
+    readonly onAt?: At
     readonly since: At
     readonly until: At
   }
@@ -62,6 +66,10 @@ export type Outage = {
   readonly limitTold?: boolean
   /** The outlets of the last completed power cycle. */
   readonly cycledBy?: readonly string[]
+  /** The time at which the last power cycle turned the outlets on. */
+  readonly onAt?: At
+  /** The time from the host's last reply until it counted as down, the last time that it went down. */
+  readonly noticeMs?: number
 }
 
 /** The identity of a power device, recorded on first use. */

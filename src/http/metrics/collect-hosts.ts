@@ -1,6 +1,7 @@
 import type { Device, Outlet } from '../../api/power.ts'
 import { largest } from '../../core/long-lists.ts'
 import { isManagedElsewhere } from '../../core/power/managed-elsewhere.ts'
+import { lastMeasuredMs, lastProofOf } from '../../core/queries/proofs.ts'
 import type { Verdict } from '../../core/state/features/evidence.ts'
 import type { OperationPhase, OutletStep, PowerOperation } from '../../core/state/features/power.ts'
 import type { HostPolicy } from '../../core/state/policy.ts'
@@ -35,6 +36,12 @@ function collectHost(host: HostPolicy, state: State, put: SampleRecorder): void 
   put('proxmox_watchdog_host_power_cycle_limit', labels, state.policy.maxCyclesPerOutage)
   put('proxmox_watchdog_host_lockout', labels, asNumber(record?.lockout !== undefined))
   put('proxmox_watchdog_host_mapping_suspect', labels, asNumber(record?.mappingSuspect !== undefined))
+  if (host.levels.length > 0) {
+    const provedMs = lastProofOf(state, host)?.at.wallMs ?? 0
+    put('proxmox_watchdog_host_recovery_proved_timestamp_seconds', labels, provedMs / 1000)
+  }
+  const bootMs = lastMeasuredMs(state, host.name, 'bootMs')
+  if (bootMs !== undefined) put('proxmox_watchdog_host_recovery_boot_seconds', labels, bootMs / 1000)
   for (const guard of new Set(known?.refusals.map((refusal) => refusal.code) ?? [])) {
     put('proxmox_watchdog_guard_holding', { ...labels, guard }, 1)
   }

@@ -75,6 +75,7 @@ function everything() {
     alerts: signs(),
     hosts: {
       ...state.hosts,
+      pve1: { host: 'pve1', cycleTimes: [], proofs: [{ at: ago(MINUTE), by: 'test', outlets: [], bootMs: MINUTE }] },
       pve3: { host: 'pve3', cycleTimes: [], lockout: { at: ago(MINUTE), sentence: 'Five cycles did not help.' } },
     },
     hostsNow: {

@@ -313,6 +313,16 @@ export const METRICS = {
     help: 'Whether the host has reached its power cycle limit and needs an operator.',
     labels: HOST_LABELS,
   },
+  proxmox_watchdog_host_recovery_proved_timestamp_seconds: {
+    type: 'gauge',
+    help: 'Unix time at which a test or a real recovery last brought the host back; 0 if none has, and absent if the host has no power device.',
+    labels: HOST_LABELS,
+  },
+  proxmox_watchdog_host_recovery_boot_seconds: {
+    type: 'gauge',
+    help: 'Seconds from power-on until the host responded, in the last test or real recovery that measured it.',
+    labels: HOST_LABELS,
+  },
   proxmox_watchdog_host_mapping_suspect: {
     type: 'gauge',
     help: 'Whether the host appears not to be powered by the outlet that is configured for it.',

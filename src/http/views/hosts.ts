@@ -1,6 +1,7 @@
 import type { Outlet } from '../../api/power.ts'
 import type { Host, HostReport, Probe } from '../../api/status.ts'
 import { outletConflicts } from '../../core/power/outlet-conflicts.ts'
+import { lastProofOf } from '../../core/queries/proofs.ts'
 import { cachedPerCollection } from '../../core/state/derived.ts'
 import type { HostPolicy } from '../../core/state/policy.ts'
 import type { State } from '../../core/state/types.ts'
@@ -70,6 +71,11 @@ export function hostOf(policy: HostPolicy, explanation: HostExplanation | undefi
       doubts: outletMappingConflicts(state, policy),
       suspect: mapDefined(record?.mappingSuspect, ({ at, sentence }) => ({ since: toPastTime(at, now), sentence })),
     },
+    recoveryProof: mapDefined(lastProofOf(state, policy), ({ at, outlets, ...rest }) => ({
+      proved: toPastTime(at, now),
+      outlets: outlets.map((key) => key.replace(/\/$/, '')),
+      ...rest,
+    })),
     runsHere: policy.runsHere,
     watchedOnly: policy.levels.length === 0,
     outlets: [...outlets],
