@@ -105,8 +105,59 @@ paths:
                     type: array
                     items: { type: string }
                     description: the probes that cannot run
+                  problems:
+                    description: the current problems and planned work, most important first
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        id: { type: string, description: "stays the same while the problem lasts, such as `host/pve3`" }
+                        kind:
+                          type: string
+                          enum: [ power, storm, host, update, storage, unknown, pause, alert ]
+                        severity:
+                          type: string
+                          enum: [ info, warning, critical, emergency ]
+                          description: how to present the problem; planned work is always `info`
+                        planned: { type: boolean, description: whether this is planned work that has neither failed nor overrun }
+                        title: { type: string }
+                        detail: { type: string }
+                        doing: { description: what the watchdog is doing about it, type: string }
+                        due:
+                          description: the expected end of what is being done
+                          type: object
+                          properties:
+                            what: { type: string, description: "what happens then, such as `back` or `ends`" }
+                            at: { $ref: "#/components/schemas/Future" }
+                          required: [ what, at ]
+                        needsPerson: { type: boolean }
+                        action: { description: what a person has to know or do, type: string }
+                        consequences:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              sentence: { type: string }
+                              severity:
+                                type: string
+                                enum: [ info, warning, critical, emergency ]
+                              alert: { type: integer }
+                            required: [ sentence, severity ]
+                        since: { $ref: "#/components/schemas/Past" }
+                        host: { type: string }
+                        cluster: { type: string }
+                        guest: { type: string }
+                        storage: { type: string }
+                        alerts:
+                          type: array
+                          items: { type: integer }
+                          description: the IDs of its alerts; acknowledging the first acknowledges the problem
+                        acknowledgedBy: { type: string }
+                        silenced: { type: boolean, description: whether all of its alerts are silenced }
+                        runbook: { description: the anchor of its section in the runbook, type: string }
+                      required: [ id, kind, severity, planned, title, needsPerson, consequences, since, alerts, silenced ]
                   troubles:
-                    description: the problems with hosts, power and clusters, most severe first
+                    description: the problems with hosts, power and clusters, most severe first; `problems` has superseded it
                     type: array
                     items:
                       type: object
@@ -552,6 +603,71 @@ paths:
           content:
             application/json:
               schema: {}
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/problems:
+    get:
+      tags: [ problems ]
+      operationId: problems
+      description: The current problems and planned work, most important first, each with its consequences.
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  problems:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        id: { type: string, description: "stays the same while the problem lasts, such as `host/pve3`" }
+                        kind:
+                          type: string
+                          enum: [ power, storm, host, update, storage, unknown, pause, alert ]
+                        severity:
+                          type: string
+                          enum: [ info, warning, critical, emergency ]
+                          description: how to present the problem; planned work is always `info`
+                        planned: { type: boolean, description: whether this is planned work that has neither failed nor overrun }
+                        title: { type: string }
+                        detail: { type: string }
+                        doing: { description: what the watchdog is doing about it, type: string }
+                        due:
+                          description: the expected end of what is being done
+                          type: object
+                          properties:
+                            what: { type: string, description: "what happens then, such as `back` or `ends`" }
+                            at: { $ref: "#/components/schemas/Future" }
+                          required: [ what, at ]
+                        needsPerson: { type: boolean }
+                        action: { description: what a person has to know or do, type: string }
+                        consequences:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              sentence: { type: string }
+                              severity:
+                                type: string
+                                enum: [ info, warning, critical, emergency ]
+                              alert: { type: integer }
+                            required: [ sentence, severity ]
+                        since: { $ref: "#/components/schemas/Past" }
+                        host: { type: string }
+                        cluster: { type: string }
+                        guest: { type: string }
+                        storage: { type: string }
+                        alerts:
+                          type: array
+                          items: { type: integer }
+                          description: the IDs of its alerts; acknowledging the first acknowledges the problem
+                        acknowledgedBy: { type: string }
+                        silenced: { type: boolean, description: whether all of its alerts are silenced }
+                        runbook: { description: the anchor of its section in the runbook, type: string }
+                      required: [ id, kind, severity, planned, title, needsPerson, consequences, since, alerts, silenced ]
+                required: [ problems ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/alerts:
     get:

@@ -6,6 +6,7 @@ import { event, events, eventsQuery, streamQuery } from './events.ts'
 import { GUEST_WATCHDOG_ROUTES } from './guest-watchdog.ts'
 import { PATCHING_ROUTES } from './patching.ts'
 import { orderRequestSchema, orderResponse, outlets } from './power.ts'
+import { PROBLEM_ROUTES } from './problems.ts'
 import { REBOOT_ROUTES } from './reboots.ts'
 import type { Route } from './route.ts'
 import { health, hostReport, status } from './status.ts'
@@ -115,6 +116,7 @@ export const ROUTES = {
     says: 'The description of this API in OpenAPI 3.1.',
     answer: z.unknown(),
   },
+  ...PROBLEM_ROUTES,
   ...ALERT_ROUTES,
   ...CLUSTER_ROUTES,
   ...REBOOT_ROUTES,

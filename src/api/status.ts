@@ -4,6 +4,7 @@ import { alertingSummarySchema, selfCheck } from './alerts.ts'
 import { event } from './events.ts'
 import { instancePairSchema } from './pair.ts'
 import { device, operation, outlet, powerRequestSchema } from './power.ts'
+import { problemSchema } from './problems.ts'
 import { futureTimeSchema, isoTimestampSchema, pastTimeSchema, siteProblemSchema } from './values.ts'
 
 export const health = z.object({
@@ -125,10 +126,11 @@ export const status = z.object({
   selfIsolated: pastTimeSchema.optional().describe('when the last reference target stopped responding'),
   storms: z.array(z.object({ cluster: z.string(), since: pastTimeSchema })),
   brokenProbes: z.array(z.string()).describe('the probes that cannot run'),
+  problems: z.array(problemSchema).optional().describe('the current problems and planned work, most important first'),
   troubles: z
     .array(siteProblemSchema)
     .optional()
-    .describe('the problems with hosts, power and clusters, most severe first'),
+    .describe('the problems with hosts, power and clusters, most severe first; `problems` has superseded it'),
   unprotected: z
     .array(z.object({ code: z.enum(PROTECTION_GAP_CODES), sentence: z.string(), command: z.string() }))
     .optional()

@@ -18,6 +18,7 @@ import { addUpsControlRoutes, addUpsReadRoutes } from './routes/ups.ts'
 import { eventsOf, queryOf } from './views/events.ts'
 import { hostReportOf } from './views/hosts.ts'
 import { devicesOf, outletsOf } from './views/power.ts'
+import { problemsOf } from './views/problems.ts'
 import { healthOf, STATUS_EVENT_COUNT, statusOf } from './views/status.ts'
 
 type AppOptions = {
@@ -60,6 +61,7 @@ function addReadRoutes(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.status.path, async (context) => {
     return routeResponse(context, 'status', statusOf(daemon, await recentEvents(daemon)))
   })
+  app.get(ROUTES.problems.path, (context) => routeResponse(context, 'problems', { problems: problemsOf(daemon) }))
   app.get(ROUTES.host.path, (context) => {
     const name = context.req.param('host')
     const report = hostReportOf(daemon, name)

@@ -109,6 +109,8 @@ export type IncomingHeartbeat = {
 export interface Alerting {
   status(): AlertingStatus
   list(query: IncidentQuery): readonly Incident[]
+  /** Returns the guests that were on each failed host, by problem ID. */
+  formerGuests?(): Readonly<Record<string, readonly string[]>>
   show(id: number): IncidentDetail | undefined
   deliveries(query: DeliveryQuery): readonly Delivery[]
   acknowledge(id: number, by: string, comment: string): AlertAnswer

@@ -177,7 +177,7 @@ describe('rendering of status and explain', () => {
   })
 
   it('status names a host that is down even if an older watchdog lists no troubles', () => {
-    const old = { ...statusOf(daemonWith(powerCyclingState()), []), troubles: undefined }
+    const old = { ...statusOf(daemonWith(powerCyclingState()), []), troubles: undefined, problems: undefined }
     expect(renderStatus(old, bare)).toMatch(/^pve2 is down\.\n/)
   })
 

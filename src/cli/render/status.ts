@@ -1,4 +1,5 @@
 import type { AlertingSummary } from '../../api/alerts.ts'
+import type { Problem } from '../../api/problems.ts'
 import type { Host, Status } from '../../api/status.ts'
 import { appendDeadline, durationText } from '../../api/words/format.ts'
 import { instanceLines } from '../../api/words/pair.ts'
@@ -14,6 +15,9 @@ import {
 } from '../../api/words/status.ts'
 import { wrap } from '../../core/layout.ts'
 import { largest } from '../../core/long-lists.ts'
+import { asClause } from '../../core/phrase.ts'
+import { progressText } from '../../core/problems/words.ts'
+import { sanitizeLine } from '../../core/visible.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Paint, type Style, VERDICT_STYLE } from '../text/paint.ts'
 import { type Cell, tableRows } from '../text/table.ts'
@@ -22,11 +26,9 @@ import { deviceLines, operationLines } from './power.ts'
 
 export type { Canvas } from '../text/canvas.ts'
 
-/**
- * The maximum number of problems listed at the top of the `status` output. Further problems appear in its tables, or in
- * the output of `cluster` and `ups status`.
- */
+/** The number of problems at the top of the output. `status --json` and the page have all of them. */
 const MAX_SHOWN_PROBLEMS = 5
+const MAX_SHOWN_CONSEQUENCES = 5
 
 /**
  * Renders the overview of the site, the watchdog, the hosts and the running operations. Problems come first, and
@@ -52,34 +54,58 @@ export function renderStatus(status: Status, canvas: Canvas): string {
     .join('\n\n')
 }
 
-/** Lists the site's problems, most severe first, or states that there are none. */
-function siteProblemLines(status: Status, { paint, columns }: Canvas): string[] {
-  const { hosts, round, troubles = problemsFromHostStates(hosts) } = status
-  const critical = troubles.filter(({ severity }) => severity === 'critical').map(({ sentence }) => sentence)
-  const warnings = troubles.filter(({ severity }) => severity === 'warning').map(({ sentence }) => sentence)
-  const all = [
-    ...[...isolationNotice(status), ...critical].map((sentence) => ({ style: 'red' as const, sentence })),
-    ...warnings.map((sentence) => ({ style: 'yellow' as const, sentence })),
+type ShownProblem = Pick<Problem, 'title' | 'severity'> & Partial<Problem>
+
+const SEVERITY_STYLE = { emergency: 'red', critical: 'red', warning: 'yellow', info: undefined } as const
+
+/** Lists the problems and the planned work, or states that there are none. */
+function siteProblemLines(status: Status, canvas: Canvas): string[] {
+  const { paint, columns } = canvas
+  const { hosts, round } = status
+  const problems: readonly ShownProblem[] = status.problems ?? problemsOfOlderVersion(status)
+  const all = problems.filter(({ severity, planned }) => severity !== 'info' || planned === true)
+  const isolated = isolationNotice(status).map((sentence) => paint('red', wrap(sentence, columns, '  ')))
+  const isCalm = isolated.length === 0 && all.every(({ planned }) => planned)
+  const isHealthy = isCalm && (all.length === 0 || hosts.every(({ verdict }) => verdict === 'up'))
+  return [
+    ...isolated,
+    ...(isHealthy ? [paint('green', wrap(healthySentence(hosts, round.started !== undefined), columns, '  '))] : []),
+    ...all.slice(0, MAX_SHOWN_PROBLEMS).flatMap((problem) => problemLines(problem, canvas)),
+    ...(all.length > MAX_SHOWN_PROBLEMS ? [`and ${all.length - MAX_SHOWN_PROBLEMS} more`] : []),
   ]
-  if (all.length === 0)
-    return [paint('green', wrap(healthySentence(hosts, round.started !== undefined), columns, '  '))]
-  const shown = all
-    .slice(0, MAX_SHOWN_PROBLEMS)
-    .map(({ style, sentence }) => paint(style, wrap(sentence, columns, '  ')))
-  return all.length > MAX_SHOWN_PROBLEMS ? [...shown, `and ${all.length - MAX_SHOWN_PROBLEMS} more`] : shown
 }
 
-/**
- * Derives the list of problems from the state of each host, because older versions of the watchdog do not send that
- * list.
- */
-function problemsFromHostStates(hosts: readonly Host[]): NonNullable<Status['troubles']> {
+function problemLines(problem: ShownProblem, { paint, columns }: Canvas): string[] {
+  const { title, severity, planned, kind, detail, doing, due, action, acknowledgedBy, consequences = [] } = problem
+  const more = consequences.length - MAX_SHOWN_CONSEQUENCES
+  const head = [
+    `${planned === true ? 'In progress: ' : ''}${asClause(title)}.`,
+    // The table of hosts has the evidence about a failed host.
+    ...(detail === undefined || (kind === 'host' && planned !== true) ? [] : [detail]),
+    ...(doing === undefined ? [] : [progressText(doing, due?.what, due?.at.inMs)]),
+    ...(problem.silenced === true ? ['(silenced)'] : []),
+    ...(acknowledgedBy === undefined ? [] : [`(acknowledged by ${acknowledgedBy})`]),
+  ]
+  const below = [
+    ...(action === undefined ? [] : [`Needs you: ${action}`]),
+    ...consequences.slice(0, MAX_SHOWN_CONSEQUENCES).map(({ sentence }) => `- ${sentence}`),
+    ...(more > 0 ? [`- and ${more} more`] : []),
+  ]
+  return [
+    paint(SEVERITY_STYLE[severity], wrap(sanitizeLine(head.join(' ')), columns, '  ')),
+    ...below.map((line) => `  ${wrap(sanitizeLine(line), columns === 0 ? 0 : columns - 2, '    ')}`),
+  ]
+}
+
+/** An older watchdog sends only sentences, or nothing but the state of each host. */
+function problemsOfOlderVersion({ troubles, hosts }: Status): ShownProblem[] {
+  if (troubles !== undefined) return troubles.map(({ severity, sentence }) => ({ severity, title: sentence }))
   return hosts
     .filter(({ verdict }) => verdict !== 'up')
     .map(({ name, verdict }) =>
       verdict === 'unknown'
-        ? { severity: 'warning', sentence: `The state of ${name} is unknown.` }
-        : { severity: 'critical', sentence: `${name} is ${verdict}.` },
+        ? { severity: 'warning', title: `The state of ${name} is unknown` }
+        : { severity: 'critical', title: `${name} is ${verdict}` },
     )
 }
 

@@ -1,6 +1,7 @@
 import { cachedPerCollection } from '../state/derived.ts'
 import type { HostUpdate, UpdateRun } from '../state/features/updates.ts'
 import type { State } from '../state/types.ts'
+import { type At, elapsedMs } from '../time.ts'
 
 // Returns the update that is in progress. These queries are separate because the update code is loaded only if updates
 // are configured.
@@ -45,4 +46,24 @@ export function changesToUndo(run: UpdateRun): readonly string[] {
     ...(trial ? [`the previous kernel is the default on ${host}`] : []),
     ...(away.length > 0 ? [`guests of ${host} are moved or shut down (${away.join(', ')})`] : []),
   ]
+}
+
+/**
+ * Estimates the remaining time of a rolling update from the hosts that have finished. The canary host is excluded,
+ * because its duration includes the observation period after its update.
+ */
+export function estimateRemainingMs({ hosts }: UpdateRun, canary: string | undefined, now: At): number | undefined {
+  const times = hosts.flatMap((host) =>
+    host.result === 'updated' && host.host !== canary ? (hostUpdateDurationMs(host) ?? []) : [],
+  )
+  if (times.length === 0) return undefined
+  const meanMs = times.reduce((sum, ms) => sum + ms) / times.length
+  const left = hosts
+    .filter(({ step, work }) => step !== 'finished' && (work?.packages !== 0 || work.rebootReasons.length > 0))
+    .reduce((sum, { startedAt = now }) => sum + Math.max(0, meanMs - elapsedMs(startedAt, now)), 0)
+  return left > 0 ? Math.round(left) : undefined
+}
+
+export function hostUpdateDurationMs({ startedAt, finishedAt }: HostUpdate): number | undefined {
+  return startedAt && finishedAt && elapsedMs(startedAt, finishedAt)
 }

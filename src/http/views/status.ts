@@ -11,6 +11,7 @@ import { createViewContext, hostOf, isHealthy, type ViewContext } from './hosts.
 import { instancePairProblems, pairOf } from './instances.ts'
 import { mapDefined, toIsoTimestamp, toPastTime } from './moments.ts'
 import { devicesOf, operationsOf, requestOf } from './power.ts'
+import { problemsOf } from './problems.ts'
 import { upsOf } from './ups.ts'
 
 /** The number of recent events that the status includes. */
@@ -41,6 +42,7 @@ export function statusOf(daemon: Daemon, recent: readonly StoredEvent[]): Status
     selfIsolated: mapDefined(round?.isolatedSince, (at) => toPastTime(at, now)),
     storms: Object.entries(round?.storms ?? {}).map(([cluster, at]) => ({ cluster, since: toPastTime(at, now) })),
     brokenProbes: [...(round?.brokenChannels ?? [])],
+    problems: problemsOf(daemon),
     troubles: siteProblems(daemon, hosts, look),
     unprotected: daemon.protectionGaps?.().slice(),
     hosts,

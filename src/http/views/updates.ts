@@ -1,8 +1,14 @@
 import type { HostUpdateResponse, UpdateRunResponse, Updates } from '../../api/updates.ts'
-import { changesToUndo, currentHost, hasStopped } from '../../core/queries/live-update.ts'
+import {
+  changesToUndo,
+  currentHost,
+  estimateRemainingMs,
+  hasStopped,
+  hostUpdateDurationMs,
+} from '../../core/queries/live-update.ts'
 import type { HostUpdate, UpdateRun } from '../../core/state/features/updates.ts'
 import type { State } from '../../core/state/types.ts'
-import { type At, elapsedMs, later } from '../../core/time.ts'
+import { type At, later } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { mapDefined, toFutureTime, toPastTime } from './moments.ts'
 
@@ -59,26 +65,6 @@ function describeActivity(run: UpdateRun): string {
   const host = currentHost(run)
   if (lastAction === undefined || host?.startedAt === undefined) return `Checking ${host?.host ?? 'the cluster'}.`
   return `${lastAction.result === undefined ? 'Current' : 'Last'} action: ${lastAction.what.replace(/\.$/, '')}.`
-}
-
-/**
- * Estimates the remaining time of a rolling update from the hosts that have finished. The canary host is excluded,
- * because its duration includes the observation period after its update.
- */
-function estimateRemainingMs({ hosts }: UpdateRun, canary: string | undefined, now: At): number | undefined {
-  const times = hosts.flatMap((host) =>
-    host.result === 'updated' && host.host !== canary ? (hostUpdateDurationMs(host) ?? []) : [],
-  )
-  if (times.length === 0) return undefined
-  const meanMs = times.reduce((sum, ms) => sum + ms) / times.length
-  const left = hosts
-    .filter(({ step, work }) => step !== 'finished' && (work?.packages !== 0 || work.rebootReasons.length > 0))
-    .reduce((sum, { startedAt = now }) => sum + Math.max(0, meanMs - elapsedMs(startedAt, now)), 0)
-  return left > 0 ? Math.round(left) : undefined
-}
-
-function hostUpdateDurationMs({ startedAt, finishedAt }: HostUpdate): number | undefined {
-  return startedAt && finishedAt && elapsedMs(startedAt, finishedAt)
 }
 
 function hostUpdateOf(update: HostUpdate, now: At): HostUpdateResponse {

@@ -1,0 +1,73 @@
+import type { AlertRecord } from '../alert-catalog/own-types.ts'
+import type { AlertSeverity, Incident } from '../alert-catalog/types.ts'
+import { fingerprintOf } from '../alerts/fingerprint.ts'
+import { descriptionOf, summaryOf } from '../alerts/incidents/incident.ts'
+import { AlertContext } from '../alerts/own/condition.ts'
+import { conditionOf } from '../alerts/own/conditions.ts'
+import { labelsOf } from '../alerts/own/update.ts'
+import { Draft } from '../state/draft.ts'
+import { alertsIn } from '../state/rows.ts'
+import type { State } from '../state/types.ts'
+import type { ProblemAlert, Site } from './types.ts'
+import { withShortGuestNames } from './words.ts'
+
+/** A finding is listed before its alert fires, unless the alert waits longer than this, as the one about a tag does. */
+const MAX_PENDING_MS = 5 * 60_000
+
+export function toProblemAlert(incident: Incident): ProblemAlert {
+  const { id, fingerprint, labels, severity, status, startsMs, muted, source } = incident
+  const reword = (text: string) => (source === 'own' ? withShortGuestNames(text) : text)
+  return {
+    ...{ id, fingerprint, labels, severity, status, startsMs, muted },
+    name: source === 'own' ? labels.alertname : undefined,
+    summary: reword(summaryOf(incident)),
+    description: reword(descriptionOf(incident)),
+    acknowledgedBy: incident.acknowledged?.by,
+  }
+}
+
+/**
+ * Returns the alerts whose condition holds now, oldest first. The state adds those that have no incident here: findings
+ * that have not fired yet, and the leader's alerts on a follower.
+ */
+export function currentAlerts(site: Site, firing: readonly Incident[]): readonly ProblemAlert[] {
+  const context = new AlertContext(new Draft(site.state, site.now), site.state, false)
+  const over = lingeringAlerts(site.state)
+  const alerts = new Map<string, ProblemAlert>()
+  for (const record of alertsIn(site.state.alerts)) {
+    const alert = alertOfRecord(context, record)
+    if (alert !== undefined) alerts.set(alert.fingerprint, alert)
+  }
+  for (const incident of firing) {
+    const startsMs = alerts.get(incident.fingerprint)?.startsMs ?? incident.startsMs
+    if (!over.has(incident.fingerprint)) alerts.set(incident.fingerprint, { ...toProblemAlert(incident), startsMs })
+  }
+  return [...alerts.values()].sort((a, b) => a.startsMs - b.startsMs)
+}
+
+/** Returns the fingerprints of the alerts whose condition is over, and that only keep firing in case it returns. */
+export function lingeringAlerts({ alerts }: State): ReadonlySet<string> {
+  const lingering = alertsIn(alerts).filter(({ state, overSince }) => state === 'firing' && overSince !== undefined)
+  return new Set(lingering.flatMap(({ fired }) => fired?.fingerprint ?? []))
+}
+
+function alertOfRecord(context: AlertContext, record: AlertRecord): ProblemAlert | undefined {
+  const { state, subject, fired, raised, since, overSince } = record
+  const known = conditionOf(record.name)
+  if (known === undefined || state === 'quiet' || overSince !== undefined) return undefined
+  const { name, alert, condition } = known
+  const isFinding = raised?.holds === true && alert.forMs <= MAX_PENDING_MS
+  if (state === 'pending' && !isFinding) return undefined
+  const shown = state === 'firing' ? fired : undefined
+  const labels = shown?.labels ?? { ...labelsOf(context, name, subject), ...raised?.labels }
+  return {
+    name,
+    labels,
+    fingerprint: shown?.fingerprint ?? fingerprintOf(labels),
+    severity: labels.severity as AlertSeverity,
+    status: 'firing',
+    summary: withShortGuestNames(shown?.summary ?? condition.summary(context, subject, record)),
+    description: withShortGuestNames(raised?.sentence ?? ''),
+    startsMs: Math.round(since.wallMs),
+  }
+}

@@ -1,0 +1,89 @@
+import type { Incident } from '../alert-catalog/types.ts'
+import { highestSeverity, severityRank } from '../alerts/incidents/incident.ts'
+import { currentAlerts } from './alerts.ts'
+import { causeOfAlert, causesOf, place } from './causes.ts'
+import { rowOf } from './table.ts'
+import type { Cause, Consequence, Member, Problem, Site } from './types.ts'
+
+/** Returns the one list of problems and planned work, most important first. `firing` has the firing incidents. */
+export function listProblems(site: Site, firing: readonly Incident[]): readonly Problem[] {
+  const alerts = currentAlerts(site, firing)
+  const causes = causesOf(site, alerts)
+  const groups = new Map(causes.map((cause) => [cause.id, { cause, members: [] as Member[] }]))
+  const causeOfIncident = new Map<number | undefined, Cause>()
+  const isInhibited = ({ muted }: Member['alert']) => Number(muted?.by === 'inhibition')
+  for (const alert of alerts.toSorted((a, b) => isInhibited(a) - isInhibited(b))) {
+    const inhibitor = alert.muted?.by === 'inhibition' ? causeOfIncident.get(alert.muted.id) : undefined
+    const { cause, role } =
+      place(site, alert, causes) ??
+      (inhibitor === undefined ? { cause: causeOfAlert(alert), role: 'cause' } : { cause: inhibitor, role: 'effect' })
+    const group = groups.get(cause.id) ?? { cause, members: [] }
+    group.members.push({ alert, role })
+    groups.set(cause.id, group)
+    causeOfIncident.set(alert.id, cause)
+  }
+  const problems = [...groups.values()].map(({ cause, members }) => toProblem(cause, members, site.now.wallMs))
+  return problems.sort((a, b) => rankOf(b) - rankOf(a) || a.sinceMs - b.sinceMs)
+}
+
+/** A power failure leads, unless an outlet is stuck off. Planned work comes after the problems and before mere news. */
+function rankOf({ kind, planned, severity, silenced }: Problem): number {
+  if (kind === 'power') return severityRank('critical') + 0.5
+  return planned ? 0.5 : severityRank(severity) - (silenced ? 0.25 : 0)
+}
+
+/** Reports whether people must hear about a member at once. */
+export function isLoud({ role }: Pick<Member, 'role'>): boolean {
+  return role === 'worse' || role === 'person'
+}
+
+/** Combines a cause with its alerts. Alerts that have resolved are ignored. */
+export function toProblem(cause: Cause, all: readonly Member[], nowMs: number): Problem {
+  const { hosts: _, clusters: __, labels: ___, milestones: ____, effects = [], ...account } = cause
+  const members = all.filter(({ alert }) => alert.status !== 'resolved')
+  const firing = members.filter(({ alert }) => alert.status === 'firing')
+  const loud = firing.filter(isLoud).map(({ alert }) => alert)
+  const asking = firing.findLast(({ role }) => role === 'person')?.alert
+  const planned = cause.planned && loud.length === 0
+  const title = (cause.planned ? loud.at(-1)?.summary : undefined) ?? cause.title
+  const severities = firing.flatMap(({ alert, role }) => (role === 'step' ? [] : [alert.severity]))
+  const severity = planned ? 'info' : highestSeverity([cause.severity, ...severities])
+  const leading = [...loud.toReversed(), ...byRole(firing, 'cause'), ...byRole(firing, 'step')]
+  const lead = leading.find(({ acknowledgedBy, id }) => acknowledgedBy === undefined && id !== undefined) ?? leading[0]
+  const ordered = new Set([...(lead === undefined ? [] : [lead]), ...members.map(({ alert }) => alert)])
+  const action = asking?.description || cause.action
+  // The watchdog cannot repair what it only knows from an alert.
+  const isUnattended = cause.labels !== undefined && severity !== 'info'
+  return {
+    ...account,
+    ...{ planned, severity, title, action },
+    due: cause.due !== undefined && cause.due.atMs > nowMs ? cause.due : undefined,
+    needsPerson: action !== undefined || isUnattended,
+    consequences: distinct([...effects, ...members.filter(isListed).map(toConsequence)], title).map((consequence) =>
+      planned ? { ...consequence, severity: 'info' } : consequence,
+    ),
+    alerts: [...ordered].flatMap(({ id }) => id ?? []),
+    acknowledgedBy: lead?.acknowledgedBy,
+    silenced: members.length > 0 && members.every(({ alert }) => alert.muted?.by === 'silence'),
+    runbook: [...ordered][0]?.name?.toLowerCase(),
+  }
+}
+
+function byRole(members: readonly Member[], wanted: Member['role']) {
+  return members.flatMap(({ alert, role }) => (role === wanted ? [alert] : []))
+}
+
+/** Reports whether a member is shown as a consequence. An offline node is one, although it can also be the cause. */
+export function isListed({ alert, role }: Member): boolean {
+  return role === 'cause' ? rowOf(alert.name)?.role === 'effect' : role !== 'step'
+}
+
+function toConsequence({ alert }: Member): Consequence {
+  return { sentence: alert.summary, severity: alert.severity, alert: alert.id }
+}
+
+function distinct(consequences: readonly Consequence[], title: string): readonly Consequence[] {
+  const bySentence = new Map(consequences.map((consequence) => [consequence.sentence, consequence]))
+  bySentence.delete(title)
+  return [...bySentence.values()]
+}

@@ -1,0 +1,99 @@
+import type { Labels } from '../alert-catalog/types.ts'
+import type { ProblemKind, Role } from './types.ts'
+
+/**
+ * A cause that can explain an alert.
+ * - `host`: whatever has happened to the alert's host, its node, or the node of its guest or replication job.
+ * - `cluster`: whatever has taken a node out of the alert's cluster.
+ * - `storage`: the failure of the alert's storage, or of one that its guest needs.
+ * - `power` and `update`: the power failure or the rolling update.
+ * - `{ alert, same }`: another alert about the same subject. `where` lists labels that the other alert must have.
+ */
+export type Link =
+  | 'host'
+  | 'cluster'
+  | 'storage'
+  | 'power'
+  | 'update'
+  | { readonly alert: string; readonly same: 'cluster' | 'node' | 'guest' | 'storage'; readonly where?: Labels }
+
+export type Row = {
+  readonly role: Exclude<Role, 'cause'>
+  /** The causes that explain the alert, in order of preference. */
+  readonly by: readonly Link[]
+  /** The kind of problem that the alert reports. It starts such a problem if nothing explains it. */
+  readonly opens?: Extract<ProblemKind, 'host' | 'storm' | 'storage' | 'power' | 'unknown'>
+  /** Set for a critical consequence that is normal during planned work. Any other means that the work has failed. */
+  readonly expected?: true
+  /** Alerts and causes that share a milestone are the same news, so only the first of them notifies. */
+  readonly milestone?: string
+}
+
+/** What explains each built-in alert. An alert without a row is a problem of its own. */
+const ROWS: Readonly<Record<string, Row>> = {
+  ProxmoxHostDown: { role: 'worse', by: ['host'], opens: 'host' },
+  ProxmoxHostWedged: { role: 'worse', by: ['host'], opens: 'host' },
+  ProxmoxHostUnknown: { role: 'worse', by: ['host'], opens: 'unknown' },
+  ProxmoxStorm: { role: 'worse', by: ['cluster'], opens: 'storm' },
+  ProxmoxPowerCycle: { role: 'step', by: ['host'] },
+  ProxmoxSwitchedOff: { role: 'step', by: ['host'] },
+  ProxmoxSwitchedOn: { role: 'step', by: ['host'] },
+  ProxmoxWouldPowerCycle: { role: 'step', by: ['host'] },
+  ProxmoxPowerCycleFallback: { role: 'effect', by: ['host'] },
+  ProxmoxPowerCycleCutShort: { role: 'effect', by: ['host'] },
+  ProxmoxPowerCycleFailed: { role: 'worse', by: ['host'] },
+  ProxmoxOutletNotOn: { role: 'person', by: ['host'] },
+  ProxmoxMaxPowerCycles: { role: 'person', by: ['host'] },
+  ProxmoxRecoveryHeld: { role: 'person', by: ['host'] },
+
+  PveNodeOffline: { role: 'effect', by: ['host'], opens: 'host' },
+  PveNodeRebooted: { role: 'why', by: ['host'] },
+  PveHaFence: { role: 'effect', by: ['host'], expected: true },
+  PveFenceCountdown: { role: 'worse', by: ['host'] },
+  PveQuorumLost: { role: 'worse', by: ['host', 'cluster'] },
+  PveMarginZero: { role: 'effect', by: ['cluster'] },
+  PveVotesMissing: { role: 'effect', by: ['cluster'] },
+  PveViewsDisagree: { role: 'effect', by: ['cluster'] },
+  PveViewStale: { role: 'effect', by: ['host'] },
+
+  PveGuestDown: { role: 'effect', by: ['host', 'storage'] },
+  PveGuestNotStarted: { role: 'effect', by: ['host'] },
+  PveHaError: { role: 'person', by: ['host', 'storage'] },
+  ProxmoxGuestHung: { role: 'effect', by: ['storage'] },
+
+  PveStorageInactive: { role: 'effect', by: ['host', 'storage'], opens: 'storage' },
+  PveReplicationFailed: { role: 'effect', by: ['host'] },
+  PveReplicationStale: { role: 'effect', by: ['host'] },
+  PveBackupFailed: { role: 'effect', by: ['host', 'storage'] },
+
+  UpsOnBattery: { role: 'step', by: ['power'], opens: 'power' },
+  PowerFailure: { role: 'step', by: ['power'], opens: 'power' },
+  PowerFailureStage: { role: 'step', by: ['power'], opens: 'power' },
+  PowerFailureHost: { role: 'step', by: ['power'], opens: 'power' },
+  PowerFailureOver: { role: 'step', by: ['power'], opens: 'power' },
+  UpsLowBattery: { role: 'worse', by: ['power'], milestone: 'urgent' },
+  UpsForcedShutdown: { role: 'worse', by: ['power'], milestone: 'urgent' },
+  PowerFailureTrouble: { role: 'worse', by: ['power'] },
+  PowerNodeNotOff: { role: 'worse', by: ['power'] },
+  PowerHostNotBack: { role: 'person', by: ['power'] },
+  PowerReturnStuck: { role: 'person', by: ['power'] },
+
+  UpdateStopped: { role: 'person', by: ['update'] },
+  UpdateLeftPaused: { role: 'person', by: ['update'] },
+  UpdateEnded: { role: 'step', by: ['update'] },
+}
+
+export function rowOf(name: string | undefined): Row | undefined {
+  return name !== undefined && Object.hasOwn(ROWS, name) ? ROWS[name] : undefined
+}
+
+const ALERT_LINKS = Object.values(ROWS).flatMap(({ by }) => by.filter((link) => typeof link !== 'string'))
+
+/** Reports whether an alert with these labels is named in the table as the cause of another. */
+export function explainsOthers(labels: Labels): boolean {
+  return ALERT_LINKS.some((link) => isLinkedAlert(link, labels))
+}
+
+export function isLinkedAlert({ alert, where = {} }: Exclude<Link, string>, labels: Labels): boolean {
+  return labels.alertname === alert && Object.entries(where).every(([label, value]) => labels[label] === value)
+}

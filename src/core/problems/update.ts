@@ -1,0 +1,52 @@
+import { count } from '../phrase.ts'
+import { activeUpdateRun, currentHost, estimateRemainingMs, hasStopped } from '../queries/live-update.ts'
+import type { HostStep } from '../state/features/updates.ts'
+import { requestsIn } from '../state/rows.ts'
+import type { Cause, Site } from './types.ts'
+
+const DOING: Readonly<Record<HostStep, (host: string) => string>> = {
+  pending: (host) => `Checking ${host}`,
+  checking: (host) => `Checking ${host}`,
+  'entering-maintenance': (host) => `Moving the guests off ${host}`,
+  draining: (host) => `Moving the guests off ${host}`,
+  upgrading: (host) => `Installing the updates on ${host}`,
+  rebooting: (host) => `Rebooting ${host}`,
+  booting: (host) => `Rebooting ${host}`,
+  'starting-guests': (host) => `Starting the guests of ${host}`,
+  'leaving-maintenance': (host) => `Moving the guests back to ${host}`,
+  'returning-guests': (host) => `Moving the guests back to ${host}`,
+  observing: (host) => `Watching ${host} before the next host is updated`,
+  finished: (host) => `Finishing ${host}`,
+}
+
+/** Returns the rolling update. It is planned work until it stops, or a reboot hangs. */
+export function updateCause({ state, now }: Site): Cause | undefined {
+  const run = activeUpdateRun(state)
+  if (run === undefined) return undefined
+  const current = currentHost(run)
+  const hosts = requestsIn(state.claims).flatMap(({ purpose, target }) => (purpose === 'update' ? [target] : []))
+  const isAway = current !== undefined && hosts.includes(current.host) && current.reboot !== undefined
+  const done = run.hosts.filter(({ step }) => step === 'finished').length
+  const common = {
+    ...({ id: 'update', kind: 'update', planned: true, severity: 'info' } as const),
+    ...{ hosts, clusters: isAway ? [current.cluster] : [], host: current?.host, cluster: current?.cluster },
+    title: `Rolling update: ${done} of ${count(run.hosts.length, 'host')} done`,
+    sinceMs: run.startedAt.wallMs,
+  }
+  if (hasStopped(run)) {
+    const title = 'The rolling update has stopped'
+    return { ...common, planned: false, severity: 'critical', title, action: run.paused?.sentence }
+  }
+  if (run.paused !== undefined) return { ...common, doing: `Paused by ${run.paused.by}` }
+  if (current?.step === 'booting' && (current.reboot?.cycles ?? 0) > 0) {
+    const title = `${current.host} has not come back from its reboot during the update`
+    return { ...common, planned: false, severity: 'critical', title, doing: 'Power-cycling it' }
+  }
+  const leftMs = estimateRemainingMs(run, state.policy.updates?.canary?.host, now)
+  return {
+    ...common,
+    detail: run.waiting?.sentence,
+    doing: current === undefined || !run.surveyed ? 'Checking all hosts first' : DOING[current.step](current.host),
+    due: leftMs === undefined ? undefined : { what: 'done', atMs: now.wallMs + leftMs },
+  }
+}

@@ -1,0 +1,32 @@
+import type { Problem } from '../../api/problems.ts'
+import { listProblems } from '../../core/problems/list.ts'
+import type { Daemon } from '../../ports/daemon.ts'
+import { currentClusters } from './cluster-models.ts'
+import { futureTimeFromWallMs, mapDefined, pastTimeFromWallMs } from './moments.ts'
+
+/** The number of firing alerts that are read, newest first. The watchdog's own alerts are also known from the state. */
+const MAX_ALERTS = 200
+
+export function problemsOf(daemon: Daemon): Problem[] {
+  const now = daemon.now()
+  const clusters = currentClusters(daemon).map(({ model }) => model)
+  const { firing, formerGuests } = readAlerts(daemon)
+  const problems = listProblems({ state: daemon.state(), now, clusters, formerGuests }, firing)
+  return problems.map(({ sinceMs, due, consequences, alerts, ...problem }) => ({
+    ...problem,
+    due: mapDefined(due, ({ what, atMs }) => ({ what, at: futureTimeFromWallMs(Math.round(atMs), now) })),
+    consequences: [...consequences],
+    since: pastTimeFromWallMs(Math.round(sinceMs), now),
+    alerts: [...alerts],
+  }))
+}
+
+/** If the alerts cannot be read, the list still shows what the state knows. */
+function readAlerts({ alerting }: Daemon) {
+  try {
+    const firing = alerting?.list({ status: 'firing', limit: MAX_ALERTS }) ?? []
+    return { firing, formerGuests: alerting?.formerGuests?.() }
+  } catch {
+    return { firing: [] }
+  }
+}
