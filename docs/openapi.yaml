@@ -1244,6 +1244,24 @@ paths:
                     description: a message for each node that has no data or could not be queried
                 required: [ cluster, target, title, metric, cf, from, to, timeframe, resolutionS, reaches, lines, missing ]
         default: { $ref: "#/components/responses/Error" }
+  /api/v1/checks:
+    get:
+      tags: [ checks ]
+      operationId: checks
+      description: The result of each health check of each cluster and Backup Server, with the values that it read.
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  checks:
+                    type: array
+                    items: { $ref: "#/components/schemas/CheckResult" }
+                required: [ checks ]
+        default: { $ref: "#/components/responses/Error" }
   /api/v1/nodes/{node}/reboots:
     get:
       tags: [ nodes ]
@@ -4057,6 +4075,75 @@ components:
         rebootRequired: { type: boolean }
         clockOffsetS: { description: "the node’s clock minus the watchdog’s clock, in seconds", type: number }
       required: [ name, online, standing, sees, seenBy, notSeenBy, inMaintenance ]
+    CheckResult:
+      type: object
+      properties:
+        source: { type: string, description: the name of the cluster or Backup Server in the configuration }
+        sourceKind:
+          type: string
+          enum: [ cluster, backup-server ]
+        name: { type: string, description: the stable name of the check }
+        title: { type: string }
+        area:
+          type: string
+          enum: [ cluster, nodes, guests, storage, backups ]
+        state:
+          type: string
+          enum: [ ok, failing, unknown, not-applicable ]
+          description: "`unknown` means that the data is missing or too old"
+        findings:
+          type: array
+          items:
+            type: object
+            properties:
+              alert: { type: string, description: the alert that fires if the finding lasts }
+              severity:
+                type: string
+                enum: [ info, warning, critical, emergency ]
+              subject: { type: string, description: "the object, such as `pve1/tank`; empty for the cluster or server itself" }
+              sentence: { type: string }
+              firstStep: { type: string, description: what to do first }
+              suppressedBy: { description: why it is expected now and raises no alert, type: string }
+            required: [ alert, severity, subject, sentence, firstStep ]
+          description: what is not fine
+        unwatched:
+          type: array
+          items:
+            type: object
+            properties:
+              node: { type: string }
+              what: { type: string }
+              why: { type: string }
+            required: [ what, why ]
+          description: what the check cannot see
+        rows:
+          type: array
+          items:
+            type: object
+            properties:
+              subject: { type: string, description: "the object, such as `pve1/tank`; empty for the cluster or server itself" }
+              name: { type: string }
+              state:
+                type: string
+                enum: [ ok, failing, unknown, not-applicable ]
+                description: "`unknown` means that the data is missing or too old"
+              severity:
+                type: string
+                enum: [ info, warning, critical, emergency ]
+              values:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    label: { type: string }
+                    text: { description: "exactly one of `text`, `ratio`, `bytes` and `timeMs` is given", type: string }
+                    ratio: { description: 0 to 1, type: number }
+                    bytes: { type: number }
+                    timeMs: { description: Unix time in milliseconds, type: number }
+                  required: [ label ]
+            required: [ subject, name, state, values ]
+          description: the objects that the check looked at
+      required: [ source, sourceKind, name, title, area, state, findings, unwatched, rows ]
     Quorum:
       type: object
       properties:

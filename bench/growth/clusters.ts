@@ -57,7 +57,7 @@ const BENCHMARKS: readonly ScalingBenchmark[] = [
         parts,
         () => {},
       )
-      return { run: () => watched.review([]), close: () => watched.close() }
+      return { run: () => watched.review({}), close: () => watched.close() }
     },
   },
   {

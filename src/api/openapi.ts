@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { HTTP_ACCESS_RULES, type SocketRoute } from './access.ts'
 import * as alerts from './alerts.ts'
 import { finding } from './audit.ts'
+import { checkResult } from './checks.ts'
 import * as clusters from './cluster.ts'
 import { API_ERRORS, apiError } from './errors.ts'
 import { event } from './events.ts'
@@ -43,6 +44,7 @@ const COMPONENT_SCHEMAS: Readonly<Record<string, z.ZodType>> = {
   HeartbeatOut: alerts.outgoingHeartbeatSchema,
   Cluster: clusters.cluster,
   ClusterNode: clusters.clusterNode,
+  CheckResult: checkResult,
   Quorum: clusters.quorum,
   Ha: clusters.haStatusSchema,
   ClusterStorage: clusters.clusterStorage,

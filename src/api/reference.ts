@@ -1,5 +1,5 @@
 import type { AlertDefinition } from '../core/alert-catalog/own-types.ts'
-import { BUILT_IN_ALERTS } from '../core/alert-catalog/table.ts'
+import { BUILT_IN_ALERTS } from '../core/checks/catalog.ts'
 import { EVENT_CODES, GUARDS } from '../core/codes.ts'
 import { durationText } from '../core/phrase.ts'
 
@@ -20,7 +20,7 @@ export function renderCodesReference(): string {
   })
   return `# Codes
 
-Generated from \`src/core/codes.ts\` and \`src/core/alert-catalog/table.ts\` by \`npm run generate\`; do not edit. Codes are stable: they are metric labels and
+Generated from \`src/core/codes.ts\`, \`src/core/alert-catalog/table.ts\` and \`src/core/checks/\` by \`npm run generate\`; do not edit. Codes are stable: they are metric labels and
 programs may rely on them.
 
 ## Guards

@@ -310,6 +310,10 @@ export class RunningDaemon implements Daemon {
     return this.#services.clusters()
   }
 
+  checkData() {
+    return this.#services.checkData()
+  }
+
   async audit(): Promise<readonly AuditFinding[]> {
     await this.loaded
     return this.#services.audit()

@@ -1,11 +1,12 @@
 import type { Configuration } from '../config/configuration.ts'
-import { CLUSTER_ALERTS } from '../core/alert-catalog/cluster-table.ts'
 import type { AuditFinding } from '../core/audit/types.ts'
+import { isCheckAlert } from '../core/checks/catalog.ts'
 import { activeUpdateRun } from '../core/queries/live-update.ts'
 import { failure } from '../core/result.ts'
 import type { PatchingService } from '../engine/patching/patching-service.ts'
 import type { UpdateLoop } from '../engine/updates/update-loop.ts'
 import type { Actions } from '../ports/actions.ts'
+import type { CheckData } from '../ports/check-source.ts'
 import type { ClusterWatch } from '../ports/cluster.ts'
 import type { Patching, PatchRuns } from '../ports/patching.ts'
 import { ownAddresses } from './configuration/surroundings.ts'
@@ -65,6 +66,10 @@ export class OptionalServices {
 
   clusters(): readonly ClusterWatch[] {
     return this.#clients?.watches() ?? []
+  }
+
+  checkData(): CheckData | undefined {
+    return this.#proxmox?.checkData()
   }
 
   readonly run: Actions['run'] = async (action) => (await this.#loadClients()).actions.run(action)
@@ -150,7 +155,7 @@ export class OptionalServices {
   #needsProxmox({ proxmox, netconsole }: Configuration): boolean {
     if (proxmox.length > 0 || netconsole !== undefined) return true
     const { state } = this.#parts
-    if (Object.values(state().alerts).some(({ name }) => Object.hasOwn(CLUSTER_ALERTS, name))) return true
+    if (Object.values(state().alerts).some(({ name }) => isCheckAlert(name))) return true
     if (Object.values(state().alerts).some(({ name }) => name === 'ProxmoxGuestHung')) return true
     return Object.keys(state().disarms).length > 0
   }

@@ -3,6 +3,7 @@ import type { ApiFailure, ClusterViews, Section, StorageStatus } from '../core/c
 import type { GuestSnapshot, StoredBackup } from '../core/patching/restore-point.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
 import type { MigrationConstraints } from '../core/state/features/update-observation.ts'
+import type { CheckSource } from './check-source.ts'
 import type { VmApi } from './vms.ts'
 
 /** The result of an API call. The error sentence is shown to users and contains no secrets. */
@@ -76,6 +77,9 @@ export interface ClusterWatch {
   endpoints(): readonly EndpointState[]
   /** Polls these sections immediately, for example after an action or to answer a request. */
   refresh(sections: readonly Section[]): Promise<void>
+
+  /** Serves the readings of the checks. */
+  readonly checkSource?: CheckSource
 
   journal(node: string, query: JournalQuery, signal?: AbortSignal): Promise<ApiOutcome<JournalExcerpt>>
   history(query: HistoryQuery, signal?: AbortSignal): Promise<ApiOutcome<readonly HistoryPoint[]>>

@@ -6,6 +6,7 @@ import type { ProbeOutcome, Verdict } from '../core/state/features/evidence.ts'
 import type { Event, OperatorRequest, State } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 import type { Alerting, ReportedHealth } from './alerting.ts'
+import type { CheckData } from './check-source.ts'
 import type { ClusterWatch } from './cluster.ts'
 import type { GuestWatchdogs } from './guest-watchdog.ts'
 import type { NodeWatchdogs } from './node-watchdog.ts'
@@ -47,6 +48,8 @@ export interface Daemon {
   images?(): ImageCheck | undefined
   /** Returns the monitored Proxmox clusters. Undefined if none is configured. */
   clusters?(): readonly ClusterWatch[]
+  /** Returns what has been collected for the health checks, or undefined if no cluster is monitored. */
+  checkData?(): CheckData | undefined
   /**
    * Explains why a Proxmox node rebooted, for all known reboots or for one (-1 is the newest). `node` is a node name,
    * `CLUSTER/NODE` or a host name. Undefined if no cluster is configured.

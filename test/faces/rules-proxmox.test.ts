@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
-import { CLUSTER_ALERTS } from '../../src/core/alert-catalog/cluster-table.ts'
+import { CHECK_ALERTS } from '../../src/core/checks/catalog.ts'
 import { SILENCING_TAGS_PATTERN } from '../../src/core/cluster/guest-duty.ts'
 import { METRICS } from '../../src/http/metrics/table.ts'
 import { testRulesWithPromtool } from './promtool-rules.ts'
@@ -18,7 +18,7 @@ const rules = groups.flatMap((group) => group.rules)
 
 describe('alert rules about clusters', () => {
   it('the cluster rules match the watchdog’s own alerts and their severities', () => {
-    const own = Object.entries(CLUSTER_ALERTS)
+    const own = [...CHECK_ALERTS]
     const reported = Object.fromEntries(rules.map(({ alert, labels }) => [alert, labels.severity]))
     expect(reported).toEqual(Object.fromEntries(own.map(([name, { severity }]) => [name, severity])))
   })
@@ -55,7 +55,7 @@ describe('alert rules about clusters', () => {
 describe('the runbook', () => {
   const anchors = [...readFileSync(RUNBOOK, 'utf8').matchAll(/^## (\w+)$/gm)].map(([, name]) => name?.toLowerCase())
 
-  it.each(Object.keys(CLUSTER_ALERTS))('the runbook has a section for %s', (name) => {
+  it.each([...CHECK_ALERTS.keys()])('the runbook has a section for %s', (name) => {
     expect(anchors).toContain(name.toLowerCase())
   })
 

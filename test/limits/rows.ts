@@ -427,7 +427,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     constants: ['src/clients/proxmox/api/endpoint.ts MAX_BYTES'],
     tests: [
       'src/clients/proxmox/api/endpoint.test.ts > a response larger than 8 MiB fails with an error that names the limit',
-      'src/core/cluster/conditions/upkeep-rules.test.ts > a response that was too large raises PveApiUnreadable',
+      'src/core/checks/cluster/api-access.test.ts > a response that was too large raises PveApiUnreadable',
     ],
   },
   'runs of guest patching kept': {

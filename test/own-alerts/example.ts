@@ -1,5 +1,6 @@
 import { expect } from 'vitest'
-import { BUILT_IN_ALERTS, type ConditionAlertName } from '../../src/core/alert-catalog/table.ts'
+import type { ConditionAlertName } from '../../src/core/alert-catalog/table.ts'
+import { BUILT_IN_ALERTS } from '../../src/core/checks/catalog.ts'
 import { MINUTE } from '../faces/clock.ts'
 import { type Announced, Rig } from './rig.ts'
 

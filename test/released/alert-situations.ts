@@ -1,4 +1,4 @@
-import type { ExternalFacts } from '../../src/core/cluster/conditions/rule.ts'
+import type { ExternalFacts } from '../../src/core/cluster/external-facts.ts'
 import {
   config,
   guest,

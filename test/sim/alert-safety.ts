@@ -1,6 +1,7 @@
-import { BUILT_IN_ALERTS, type BuiltInAlertName } from '../../src/core/alert-catalog/table.ts'
+import type { BuiltInAlertName } from '../../src/core/alert-catalog/table.ts'
 import type { AlertUpdate } from '../../src/core/alert-catalog/types.ts'
 import { fingerprintOf } from '../../src/core/alerts/fingerprint.ts'
+import { BUILT_IN_ALERTS } from '../../src/core/checks/catalog.ts'
 import { type Command, outletKey, type PowerOperation } from '../../src/core/state/features/power.ts'
 import { feedsOf } from '../../src/core/state/initial.ts'
 import type { HostPolicy } from '../../src/core/state/policy.ts'

@@ -1,9 +1,11 @@
 import type { Configuration } from '../../config/configuration.ts'
+import { checkSettingsOf } from '../../config/thresholds.ts'
 import { holdsOn } from '../../core/actions/holds.ts'
 import { audit } from '../../core/audit/audit.ts'
 import type { AuditFinding } from '../../core/audit/types.ts'
+import type { CheckSettings } from '../../core/checks/frame/thresholds.ts'
 import type { CleanStop } from '../../core/cluster/clean-stops.ts'
-import type { ExternalFacts } from '../../core/cluster/conditions/rule.ts'
+import type { ExternalFacts } from '../../core/cluster/external-facts.ts'
 import { nodeReports } from '../../core/cluster/node-reports.ts'
 import { isManagedElsewhere } from '../../core/power/managed-elsewhere.ts'
 import { powerPlanActiveMessage } from '../../core/queries/plan-progress.ts'
@@ -15,6 +17,7 @@ import type { At } from '../../core/time.ts'
 import { ClusterMonitor } from '../../engine/cluster/cluster-monitor.ts'
 import type { RebootReporting } from '../../engine/reboots/parts.ts'
 import { RebootWatch } from '../../engine/reboots/reboot-watch.ts'
+import type { CheckData } from '../../ports/check-source.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { GuestWatchdogs } from '../../ports/guest-watchdog.ts'
 import type { NodeKey } from '../../ports/journal-tails.ts'
@@ -45,6 +48,7 @@ export class ClusterService {
   readonly #netconsole: NetconsoleService
   readonly #nodeWatchdogs: NodeWatchdogService
   #configuration: Configuration
+  #checkSettings: CheckSettings
   #clusters: readonly ConfiguredCluster[]
   #reboots: RebootWatch | undefined
 
@@ -52,6 +56,7 @@ export class ClusterService {
     const { clock, configuration, tails, log, clients } = parts
     this.#parts = parts
     this.#configuration = configuration
+    this.#checkSettings = checkSettingsOf(configuration.thresholds)
     this.#clusters = configuredClusters(configuration)
     this.#clients = parts.clients
     this.#journalFindings = new NodeJournalFindings(clock)
@@ -79,6 +84,7 @@ export class ClusterService {
 
   async reconfigure(configuration: Configuration): Promise<void> {
     this.#configuration = configuration
+    this.#checkSettings = checkSettingsOf(configuration.thresholds)
     this.#clusters = configuredClusters(configuration)
     const gone = this.#clients.use(this.#clusters)
     await this.#reboots?.stop()
@@ -109,6 +115,10 @@ export class ClusterService {
   reboots(node: string, boot?: number): Promise<RebootsAnswer> {
     const sentence = 'Monitoring of the nodes has not started yet.'
     return this.#reboots?.reboots(node, boot) ?? Promise.resolve({ ok: false, code: 'unavailable', sentence })
+  }
+
+  checkData(): CheckData | undefined {
+    return this.#monitor
   }
 
   nodeWatchdogs(): NodeWatchdogs | undefined {
@@ -144,6 +154,7 @@ export class ClusterService {
         feed,
         feeds: () => feedsOf(state()),
         alerts: () => state().alerts,
+        settings: () => this.#checkSettings,
         hostsOf: (cluster) => this.#hostMatcher.hostsOf(cluster),
         outsiders: () => this.#hostMatcher.outsiders(),
         ownAddresses,
@@ -183,6 +194,7 @@ export class ClusterService {
       reporting: this.#rebootCallbacks(),
       newLines: (key, lines) => {
         this.#reportNodePackageEvents(key, lines)
+        this.#monitor?.followJournal(key.cluster, key.node, lines)
         this.#guests.monitorOf(key.cluster)?.processJournalLines(key.node, lines)
       },
       history: (window) => this.#eventsInWindow(window),

@@ -1,6 +1,9 @@
+import type { ReadRequest, ReadResponse } from '../../core/checks/frame/reading.ts'
+import type { RequiredPrivilege } from '../../core/cluster/sections.ts'
 import type { ClusterViews, Section } from '../../core/cluster/types.ts'
 import { failure } from '../../core/result.ts'
 import type { ClusterAction } from '../../core/state/features/cluster-actions.ts'
+import type { CheckSource, ReadOptions } from '../../ports/check-source.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type {
   ApiCallStats,
@@ -30,7 +33,7 @@ import { restorePoints } from './asking/restore-points.ts'
 import { createVmApi } from './guests/vm-api.ts'
 import { EndpointPoller } from './polling/endpoint-poller.ts'
 import { TaskLogs } from './polling/tasks-section.ts'
-import type { ProxmoxSettings } from './settings.ts'
+import type { ProxmoxAuth, ProxmoxSettings } from './settings.ts'
 import { assignRoles, chooseClusterWidePoller, type EndpointRoles, endpointsOf, viewsOf } from './views.ts'
 
 export type WatchParts = {
@@ -40,7 +43,9 @@ export type WatchParts = {
 }
 
 /** The cluster's concurrency limit grows with its endpoints, so that hanging endpoints cannot block the others. */
-const CALLS_PER_ENDPOINT = 4
+const CALLS_PER_ENDPOINT = 5
+/** With the default timeout, a slow request then outlasts the 30 seconds after which pveproxy gives up. */
+const SLOW_TIMEOUT_FACTOR = 4
 
 /** Starts polling a cluster immediately. `close` stops all polling and releases the connections. */
 export function watchCluster(settings: ProxmoxSettings, parts: WatchParts): WritableCluster {
@@ -52,6 +57,7 @@ export function watchCluster(settings: ProxmoxSettings, parts: WatchParts): Writ
 class PollingClusterWatch implements WritableCluster {
   readonly cluster: string
   readonly pollMs: number
+  readonly checkSource: CheckSource
   readonly #clock: Clock
   readonly #pollers: readonly EndpointPoller[]
   readonly #listeners = new Set<() => void>()
@@ -79,6 +85,10 @@ class PollingClusterWatch implements WritableCluster {
         configuredNode: endpoint.node,
       })
     })
+    this.checkSource = {
+      get: (request, options) => this.#read(request, options),
+      grantCommand: (needs) => grantCommand(auth, needs),
+    }
     this.#client = {
       clock,
       ask: (kind, node, call) => this.#callBestEndpoint(kind, node, call),
@@ -161,6 +171,19 @@ class PollingClusterWatch implements WritableCluster {
     return act(this.#client, action, signal)
   }
 
+  /** There is no failover, because a second request would occupy another worker on a node on which the first hangs. */
+  async #read(request: ReadRequest, { section, node, isSlow, signal }: ReadOptions): Promise<ReadResponse> {
+    const [endpoint] = this.#endpointsByPreference(node)
+    if (endpoint === undefined) return this.#noEndpoint()
+    const timeoutFactor = isSlow === true ? SLOW_TIMEOUT_FACTOR : 1
+    const outcome = await endpoint.call({ method: 'GET', ...request }, { section, signal, timeoutFactor })
+    return outcome.ok ? { ok: true, value: outcome.value.data } : failure(outcome.code, outcome.sentence)
+  }
+
+  #noEndpoint() {
+    return failure('unreachable', `No configured endpoint belongs to cluster ${this.cluster}.`)
+  }
+
   #notifyChanged(): void {
     this.#views = undefined
     this.#roles = undefined
@@ -192,9 +215,7 @@ class PollingClusterWatch implements WritableCluster {
     call: (endpoint: Endpoint) => Promise<CallOutcome<T>>,
   ): Promise<ApiOutcome<T>> {
     const outcome = await callWithFailover(this.#endpointsByPreference(node), kind, call)
-    if (outcome === undefined) {
-      return failure('unreachable', `No configured endpoint belongs to cluster ${this.cluster}.`)
-    }
+    if (outcome === undefined) return this.#noEndpoint()
     return outcome.ok ? outcome : failure(outcome.code, outcome.sentence)
   }
 
@@ -214,4 +235,16 @@ class PollingClusterWatch implements WritableCluster {
       .toSorted((a, b) => rank(a) - rank(b))
       .map(({ endpoint }) => endpoint)
   }
+}
+
+/** A further role adds to those on the same path, but replaces inherited ones, so PVEAuditor is granted with it. */
+function grantCommand(auth: ProxmoxAuth, needs: readonly RequiredPrivilege[]): string {
+  const who =
+    auth.kind === 'token' ? `--users ${auth.id.split('!')[0]} --tokens '${auth.id}'` : `--users ${auth.username}`
+  const commands = needs.flatMap(({ path, anyOf: [privilege = ''] }) => {
+    if (privilege.endsWith('.Audit')) return [`pveum acl modify ${path} ${who} --roles PVEAuditor`]
+    const role = `ProxmoxWatchdog${privilege.replaceAll('.', '')}`
+    return [`pveum role add ${role} --privs ${privilege}`, `pveum acl modify ${path} ${who} --roles PVEAuditor,${role}`]
+  })
+  return `Run this as root on a node: \`${[...new Set(commands)].join('; ')}\`.`
 }

@@ -13,6 +13,7 @@ import { powerDeviceSchema } from './power-devices.ts'
 import { guests, netconsole, proxmox } from './proxmox.ts'
 import { section } from './section.ts'
 import { deviceCheckIntervalSchema, history, log, mode, recovery, rounds, stateDirectory } from './sections.ts'
+import { thresholds } from './thresholds.ts'
 import { updates } from './updates.ts'
 import { ups } from './ups.ts'
 
@@ -43,6 +44,7 @@ export function configurationSchema(registries: Registries) {
       .describe('Power strips, PDUs, BMCs and other devices that switch power.'),
     proxmox,
     guests,
+    thresholds,
     nodes,
     netconsole,
     ups,

@@ -16,10 +16,16 @@ export type AlertSubjectKind =
   | 'ups'
   | 'instance'
   | 'watchdog'
-  | ClusterSubjectKind
+  | 'node'
+  | 'guest'
+  /** The check that raises the alert declares its labels. */
+  | 'checked'
 
 /** An object in a Proxmox cluster. The subject of its alert is `CLUSTER/NAME`, or just `CLUSTER`. */
 export type ClusterSubjectKind = 'node' | 'guest' | 'guest-or-node' | 'storage' | 'job'
+
+/** The name of an alert that a check raises. src/core/checks/catalog.ts lists them. */
+export type CheckAlertName = `Pve${string}` | `Pbs${string}`
 
 /** The definition of a built-in alert. The reference documentation is generated from these definitions. */
 export type AlertDefinition = {
@@ -35,6 +41,8 @@ export type AlertDefinition = {
   readonly kind: 'condition' | 'raised' | 'observed' | 'notice'
   /** A description of the alert for users. */
   readonly means: string
+  /** What to do first. */
+  readonly firstStep?: string
   /** How long the condition must be true before the alert fires. */
   readonly forMs: number
   /**

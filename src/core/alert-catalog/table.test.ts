@@ -1,16 +1,17 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { BUILT_IN_ALERTS, type BuiltInAlertName, runbookLinkOf } from './table.ts'
+import { BUILT_IN_ALERTS, isCheckAlert } from '../checks/catalog.ts'
+import { type BuiltInAlertName, runbookLinkOf } from './table.ts'
 
 const runbook = readFileSync(new URL('../../../docs/runbook.md', import.meta.url), 'utf8')
 const names = Object.keys(BUILT_IN_ALERTS) as BuiltInAlertName[]
 
 describe('the alert catalog', () => {
-  test.each(names.filter((name) => !name.startsWith('Pve')))(
+  test.each(names.filter((name) => !isCheckAlert(name)))(
     '%s has a description and a section in the runbook',
     (name) => {
       expect(name).toMatch(/^(?:Proxmox|Outlet|Power|Kasa|Ups|Update|Guest|Image|Watchdog)(?:[A-Z]+[a-z]+)+$/)
-      expect(BUILT_IN_ALERTS[name].means).toMatch(/\.$/)
+      expect(BUILT_IN_ALERTS[name]?.means).toMatch(/\.$/)
       const { pathname, hash } = new URL(runbookLinkOf(name), 'https://example.org')
       expect(pathname).toBe('/docs/runbook.md')
       const headings = [...runbook.matchAll(/^## (.+)$/gm)].map((match) => `#${match[1]?.toLowerCase()}`)
@@ -21,7 +22,8 @@ describe('the alert catalog', () => {
   test('an alert that is reported on every occurrence is neither damped nor kept firing', () => {
     for (const name of names) {
       const alert = BUILT_IN_ALERTS[name]
-      if ('everyTime' in alert) expect([name, alert.keepFiringMs]).toEqual([name, 0])
+      if (alert !== undefined && 'everyTime' in alert && alert.everyTime === true)
+        expect([name, alert.keepFiringMs]).toEqual([name, 0])
     }
   })
 })

@@ -1,5 +1,4 @@
-import { CLUSTER_ALERTS } from './cluster-table.ts'
-import type { AlertDefinition } from './own-types.ts'
+import type { AlertDefinition, CheckAlertName } from './own-types.ts'
 
 const SECOND = 1_000
 const MINUTE = 60 * SECOND
@@ -195,7 +194,7 @@ export const POWER_ALERTS = {
 } as const satisfies Record<string, AlertDefinition>
 
 /** All built-in alerts. The names must not change, because routes, silences and `disabledAlerts` refer to them. */
-export const BUILT_IN_ALERTS = {
+export const WATCHDOG_ALERTS = {
   ProxmoxHostDown: {
     severity: 'critical',
     about: 'host',
@@ -699,18 +698,18 @@ export const BUILT_IN_ALERTS = {
     everyTime: true,
   },
   ...POWER_ALERTS,
-  ...CLUSTER_ALERTS,
 } as const satisfies Record<string, AlertDefinition>
 
-export type BuiltInAlertName = keyof typeof BUILT_IN_ALERTS
+type WatchdogAlertName = keyof typeof WATCHDOG_ALERTS
+export type BuiltInAlertName = WatchdogAlertName | CheckAlertName
 type AlertNameOfKind<K extends AlertDefinition['kind']> = {
-  [N in BuiltInAlertName]: (typeof BUILT_IN_ALERTS)[N]['kind'] extends K ? N : never
-}[BuiltInAlertName]
+  [N in WatchdogAlertName]: (typeof WATCHDOG_ALERTS)[N]['kind'] extends K ? N : never
+}[WatchdogAlertName]
 
 /** The alerts that fire and later resolve, as opposed to notices. */
-export type ConditionAlertName = AlertNameOfKind<'condition' | 'raised' | 'observed'>
+export type ConditionAlertName = AlertNameOfKind<'condition' | 'raised' | 'observed'> | CheckAlertName
 /** The alerts that other components can raise and clear with an `observed` input. */
-export type ObservedAlertName = AlertNameOfKind<'observed'>
+export type ObservedAlertName = AlertNameOfKind<'observed'> | CheckAlertName
 export type NoticeName = AlertNameOfKind<'notice'>
 
 /** Returns the link to the alert's section in docs/runbook.md. */

@@ -106,3 +106,14 @@ function detectSplitBrain(comparables: readonly ComparableView[]): string | unde
 function seesMember({ status }: ComparableView, node: string): boolean {
   return status.members.some(({ name, online }) => name === node && online)
 }
+
+/**
+ * Reports whether the nodes agree on the state of the cluster. Returns undefined if there are fewer than two nodes to
+ * compare.
+ */
+export function viewsAgree(agreement: ViewComparison): boolean | undefined {
+  const compared = Object.values(agreement.views).filter(
+    ({ standing }) => standing === 'fresh' || standing === 'no-quorum',
+  )
+  return compared.length < 2 ? undefined : agreement.differences.length === 0 && agreement.splitBrain === undefined
+}

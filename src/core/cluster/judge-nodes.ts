@@ -3,16 +3,9 @@ import { elapsedMs } from '../time.ts'
 import type { ViewQuality } from './agreement.ts'
 import { readingOfNode, type TrustedReading, type ViewContext, type ViewField } from './believed.ts'
 import type { NodeModel } from './model-types.ts'
+import { SECTIONS } from './sections.ts'
 import { maintenanceFactKey } from './since.ts'
-import {
-  type ClusterStatus,
-  type HaStatus,
-  type Member,
-  type NodeView,
-  type Resources,
-  SECTIONS,
-  type Updates,
-} from './types.ts'
+import type { ClusterStatus, HaStatus, Member, NodeView, Resources, Updates } from './types.ts'
 
 export type NodeSources = {
   readonly asked: ViewContext

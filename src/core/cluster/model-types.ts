@@ -26,6 +26,8 @@ export type ClusterModel = {
   readonly ownName?: string
   /** The time when the model was built. */
   readonly at: At
+  /** The poll interval, which determines when data counts as stale. */
+  readonly pollMs?: number
   readonly agreement: ViewComparison
   /**
    * True if a node with quorum has recently reported the cluster state. Otherwise the model holds only the last known

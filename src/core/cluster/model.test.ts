@@ -7,7 +7,6 @@ import { readClusterStatus } from '../../clients/proxmox/reading/status.ts'
 import { readTasks } from '../../clients/proxmox/reading/tasks.ts'
 import { readVotes } from '../../clients/proxmox/reading/votes.ts'
 import { type CleanStop, completedCleanStops, mergeCleanStops, updateCleanStopIndicators } from './clean-stops.ts'
-import { evaluateClusterRules } from './conditions/judge.ts'
 import { scheduleIntervalS } from './conditions/schedule.ts'
 import { buildClusterModel } from './model.ts'
 import {
@@ -23,7 +22,7 @@ import {
   type TestClusterSpec,
   task,
 } from './testing/lab.ts'
-import { activeAlertKeys, ruleContextOf } from './testing/scene.ts'
+import { activeAlertKeys, evaluateClusterRules, ruleContextOf } from './testing/scene.ts'
 import type { ClusterViews, NodeView, TimedReading } from './types.ts'
 
 const model = (spec: TestClusterSpec = {}) => buildClusterModel(buildClusterViews(spec), NOW)

@@ -17,9 +17,9 @@ import { buildStorageModels } from './judge-storages.ts'
 import { marginWithPartialQdevice } from './margin.ts'
 import type { ClusterModel, ReplicationModel, SectionState } from './model-types.ts'
 import { combinedQdevice } from './qdevice.ts'
+import { SECTIONS } from './sections.ts'
 import { mergeTaskLists } from './tasks.ts'
 import type { ClusterViews, HaStatus, Section } from './types.ts'
-import { SECTIONS } from './types.ts'
 
 /**
  * Compares and merges the views of a cluster's nodes into the model that the UI, metrics, alerts and safety checks use.
@@ -46,6 +46,7 @@ export function buildClusterModel(views: ClusterViews, now: At, pollMs = DEFAULT
     cluster: views.cluster,
     ownName: views.ownName,
     at: now,
+    pollMs,
     agreement,
     trusted,
     margin,

@@ -1,5 +1,6 @@
 import type { QDevice } from '../state/features/update-observation.ts'
 import type { At } from '../time.ts'
+import type { Section } from './sections.ts'
 
 /** A value and the time, on the watchdog's clock, at which the response arrived. */
 export type TimedReading<T> = {
@@ -36,53 +37,36 @@ export type ApiFailure = (typeof API_FAILURES)[number]
 
 export type ReadError = { readonly at: At; readonly code: ApiFailure; readonly sentence: string }
 
-/**
- * The kinds of data, called sections, that are polled from a node. Each has its own age and error, so a failure to read
- * one does not affect the others.
- */
-export const SECTIONS = [
-  'version',
-  'status',
-  'votes',
-  'qdevice',
-  'ha',
-  'resources',
-  'tasks',
-  'backups',
-  'replication',
-  'node',
-  'storage',
-  'services',
-  'updates',
-  'certificates',
-  'guests',
-  'ceph',
-] as const
-export type Section = (typeof SECTIONS)[number]
+export type { Section }
+
+/** The value of each section. */
+export type SectionValues = {
+  readonly version: ApiVersion
+  readonly status: ClusterStatus
+  readonly votes: readonly NodeVotes[]
+  readonly qdevice: QDevice
+  readonly ha: HaStatus
+  readonly resources: Resources
+  readonly tasks: readonly Task[]
+  readonly backups: Backups
+  readonly replication: readonly Replication[]
+  readonly node: NodeStatus
+  readonly storage: readonly StorageStatus[]
+  readonly services: readonly ServiceState[]
+  readonly updates: Updates
+  readonly certificates: readonly Certificate[]
+  /** The configurations of the guests on the node, keyed by IDs such as `qemu/100`. */
+  readonly guests: Readonly<Record<string, GuestConfig>>
+  readonly ceph: Ceph
+}
 
 /** One node's view of the cluster, read from its own endpoint. */
-export type NodeView = {
+export type NodeView = { readonly [S in Exclude<Section, 'node'>]?: TimedReading<SectionValues[S]> } & {
   /** The name of the polled node within the cluster. */
   readonly node: string
   readonly endpoint: string
-  readonly version?: TimedReading<ApiVersion>
-  readonly status?: TimedReading<ClusterStatus>
-  readonly votes?: TimedReading<readonly NodeVotes[]>
-  readonly qdevice?: TimedReading<QDevice>
-  readonly ha?: TimedReading<HaStatus>
-  readonly resources?: TimedReading<Resources>
-  readonly tasks?: TimedReading<readonly Task[]>
-  readonly backups?: TimedReading<Backups>
-  readonly replication?: TimedReading<readonly Replication[]>
   /** The status of the node itself, which no other node reports. */
   readonly own?: TimedReading<NodeStatus>
-  readonly storage?: TimedReading<readonly StorageStatus[]>
-  readonly services?: TimedReading<readonly ServiceState[]>
-  readonly updates?: TimedReading<Updates>
-  readonly certificates?: TimedReading<readonly Certificate[]>
-  /** The configurations of the guests on this node, keyed by IDs such as `qemu/100`. */
-  readonly guests?: TimedReading<Readonly<Record<string, GuestConfig>>>
-  readonly ceph?: TimedReading<Ceph>
   readonly errors: Readonly<Partial<Record<Section, ReadError>>>
 }
 

@@ -1,5 +1,5 @@
-import { BUILT_IN_ALERTS } from '../alert-catalog/table.ts'
 import { updateBuiltInAlerts } from '../alerts/own/announce.ts'
+import { BUILT_IN_ALERTS } from '../checks/catalog.ts'
 import type { EventCode } from '../codes.ts'
 import { observe } from '../decide.ts'
 import { discardEvidenceAfterStall } from '../evidence/observe.ts'

@@ -164,7 +164,8 @@ describe('alerts', () => {
       labels: { cluster: 'home', guest: 'qemu/100', severity: 'critical' },
       annotations: {
         summary: 'g100 (qemu/100) in cluster home is down but should be running',
-        description: 'g100 (qemu/100) is stopped on pve2, although it is set to start at boot.',
+        description:
+          'g100 (qemu/100) is stopped on pve2, although it is set to start at boot. Start the guest, or tag it no-alert if it is meant to be off.',
         runbook_url: 'docs/runbook.md#pveguestdown',
       },
     })

@@ -1,10 +1,14 @@
+import type { ClusterInputs } from '../../core/checks/frame/context.ts'
+import type { CheckedSource } from '../../core/checks/frame/judge.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import type { PeersView } from '../../core/state/types.ts'
 import { type At, elapsedMs, later, reached } from '../../core/time.ts'
+import type { BackupServer, CheckData } from '../../ports/check-source.ts'
 import { WakeTimer } from '../wake-timer.ts'
 import { ObservedAlerts } from './observed-alerts.ts'
 import type { ClusterMonitorParts, MonitoredCluster } from './parts.ts'
 import { PeersFeed } from './peers-feed.ts'
+import { WatchedBackupServer } from './watched-backup-server.ts'
 import { WatchedCluster } from './watched-cluster.ts'
 
 /** The minimum interval between evaluations of a cluster, however often its state changes. */
@@ -17,13 +21,14 @@ const MAX_EVALUATION_INTERVAL_MS = 5_000
  * alerts to the core. The monitor must be created even if no cluster is configured, so that it resolves alerts from an
  * earlier configuration.
  */
-export class ClusterMonitor {
+export class ClusterMonitor implements CheckData {
   readonly #parts: ClusterMonitorParts
   readonly #alerts: ObservedAlerts
   readonly #peers: PeersFeed
   readonly #timer: WakeTimer
   #configuredClusters: readonly MonitoredCluster[]
   #clusters: readonly WatchedCluster[] = []
+  #backupServers: readonly WatchedBackupServer[] = []
   #evaluatedAt: At | undefined
   #running = false
   /** True while an evaluation is scheduled because the cluster's state has changed. */
@@ -59,7 +64,39 @@ export class ClusterMonitor {
   async close(): Promise<void> {
     this.#running = false
     this.#timer.cancel()
-    await Promise.all(this.#clusters.map((cluster) => cluster.close()))
+    await Promise.all([...this.#clusters, ...this.#backupServers].map((each) => each.close()))
+  }
+
+  /** Replaces the monitored Backup Servers. An unchanged one must be the same object. Call it after `start`. */
+  async useBackupServers(servers: readonly BackupServer[]): Promise<void> {
+    const old = this.#backupServers
+    const clusters = () => this.#clusters.map((cluster) => cluster.lastModel())
+    this.#backupServers = servers.map(
+      (server) =>
+        old.find((each) => each.server === server) ?? new WatchedBackupServer(server, this.#parts.clock, clusters),
+    )
+    this.#alerts.resolveUnmonitored(
+      'backup-server',
+      servers.map(({ name }) => name),
+    )
+    await Promise.all(old.filter((each) => !this.#backupServers.includes(each)).map((gone) => gone.close()))
+  }
+
+  backupServers(): readonly CheckedSource[] {
+    return this.#backupServers.map((server) => server.check(this.#sharedInputs()))
+  }
+
+  inputsOf(cluster: string): ClusterInputs | undefined {
+    return this.#clusters.find(({ name }) => name === cluster)?.inputs
+  }
+
+  /** Passes new journal lines of a node to the checks. */
+  followJournal(cluster: string, node: string, lines: readonly string[]): void {
+    this.#clusters.find(({ name }) => name === cluster)?.followJournal(node, lines)
+  }
+
+  #sharedInputs() {
+    return { open: this.#alerts.open(), settings: this.#parts.settings?.() }
   }
 
   /** Returns the current model of a cluster, or undefined if it is not monitored. */
@@ -73,7 +110,10 @@ export class ClusterMonitor {
       known?.configure(cluster)
       return known ?? new WatchedCluster(cluster, this.#parts, () => this.#onClusterChange())
     })
-    this.#alerts.resolveUnmonitored(clusters.map(({ watch }) => watch.cluster))
+    this.#alerts.resolveUnmonitored(
+      'cluster',
+      clusters.map(({ watch }) => watch.cluster),
+    )
     this.#evaluateClusters()
   }
 
@@ -90,15 +130,18 @@ export class ClusterMonitor {
     const now = this.#parts.clock.now()
     this.#evaluationScheduled = false
     this.#evaluatedAt = now
-    const open = this.#alerts.open()
-    const reviews = this.#clusters.map((cluster) => ({ name: cluster.name, ...cluster.review(open) }))
+    const shared = this.#sharedInputs()
+    const reviews = this.#clusters.map((cluster) => ({ name: cluster.name, ...cluster.review(shared) }))
     const peers: Record<string, PeersView> = {}
     for (const { name, peers: view } of reviews) if (view !== undefined) peers[name] = view
     // Update the cluster state first, so that the safety guards are current when the alerts are processed.
     this.#peers.put(Object.fromEntries(this.#clusters.map(({ name, endpoints }) => [name, endpoints])), peers)
     this.#alerts.reportFindings(
-      reviews.flatMap(({ findings }) => findings),
-      open,
+      [
+        ...reviews.flatMap(({ findings }) => findings),
+        ...this.#backupServers.flatMap((server) => server.review(shared)),
+      ],
+      shared.open,
     )
     this.#scheduleNextEvaluation(
       now,

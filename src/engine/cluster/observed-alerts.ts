@@ -1,70 +1,79 @@
-import { CLUSTER_ALERTS } from '../../core/alert-catalog/cluster-table.ts'
-import type { AlertObservation, OpenAlert } from '../../core/cluster/conditions/judge.ts'
+import { CHECK_ALERTS, isCheckAlert } from '../../core/checks/catalog.ts'
+import type { OpenAlert, SourceKind } from '../../core/checks/frame/check.ts'
+import type { AlertObservation } from '../../core/checks/frame/judge.ts'
+import { type At, elapsedMs } from '../../core/time.ts'
 import type { ClusterMonitorParts } from './parts.ts'
 
+type Parts = Pick<ClusterMonitorParts, 'alerts' | 'feed' | 'clock'>
+
 /**
- * Reports each change of a cluster alert to the core exactly once. Earlier reports are read from the core's alert rows,
+ * Reports each change of a check's alert to the core exactly once. Earlier reports are read from the core's alert rows,
  * which survive a restart.
  */
 export class ObservedAlerts {
-  readonly #parts: Pick<ClusterMonitorParts, 'alerts' | 'feed'>
+  readonly #parts: Parts
   /**
-   * The message of each alert condition that was reported as active. It is kept here because the core stores nothing
-   * for a disabled alert.
+   * The conditions that were reported as active. The core stores nothing for a disabled alert or on a follower, but the
+   * metrics and views still need to know what has not ended.
    */
-  #reported = new Map<string, string>()
+  readonly #reported = new Map<string, AlertObservation & { readonly since: At }>()
+  /** The conditions that must be reported again even if they have not changed. */
+  #forgotten = new Set<string>()
 
-  constructor(parts: Pick<ClusterMonitorParts, 'alerts' | 'feed'>) {
+  constructor(parts: Parts) {
     this.#parts = parts
   }
 
   /** Returns the alerts that were reported as active and have not been resolved yet. */
   open(): readonly OpenAlert[] {
     const open: OpenAlert[] = []
-    for (const { name, subject, state, raised } of Object.values(this.#parts.alerts())) {
-      if (raised?.holds === true && Object.hasOwn(CLUSTER_ALERTS, name))
-        open.push({ name, subject, firing: state === 'firing' })
+    const records = this.#parts.alerts()
+    for (const { name, subject, state, since, raised } of Object.values(records)) {
+      if (raised?.holds !== true || !isCheckAlert(name)) continue
+      open.push({ name, subject, since, firing: state === 'firing', sentence: raised.sentence, labels: raised.labels })
+    }
+    const now = this.#parts.clock.now()
+    for (const [key, { name, subject, since, sentence, labels }] of this.#reported) {
+      if (records[key]?.raised?.holds === true) continue
+      const firing = elapsedMs(since, now) >= (CHECK_ALERTS.get(name)?.forMs ?? 0)
+      open.push({ name, subject, since, firing, sentence, labels })
     }
     return open
   }
 
-  /** Reports the alert conditions that have changed. `findings` must cover all clusters. */
+  /** Reports the alert conditions that have changed. */
   reportFindings(findings: readonly AlertObservation[], open: readonly OpenAlert[]): void {
     const firing = new Set(open.filter((alert) => alert.firing).map(keyOf))
-    const known = new Set(open.map(keyOf))
-    const before = this.#reported
-    this.#reported = new Map([...before].filter(([key]) => known.has(key)))
     for (const finding of findings) {
-      const { holds, sentence } = finding
       const key = keyOf(finding)
-      if (!holds) {
+      const said = this.#reported.get(key)
+      const isForgotten = this.#forgotten.delete(key)
+      if (finding.holds) {
+        if (said?.sentence !== finding.sentence)
+          this.#reported.set(key, { ...finding, since: said?.since ?? this.#parts.clock.now() })
+        // The text of a firing alert is final. Only a pending alert can still change its text.
+        if (said !== undefined && !isForgotten && (said.sentence === finding.sentence || firing.has(key))) continue
+      } else {
         this.#reported.delete(key)
-        firing.delete(key)
-        before.delete(key)
-        this.#parts.feed({ kind: 'observed', ...finding })
-        continue
+        if (this.#parts.alerts()[key] === undefined) continue
       }
-      const said = before.get(key)
-      this.#reported.set(key, sentence)
-      // The text of a firing alert is final. Only a pending alert can still change its text.
-      if (said === sentence || (said !== undefined && firing.has(key))) continue
       this.#parts.feed({ kind: 'observed', ...finding })
     }
   }
 
-  /** Resolves the alerts of clusters that are no longer monitored. */
-  resolveUnmonitored(clusters: readonly string[]): void {
+  /** Resolves the alerts of clusters or Backup Servers that are no longer monitored. */
+  resolveUnmonitored(kind: SourceKind, monitored: readonly string[]): void {
     for (const { name, subject } of this.open()) {
-      const cluster = subject.split('/')[0] ?? ''
-      if (clusters.includes(cluster)) continue
-      const sentence = `Cluster ${cluster} is no longer monitored.`
-      this.#parts.feed({ kind: 'observed', name: name as keyof typeof CLUSTER_ALERTS, subject, holds: false, sentence })
+      const source = subject.split('/')[0] ?? ''
+      if (!isCheckAlert(name) || CHECK_ALERTS.get(name)?.source !== kind || monitored.includes(source)) continue
+      const sentence = `${kind === 'cluster' ? 'Cluster' : 'Backup Server'} ${source} is no longer monitored.`
+      this.reportFindings([{ name, subject, holds: false, sentence }], [])
     }
   }
 
   /** Causes all alert conditions to be reported again, because a configuration reload may have enabled an alert. */
   forget(): void {
-    this.#reported.clear()
+    this.#forgotten = new Set(this.#reported.keys())
   }
 }
 

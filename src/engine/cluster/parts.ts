@@ -1,6 +1,7 @@
 import type { AlertRecord } from '../../core/alert-catalog/own-types.ts'
+import type { CheckSettings } from '../../core/checks/frame/thresholds.ts'
 import type { CleanStop } from '../../core/cluster/clean-stops.ts'
-import type { ExternalFacts } from '../../core/cluster/conditions/rule.ts'
+import type { ExternalFacts } from '../../core/cluster/external-facts.ts'
 import type { ClusterHost } from '../../core/cluster/matching.ts'
 import type { ClusterFeeds, Input } from '../../core/state/types.ts'
 import type { Actions } from '../../ports/actions.ts'
@@ -30,6 +31,8 @@ export type ClusterMonitorParts = {
    * before a restart.
    */
   readonly alerts: () => Readonly<Record<string, AlertRecord>>
+  /** Returns the configured thresholds. */
+  readonly settings?: () => CheckSettings
   readonly hostsOf: (cluster: string) => readonly ClusterHost[]
   /** Returns the hosts that can be power-cycled and do not belong to a monitored cluster. */
   readonly outsiders?: () => readonly ClusterHost[]

@@ -1,3 +1,7 @@
+import { CHECKS, declaredBy } from '../../core/checks/catalog.ts'
+import { type CheckInputs, type ClusterInputs, clusterContext } from '../../core/checks/frame/context.ts'
+import { type AlertObservation, type OccurrenceIds, observationsOf, runChecks } from '../../core/checks/frame/judge.ts'
+import { followJournal } from '../../core/checks/frame/reading.ts'
 import type { BootsByNode } from '../../core/cluster/boots.ts'
 import { updateBootRecords } from '../../core/cluster/boots.ts'
 import {
@@ -7,12 +11,6 @@ import {
   mergeCleanStops,
   updateCleanStopIndicators,
 } from '../../core/cluster/clean-stops.ts'
-import {
-  type AlertObservation,
-  evaluateClusterRules,
-  type OccurrenceIds,
-  type OpenAlert,
-} from '../../core/cluster/conditions/judge.ts'
 import { peersViewFromModel } from '../../core/cluster/feeds.ts'
 import { nodesOfHosts } from '../../core/cluster/matching.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
@@ -21,6 +19,7 @@ import type { PeersView } from '../../core/state/types.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 import { MissedGuestStarter } from './missed-guests.ts'
 import type { ClusterMonitorParts, MonitoredCluster } from './parts.ts'
+import { ReadingPoller, type ReadTarget } from './reading-poller.ts'
 
 export type ClusterEvaluation = {
   readonly peers: PeersView | undefined
@@ -28,6 +27,9 @@ export type ClusterEvaluation = {
   /** The time at which to evaluate the cluster again even if nothing changes. */
   readonly wakeAt: At | undefined
 }
+
+const READINGS = declaredBy(CHECKS.cluster, (check) => check.readings)
+const JOURNAL_READINGS = declaredBy(CHECKS.cluster, (check) => check.journals)
 
 /** A cached model of this age is recomputed before it is returned. */
 const MODEL_CACHE_MS = 1_000
@@ -42,12 +44,32 @@ export class WatchedCluster {
   #boots: BootsByNode = {}
   #shutdownSigns: CleanStopIndicators = {}
   #episodes: OccurrenceIds = {}
+  #inputs: ClusterInputs = {}
+  readonly #poller: ReadingPoller | undefined
+  readonly #journals = new Map<string, unknown>()
 
   constructor(cluster: MonitoredCluster, parts: ClusterMonitorParts, onChange: () => void) {
     this.#cluster = cluster
     this.#parts = parts
     this.#missedGuestStarter = new MissedGuestStarter(cluster.watch, parts, onChange)
     this.#stopListening = cluster.watch.subscribe(onChange)
+    const source = cluster.watch.checkSource
+    this.#poller =
+      source &&
+      new ReadingPoller({
+        ...{ clock: parts.clock, source, readings: READINGS },
+        targets: () => this.#readTargets(),
+        clusters: () => [this.lastModel()],
+      })
+  }
+
+  /** What the checks were last run on, apart from the model. */
+  get inputs(): ClusterInputs {
+    return this.#inputs
+  }
+
+  followJournal(node: string, lines: readonly string[]): void {
+    followJournal(this.#journals, JOURNAL_READINGS, lines, { node, now: this.#parts.clock.now() })
   }
 
   get name(): string {
@@ -74,7 +96,12 @@ export class WatchedCluster {
     return this.#rebuildModel()
   }
 
-  review(open: readonly OpenAlert[]): ClusterEvaluation {
+  /** Returns the model of the last evaluation, which is at most a few seconds old. */
+  lastModel(): ClusterModel {
+    return this.#model ?? this.#rebuildModel()
+  }
+
+  review(shared: Pick<CheckInputs, 'open' | 'settings'>): ClusterEvaluation {
     const model = this.#rebuildModel()
     const { name } = this
     const parts = this.#parts
@@ -87,19 +114,21 @@ export class WatchedCluster {
       outsiders: parts.outsiders?.(),
       cleanStops: mergeCleanStops(completedCleanStops(this.#shutdownSigns), fromJournals),
     })
-    const powerFailure = parts.powerFailure?.(name)
-    const clues = {
-      ...parts.clues?.(name),
-      inHands: this.#nodesExpectedDown(model),
-      powerFailure,
-    }
-    const context = {
-      model,
+    this.#inputs = {
+      ...shared,
       boots: this.#boots,
       stops: withJournalShutdowns(this.#shutdownSigns, fromJournals, model),
-      clues,
+      clues: {
+        ...parts.clues?.(name),
+        inHands: this.#nodesExpectedDown(model),
+        powerFailure: parts.powerFailure?.(name),
+      },
+      readings: this.#poller?.records,
+      journals: this.#journals,
+      grantCommand: this.#cluster.watch.checkSource?.grantCommand,
     }
-    const { findings, episodes } = evaluateClusterRules(context, open, this.#episodes)
+    const checked = runChecks('cluster', CHECKS.cluster, clusterContext(model, this.#inputs))
+    const { findings, episodes } = observationsOf(checked, this.#episodes)
     this.#episodes = episodes
     const wakeAt = this.#cluster.startMissed ? this.#missedGuestStarter.step(model, this.#boots) : undefined
     return { peers, findings, wakeAt }
@@ -107,7 +136,15 @@ export class WatchedCluster {
 
   async close(): Promise<void> {
     this.#stopListening()
-    await this.#missedGuestStarter.close()
+    await Promise.all([this.#missedGuestStarter.close(), this.#poller?.close()])
+  }
+
+  /** Returns the cluster and its online nodes. Nodes that are shutting down are left alone. */
+  #readTargets(): readonly ReadTarget[] {
+    const model = this.#model
+    if (model?.trusted !== true) return []
+    const nodes = model.nodes.filter(({ name, online }) => online === true && this.#inputs.stops?.[name] === undefined)
+    return [{ node: '' }, ...nodes.map(({ name }) => ({ node: name, boot: this.#boots[name]?.number }))]
   }
 
   #rebuildModel(): ClusterModel {

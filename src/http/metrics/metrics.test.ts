@@ -11,6 +11,7 @@ import { UpdatingDaemon } from '../../../test/faces/updating-daemon.ts'
 import { onBattery, UPS } from '../../../test/faces/ups-situation.ts'
 import { missingPeers, peer } from '../../../test/peers/find-peer.ts'
 import { runChild } from '../../io/process/run-child.ts'
+import { CHECK_METRICS } from './collect-checks.ts'
 import { METRICS } from './table.ts'
 
 let served: TestServer
@@ -278,7 +279,9 @@ describe('metrics', () => {
   it('every metric has a sample in a complete situation', async () => {
     everything()
     const text = await scrape()
-    expect(Object.keys(METRICS).filter((name) => !new RegExp(`^${name}[{ ]`, 'm').test(text))).toEqual([])
+    // The metrics of checks need readings, and are tested with their checks.
+    const names = Object.keys(METRICS).filter((name) => !(name in CHECK_METRICS))
+    expect(names.filter((name) => !new RegExp(`^${name}[{ ]`, 'm').test(text))).toEqual([])
   })
 
   it('a scrape of a thousand hosts is fast', async () => {

@@ -1,7 +1,9 @@
 import type { Daemon } from '../../ports/daemon.ts'
 import { labelText, MetricText } from '../metric-text.ts'
+import { checkedSourcesOf } from '../views/checks.ts'
 import { currentClusters } from '../views/cluster-models.ts'
 import { collectAlerts } from './collect-alerts.ts'
+import { collectChecks } from './collect-checks.ts'
 import { collectCluster, collectGuestResets, collectNodeAlerts } from './collect-cluster.ts'
 import { collectHosts, collectPower, collectProbes } from './collect-hosts.ts'
 import { collectImages } from './collect-images.ts'
@@ -9,7 +11,7 @@ import { collectPatching, collectUpdates } from './collect-updates.ts'
 import { collectUps, renderNutMetrics } from './collect-ups.ts'
 import { collectWatchdog, EventCounters } from './collect-watchdog.ts'
 import { cacheSlowRender } from './spared.ts'
-import { METRICS, type Metric, type SampleRecorder } from './table.ts'
+import { METRICS, type Metric } from './table.ts'
 
 export type Metrics = {
   readonly contentType: string
@@ -50,6 +52,7 @@ function renderAllMetrics(daemon: Daemon, counters: EventCounters): string {
   collectImages(daemon.images?.(), put)
   counters.collect(state, put)
   for (const seen of currentClusters(daemon)) collectCluster(seen, state, put)
+  for (const source of checkedSourcesOf(daemon)) collectChecks(source, put)
   return `${families}${renderNutMetrics(state, now, daemon.upsControl?.())}`
 }
 
@@ -62,7 +65,7 @@ class MetricFamilies {
   /** Caches the most recent label text, because consecutive samples often share their labels. */
   #lastLabels: { readonly labels: object; readonly text: string } | undefined
 
-  readonly put: SampleRecorder = (name, labels, value) => {
+  readonly put = (name: string, labels: Readonly<Record<string, string>>, value: number): void => {
     let samples = this.#samples.get(name)
     if (samples === undefined) {
       samples = new MetricText()

@@ -9,7 +9,7 @@ export function renderMetricsReference(): string {
   })
   return `# Metrics
 
-Generated from \`src/http/metrics/table.ts\` by \`npm run generate\`; do not edit.
+Generated from \`src/http/metrics/table.ts\` and \`src/core/checks/\` by \`npm run generate\`; do not edit.
 
 \`GET /metrics\` on \`METRICS_PORT\` (8000), in Prometheus' text format. Counters begin at 0 when the process starts;
 everything else is read from the state at each scrape. [prometheus-setup.md](prometheus-setup.md) says how to scrape,

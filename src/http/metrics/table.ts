@@ -1,3 +1,4 @@
+import { CHECK_METRICS } from './collect-checks.ts'
 import { INSTANCE_METRICS } from './instance-table.ts'
 
 /** The definition of one metric. */
@@ -13,94 +14,17 @@ export type Metric = {
   readonly formerly?: string
 }
 
-const CLUSTER_LABELS = ['cluster'] as const
 const NODE_LABELS = ['cluster', 'node'] as const
-const STORAGE_LABELS = ['cluster', 'node', 'storage'] as const
 const GUEST_LABELS = ['cluster', 'guest'] as const
 const JOB_LABELS = ['cluster', 'job'] as const
 const API_CALL_LABELS = ['cluster', 'endpoint', 'section'] as const
 
 /** The metrics of Proxmox clusters. A value is missing if it could not be read recently. */
 const CLUSTER_METRICS = {
-  proxmox_watchdog_cluster_quorate: {
-    type: 'gauge',
-    help: 'Whether the cluster has quorum; 0 if no responding node has quorum.',
-    labels: CLUSTER_LABELS,
-  },
-  proxmox_watchdog_cluster_quorum_margin: {
-    type: 'gauge',
-    help: 'Number of further nodes that can fail in the worst case without the cluster losing quorum.',
-    labels: CLUSTER_LABELS,
-  },
-  proxmox_watchdog_cluster_votes_present: {
-    type: 'gauge',
-    help: 'Number of votes present in the cluster.',
-    labels: CLUSTER_LABELS,
-  },
-  proxmox_watchdog_cluster_votes_needed: {
-    type: 'gauge',
-    help: 'Number of votes needed for quorum.',
-    labels: CLUSTER_LABELS,
-  },
-  proxmox_watchdog_cluster_votes_expected: {
-    type: 'gauge',
-    help: 'Number of votes configured in the cluster.',
-    labels: CLUSTER_LABELS,
-  },
-  proxmox_watchdog_cluster_qdevice_up: {
-    type: 'gauge',
-    help: 'Whether the QDevice is connected on every node that reports it; absent if there is no QDevice.',
-    labels: CLUSTER_LABELS,
-  },
-  proxmox_watchdog_cluster_views_agree: {
-    type: 'gauge',
-    help: 'Whether the recently polled nodes agree on membership and quorum; absent if fewer than two responded.',
-    labels: CLUSTER_LABELS,
-  },
-  proxmox_watchdog_cluster_view_age_seconds: {
-    type: 'gauge',
-    help: 'Time since the cluster status was last read from the node; absent if it was never read.',
-    labels: NODE_LABELS,
-  },
-  proxmox_watchdog_cluster_node_online: {
-    type: 'gauge',
-    help: 'Whether the node is a cluster member according to a node with quorum.',
-    labels: NODE_LABELS,
-  },
-  proxmox_watchdog_cluster_losing_costs_quorum: {
-    type: 'gauge',
-    help: 'Whether the cluster would lose quorum if this node failed; absent if the node is offline.',
-    labels: NODE_LABELS,
-  },
-  proxmox_watchdog_cluster_ha_armed: {
-    type: 'gauge',
-    help: 'Whether HA is armed; absent on Proxmox VE versions before 9.2, which do not report it.',
-    labels: CLUSTER_LABELS,
-  },
-  proxmox_watchdog_cluster_ha_service_state: {
-    type: 'gauge',
-    help: 'State of the HA service: 1 for the current state, 0 for the others.',
-    labels: ['cluster', 'service', 'node', 'state'],
-  },
-  proxmox_watchdog_cluster_guest_running: {
-    type: 'gauge',
-    help: 'Whether the guest is running; absent if unknown, for example because its node is offline.',
-    labels: ['cluster', 'guest', 'name', 'node'],
-  },
   proxmox_watchdog_guest_resets_total: {
     type: 'counter',
     help: 'Number of resets of the VM by its own watchdog (cause="watchdog" or "probable") or by the guests.recover feature (cause="recovery").',
     labels: ['cluster', 'guest', 'cause'],
-  },
-  proxmox_watchdog_cluster_storage_active: {
-    type: 'gauge',
-    help: 'Whether the storage can be used on the node; absent if unknown.',
-    labels: STORAGE_LABELS,
-  },
-  proxmox_watchdog_cluster_storage_used_ratio: {
-    type: 'gauge',
-    help: 'Used fraction of the storage, from 0 to 1.',
-    labels: STORAGE_LABELS,
   },
   proxmox_watchdog_cluster_backup_age_seconds: {
     type: 'gauge',
@@ -126,26 +50,6 @@ const CLUSTER_METRICS = {
     type: 'gauge',
     help: 'Time since the replication job last succeeded; absent if the job has never succeeded or is disabled.',
     labels: JOB_LABELS,
-  },
-  proxmox_watchdog_cluster_updates_pending: {
-    type: 'gauge',
-    help: 'Number of packages with pending updates; absent if the watchdog lacks the privilege to list them.',
-    labels: NODE_LABELS,
-  },
-  node_reboot_required: {
-    type: 'gauge',
-    help: 'Whether a newer kernel than the running one is installed.',
-    labels: NODE_LABELS,
-  },
-  proxmox_watchdog_cluster_time_skew_seconds: {
-    type: 'gauge',
-    help: 'Offset of the node’s clock from the watchdog’s clock; positive if the node is ahead.',
-    labels: NODE_LABELS,
-  },
-  proxmox_watchdog_cluster_certificate_expiry_timestamp_seconds: {
-    type: 'gauge',
-    help: 'Unix time at which the certificate of the node expires.',
-    labels: [...NODE_LABELS, 'file'],
   },
   proxmox_watchdog_cluster_api_calls_total: {
     type: 'counter',
@@ -262,7 +166,7 @@ const NO_LABELS = [] as const
  * All metrics. Counters start at 0 with the process, and everything else is read from the state at each scrape. Names
  * and labels are stable, because dashboards and alert rules depend on them.
  */
-export const METRICS = {
+const FIXED_METRICS = {
   proxmox_watchdog_host_up: {
     type: 'gauge',
     help: 'Whether the host is up; 0 if it is down, wedged (only its kernel responds) or in an unknown state.',
@@ -649,8 +553,10 @@ export const METRICS = {
   process_resident_memory_bytes: { type: 'gauge', help: 'Resident memory size of the process.', labels: NO_LABELS },
 } as const satisfies Record<string, Metric>
 
-type MetricName = keyof typeof METRICS
-type LabelsOf<Name extends MetricName> = Readonly<Record<(typeof METRICS)[Name]['labels'][number], string>>
+export const METRICS: typeof FIXED_METRICS & Readonly<Record<string, Metric>> = { ...FIXED_METRICS, ...CHECK_METRICS }
+
+type MetricName = keyof typeof FIXED_METRICS
+type LabelsOf<Name extends MetricName> = Readonly<Record<(typeof FIXED_METRICS)[Name]['labels'][number], string>>
 
 /** Records one sample of a metric. The compiler checks the labels against the table. */
 export type SampleRecorder = <Name extends MetricName>(name: Name, labels: LabelsOf<Name>, value: number) => void

@@ -1,3 +1,4 @@
+import { SECTIONS } from '../../core/cluster/sections.ts'
 import type {
   Backups,
   ClusterStatus,
@@ -7,7 +8,6 @@ import type {
   Section,
   TimedReading,
 } from '../../core/cluster/types.ts'
-import { SECTIONS } from '../../core/cluster/types.ts'
 import type { QDevice } from '../../core/state/features/update-observation.ts'
 import { elapsedMs } from '../../core/time.ts'
 import { labelText, MetricText } from '../metric-text.ts'

@@ -6,6 +6,7 @@ import type { Daemon } from '../../ports/daemon.ts'
 import { errorResponse, parse } from '../answers.ts'
 import { renderPve } from '../pve/render.ts'
 import { resolveScrapeTarget } from '../pve/target.ts'
+import { checkResultsOf } from '../views/checks.ts'
 import { clusterOf, guestsOf } from '../views/cluster.ts'
 import { clusterNamed, currentClusters, type WatchedClusterModel } from '../views/cluster-models.ts'
 import { fetchHistory, HistoryQueue } from '../views/history.ts'
@@ -17,6 +18,7 @@ export function addClusterRoutes(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.clusters.path, (context) =>
     context.json({ clusters: currentClusters(daemon).map(({ model }) => clusterOf(model)) }),
   )
+  app.get(ROUTES.checks.path, (context) => context.json({ checks: checkResultsOf(daemon) }))
   app.get(ROUTES.guests.path, (context) => {
     const seen = clusterNamed(daemon, context.req.param('cluster'))
     return seen === undefined

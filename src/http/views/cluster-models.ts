@@ -1,5 +1,9 @@
+import { CHECKS } from '../../core/checks/catalog.ts'
+import { type ClusterInputs, clusterContext } from '../../core/checks/frame/context.ts'
+import { type CheckedSource, runChecks } from '../../core/checks/frame/judge.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
+import { memoized } from '../../core/state/derived.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { Daemon } from '../../ports/daemon.ts'
@@ -13,12 +17,19 @@ export type WatchedClusterModel = { readonly watch: ClusterWatch; readonly model
 const CACHE_MS = 1_000
 
 const modelCache = new WeakMap<object, ClusterModel>()
+const checkInputs = new WeakMap<ClusterModel, ClusterInputs | undefined>()
 
 /** Returns the current model of every Proxmox cluster. It uses the last poll and sends no requests. */
 export function currentClusters(daemon: Daemon): readonly WatchedClusterModel[] {
   const now = daemon.now()
-  return (daemon.clusters?.() ?? []).map((watch) => ({ watch, model: modelOf(watch, now) }))
+  return (daemon.clusters?.() ?? []).map((watch) => ({ watch, model: modelOf(watch, now, daemon) }))
 }
+
+/** Returns what the checks conclude from a model, with the same inputs from which they raise the alerts. */
+export const checkedClusterOf = memoized(
+  (model: ClusterModel): CheckedSource =>
+    runChecks('cluster', CHECKS.cluster, clusterContext(model, checkInputs.get(model))),
+)
 
 /** Finds a cluster by its configured name, or by the name that Proxmox reports. */
 export function clusterNamed(daemon: Daemon, name: string): WatchedClusterModel | undefined {
@@ -26,7 +37,7 @@ export function clusterNamed(daemon: Daemon, name: string): WatchedClusterModel 
   return all.find(({ model }) => model.cluster === name) ?? all.find(({ model }) => model.ownName === name)
 }
 
-function modelOf(watch: ClusterWatch, now: At): ClusterModel {
+function modelOf(watch: ClusterWatch, now: At, daemon: Daemon): ClusterModel {
   const views = watch.views()
   const known = modelCache.get(views)
   if (known !== undefined) {
@@ -35,5 +46,6 @@ function modelOf(watch: ClusterWatch, now: At): ClusterModel {
   }
   const model = buildClusterModel(views, now, watch.pollMs)
   modelCache.set(views, model)
+  checkInputs.set(model, daemon.checkData?.()?.inputsOf(watch.cluster))
   return model
 }

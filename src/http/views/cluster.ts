@@ -8,6 +8,7 @@ import type {
   Quorum,
 } from '../../api/cluster.ts'
 import type { SiteProblem } from '../../api/values.ts'
+import { viewsAgree } from '../../core/cluster/agreement.ts'
 import { clusterWideMargin } from '../../core/cluster/margin.ts'
 import type { ClusterModel, GuestModel, NodeModel } from '../../core/cluster/model-types.ts'
 import type { ReadError, Section } from '../../core/cluster/types.ts'
@@ -27,7 +28,7 @@ function clusterDetailsOf(model: ClusterModel): Omit<Cluster, 'troubles'> {
     ownName: model.ownName,
     trusted: model.trusted,
     believed: agreement.believed,
-    viewsAgree: viewsAgree(model) ?? null,
+    viewsAgree: viewsAgree(agreement) ?? null,
     differences: differencesOf(model),
     quorum: quorumOf(model),
     nodes: model.nodes.map((node) => nodeOf(node, model)),
@@ -52,17 +53,6 @@ function clusterDetailsOf(model: ClusterModel): Omit<Cluster, 'troubles'> {
     ceph: mapDefined(model.ceph, ({ value }) => ({ health: value.health, checks: [...value.checks] })),
     notRead: readFailuresOf(model),
   }
-}
-
-/**
- * Reports whether the nodes agree on the state of the cluster. Returns undefined if there are fewer than two nodes to
- * compare.
- */
-export function viewsAgree({ agreement }: ClusterModel): boolean | undefined {
-  const compared = Object.values(agreement.views).filter(
-    ({ standing }) => standing === 'fresh' || standing === 'no-quorum',
-  )
-  return compared.length < 2 ? undefined : agreement.differences.length === 0 && agreement.splitBrain === undefined
 }
 
 function differencesOf({ agreement }: ClusterModel): string[] {
@@ -123,7 +113,7 @@ function nodeOf(node: NodeModel, { agreement }: ClusterModel): ClusterNode {
  * Returns the number of pending updates, or undefined if the list could not be read. Zero would wrongly mean up to
  * date.
  */
-export function updatesPending({ updates }: NodeModel): number | undefined {
+function updatesPending({ updates }: NodeModel): number | undefined {
   return updates === undefined || updates.value.pendingUnknown === true ? undefined : updates.value.pending.length
 }
 

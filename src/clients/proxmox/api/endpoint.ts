@@ -50,8 +50,8 @@ export type EndpointParts = {
 }
 
 const MAX_BYTES = 8 * 1024 * 1024
-/** Each endpoint allows one concurrent call for each of the three polling loops, plus one on-demand call. */
-const MAX_CONCURRENT_CALLS = 4
+/** Each endpoint allows one concurrent call for each of the three polling loops, one for checks, and one on demand. */
+const MAX_CONCURRENT_CALLS = 5
 
 /** A client for the API of one node. Network and server errors are returned as values and never thrown. */
 export class Endpoint {

@@ -1,8 +1,8 @@
+import { row, rows, text } from '../../../core/loose.ts'
 import { failure } from '../../../core/result.ts'
 import type { MigrationConstraints } from '../../../core/state/features/update-observation.ts'
 import type { ApiOutcome } from '../../../ports/cluster.ts'
 import type { ApiRequest } from '../api/request.ts'
-import { row, rows, text } from '../reading/loose.ts'
 import { readAllowedNodes, readGroupAllowedNodes, readMigrationConstraints, readVolumes } from '../reading/mobility.ts'
 import type { ClusterClient } from './cluster-client.ts'
 

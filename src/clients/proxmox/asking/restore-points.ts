@@ -1,9 +1,9 @@
+import { flag, number, type Row, row, rows, text } from '../../../core/loose.ts'
 import type { StoredBackup } from '../../../core/patching/restore-point.ts'
 import { failure } from '../../../core/result.ts'
 import type { ApiOutcome, GuestLocation } from '../../../ports/cluster.ts'
 import type { WritableRestorePoints } from '../../../ports/write-access.ts'
 import type { ApiRequest } from '../api/request.ts'
-import { flag, number, type Row, row, rows, text } from '../reading/loose.ts'
 import { waitForTask, write } from './actions.ts'
 import type { ClusterClient } from './cluster-client.ts'
 

@@ -1,10 +1,10 @@
+import { flag, maybeNumber, type Row, row, text } from '../../../core/loose.ts'
 import { failure } from '../../../core/result.ts'
 import { elapsedMs } from '../../../core/time.ts'
 import type { Vm, VmOutcome } from '../../../ports/vms.ts'
 import { sanitizeText } from '../api/refusals.ts'
 import type { ApiRequest } from '../api/request.ts'
 import type { ClusterClient } from '../asking/cluster-client.ts'
-import { flag, maybeNumber, type Row, row, text } from '../reading/loose.ts'
 
 /** Responses are limited in size because the guest controls its agent and may not be trusted. */
 const MAX_RESPONSE_BYTES = 64 * 1024

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { SECTIONS, type Section } from '../../../core/cluster/types.ts'
+import { SECTIONS } from '../../../core/cluster/sections.ts'
+import type { Section } from '../../../core/cluster/types.ts'
 import { ManualClock } from '../../../engine/testing/manual-clock.ts'
 import { fakeEndpoint } from '../testing/fake-endpoint.ts'
 import { pveNode } from '../testing/pve-node.ts'

@@ -1,9 +1,17 @@
+import { LANES, type Lane } from '../../../core/cluster/sections.ts'
 import { withChangeTimes } from '../../../core/cluster/since.ts'
-import type { ApiFailure, ClusterStatus, ReadError, Section, TimedReading } from '../../../core/cluster/types.ts'
+import type {
+  ApiFailure,
+  ClusterStatus,
+  ReadError,
+  Section,
+  SectionValues,
+  TimedReading,
+} from '../../../core/cluster/types.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Endpoint } from '../api/endpoint.ts'
-import { initialDelayMs, intervalMs, isClusterWide, LANES, type Lane, laneOf } from './schedule.ts'
-import type { SectionOutcome, SectionReader, SectionValues } from './section.ts'
+import { initialDelayMs, intervalMs, isClusterWide, laneOf } from './schedule.ts'
+import type { SectionOutcome, SectionReader } from './section.ts'
 import { sectionReaders } from './sections.ts'
 import { TaskLogs } from './tasks-section.ts'
 

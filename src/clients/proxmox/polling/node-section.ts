@@ -1,8 +1,8 @@
 import type { NodeStatus } from '../../../core/cluster/types.ts'
+import { optional } from '../../../core/loose.ts'
 import { elapsedMs } from '../../../core/time.ts'
 import type { ApiResponse } from '../api/endpoint.ts'
 import { readJournal } from '../reading/journal.ts'
-import { optional } from '../reading/loose.ts'
 import { readNode } from '../reading/node.ts'
 import { type PollContext, type SectionOutcome, type SectionReader, unexpectedFormat } from './section.ts'
 

@@ -1,44 +1,7 @@
-import type {
-  ApiVersion,
-  Backups,
-  Ceph,
-  Certificate,
-  ClusterStatus,
-  GuestConfig,
-  HaStatus,
-  NodeStatus,
-  NodeVotes,
-  Replication,
-  Resources,
-  Section,
-  ServiceState,
-  StorageStatus,
-  Task,
-  Updates,
-} from '../../../core/cluster/types.ts'
-import type { QDevice } from '../../../core/state/features/update-observation.ts'
+import type { Resources, Section, SectionValues } from '../../../core/cluster/types.ts'
 import type { At } from '../../../core/time.ts'
 import type { ApiResponse, CallFailure, CallOutcome } from '../api/endpoint.ts'
 import type { ApiRequest } from '../api/request.ts'
-
-export type SectionValues = {
-  readonly version: ApiVersion
-  readonly status: ClusterStatus
-  readonly votes: readonly NodeVotes[]
-  readonly qdevice: QDevice
-  readonly ha: HaStatus
-  readonly resources: Resources
-  readonly tasks: readonly Task[]
-  readonly backups: Backups
-  readonly replication: readonly Replication[]
-  readonly node: NodeStatus
-  readonly storage: readonly StorageStatus[]
-  readonly services: readonly ServiceState[]
-  readonly updates: Updates
-  readonly certificates: readonly Certificate[]
-  readonly guests: Readonly<Record<string, GuestConfig>>
-  readonly ceph: Ceph
-}
 
 /** The context that a section reader needs to make its requests. */
 export type PollContext = {

@@ -1,5 +1,5 @@
 import type { Backups } from '../../../core/cluster/types.ts'
-import { flag, maybeNumber, maybeText, number, optional, type Row, rows } from './loose.ts'
+import { flag, maybeNumber, maybeText, number, optional, type Row, rows } from '../../../core/loose.ts'
 
 /** Parses `GET /cluster/backup` and `GET /cluster/backup-info/not-backed-up`. */
 export function readBackups(jobs: unknown, notBackedUp: unknown): Backups | undefined {

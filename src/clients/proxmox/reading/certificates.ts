@@ -1,5 +1,5 @@
 import type { Certificate } from '../../../core/cluster/types.ts'
-import { maybeNumber, maybeText, optional, rows } from './loose.ts'
+import { maybeNumber, maybeText, optional, rows } from '../../../core/loose.ts'
 
 /** Parses `GET /nodes/{node}/certificates/info`. */
 export function readCertificates(data: unknown): readonly Certificate[] | undefined {

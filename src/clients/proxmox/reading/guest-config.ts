@@ -11,7 +11,7 @@ import {
   row,
   rows,
   text,
-} from './loose.ts'
+} from '../../../core/loose.ts'
 
 /** Parses `GET /nodes/{node}/qemu/{vmid}/config` and its `lxc` equivalent. */
 export function readGuestConfig(data: unknown): GuestConfig | undefined {

@@ -1,5 +1,5 @@
 import type { HaService, HaStatus, Lrm } from '../../../core/cluster/types.ts'
-import { flag, maybeText, number, optional, type Row, row, rows, text } from './loose.ts'
+import { flag, maybeText, number, optional, type Row, row, rows, text } from '../../../core/loose.ts'
 
 const HA_ARMED_STATES = ['armed', 'standby', 'disarming', 'disarmed'] as const
 

@@ -1,5 +1,5 @@
+import { maybeNumber, rows } from '../../../core/loose.ts'
 import type { HistoryPoint } from '../../../ports/cluster.ts'
-import { maybeNumber, rows } from './loose.ts'
 
 /** Parses `GET .../rrddata` into points sorted by time. Values that are missing or null are skipped. */
 export function readHistory(data: unknown): readonly HistoryPoint[] | undefined {

@@ -1,6 +1,6 @@
 import { parseJsonObject } from '../../../core/json.ts'
+import { optional, row } from '../../../core/loose.ts'
 import type { JournalExcerpt } from '../../../ports/cluster.ts'
-import { optional, row } from './loose.ts'
 
 const CURSOR = /^s=[0-9a-f]+;i=[0-9a-f]+;b=([0-9a-f]+);/
 

@@ -1,6 +1,6 @@
+import { flag, parsePropertyString, type Row, row, rows, text } from '../../../core/loose.ts'
 import type { MigrationConstraints, Volume } from '../../../core/state/features/update-observation.ts'
 import { readGuestConfig } from './guest-config.ts'
-import { flag, parsePropertyString, type Row, row, rows, text } from './loose.ts'
 
 /**
  * Parses a guest's configuration and `GET .../migrate` (`migrate_vm_precondition` in qemu-server 9.2.6 and

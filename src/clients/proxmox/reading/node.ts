@@ -1,5 +1,5 @@
 import type { NodeStatus } from '../../../core/cluster/types.ts'
-import { maybeText, number, row, text } from './loose.ts'
+import { maybeText, number, row, text } from '../../../core/loose.ts'
 
 /**
  * Parses `GET /nodes/{node}/status`. Load averages are strings, and the kernel release is a separate field since 8.0.

@@ -1,4 +1,4 @@
-import { flag, row } from './loose.ts'
+import { flag, row } from '../../../core/loose.ts'
 
 /**
  * Parses `GET /access/permissions`. Every listed privilege is granted, and its value of 0 or 1 only says whether it

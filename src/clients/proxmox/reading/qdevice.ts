@@ -1,5 +1,5 @@
+import { maybeText, optional, row } from '../../../core/loose.ts'
 import type { QDevice } from '../../../core/state/features/update-observation.ts'
-import { maybeText, optional, row } from './loose.ts'
 
 /**
  * Parses `GET /cluster/config/qdevice`, which has the fields of `corosync-qdevice-tool -s`, or is `{}` without a

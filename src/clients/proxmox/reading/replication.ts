@@ -1,5 +1,5 @@
 import type { Replication } from '../../../core/cluster/types.ts'
-import { flag, maybeText, number, optional, type Row, rows, text } from './loose.ts'
+import { flag, maybeText, number, optional, type Row, rows, text } from '../../../core/loose.ts'
 
 /**
  * Parses `GET /nodes/{node}/replication`, which lists the jobs whose source is that node. Times are 0 before the first

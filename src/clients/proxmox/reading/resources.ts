@@ -1,5 +1,5 @@
 import type { GuestRow, NodeRow, Resources, StorageRow } from '../../../core/cluster/types.ts'
-import { flag, maybeNumber, maybeText, number, optional, type Row, rows, text } from './loose.ts'
+import { flag, maybeNumber, maybeText, number, optional, type Row, rows, text } from '../../../core/loose.ts'
 
 /**
  * Parses `GET /cluster/resources`. Rows for nodes that the responding node cannot reach keep their last values and are

@@ -1,5 +1,5 @@
 import type { ServiceState } from '../../../core/cluster/types.ts'
-import { maybeText, rows, text } from './loose.ts'
+import { maybeText, rows, text } from '../../../core/loose.ts'
 
 /** Parses `GET /nodes/{node}/services`, which does not include watchdog-mux. */
 export function readServices(data: unknown): readonly ServiceState[] | undefined {

@@ -1,5 +1,5 @@
 import type { ClusterStatus, Member } from '../../../core/cluster/types.ts'
-import { flag, maybeNumber, maybeText, number, optional, rows, text } from './loose.ts'
+import { flag, maybeNumber, maybeText, number, optional, rows, text } from '../../../core/loose.ts'
 
 /** Parses `GET /cluster/status`. A standalone node returns no cluster row and counts as quorate. */
 export function readClusterStatus(data: unknown): ClusterStatus | undefined {

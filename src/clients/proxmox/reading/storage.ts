@@ -1,5 +1,5 @@
 import type { StorageStatus } from '../../../core/cluster/types.ts'
-import { flag, maybeText, number, rows, text } from './loose.ts'
+import { flag, maybeText, number, rows, text } from '../../../core/loose.ts'
 
 /** Parses `GET /nodes/{node}/storage`. */
 export function readStorage(data: unknown): readonly StorageStatus[] | undefined {

@@ -1,5 +1,5 @@
+import { maybeText, row } from '../../../core/loose.ts'
 import type { TaskOutcome } from '../../../ports/cluster.ts'
-import { maybeText, row } from './loose.ts'
 
 /** Parses `GET /nodes/{node}/tasks/{upid}/status`. A task that ends with warnings counts as successful. */
 export function readTaskStatus(upid: string, data: unknown): TaskOutcome | 'running' | undefined {

@@ -1,5 +1,5 @@
 import type { TaskLog } from '../../../core/cluster/types.ts'
-import { optional, rows, text } from './loose.ts'
+import { optional, rows, text } from '../../../core/loose.ts'
 
 /** Parses `GET /nodes/{node}/tasks/{upid}/log` into lines of text. */
 export function readLogLines(data: unknown): readonly string[] | undefined {

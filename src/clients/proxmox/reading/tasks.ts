@@ -1,5 +1,5 @@
 import type { Task } from '../../../core/cluster/types.ts'
-import { maybeNumber, maybeText, number, optional, rows, text } from './loose.ts'
+import { maybeNumber, maybeText, number, optional, rows, text } from '../../../core/loose.ts'
 
 /** Parses `GET /cluster/tasks`, which lists the most recent tasks of each node, including running ones. */
 export function readTasks(data: unknown): readonly Task[] | undefined {

@@ -1,5 +1,5 @@
 import type { Updates } from '../../../core/cluster/types.ts'
-import { maybeText, optional, type Row, rows, text } from './loose.ts'
+import { maybeText, optional, type Row, rows, text } from '../../../core/loose.ts'
 
 /** Parses `GET /nodes/{node}/apt/update`. */
 export function readPendingUpdates(data: unknown): Updates['pending'] | undefined {

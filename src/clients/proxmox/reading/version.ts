@@ -1,5 +1,5 @@
 import type { ApiVersion } from '../../../core/cluster/types.ts'
-import { maybeText, row, text } from './loose.ts'
+import { maybeText, row, text } from '../../../core/loose.ts'
 
 /** Parses `GET /version`. The version looks like `9.2.11` for release `9.2`, or like `7.4-17` for release `7.4`. */
 export function readVersion(data: unknown): ApiVersion | undefined {

@@ -1,5 +1,5 @@
+import { maybeNumber, maybeText, number, row, rows, text } from '../../../core/loose.ts'
 import { parseWatchdogSetting, type VmSample, type WatchdogSettings } from '../../../core/state/features/guests.ts'
-import { maybeNumber, maybeText, number, row, rows, text } from './loose.ts'
 
 /** Parses `GET .../status/current`, or a row of `GET /nodes/{node}/qemu?full=1` (`vmstatus` in PVE/QemuServer.pm). */
 export function readVmSample(node: string, data: unknown): VmSample | undefined {

@@ -1,5 +1,5 @@
 import type { NodeVotes } from '../../../core/cluster/types.ts'
-import { maybeNumber, maybeText, number, rows } from './loose.ts'
+import { maybeNumber, maybeText, number, rows } from '../../../core/loose.ts'
 
 /** Parses `GET /cluster/config/nodes`, which lists the nodes of corosync.conf with numbers as strings. */
 export function readVotes(data: unknown): readonly NodeVotes[] | undefined {

@@ -1,6 +1,6 @@
 import type { AlertRecord } from '../../alert-catalog/own-types.ts'
-import { BUILT_IN_ALERTS } from '../../alert-catalog/table.ts'
 import type { AlertNote } from '../../alert-catalog/types.ts'
+import { BUILT_IN_ALERTS } from '../../checks/catalog.ts'
 import type { EventCode } from '../../codes.ts'
 import { append } from '../../long-lists.ts'
 import { OUTLET_PREFIX } from '../../power/arbiter.ts'

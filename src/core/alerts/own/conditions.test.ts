@@ -2,7 +2,8 @@ import { describe, expect, test } from 'vitest'
 import { ago, MINUTE } from '../../../../test/faces/clock.ts'
 import { type Example, playExample } from '../../../../test/own-alerts/example.ts'
 import type { Rig } from '../../../../test/own-alerts/rig.ts'
-import { BUILT_IN_ALERTS, type ConditionAlertName } from '../../alert-catalog/table.ts'
+import type { ConditionAlertName } from '../../alert-catalog/table.ts'
+import { BUILT_IN_ALERTS } from '../../checks/catalog.ts'
 import { peersView } from '../../cluster/feeds.ts'
 import { buildClusterViews, NOW } from '../../cluster/testing/lab.ts'
 import type { PeersView, PinnedDeviceIdentity, ProbeRoundState } from '../../state/types.ts'
@@ -372,7 +373,7 @@ const EXAMPLES: readonly Example[] = [
 
 /** Cluster alerts are raised and described by the cluster rules. Power and update alerts have their own tests. */
 const exampled = (Object.keys(BUILT_IN_ALERTS) as ConditionAlertName[]).filter(
-  (name) => conditionOf(name) !== undefined && !/^(?:Pve|Update)/.test(name) && !Object.hasOwn(upsConditions, name),
+  (name) => conditionOf(name) !== undefined && !/^(?:Pve|Pbs|Update)/.test(name) && !Object.hasOwn(upsConditions, name),
 )
 
 describe('each alert', () => {

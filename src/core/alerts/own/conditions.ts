@@ -1,5 +1,6 @@
 import type { AlertDefinition } from '../../alert-catalog/own-types.ts'
-import { BUILT_IN_ALERTS, type ConditionAlertName } from '../../alert-catalog/table.ts'
+import type { ConditionAlertName } from '../../alert-catalog/table.ts'
+import { BUILT_IN_ALERTS } from '../../checks/catalog.ts'
 import type { Condition } from './condition.ts'
 import { deviceConditions } from './device-conditions.ts'
 import { hostConditions } from './host-conditions.ts'
@@ -28,7 +29,8 @@ export type RegisteredCondition = {
 
 const conditionsByName = new Map<string, RegisteredCondition>()
 for (const [name, condition] of Object.entries(ALL_CONDITIONS) as [ConditionAlertName, Condition][]) {
-  conditionsByName.set(name, { name, alert: BUILT_IN_ALERTS[name], condition })
+  const alert = BUILT_IN_ALERTS[name]
+  if (alert !== undefined) conditionsByName.set(name, { name, alert, condition })
 }
 
 /** Looks up an alert condition by name. Returns undefined for unknown names, which another version may have stored. */

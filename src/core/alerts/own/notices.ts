@@ -1,5 +1,6 @@
-import { BUILT_IN_ALERTS, type NoticeName } from '../../alert-catalog/table.ts'
+import type { NoticeName } from '../../alert-catalog/table.ts'
 import type { AlertUpdate, Labels } from '../../alert-catalog/types.ts'
+import { BUILT_IN_ALERTS } from '../../checks/catalog.ts'
 import type { EventCode } from '../../codes.ts'
 import { outletSubjectPhrase } from '../../power/arbiter.ts'
 import { hostsOnOutlet, outletOf } from '../../power/outlets.ts'

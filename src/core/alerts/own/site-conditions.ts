@@ -1,11 +1,7 @@
-import {
-  CLUSTER_ALERTS,
-  type ClusterAlert,
-  clusterSummary,
-  guestDisplayNameFromDescription,
-} from '../../alert-catalog/cluster-table.ts'
 import type { AlertRecord } from '../../alert-catalog/own-types.ts'
 import type { ConditionAlertName, ObservedAlertName } from '../../alert-catalog/table.ts'
+import { CHECK_ALERTS, checkAlertSummary } from '../../checks/catalog.ts'
+import { guestDisplayNameFromDescription } from '../../checks/frame/labels.ts'
 import { stormLimit, unresponsiveHostNames } from '../../guards/storm.ts'
 import { durationText, list } from '../../phrase.ts'
 import { metaOf, roundOf } from '../../state/initial.ts'
@@ -92,16 +88,26 @@ export const siteConditions: Record<SiteAlertName, Condition> = {
   WatchdogHttpUnavailable: raisedCondition('The watchdog’s HTTP server is unavailable', 'The HTTP server is running.'),
 }
 
-/** The rules in src/core/cluster/conditions/ evaluate these alerts and supply their descriptions. */
-const clusterConditions = Object.fromEntries(
-  (Object.keys(CLUSTER_ALERTS) as ClusterAlert[]).map((name) => [
+/** The checks in src/core/checks/ judge these alerts and supply their descriptions. */
+const checkConditions = Object.fromEntries(
+  [...CHECK_ALERTS].map(([name, { firstStep }]): [string, Condition] => [
     name,
-    raisedCondition((subject, description) => clusterSummary(name, subject, description), 'It is resolved.'),
+    {
+      ...raisedCondition((subject, description) => checkAlertSummary(name, subject, description), 'It is resolved.'),
+      // An earlier version may have stored a description that already has the advice.
+      why: (_context, _subject, record) =>
+        `${asSentence(raisedDescriptionOf(record).replace(` ${firstStep}`, ''))} ${firstStep}`,
+    },
   ]),
-) as Record<ClusterAlert, Condition>
+)
+
+/** Adds a full stop to a description that ends with an error text from Proxmox. */
+function asSentence(text: string): string {
+  return /[.!?]$/.test(text) ? text : `${text}.`
+}
 
 export const observedConditions: Record<ObservedAlertName, Condition> = {
-  ...clusterConditions,
+  ...checkConditions,
   WatchdogChannelFailing: raisedCondition(
     (channel) => `The channel ${channel} is not accepting messages`,
     'The channel is accepting messages again.',

@@ -1,7 +1,8 @@
-import { clusterLabels } from '../../alert-catalog/cluster-table.ts'
 import type { AlertRecord } from '../../alert-catalog/own-types.ts'
-import { BUILT_IN_ALERTS, type BuiltInAlertName, type NoticeName, runbookLinkOf } from '../../alert-catalog/table.ts'
+import { type BuiltInAlertName, type NoticeName, runbookLinkOf } from '../../alert-catalog/table.ts'
 import type { AlertUpdate, Labels } from '../../alert-catalog/types.ts'
+import { alertDefinitionOf, checkAlertLabels } from '../../checks/catalog.ts'
+import { subjectLabels } from '../../checks/frame/labels.ts'
 import { OUTLET_PREFIX } from '../../power/arbiter.ts'
 import { fingerprintOf } from '../fingerprint.ts'
 import type { AlertContext } from './condition.ts'
@@ -13,12 +14,13 @@ export const BUILT_IN_SOURCE_LABEL = 'proxmox-watchdog'
 
 /** Returns the labels of an alert. They determine its fingerprint, so they must not change while it fires. */
 export function labelsOf(context: AlertContext, name: BuiltInAlertName, subject: string): Labels {
-  const { severity } = BUILT_IN_ALERTS[name]
+  const severity = alertDefinitionOf(name)?.severity ?? 'warning'
   return { alertname: name, severity, ...subjectLabelsOf(context, name, subject), source: BUILT_IN_SOURCE_LABEL }
 }
 
 function subjectLabelsOf(context: AlertContext, name: BuiltInAlertName, subject: string): Labels {
-  switch (BUILT_IN_ALERTS[name].about) {
+  const about = alertDefinitionOf(name)?.about ?? 'watchdog'
+  switch (about) {
     case 'host':
       return hostLabels(context, subject)
     case 'target':
@@ -43,10 +45,9 @@ function subjectLabelsOf(context: AlertContext, name: BuiltInAlertName, subject:
       return {}
     case 'node':
     case 'guest':
-    case 'guest-or-node':
-    case 'storage':
-    case 'job':
-      return clusterLabels(BUILT_IN_ALERTS[name].about, subject)
+      return subjectLabels(about, subject)
+    case 'checked':
+      return checkAlertLabels(name, subject)
   }
 }
 

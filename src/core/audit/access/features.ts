@@ -1,3 +1,6 @@
+import { CHECKS, declaredBy } from '../../checks/catalog.ts'
+import { type RequiredPrivilege, SECTION_TABLE } from '../../cluster/sections.ts'
+
 /** The features that use the Proxmox API. The configuration determines which of them are enabled. */
 export const PROXMOX_FEATURES = [
   'views',
@@ -15,19 +18,6 @@ export const PROXMOX_FEATURES = [
 ] as const
 export type ProxmoxFeature = (typeof PROXMOX_FEATURES)[number]
 
-export type AccessPath = '/' | '/nodes' | '/vms' | '/storage'
-
-export type RequiredPrivilege = {
-  readonly path: AccessPath
-  /** The feature needs any one of these privileges. The generated role grants the first. */
-  readonly anyOf: readonly string[]
-  /** True if the privilege is also needed on subpaths, because the token would otherwise see only some objects. */
-  readonly below: boolean
-  /** The first major version of Proxmox VE that requires the privilege, and the first that no longer does. */
-  readonly from?: number
-  readonly until?: number
-}
-
 type Feature = { readonly means: string; readonly needs: readonly RequiredPrivilege[] }
 
 /**
@@ -38,12 +28,7 @@ type Feature = { readonly means: string; readonly needs: readonly RequiredPrivil
 export const FEATURES: Readonly<Record<ProxmoxFeature, Feature>> = {
   views: {
     means: 'nodes, quorum, HA, guests, storage, backups and replication',
-    needs: [
-      { path: '/', anyOf: ['Sys.Audit'], below: false },
-      { path: '/nodes', anyOf: ['Sys.Audit'], below: true },
-      { path: '/vms', anyOf: ['VM.Audit'], below: true },
-      { path: '/storage', anyOf: ['Datastore.Audit'], below: true },
-    ],
+    needs: privilegesOfChecks(),
   },
   agent: {
     means: 'addresses of guests from their agent, to find the guest that runs the watchdog',
@@ -136,4 +121,11 @@ export function oldestMajorVersion(versions: readonly (string | undefined)[]): n
 
 export function isFeature(name: string): name is ProxmoxFeature {
   return Object.hasOwn(FEATURES, name)
+}
+
+/** Returns each privilege that a section or a reading of a check needs, once. */
+function privilegesOfChecks(): readonly RequiredPrivilege[] {
+  const read = [...Object.values(SECTION_TABLE), ...declaredBy(CHECKS.cluster, (check) => check.readings)]
+  const needs = read.flatMap((each) => each.needs)
+  return [...new Map(needs.map((need) => [`${need.path} ${need.anyOf} ${need.from} ${need.until}`, need])).values()]
 }

@@ -1,4 +1,5 @@
-import { type ProxmoxFeature, type RequiredPrivilege, requiredPrivilegesOf } from './features.ts'
+import type { RequiredPrivilege } from '../../cluster/sections.ts'
+import { type ProxmoxFeature, requiredPrivilegesOf } from './features.ts'
 
 /** Maps each path to the privileges granted on it, as returned by `GET /access/permissions`. */
 export type Permissions = Readonly<Record<string, readonly string[]>>

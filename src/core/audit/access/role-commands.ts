@@ -1,4 +1,5 @@
-import { FEATURES, type ProxmoxFeature, type RequiredPrivilege, requiredPrivilegesOf } from './features.ts'
+import type { RequiredPrivilege } from '../../cluster/sections.ts'
+import { FEATURES, type ProxmoxFeature, requiredPrivilegesOf } from './features.ts'
 
 export type RoleRequest = {
   readonly features: readonly ProxmoxFeature[]

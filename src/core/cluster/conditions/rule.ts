@@ -1,26 +1,9 @@
-import type { ClusterAlert } from '../../alert-catalog/cluster-table.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
-import type { RebootVerdict } from '../../reboots/types.ts'
-import type { At } from '../../time.ts'
 import type { BootsByNode } from '../boots.ts'
 import type { CleanStopIndicators } from '../clean-stops.ts'
+import type { ExternalFacts } from '../external-facts.ts'
 import { guestName } from '../guest-duty.ts'
 import type { ClusterModel, GuestModel, NodeModel } from '../model-types.ts'
-
-/** Information about the cluster from other components. A missing field means that nothing is known. */
-export type ExternalFacts = {
-  /** The nodes that are about to be reset, according to their live journals. */
-  readonly fences?: Readonly<Record<string, { readonly at: At; readonly sentence: string }>>
-  /** The last classified reboot of each node. */
-  readonly reboots?: Readonly<Record<string, { readonly at: At; readonly verdict: RebootVerdict }>>
-  /** The nodes that are in maintenance or are being updated by the watchdog. */
-  readonly inHands?: readonly string[]
-  /**
-   * The reason to suppress alerts while the power failure plan is running in the cluster. The plan sends its own
-   * notifications.
-   */
-  readonly powerFailure?: string
-}
 
 /** All inputs that a rule may use. */
 export type RuleContext = {
@@ -47,7 +30,7 @@ export type ActiveCondition = {
  * A rule that evaluates one alert against the current state of the cluster, for all nodes, guests or other subjects.
  */
 export type Rule = {
-  readonly name: ClusterAlert
+  readonly name: string
   holding(context: RuleContext): readonly ActiveCondition[]
   /**
    * Reports whether there is fresh data to show that the condition is false for a subject that `holding` did not
@@ -58,11 +41,6 @@ export type Rule = {
   over(subject: string, context: RuleContext): string
 }
 
-/** Reports whether a node with quorum has recently reported the state of the cluster. */
-export function hasTrustedView({ model }: RuleContext): boolean {
-  return model.trusted
-}
-
 export function findGuestById({ guests }: ClusterModel, id: string): GuestModel | undefined {
   return guests.find((guest) => guest.id === id)
 }
@@ -70,7 +48,7 @@ export function findGuestById({ guests }: ClusterModel, id: string): GuestModel 
 /**
  * Reports whether the guest list is current and from a quorate node, so that an unlisted guest must have been removed.
  */
-export function isGuestListFresh({ model }: RuleContext): boolean {
+function isGuestListFresh({ model }: RuleContext): boolean {
   return model.trusted && model.sections.resources?.fresh === true
 }
 

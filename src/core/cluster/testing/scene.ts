@@ -1,7 +1,10 @@
+import { CHECKS } from '../../checks/catalog.ts'
+import type { ClusterFacts, OpenAlert } from '../../checks/frame/check.ts'
+import { clusterContext } from '../../checks/frame/context.ts'
+import { type AlertObservation, type OccurrenceIds, observationsOf, runChecks } from '../../checks/frame/judge.ts'
 import { updateBootRecords } from '../boots.ts'
 import { updateCleanStopIndicators } from '../clean-stops.ts'
-import { type AlertObservation, evaluateClusterRules, type OccurrenceIds, type OpenAlert } from '../conditions/judge.ts'
-import type { ExternalFacts, RuleContext } from '../conditions/rule.ts'
+import type { ExternalFacts } from '../external-facts.ts'
 import { buildClusterModel } from '../model.ts'
 import type { ClusterViews } from '../types.ts'
 import { buildClusterViews, NOW, type TestClusterSpec } from './lab.ts'
@@ -9,8 +12,8 @@ import { buildClusterViews, NOW, type TestClusterSpec } from './lab.ts'
 export function ruleContextOf(
   views: ClusterViews,
   clues: ExternalFacts = {},
-  before: Partial<RuleContext> = {},
-): RuleContext {
+  before: Partial<ClusterFacts> = {},
+): ClusterFacts {
   const model = buildClusterModel(views, before.model?.at ?? NOW)
   return {
     model,
@@ -18,6 +21,11 @@ export function ruleContextOf(
     stops: updateCleanStopIndicators(before.stops ?? {}, model),
     clues,
   }
+}
+
+/** Runs all checks of a cluster that need no readings. */
+export function evaluateClusterRules(facts: ClusterFacts, open: readonly OpenAlert[], episodes: OccurrenceIds = {}) {
+  return observationsOf(runChecks('cluster', CHECKS.cluster, clusterContext(facts.model, { ...facts, open })), episodes)
 }
 
 export function findingsIn(

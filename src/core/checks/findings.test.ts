@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { QDevice } from '../../state/features/update-observation.ts'
+import type { ExternalFacts } from '../cluster/external-facts.ts'
 import {
   ago,
   config,
@@ -12,8 +12,8 @@ import {
   storage,
   type TestClusterSpec,
   task,
-} from '../testing/lab.ts'
-import { activeAlertKeys, findingsIn } from '../testing/scene.ts'
+} from '../cluster/testing/lab.ts'
+import { activeAlertKeys, findingsIn } from '../cluster/testing/scene.ts'
 import {
   allNodesIsolated,
   allViewsStale,
@@ -25,9 +25,9 @@ import {
   pve5Dead,
   stoppedGuest,
   verdict,
-} from '../testing/situations.ts'
-import type { ApiFailure, Backups, Certificate, Updates } from '../types.ts'
-import type { ExternalFacts } from './rule.ts'
+} from '../cluster/testing/situations.ts'
+import type { ApiFailure, Backups, Certificate, Updates } from '../cluster/types.ts'
+import type { QDevice } from '../state/features/update-observation.ts'
 
 const backups = (...ids: number[]): Backups => ({
   jobs: [{ id: 'b', enabled: true }],
@@ -274,7 +274,7 @@ describe('cluster conditions', () => {
     ['a reboot of our own', {}, [], { reboots: { pve1: { at: ago(60), verdict: verdict('own-cycle') } } }],
     ['a reboot that is no news', {}, [], { reboots: { pve1: { at: ago(4000), verdict: verdict('panic') } } }],
   ])('the expected cluster alerts are raised: %s', (_, spec, expected, clues = {}) => {
-    expect(activeAlertKeys(findingsIn(spec, [], clues))).toEqual(expected)
+    expect(activeAlertKeys(findingsIn(spec, [], clues)).sort()).toEqual(expected.toSorted())
   })
 })
 

@@ -1,4 +1,5 @@
-import { isRecord } from '../../../core/json.ts'
+import { isRecord } from './json.ts'
+
 /**
  * These helpers parse API responses leniently. Numbers may be strings, booleans may be 0, 1, "1" or true, and fields
  * vary between versions. No schema is used, because a thousand rows are parsed every few seconds, each field needs its

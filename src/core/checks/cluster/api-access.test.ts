@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { NOW } from '../testing/lab.ts'
-import { activeAlertKeys, findingsIn } from '../testing/scene.ts'
+import { NOW } from '../../cluster/testing/lab.ts'
+import { activeAlertKeys, findingsIn } from '../../cluster/testing/scene.ts'
 
 it('a response that was too large raises PveApiUnreadable', () => {
   const errors = { tasks: { at: NOW, code: 'too-large', sentence: 'Too large.' } } as const

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { CLUSTER_ALERTS } from '../../alert-catalog/cluster-table.ts'
+import type { ExternalFacts } from '../cluster/external-facts.ts'
 import {
   ago,
   buildClusterViews,
@@ -15,8 +15,15 @@ import {
   storage,
   type TestClusterSpec,
   task,
-} from '../testing/lab.ts'
-import { activeAlertKeys, clearedAlertKeys, findingsIn, open, ruleContextOf } from '../testing/scene.ts'
+} from '../cluster/testing/lab.ts'
+import {
+  activeAlertKeys,
+  clearedAlertKeys,
+  evaluateClusterRules,
+  findingsIn,
+  open,
+  ruleContextOf,
+} from '../cluster/testing/scene.ts'
 import {
   allNodesIsolated,
   allViewsStale,
@@ -27,10 +34,9 @@ import {
   pve5Dead,
   stoppedGuest,
   verdict,
-} from '../testing/situations.ts'
-import type { GuestRow, TaskLog } from '../types.ts'
-import { evaluateClusterRules } from './judge.ts'
-import type { ExternalFacts } from './rule.ts'
+} from '../cluster/testing/situations.ts'
+import type { GuestRow, TaskLog } from '../cluster/types.ts'
+import { CHECK_ALERTS } from './catalog.ts'
 
 type Case = [string, TestClusterSpec, string[], ExternalFacts?]
 
@@ -373,7 +379,7 @@ describe('for any state', () => {
 
   it('an alert is never both true and resolved, and its description does not change with time alone', () => {
     fc.assert(
-      fc.property(specs, fc.subarray(Object.keys(CLUSTER_ALERTS)), (each, opened) => {
+      fc.property(specs, fc.subarray([...CHECK_ALERTS.keys()]), (each, opened) => {
         const opens = opened.flatMap((name) => [
           open(name, 'home'),
           open(name, 'home/pve1'),

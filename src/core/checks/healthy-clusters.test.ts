@@ -10,11 +10,10 @@ import {
   storage,
   type TestClusterSpec,
   task,
-} from '../testing/lab.ts'
-import { activeAlertKeys, findingsIn, ruleContextOf } from '../testing/scene.ts'
-import { onbootConfigs, pve3Isolated, stoppedGuest } from '../testing/situations.ts'
-import type { Backups } from '../types.ts'
-import { evaluateClusterRules } from './judge.ts'
+} from '../cluster/testing/lab.ts'
+import { activeAlertKeys, evaluateClusterRules, findingsIn, ruleContextOf } from '../cluster/testing/scene.ts'
+import { onbootConfigs, pve3Isolated, stoppedGuest } from '../cluster/testing/situations.ts'
+import type { Backups } from '../cluster/types.ts'
 
 const booted = (uptimeS: number) => ({ view: { own: read(nodeStatus({ uptimeS })) } })
 const everywhere = (each: object) => ({ pve1: each, pve2: each, pve3: each })

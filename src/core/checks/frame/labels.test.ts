@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { CLUSTER_ALERTS, clusterLabels } from './cluster-table.ts'
+import { checkAlertLabels } from '../catalog.ts'
 
 it.each([
   ['PveNodeOffline', 'home/pve1', { cluster: 'home', node: 'pve1' }],
@@ -13,5 +13,5 @@ it.each([
   ['PveApiUnreadable', 'home/https://10.0.0.1:8006', { cluster: 'home', node: 'https://10.0.0.1:8006' }],
   ['PveGuestNotBackedUp', 'home', { cluster: 'home' }],
 ] as const)('%s gets the right labels for the subject %s', (name, subject, labels) => {
-  expect(clusterLabels(CLUSTER_ALERTS[name].about, subject)).toEqual(labels)
+  expect(checkAlertLabels(name, subject)).toEqual(labels)
 })

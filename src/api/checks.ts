@@ -1,0 +1,56 @@
+import { z } from 'zod'
+import { ALERT_SEVERITIES } from '../core/alert-catalog/types.ts'
+import { CHECK_AREAS, CHECK_STATES } from '../core/checks/frame/check.ts'
+import type { Route } from './route.ts'
+
+const state = z.enum(CHECK_STATES).describe('`unknown` means that the data is missing or too old')
+const severity = z.enum(ALERT_SEVERITIES)
+const subject = z.string().describe('the object, such as `pve1/tank`; empty for the cluster or server itself')
+
+const rowValue = z.object({
+  label: z.string(),
+  text: z.string().optional().describe('exactly one of `text`, `ratio`, `bytes` and `timeMs` is given'),
+  ratio: z.number().optional().describe('0 to 1'),
+  bytes: z.number().optional(),
+  timeMs: z.number().optional().describe('Unix time in milliseconds'),
+})
+
+export const checkResult = z.object({
+  source: z.string().describe('the name of the cluster or Backup Server in the configuration'),
+  sourceKind: z.enum(['cluster', 'backup-server']),
+  name: z.string().describe('the stable name of the check'),
+  title: z.string(),
+  area: z.enum(CHECK_AREAS),
+  state,
+  findings: z
+    .array(
+      z.object({
+        alert: z.string().describe('the alert that fires if the finding lasts'),
+        severity,
+        subject,
+        sentence: z.string(),
+        firstStep: z.string().describe('what to do first'),
+        suppressedBy: z.string().optional().describe('why it is expected now and raises no alert'),
+      }),
+    )
+    .describe('what is not fine'),
+  unwatched: z
+    .array(z.object({ node: z.string().optional(), what: z.string(), why: z.string() }))
+    .describe('what the check cannot see'),
+  rows: z
+    .array(z.object({ subject, name: z.string(), state, severity: severity.optional(), values: z.array(rowValue) }))
+    .describe('the objects that the check looked at'),
+})
+export type CheckResult = z.infer<typeof checkResult>
+
+export const checkResults = z.object({ checks: z.array(checkResult) })
+
+export const CHECK_ROUTES = {
+  checks: {
+    method: 'GET',
+    path: '/api/v1/checks',
+    on: 'both',
+    says: 'The result of each health check of each cluster and Backup Server, with the values that it read.',
+    answer: checkResults,
+  },
+} as const satisfies Record<string, Route>

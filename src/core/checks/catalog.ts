@@ -1,0 +1,63 @@
+import type { AlertDefinition, CheckAlertName } from '../alert-catalog/own-types.ts'
+import { type BuiltInAlertName, WATCHDOG_ALERTS } from '../alert-catalog/table.ts'
+import type { Labels } from '../alert-catalog/types.ts'
+import * as declared from './all.ts'
+import { blindSpotCheck } from './frame/blind-spots.ts'
+import { type AnyCheck, CHECK_AREAS, type CheckAlert, type CheckContext, type SourceKind } from './frame/check.ts'
+import { alertsOf } from './frame/judge.ts'
+import { subjectLabels, summaryOf } from './frame/labels.ts'
+
+function checksOf(kind: SourceKind): readonly AnyCheck[] {
+  const checks = Object.values<AnyCheck>(declared)
+    .filter(({ source = 'cluster' }) => source === kind)
+    .sort((a, b) => CHECK_AREAS.indexOf(a.area) - CHECK_AREAS.indexOf(b.area) || (a.name < b.name ? -1 : 1))
+  return [...checks, blindSpotCheck(kind, checks)]
+}
+
+/** The checks of each kind of source, in the order in which they are shown. */
+export const CHECKS = { cluster: checksOf('cluster'), 'backup-server': checksOf('backup-server') } as const
+
+export const ALL_CHECKS: readonly AnyCheck[] = Object.values(CHECKS).flat()
+
+/** Returns each item that any of the checks declares, once. */
+export function declaredBy<T>(checks: readonly AnyCheck[], items: (check: AnyCheck) => readonly T[] | undefined): T[] {
+  return [...new Set(checks.flatMap((check) => items(check) ?? []))]
+}
+
+export type DeclaredAlert = CheckAlert<CheckContext> & { readonly source: SourceKind }
+
+export const CHECK_ALERTS: ReadonlyMap<string, DeclaredAlert> = new Map(
+  ALL_CHECKS.flatMap((check) =>
+    alertsOf(check).map(([name, alert]) => [name, { ...alert, source: check.source ?? 'cluster' }] as const),
+  ),
+)
+
+export function isCheckAlert(name: string): name is CheckAlertName {
+  return CHECK_ALERTS.has(name)
+}
+
+/** All alerts that the watchdog raises itself: its own, and those of the checks. */
+export const BUILT_IN_ALERTS: typeof WATCHDOG_ALERTS & Readonly<Record<CheckAlertName, AlertDefinition>> = {
+  ...WATCHDOG_ALERTS,
+  ...Object.fromEntries(
+    [...CHECK_ALERTS].map(([name, { severity, means, firstStep, forMs, keepFiringMs, everyTime }]) => [
+      name,
+      { about: 'checked', kind: 'observed', severity, means, firstStep, forMs, keepFiringMs, everyTime },
+    ]),
+  ),
+}
+
+export function alertDefinitionOf(name: string): AlertDefinition | undefined {
+  return Object.hasOwn(BUILT_IN_ALERTS, name) ? BUILT_IN_ALERTS[name as BuiltInAlertName] : undefined
+}
+
+/** Returns the labels that follow from the subject of a check's alert, such as `home/pve1/tank`. */
+export function checkAlertLabels(name: string, subject: string): Labels {
+  const alert = CHECK_ALERTS.get(name)
+  return alert === undefined ? {} : subjectLabels(alert.about, subject, alert.source)
+}
+
+export function checkAlertSummary(name: string, subject: string, description: string): string {
+  const alert = CHECK_ALERTS.get(name)
+  return alert === undefined ? name : summaryOf(alert, alert.source, subject, description)
+}

@@ -1,0 +1,113 @@
+import { guestName } from '../../cluster/guest-duty.ts'
+import { durationText } from '../../phrase.ts'
+import { elapsedMs } from '../../time.ts'
+import { type Check, type CheckAlert, MINUTE } from '../frame/check.ts'
+import { findGuestById, guestResolutionMessage, nodeResolutionMessage, samplesOf } from '../frame/subjects.ts'
+
+/** The service states of the HA manager (PVE::HA::Manager). Any other state is exported as well. */
+const SERVICE_STATES = [
+  ...['started', 'stopped', 'request_stop', 'request_start', 'request_start_balance', 'fence', 'recovery'],
+  ...['migrate', 'relocate', 'freeze', 'error', 'ignored', 'queued', 'deleting'],
+]
+
+/** Converts an HA service ID such as `vm:100` to a guest ID, so that the alert is about the guest. */
+function guestIdOfHaService(sid: string): string {
+  const [, kind, vmid] = /^(vm|ct):(\d+)$/.exec(sid) ?? []
+  return vmid === undefined ? sid : `${kind === 'ct' ? 'lxc' : 'qemu'}/${vmid}`
+}
+
+const haError: CheckAlert = {
+  severity: 'critical',
+  about: 'guest',
+  means: 'HA has given up on a service: the service stays unmanaged until an operator intervenes.',
+  firstStep: 'Fix the cause, then set its HA state to disabled and back to started.',
+  forMs: MINUTE,
+  keepFiringMs: 0,
+  summary: (what) => `HA has given up on ${what}`,
+  failing: ({ model }) =>
+    (model.ha?.fresh === true ? model.ha.value.services : [])
+      .filter(({ state }) => state === 'error')
+      .map(({ sid, node }) => ({
+        subject: guestIdOfHaService(sid),
+        sentence: `HA has given up on ${guestName(findGuestById(model, guestIdOfHaService(sid)) ?? { id: sid, name: '' })} on ${node} (state error).`,
+      })),
+  isKnown: ({ model: { ha, trusted } }) => trusted && ha?.fresh === true,
+  resolution: guestResolutionMessage((name) => `HA no longer reports an error for ${name}.`),
+}
+
+const haFence: CheckAlert = {
+  severity: 'critical',
+  about: 'node',
+  means: 'HA is fencing a node: its services start on other nodes once the node is known to be down.',
+  firstStep: 'Wait for HA to recover the guests, and do not start them by hand.',
+  forMs: 0,
+  keepFiringMs: 0,
+  summary: (what) => `HA is fencing ${what}`,
+  failing({ model: { ha } }) {
+    if (ha?.fresh !== true) return []
+    const { nodeStates, services } = ha.value
+    const nodes = Object.keys(nodeStates).filter((node) => nodeStates[node] === 'fence')
+    const fenced = services.filter(({ state }) => state === 'fence').map(({ node }) => node)
+    return [...new Set([...nodes, ...fenced])].map((node) => {
+      const count = services.filter((service) => service.node === node && service.state === 'fence').length
+      const wait =
+        count === 0 ? '' : `; ${count === 1 ? 'one service is' : `${count} services are`} waiting to be recovered`
+      return { subject: node, sentence: `HA is fencing ${node}${wait}.` }
+    })
+  },
+  isKnown: ({ model: { ha, trusted } }) => trusted && ha?.fresh === true,
+  resolution: (node) => `HA is no longer fencing ${node}.`,
+}
+
+/** A node is reset within two minutes of the first watchdog warning, so older warnings are ignored. */
+const FENCE_COUNTDOWN_MS = 150_000
+
+const fenceCountdown: CheckAlert = {
+  severity: 'critical',
+  about: 'node',
+  means: 'According to its journal, a node is about to be reset by its watchdog.',
+  firstStep: 'Check the cluster network at once.',
+  forMs: 0,
+  keepFiringMs: 0,
+  summary: (what) => `${what} is about to be reset by its watchdog`,
+  failing: ({ model, clues }) =>
+    Object.entries(clues.fences ?? {})
+      .filter(([, { at }]) => elapsedMs(at, model.at) <= FENCE_COUNTDOWN_MS)
+      .map(([subject, { sentence }]) => ({ subject, sentence })),
+  // If the caller provides no data on fence countdowns, another component is responsible for this alert.
+  isKnown: ({ clues }) => clues.fences !== undefined,
+  resolution: nodeResolutionMessage(({ name, online, own }) => {
+    const over = `The fence countdown on ${name} is over`
+    if (online === false) return `${over}, and the node is offline.`
+    // The uptime shows whether the node was reset, but only if it is current.
+    if (online !== true || own?.fresh !== true) return `${over}.`
+    return `${over}. The node is online, and has been up for ${durationText(own.value.uptimeS * 1000)}.`
+  }),
+}
+
+export const highAvailability: Check = {
+  name: 'ha',
+  title: 'High availability',
+  area: 'cluster',
+  sections: ['ha'],
+  alerts: { PveHaError: haError, PveHaFence: haFence, PveFenceCountdown: fenceCountdown },
+  metrics: {
+    proxmox_watchdog_cluster_ha_armed: {
+      help: 'Whether HA is armed; absent on Proxmox VE versions before 9.2, which do not report it.',
+      labels: [],
+      samples: ({ model: { ha } }) =>
+        ha?.fresh !== true || ha.value.armed === 'unknown' ? [] : [{ value: Number(ha.value.armed === 'armed') }],
+    },
+    proxmox_watchdog_cluster_ha_service_state: {
+      help: 'State of the HA service: 1 for the current state, 0 for the others.',
+      labels: ['service', 'node', 'state'],
+      samples: ({ model: { ha } }) =>
+        (ha?.fresh === true ? ha.value.services : []).flatMap(({ sid, node, state }) =>
+          samplesOf(SERVICE_STATES.includes(state) ? SERVICE_STATES : [...SERVICE_STATES, state], (each) => [
+            { service: sid, node, state: each },
+            each === state,
+          ]),
+        ),
+    },
+  },
+}

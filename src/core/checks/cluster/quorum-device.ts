@@ -1,0 +1,57 @@
+import { type Check, type CheckAlert, MINUTE } from '../frame/check.ts'
+import { plannedQdeviceOutageReason } from '../nodes/absences.ts'
+
+const CLUSTER_SUBJECT = ''
+
+const qdeviceDown: CheckAlert = {
+  severity: 'warning',
+  about: 'cluster',
+  means: 'The QDevice is not voting. The cluster still has quorum, but survives fewer failures.',
+  firstStep: 'Check that the QDevice host is reachable and runs corosync-qnetd.',
+  forMs: MINUTE,
+  keepFiringMs: MINUTE,
+  summary: (what) => `The QDevice of ${what} is not voting`,
+  failing(context) {
+    const { qdevice, trusted, margin } = context.model
+    if (!trusted || qdevice?.fresh !== true || qdevice.value.state !== 'failed') return []
+    const { host, words } = qdevice.value
+    const effect =
+      margin?.withQdevice === undefined
+        ? 'Its vote is missing, but the cluster still has quorum.'
+        : `Other nodes still count its votes, but ${qdevice.node} does not and would lose quorum before them.`
+    return [
+      {
+        subject: CLUSTER_SUBJECT,
+        sentence: `${qdevice.node} has no connection to the QDevice${host === undefined ? '' : ` at ${host}`}: ${withoutPollTime(words)}. ${effect}`,
+        suppressedBy: plannedQdeviceOutageReason(context),
+      },
+    ]
+  },
+  isKnown: ({ model: { qdevice, trusted } }) => trusted && qdevice?.fresh === true && qdevice.value.state !== 'unknown',
+  resolution: (_subject, { model }) =>
+    model.qdevice?.value.state === 'none' ? 'The QDevice is no longer configured.' : 'The QDevice is connected again.',
+}
+
+/** Strips the time of the last poll from the QDevice status, because it changes constantly. */
+function withoutPollTime(words: string): string {
+  return words.split(',')[0] ?? words
+}
+
+export const qdevice: Check = {
+  name: 'quorum-device',
+  title: 'QDevice',
+  area: 'cluster',
+  sections: ['qdevice'],
+  alerts: { PveQDeviceDown: qdeviceDown },
+  metrics: {
+    proxmox_watchdog_cluster_qdevice_up: {
+      help: 'Whether the QDevice is connected on every node that reports it; absent if there is no QDevice.',
+      labels: [],
+      samples: ({ model: { qdevice } }) => {
+        const state = qdevice?.fresh === true ? qdevice.value.state : 'unknown'
+        return state === 'none' || state === 'unknown' ? [] : [{ value: Number(state === 'connected') }]
+      },
+    },
+  },
+  applies: ({ model }) => model.qdevice?.value.state !== 'none',
+}

@@ -1,0 +1,190 @@
+import { clusterWideMargin } from '../../cluster/margin.ts'
+import type { ClusterModel, NodeModel } from '../../cluster/model-types.ts'
+import { list } from '../../phrase.ts'
+import type { QuorumMargin } from '../../state/features/update-observation.ts'
+import { type Check, type CheckAlert, type ClusterContext, MINUTE, SECOND } from '../frame/check.ts'
+import { hasTrustedView, nodeResolutionMessage, samplesOf } from '../frame/subjects.ts'
+import { hasJustBooted, plannedAbsenceReason, plannedQdeviceOutageReason } from '../nodes/absences.ts'
+
+const CLUSTER_SUBJECT = ''
+
+/** Fires for the whole cluster if no node has quorum, and otherwise for each node without quorum. */
+const quorumLost: CheckAlert = {
+  severity: 'critical',
+  about: 'node',
+  means: 'A node, or the whole cluster, has lost quorum: nodes with active HA will be reset by their watchdogs.',
+  firstStep: 'Check the network between the nodes, and run pvecm status on each.',
+  forMs: 15 * SECOND,
+  keepFiringMs: MINUTE,
+  expectedInPowerFailure: true,
+  summary: (what) => `${what} has lost quorum`,
+  failing({ model }) {
+    const without = Object.values(model.agreement.views).filter(({ standing }) => standing === 'no-quorum')
+    if (without.length === 0) return []
+    if (!model.trusted) {
+      const who = list(without.map(({ node }) => node))
+      return [
+        {
+          subject: CLUSTER_SUBJECT,
+          sentence: `Cluster ${model.cluster} has no quorum, according to ${who}. Nothing can be changed or started, and nodes with active HA reset themselves.`,
+          suppressedBy: without.every(({ node }) => hasJustBooted(model, node))
+            ? 'The nodes have just booted.'
+            : undefined,
+        },
+      ]
+    }
+    return without.map(({ node, sees }) => ({
+      subject: node,
+      sentence: `${node} has lost quorum: ${describePeersSeen(node, sees)}. ${describeFenceRisk(model, node)}`,
+      suppressedBy: hasJustBooted(model, node) ? `${node} has just booted.` : undefined,
+    }))
+  },
+  isKnown: ({ model }, subject) =>
+    subject === CLUSTER_SUBJECT
+      ? model.trusted
+      : model.agreement.views[subject]?.standing === 'fresh' ||
+        (model.trusted && isOfflineAndUnreachable(model, subject)),
+  resolution: (subject, context) =>
+    subject === CLUSTER_SUBJECT
+      ? 'The cluster has quorum again.'
+      : nodeResolutionMessage(({ name, standing }) =>
+          standing === 'fresh' ? `${name} has quorum again.` : `${name} is now offline.`,
+        )(subject, context),
+}
+
+function describePeersSeen(node: string, sees: readonly string[]): string {
+  const others = sees.filter((each) => each !== node)
+  return others.length === 0 ? 'it sees no other node' : `it sees only ${list(others)}`
+}
+
+function describeFenceRisk({ nodes }: ClusterModel, node: string): string {
+  const active = nodes.find(({ name }) => name === node)?.lrm?.watchdog === 'active'
+  return active
+    ? 'HA is active on it: unless it regains quorum within a minute, its watchdog resets it.'
+    : 'If HA is active on it, its watchdog resets it.'
+}
+
+/** Reports whether a node is offline and not responding. A separate alert covers that case. */
+function isOfflineAndUnreachable({ nodes, agreement }: ClusterModel, node: string): boolean {
+  const standing = agreement.views[node]?.standing
+  return nodes.find(({ name }) => name === node)?.online !== true && standing !== 'no-quorum'
+}
+
+const zeroMargin: CheckAlert = {
+  severity: 'warning',
+  about: 'cluster',
+  means: 'The cluster has lost votes and will lose quorum if it loses one more.',
+  firstStep: 'Do not reboot another node until the missing votes are back.',
+  forMs: 2 * MINUTE,
+  keepFiringMs: MINUTE,
+  expectedInPowerFailure: true,
+  summary: (what) => `${what} will lose quorum if one more vote is lost`,
+  failing(context) {
+    const { nodes } = context.model
+    const margin = clusterWideMargin(context.model)
+    // A single node, or a two-node cluster without a QDevice, can never survive a node failure. The audit reports that
+    // instead.
+    if (
+      margin === undefined ||
+      nodes.length < 2 ||
+      margin.survivesFailures > 0 ||
+      isCompleteTwoNodeCluster(margin, nodes)
+    )
+      return []
+    const away = nodes.filter(({ online }) => online === false)
+    const votes = `it has ${margin.presentVotes} of ${margin.expectedVotes} votes and needs ${margin.neededVotes}`
+    return [
+      {
+        subject: CLUSTER_SUBJECT,
+        sentence: `Cluster ${context.model.cluster} loses quorum if one more node fails: ${votes}.`,
+        // Do not alert during planned reboots, because the operator already knows that votes are missing.
+        suppressedBy:
+          away.length === 0 ? plannedQdeviceOutageReason(context) : reasonIfAllAbsencesPlanned(away, context),
+      },
+    ]
+  },
+  isKnown: hasTrustedView,
+  resolution: (_subject, { model }) =>
+    (clusterWideMargin(model)?.survivesFailures ?? 0) > 0
+      ? 'The cluster can survive a node failure again.'
+      : 'All votes are present, but the cluster is too small to survive a node failure.',
+}
+
+function isCompleteTwoNodeCluster({ qdevice, missingVotes }: QuorumMargin, nodes: readonly NodeModel[]): boolean {
+  return qdevice === 'none' && missingVotes === 0 && nodes.length === 2
+}
+
+function reasonIfAllAbsencesPlanned(away: readonly NodeModel[], context: ClusterContext): string | undefined {
+  const reasons = away.map((node) => plannedAbsenceReason(node, context))
+  return reasons.every((reason) => reason !== undefined) ? reasons.join(' ') : undefined
+}
+
+const votesMissing: CheckAlert = {
+  severity: 'warning',
+  about: 'cluster',
+  means: 'The votes of offline nodes or of the QDevice have been missing for 15 minutes.',
+  firstStep: 'Bring the missing members back, or remove them from the cluster.',
+  forMs: 15 * MINUTE,
+  keepFiringMs: MINUTE,
+  expectedInPowerFailure: true,
+  summary: (what) => `Votes are missing in ${what}`,
+  failing({ model }) {
+    const { cluster, nodes } = model
+    const margin = clusterWideMargin(model)
+    if (margin === undefined || margin.missingVotes <= 0) return []
+    const away = nodes.filter(({ online }) => online === false).map(({ name }) => name)
+    const whose = [...away, ...(margin.qdevice === 'failed' ? ['the QDevice'] : [])]
+    const of = whose.length === 0 ? '' : ` (${list(whose)})`
+    return [
+      {
+        subject: CLUSTER_SUBJECT,
+        sentence: `Cluster ${cluster} is missing ${margin.missingVotes} of ${margin.expectedVotes} votes${of}.`,
+      },
+    ]
+  },
+  isKnown: hasTrustedView,
+  resolution: () => 'All votes are present.',
+}
+
+export const quorum: Check = {
+  name: 'quorum',
+  title: 'Quorum',
+  area: 'cluster',
+  sections: ['status', 'votes'],
+  alerts: { PveQuorumLost: quorumLost, PveMarginZero: zeroMargin, PveVotesMissing: votesMissing },
+  metrics: {
+    proxmox_watchdog_cluster_quorate: {
+      help: 'Whether the cluster has quorum; 0 if no responding node has quorum.',
+      labels: [],
+      samples: ({ model }) => {
+        const isLost = Object.values(model.agreement.views).some(({ standing }) => standing === 'no-quorum')
+        return samplesOf([clusterWideMargin(model)], (margin) => [{}, margin?.quorate ?? (isLost ? false : undefined)])
+      },
+    },
+    proxmox_watchdog_cluster_quorum_margin: {
+      help: 'Number of further nodes that can fail in the worst case without the cluster losing quorum.',
+      labels: [],
+      samples: ({ model }) => samplesOf([clusterWideMargin(model)], (margin) => [{}, margin?.survivesFailures]),
+    },
+    proxmox_watchdog_cluster_votes_present: {
+      help: 'Number of votes present in the cluster.',
+      labels: [],
+      samples: ({ model }) => samplesOf([clusterWideMargin(model)], (margin) => [{}, margin?.presentVotes]),
+    },
+    proxmox_watchdog_cluster_votes_needed: {
+      help: 'Number of votes needed for quorum.',
+      labels: [],
+      samples: ({ model }) => samplesOf([clusterWideMargin(model)], (margin) => [{}, margin?.neededVotes]),
+    },
+    proxmox_watchdog_cluster_votes_expected: {
+      help: 'Number of votes configured in the cluster.',
+      labels: [],
+      samples: ({ model }) => samplesOf([clusterWideMargin(model)], (margin) => [{}, margin?.expectedVotes]),
+    },
+    proxmox_watchdog_cluster_losing_costs_quorum: {
+      help: 'Whether the cluster would lose quorum if this node failed; absent if the node is offline.',
+      labels: ['node'],
+      samples: ({ model }) => samplesOf(model.nodes, ({ name, costsQuorum }) => [{ node: name }, costsQuorum]),
+    },
+  },
+}

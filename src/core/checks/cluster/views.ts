@@ -1,0 +1,122 @@
+import { viewsAgree } from '../../cluster/agreement.ts'
+import type { ClusterModel, NodeModel } from '../../cluster/model-types.ts'
+import { type Check, type CheckAlert, type Finding, MINUTE, SECOND } from '../frame/check.ts'
+import { nodeResolutionMessage, samplesOf } from '../frame/subjects.ts'
+import { hasJustBooted } from '../nodes/absences.ts'
+
+const CLUSTER_SUBJECT = ''
+
+const viewsDisagree: CheckAlert = {
+  severity: 'warning',
+  about: 'cluster',
+  means: 'The nodes do not agree on who is a member, on quorum, or on the version of corosync.conf.',
+  firstStep: 'Run proxmox-watchdog cluster to see what each node reports.',
+  forMs: MINUTE,
+  keepFiringMs: MINUTE,
+  expectedInPowerFailure: true,
+  summary: (what) => `The nodes of ${what} disagree about its state`,
+  failing({ model }): Finding[] {
+    const { agreement, nodes } = model
+    if (agreement.differences.length === 0) return []
+    const isJoining = agreement.splitBrain === undefined && nodes.some(({ name }) => hasJustBooted(model, name))
+    const sentences = agreement.differences.slice(0, 5).map(({ sentence }) => sentence)
+    return [
+      {
+        subject: CLUSTER_SUBJECT,
+        sentence: [...(agreement.splitBrain === undefined ? [] : [agreement.splitBrain]), ...sentences].join(' '),
+        suppressedBy: isJoining ? 'A node that has just booted is still joining the cluster.' : undefined,
+      },
+    ]
+  },
+  isKnown: ({ model }) => model.trusted,
+  resolution: () => 'The nodes agree on the state of the cluster again.',
+}
+
+/** Reports whether any poll has succeeded or failed since startup. Nothing is known before that. */
+function hasBeenPolled({ agreement, unreached }: ClusterModel): boolean {
+  return Object.keys(agreement.views).length + Object.keys(unreached).length > 0
+}
+
+const staleView: CheckAlert = {
+  severity: 'warning',
+  about: 'node',
+  means:
+    'An online node, or every node, is not reporting its view of the cluster: actions that depend on that information are blocked.',
+  firstStep: 'Run proxmox-watchdog proxmox check to test the connection.',
+  forMs: 3 * MINUTE,
+  keepFiringMs: MINUTE,
+  expectedInPowerFailure: true,
+  summary: (what) => `${what} is not reporting its status`,
+  failing({ model, stops, clues }) {
+    if (!hasBeenPolled(model)) return []
+    const fresh = Object.values(model.agreement.views).some(
+      ({ standing }) => standing === 'fresh' || standing === 'no-quorum',
+    )
+    if (!fresh) {
+      return [
+        {
+          subject: CLUSTER_SUBJECT,
+          sentence: `No node of cluster ${model.cluster} reports its status. Power cycles and other actions that depend on it are blocked.`,
+        },
+      ]
+    }
+    return model.nodes
+      .filter((node) => node.online === true && isNotResponding(node, model))
+      .map((node): Finding => {
+        const onPurpose = stops[node.name] !== undefined || clues.inHands?.includes(node.name) === true
+        return {
+          subject: node.name,
+          sentence: `${node.name} is online in cluster ${model.cluster}, but its API does not report its status${whyNotResponding(node, model)}`,
+          suppressedBy: onPurpose ? `${node.name} is being shut down on purpose.` : undefined,
+        }
+      })
+  },
+  isKnown: ({ model }, subject) => (subject === CLUSTER_SUBJECT ? hasBeenPolled(model) : model.trusted),
+  resolution(subject, context) {
+    if (subject === CLUSTER_SUBJECT) return 'The cluster reports its status again.'
+    return nodeResolutionMessage(({ name, online, standing }) => {
+      if (standing === 'fresh' || standing === 'no-quorum') return `${name} reports its status again.`
+      return online === true ? `${name} is no longer polled.` : `${name} is now offline.`
+    })(subject, context)
+  },
+}
+
+/** Reports whether a node has an endpoint that is not responding. Nodes without an endpoint are not polled. */
+function isNotResponding(node: NodeModel, model: ClusterModel): boolean {
+  if (node.standing === 'fresh' || node.standing === 'no-quorum') return false
+  return node.asked || unreachableEndpointOf(node, model) !== undefined
+}
+
+function whyNotResponding(node: NodeModel, model: ClusterModel): string {
+  const why = node.errors.status ?? model.unreached[unreachableEndpointOf(node, model) ?? '']
+  return why === undefined ? '.' : `: ${why.sentence}`
+}
+
+/** Finds a node's endpoint by address, because an endpoint that never responded has no known node name. */
+function unreachableEndpointOf({ name, ip }: NodeModel, { unreached }: ClusterModel): string | undefined {
+  return Object.keys(unreached).find((endpoint) => {
+    const host = /^(?:\w+:\/\/)?\[?([^\]/]+?)\]?(?::\d+)?(?:\/|$)/.exec(endpoint)?.[1]
+    return host !== undefined && (host === ip || host === name)
+  })
+}
+
+export const nodeViews: Check = {
+  name: 'views',
+  title: 'Agreement between the nodes',
+  area: 'cluster',
+  sections: ['status'],
+  alerts: { PveViewsDisagree: viewsDisagree, PveViewStale: staleView },
+  metrics: {
+    proxmox_watchdog_cluster_views_agree: {
+      help: 'Whether the recently polled nodes agree on membership and quorum; absent if fewer than two responded.',
+      labels: [],
+      samples: ({ model }) => samplesOf([viewsAgree(model.agreement)], (agree) => [{}, agree]),
+    },
+    proxmox_watchdog_cluster_view_age_seconds: {
+      help: 'Time since the cluster status was last read from the node; absent if it was never read.',
+      labels: ['node'],
+      samples: ({ model }) =>
+        samplesOf(model.nodes, ({ name, viewAgeMs }) => [{ node: name }, viewAgeMs && viewAgeMs / SECOND]),
+    },
+  },
+}

@@ -1,0 +1,176 @@
+import { SECTION_TABLE } from '../../cluster/sections.ts'
+import type { ApiFailure, ReadError } from '../../cluster/types.ts'
+import { list } from '../../phrase.ts'
+import { memoized } from '../../state/derived.ts'
+import {
+  type AnyCheck,
+  type CheckAlert,
+  type CheckContext,
+  type ClusterContext,
+  type Finding,
+  MINUTE,
+  type SourceKind,
+  type Unwatched,
+} from './check.ts'
+import { clusterOfContext } from './context.ts'
+import { isDataCurrent } from './judge.ts'
+import type { Reading } from './reading.ts'
+
+/** The API failures that persist until an operator fixes them. PveApiUnreadable reports them for sections. */
+export const PERSISTENT_FAILURES: ReadonlySet<ApiFailure> = new Set([
+  'unauthorized',
+  'forbidden',
+  'tls',
+  'fingerprint-mismatch',
+  'secret-missing',
+  'wrong-cluster',
+  'malformed-answer',
+  'too-large',
+])
+
+const SERVER_OFF_FAILURES: ReadonlySet<ApiFailure> = new Set(['unreachable', 'timeout'])
+
+export type BlindSpot = Unwatched & {
+  /** The reading that the token may not make. */
+  readonly forbidden?: Pick<Reading, 'what' | 'needs'>
+  /** True if it is expected, or if another alert reports it. */
+  readonly isExplained?: boolean
+}
+
+/** Lists what a check cannot see and why. Nodes that are offline are left out, because they have their own alert. */
+export function blindSpotsOf(check: AnyCheck, context: CheckContext): readonly BlindSpot[] {
+  const cluster = clusterOfContext(context)
+  if (cluster?.model.trusted === false) return []
+  const online = cluster?.model.nodes.filter((node) => node.online === true).map(({ name }) => name) ?? []
+  const readings = (check.readings ?? []).flatMap((reading) =>
+    (reading.per === 'node' ? online : [undefined]).flatMap((node): BlindSpot[] => {
+      const result = context.read(reading, node)
+      if (result.state !== 'unknown' || result.error === undefined) return []
+      const { code, sentence } = result.error
+      const isExplained = (context.mayBeOff && SERVER_OFF_FAILURES.has(code)) || isApiDown(cluster, node)
+      return [
+        { node, what: reading.what, why: sentence, isExplained, ...(code === 'forbidden' && { forbidden: reading }) },
+      ]
+    }),
+  )
+  const ofCluster = cluster === undefined ? [] : [...unreadSections(check, cluster), ...unreadJournals(check, cluster)]
+  return [...ofCluster, ...readings, ...(check.unwatched?.(context) ?? [])]
+}
+
+/** Reports whether a node's own endpoint has stopped responding, which PveViewStale reports. */
+function isApiDown(cluster: ClusterContext | undefined, node: string | undefined): boolean {
+  return cluster?.model.nodes.some(({ name, standing }) => name === node && standing === 'stale') === true
+}
+
+function unreadSections({ sections = [] }: AnyCheck, { model }: ClusterContext): BlindSpot[] {
+  const spots: BlindSpot[] = []
+  for (const section of sections) {
+    const { describes, what } = SECTION_TABLE[section]
+    if (describes === 'cluster' && model.sections[section]?.fresh === true) continue
+    for (const { name, online, standing, errors } of model.nodes) {
+      const error = errors[section]
+      if (online !== true || error === undefined || error.code === 'not-supported') continue
+      const isExplained = standing !== 'fresh' || PERSISTENT_FAILURES.has(error.code)
+      spots.push({ node: describes === 'node' ? name : undefined, what, why: error.sentence, isExplained })
+    }
+  }
+  return spots
+}
+
+/** Stands for the journal where a missing privilege is reported. */
+const JOURNAL: Pick<Reading, 'what' | 'needs'> = {
+  what: 'the journal',
+  needs: [{ path: '/nodes', anyOf: ['Sys.Syslog'], below: true }],
+}
+
+function unreadJournals({ journals = [] }: AnyCheck, cluster: ClusterContext): BlindSpot[] {
+  if (journals.length === 0) return []
+  return cluster.model.nodes.flatMap(({ name, online }) => {
+    const error: Pick<ReadError, 'code' | 'sentence'> | undefined = cluster.clues.journalErrors?.[name]
+    if (online !== true || error === undefined) return []
+    const spot = { node: name, what: JOURNAL.what, why: error.sentence, isExplained: isApiDown(cluster, name) }
+    return [error.code === 'forbidden' ? { ...spot, forbidden: JOURNAL } : spot]
+  })
+}
+
+const MAX_REASONS = 3
+
+function describeBlindSpots(place: string, spots: readonly BlindSpot[]): string {
+  const reasons = [...new Set(spots.map(({ why }) => why))].slice(0, MAX_REASONS)
+  return `The watchdog cannot check ${list([...new Set(spots.map(({ what }) => what))])} of ${place}, so a failure there would go unnoticed. ${reasons.join(' ')}`
+}
+
+const WORDS = {
+  cluster: { prefix: 'Pve', noun: 'cluster', firstStep: 'Run proxmox-watchdog proxmox check, and look at the node.' },
+  'backup-server': { prefix: 'Pbs', noun: 'Backup Server', firstStep: 'Check that the server is up and reachable.' },
+} as const
+
+/** Builds the check that watches the other checks of a source, so that none of them can go blind in silence. */
+export function blindSpotCheck(kind: SourceKind, checks: readonly AnyCheck[]): AnyCheck {
+  const { prefix, noun, firstStep } = WORDS[kind]
+  const spotsIn = memoized((context: CheckContext) => checks.flatMap((check) => blindSpotsOf(check, context)))
+  const forbiddenIn = (context: CheckContext) => [...new Set(spotsIn(context).flatMap((spot) => spot.forbidden ?? []))]
+  /** After a restart, an alert stays until every reading has been tried again. */
+  const hasTriedAll = (context: CheckContext, subject: string) =>
+    checks.every((check) => {
+      const untried = check.readings?.filter((reading) => {
+        const result = context.read(reading, reading.per === 'node' ? subject : '')
+        return result.state !== 'unknown' || result.error?.code !== 'forbidden'
+      })
+      return isDataCurrent({ ...check, sections: [], readings: untried }, context, subject)
+    })
+  const unwatched: CheckAlert<CheckContext> = {
+    severity: 'warning',
+    about: 'node',
+    means: `A check of a ${noun} has not been able to read its data for half an hour. The alert says what is not watched, and why.`,
+    firstStep,
+    forMs: 30 * MINUTE,
+    keepFiringMs: 5 * MINUTE,
+    expectedInPowerFailure: true,
+    summary: (what) => `${what} is only partly watched`,
+    failing(context) {
+      const spots = spotsIn(context).filter(({ forbidden, isExplained }) => !forbidden && isExplained !== true)
+      return [...Map.groupBy(spots, ({ node = '' }) => node)].map(
+        ([node, own]): Finding => ({
+          subject: node,
+          sentence: describeBlindSpots(node || `${noun} ${context.source}`, own),
+          suppressedBy: plannedWorkOn(node, clusterOfContext(context)),
+        }),
+      )
+    },
+    isKnown: (context, subject) =>
+      !spotsIn(context).some(({ node = '', forbidden }) => node === subject && !forbidden) &&
+      hasTriedAll(context, subject),
+    resolution: (subject, { source }) => `The checks of ${subject || `${noun} ${source}`} can read their data again.`,
+  }
+  const privilegeMissing: CheckAlert<CheckContext> = {
+    severity: 'info',
+    about: 'cluster',
+    means: `The token of a ${noun} lacks a privilege that a check needs. The alert has the command that grants it.`,
+    firstStep: 'The checks start by themselves once it is granted.',
+    forMs: 5 * MINUTE,
+    keepFiringMs: 0,
+    summary: (what) => `The token of ${what} lacks a privilege`,
+    failing(context) {
+      const readings = forbiddenIn(context)
+      if (readings.length === 0) return []
+      const needs = readings.flatMap((reading) => reading.needs)
+      const privileges = [...new Set(needs.map(({ anyOf, path }) => `${anyOf[0]} on ${path}`))]
+      const command = context.grantCommand?.(needs)
+      const sentence = `The watchdog may not read ${list(readings.map(({ what }) => what))} of ${noun} ${context.source}. Its token needs ${list(privileges)}.`
+      return [{ subject: '', sentence: command === undefined ? sentence : `${sentence} ${command}` }]
+    },
+    isKnown: (context) => checks.every((check) => isDataCurrent({ ...check, sections: [] }, context)),
+    resolution: () => 'The token now has the privileges that the checks need.',
+  }
+  return {
+    ...{ name: 'blind-spots', title: 'Data for the checks', source: kind },
+    area: kind === 'cluster' ? 'cluster' : 'backups',
+    alerts: { [`${prefix}Unwatched`]: unwatched, [`${prefix}PrivilegeMissing`]: privilegeMissing },
+  }
+}
+
+function plannedWorkOn(node: string, cluster: ClusterContext | undefined): string | undefined {
+  const isPlanned = cluster?.clues.inHands?.includes(node) === true || cluster?.stops[node] !== undefined
+  return isPlanned ? `${node} is in maintenance or shutting down.` : undefined
+}

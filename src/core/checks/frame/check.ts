@@ -1,0 +1,176 @@
+import type { CheckAlertName, ClusterSubjectKind } from '../../alert-catalog/own-types.ts'
+import type { AlertSeverity, Labels } from '../../alert-catalog/types.ts'
+import type { BootsByNode } from '../../cluster/boots.ts'
+import type { CleanStopIndicators } from '../../cluster/clean-stops.ts'
+import type { ExternalFacts } from '../../cluster/external-facts.ts'
+import type { ClusterModel } from '../../cluster/model-types.ts'
+import type { RequiredPrivilege } from '../../cluster/sections.ts'
+import type { Section } from '../../cluster/types.ts'
+import type { At } from '../../time.ts'
+import type { JournalReading, Reading, ReadingState } from './reading.ts'
+import type { Threshold, ThresholdTarget } from './thresholds.ts'
+
+export const SECOND = 1_000
+export const MINUTE = 60 * SECOND
+export const HOUR = 60 * MINUTE
+export const DAY = 24 * HOUR
+
+/** The headings under which the results of checks are shown. */
+export const CHECK_AREAS = ['cluster', 'nodes', 'guests', 'storage', 'backups'] as const
+export type CheckArea = (typeof CHECK_AREAS)[number]
+
+export const CHECK_STATES = ['ok', 'failing', 'unknown', 'not-applicable'] as const
+export type CheckState = (typeof CHECK_STATES)[number]
+
+/** An alert that has been raised and not yet cleared, possibly before the watchdog restarted. */
+export type OpenAlert = {
+  readonly name: string
+  readonly subject: string
+  readonly firing: boolean
+  /** When it was first raised. */
+  readonly since?: At
+  readonly sentence?: string
+  readonly labels?: Labels
+}
+
+/** The inputs that every check has, whatever its source is. */
+export type CheckContext = {
+  /** The configured name of the cluster or Backup Server. */
+  readonly source: string
+  readonly now: At
+  /** Returns the state of a reading. `node` is omitted for one that is made once for the source. */
+  read<T>(reading: Reading<T>, node?: string): ReadingState<T>
+  /** Returns the current values of a reading, leaving out the nodes for which it is unknown or does not apply. */
+  known<T>(reading: Reading<T>): readonly { readonly node: string; readonly value: T; readonly at: At }[]
+  threshold(threshold: Threshold, target?: ThresholdTarget): number
+  /** Returns the open alerts with this name. Their subjects do not include the source. */
+  open(alert: CheckAlertName): readonly OpenAlert[]
+  /** True if the source is switched off at times on purpose. */
+  readonly mayBeOff: boolean
+  /** Returns a sentence with the command that grants these privileges to the watchdog's token. */
+  readonly grantCommand?: (needs: readonly RequiredPrivilege[]) => string
+}
+
+/** What is known about a cluster without any reading. */
+export type ClusterFacts = {
+  readonly model: ClusterModel
+  readonly boots: BootsByNode
+  readonly stops: CleanStopIndicators
+  readonly clues: ExternalFacts
+}
+
+export type ClusterContext = CheckContext &
+  ClusterFacts & { journal<T>(reading: JournalReading<T>, node: string): T | undefined }
+
+export type BackupServerContext = CheckContext & { readonly clusters: readonly ClusterModel[] }
+
+/** Something that is not fine. */
+export type Finding = {
+  /** What is affected, such as `pve1/tank`. It is empty for the cluster or server itself. */
+  readonly subject: string
+  /** The description for users. It must not contain ages, so that it changes only when the facts do. */
+  readonly sentence: string
+  /** Additional labels that cannot be derived from the subject. */
+  readonly labels?: Labels
+  /** The reason to suppress a new alert, such as a running backup. An alert that is already firing continues. */
+  readonly suppressedBy?: string
+  /** Identifies the occurrence. A new value makes the alert fire again even if it never resolved. */
+  readonly episode?: string
+}
+
+/** One alert of a check, and how it is judged. */
+export type CheckAlert<Context = ClusterContext> = {
+  readonly severity: AlertSeverity
+  /** The kind of subject, or the label for each part of it: `['node', 'pool']` for `pve1/tank`. */
+  readonly about: ClusterSubjectKind | 'cluster' | readonly string[]
+  /** The description in the reference. */
+  readonly means: string
+  /** What to do first, as a full sentence. */
+  readonly firstStep: string
+  /** How long a finding must last before the alert fires. */
+  readonly forMs: number
+  /** How long it must be gone before the alert resolves. */
+  readonly keepFiringMs: number
+  /** Disables flap damping, so that every occurrence is reported. */
+  readonly everyTime?: boolean
+  /** Suppresses new alerts while the power failure plan shuts the cluster down and starts it again. */
+  readonly expectedInPowerFailure?: boolean
+  /** Returns the title. `what` is `pve1/tank in cluster home`, and `labels` are those of the subject. */
+  summary(what: string, labels: Labels): string
+  /** Returns everything that is not fine now. It runs every few seconds. */
+  failing(context: Context): readonly Finding[]
+  /**
+   * Reports whether current data shows that an open alert, which `failing` no longer returns, has ended. Until then,
+   * the alert stays. By default, all sections and readings of the check must be current for the subject's node.
+   */
+  isKnown?(context: Context, subject: string): boolean
+  /** Says how the alert ended: its subject is fine again, or the check no longer applies to it. */
+  resolution(subject: string, context: Context): string
+}
+
+export type Sample = { readonly labels?: Labels; readonly value: number }
+
+/** A gauge. The label `cluster`, or `server` for a Backup Server, is added to those that it declares. */
+export type CheckMetric<Context = ClusterContext> = {
+  readonly help: string
+  readonly labels: readonly string[]
+  samples(context: Context): readonly Sample[]
+}
+
+/** One value in a row. The page and the command line format it by its kind. */
+export type RowValue = { readonly label: string } & (
+  | { readonly text: string }
+  | { readonly ratio: number }
+  | { readonly bytes: number }
+  | { readonly timeMs: number }
+)
+
+/** One object that a check looks at. Its state follows from the findings whose subject is the same or lies below it. */
+export type CheckRow = {
+  readonly subject: string
+  /** The display name, such as `tank on pve1`. */
+  readonly name: string
+  readonly values: readonly RowValue[]
+  /** Set if the values are not current, or if the check leaves this object out. */
+  readonly state?: 'unknown' | 'not-applicable'
+}
+
+/** Something that a check cannot judge, although its data could be read. */
+export type Unwatched = {
+  readonly node?: string
+  /** What is not watched, such as `the schedule of backup job daily`. */
+  readonly what: string
+  /** The reason, as a full sentence. */
+  readonly why: string
+}
+
+type CheckOf<Context> = {
+  /** A stable name for the API, such as `zfs-pools`. */
+  readonly name: string
+  readonly title: string
+  readonly area: CheckArea
+  readonly readings?: readonly Reading[]
+  readonly thresholds?: readonly Threshold[]
+  readonly alerts: Readonly<Record<CheckAlertName, CheckAlert<Context>>>
+  readonly metrics?: Readonly<Record<string, CheckMetric<Context>>>
+  /** Reports whether there is anything to check. By default there is, unless no reading applies to any node. */
+  applies?(context: Context): boolean
+  /** Sections and readings that cannot be read need not be listed, because they are reported anyway. */
+  unwatched?(context: Context): readonly Unwatched[]
+  /** Returns what the page and the API show. It runs only when somebody looks. */
+  rows?(context: Context): readonly CheckRow[]
+}
+
+/** A check of a Proxmox VE cluster. CONTRIBUTING.md has the recipe. */
+export type Check = CheckOf<ClusterContext> & {
+  readonly source?: 'cluster'
+  /** The parts of the cluster model that the check depends on. */
+  readonly sections?: readonly Section[]
+  readonly journals?: readonly JournalReading[]
+}
+
+export type BackupServerCheck = CheckOf<BackupServerContext> & { readonly source: 'backup-server' }
+
+/** A check of any source, for code that passes a context on without looking into it. */
+export type AnyCheck = CheckOf<CheckContext> & Pick<Check, 'sections' | 'journals'> & { readonly source?: SourceKind }
+export type SourceKind = 'cluster' | 'backup-server'

@@ -1,0 +1,54 @@
+import type { Labels } from '../../alert-catalog/types.ts'
+import type { CheckAlert, CheckContext, SourceKind } from './check.ts'
+
+/** The label that names the source in alerts and metrics. */
+export const SOURCE_LABELS = { cluster: 'cluster', 'backup-server': 'server' } as const
+
+/**
+ * Derives the labels of an alert from its subject: `home` (a cluster), `home/pve1` (a node), `home/qemu/100` (a guest),
+ * `home/pve1/local` (a local storage) or `home/nfs` (a shared storage).
+ */
+export function subjectLabels(about: CheckAlert['about'], subject: string, kind: SourceKind = 'cluster'): Labels {
+  const [source = '', ...parts] = subject.split('/')
+  const labels: Record<string, string> = { [SOURCE_LABELS[kind]]: source }
+  const names = labelNamesOf(about, parts)
+  for (const [index, name] of names.entries()) {
+    // The last label takes the rest, because the ID of a guest or a pool may contain slashes.
+    const value = parts.slice(index, index === names.length - 1 ? undefined : index + 1).join('/')
+    if (value !== '') labels[name] = value
+  }
+  return labels
+}
+
+function labelNamesOf(about: CheckAlert['about'], parts: readonly string[]): readonly string[] {
+  if (typeof about !== 'string') return about
+  if (about === 'guest-or-node') return [/^(?:qemu|lxc)\//.test(parts.join('/')) ? 'guest' : 'node']
+  if (about === 'storage') return parts.length > 1 ? ['node', 'storage'] : ['storage']
+  return about === 'cluster' ? [] : [about]
+}
+
+/**
+ * Returns `web1 (qemu/100)` for the ID `qemu/100` if the alert's description names the guest that way, and otherwise the
+ * ID. The subject and labels cannot hold the name, because renaming a guest would then create a new alert.
+ */
+export function guestDisplayNameFromDescription(description: string, id: string): string {
+  const end = description.indexOf(` (${id})`)
+  return end < 0 || !/^(?:qemu|lxc)\//.test(id) ? id : `${description.slice(0, end).split(' ').at(-1)} (${id})`
+}
+
+/** Returns the title of an alert. `subject` is `SOURCE` or `SOURCE/NAME`, such as `home/qemu/100`. */
+export function summaryOf(
+  alert: CheckAlert<CheckContext>,
+  kind: SourceKind,
+  subject: string,
+  description: string,
+): string {
+  const [source = '', ...rest] = subject.split('/')
+  const name = guestDisplayNameFromDescription(description, rest.join('/'))
+  const [place, within] = kind === 'cluster' ? [`cluster ${source}`, 'in'] : [`Backup Server ${source}`, 'on']
+  const summary = alert.summary(
+    name === '' ? place : `${name} ${within} ${place}`,
+    subjectLabels(alert.about, subject, kind),
+  )
+  return name === '' ? summary.replace(/^cluster /, 'Cluster ') : summary
+}

@@ -1,0 +1,151 @@
+import type { ClusterModel } from '../../cluster/model-types.ts'
+import type { RequiredPrivilege } from '../../cluster/sections.ts'
+import type { ApiFailure, ReadError } from '../../cluster/types.ts'
+import { type JournalLine, parseLine } from '../../reboots/journal-line.ts'
+import { type CodedFailure, failure, type Result } from '../../result.ts'
+import type { At } from '../../time.ts'
+
+/** A GET request. `path` is a template such as `/nodes/{node}/disks/zfs/{name}`, and `params` fills it and the query. */
+export type ReadRequest = {
+  readonly path: string
+  readonly params?: Readonly<Record<string, string | number | boolean | undefined>>
+}
+export type ReadResponse = Result<{ value: unknown }, CodedFailure<ApiFailure>>
+
+/** The steps of a reading. They only describe requests, which the engine sends one at a time. */
+export type ReadSteps<T> = Generator<
+  (ReadRequest & { readonly mayFail?: true }) | CodedFailure<ApiFailure>,
+  T,
+  ReadResponse
+>
+
+/** Returns the `data` of the response. If the request fails, the whole reading ends with that failure. */
+export function* get(path: string, params?: ReadRequest['params']): ReadSteps<unknown> {
+  const response = yield { path, params }
+  return response.ok ? response.value : undefined
+}
+
+/** Like `get`, but returns a failure to the caller. A request that hangs still ends the whole reading. */
+export function* tryGet(path: string, params?: ReadRequest['params']): ReadSteps<ReadResponse> {
+  return yield { path, params, mayFail: true }
+}
+
+/** Ends the reading with a failure that `tryGet` returned. */
+export function* fail(response: CodedFailure<ApiFailure>): ReadSteps<undefined> {
+  yield response
+  return undefined
+}
+
+/** The result of a reading on a node that does not have the feature, such as ZFS. */
+export const NOT_APPLICABLE = Symbol('not applicable')
+
+export type ReadContext<T> = {
+  /** The node that is read. It is empty unless the reading is made for each node. */
+  readonly node: string
+  readonly now: At
+  /** The cluster that is read, or all clusters if the source is a Backup Server. */
+  readonly clusters: readonly ClusterModel[]
+  /** The last value of this reading for this node, however old it is. */
+  readonly previous?: T
+}
+
+/** Data that is polled only for checks. Several checks may share one reading, which is then polled once. */
+export type Reading<T = unknown> = {
+  /** A unique name. It is the `section` label of the metrics about API calls. */
+  readonly name: string
+  /** Completes "Cannot read ...", such as `the ZFS pools`. */
+  readonly what: string
+  /** Whether it is read for each online node, or once for the cluster or server. */
+  readonly per: 'node' | 'source'
+  readonly everyMs: number
+  /** The age after which the value is unknown. The default is two intervals and five minutes. */
+  readonly maxAgeMs?: number
+  /** Marks requests that occupy one of pvedaemon's three workers. After one has hung, it is rarely tried again. */
+  readonly isSlow?: boolean
+  /** The privileges that `proxmox role` grants and `proxmox check` looks for. */
+  readonly needs: readonly RequiredPrivilege[]
+  /** Returns undefined if a response has an unexpected format. An unsupported first request counts as `NOT_APPLICABLE`. */
+  read(context: ReadContext<T>): ReadSteps<T | typeof NOT_APPLICABLE | undefined>
+}
+
+/** Reports whether a request may still be running on the node. pveproxy gives up on pvedaemon after 30 seconds. */
+export function hasHung(code: ApiFailure): boolean {
+  return code === 'timeout' || code === 'peer-unreachable'
+}
+
+/** Runs a reading. It yields each request, takes its response, and returns the value or the failure. */
+export function* runReading<T>(
+  reading: Reading<T>,
+  context: ReadContext<T>,
+): Generator<ReadRequest, Result<{ value: T | typeof NOT_APPLICABLE }, CodedFailure<ApiFailure>>, ReadResponse> {
+  const malformed = failure('malformed-answer', `The response about ${reading.what} has an unexpected format.`)
+  try {
+    const steps = reading.read(context)
+    let step = steps.next()
+    let sent = 0
+    while (!step.done) {
+      const request = step.value
+      if (!('ok' in request)) sent += 1
+      const response = 'ok' in request ? request : yield { path: request.path, params: request.params }
+      if (!response.ok && ('ok' in request || request.mayFail !== true || endsReading(response.code))) {
+        // Only the first request shows whether the feature exists.
+        return sent === 1 && response.code === 'not-supported' ? { ok: true, value: NOT_APPLICABLE } : response
+      }
+      step = steps.next(response)
+    }
+    return step.value === undefined ? malformed : { ok: true, value: step.value }
+  } catch {
+    // A response that breaks one parser must not stop the other checks.
+    return malformed
+  }
+}
+
+function endsReading(code: ApiFailure): boolean {
+  return hasHung(code) || code === 'aborted'
+}
+
+/** What is known about one reading of one node. */
+export type ReadingState<T> =
+  | { readonly state: 'known'; readonly value: T; readonly at: At }
+  | { readonly state: 'not-applicable' }
+  /** There is no `error` before the first attempt, or while the node is offline. */
+  | { readonly state: 'unknown'; readonly last?: { readonly value: T; readonly at: At }; readonly error?: ReadError }
+
+/** The stored result of the attempts to make one reading of one node. */
+export type ReadingRecord = {
+  readonly last?: { readonly value: unknown; readonly at: At }
+  readonly error?: ReadError
+}
+
+export function readingKey({ name }: Pick<Reading, 'name'>, node: string): string {
+  return `${name}/${node}`
+}
+
+export function maxReadingAgeMs({ maxAgeMs, everyMs }: Reading): number {
+  return maxAgeMs ?? 2 * everyMs + 300_000
+}
+
+/** Builds a value for each node from the new lines of its journal. The value is lost when the watchdog restarts. */
+export type JournalReading<T = unknown> = {
+  readonly name: string
+  /** Only lines that match are parsed. It must not have the `g` flag. */
+  readonly matches: RegExp
+  /** Returns the value after one more line, and must keep it bounded. `now` is when the line was received. */
+  update(before: T | undefined, line: JournalLine, context: { readonly node: string; readonly now: At }): T | undefined
+}
+
+/** Passes new journal lines of a node to the readings, and stores their values by `readingKey`. */
+export function followJournal(
+  values: Map<string, unknown>,
+  readings: readonly JournalReading[],
+  lines: readonly string[],
+  context: { readonly node: string; readonly now: At },
+): void {
+  for (const reading of readings) {
+    const key = readingKey(reading, context.node)
+    for (const text of lines) {
+      const line = reading.matches.test(text) ? parseLine(text) : undefined
+      if (line !== undefined) values.set(key, reading.update(values.get(key), line, context))
+    }
+  }
+}

@@ -1,0 +1,77 @@
+import type { Labels } from '../../alert-catalog/types.ts'
+import { guestName } from '../../cluster/guest-duty.ts'
+import type { ClusterModel, GuestModel, NodeModel } from '../../cluster/model-types.ts'
+import type { CheckAlert, ClusterContext, Finding, Sample } from './check.ts'
+
+/** Reports whether a node with quorum has recently reported the state of the cluster. */
+export function hasTrustedView({ model }: ClusterContext): boolean {
+  return model.trusted
+}
+
+export function findGuestById({ guests }: ClusterModel, id: string): GuestModel | undefined {
+  return guests.find((guest) => guest.id === id)
+}
+
+/**
+ * Reports whether the guest list is current and from a quorate node, so that an unlisted guest must have been removed.
+ */
+export function isGuestListFresh({ model }: ClusterContext): boolean {
+  return model.trusted && model.sections.resources?.fresh === true
+}
+
+/** Builds the function that describes how a guest alert ended. `describe` is called only if the guest still exists. */
+export function guestResolutionMessage(
+  describe: (name: string, guest: GuestModel) => string,
+): CheckAlert['resolution'] {
+  return (id, context) => {
+    const guest = findGuestById(context.model, id)
+    if (guest !== undefined) return describe(guestName(guest), guest)
+    return isGuestListFresh(context)
+      ? `Guest ${id} was removed.`
+      : `The problem with guest ${id} is no longer reported.`
+  }
+}
+
+/**
+ * Builds the function that describes how a node alert ended. `describe` is called only if the node is still in the
+ * cluster.
+ */
+export function nodeResolutionMessage(
+  describe: (node: NodeModel, context: ClusterContext) => string,
+): CheckAlert['resolution'] {
+  return (name, context) => {
+    const node = context.model.nodes.find((each) => each.name === name)
+    return node?.nodeId === undefined ? `${name} was removed from the cluster.` : describe(node, context)
+  }
+}
+
+/** Returns a finding for each node for which the callback returns a description. */
+export function findingsPerNode(nodes: readonly NodeModel[], say: (node: NodeModel) => string | undefined): Finding[] {
+  return nodes.flatMap((node) => {
+    const sentence = say(node)
+    return sentence === undefined ? [] : [{ subject: node.name, sentence }]
+  })
+}
+
+export const findNodeByName = ({ nodes }: ClusterModel, name: string) => nodes.find((node) => node.name === name)
+
+/** Builds a check that passes if a node has recently reported the given field, or has been removed from the cluster. */
+export function isFieldFresh(field: 'updates' | 'certificates'): NonNullable<CheckAlert['isKnown']> {
+  return ({ model }, subject) => {
+    const node = findNodeByName(model, subject)
+    return node === undefined ? model.trusted : node[field]?.fresh === true
+  }
+}
+
+/** Returns a sample for each item whose value is known. A boolean becomes 0 or 1. */
+export function samplesOf<T>(
+  items: readonly T[],
+  sample: (item: T) => readonly [labels: Labels, value: number | boolean | undefined],
+): Sample[] {
+  const samples: Sample[] = []
+  for (const item of items) {
+    const [labels, value] = sample(item)
+    if (value !== undefined) samples.push({ labels, value: Number(value) })
+  }
+  return samples
+}

@@ -1,0 +1,47 @@
+/** The objects for which a threshold can have a different value. `guest` is a VMID. */
+export type ThresholdTarget = { readonly node?: string; readonly storage?: string; readonly guest?: number }
+
+/** A limit of a check that users can change under `thresholds:` in the configuration. */
+export type Threshold = {
+  /** The key in the configuration, such as `storageFull`. */
+  readonly key: string
+  /** A `percent` is between 0 and 100, and a `duration` is in milliseconds. */
+  readonly unit: 'percent' | 'count' | 'duration'
+  readonly default: number
+  /** The selectors that an override of this threshold may use. */
+  readonly per: readonly (keyof ThresholdTarget)[]
+  /** The description in the reference of the configuration. */
+  readonly describe: string
+}
+
+type ThresholdValues = Readonly<Record<string, number | undefined>>
+
+export type ThresholdOverride = ThresholdTarget & { readonly cluster?: string; readonly thresholds: ThresholdValues }
+export type CheckSettings = { readonly thresholds: ThresholdValues; readonly overrides: readonly ThresholdOverride[] }
+
+export const DEFAULT_CHECK_SETTINGS: CheckSettings = { thresholds: {}, overrides: [] }
+
+/** The weight of each selector. An override for a guest or storage is more specific than one for its node. */
+const SELECTOR_WEIGHTS = [
+  ['cluster', 1],
+  ['node', 2],
+  ['storage', 4],
+  ['guest', 4],
+] as const
+
+/** Returns the value of the most specific matching override. Among equally specific ones, the last one wins. */
+export function thresholdValue(
+  { thresholds, overrides }: CheckSettings,
+  threshold: Threshold,
+  target: ThresholdTarget & { readonly cluster?: string },
+): number {
+  let best = { weight: 0, value: thresholds[threshold.key] ?? threshold.default }
+  for (const override of overrides) {
+    const value = override.thresholds[threshold.key]
+    if (value === undefined) continue
+    const selectors = SELECTOR_WEIGHTS.filter(([key]) => override[key] !== undefined)
+    const weight = selectors.reduce((sum, [, each]) => sum + each, 0)
+    if (weight >= best.weight && selectors.every(([key]) => override[key] === target[key])) best = { weight, value }
+  }
+  return best.value
+}

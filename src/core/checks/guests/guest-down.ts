@@ -1,0 +1,124 @@
+import { waitsForFirstStart } from '../../cluster/boots.ts'
+import { guestName, isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-duty.ts'
+import type { GuestModel } from '../../cluster/model-types.ts'
+import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
+import { findGuestById, guestResolutionMessage, isGuestListFresh, samplesOf } from '../frame/subjects.ts'
+
+const guestDown: CheckAlert = {
+  severity: 'critical',
+  about: 'guest',
+  means:
+    'A guest is stopped although onboot or HA should keep it running. The tags `no-alert` and `maintenance` silence it.',
+  firstStep: 'Start the guest, or tag it no-alert if it is meant to be off.',
+  forMs: 3 * MINUTE,
+  keepFiringMs: MINUTE,
+  expectedInPowerFailure: true,
+  summary: (what) => `${what} is down but should be running`,
+  failing: (context) =>
+    context.model.guests
+      .filter((guest) => guest.running === false && shouldRun(guest) === true && !isSilenced(guest))
+      .filter((guest) => !isHibernated(guest))
+      .filter((guest) => !isAwaitingFirstStart(guest, context))
+      .map(
+        (guest): Finding => ({
+          subject: guest.id,
+          sentence: describeStoppedGuest(guest),
+          suppressedBy: suppressionReason(guest, context),
+        }),
+      ),
+  isKnown(context, subject) {
+    if (!isGuestListFresh(context)) return false
+    const guest = findGuestById(context.model, subject)
+    if (guest === undefined || isSilenced(guest) || guest.template || guest.running === true) return true
+    return (
+      guest.running === false &&
+      (shouldRun(guest) === false || isHibernated(guest) || isAwaitingFirstStart(guest, context))
+    )
+  },
+  resolution: guestResolutionMessage((name, guest) => {
+    if (guest.running === true) return `${name} is running again.`
+    if (isSilenced(guest)) return `Alerts are now silenced by a tag for ${name}.`
+    return isHibernated(guest) ? `${name} is hibernated.` : `${name} is no longer expected to run.`
+  }),
+}
+
+/** Reports whether a user hibernated the guest. Proxmox never does this by itself. */
+function isHibernated(guest: GuestModel): boolean {
+  return guest.lock === 'suspended' && !isManagedByHa(guest)
+}
+
+/**
+ * Reports whether a guest is waiting for its first start. HA starts guests at once, but a node does so only at boot.
+ */
+function isAwaitingFirstStart(guest: GuestModel, { boots }: ClusterContext): boolean {
+  const boot = boots[guest.node]
+  return boot !== undefined && !isManagedByHa(guest) && waitsForFirstStart(guest, boot)
+}
+
+function describeStoppedGuest(guest: GuestModel): string {
+  const why = isManagedByHa(guest) ? 'HA should keep it running' : 'it is set to start at boot'
+  const locked = guest.lock === undefined ? '' : ` It is locked (${guest.lock}).`
+  return `${guestName(guest)} is stopped on ${guest.node}, although ${why}.${locked}`
+}
+
+/**
+ * Explains why a guest is expected to be down: it has a running task, or its node is stopping, booting or in
+ * maintenance.
+ */
+function suppressionReason(
+  { node, task, ha }: GuestModel,
+  { model, boots, stops, clues }: ClusterContext,
+): string | undefined {
+  if (task !== undefined) return `A ${task.type} task is running on it.`
+  if (clues.inHands?.includes(node) === true) return `${node} is in maintenance or was switched off on purpose.`
+  if (model.nodes.some(({ name, inMaintenance }) => name === node && inMaintenance)) return `${node} is in maintenance.`
+  if (stops[node] !== undefined) return `${node} is shutting down.`
+  if (boots[node]?.settled === false) return `${node} is starting its guests.`
+  return ha !== undefined && TRANSITIONAL_HA_STATES.has(ha.state) ? `Its HA state is ${ha.state}.` : undefined
+}
+
+const TRANSITIONAL_HA_STATES = new Set(['migrate', 'relocate', 'recovery', 'fence', 'request_stop'])
+
+/**
+ * Reports guests that have the `maintenance` tag. The tag's age need not be stored, because the alert fires only after
+ * a day.
+ */
+const maintenanceTagStale: CheckAlert = {
+  severity: 'warning',
+  about: 'guest',
+  means: 'A guest has had the tag `maintenance` for a day: nobody is notified if it goes down.',
+  firstStep: 'Remove the tag when you are done.',
+  forMs: 24 * HOUR,
+  keepFiringMs: 0,
+  summary: (what) => `${what} has been tagged maintenance for a day`,
+  failing: (context) =>
+    (isGuestListFresh(context) ? context.model.guests : [])
+      .filter(({ tags, template }) => tags.includes('maintenance') && !template)
+      .map((guest) => ({
+        subject: guest.id,
+        sentence: `${guestName(guest)} still has the maintenance tag, so no alert fires if it goes down.`,
+      })),
+  isKnown: isGuestListFresh,
+  resolution: guestResolutionMessage((name, { template }) =>
+    template ? `${name} is now a template.` : `${name} no longer has the maintenance tag.`,
+  ),
+}
+
+export const guestsRunning: Check = {
+  name: 'guest-down',
+  title: 'Guests that should run',
+  area: 'guests',
+  sections: ['resources', 'guests', 'ha'],
+  alerts: { PveGuestDown: guestDown, PveGuestMaintenanceTagStale: maintenanceTagStale },
+  metrics: {
+    proxmox_watchdog_cluster_guest_running: {
+      help: 'Whether the guest is running; absent if unknown, for example because its node is offline.',
+      labels: ['guest', 'name', 'node'],
+      samples: ({ model }) =>
+        samplesOf(model.guests, ({ id, name, node, running, template }) => [
+          { guest: id, name, node },
+          template ? undefined : running,
+        ]),
+    },
+  },
+}

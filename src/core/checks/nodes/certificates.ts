@@ -1,0 +1,59 @@
+import { list } from '../../phrase.ts'
+import { type Check, type CheckAlert, DAY, SECOND } from '../frame/check.ts'
+import { findingsPerNode, isFieldFresh, nodeResolutionMessage, samplesOf } from '../frame/subjects.ts'
+import type { Threshold } from '../frame/thresholds.ts'
+
+/** Proxmox checks daily and renews its own certificates when less than two weeks are left. */
+const CERTIFICATE_DAYS: Threshold = {
+  key: 'certificateDaysLeft',
+  unit: 'count',
+  default: 12,
+  per: ['node'],
+  describe: 'A certificate of a node is reported when it expires within this many days.',
+}
+
+const certificateExpiring: CheckAlert = {
+  severity: 'warning',
+  about: 'node',
+  means:
+    'A certificate of a node expires within 12 days (`thresholds.certificateDaysLeft`), although Proxmox renews its own certificates two weeks before they expire.',
+  firstStep: 'Renew with pvecm updatecerts or ACME.',
+  forMs: 0,
+  keepFiringMs: 0,
+  summary: (what) => `A certificate of ${what} expires soon`,
+  failing: ({ model, threshold }) =>
+    findingsPerNode(model.nodes, ({ name, certificates }) => {
+      const nowS = model.at.wallMs / 1000
+      const days = threshold(CERTIFICATE_DAYS, { node: name })
+      const soon = (certificates?.fresh === true ? certificates.value : []).filter(
+        ({ notAfterS }) => (notAfterS - nowS) * SECOND < days * DAY,
+      )
+      if (soon.length === 0) return undefined
+      const files = soon.map(
+        ({ file, notAfterS }) => `${file} ${notAfterS <= nowS ? 'has expired' : `expires within ${days} days`}`,
+      )
+      return `On ${name}, certificate ${list(files)}.`
+    }),
+  isKnown: isFieldFresh('certificates'),
+  resolution: nodeResolutionMessage(({ name }) => `The certificates of ${name} are no longer about to expire.`),
+}
+
+export const certificates: Check = {
+  name: 'certificates',
+  title: 'Certificates',
+  area: 'nodes',
+  sections: ['certificates'],
+  alerts: { PveCertificateExpiring: certificateExpiring },
+  metrics: {
+    proxmox_watchdog_cluster_certificate_expiry_timestamp_seconds: {
+      help: 'Unix time at which the certificate of the node expires.',
+      labels: ['node', 'file'],
+      samples: ({ model }) =>
+        // The last known expiry is exported even if it is stale, because the certificate expires regardless.
+        model.nodes.flatMap(({ name, certificates }) =>
+          samplesOf(certificates?.value ?? [], ({ file, notAfterS }) => [{ node: name, file }, notAfterS]),
+        ),
+    },
+  },
+  thresholds: [CERTIFICATE_DAYS],
+}

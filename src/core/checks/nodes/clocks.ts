@@ -1,0 +1,64 @@
+import { durationText } from '../../phrase.ts'
+import { type Check, type CheckAlert, MINUTE, SECOND } from '../frame/check.ts'
+import { findingsPerNode, findNodeByName, nodeResolutionMessage, samplesOf } from '../frame/subjects.ts'
+import type { Threshold } from '../frame/thresholds.ts'
+
+/** Nodes report their clocks in whole seconds, and requests take time, so a small skew cannot be measured. */
+const CLOCK_SKEW: Threshold = {
+  key: 'clockSkew',
+  unit: 'duration',
+  default: 3 * SECOND,
+  per: ['node'],
+  describe: 'How far the clock of a node may differ from those of the others.',
+}
+
+const timeSkew: CheckAlert = {
+  severity: 'warning',
+  about: 'node',
+  means: 'The clock of a node differs from those of the others.',
+  firstStep: 'Check its time service (chrony).',
+  forMs: 5 * MINUTE,
+  keepFiringMs: 5 * MINUTE,
+  summary: (what) => `The clock of ${what} is out of sync`,
+  failing({ model, threshold }) {
+    const reported = model.nodes.filter(({ clockOffsetS }) => clockOffsetS !== undefined)
+    if (reported.length < 2) return []
+    // Include the watchdog's own clock (offset 0) in the median, so that it decides which clock is wrong in a two-node
+    // cluster.
+    const middle = median([0, ...reported.map(({ clockOffsetS = 0 }) => clockOffsetS)])
+    return findingsPerNode(reported, ({ name, clockOffsetS = 0 }) => {
+      const off = clockOffsetS - middle
+      const limitMs = threshold(CLOCK_SKEW, { node: name })
+      if (Math.abs(off) * SECOND <= limitMs) return undefined
+      return `The clock of ${name} is ${off > 0 ? 'ahead of' : 'behind'} the others by more than ${durationText(limitMs)}.`
+    })
+  },
+  isKnown: ({ model }, subject) => {
+    const node = findNodeByName(model, subject)
+    return node === undefined ? model.trusted : node.clockOffsetS !== undefined
+  },
+  resolution: nodeResolutionMessage(({ name }) => `The clock of ${name} is back in sync with the other nodes.`),
+}
+
+function median(numbers: readonly number[]): number {
+  const sorted = numbers.toSorted((a, b) => a - b)
+  const middle = Math.floor(sorted.length / 2)
+  if (sorted.length % 2 === 1) return sorted[middle] ?? 0
+  return ((sorted[middle - 1] ?? 0) + (sorted[middle] ?? 0)) / 2
+}
+
+export const clocks: Check = {
+  name: 'clocks',
+  title: 'Clocks',
+  area: 'nodes',
+  sections: ['node'],
+  alerts: { PveTimeSkew: timeSkew },
+  metrics: {
+    proxmox_watchdog_cluster_time_skew_seconds: {
+      help: 'Offset of the node’s clock from the watchdog’s clock; positive if the node is ahead.',
+      labels: ['node'],
+      samples: ({ model }) => samplesOf(model.nodes, ({ name, clockOffsetS }) => [{ node: name }, clockOffsetS]),
+    },
+  },
+  thresholds: [CLOCK_SKEW],
+}

@@ -1,0 +1,57 @@
+import type { NodeModel } from '../../cluster/model-types.ts'
+import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE } from '../frame/check.ts'
+import { hasTrustedView, nodeResolutionMessage, samplesOf } from '../frame/subjects.ts'
+import { plannedAbsenceReason } from './absences.ts'
+
+const nodeOffline: CheckAlert = {
+  severity: 'critical',
+  about: 'node',
+  means:
+    'The quorate nodes report that a node is offline. The alert waits ten minutes after an intentional reboot, and an hour after a clean shutdown.',
+  firstStep: 'Check the power and network of the node.',
+  forMs: MINUTE,
+  keepFiringMs: MINUTE,
+  expectedInPowerFailure: true,
+  summary: (_what, { node, cluster }) => `${node ?? 'A node'} is offline in cluster ${cluster}`,
+  failing(context) {
+    return context.model.nodes
+      .filter(({ online, nodeId }) => online === false && nodeId !== undefined)
+      .map(
+        (node): Finding => ({
+          subject: node.name,
+          sentence: describeOfflineNode(node, context),
+          suppressedBy: plannedAbsenceReason(node, context),
+        }),
+      )
+  },
+  isKnown: hasTrustedView,
+  resolution: nodeResolutionMessage(({ name }) => `${name} is back online.`),
+}
+
+function describeOfflineNode({ name, standing }: NodeModel, { model, stops }: ClusterContext): string {
+  const { agreement, margin } = model
+  const left = margin === undefined ? '' : ` ${describeRemainingMargin(margin.survivesFailures)}`
+  const how = stops[name]?.kind === 'shut-down' ? ' It was shut down cleanly.' : ''
+  const says = standing === 'no-quorum' ? ' It still responds, but has no quorum.' : ''
+  return `${name} is offline in cluster ${model.cluster}, according to ${agreement.believed}.${how}${says}${left}`
+}
+
+function describeRemainingMargin(failures: number): string {
+  if (failures === 0) return 'The cluster may lose quorum if one more node fails.'
+  return `The cluster can lose ${failures} more ${failures === 1 ? 'node' : 'nodes'} and keep quorum.`
+}
+
+export const nodesOnline: Check = {
+  name: 'node-offline',
+  title: 'Nodes online',
+  area: 'nodes',
+  sections: ['status'],
+  alerts: { PveNodeOffline: nodeOffline },
+  metrics: {
+    proxmox_watchdog_cluster_node_online: {
+      help: 'Whether the node is a cluster member according to a node with quorum.',
+      labels: ['node'],
+      samples: ({ model }) => samplesOf(model.nodes, ({ name, online }) => [{ node: name }, online]),
+    },
+  },
+}

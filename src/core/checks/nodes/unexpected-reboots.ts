@@ -1,0 +1,48 @@
+import type { RebootVerdict } from '../../reboots/types.ts'
+import { elapsedMs } from '../../time.ts'
+import type { Check, CheckAlert } from '../frame/check.ts'
+
+/** How long the alert about a reboot keeps firing. */
+const REBOOT_ALERT_MS = 3_600_000
+
+/** Intentional reboots trigger no alert. */
+const INTENTIONAL_CAUSES = new Set(['clean-reboot', 'clean-shutdown', 'update', 'own-cycle'])
+
+const nodeRebooted: CheckAlert = {
+  severity: 'critical',
+  about: 'node',
+  means: 'A node has rebooted unexpectedly. The alert gives the cause, and resolves after an hour.',
+  firstStep: 'Check that its guests are running again.',
+  forMs: 0,
+  keepFiringMs: 0,
+  everyTime: true,
+  summary: (what) => `${what} has rebooted unexpectedly`,
+  failing: ({ model, clues }) =>
+    Object.entries(clues.reboots ?? {})
+      .filter(
+        ([, { at, verdict }]) => elapsedMs(at, model.at) <= REBOOT_ALERT_MS && !INTENTIONAL_CAUSES.has(verdict.cause),
+      )
+      .map(([node, { at, verdict }]) => ({
+        subject: node,
+        sentence: describeUnexpectedReboot(node, verdict),
+        episode: String(at.wallMs),
+      })),
+  // Right after the watchdog starts, earlier reboots are not known yet.
+  isKnown: ({ clues, model }, node) =>
+    clues.reboots?.[node] !== undefined || (model.trusted && model.nodes.every(({ name }) => name !== node)),
+  resolution: (node) => `No further unexpected reboot of ${node} was seen.`,
+}
+
+/** Describes an unexpected reboot. The node name is removed from the start of the explanation to avoid repeating it. */
+function describeUnexpectedReboot(node: string, { sentence }: RebootVerdict): string {
+  const cause = sentence.replace(`${node}: `, '')
+  return `${node} rebooted unexpectedly. ${cause} For details, run proxmox-watchdog why ${node}.`
+}
+
+export const unexpectedReboots: Check = {
+  name: 'unexpected-reboots',
+  title: 'Unexpected reboots',
+  area: 'nodes',
+  sections: ['node'],
+  alerts: { PveNodeRebooted: nodeRebooted },
+}

@@ -1,0 +1,69 @@
+import { type Check, type CheckAlert, HOUR } from '../frame/check.ts'
+import { findingsPerNode, findNodeByName, isFieldFresh, nodeResolutionMessage, samplesOf } from '../frame/subjects.ts'
+
+const rebootRequired: CheckAlert = {
+  severity: 'info',
+  about: 'node',
+  means: 'A newer kernel is installed than the running one.',
+  firstStep: 'Reboot the node when it suits you.',
+  forMs: HOUR,
+  keepFiringMs: 0,
+  summary: (what) => `${what} needs a reboot for its new kernel`,
+  failing: ({ model }) =>
+    findingsPerNode(model.nodes, ({ name, updates, rebootRequired: needed }) =>
+      needed === true && updates?.fresh === true
+        ? `${name} needs a reboot: it runs kernel ${updates.value.runningKernel}, but ${updates.value.newestKernel} is installed.`
+        : undefined,
+    ),
+  isKnown: isFieldFresh('updates'),
+  resolution: nodeResolutionMessage(({ name }) => `${name} is running the newest installed kernel.`),
+}
+
+const updatesPending: CheckAlert = {
+  severity: 'info',
+  about: 'node',
+  means: 'Package updates are available for a node.',
+  firstStep: 'Install the updates when it suits you.',
+  forMs: HOUR,
+  keepFiringMs: 0,
+  summary: (what) => `${what} has updates to install`,
+  failing: ({ model }) =>
+    findingsPerNode(model.nodes, ({ name, updates }) => {
+      if (updates?.fresh !== true || updates.value.pendingUnknown === true || updates.value.pending.length === 0)
+        return undefined
+      const { pending } = updates.value
+      return `${name} has ${pending.length} pending ${pending.length === 1 ? 'update' : 'updates'}.`
+    }),
+  isKnown: (context, subject) =>
+    isFieldFresh('updates')(context, subject) &&
+    findNodeByName(context.model, subject)?.updates?.value.pendingUnknown !== true,
+  resolution: nodeResolutionMessage(({ name }) => `${name} has no pending updates.`),
+}
+
+export const updates: Check = {
+  name: 'updates',
+  title: 'Updates',
+  area: 'nodes',
+  sections: ['updates'],
+  alerts: { PveRebootRequired: rebootRequired, PveUpdatesPending: updatesPending },
+  metrics: {
+    proxmox_watchdog_cluster_updates_pending: {
+      help: 'Number of packages with pending updates; absent if the watchdog lacks the privilege to list them.',
+      labels: ['node'],
+      samples: ({ model }) =>
+        samplesOf(model.nodes, ({ name, updates }) => [
+          { node: name },
+          updates?.fresh === true && updates.value.pendingUnknown !== true ? updates.value.pending.length : undefined,
+        ]),
+    },
+    node_reboot_required: {
+      help: 'Whether a newer kernel than the running one is installed.',
+      labels: ['node'],
+      samples: ({ model }) =>
+        samplesOf(model.nodes, ({ name, updates, rebootRequired }) => [
+          { node: name },
+          updates?.fresh === true ? rebootRequired : undefined,
+        ]),
+    },
+  },
+}

@@ -1,0 +1,70 @@
+import type { StorageModel } from '../../cluster/model-types.ts'
+import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE } from '../frame/check.ts'
+import { samplesOf } from '../frame/subjects.ts'
+import { isStorageStateKnown, storageResolutionMessage, storagesOfSubject } from './storages.ts'
+
+const storageInactive: CheckAlert = {
+  severity: 'critical',
+  about: 'storage',
+  means: 'A storage that is enabled is not active, and its node has been up for ten minutes.',
+  firstStep: 'Run pvesm status on the node to see the error.',
+  forMs: 2 * MINUTE,
+  keepFiringMs: MINUTE,
+  expectedInPowerFailure: true,
+  summary: (what) => `Storage ${what} is not active`,
+  failing(context) {
+    const { model } = context
+    const held = new Map<string, Finding>()
+    for (const each of model.storages) {
+      if (each.active !== false) continue
+      const everywhere = each.shared && storagesOfSubject(model, each.storage).every(({ active }) => active !== true)
+      const subject = everywhere ? each.storage : `${each.node}/${each.storage}`
+      const sentence = everywhere
+        ? `Shared storage ${each.storage} is inactive on every responding node.`
+        : `Storage ${each.storage} is inactive on ${each.node}.`
+      const those = everywhere ? storagesOfSubject(model, each.storage) : [each]
+      held.set(subject, { subject, sentence, suppressedBy: suppressionReason(each, those, context) })
+    }
+    return [...held.values()]
+  },
+  isKnown: ({ model }, subject) => isStorageStateKnown(model, subject),
+  resolution: storageResolutionMessage('active again'),
+}
+
+/**
+ * How long a storage may stay inactive after its node boots, because a file server or a pool may come up later than the
+ * node.
+ */
+const STORAGE_GRACE_S = 600
+
+/** Explains why a storage is expected to be inactive: its node is in maintenance, shutting down or booting. */
+function suppressionReason(
+  { node, shared }: StorageModel,
+  those: readonly StorageModel[],
+  { model: { nodes }, stops, clues }: ClusterContext,
+): string | undefined {
+  const isOnTheWay = (name: string): boolean =>
+    stops[name] !== undefined ||
+    (nodes.find((each) => each.name === name)?.uptimeS ?? STORAGE_GRACE_S) < STORAGE_GRACE_S
+  if (those.every((each) => isOnTheWay(each.node))) return `${node} is shutting down or has just booted.`
+  if (shared) return undefined
+  const isInHands = clues.inHands?.includes(node) === true
+  return isInHands || nodes.some(({ name, inMaintenance }) => name === node && inMaintenance)
+    ? `${node} is in maintenance.`
+    : undefined
+}
+
+export const storageAvailability: Check = {
+  name: 'storage-inactive',
+  title: 'Storage availability',
+  area: 'storage',
+  sections: ['resources', 'storage'],
+  alerts: { PveStorageInactive: storageInactive },
+  metrics: {
+    proxmox_watchdog_cluster_storage_active: {
+      help: 'Whether the storage can be used on the node; absent if unknown.',
+      labels: ['node', 'storage'],
+      samples: ({ model }) => samplesOf(model.storages, ({ node, storage, active }) => [{ node, storage }, active]),
+    },
+  },
+}

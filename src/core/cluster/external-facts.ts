@@ -1,0 +1,20 @@
+import type { RebootVerdict } from '../reboots/types.ts'
+import type { At } from '../time.ts'
+import type { ApiFailure } from './types.ts'
+
+/** Information about the cluster from other components. A missing field means that nothing is known. */
+export type ExternalFacts = {
+  /** The nodes that are about to be reset, according to their live journals. */
+  readonly fences?: Readonly<Record<string, { readonly at: At; readonly sentence: string }>>
+  /** The last classified reboot of each node. */
+  readonly reboots?: Readonly<Record<string, { readonly at: At; readonly verdict: RebootVerdict }>>
+  /** The nodes that are in maintenance or are being updated by the watchdog. */
+  readonly inHands?: readonly string[]
+  /**
+   * The reason to suppress alerts while the power failure plan is running in the cluster. The plan sends its own
+   * notifications.
+   */
+  readonly powerFailure?: string
+  /** Why the journal of a node cannot be followed. */
+  readonly journalErrors?: Readonly<Record<string, { readonly code: ApiFailure; readonly sentence: string }>>
+}

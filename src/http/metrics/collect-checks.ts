@@ -1,0 +1,46 @@
+import { ALL_CHECKS, checkAlertLabels } from '../../core/checks/catalog.ts'
+import { subjectWithSource } from '../../core/checks/frame/context.ts'
+import { type CheckedSource, standingFindings } from '../../core/checks/frame/judge.ts'
+import { SOURCE_LABELS } from '../../core/checks/frame/labels.ts'
+
+/** Prometheus alerts on this metric, so that its rules and the watchdog's own alerts share one judgement. */
+export const CHECK_FAILING_METRIC = 'proxmox_watchdog_check_failing'
+
+type Gauge = { readonly type: 'gauge'; readonly help: string; readonly labels: readonly string[] }
+
+/** The metrics that the checks declare. */
+export const CHECK_METRICS: Readonly<Record<string, Gauge>> = {
+  [CHECK_FAILING_METRIC]: {
+    type: 'gauge',
+    help: 'Always 1, for as long as the condition of the alert is true, even if the alert is disabled; it also has the other labels of that alert.',
+    labels: ['alert', 'cluster'],
+  },
+  ...Object.fromEntries(
+    ALL_CHECKS.flatMap(({ source = 'cluster', metrics = {} }) =>
+      Object.entries(metrics).map(([name, { help, labels }]) => [
+        name,
+        { type: 'gauge', help, labels: [...new Set([SOURCE_LABELS[source], ...labels])] },
+      ]),
+    ),
+  ),
+}
+
+export function collectChecks(
+  { kind, checks, context, alerts }: CheckedSource,
+  put: (name: string, labels: Readonly<Record<string, string>>, value: number) => void,
+): void {
+  const source = { [SOURCE_LABELS[kind]]: context.source }
+  for (const { metrics = {} } of checks) {
+    for (const [name, metric] of Object.entries(metrics)) {
+      for (const { labels, value } of metric.samples(context)) put(name, { ...source, ...labels }, value)
+    }
+  }
+  for (const judged of alerts) {
+    // Prometheus rejects a scrape that has the same series twice.
+    const findings = new Map(standingFindings(judged, context).map((each) => [each.subject, each]))
+    for (const { subject, labels } of findings.values()) {
+      const own = checkAlertLabels(judged.name, subjectWithSource(context.source, subject))
+      put(CHECK_FAILING_METRIC, { alert: judged.name, ...own, ...labels }, 1)
+    }
+  }
+}

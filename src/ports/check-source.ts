@@ -1,0 +1,35 @@
+import type { ClusterInputs } from '../core/checks/frame/context.ts'
+import type { CheckedSource } from '../core/checks/frame/judge.ts'
+import type { ReadRequest, ReadResponse } from '../core/checks/frame/reading.ts'
+import type { RequiredPrivilege } from '../core/cluster/sections.ts'
+
+export type ReadOptions = {
+  /** The name of the reading, under which the call is counted. */
+  readonly section: string
+  /** The node that the request is about, if any. */
+  readonly node?: string
+  /** True if the response may take half a minute. */
+  readonly isSlow?: boolean
+  readonly signal: AbortSignal
+}
+
+/** A system from which checks read. */
+export interface CheckSource {
+  /** Sends one request, without retrying it, and returns the `data` of the response. It never throws. */
+  get(request: ReadRequest, options: ReadOptions): Promise<ReadResponse>
+  /** Returns a sentence with the command that grants these privileges to the watchdog's token. */
+  grantCommand(needs: readonly RequiredPrivilege[]): string
+}
+
+/** A Proxmox Backup Server. Its creator is responsible for closing it. */
+export interface BackupServer extends CheckSource {
+  readonly name: string
+  /** True if the server is switched off at times on purpose, so that it is no problem if it cannot be reached. */
+  readonly mayBeOff: boolean
+}
+
+/** What the daemon has collected for the checks, so that views and metrics can show the same results as the alerts. */
+export interface CheckData {
+  inputsOf(cluster: string): ClusterInputs | undefined
+  backupServers(): readonly CheckedSource[]
+}
