@@ -17,7 +17,15 @@ cd "$source"
 echo 'Installing the build tools.'
 [ -n "$had_npm" ] || apt-get install -qq -y --no-install-recommends npm ca-certificates >/dev/null
 echo 'Building the package.'
-# Debian's Node only runs npm. The build uses the Node version of the lock file, which npm downloads.
-npm ci --ignore-scripts --include=dev --include=optional --no-fund --no-audit --loglevel=error --cache "$source/.cache/npm"
+install_packages() {
+  npm ci --ignore-scripts --include=dev --include=optional --no-fund --no-audit --loglevel=error --cache "$source/.cache/npm"
+}
+# npm silently omits the bundler's binary when it runs on the old Node of Debian 12. The first installation therefore
+# only provides the Node version of the lock file, and the second one runs on that. Debian keeps npm's modules in
+# /usr/share/nodejs.
+install_packages
+mkdir -p .cache/bin
+mv node_modules/node-linux-*/bin/node .cache/bin/
+(export PATH="$source/.cache/bin:$PATH" NODE_PATH=/usr/share/nodejs NODE_NO_WARNINGS=1 && install_packages)
 sh bin/node scripts/package-deb.ts --quick --version "$1" --output "$source/packages" >/dev/null
 mv packages/proxmox-watchdog_*.deb "$2"
