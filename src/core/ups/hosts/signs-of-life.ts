@@ -55,10 +55,20 @@ export function isVerifiedOff(state: State, host: string, now: At): boolean {
   const isCut = readings.length === refs.length && readings.every(({ state: outlet }) => outlet === 'off')
   if (refs.length > 0 && isCut) return true
   if (isStillClusterMember(state, host, now) || isRebooting(state, host, now)) return false
+  if (awaitsFirstReading(state, host, refs, now)) return false
   const probes = policy.channels.filter(({ proves }) => proves !== 'none')
   const watts = classifyPowerDraw(state, policy.name, readings, now)
   if (probes.length === 0) return watts === 'idle'
   return isNotResponding(state, policy, probes, now) && watts !== 'draws' && watts !== 'wait'
+}
+
+/**
+ * Reports whether this process has just started and has not read the host's outlets yet. Their meters may show that the
+ * host hangs, which the probes cannot tell from being off.
+ */
+function awaitsFirstReading(state: State, host: string, refs: readonly DeviceRef[], now: At): boolean {
+  if (lastLifeAt(state, host) !== undefined || elapsedMs(roundOf(state).startedAt, now) >= METER_WAIT_MS) return false
+  return refs.some(({ device }) => state.devicesNow[device]?.reachable === undefined)
 }
 
 /**
