@@ -4231,6 +4231,7 @@ components:
       properties:
         total: { type: integer, description: "the number of guests, excluding templates" }
         running: { type: integer }
+        frozen: { description: VMs that are paused or frozen; missing if there are none, type: integer }
         stopped: { type: integer }
         unknown: { type: integer, description: guests whose state is unknown because their node is offline or has no quorum }
         templates: { type: integer }
@@ -4254,8 +4255,9 @@ components:
         name: { type: string }
         node: { type: string }
         running:
-          description: null if unknown
+          description: null if unknown; false for a frozen VM
           type: [ boolean, "null" ]
+        frozen: { description: "QEMU's run state, such as `io-error` or `paused`, if the VM is not executing", type: string }
         shouldRun:
           description: whether onboot or HA requires the guest to run; null if its settings are unknown
           type: [ boolean, "null" ]

@@ -7,6 +7,7 @@ import { isoTimestampSchema, pastTimeSchema, siteProblemSchema } from './values.
 export const guestSummarySchema = z.object({
   total: z.int().describe('the number of guests, excluding templates'),
   running: z.int(),
+  frozen: z.int().optional().describe('VMs that are paused or frozen; missing if there are none'),
   stopped: z.int(),
   unknown: z.int().describe('guests whose state is unknown because their node is offline or has no quorum'),
   templates: z.int(),
@@ -27,7 +28,11 @@ export const guest = z.object({
   type: z.enum(['qemu', 'lxc']),
   name: z.string(),
   node: z.string(),
-  running: z.boolean().nullable().describe('null if unknown'),
+  running: z.boolean().nullable().describe('null if unknown; false for a frozen VM'),
+  frozen: z
+    .string()
+    .optional()
+    .describe("QEMU's run state, such as `io-error` or `paused`, if the VM is not executing"),
   shouldRun: z
     .boolean()
     .nullable()

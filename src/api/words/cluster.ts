@@ -73,9 +73,10 @@ export function describeCeph({ health }: NonNullable<Cluster['ceph']>, paint: Co
  * problems.
  */
 export function guestsLine(guests: GuestCountSummary, paint: Colorizer): string {
-  const { running, stopped, unknown, templates, locked, notBackedUp } = guests
+  const { running, frozen, stopped, unknown, templates, locked, notBackedUp } = guests
   const numbers = [
     `${running} running`,
+    ...(frozen === undefined ? [] : [paint('yellow', `${frozen} paused or frozen`)]),
     ...(stopped === 0 ? [] : [`${stopped} stopped`]),
     ...(unknown === 0 ? [] : [paint('yellow', `${unknown} unknown`)]),
     ...(templates === 0 ? [] : [count(templates, 'template')]),

@@ -1,6 +1,7 @@
 import type { Configuration } from '../../config/configuration.ts'
 import { checkSettingsOf } from '../../config/thresholds.ts'
 import { holdsOn } from '../../core/actions/holds.ts'
+import { settingOwnersOf } from '../../core/actions/shared-settings.ts'
 import { audit } from '../../core/audit/audit.ts'
 import type { AuditFinding } from '../../core/audit/types.ts'
 import type { CheckSettings } from '../../core/checks/frame/thresholds.ts'
@@ -163,7 +164,10 @@ export class ClusterService {
         actions: this.#clients.actions,
         holdsGuests: (cluster, node) =>
           holdsOn(state(), 'missed-start', { node, host: this.hostOf(cluster, node) }, clock.now()).length > 0,
-        clues: (cluster) => this.#journalFindings.of(cluster),
+        clues: (cluster) => ({
+          ...this.#journalFindings.of(cluster),
+          ownsNoout: settingOwnersOf(state(), cluster, 'noout').some(({ undoes }) => undoes),
+        }),
         cleanStops: (cluster) => this.#journalFindings.cleanStops(cluster),
       },
       this.#monitoredClusters(),

@@ -23,6 +23,7 @@ const COLUMNS = [
 export function guestsTable(guests: readonly Guest[], canvas: Canvas): string[] {
   const rank = (guest: Guest) => {
     if (guest.template) return 4
+    if (guest.frozen !== undefined) return 0
     if (guest.running === false) return guest.shouldRun === true ? 0 : 3
     return guest.running === null ? 1 : 2
   }
@@ -45,9 +46,10 @@ function guestRow(guest: Guest): Cell[] {
   ]
 }
 
-function guestStateCell({ template, running, shouldRun }: Guest): Cell {
+function guestStateCell({ template, running, frozen, shouldRun, task }: Guest): Cell {
   if (template) return { text: 'template', style: 'dim' }
   if (running === null) return { text: 'unknown', style: 'yellow' }
+  if (frozen !== undefined) return { text: frozen, style: task === undefined ? 'red' : 'yellow' }
   if (running) return { text: 'running', style: 'green' }
   return shouldRun === true ? { text: 'DOWN', style: 'red' } : { text: 'stopped', style: 'dim' }
 }

@@ -8,6 +8,8 @@ export type ExternalFacts = {
   readonly fences?: Readonly<Record<string, { readonly at: At; readonly sentence: string }>>
   /** The last classified reboot of each node. */
   readonly reboots?: Readonly<Record<string, { readonly at: At; readonly verdict: RebootVerdict }>>
+  /** Whether the watchdog itself has set Ceph's `noout` flag, for an update or a power failure. */
+  readonly ownsNoout?: boolean
   /** The nodes that are in maintenance or are being updated by the watchdog. */
   readonly inHands?: readonly string[]
   /**

@@ -30,6 +30,7 @@ export function buildGuestModels(sources: GuestSources): readonly GuestModel[] {
       const service = services.get(haServiceIdOf(row))
       const { id, vmid, type, name, node, template, tags, lock } = row
       const known = settings.get(id)
+      const hasProcess = isGuestRunning(row, sources)
       const result = results.get(vmid)
       const backupJob = backups && (uncovered?.has(id) ? 'none' : backupJobStateOf(row, backups.value))
       // The fields are listed explicitly for speed. This code runs for hundreds of guests per second, and object spread
@@ -43,7 +44,8 @@ export function buildGuestModels(sources: GuestSources): readonly GuestModel[] {
         template,
         tags,
         lock,
-        running: isGuestRunning(row, sources),
+        running: hasProcess,
+        frozen: hasProcess === true && row.status !== 'running' ? row.status : undefined,
         row,
         ageMs: resources.ageMs,
         ha: service && { state: service.state, requestState: service.requestState },

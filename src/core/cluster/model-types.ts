@@ -119,6 +119,11 @@ export type GuestModel = {
    * keeps reporting guests on other nodes as `running` long after they have stopped.
    */
   readonly running?: boolean
+  /**
+   * QEMU's run state, such as `io-error` or `paused`, if the VM's process exists but is not executing. `running` is then
+   * still true, because such a VM has to be stopped or moved like any other.
+   */
+  readonly frozen?: string
   /** The guest's latest entry in the cluster resource list. */
   readonly row: GuestRow
   readonly ageMs: number

@@ -91,7 +91,8 @@ export function hasTag({ tags }: GuestModel, tag: 'canary' | 'docker' | 'no-patc
 }
 
 function groupsOf(cluster: string, guest: GuestModel): string[] {
-  const { type, node, tags, running } = guest
+  const { type, node, tags, frozen } = guest
+  const running = guest.running && frozen === undefined
   const groups = [`cluster_${cluster}`, `node_${node}`, `kind_${type}`, ...tags.map((tag) => `tag_${tag}`)]
   if (running !== undefined) groups.push(running ? 'running' : 'stopped')
   if (running === true && !hasTag(guest, 'no-patch')) {

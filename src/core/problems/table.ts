@@ -29,6 +29,10 @@ export type Row = {
   readonly milestone?: string
 }
 
+const FAILING_DISK: Link = { alert: 'PveDiskFailing', same: 'node' }
+const SCHEDULER_DOWN: Link = { alert: 'PveServiceDown', same: 'node', where: { service: 'pvescheduler' } }
+const BAD_SECTORS: Link = { alert: 'PveDiskBadSectors', same: 'node' }
+
 /** What explains each built-in alert. An alert without a row is a problem of its own. */
 const ROWS: Readonly<Record<string, Row>> = {
   ProxmoxHostDown: { role: 'worse', by: ['host'], opens: 'host' },
@@ -56,14 +60,29 @@ const ROWS: Readonly<Record<string, Row>> = {
   PveViewsDisagree: { role: 'effect', by: ['cluster'] },
   PveViewStale: { role: 'effect', by: ['host'] },
 
-  PveGuestDown: { role: 'effect', by: ['host', 'storage'] },
+  PveGuestDown: { role: 'effect', by: ['host', 'storage', { alert: 'PveGuestOomKilled', same: 'guest' }] },
+  PveGuestFrozen: {
+    role: 'effect',
+    by: [
+      'storage',
+      { alert: 'PveStorageFull', same: 'storage' },
+      { alert: 'PvePoolStopped', same: 'node' },
+      { alert: 'PveCephError', same: 'cluster' },
+    ],
+  },
   PveGuestNotStarted: { role: 'effect', by: ['host'] },
   PveHaError: { role: 'person', by: ['host', 'storage'] },
   ProxmoxGuestHung: { role: 'effect', by: ['storage'] },
 
   PveStorageInactive: { role: 'effect', by: ['host', 'storage'], opens: 'storage' },
+  PveNodeRootDiskFull: { role: 'effect', by: [{ alert: 'PveStorageFull', same: 'node', where: { storage: 'local' } }] },
+  PveZfsPoolDegraded: { role: 'worse', by: [FAILING_DISK, { alert: 'PvePoolStopped', same: 'node' }] },
+  PveZfsErrors: { role: 'effect', by: [FAILING_DISK, { alert: 'PveZfsPoolDegraded', same: 'node' }, BAD_SECTORS] },
+  PveDiskIoErrors: { role: 'effect', by: [FAILING_DISK, { alert: 'PveZfsPoolDegraded', same: 'node' }, BAD_SECTORS] },
+  PveCephWarning: { role: 'effect', by: ['cluster', { alert: 'PveCephError', same: 'cluster' }] },
+  PveCephError: { role: 'worse', by: ['cluster'] },
   PveReplicationFailed: { role: 'effect', by: ['host'] },
-  PveReplicationStale: { role: 'effect', by: ['host'] },
+  PveReplicationStale: { role: 'effect', by: ['host', SCHEDULER_DOWN] },
   PveBackupFailed: { role: 'effect', by: ['host', 'storage'] },
 
   UpsOnBattery: { role: 'step', by: ['power'], opens: 'power' },

@@ -154,7 +154,8 @@ function guestOf(guest: GuestModel, { at }: ClusterModel): Guest {
     type: guest.type,
     name: guest.name,
     node: guest.node,
-    running: guest.running ?? null,
+    running: guest.frozen === undefined ? (guest.running ?? null) : false,
+    frozen: guest.frozen,
     shouldRun: shouldRun(guest) ?? null,
     template: guest.template,
     tags: [...guest.tags],
@@ -191,10 +192,12 @@ function shouldRun({ template, ha, onboot }: GuestModel): boolean | undefined {
 export function guestCountSummaryOf({ guests, backups }: ClusterModel): GuestCountSummary {
   const machines = guests.filter(({ template }) => !template)
   const count = (running: boolean | undefined) => machines.filter((guest) => guest.running === running).length
+  const frozen = machines.filter((guest) => guest.frozen !== undefined).length
   const ids = (matching: readonly GuestModel[]) => matching.map(({ id }) => id)
   return {
     total: machines.length,
-    running: count(true),
+    running: count(true) - frozen,
+    frozen: frozen === 0 ? undefined : frozen,
     stopped: count(false),
     unknown: count(undefined),
     templates: guests.length - machines.length,

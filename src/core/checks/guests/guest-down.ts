@@ -22,7 +22,7 @@ const guestDown: CheckAlert = {
       .map(
         (guest): Finding => ({
           subject: guest.id,
-          sentence: describeStoppedGuest(guest),
+          sentence: describeStoppedGuest(guest, context),
           suppressedBy: suppressionReason(guest, context),
         }),
       ),
@@ -55,10 +55,12 @@ function isAwaitingFirstStart(guest: GuestModel, { boots }: ClusterContext): boo
   return boot !== undefined && !isManagedByHa(guest) && waitsForFirstStart(guest, boot)
 }
 
-function describeStoppedGuest(guest: GuestModel): string {
+function describeStoppedGuest(guest: GuestModel, context: ClusterContext): string {
   const why = isManagedByHa(guest) ? 'HA should keep it running' : 'it is set to start at boot'
   const locked = guest.lock === undefined ? '' : ` It is locked (${guest.lock}).`
-  return `${guestName(guest)} is stopped on ${guest.node}, although ${why}.${locked}`
+  const wasKilled = context.open('PveGuestOomKilled').some(({ subject }) => subject === guest.id)
+  const cause = wasKilled ? ' The OOM killer killed it for lack of memory.' : ''
+  return `${guestName(guest)} is stopped on ${guest.node}, although ${why}.${cause}${locked}`
 }
 
 /**
@@ -115,9 +117,9 @@ export const guestsRunning: Check = {
       help: 'Whether the guest is running; absent if unknown, for example because its node is offline.',
       labels: ['guest', 'name', 'node'],
       samples: ({ model }) =>
-        samplesOf(model.guests, ({ id, name, node, running, template }) => [
+        samplesOf(model.guests, ({ id, name, node, running, frozen, template }) => [
           { guest: id, name, node },
-          template ? undefined : running,
+          template ? undefined : running && frozen === undefined,
         ]),
     },
   },

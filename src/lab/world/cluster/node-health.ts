@@ -188,9 +188,9 @@ export function stepNodeHealth(world: World, cluster: Cluster): void {
       health.nextFlapMs = world.nowMs + FLAP_MS
     }
     if (health.nextSmartdMs !== undefined && health.nextSmartdMs <= world.nowMs) {
-      const failed = health.disks.filter(({ condition }) => condition === 'failed')
-      for (const disk of failed) appendJournal(world, cluster, node, 'smartd', smartdFinding(disk))
-      health.nextSmartdMs = failed.length === 0 ? undefined : world.nowMs + SMARTD_INTERVAL_MS
+      const findings = health.disks.flatMap((disk) => smartdFinding(disk) ?? [])
+      for (const finding of findings) appendJournal(world, cluster, node, 'smartd', finding)
+      health.nextSmartdMs = findings.length === 0 ? undefined : world.nowMs + SMARTD_INTERVAL_MS
     }
     for (const atMs of [health.nextFlapMs, health.nextSmartdMs]) {
       if (atMs !== undefined) scheduleStepAt(world, cluster, atMs)
@@ -199,7 +199,10 @@ export function stepNodeHealth(world: World, cluster: Cluster): void {
 }
 
 /** smartd names an NVMe disk by its controller, such as `/dev/nvme0`. */
-function smartdFinding({ name, type }: Disk): string {
+function smartdFinding({ name, type, condition }: Disk): string | undefined {
+  if (condition === 'errors' && type === 'hdd')
+    return `Device: /dev/${name} [SAT], 3 Currently unreadable (pending) sectors`
+  if (condition !== 'failed') return undefined
   return type === 'hdd'
     ? `Device: /dev/${name} [SAT], FAILED SMART self-check. BACK UP DATA NOW!`
     : `Device: /dev/${name.replace(/n\d+$/, '')}, Critical Warning (0x04): Reliability`

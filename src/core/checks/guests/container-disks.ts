@@ -1,0 +1,66 @@
+import { guestName, isSilenced, shouldRun } from '../../cluster/guest-duty.ts'
+import type { GuestModel } from '../../cluster/model-types.ts'
+import { type Check, type CheckAlert, MINUTE } from '../frame/check.ts'
+import { findGuestById, guestResolutionMessage, isGuestListFresh, samplesOf } from '../frame/subjects.ts'
+import type { Threshold } from '../frame/thresholds.ts'
+
+const CONTAINER_DISK_FULL: Threshold = {
+  key: 'containerDiskFull',
+  unit: 'percent',
+  default: 90,
+  per: ['node', 'guest'],
+  describe: "How full a container's root disk may be before PveGuestDiskFull fires.",
+}
+
+/** Proxmox reports the usage only for the root disk of a running container. */
+function diskRatio({ type, running, row }: GuestModel): number | undefined {
+  return type === 'lxc' && running === true && row.diskMaxBytes > 0 ? row.diskBytes / row.diskMaxBytes : undefined
+}
+
+const diskFull: CheckAlert = {
+  severity: 'warning',
+  about: 'guest',
+  means: "A container's root disk is fuller than `thresholds.containerDiskFull` allows.",
+  firstStep: 'Delete files in the container, or enlarge its disk with pct resize.',
+  forMs: 10 * MINUTE,
+  keepFiringMs: 5 * MINUTE,
+  summary: (what) => `The disk of container ${what} is nearly full`,
+  failing: (context) =>
+    context.model.guests.flatMap((guest) => {
+      const ratio = diskRatio(guest)
+      if (ratio === undefined || isSilenced(guest)) return []
+      if (ratio * 100 <= context.threshold(CONTAINER_DISK_FULL, { node: guest.node, guest: guest.vmid })) return []
+      const sentence = `The root disk of ${guestName(guest)} on ${guest.node} is ${Math.floor(ratio * 100)} % full.`
+      return [{ subject: guest.id, sentence }]
+    }),
+  isKnown(context, subject) {
+    if (!isGuestListFresh(context)) return false
+    const guest = findGuestById(context.model, subject)
+    if (guest === undefined || isSilenced(guest) || diskRatio(guest) !== undefined) return true
+    return guest.running === false && shouldRun(guest) === false
+  },
+  resolution: guestResolutionMessage((name, guest) => {
+    if (isSilenced(guest)) return `Alerts are now silenced by a tag for ${name}.`
+    const ratio = diskRatio(guest)
+    return ratio === undefined
+      ? `${name} is stopped and not expected to run, so its disk is no longer checked.`
+      : `The root disk of ${name} is now ${Math.floor(ratio * 100)} % full.`
+  }),
+}
+
+export const containerDisks: Check = {
+  name: 'container-disks',
+  title: 'Disks of containers',
+  area: 'guests',
+  sections: ['resources'],
+  thresholds: [CONTAINER_DISK_FULL],
+  applies: ({ model }) => model.guests.some(({ type }) => type === 'lxc'),
+  alerts: { PveGuestDiskFull: diskFull },
+  metrics: {
+    proxmox_watchdog_cluster_container_disk_used_ratio: {
+      help: "How full a running container's root disk is, from 0 to 1.",
+      labels: ['guest'],
+      samples: ({ model }) => samplesOf(model.guests, (guest) => [{ guest: guest.id }, diskRatio(guest)]),
+    },
+  },
+}

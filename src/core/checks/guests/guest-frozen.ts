@@ -1,0 +1,92 @@
+import { guestName, isSilenced, shouldRun } from '../../cluster/guest-duty.ts'
+import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
+import { endedOk, isTaskForGuest } from '../../cluster/tasks.ts'
+import { type Check, type CheckAlert, MINUTE } from '../frame/check.ts'
+import { findGuestById, guestResolutionMessage, isGuestListFresh, samplesOf } from '../frame/subjects.ts'
+
+/** The run states that no task explains, and what they mean (QEMU, qapi/run-state.json). */
+const FAULTS: ReadonlyMap<string, string> = new Map([
+  ['io-error', 'a read or write on its disk failed, usually because the storage was full or unreachable'],
+  ['internal-error', 'QEMU or KVM had an internal error'],
+  ['guest-panicked', 'its kernel panicked'],
+  ['watchdog', 'its watchdog device expired'],
+])
+
+const PAUSE_TASKS = new Set(['qmpause', 'qmsuspend'])
+const RESUME_TASKS = new Set(['qmresume', 'qmstart', 'qmreboot'])
+
+/** Reports whether a person paused the VM, or its own system went to sleep and nothing requires it to run. */
+function isPausedOnPurpose(guest: GuestModel, { tasks }: ClusterModel): boolean {
+  if (guest.frozen === 'suspended') return shouldRun(guest) === false
+  if (guest.frozen !== 'paused') return false
+  const last = tasks.find(
+    (task) => isTaskForGuest(task, guest.vmid) && (PAUSE_TASKS.has(task.type) || RESUME_TASKS.has(task.type)),
+  )
+  return last !== undefined && PAUSE_TASKS.has(last.type) && endedOk(last)
+}
+
+function describeFrozenGuest(guest: GuestModel): string {
+  const { node, frozen = '', needs = [], vmid } = guest
+  const start = `${guestName(guest)} on ${node} is frozen (${frozen})`
+  const cause = FAULTS.get(frozen)
+  if (cause === undefined) return `${start}, and no task explains it. To continue it, run qm resume ${vmid}.`
+  if (frozen !== 'io-error') return `${start}: ${cause}. It has to be stopped and started again.`
+  const storage = needs.length === 0 ? 'its storage' : `storage ${needs.join(', ')}`
+  return `${start}: ${cause}. Once ${storage} works, run qm resume ${vmid}.`
+}
+
+/** Backups, snapshots and migrations take a VM through states such as `paused`, `prelaunch` and `inmigrate`. */
+function suppressionReason({ frozen = '', task }: GuestModel, { sections }: ClusterModel): string | undefined {
+  if (FAULTS.has(frozen)) return undefined
+  if (task !== undefined) return `A ${task.type} task is running on it.`
+  return sections.tasks?.fresh === true ? undefined : 'Its tasks are not known.'
+}
+
+const guestFrozen: CheckAlert = {
+  severity: 'critical',
+  about: 'guest',
+  means:
+    'QEMU has stopped executing a VM: after an I/O error, an internal error or a panic, or without a task that explains it.',
+  firstStep: 'Check the storage and the journal of its node before you resume or restart it.',
+  forMs: MINUTE,
+  keepFiringMs: MINUTE,
+  expectedInPowerFailure: true,
+  summary: (what) => `${what} is frozen`,
+  failing: ({ model }) =>
+    model.guests
+      .filter((guest) => guest.frozen !== undefined && !guest.template)
+      .filter((guest) => !isSilenced(guest) && !isPausedOnPurpose(guest, model))
+      .map((guest) => ({
+        subject: guest.id,
+        sentence: describeFrozenGuest(guest),
+        suppressedBy: suppressionReason(guest, model),
+      })),
+  isKnown(context, subject) {
+    const guest = findGuestById(context.model, subject)
+    return isGuestListFresh(context) && (guest === undefined || guest.running !== undefined || isSilenced(guest))
+  },
+  resolution: guestResolutionMessage((name, guest) => {
+    if (isSilenced(guest)) return `Alerts are now silenced by a tag for ${name}.`
+    if (guest.frozen !== undefined) return `${name} is now paused on purpose.`
+    return guest.running === true ? `${name} is running again.` : `${name} is no longer frozen, but stopped.`
+  }),
+}
+
+export const frozenGuests: Check = {
+  name: 'guest-frozen',
+  title: 'Frozen guests',
+  area: 'guests',
+  sections: ['resources', 'tasks'],
+  alerts: { PveGuestFrozen: guestFrozen },
+  metrics: {
+    proxmox_watchdog_cluster_guest_frozen: {
+      help: 'Present, with the value 1, for each VM whose process exists but is not executing. The state is that of QEMU.',
+      labels: ['guest', 'state'],
+      samples: ({ model }) =>
+        samplesOf(
+          model.guests.filter(({ frozen }) => frozen !== undefined),
+          ({ id, frozen = '' }) => [{ guest: id, state: frozen }, 1],
+        ),
+    },
+  },
+}

@@ -1,0 +1,138 @@
+import { describe, expect, test } from 'vitest'
+import { ago, config, guest, NOW_S, type TestClusterSpec, task } from '../../cluster/testing/lab.ts'
+import type { GuestRow } from '../../cluster/types.ts'
+import { judge, type Scene } from '../testing/scene.ts'
+import { containerDisks } from './container-disks.ts'
+import { guestsRunning } from './guest-down.ts'
+import { frozenGuests } from './guest-frozen.ts'
+import { oomKills } from './oom-kills.ts'
+
+const clusterWith = (row: Partial<GuestRow>, more: TestClusterSpec = {}): TestClusterSpec => {
+  const one = guest(100, 'pve1', row)
+  return { guests: [one], configs: { [one.id]: config({ storages: ['nas'] }) }, ...more }
+}
+const openAlert = (name: string, id = 'qemu/100') => [{ name, subject: `home/${id}`, firing: true, since: ago(900) }]
+const PVE1_OFFLINE = { pve1: { noReply: true }, pve2: { sees: ['pve2', 'pve3'] }, pve3: { sees: ['pve2', 'pve3'] } }
+
+describe('frozen guests', () => {
+  const FROZEN = ['PveGuestFrozen home/qemu/100']
+  const failing = (row: Partial<GuestRow>, more?: TestClusterSpec) =>
+    judge(frozenGuests, { cluster: clusterWith(row, more) }).failing
+  const ended = (type: string, agoS: number) =>
+    task(type, 'pve1', '100', { startS: NOW_S - agoS, endS: NOW_S - agoS, status: 'OK' })
+
+  test.each(['io-error', 'internal-error', 'guest-panicked', 'watchdog'])(
+    'a VM in %s is frozen, even during its backup',
+    (status) => {
+      expect(failing({ status }, { tasks: [task('vzdump', 'pve1', '100')] })).toEqual(FROZEN)
+    },
+  )
+
+  test.each([
+    ['paused', 'vzdump', ''],
+    ['prelaunch', 'vzdump', '100'],
+    ['postmigrate', 'qmigrate', '100'],
+    ['save-vm', 'qmsnapshot', '100'],
+    ['a-state-of-the-future', 'qmigrate', '100'],
+  ])('a VM in %s is frozen unless a %s task explains it', (status, type, id) => {
+    expect(failing({ status }, { tasks: [task(type, 'pve1', id)] })).toEqual([])
+    expect(failing({ status }, { tasks: [task(type, 'pve1', '101')] })).toEqual(FROZEN)
+  })
+
+  test('a pause by a person explains a paused VM only until it is resumed', () => {
+    expect(failing({ status: 'paused' }, { tasks: [ended('qmpause', 600)] })).toEqual([])
+    expect(failing({ status: 'paused' }, { tasks: [ended('qmpause', 600), ended('qmresume', 300)] })).toEqual(FROZEN)
+    expect(failing({ status: 'io-error' }, { tasks: [ended('qmpause', 600)] })).toEqual(FROZEN)
+  })
+
+  test('running, stopped and silenced guests are not reported as frozen', () => {
+    for (const row of [{}, { status: 'stopped' }, { status: 'io-error', tags: ['no-alert'] }])
+      expect(failing(row)).toEqual([])
+  })
+
+  test('the alert about an I/O error names the storage and the command, and the VM does not count as running', () => {
+    const cluster = clusterWith({ status: 'io-error' })
+    expect(judge(frozenGuests, { cluster }).observations[0]?.sentence).toMatch(
+      /storage nas works, run qm resume 100\.$/,
+    )
+    expect(judge(guestsRunning, { cluster }).samples.proxmox_watchdog_cluster_guest_running).toMatchObject([
+      { value: 0 },
+    ])
+  })
+
+  test('the alert about a frozen VM ends when it runs, but not when its state becomes unknown', () => {
+    const resolved = (cluster: TestClusterSpec) =>
+      judge(frozenGuests, { cluster, open: openAlert('PveGuestFrozen') }).resolved
+    expect(resolved(clusterWith({}))).toEqual(FROZEN)
+    expect(resolved(clusterWith({ status: 'unknown' }))).toEqual([])
+    expect(resolved(clusterWith({}, { specs: PVE1_OFFLINE }))).toEqual([])
+  })
+})
+
+describe('OOM kills', () => {
+  const kill = (group: string, sender = 'kernel', scope = 'global_oom') => ({
+    pve1: [
+      `Feb 27 11:28:46 pve1 ${sender}: oom-kill:constraint=CONSTRAINT_NONE,${scope},task_memcg=${group},task=kvm,pid=7`,
+    ],
+  })
+  const judged = (row: Partial<GuestRow>, scene: Scene) => judge(oomKills, { cluster: clusterWith(row), ...scene })
+
+  test('a killed VM is reported with the cause, even if HA has already restarted it', () => {
+    expect(judged({ uptimeS: 5 }, { journal: kill('/qemu.slice/100.scope') }).observations).toMatchObject([
+      { subject: 'home/qemu/100', sentence: expect.stringContaining('because pve1 ran out of memory') },
+    ])
+  })
+
+  test('the kill of another VM, of a service, or in a line that a program wrote does not count', () => {
+    const others = [
+      kill('/qemu.slice/1000.scope'),
+      kill('/system.slice/x.service', 'kernel', 'oom_memcg=/qemu.slice/100.scope'),
+      kill('/qemu.slice/100.scope', 'kernel[77]'),
+    ]
+    for (const journal of others) expect(judged({}, { journal }).failing).toEqual([])
+  })
+
+  test('a container counts as killed only if it lost its init process or has stopped', () => {
+    const worker = kill('/lxc/100/ns/system.slice/php.service', 'kernel', 'oom_memcg=/lxc/100')
+    expect(judged({ type: 'lxc' }, { journal: worker }).failing).toEqual([])
+    expect(judged({ type: 'lxc', status: 'stopped' }, { journal: worker }).observations[0]?.sentence).toMatch(
+      /own memory limit/,
+    )
+    expect(judged({ type: 'lxc' }, { journal: kill('/lxc/100/ns/init.scope') }).failing).toHaveLength(1)
+  })
+
+  test('the alert about a kill survives a restart, and ends when the guest has run for ten minutes', () => {
+    const resolved = (row: Partial<GuestRow>) => judged(row, { open: openAlert('PveGuestOomKilled') }).resolved.length
+    expect([{ status: 'stopped' }, { uptimeS: 599 }, { uptimeS: 600 }].map(resolved)).toEqual([0, 0, 1])
+  })
+
+  test('the alert about the stopped guest names the OOM killer', () => {
+    const cluster = clusterWith({ status: 'stopped', haState: 'started' })
+    expect(judge(guestsRunning, { cluster, open: openAlert('PveGuestOomKilled') }).observations[0]?.sentence).toMatch(
+      /OOM killer/,
+    )
+  })
+})
+
+describe('disks of containers', () => {
+  const FULL = { type: 'lxc', diskBytes: 95, diskMaxBytes: 100 } as const
+
+  test('a container over the threshold is reported, unless an override for it allows that', () => {
+    const cluster = clusterWith(FULL)
+    const allowing = (vmid: number) => ({ overrides: [{ guest: vmid, thresholds: { containerDiskFull: 97 } }] })
+    expect(judge(containerDisks, { cluster, settings: allowing(101) }).failing).toEqual([
+      'PveGuestDiskFull home/lxc/100',
+    ])
+    expect(judge(containerDisks, { cluster, settings: allowing(100) }).failing).toEqual([])
+  })
+
+  test('the alert about a full disk does not end because the container has stopped and reports no usage', () => {
+    const resolved = (row: Partial<GuestRow>) =>
+      judge(containerDisks, {
+        cluster: clusterWith({ ...FULL, ...row }),
+        open: openAlert('PveGuestDiskFull', 'lxc/100'),
+      }).resolved
+    expect(resolved({ status: 'stopped', diskBytes: 0 })).toEqual([])
+    expect(resolved({ diskBytes: 50 })).toHaveLength(1)
+  })
+})

@@ -1,0 +1,109 @@
+import { guestName, isSilenced, shouldRun } from '../../cluster/guest-duty.ts'
+import type { GuestModel } from '../../cluster/model-types.ts'
+import { type At, elapsedMs } from '../../time.ts'
+import { type Check, type CheckAlert, type ClusterContext, DAY, type Finding, MINUTE } from '../frame/check.ts'
+import type { JournalReading } from '../frame/reading.ts'
+import { findGuestById, guestResolutionMessage, isGuestListFresh, samplesOf } from '../frame/subjects.ts'
+import { endsWhen } from '../nodes/lasting-faults.ts'
+
+type Kill = {
+  /** The guest's ID, such as `qemu/100`. */
+  readonly guest: string
+  /** Whether the whole node ran out of memory, rather than the guest reaching its own limit. */
+  readonly isGlobal: boolean
+  /** False for a process in a container that may well survive it. */
+  readonly isFatal: boolean
+  readonly at: At
+  readonly loggedMs: number
+}
+
+const MAX_KILLS = 50
+/** A kill raises an alert only during this time. From then on, the state of the guest decides when the alert ends. */
+const NEW_KILL_MS = 5 * MINUTE
+/** A guest has recovered once it has been running for this long, so that a quick restart by HA hides nothing. */
+const RECOVERED_AFTER_S = 600
+
+/** Matches the control group of the victim (Linux, mm/oom_kill.c). `oom_memcg` would name the group at its limit. */
+const VICTIM = /task_memcg=\/(?:qemu\.slice\/(\d+)\.scope|lxc\/(\d+)([^,]*))/
+
+const kills: JournalReading<readonly Kill[]> = {
+  name: 'oom-kills',
+  matches: /oom-kill:/,
+  update(before = [], { identifier, pid, message, timeMs }, { now }) {
+    const [, vm, container, group = ''] = (identifier === 'kernel' && pid === undefined && VICTIM.exec(message)) || []
+    if (vm === undefined && container === undefined) return before
+    const guest = vm === undefined ? `lxc/${container}` : `qemu/${vm}`
+    if (before.some((kill) => kill.guest === guest && kill.loggedMs === timeMs)) return before
+    const isFatal = vm !== undefined || group === '/ns/init.scope'
+    const kill = { guest, isGlobal: message.includes('global_oom'), isFatal, at: now, loggedMs: timeMs }
+    // A container that loses a process every minute must not push the kills of other guests out of the list.
+    return [...before.filter((each) => each.guest !== guest || (each.isFatal && !isFatal)), kill].slice(-MAX_KILLS)
+  },
+}
+
+function killsOf(context: ClusterContext): (Kill & { readonly node: string })[] {
+  return context.model.nodes.flatMap(({ name }) =>
+    (context.journal(kills, name) ?? []).map((kill) => ({ ...kill, node: name })),
+  )
+}
+
+function newKills(context: ClusterContext): Finding[] {
+  const findings = new Map<string, Finding>()
+  for (const { guest: id, node, isGlobal, isFatal, at } of killsOf(context)) {
+    const guest = elapsedMs(at, context.now) < NEW_KILL_MS ? findGuestById(context.model, id) : undefined
+    if (guest === undefined || isSilenced(guest) || !(isFatal || hasDied(guest))) continue
+    const cause = isGlobal ? `${node} ran out of memory` : 'it reached its own memory limit'
+    findings.set(id, {
+      subject: id,
+      sentence: `The OOM killer of ${node} killed ${guestName(guest)}, because ${cause}.`,
+    })
+  }
+  return [...findings.values()]
+}
+
+/** Reports whether a container stopped without a task that stops it. */
+function hasDied({ running, task }: GuestModel): boolean {
+  return running === false && task === undefined
+}
+
+const oomKilled: CheckAlert = {
+  severity: 'warning',
+  about: 'guest',
+  means:
+    'The kernel killed a guest for lack of memory. The alert ends when the guest has been running for ten minutes.',
+  firstStep: 'Compare the memory of the node with what its guests and the ZFS cache may use, then start the guest.',
+  forMs: 0,
+  keepFiringMs: 0,
+  summary: (what) => `${what} was killed for lack of memory`,
+  failing: newKills,
+  isKnown: endsWhen('PveGuestOomKilled', (context, { subject, since }) => {
+    if (!isGuestListFresh(context)) return false
+    const guest = findGuestById(context.model, subject)
+    if (guest === undefined || isSilenced(guest)) return true
+    if (guest.running === true) return guest.row.uptimeS >= RECOVERED_AFTER_S
+    return guest.running === false && shouldRun(guest) === false && elapsedMs(since, context.now) > DAY
+  }),
+  resolution: guestResolutionMessage((name, guest) => {
+    if (isSilenced(guest)) return `Alerts are now silenced by a tag for ${name}.`
+    return guest.running === true ? `${name} is running again.` : `${name} is still stopped, but not expected to run.`
+  }),
+}
+
+export const oomKills: Check = {
+  name: 'oom-kills',
+  title: 'Guests killed for lack of memory',
+  area: 'guests',
+  sections: ['resources'],
+  journals: [kills],
+  alerts: { PveGuestOomKilled: oomKilled },
+  metrics: {
+    proxmox_watchdog_cluster_guest_oom_kill_timestamp_seconds: {
+      help: 'When the OOM killer last killed the guest or a process in it; absent if it has not since the watchdog started.',
+      labels: ['node', 'guest'],
+      samples: (context) => {
+        const newest = new Map(killsOf(context).map((kill) => [`${kill.node}/${kill.guest}`, kill]))
+        return samplesOf([...newest.values()], ({ node, guest, at }) => [{ node, guest }, Math.floor(at.wallMs / 1000)])
+      },
+    },
+  },
+}

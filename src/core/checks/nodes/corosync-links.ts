@@ -1,0 +1,204 @@
+import type { NodeModel } from '../../cluster/model-types.ts'
+import { list } from '../../phrase.ts'
+import { type At, elapsedMs } from '../../time.ts'
+import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
+import type { JournalReading } from '../frame/reading.ts'
+import { samplesOf } from '../frame/subjects.ts'
+import type { Threshold } from '../frame/thresholds.ts'
+import { plannedAbsenceReason } from './absences.ts'
+import { endsWhen } from './lasting-faults.ts'
+
+// The API does not report the state of corosync's links, so it is followed in the journal of each node.
+
+const LINK_FLAPS: Threshold = {
+  key: 'linkFlaps',
+  unit: 'count',
+  default: 3,
+  per: ['node'],
+  describe: 'How often a corosync link may drop and return within an hour before PveCorosyncLinkFlapping fires.',
+}
+
+/** One link from a node to one peer. `loggedMs` is the time in the journal, and `at` is when the line was received. */
+type Link = {
+  readonly peerId: number
+  readonly link: string
+  readonly isUp: boolean
+  /** Whether the peer has no other link either, as when it reboots. Other alerts cover that. */
+  readonly isPeerLost: boolean
+  readonly loggedMs: number
+  readonly flaps: readonly { readonly loggedMs: number; readonly at: At }[]
+}
+/** `configured` has the numbers of the links in corosync.conf, if corosync has logged them. */
+type Links = { readonly links: readonly Link[]; readonly configured?: readonly string[] }
+
+const MAX_LINKS = 256
+const MAX_FLAPS = 100
+/** A peer that was lost for longer than this may have rebooted. */
+const MAX_FLAP_MS = 30_000
+
+/** kronosnet, libknet/threads_heartbeat.c. It logs the line about the MTU for every link that comes up (links.c). */
+const LINK_CHANGE = /host: (?<peer>\d+) link: (?<link>\d+) is (?<state>up|down)/
+const LINK_JOINED = /Resetting MTU for link (?<link>\d+) because host (?<peer>\d+) joined/
+
+const linkStates: JournalReading<Links> = {
+  name: 'corosync-links',
+  matches: / link: \d+ is |Resetting MTU for link|has no active links|Configured link number/,
+  update(before = { links: [] }, { identifier, message, timeMs }, { now }) {
+    if (identifier !== 'corosync') return before
+    const configured = /Configured link number (\d+)/.exec(message)?.[1]
+    if (configured !== undefined) {
+      // corosync lists its links in ascending order at each start and reload.
+      return { ...before, configured: [...(before.configured ?? []).filter((each) => each < configured), configured] }
+    }
+    const lostId = Number(/host: (\d+) has no active links/.exec(message)?.[1])
+    const { peer, link, state } = (LINK_CHANGE.exec(message) ?? LINK_JOINED.exec(message))?.groups ?? {}
+    const links =
+      link === undefined
+        ? before.links.map((each) => (each.peerId === lostId ? { ...each, isPeerLost: true } : each))
+        : withChange(before.links, { peerId: Number(peer), link, isUp: state !== 'down', loggedMs: timeMs }, now)
+    return { ...before, links }
+  },
+}
+
+function withChange(links: readonly Link[], change: Omit<Link, 'isPeerLost' | 'flaps'>, now: At): Link[] {
+  const { peerId, link, isUp, loggedMs } = change
+  const last = links.find((each) => each.peerId === peerId && each.link === link)
+  const flaps = (last?.flaps ?? []).filter((flap) => Math.abs(loggedMs - flap.loggedMs) < HOUR).slice(-MAX_FLAPS)
+  const isReturn = isUp && last?.isUp === false && !flaps.some((flap) => flap.loggedMs === last.loggedMs)
+  if (isReturn && (!last.isPeerLost || loggedMs - last.loggedMs <= MAX_FLAP_MS))
+    flaps.push({ loggedMs: last.loggedMs, at: now })
+  const others = links.flatMap((each) => {
+    if (each === last) return []
+    if (each.peerId !== peerId || !each.isPeerLost) return [each]
+    // The peer is back. If the news is a link going down, its return was missed, and the old states mean nothing.
+    return isUp ? [{ ...each, isPeerLost: false }] : []
+  })
+  return [...others, { ...change, isPeerLost: false, flaps }].slice(-MAX_LINKS)
+}
+
+type NodeLink = Link & { readonly node: NodeModel; readonly peer: NodeModel }
+
+function linksOf(context: ClusterContext): NodeLink[] {
+  const { nodes } = context.model
+  return nodes.flatMap((node) => {
+    const { links = [], configured } = context.journal(linkStates, node.name) ?? {}
+    return links.flatMap((link) => {
+      const peer = nodes.find(({ nodeId }) => nodeId === link.peerId)
+      const isUsed = peer !== undefined && peer !== node && configured?.includes(link.link) !== false
+      return isUsed ? [{ ...link, node, peer }] : []
+    })
+  })
+}
+
+function isLinkRemoved(context: ClusterContext, link: string): boolean {
+  const { nodes, trusted } = context.model
+  if (trusted && nodes.length < 2) return true
+  return nodes.some(({ name }) => context.journal(linkStates, name)?.configured?.includes(link) === false)
+}
+
+/** Returns one finding for each link number, because one bad cable shows up in the journal of every node. */
+function findingsPerLink(
+  context: ClusterContext,
+  affected: readonly NodeLink[],
+  describe: (link: string, between: string) => string,
+): Finding[] {
+  return [...Map.groupBy(affected, ({ link }) => link)].map(([link, those]) => {
+    const reasons = those.map(
+      ({ node, peer }) => plannedAbsenceReason(node, context) ?? plannedAbsenceReason(peer, context),
+    )
+    const suppressedBy = reasons.includes(undefined) ? undefined : reasons[0]
+    return { subject: link, sentence: describe(link, describeEnds(those)), suppressedBy }
+  })
+}
+
+/** Names the node that all affected pairs have in common, if there is one, because the fault is probably there. */
+function describeEnds(links: readonly NodeLink[]): string {
+  const pairs = links.map(({ node, peer }) => [node.name, peer.name])
+  const names = [...new Set(pairs.flat())].toSorted()
+  const common = names.length > 2 ? names.find((name) => pairs.every((pair) => pair.includes(name))) : undefined
+  if (common === undefined) return `between ${list(names)}`
+  return `from ${common} to ${list(names.filter((name) => name !== common))}`
+}
+
+const FIRST_STEP =
+  'Run corosync-cfgtool -n on these nodes, then check the cable, switch port and network card of that link.'
+
+const linkDown: CheckAlert = {
+  severity: 'warning',
+  about: ['link'],
+  means: 'A corosync link between two online nodes is down, so the cluster depends on its other links.',
+  firstStep: FIRST_STEP,
+  forMs: 3 * MINUTE,
+  keepFiringMs: MINUTE,
+  expectedInPowerFailure: true,
+  summary: (_, { link }) => `Corosync link ${link} is down`,
+  failing(context) {
+    const down = linksOf(context).filter(
+      ({ isUp, isPeerLost, node, peer }) => !isUp && !isPeerLost && node.online && peer.online,
+    )
+    return findingsPerLink(context, down, (link, ends) => `Corosync link ${link} is down ${ends}.`)
+  },
+  isKnown: endsWhen('PveCorosyncLinkDown', (context, { subject }) => {
+    const those = linksOf(context).filter(({ link }) => link === subject)
+    return isLinkRemoved(context, subject) || (those.length > 0 && those.every(({ isUp }) => isUp))
+  }),
+  resolution: (link, context) =>
+    `Corosync link ${link} is ${isLinkRemoved(context, link) ? 'no longer configured' : 'up again'}.`,
+}
+
+const recentFlaps = ({ flaps }: Link, now: At) => flaps.filter(({ at }) => elapsedMs(at, now) < HOUR).length
+
+const linkFlapping: CheckAlert = {
+  severity: 'warning',
+  about: ['link'],
+  means: 'A corosync link has dropped and returned more often within an hour than `thresholds.linkFlaps` allows.',
+  firstStep: FIRST_STEP,
+  forMs: 0,
+  keepFiringMs: 0,
+  expectedInPowerFailure: true,
+  summary: (_, { link }) => `Corosync link ${link} is flapping`,
+  failing(context) {
+    const limitOf = ({ name }: NodeModel) => context.threshold(LINK_FLAPS, { node: name })
+    return findingsPerLink(
+      context,
+      linksOf(context).filter(
+        (each) => recentFlaps(each, context.now) > Math.max(limitOf(each.node), limitOf(each.peer)),
+      ),
+      (link, ends) => `Corosync link ${link} keeps dropping ${ends}. A node that loses all its links can be fenced.`,
+    )
+  },
+  isKnown: endsWhen(
+    'PveCorosyncLinkFlapping',
+    (context, { subject, since }) =>
+      elapsedMs(since, context.now) >= HOUR &&
+      linksOf(context).every((each) => each.link !== subject || recentFlaps(each, context.now) === 0),
+  ),
+  resolution: (link) => `Corosync link ${link} has not flapped for an hour.`,
+}
+
+export const corosyncLinks: Check = {
+  name: 'corosync-links',
+  title: 'Corosync links',
+  area: 'nodes',
+  journals: [linkStates],
+  thresholds: [LINK_FLAPS],
+  applies: ({ model }) => model.nodes.length > 1,
+  alerts: { PveCorosyncLinkDown: linkDown, PveCorosyncLinkFlapping: linkFlapping },
+  metrics: {
+    proxmox_watchdog_cluster_corosync_link_up: {
+      help: 'Whether the link from the node to the peer is up; absent until corosync logs a change.',
+      labels: ['node', 'peer', 'link'],
+      samples: (context) =>
+        samplesOf(linksOf(context), ({ node, peer, link, isUp }) => [{ node: node.name, peer: peer.name, link }, isUp]),
+    },
+    proxmox_watchdog_cluster_corosync_link_flaps: {
+      help: 'How often the link from the node to the peer has dropped and returned in the last hour.',
+      labels: ['node', 'peer', 'link'],
+      samples: (context) =>
+        samplesOf(linksOf(context), (each) => [
+          { node: each.node.name, peer: each.peer.name, link: each.link },
+          recentFlaps(each, context.now),
+        ]),
+    },
+  },
+}

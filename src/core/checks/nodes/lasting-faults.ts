@@ -1,0 +1,42 @@
+import type { CheckAlertName } from '../../alert-catalog/own-types.ts'
+import { type At, elapsedMs } from '../../time.ts'
+import type { CheckAlert, ClusterContext } from '../frame/check.ts'
+import { findNodeByName } from '../frame/subjects.ts'
+
+type FiringAlert = { readonly subject: string; readonly since: At; readonly sentence?: string }
+
+/**
+ * Builds `isKnown` for a fault that the journal may report only once. A restart erases the watchdog's memory of that
+ * line, so a firing alert stays until `hasEnded` finds proof that its cause is gone.
+ */
+export function endsWhen(
+  name: CheckAlertName,
+  hasEnded: (context: ClusterContext, alert: FiringAlert) => boolean,
+): NonNullable<CheckAlert['isKnown']> {
+  return (context, subject) => {
+    const alert = context.open(name).find((each) => each.subject === subject)
+    return alert?.firing !== true || hasEnded(context, { ...alert, since: alert.since ?? context.now })
+  }
+}
+
+/** Returns the subjects of an alert that are failing now or have not been seen to end. */
+export function affectedSubjects(context: ClusterContext, name: CheckAlertName, alert: CheckAlert): string[] {
+  const lasting = context.open(name).filter(({ subject }) => alert.isKnown?.(context, subject) === false)
+  return [...new Set([...alert.failing(context), ...lasting].map(({ subject }) => subject))]
+}
+
+/** Splits a subject such as `pve1/pve/data` into the node and the rest. */
+export function splitNodeSubject(subject: string): readonly [node: string, rest: string] {
+  const [node = '', ...rest] = subject.split('/')
+  return [node, rest.join('/')]
+}
+
+/** Reports whether the node is known to have booted after the given time. */
+export function hasBootedSince({ model }: ClusterContext, node: string, at: At): boolean {
+  const own = findNodeByName(model, node)?.own
+  return own !== undefined && elapsedMs(at, own.at) > (own.value.uptimeS + 1) * 1000
+}
+
+export function isNodeRemoved({ model }: ClusterContext, node: string): boolean {
+  return model.trusted && findNodeByName(model, node) === undefined
+}

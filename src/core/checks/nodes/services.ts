@@ -1,0 +1,107 @@
+import type { ClusterModel, NodeModel } from '../../cluster/model-types.ts'
+import type { ServiceState } from '../../cluster/types.ts'
+import { elapsedMs } from '../../time.ts'
+import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
+import { findNodeByName, samplesOf } from '../frame/subjects.ts'
+import { splitNodeSubject } from './lasting-faults.ts'
+
+const CLOCK_DRIFTS = 'its clock drifts'
+
+/** The essential services, and what happens on a node without them. */
+const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
+  ['pve-cluster', 'its configuration in /etc/pve is unavailable'],
+  ['pvedaemon', 'its guests cannot be managed'],
+  ['pveproxy', 'its web interface and API do not respond'],
+  ['pvestatd', 'the state of its guests and storages is unknown'],
+  ['pvescheduler', 'its backup and replication jobs do not run'],
+  ['corosync', 'it is cut off from the cluster'],
+  ['pve-ha-crm', 'it cannot take over as the HA manager'],
+  ['pve-ha-lrm', 'HA cannot start or stop its guests'],
+  ['pve-firewall', 'its firewall rules are not applied'],
+  ['qmeventd', 'VMs that shut down are not cleaned up'],
+  ['chrony', CLOCK_DRIFTS],
+  ['systemd-timesyncd', CLOCK_DRIFTS],
+  ['sshd', 'migration and replication to it fail'],
+  ['cron', 'its ZFS pools are not scrubbed or trimmed'],
+])
+
+/** A unit in one of these states is not installed, or somebody turned it off on purpose. */
+const UNWANTED_UNIT = /^(?:not-found|masked|disabled)/
+/** A list that was read this soon after a boot may show services that were still about to start. */
+const STARTUP_MS = 3 * MINUTE
+
+const isRunning = ({ state }: ServiceState) => state === 'running' || state.startsWith('reload')
+
+function essentialServicesOf({ services }: NodeModel, { nodes, ha }: ClusterModel): readonly ServiceState[] {
+  const all = services?.fresh === true ? services.value : []
+  const keepsTime = all.some((service) => CONSEQUENCES.get(service.name) === CLOCK_DRIFTS && isRunning(service))
+  return all.filter((service) => {
+    const { name, unitState } = service
+    if (!CONSEQUENCES.has(name) || UNWANTED_UNIT.test(unitState)) return false
+    // corosync is enabled on every node, but starts only in a cluster.
+    if (name === 'corosync') return nodes.length > 1
+    if (name.startsWith('pve-ha-')) return ha?.value.services.length !== 0
+    return CONSEQUENCES.get(name) !== CLOCK_DRIFTS || !keepsTime || isRunning(service)
+  })
+}
+
+function suppressionReason(node: NodeModel, { stops, clues }: ClusterContext): string | undefined {
+  const { name, own, services } = node
+  if (clues.inHands?.includes(name) === true) return `${name} is in maintenance.`
+  if (stops[name] !== undefined || node.isThere === false) return `${name} is shutting down or offline.`
+  if (own === undefined || services === undefined) return undefined
+  const uptimeMs = own.value.uptimeS * 1000 - elapsedMs(services.at, own.at)
+  return uptimeMs < STARTUP_MS ? `${name} has just booted.` : undefined
+}
+
+const serviceDown: CheckAlert = {
+  severity: 'warning',
+  about: ['node', 'service'],
+  means: 'An essential service of a node, such as pvescheduler or pvestatd, is enabled but not running.',
+  firstStep: 'Read why with systemctl status on the node, then start the service.',
+  // The services are read every five minutes, so a restart during an update is seen only once.
+  forMs: 7 * MINUTE,
+  keepFiringMs: 0,
+  expectedInPowerFailure: true,
+  summary: (_, { node, service }) => `${service} is not running on ${node}`,
+  failing: (context) =>
+    context.model.nodes.flatMap((node) =>
+      essentialServicesOf(node, context.model)
+        .filter((service) => !isRunning(service))
+        .map(({ name, state }) => ({
+          subject: `${node.name}/${name}`,
+          sentence: `${name} is not running on ${node.name} (state: ${state || 'unknown'}), so ${CONSEQUENCES.get(name)}.`,
+          suppressedBy: suppressionReason(node, context),
+        })),
+    ),
+  isKnown({ model }, subject) {
+    const node = findNodeByName(model, splitNodeSubject(subject)[0])
+    return node === undefined ? model.trusted : node.services?.fresh === true
+  },
+  resolution(subject, { model }) {
+    const [node, name] = splitNodeSubject(subject)
+    const runs = findNodeByName(model, node)?.services?.value.some((each) => each.name === name && isRunning(each))
+    return runs === true ? `${name} is running again on ${node}.` : `${name} is no longer expected to run on ${node}.`
+  },
+}
+
+export const essentialServices: Check = {
+  name: 'services',
+  title: 'Essential services',
+  area: 'nodes',
+  sections: ['services'],
+  alerts: { PveServiceDown: serviceDown },
+  metrics: {
+    proxmox_watchdog_cluster_node_service_running: {
+      help: 'Whether an essential service of the node is running; absent if it is disabled or not needed.',
+      labels: ['node', 'service'],
+      samples: ({ model }) =>
+        model.nodes.flatMap((node) =>
+          samplesOf(essentialServicesOf(node, model), (each) => [
+            { node: node.name, service: each.name },
+            isRunning(each),
+          ]),
+        ),
+    },
+  },
+}

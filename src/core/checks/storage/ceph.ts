@@ -1,0 +1,112 @@
+import type { Ceph } from '../../cluster/types.ts'
+import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
+import { samplesOf } from '../frame/subjects.ts'
+import { plannedAbsenceReason } from '../nodes/absences.ts'
+
+const MAX_NAMED_REASONS = 5
+/** After a node boots, Ceph gets this long to bring its OSDs up to date. */
+const RECOVERY_AFTER_BOOT_S = 1_800
+
+/** The health checks that fail whenever a Ceph node is away (Ceph, doc/rados/operations/health-checks.rst). */
+const EXPECTED_WHILE_AWAY =
+  /^(?:MON_DOWN|MON_CLOCK_SKEW|MGR_DOWN|OSD_(?:\w+_)?DOWN|OSD_FLAGS|OSDMAP_FLAGS|OSD_SLOW_PING_TIME_\w+|PG_AVAILABILITY|PG_DEGRADED|OBJECT_MISPLACED|SLOW_OPS|FS_DEGRADED|FS_WITH_FAILED_MDS|MDS_INSUFFICIENT_STANDBY|MDS_SLOW_METADATA_IO)\b/
+const ONLY_NOOUT = 'OSDMAP_FLAGS: noout flag(s) set'
+
+type CephHealth = { readonly status: Ceph['health']; readonly reasons: readonly string[] }
+
+/** Returns Ceph's health without the muted checks and the watchdog's own `noout`, or undefined if it is not current. */
+function healthOf({ model: { ceph }, clues }: ClusterContext): CephHealth | undefined {
+  if (ceph?.fresh !== true) return undefined
+  const { health, checks, muted = [] } = ceph.value
+  const reasons = checks
+    .filter((check) => !muted.includes(check.split(':')[0] ?? ''))
+    .filter((check) => check !== ONLY_NOOUT || clues.ownsNoout !== true)
+  const isExplained = checks.length > 0 && reasons.length === 0 && health !== 'unknown'
+  return { status: isExplained ? 'HEALTH_OK' : health, reasons }
+}
+
+function describeHealth({ status, reasons }: CephHealth, cluster: string): string {
+  const more = reasons.length > MAX_NAMED_REASONS ? `; and ${reasons.length - MAX_NAMED_REASONS} more` : ''
+  const why = reasons.length === 0 ? '' : `: ${reasons.slice(0, MAX_NAMED_REASONS).join('; ')}${more}`
+  return `Ceph reports ${status === 'unknown' ? 'an unknown health status' : status} in cluster ${cluster}${why}.`
+}
+
+function suppressionReason({ reasons }: CephHealth, context: ClusterContext): string | undefined {
+  if (reasons.length === 0 || !reasons.every((reason) => EXPECTED_WHILE_AWAY.test(reason))) return undefined
+  for (const node of context.model.nodes) {
+    const hasJustBooted = node.online === true && (node.uptimeS ?? RECOVERY_AFTER_BOOT_S) < RECOVERY_AFTER_BOOT_S
+    const reason = hasJustBooted ? `${node.name} has just booted.` : plannedAbsenceReason(node, context)
+    if (reason !== undefined) return reason
+  }
+  return undefined
+}
+
+const FIRST_STEP = 'Run ceph health detail on a node.'
+
+const cephWarning: CheckAlert = {
+  severity: 'warning',
+  about: 'cluster',
+  means:
+    "Ceph reports HEALTH_WARN. Muted checks, the watchdog's own `noout` and the effects of a planned reboot are left out.",
+  firstStep: FIRST_STEP,
+  forMs: 5 * MINUTE,
+  keepFiringMs: 2 * MINUTE,
+  expectedInPowerFailure: true,
+  summary: (what) => `Ceph in ${what} has a warning`,
+  failing(context) {
+    const health = healthOf(context)
+    if (health?.status !== 'HEALTH_WARN' && health?.status !== 'unknown') return []
+    return [
+      {
+        subject: '',
+        sentence: describeHealth(health, context.source),
+        suppressedBy: suppressionReason(health, context),
+      },
+    ]
+  },
+  // A warning that has turned into an error has not ended.
+  isKnown: (context) => healthOf(context)?.status === 'HEALTH_OK',
+  resolution: () => 'Ceph is healthy again.',
+}
+
+const cephError: CheckAlert = {
+  severity: 'critical',
+  about: 'cluster',
+  means: 'Ceph reports HEALTH_ERR, so guests may be unable to read or write.',
+  firstStep: FIRST_STEP,
+  forMs: MINUTE,
+  keepFiringMs: 2 * MINUTE,
+  expectedInPowerFailure: true,
+  summary: (what) => `Ceph in ${what} has an error`,
+  failing(context) {
+    const health = healthOf(context)
+    return health?.status === 'HEALTH_ERR' ? [{ subject: '', sentence: describeHealth(health, context.source) }] : []
+  },
+  isKnown: (context) => (healthOf(context)?.status ?? 'unknown') !== 'unknown',
+  resolution: (_, context) =>
+    healthOf(context)?.status === 'HEALTH_OK' ? 'Ceph is healthy again.' : 'Ceph now reports only a warning.',
+}
+
+const LEVELS = { HEALTH_OK: 0, HEALTH_WARN: 1, HEALTH_ERR: 2, unknown: undefined }
+
+export const cephHealth: Check = {
+  name: 'ceph',
+  title: 'Ceph',
+  area: 'storage',
+  sections: ['ceph'],
+  applies: ({ model }) => model.ceph !== undefined,
+  alerts: { PveCephWarning: cephWarning, PveCephError: cephError },
+  metrics: {
+    proxmox_watchdog_cluster_ceph_health: {
+      help: "Ceph's health without muted checks and the watchdog's own noout: 0 is healthy, 1 a warning, 2 an error.",
+      labels: [],
+      samples: (context) => samplesOf([healthOf(context)], (health) => [{}, health && LEVELS[health.status]]),
+    },
+  },
+  rows(context) {
+    const health = healthOf(context)
+    return health === undefined
+      ? []
+      : [{ subject: '', name: 'Ceph', values: [{ label: 'State', text: health.status }] }]
+  },
+}

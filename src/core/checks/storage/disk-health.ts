@@ -1,0 +1,251 @@
+import { type At, elapsedMs } from '../../time.ts'
+import { type Check, type CheckAlert, type ClusterContext, DAY, type Finding, MINUTE } from '../frame/check.ts'
+import type { JournalReading } from '../frame/reading.ts'
+import { samplesOf } from '../frame/subjects.ts'
+import type { Threshold } from '../frame/thresholds.ts'
+import { affectedSubjects, endsWhen, splitNodeSubject } from '../nodes/lasting-faults.ts'
+import { type Disk, diskLabel, diskListOf, disksReading, findDisk, isDiskReplaced, isSsd } from './disk-list.ts'
+
+const SSD_WEAR: Threshold = {
+  key: 'ssdWear',
+  unit: 'percent',
+  default: 90,
+  per: ['node'],
+  describe: 'How much of its rated life an SSD may have used before PveDiskWorn fires.',
+}
+const BAD_SECTORS: Threshold = {
+  key: 'badSectors',
+  unit: 'count',
+  default: 0,
+  per: ['node'],
+  describe: 'How many pending or uncorrectable sectors a disk may have before PveDiskBadSectors fires.',
+}
+
+/** The last thing that smartd said about one aspect of a disk. */
+type Report = {
+  readonly disk: string
+  readonly kind: (typeof SMARTD_MESSAGES)[number][0]
+  /** smartd's words, or undefined if it has withdrawn them. */
+  readonly text?: string
+  readonly at: At
+}
+
+/** The message that reports each kind of fault, and the one that withdraws it (smartmontools, smartd.cpp). */
+const SMARTD_MESSAGES = [
+  [
+    'health',
+    /^FAILED SMART self-check|^SMART Failure: .*|^Failed SMART usage Attribute: \d+ [\w-]+|^Critical Warning.*/,
+  ],
+  ['pending', /^\d+ Currently unreadable \(pending\) sectors/, /^No more Currently unreadable/],
+  ['uncorrectable', /^\d+ Offline uncorrectable sectors/, /^No more Offline uncorrectable/],
+  ['self-test', /^Self-Test Log error count increased|^new Self-Test Log error/, /^Self-Test Log does no longer/],
+] as const
+
+const ONLY_TOO_HOT = 'Critical Warning (0x02)'
+const MAX_REPORTS = 128
+/** A disk that Proxmox does not list cannot be seen to be replaced, so its report ends if smartd does not repeat it. */
+const UNLISTED_REPORT_MS = 7 * DAY
+/** A list that is this much newer than a report cannot have begun before it. */
+const LIST_MARGIN_MS = 2 * MINUTE
+
+const smartdReports: JournalReading<readonly Report[]> = {
+  name: 'smartd',
+  matches: /smartd.*Device: |Linux version /,
+  update(before = [], { identifier, message }, { now }) {
+    // Disks can swap their names at a boot. Firing alerts stay, because they know the serial number.
+    if (identifier === 'kernel' && message.startsWith('Linux version ')) return []
+    const [, path = '', brackets = '', words = ''] = /^Device: (\S+?)((?: \[[^\]]*\])*), (.*)$/.exec(message) ?? []
+    const found = SMARTD_MESSAGES.find(([, fault, over]) => fault.test(words) || over?.test(words))
+    if (identifier !== 'smartd' || found === undefined) return before
+    const [kind, fault] = found
+    // The disks behind a RAID controller share its path, as in `/dev/bus/0 [megaraid_disk_03] [SAT]`.
+    const name = /\[(\w+_disk_\w+)\]/.exec(brackets)?.[1] ?? path.slice(path.lastIndexOf('/') + 1)
+    const disk = /^nvme\d+$/.test(name) ? `${name}n1` : name
+    const others = before.filter((each) => each.disk !== disk || each.kind !== kind)
+    return [...others, { disk, kind, text: fault.exec(words)?.[0].slice(0, 200), at: now }].slice(-MAX_REPORTS)
+  },
+}
+
+function disksOf(context: ClusterContext): (Disk & { readonly node: string; readonly subject: string })[] {
+  return context
+    .known(disksReading)
+    .flatMap(({ node, value }) => value.disks.map((disk) => ({ ...disk, node, subject: `${node}/${disk.name}` })))
+}
+
+/** An NVMe disk also fails its check while it is too hot, so it has to fail twice. */
+const isFailing = ({ type, failures }: Disk) => failures >= (type === 'nvme' ? 2 : 1)
+
+/** Reports whether the disk that was meant at that time has been replaced or removed. */
+function isDiskGone(context: ClusterContext, node: string, name: string, at: At, sentence?: string): boolean {
+  if (isDiskReplaced(context, node, name, at, sentence)) return true
+  const list = diskListOf(context, node)
+  if (list?.disks.some((disk) => disk.name === name) === true) return false
+  const wouldBeListed = list !== undefined && /^(?:sd[a-z]+|nvme\d+n\d+)$/.test(name)
+  return wouldBeListed ? elapsedMs(at, list.listedAt) > LIST_MARGIN_MS : elapsedMs(at, context.now) > UNLISTED_REPORT_MS
+}
+
+/** Reports whether the disk is an SSD that has returned its own SMART status, which outranks an older report. */
+function answersItself(context: ClusterContext, node: string, name: string): boolean {
+  const disk = findDisk(context, node, name)
+  return disk !== undefined && isSsd(disk) && disk.misses === 0
+}
+
+/** Returns a finding for each disk about which smartd has reports that match. */
+function reportedDisks(context: ClusterContext, matches: (report: Report, node: string) => boolean): Finding[] {
+  return context.model.nodes.flatMap(({ name: node }) => {
+    const reports = (context.journal(smartdReports, node) ?? []).filter(
+      (report) =>
+        report.text !== undefined && matches(report, node) && !isDiskGone(context, node, report.disk, report.at),
+    )
+    return [...Map.groupBy(reports, ({ disk }) => disk)].map(([disk, those]) => {
+      const texts = those.map(({ text }) => text).toSorted()
+      return {
+        subject: `${node}/${disk}`,
+        sentence: `${diskLabel(context, node, disk)}: smartd reports "${texts.join('; ')}".`,
+      }
+    })
+  })
+}
+
+function diskResolution(recovered: string): CheckAlert['resolution'] {
+  return (subject, context) => {
+    const [node, name] = splitNodeSubject(subject)
+    return findDisk(context, node, name) === undefined
+      ? `${node} no longer reports disk ${name}: it was removed, or has failed completely.`
+      : `${diskLabel(context, node, name)} ${recovered}.`
+  }
+}
+
+const diskFailing: CheckAlert = {
+  severity: 'critical',
+  about: ['node', 'disk'],
+  means:
+    'A disk has failed its SMART check. SSDs are asked directly; for spinning disks, the report comes from smartd.',
+  firstStep: 'Make sure that its data is backed up, then replace the disk.',
+  forMs: 0,
+  keepFiringMs: 0,
+  summary: (_, { node, disk }) => `Disk ${disk} of ${node} is failing`,
+  failing(context) {
+    const asked = disksOf(context)
+      .filter(isFailing)
+      .map(({ subject, node, name, health }) => ({
+        subject,
+        sentence: `${diskLabel(context, node, name)} has the SMART status ${health?.replace(/!$/, '')}.`,
+      }))
+    const reported = reportedDisks(context, ({ kind, disk, text = '', at }, node) => {
+      const list = diskListOf(context, node)
+      const isCheckedSince = list !== undefined && answersItself(context, node, disk) && elapsedMs(at, list.smartAt) > 0
+      return kind === 'health' && !text.startsWith(ONLY_TOO_HOT) && !isCheckedSince
+    })
+    return [...asked, ...reported.filter(({ subject }) => !asked.some((finding) => finding.subject === subject))]
+  },
+  // smartd skips a disk while it sleeps, so its silence does not mean that the disk has recovered.
+  isKnown: endsWhen('PveDiskFailing', (context, { subject, since, sentence }) => {
+    const [node, name] = splitNodeSubject(subject)
+    const hasPassed = answersItself(context, node, name) && findDisk(context, node, name)?.failures === 0
+    return hasPassed || isDiskGone(context, node, name, since, sentence)
+  }),
+  resolution: diskResolution('is not reported as failing'),
+}
+
+const badSectors: CheckAlert = {
+  severity: 'warning',
+  about: ['node', 'disk'],
+  means: 'smartd reports that a disk has unreadable sectors or has failed a self-test.',
+  firstStep: 'Check its backups and run a long self-test with smartctl. Replace the disk if the number grows.',
+  forMs: 0,
+  keepFiringMs: 0,
+  summary: (_, { node, disk }) => `Disk ${disk} of ${node} has bad sectors`,
+  failing: (context) =>
+    reportedDisks(context, ({ kind, disk, text = '' }, node) => {
+      // The firmware of some SSDs reports a single pending sector for a moment, every few days.
+      const isSsdQuirk = kind === 'pending' && isSsd(findDisk(context, node, disk) ?? { type: '' })
+      const tolerated = Math.max(context.threshold(BAD_SECTORS, { node }), Number(isSsdQuirk))
+      return kind === 'self-test' || (kind !== 'health' && Number.parseInt(text, 10) > tolerated)
+    }),
+  isKnown: endsWhen('PveDiskBadSectors', (context, { subject, since, sentence }) => {
+    const [node, name] = splitNodeSubject(subject)
+    const reports = context.journal(smartdReports, node) ?? []
+    const hasHarmlessReport = reports.some(({ disk, kind }) => disk === name && kind !== 'health')
+    return hasHarmlessReport || isDiskGone(context, node, name, since, sentence)
+  }),
+  resolution: diskResolution('has no bad sectors above the limit'),
+}
+
+const diskWorn: CheckAlert = {
+  severity: 'warning',
+  about: ['node', 'disk'],
+  means: 'An SSD has used more of its rated life than `thresholds.ssdWear` allows.',
+  firstStep: 'Order a replacement, and check that its data is backed up.',
+  forMs: 0,
+  keepFiringMs: 0,
+  summary: (_, { node, disk }) => `SSD ${disk} of ${node} is worn out`,
+  failing: (context) =>
+    disksOf(context)
+      .filter(({ node, wearPercent = 0 }) => wearPercent > context.threshold(SSD_WEAR, { node }))
+      .map(({ subject, node, name, wearPercent = 0 }) => ({
+        subject,
+        sentence: `${diskLabel(context, node, name)} has used ${Math.floor(wearPercent)} % of its rated life.`,
+      })),
+  isKnown(context, subject) {
+    const [node, name] = splitNodeSubject(subject)
+    if (!context.model.nodes.some((each) => each.name === node)) return context.model.trusted
+    return context.read(disksReading, node).state !== 'unknown' && (findDisk(context, node, name)?.misses ?? 0) === 0
+  },
+  resolution: diskResolution('is not worn beyond the limit'),
+}
+
+/** Virtual disks, RAID volumes and flash drives count as SSDs too, but have no SMART data. */
+const WITHOUT_SMART = /qemu|vmware|vbox|virtual|logical.volume|perc|raid|flash|usb|sd.?card|reader|unknown/i
+
+export const diskHealth: Check = {
+  name: 'disks',
+  title: 'Disks',
+  area: 'storage',
+  readings: [disksReading],
+  journals: [smartdReports],
+  thresholds: [SSD_WEAR, BAD_SECTORS],
+  alerts: { PveDiskFailing: diskFailing, PveDiskBadSectors: badSectors, PveDiskWorn: diskWorn },
+  applies: () => true,
+  unwatched: (context) =>
+    disksOf(context)
+      .filter(({ misses, health, model }) => misses > 1 && (health !== undefined || !WITHOUT_SMART.test(model)))
+      .map(({ node, name }) => ({
+        node,
+        what: `the health of SSD ${name}`,
+        why: `It does not report its SMART status. Run smartctl -H /dev/${name} on the node to see why.`,
+      })),
+  metrics: {
+    proxmox_watchdog_cluster_disk_failing: {
+      help: 'Whether the disk has failed its SMART check, according to the disk itself or to smartd.',
+      labels: ['node', 'disk'],
+      samples(context) {
+        const failing = affectedSubjects(context, 'PveDiskFailing', diskFailing)
+        return samplesOf([...new Set([...disksOf(context).map(({ subject }) => subject), ...failing])], (subject) => {
+          const [node, disk] = splitNodeSubject(subject)
+          return [{ node, disk }, failing.includes(subject)]
+        })
+      },
+    },
+    proxmox_watchdog_cluster_disk_wear_ratio: {
+      help: 'The share of its rated life that the SSD has used. It can exceed 1.',
+      labels: ['node', 'disk'],
+      samples: (context) =>
+        samplesOf(disksOf(context), ({ node, name, wearPercent }) => [
+          { node, disk: name },
+          wearPercent === undefined ? undefined : wearPercent / 100,
+        ]),
+    },
+  },
+  rows: (context) =>
+    disksOf(context).map((disk) => ({
+      subject: disk.subject,
+      name: `${disk.name} on ${disk.node}`,
+      values: [
+        { label: 'Model', text: disk.model },
+        { label: 'SMART', text: disk.misses > 0 ? 'unknown' : (disk.health ?? 'left to smartd') },
+        ...(disk.wearPercent === undefined ? [] : [{ label: 'Wear', ratio: disk.wearPercent / 100 }]),
+      ],
+      ...(disk.misses > 0 ? { state: WITHOUT_SMART.test(disk.model) ? 'not-applicable' : 'unknown' } : {}),
+    })),
+}

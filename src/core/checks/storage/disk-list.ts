@@ -1,0 +1,150 @@
+import { maybeNumber, maybeText, type Row, row, rows, text } from '../../loose.ts'
+import { type At, elapsedMs, later } from '../../time.ts'
+import { type ClusterContext, DAY, MINUTE } from '../frame/check.ts'
+import { get, type ReadContext, type Reading, type ReadSteps, tryGet } from '../frame/reading.ts'
+import { isNodeRemoved } from '../nodes/lasting-faults.ts'
+import { hasLvmStorage } from './thin-pools.ts'
+
+// Proxmox runs smartctl without a check for standby, so it wakes every disk that it asks (pve-storage,
+// PVE/Diskmanage.pm). The list is therefore always read with `skipsmart`, and SMART data only from SSDs.
+
+export type Disk = {
+  /** The kernel's name, such as `sda`. */
+  readonly name: string
+  readonly type: string
+  readonly model: string
+  readonly serial: string
+  /** When this disk took the name of another one. */
+  readonly replacedAt?: At
+  /** The SMART status, or undefined if it was not read. */
+  readonly health?: string
+  /** The number of consecutive readings in which the status was bad. */
+  readonly failures: number
+  /** The number of consecutive readings in which an SSD did not report its status. */
+  readonly misses: number
+  /** The share of its rated life that an SSD has used, which can exceed 100. */
+  readonly wearPercent?: number
+}
+
+export type DiskList = {
+  readonly disks: readonly Disk[]
+  /** The last disk under each name that is no longer listed. */
+  readonly removed: readonly Disk[]
+  readonly listedAt: At
+  readonly smartAt: At
+}
+
+const SMART_INTERVAL_MS = 30 * MINUTE
+const GOOD_HEALTH = new Set(['PASSED', 'OK'])
+/** These say nothing about the disk. `UNKNOWN` also stands for any failure of smartctl. */
+const NO_HEALTH = new Set(['UNKNOWN', 'SMART Disabled'])
+
+/** The ATA attributes whose normalized value is the life left in percent, the most reliable first. */
+const LIFE_ATTRIBUTES = [
+  /Media_Wearout_Indicator/,
+  /SSD_Life_Left/,
+  /Wear_Leveling_Count/,
+  /Life(?:time)?_(?:Remain|Left)|Remaining_Lifetime|Life(?:time)?_Used|Write\/Erase_Ct_BC/,
+]
+/** WD and SanDisk also call this attribute Media_Wearout_Indicator, but some of their models count upwards. */
+const AMBIGUOUS_ATTRIBUTE_ID = 230
+
+export const isSsd = ({ type }: Pick<Disk, 'type'>) => type === 'ssd' || type === 'nvme'
+
+export const disksReading: Reading<DiskList> = {
+  name: 'disks',
+  what: 'the disks',
+  per: 'node',
+  // Most of these readings send no request. The short interval only serves to confirm a bad result soon.
+  everyMs: 5 * MINUTE,
+  isSlow: true,
+  needs: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
+  *read(context) {
+    const { node, now, previous } = context
+    const before = previous?.disks ?? []
+    const isUnconfirmed = before.some(({ failures, misses }) => failures === 1 || misses === 1)
+    const isListValid = previous !== undefined && bootSinceListing(context) === undefined
+    if (isListValid && !isUnconfirmed && elapsedMs(previous.smartAt, now) < SMART_INTERVAL_MS) return previous
+    const keepsList = isListValid && mayListingWakeDisks(context, before) && elapsedMs(previous.listedAt, now) < DAY
+    const entries = keepsList
+      ? before.map(({ name, type, model, serial }): Row => ({ devpath: name, type, model, serial }))
+      : rows(yield* get('/nodes/{node}/disks/list', { node, skipsmart: 1 }))
+    if (entries === undefined) return undefined
+    const disks: Disk[] = []
+    for (const entry of entries) disks.push(yield* readDisk(entry, context))
+    const removed = [...before, ...(previous?.removed ?? [])].filter(
+      ({ name }) => !disks.some((disk) => disk.name === name),
+    )
+    return { disks, removed, listedAt: keepsList ? previous.listedAt : now, smartAt: now }
+  },
+}
+
+/**
+ * Returns when the node booted, if that was after its disks were listed. Disks can swap their names at a boot, so one is
+ * assumed while the uptime is not known.
+ */
+function bootSinceListing({ clusters, node, now, previous }: ReadContext<DiskList>): At | undefined {
+  const own = clusters[0]?.nodes.find(({ name }) => name === node)?.own
+  const bootedAt = own?.fresh === true ? later(own.at, -own.value.uptimeS * 1000) : now
+  return previous !== undefined && elapsedMs(previous.listedAt, bootedAt) > 0 ? bootedAt : undefined
+}
+
+/** Even without SMART, the list runs LVM commands. See `hasLvmStorage`. */
+function mayListingWakeDisks({ clusters, node }: ReadContext<DiskList>, disks: readonly Disk[]): boolean {
+  return !disks.every(isSsd) && !hasLvmStorage(clusters, node)
+}
+
+function* readDisk(entry: Row, context: ReadContext<DiskList>): ReadSteps<Disk> {
+  const { node, now, previous } = context
+  const name = text(entry.devpath).replace(/^\/dev\//, '')
+  const identity = { name, type: text(entry.type), model: text(entry.model), serial: text(entry.serial) }
+  const atName = [...(previous?.disks ?? []), ...(previous?.removed ?? [])].find((disk) => disk.name === name)
+  const before = atName?.serial === identity.serial ? atName : undefined
+  const answer = isSsd(identity)
+    ? yield* tryGet('/nodes/{node}/disks/smart', { node, disk: `/dev/${name}` })
+    : undefined
+  const smart = (answer?.ok === true ? row(answer.value) : undefined) ?? entry
+  const status = maybeText(smart.health)
+  const health = status === undefined || NO_HEALTH.has(status) ? undefined : status
+  const lifeLeft = maybeNumber(smart.wearout) ?? lifeLeftOf(rows(smart.attributes) ?? [])
+  const failures = before?.failures ?? 0
+  return {
+    ...identity,
+    replacedAt: atName === undefined || before !== undefined ? before?.replacedAt : (bootSinceListing(context) ?? now),
+    // A disk that stops answering keeps its last results, so that its alerts stay.
+    health: health ?? before?.health,
+    failures: health === undefined ? failures && failures + 1 : GOOD_HEALTH.has(health) ? 0 : failures + 1,
+    misses: health === undefined && isSsd(identity) ? (before?.misses ?? 0) + 1 : 0,
+    wearPercent: lifeLeft === undefined ? before?.wearPercent : Math.max(0, 100 - lifeLeft),
+  }
+}
+
+function lifeLeftOf(attributes: readonly Row[]): number | undefined {
+  const usable = attributes.filter(({ id }) => maybeNumber(id) !== AMBIGUOUS_ATTRIBUTE_ID)
+  const [found] = LIFE_ATTRIBUTES.flatMap((pattern) => usable.filter(({ name }) => pattern.test(text(name))))
+  return maybeNumber(found?.normalized ?? found?.value)
+}
+
+/** Returns the last list of a node's disks, however old it is. */
+export function diskListOf(context: ClusterContext, node: string): DiskList | undefined {
+  const read = context.read(disksReading, node)
+  return read.state === 'known' ? read.value : read.state === 'unknown' ? read.last?.value : undefined
+}
+
+export function findDisk(context: ClusterContext, node: string, name: string): Disk | undefined {
+  return diskListOf(context, node)?.disks.find((disk) => disk.name === name)
+}
+
+/** Returns a label such as `Disk sda of pve1 (WDC_WD40EFRX, serial WX11)`, by which the disk can be found in the case. */
+export function diskLabel(context: ClusterContext, node: string, name: string): string {
+  const disk = findDisk(context, node, name)
+  return `Disk ${name} of ${node}${disk === undefined ? '' : ` (${disk.model}, serial ${disk.serial})`}`
+}
+
+/** Reports whether another disk has taken the name since `at`, or since an alert's sentence named its serial number. */
+export function isDiskReplaced(context: ClusterContext, node: string, name: string, at: At, sentence = ''): boolean {
+  if (isNodeRemoved(context, node)) return true
+  const disk = findDisk(context, node, name)
+  if (disk?.replacedAt !== undefined && elapsedMs(at, disk.replacedAt) > 0) return true
+  return disk !== undefined && sentence.includes(', serial ') && !sentence.includes(`, serial ${disk.serial})`)
+}

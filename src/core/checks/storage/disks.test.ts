@@ -1,0 +1,153 @@
+import { describe, expect, test } from 'vitest'
+import { buildClusterModel } from '../../cluster/model.ts'
+import { ago, buildClusterViews, nodeStatus, read, storage } from '../../cluster/testing/lab.ts'
+import { judge, readWith, type Scene } from '../testing/scene.ts'
+import { diskHealth } from './disk-health.ts'
+import { type DiskList, disksReading } from './disk-list.ts'
+import { diskErrors } from './io-errors.ts'
+
+const LIST = '/nodes/pve1/disks/list?skipsmart=1'
+const SMART = '/nodes/pve1/disks/smart?disk=/dev/sdb'
+const entry = (name: string, type: string, serial = 'S1') => ({
+  ...{ devpath: `/dev/${name}`, type, serial },
+  ...{ model: 'Model', health: 'UNKNOWN', wearout: 'N/A' },
+})
+const HDD = entry('sda', 'hdd')
+
+type Poll = { agoS?: number; previous?: DiskList; uptimeS?: number; hasLvm?: boolean }
+
+function poll(list: object[], smart: object = {}, { agoS = 0, previous, uptimeS = 500_000, hasLvm = true }: Poll = {}) {
+  const now = ago(agoS)
+  const storages = hasLvm ? [storage('pve1', 'thin', { pluginType: 'lvmthin' })] : []
+  const views = buildClusterViews({ now, storages, view: { own: read(nodeStatus({ uptimeS }), 5, now) } })
+  const clusters = [buildClusterModel(views, now)]
+  const { asked, value } = readWith(disksReading, { [LIST]: list, [SMART]: smart }, { now, previous, clusters })
+  return { asked, value: value as DiskList }
+}
+
+/** Polls one SSD every half hour, with these answers. */
+function history(type: string, ...answers: object[]): DiskList | undefined {
+  let previous: DiskList | undefined
+  for (const [index, answer] of answers.entries())
+    previous = poll([entry('sdb', type)], answer, { previous, agoS: (answers.length - index) * 1_800 }).value
+  return previous
+}
+
+const withDisks = (disks: DiskList | undefined, scene: Scene = {}): Scene => ({
+  readings: [[disksReading, 'pve1', disks]],
+  ...scene,
+})
+const logged = (sender: string, ...messages: string[]) => ({
+  journal: { pve1: messages.map((each) => `Feb 27 11:28:46 pve1 ${sender}: ${each}`) },
+})
+const firing = (name: string, disk: string, agoS = 900) => ({
+  open: [{ name, subject: `home/pve1/${disk}`, firing: true, since: ago(agoS), sentence: 'Disk (Model, serial S1)' }],
+})
+
+describe('sleeping disks', () => {
+  test('the list is read without SMART, and only SSDs are asked for their data', () => {
+    const disks = [HDD, entry('sdb', 'ssd'), entry('sdc', 'usb'), entry('sdd', 'unknown')]
+    expect(poll(disks).asked).toEqual([LIST, SMART])
+  })
+
+  test('a node with spinning disks and no LVM storage is listed only once a day', () => {
+    const disks = [HDD, entry('sdb', 'ssd')]
+    const askedAfter = (agoS: number) =>
+      poll(disks, {}, { previous: poll(disks, { health: 'PASSED' }, { agoS }).value, hasLvm: false }).asked
+    expect([600, 3_600, 90_000].map(askedAfter)).toEqual([[], [SMART], [LIST, SMART]])
+  })
+
+  test('after a reboot, a spinning disk that has taken the name of an SSD is not asked', () => {
+    const previous = poll([HDD, entry('sdb', 'ssd')], { health: 'PASSED' }, { agoS: 3_600 }).value
+    expect(poll([entry('sdb', 'hdd')], {}, { previous, uptimeS: 60, hasLvm: false }).asked).toEqual([LIST])
+  })
+})
+
+describe('SSDs', () => {
+  const FAILING = ['PveDiskFailing home/pve1/sdb']
+  const WORN = ['PveDiskWorn home/pve1/sdb']
+  const [PASSED, FAILED, UNKNOWN] = [{ health: 'PASSED' }, { health: 'FAILED!' }, { health: 'UNKNOWN' }]
+  const attribute = (id: string, name: string, value: number) => ({ ...PASSED, attributes: [{ id, name, value }] })
+
+  test.each([
+    ['a SAS disk that is OK', 'ssd', [{ health: 'OK' }], []],
+    ['a SATA disk that fails once', 'ssd', [FAILED], FAILING],
+    ['a status that is not listed', 'ssd', [{ health: 'FAILURE PREDICTION THRESHOLD EXCEEDED' }], FAILING],
+    ['an NVMe disk that is hot now and then', 'nvme', [FAILED, PASSED, FAILED], []],
+    ['an NVMe disk that fails twice', 'nvme', [FAILED, FAILED], FAILING],
+    ['one missing answer', 'nvme', [PASSED, UNKNOWN], []],
+    ['a disk that has stopped answering', 'nvme', [PASSED, UNKNOWN, UNKNOWN], ['PveUnwatched home/pve1']],
+    ['a failed disk that stops answering', 'ssd', [FAILED, UNKNOWN], FAILING],
+    ['95 % of life left', 'nvme', [{ ...PASSED, wearout: 95 }], []],
+    ['no life left', 'nvme', [{ ...PASSED, wearout: -12 }], WORN],
+    ['a low Wear_Leveling_Count', 'ssd', [attribute('177', 'Wear_Leveling_Count', 4)], WORN],
+    ['a new disk whose wear counts upwards', 'ssd', [attribute('230', 'Media_Wearout_Indicator', 1)], []],
+  ])('SMART data with %s raises the right alerts', (_, type, answers, alerts) => {
+    expect(judge(diskHealth, withDisks(history(type, ...answers))).failing).toEqual(alerts)
+  })
+
+  test('after a restart, the alert about an NVMe disk stays until the disk passes', () => {
+    const resolved = (answer: object) =>
+      judge(diskHealth, withDisks(history('nvme', answer), firing('PveDiskFailing', 'sdb'))).resolved
+    expect([FAILED, UNKNOWN, PASSED].map(resolved)).toEqual([[], [], FAILING])
+  })
+})
+
+describe('smartd', () => {
+  const smartd = (...messages: string[]) =>
+    logged('smartd[66]', ...messages.map((each) => `Device: /dev/sda [SAT], ${each}`))
+  const judged = (scene: Scene, disks = [HDD]) => judge(diskHealth, withDisks(poll(disks).value, scene))
+  const SECTORS = ['PveDiskBadSectors home/pve1/sda']
+  const PENDING = '8 Currently unreadable (pending) sectors'
+
+  test.each([
+    ['FAILED SMART self-check. BACK UP DATA NOW!', ['PveDiskFailing home/pve1/sda']],
+    [PENDING, SECTORS],
+    ['2 Offline uncorrectable sectors (changed +1)', SECTORS],
+    ['Self-Test Log error count increased from 0 to 1', SECTORS],
+    ['SMART Prefailure Attribute: 1 Raw_Read_Error_Rate changed from 82 to 83', []],
+    ['is in STANDBY mode, suspending checks', []],
+  ])('the line "%s" raises the right alerts', (message, alerts) => {
+    expect(judged(smartd(message)).failing).toEqual(alerts)
+  })
+
+  test('the alert about bad sectors ends when smartd has withdrawn all its reports', () => {
+    const open = firing('PveDiskBadSectors', 'sda')
+    const withdrawn = 'No more Currently unreadable (pending) sectors, warning condition reset after 1 email'
+    expect(judged(open).resolved).toEqual([])
+    expect(judged({ ...open, ...smartd(PENDING, '2 Offline uncorrectable sectors', withdrawn) }).resolved).toEqual([])
+    expect(judged({ ...open, ...smartd(PENDING, withdrawn) }).resolved).toEqual(SECTORS)
+  })
+
+  test('the alert about a failing disk outlasts the silence of smartd, and ends when the disk is replaced or removed', () => {
+    const resolved = (disks: (typeof HDD)[]) =>
+      judged(firing('PveDiskFailing', 'sda', 30 * 86_400), disks).resolved.length
+    expect([[HDD], [entry('sda', 'hdd', 'S2')], []].map(resolved)).toEqual([0, 1, 1])
+  })
+
+  test('a disk that is inserted some time after the old one was removed counts as its replacement', () => {
+    const removed = poll([], {}, { agoS: 1_800, previous: poll([HDD], {}, { agoS: 3_600 }).value }).value
+    expect(poll([entry('sda', 'hdd', 'S2')], {}, { previous: removed }).value.disks[0]?.replacedAt).toBeDefined()
+  })
+})
+
+describe('I/O errors', () => {
+  const judged = (scene: Scene) => judge(diskErrors, withDisks(poll([HDD]).value, scene))
+
+  test.each([
+    ['I/O error, dev sda, sector 52488 op 0x0:(READ) flags 0x0', 'sda'],
+    ['blk_update_request: critical medium error, dev sda, sector 8 op 0x0:(READ)', 'sda'],
+    ['Buffer I/O error on dev nvme0n1p3, logical block 5, lost async page write', 'nvme0n1'],
+    ['critical target error, dev sda, sector 8 op 0x3:(DISCARD) flags 0x0', undefined],
+    ['I/O error, dev sr0, sector 0 op 0x0:(READ)', undefined],
+    ['I/O error, dev nbd0, sector 0 op 0x0:(READ)', undefined],
+    ['Buffer I/O error on dev zd16, logical block 0, async page read', undefined],
+  ])('the kernel line "%s" is about the disk %s', (message, disk) => {
+    expect(judged(logged('kernel', message)).failing).toEqual(disk ? [`PveDiskIoErrors home/pve1/${disk}`] : [])
+  })
+
+  test('the alert about I/O errors ends after a quiet day', () => {
+    const resolved = (hours: number) => judged(firing('PveDiskIoErrors', 'sda', hours * 3_600)).resolved.length
+    expect([23, 25].map(resolved)).toEqual([0, 1])
+  })
+})

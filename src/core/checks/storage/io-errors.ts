@@ -1,0 +1,98 @@
+import { type At, elapsedMs } from '../../time.ts'
+import { type Check, type CheckAlert, type ClusterContext, HOUR } from '../frame/check.ts'
+import type { JournalReading } from '../frame/reading.ts'
+import { findNodeByName, samplesOf } from '../frame/subjects.ts'
+import type { Threshold } from '../frame/thresholds.ts'
+import { endsWhen, hasBootedSince, isNodeRemoved, splitNodeSubject } from '../nodes/lasting-faults.ts'
+import { diskLabel, findDisk, isDiskReplaced } from './disk-list.ts'
+
+const IO_ERRORS_QUIET: Threshold = {
+  key: 'ioErrorsQuiet',
+  unit: 'duration',
+  default: 24 * HOUR,
+  per: ['node'],
+  describe: 'How long a disk must go without I/O errors in the kernel log before PveDiskIoErrors ends.',
+}
+
+/** `at` is the time of the disk's last error. */
+type DiskErrors = { readonly disk: string; readonly at: At }
+
+const MAX_DISKS = 64
+
+/**
+ * Matches the errors of the block layer (Linux, block/blk-core.c and fs/buffer.c) on real disks. Loop, zvol, NBD and RBD
+ * devices are left out, because they log errors whenever a backup or a migration removes one, and so are drives without
+ * a medium.
+ */
+const IO_ERROR =
+  /(?:(?:I\/O|critical medium|critical target|timeout) error, dev|Buffer I\/O error on dev(?:ice)?) (nvme\d+(?:c\d+)?n\d+|mmcblk\d+|md\d+|[sv]d[a-z]+)/
+/** A disk that does not support these commands rejects them with an error. */
+const OPTIONAL_COMMAND = /\((?:DISCARD|WRITE_ZEROES|WRITE_SAME|SECURE_ERASE)\)/
+
+const ioErrors: JournalReading<readonly DiskErrors[]> = {
+  name: 'io-errors',
+  matches: / error(?:, | on )dev/,
+  update(before = [], { identifier, pid, message }, { now }) {
+    const disk = IO_ERROR.exec(message)?.[1]?.replace(/^(nvme\d+)c\d+/, '$1')
+    if (identifier !== 'kernel' || pid !== undefined || disk === undefined || OPTIONAL_COMMAND.test(message))
+      return before
+    return [...before.filter((each) => each.disk !== disk), { disk, at: now }].slice(-MAX_DISKS)
+  },
+}
+
+function errorsOf(context: ClusterContext): (DiskErrors & { readonly node: string })[] {
+  return context.model.nodes.flatMap(({ name }) =>
+    (context.journal(ioErrors, name) ?? []).map((errors) => ({ ...errors, node: name })),
+  )
+}
+
+function hasEnded(context: ClusterContext, node: string, disk: string, at: At, sentence?: string): boolean {
+  if (elapsedMs(at, context.now) > context.threshold(IO_ERRORS_QUIET, { node })) return true
+  // A disk that Proxmox does not list, such as one on iSCSI, gets a new connection and often a new name at a boot.
+  if (findDisk(context, node, disk) === undefined && hasBootedSince(context, node, at)) return true
+  return isDiskReplaced(context, node, disk, at, sentence)
+}
+
+const diskIoErrors: CheckAlert = {
+  severity: 'warning',
+  about: ['node', 'disk'],
+  means: 'The kernel of a node has logged I/O errors on a disk.',
+  firstStep: 'Run journalctl -k on the node, then check the cable, the power and the SMART data of the disk.',
+  forMs: 0,
+  keepFiringMs: 0,
+  expectedInPowerFailure: true,
+  summary: (_, { node, disk }) => `Disk ${disk} of ${node} has I/O errors`,
+  failing: (context) =>
+    errorsOf(context)
+      .filter(({ node, disk, at }) => !hasEnded(context, node, disk, at))
+      .map(({ node, disk }) => ({
+        subject: `${node}/${disk}`,
+        sentence: `${diskLabel(context, node, disk)} has failed to read or write, and the kernel has logged I/O errors.`,
+      })),
+  isKnown: endsWhen('PveDiskIoErrors', (context, { subject, since, sentence }) => {
+    const [node, disk] = splitNodeSubject(subject)
+    // The journal of a node that does not respond is quiet too.
+    if (findNodeByName(context.model, node)?.online !== true) return isNodeRemoved(context, node)
+    const last = context.journal(ioErrors, node)?.find((each) => each.disk === disk)
+    return hasEnded(context, node, disk, last?.at ?? since, sentence)
+  }),
+  resolution: (subject, context) =>
+    `${diskLabel(context, ...splitNodeSubject(subject))} has had no further I/O errors.`,
+}
+
+export const diskErrors: Check = {
+  name: 'io-errors',
+  title: 'I/O errors in the kernel log',
+  area: 'storage',
+  journals: [ioErrors],
+  thresholds: [IO_ERRORS_QUIET],
+  alerts: { PveDiskIoErrors: diskIoErrors },
+  metrics: {
+    proxmox_watchdog_cluster_disk_io_error_timestamp_seconds: {
+      help: 'When the kernel last logged an I/O error on the disk; absent if it has not since the watchdog started.',
+      labels: ['node', 'disk'],
+      samples: (context) =>
+        samplesOf(errorsOf(context), ({ node, disk, at }) => [{ node, disk }, Math.floor(at.wallMs / 1000)]),
+    },
+  },
+}

@@ -1,0 +1,186 @@
+import { describe, expect, test } from 'vitest'
+import { buildClusterModel } from '../../cluster/model.ts'
+import { ago, buildClusterViews, NOW, nodeStatus, read, storage } from '../../cluster/testing/lab.ts'
+import type { Ceph } from '../../cluster/types.ts'
+import { NOT_APPLICABLE } from '../frame/reading.ts'
+import { judge, Refusal, readWith, type Scene } from '../testing/scene.ts'
+import { cephHealth } from './ceph.ts'
+import { stoppedPools } from './stopped-pools.ts'
+import { thinPools, thinPoolsReading } from './thin-pools.ts'
+import { zfsPools, zfsPoolsReading } from './zfs-pools.ts'
+
+const firing = (name: string, subject: string) => [{ name, subject, firing: true, since: ago(900) }]
+
+describe('ZFS pools', () => {
+  const DEGRADED = 'PveZfsPoolDegraded home/pve1/tank'
+  const ERRORS = 'PveZfsErrors home/pve1/tank'
+  const disk = (name: string, more = {}) => ({ name, state: 'ONLINE', read: 0, write: 0, cksum: 0, leaf: 1, ...more })
+  const detailsWith = (second = {}, pool = {}) => ({
+    state: 'ONLINE',
+    status: 'Some supported and requested features are not enabled on the pool.',
+    scan: 'scrub repaired 0B in 00:10:00 with 0 errors on Sun Dec 13 00:34:01 2026',
+    errors: 'No known data errors',
+    children: [
+      {
+        name: 'tank',
+        state: 'ONLINE',
+        children: [{ ...disk('mirror-0'), children: [disk('/dev/sda1'), disk('/dev/sdb1', second)] }],
+      },
+      { name: 'spares', children: [{ name: '/dev/sdc1', state: 'AVAIL' }] },
+    ],
+    ...pool,
+  })
+  const judged = (details: unknown, scene: Scene = {}, health = 'ONLINE') => {
+    const answers = { '/nodes/pve1/disks/zfs': [{ name: 'tank', health }], '/nodes/pve1/disks/zfs/tank': details }
+    return judge(zfsPools, {
+      readings: [[zfsPoolsReading, 'pve1', readWith(zfsPoolsReading, answers).value]],
+      ...scene,
+    })
+  }
+  const SCRUBBING = { scan: 'scrub in progress since Sun Dec 13 00:24:01 2026 1G / 9G scanned, 0B repaired, 11% done' }
+
+  test.each([
+    ['a spare and features that are not enabled', detailsWith(), []],
+    ['a running scrub', detailsWith({}, SCRUBBING), []],
+    ['a FAULTED member although it is ONLINE', detailsWith({ state: 'FAULTED' }), [DEGRADED]],
+    ['a member in a state that is not listed', detailsWith({ state: 'SPLIT' }), [DEGRADED]],
+    ['a checksum error', detailsWith({ cksum: 1 }), [ERRORS]],
+    [
+      'a scrub that found errors',
+      detailsWith({}, { scan: 'scrub repaired 0B in 00:10:00 with 10 errors on Sun' }),
+      [ERRORS],
+    ],
+    ['damaged data', detailsWith({}, { errors: "2 data errors, use '-v' for a list" }), [ERRORS]],
+  ])('a pool with %s raises the right alerts', (_, details, alerts) => {
+    expect(judged(details).failing).toEqual(alerts)
+  })
+
+  test('the alert about a degraded pool names the failed disk', () => {
+    expect(judged(detailsWith({ state: 'REMOVED' }), {}, 'DEGRADED').observations[0]?.sentence).toBe(
+      'ZFS pool tank on pve1 is DEGRADED: /dev/sdb1 is REMOVED.',
+    )
+  })
+
+  test('a threshold tolerates a few errors, but not the 1.2 that stands for 1.2K', () => {
+    const settings = { thresholds: { zfsErrors: 5 } }
+    expect(judged(detailsWith({ read: 5 }), { settings }).failing).toEqual([])
+    expect(judged(detailsWith({ read: 1.2 }), { settings }).failing).toEqual([ERRORS])
+  })
+
+  test('a pool whose members cannot be read is still judged by the list, is unwatched, and keeps its alerts', () => {
+    const refusal = new Refusal('server-error')
+    expect(judged(refusal, {}, 'DEGRADED').failing).toEqual([DEGRADED, 'PveUnwatched home/pve1'])
+    expect(judged(refusal, { open: firing('PveZfsPoolDegraded', 'home/pve1/tank') }).resolved).toEqual([])
+  })
+
+  test('the alert about errors does not end while a new scrub is running', () => {
+    const open = firing('PveZfsErrors', 'home/pve1/tank')
+    expect(judged(detailsWith({}, SCRUBBING), { open }).resolved).toEqual([])
+    expect(judged(detailsWith(), { open }).resolved).toEqual([ERRORS])
+  })
+
+  test('the alert about a pool stays if the pool has vanished and its storage is inactive', () => {
+    const resolved = (status: string) =>
+      judge(zfsPools, {
+        cluster: { storages: [storage('pve1', 'tank', { pluginType: 'zfspool', status })] },
+        readings: [[zfsPoolsReading, 'pve1', []]],
+        open: firing('PveZfsPoolDegraded', 'home/pve1/tank'),
+      }).resolved
+    expect([resolved('unknown'), resolved('available')]).toEqual([[], [DEGRADED]])
+  })
+
+  test('a node without ZFS is not checked, but any other failure is an error', () => {
+    const failWith = (words: string) =>
+      readWith(zfsPoolsReading, { '/nodes/pve1/disks/zfs': new Refusal('server-error', words) })
+    expect(failWith('zfsutils-linux not installed').value).toBe(NOT_APPLICABLE)
+    expect(failWith('got timeout').error).toBe('server-error')
+  })
+})
+
+describe('thin pools', () => {
+  const PATH = '/nodes/pve1/disks/lvmthin'
+
+  test.each([
+    [81, ['PveThinPoolMetadataFull home/pve1/pve/data']],
+    [80, []],
+  ])('a thin pool with little data and %i %% of metadata raises the right alerts', (used, alerts) => {
+    const pool = { vg: 'pve', lv: 'data', lv_size: 100, used: 10, metadata_size: 100, metadata_used: used }
+    const { value } = readWith(thinPoolsReading, { [PATH]: [pool] })
+    expect(judge(thinPools, { readings: [[thinPoolsReading, 'pve1', value]] }).failing).toEqual(alerts)
+  })
+
+  test('LVM is not asked again on a node that does not use it', () => {
+    const withLvm = buildClusterModel(
+      buildClusterViews({ storages: [storage('pve1', 'thin', { pluginType: 'lvmthin' })] }),
+      NOW,
+    )
+    expect(readWith(thinPoolsReading, { [PATH]: [] }, { previous: [] }).asked).toEqual([])
+    expect(readWith(thinPoolsReading, { [PATH]: [] }, { previous: [], clusters: [withLvm] }).asked).toEqual([PATH])
+  })
+})
+
+describe('stopped pools', () => {
+  const kernel = (...messages: string[]) => ({ pve1: messages.map((each) => `Feb 27 11:28:46 pve1 kernel: ${each}`) })
+  const thin = (device: string, mode: string) => `device-mapper: thin: ${device}: switching pool to ${mode} mode`
+  const THIN = 'PvePoolStopped home/pve1/252:4'
+
+  test.each(['out-of-data-space (queue IO)', 'read-only', 'fail'])('a thin pool in %s mode has stopped', (mode) => {
+    expect(judge(stoppedPools, { journal: kernel(thin('252:4', mode)) }).failing).toEqual([THIN])
+  })
+
+  test('the alert about a thin pool ends only when that pool is writable again, or the node has rebooted', () => {
+    const resolved = (scene: Scene) =>
+      judge(stoppedPools, { open: firing('PvePoolStopped', 'home/pve1/252:4'), ...scene }).resolved
+    expect(resolved({})).toEqual([])
+    expect(resolved({ journal: kernel(thin('252:9', 'write')) })).toEqual([])
+    expect(resolved({ journal: kernel(thin('252:4', 'fail'), thin('252:4', 'write')) })).toEqual([THIN])
+    expect(resolved({ cluster: { view: { own: read(nodeStatus({ uptimeS: 60 })) } } })).toEqual([THIN])
+  })
+
+  test('a suspended ZFS pool counts as stopped until a later reading shows that it works', () => {
+    const poolIs = (health: string): Scene['readings'] => [[zfsPoolsReading, 'pve1', [{ name: 'tank', health }]]]
+    const journal = kernel("WARNING: Pool 'tank' has encountered an uncorrectable I/O failure and has been suspended.")
+    const open = firing('PvePoolStopped', 'home/pve1/tank')
+    expect(judge(stoppedPools, { journal, readings: poolIs('ONLINE') }).failing).toHaveLength(1)
+    expect(judge(stoppedPools, { open, readings: poolIs('SUSPENDED') }).resolved).toEqual([])
+    expect(judge(stoppedPools, { open, readings: poolIs('DEGRADED') }).resolved).toHaveLength(1)
+  })
+})
+
+describe('Ceph', () => {
+  const NOOUT = 'OSDMAP_FLAGS: noout flag(s) set'
+  const OSD_DOWN = 'OSD_DOWN: 1 osds down'
+  const WARNING = ['PveCephWarning home']
+  const judged = (health: Ceph['health'], checks: string[], scene: Scene = {}, muted: string[] = []) =>
+    judge(cephHealth, { ...scene, cluster: { view: { ceph: read({ health, checks, muted }) } } })
+
+  test("the alert gives Ceph's own reasons, without the muted ones", () => {
+    expect(judged('HEALTH_ERR', ['OSD_FULL: 1 full osd(s)', OSD_DOWN], {}, ['OSD_DOWN']).observations).toMatchObject([
+      { name: 'PveCephError', sentence: 'Ceph reports HEALTH_ERR in cluster home: OSD_FULL: 1 full osd(s).' },
+    ])
+  })
+
+  test("noout is left out only if it is the watchdog's own, and the only flag", () => {
+    const ours = { clues: { ownsNoout: true } }
+    expect(judged('HEALTH_WARN', [NOOUT], ours).failing).toEqual([])
+    expect(judged('HEALTH_WARN', [NOOUT]).failing).toEqual(WARNING)
+    expect(judged('HEALTH_WARN', ['OSDMAP_FLAGS: noout,norecover flag(s) set'], ours).failing).toEqual(WARNING)
+  })
+
+  test('the update of a node explains OSDs that are down, but not a full one', () => {
+    const updating = { clues: { inHands: ['pve2'] } }
+    expect(judged('HEALTH_WARN', [OSD_DOWN], updating).failing).toEqual([])
+    expect(judged('HEALTH_WARN', [OSD_DOWN, 'OSD_NEARFULL: 1 nearfull osd(s)'], updating).failing).toEqual(WARNING)
+  })
+
+  test('an unknown status is a warning, and a warning does not end by becoming an error', () => {
+    const open = firing('PveCephWarning', 'home')
+    expect(judged('unknown', []).failing).toEqual(WARNING)
+    expect(judged('HEALTH_ERR', [OSD_DOWN], { open }).resolved).toEqual([])
+    expect(judged('HEALTH_OK', [], { open }).resolved).toEqual(WARNING)
+  })
+
+  test('the check does not apply to a cluster without Ceph', () => {
+    expect(judge(cephHealth)).toMatchObject({ failing: [], result: { state: 'not-applicable' } })
+  })
+})

@@ -1,0 +1,95 @@
+import { type At, elapsedMs } from '../../time.ts'
+import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
+import type { JournalReading } from '../frame/reading.ts'
+import { samplesOf } from '../frame/subjects.ts'
+import { affectedSubjects, endsWhen, hasBootedSince, isNodeRemoved, splitNodeSubject } from '../nodes/lasting-faults.ts'
+import { zfsPoolsReading } from './zfs-pools.ts'
+
+/** The last mode that the kernel logged for a pool. It names a thin pool only by its device, such as `252:4`. */
+type PoolMode = { readonly pool: string; readonly mode: string; readonly at: At }
+
+const MAX_POOLS = 32
+/** A reading of the ZFS pools that is this much newer than the kernel's line cannot have begun before it. */
+const READING_MARGIN_MS = 2 * MINUTE
+
+/** Linux, drivers/md/dm-thin.c. */
+const THIN_MODE = /thin: (\d+:\d+): switching pool to ([a-z-]+)/
+/** OpenZFS, module/zfs/zio.c. */
+const ZFS_SUSPENDED = /Pool '([^']+)' has encountered an uncorrectable I\/O failure/
+
+const MEANINGS: Readonly<Record<string, string>> = {
+  suspended: 'is suspended after an I/O failure that it could not correct',
+  'out-of-data-space': 'has run out of space',
+  'read-only': 'has become read-only, usually because its metadata is full or damaged',
+  fail: 'has failed',
+}
+
+const poolModes: JournalReading<readonly PoolMode[]> = {
+  name: 'pool-modes',
+  matches: /switching pool to|uncorrectable I\/O failure|Linux version /,
+  update(before = [], { identifier, pid, message }, { now }) {
+    if (identifier !== 'kernel' || pid !== undefined) return before
+    if (message.startsWith('Linux version ')) return []
+    const [, pool, mode = 'suspended'] = THIN_MODE.exec(message) ?? ZFS_SUSPENDED.exec(message) ?? []
+    if (pool === undefined) return before
+    return [...before.filter((each) => each.pool !== pool), { pool, mode, at: now }].slice(-MAX_POOLS)
+  },
+}
+
+/** The name of a ZFS pool begins with a letter. */
+const isThinPool = (pool: string) => /^\d/.test(pool)
+
+/** Reports whether a pool that stopped at this time works again. ZFS logs nothing when it resumes a pool. */
+function hasResumed(context: ClusterContext, node: string, pool: string, stoppedAt: At): boolean {
+  if (hasBootedSince(context, node, stoppedAt) || isNodeRemoved(context, node)) return true
+  if (isThinPool(pool)) return context.journal(poolModes, node)?.find((each) => each.pool === pool)?.mode === 'write'
+  const read = context.read(zfsPoolsReading, node)
+  const last = read.state === 'unknown' ? read.last : read.state === 'known' ? read : undefined
+  if (last === undefined || elapsedMs(stoppedAt, last.at) < READING_MARGIN_MS) return false
+  return last.value.every(({ name, health }) => name !== pool || health === 'ONLINE' || health === 'DEGRADED')
+}
+
+const poolLabel = (node = '', pool = '') =>
+  isThinPool(pool) ? `The LVM thin pool with device number ${pool} on ${node}` : `ZFS pool ${pool} on ${node}`
+
+const poolStopped: CheckAlert = {
+  severity: 'critical',
+  about: ['node', 'pool'],
+  means: 'The kernel has suspended a ZFS pool, or an LVM thin pool has run out of space, become read-only or failed.',
+  firstStep: 'Run zpool status or lvs -a on the node. Reconnect the disks or make room before you resume any guest.',
+  forMs: 0,
+  keepFiringMs: 0,
+  summary: (_, { node, pool }) => `${poolLabel(node, pool)} has stopped`,
+  failing: (context) =>
+    context.model.nodes.flatMap(({ name: node }) =>
+      (context.journal(poolModes, node) ?? [])
+        .filter(({ pool, at }) => !hasResumed(context, node, pool, at))
+        .map(({ pool, mode }) => ({
+          subject: `${node}/${pool}`,
+          sentence: `${poolLabel(node, pool)} ${MEANINGS[mode] ?? `is in ${mode} mode`}. Guests cannot write to it.`,
+        })),
+    ),
+  isKnown: endsWhen('PvePoolStopped', (context, { subject, since }) =>
+    hasResumed(context, ...splitNodeSubject(subject), since),
+  ),
+  resolution: (subject) => `${poolLabel(...splitNodeSubject(subject))} is no longer reported as stopped.`,
+}
+
+export const stoppedPools: Check = {
+  name: 'stopped-pools',
+  title: 'Stopped pools in the kernel log',
+  area: 'storage',
+  journals: [poolModes],
+  alerts: { PvePoolStopped: poolStopped },
+  metrics: {
+    proxmox_watchdog_cluster_pool_stopped: {
+      help: 'Present, with the value 1, for each pool that the kernel has reported as stopped.',
+      labels: ['node', 'pool'],
+      samples: (context) =>
+        samplesOf(affectedSubjects(context, 'PvePoolStopped', poolStopped), (subject) => {
+          const [node, pool] = splitNodeSubject(subject)
+          return [{ node, pool }, 1]
+        }),
+    },
+  },
+}

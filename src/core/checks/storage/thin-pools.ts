@@ -1,0 +1,106 @@
+import type { ClusterModel } from '../../cluster/model-types.ts'
+import { number, rows, text } from '../../loose.ts'
+import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
+import { get, type Reading } from '../frame/reading.ts'
+import { samplesOf } from '../frame/subjects.ts'
+import type { Threshold } from '../frame/thresholds.ts'
+import { splitNodeSubject } from '../nodes/lasting-faults.ts'
+
+/** `name` is `VG/LV`, such as `pve/data`. */
+type ThinPool = { readonly name: string; readonly dataRatio: number; readonly metadataRatio: number }
+
+const THIN_METADATA_FULL: Threshold = {
+  key: 'thinMetadataFull',
+  unit: 'percent',
+  default: 80,
+  per: ['node'],
+  describe: 'How full the metadata of an LVM thin pool may be before PveThinPoolMetadataFull fires.',
+}
+
+/**
+ * Reports whether Proxmox itself runs LVM commands on the node every ten seconds. If it does not, one more such command
+ * could wake a disk, because LVM reads the label of each physical volume.
+ */
+export function hasLvmStorage(clusters: readonly ClusterModel[], node: string): boolean {
+  return clusters.some(({ storages }) => storages.some((each) => each.node === node && each.type.startsWith('lvm')))
+}
+
+export const thinPoolsReading: Reading<readonly ThinPool[]> = {
+  name: 'lvmthin',
+  what: 'the LVM thin pools',
+  per: 'node',
+  everyMs: 10 * MINUTE,
+  isSlow: true,
+  needs: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
+  *read({ node, clusters, previous }) {
+    if (previous?.length === 0 && !hasLvmStorage(clusters, node)) return previous
+    const ratio = (used: unknown, size: unknown) => (number(size) > 0 ? number(used) / number(size) : 0)
+    return rows(yield* get('/nodes/{node}/disks/lvmthin', { node }))?.map((pool) => ({
+      name: [text(pool.vg), text(pool.lv)].filter((part) => part !== '').join('/'),
+      dataRatio: ratio(pool.used, pool.lv_size),
+      metadataRatio: ratio(pool.metadata_used, pool.metadata_size),
+    }))
+  },
+}
+
+function poolsOf(context: ClusterContext): (ThinPool & { readonly node: string; readonly subject: string })[] {
+  return context
+    .known(thinPoolsReading)
+    .flatMap(({ node, value }) => value.map((pool) => ({ ...pool, node, subject: `${node}/${pool.name}` })))
+}
+
+const metadataFull: CheckAlert = {
+  severity: 'warning',
+  about: ['node', 'pool'],
+  means:
+    'The metadata of an LVM thin pool is fuller than `thresholds.thinMetadataFull` allows. Proxmox shows only its data.',
+  firstStep: 'Enlarge it with lvextend --poolmetadatasize +1G VG/POOL, or delete snapshots.',
+  forMs: 0,
+  keepFiringMs: 15 * MINUTE,
+  summary: (_, { node, pool }) => `The metadata of thin pool ${pool} on ${node} is nearly full`,
+  failing: (context) =>
+    poolsOf(context)
+      .filter(({ node, metadataRatio }) => metadataRatio * 100 > context.threshold(THIN_METADATA_FULL, { node }))
+      .map(({ subject, name, node, metadataRatio }) => ({
+        subject,
+        sentence: `The metadata of thin pool ${name} on ${node} is ${Math.floor(metadataRatio * 100)} % full. When it runs out, the pool becomes read-only and may need a repair.`,
+      })),
+  resolution(subject, context) {
+    const [node, name] = splitNodeSubject(subject)
+    const pool = poolsOf(context).find((each) => each.subject === subject)
+    return pool === undefined
+      ? `Thin pool ${name} on ${node} no longer exists.`
+      : `The metadata of thin pool ${name} on ${node} is now ${Math.floor(pool.metadataRatio * 100)} % full.`
+  },
+}
+
+export const thinPools: Check = {
+  name: 'thin-pools',
+  title: 'LVM thin pools',
+  area: 'storage',
+  readings: [thinPoolsReading],
+  thresholds: [THIN_METADATA_FULL],
+  alerts: { PveThinPoolMetadataFull: metadataFull },
+  applies: (context) =>
+    context.model.nodes.some(({ name }) => {
+      const read = context.read(thinPoolsReading, name)
+      return read.state === 'unknown' || (read.state === 'known' && read.value.length > 0)
+    }),
+  metrics: {
+    proxmox_watchdog_cluster_thin_pool_metadata_used_ratio: {
+      help: 'How full the metadata of the LVM thin pool is, from 0 to 1.',
+      labels: ['node', 'pool'],
+      samples: (context) =>
+        samplesOf(poolsOf(context), ({ node, name, metadataRatio }) => [{ node, pool: name }, metadataRatio]),
+    },
+  },
+  rows: (context) =>
+    poolsOf(context).map(({ subject, name, node, dataRatio, metadataRatio }) => ({
+      subject,
+      name: `${name} on ${node}`,
+      values: [
+        { label: 'Data', ratio: dataRatio },
+        { label: 'Metadata', ratio: metadataRatio },
+      ],
+    })),
+}

@@ -1,0 +1,259 @@
+import { maybeText, number, type Row, row, rows, text } from '../../loose.ts'
+import { count, list } from '../../phrase.ts'
+import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE } from '../frame/check.ts'
+import { fail, NOT_APPLICABLE, type Reading, tryGet } from '../frame/reading.ts'
+import { samplesOf } from '../frame/subjects.ts'
+import type { Threshold } from '../frame/thresholds.ts'
+import { splitNodeSubject } from '../nodes/lasting-faults.ts'
+
+/** A disk of a pool, or a group of them such as `mirror-0`. */
+type Member = {
+  readonly name: string
+  readonly state: string
+  readonly isDisk: boolean
+  /** The sum of the read, write and checksum errors. Proxmox drops the suffix of `1.2K`, so a fraction means many. */
+  readonly errors: number
+}
+
+type PoolDetails = {
+  readonly state: string
+  readonly members: readonly Member[]
+  /** The `scan` line of `zpool status`, which describes the last or current scrub or resilver. */
+  readonly scan: string
+  /** The `errors` line of `zpool status`, unless it reports none. */
+  readonly dataErrors?: string
+}
+
+export type ZfsPool = {
+  readonly name: string
+  readonly health: string
+  readonly usedRatio?: number
+  /** Undefined if only the list of pools could be read. `detailsError` then says why. */
+  readonly details?: PoolDetails
+  readonly detailsError?: string
+}
+
+const ZFS_ERRORS: Threshold = {
+  key: 'zfsErrors',
+  unit: 'count',
+  default: 0,
+  per: ['node'],
+  describe: 'How many read, write and checksum errors a member of a ZFS pool may have before PveZfsErrors fires.',
+}
+
+/** `AVAIL` and `INUSE` are the states of spares. */
+const HEALTHY_STATES = new Set(['ONLINE', 'AVAIL', 'INUSE'])
+const MAX_NAMED_MEMBERS = 4
+
+/** Reads `zpool list` and `zpool status` (pve-storage, PVE/API2/Disks/ZFS.pm). Neither accesses the disks. */
+export const zfsPoolsReading: Reading<readonly ZfsPool[]> = {
+  name: 'zfs',
+  what: 'the ZFS pools',
+  per: 'node',
+  everyMs: 5 * MINUTE,
+  isSlow: true,
+  needs: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
+  *read({ node, clusters }) {
+    const listed = yield* tryGet('/nodes/{node}/disks/zfs', { node })
+    if (!listed.ok) {
+      // `zpool list` also fails if the kernel module is not loaded. That matters only on a node that uses ZFS.
+      const usesZfs = clusters.some(({ storages }) =>
+        storages.some((each) => each.node === node && each.type === 'zfspool'),
+      )
+      const isUnused = listed.sentence.includes('not installed') || (!usesZfs && listed.sentence.includes('exit code'))
+      return isUnused ? NOT_APPLICABLE : yield* fail(listed)
+    }
+    const entries = rows(listed.value)
+    if (entries === undefined) return undefined
+    const pools: ZfsPool[] = []
+    for (const entry of entries) {
+      const name = text(entry.name)
+      const status = yield* tryGet('/nodes/{node}/disks/zfs/{name}', { node, name })
+      const details = status.ok ? parseDetails(status.value) : undefined
+      const detailsError = status.ok ? 'The response has an unexpected format.' : status.sentence
+      const usedRatio = number(entry.size) > 0 ? number(entry.alloc) / number(entry.size) : undefined
+      const health = maybeText(entry.health) ?? 'UNKNOWN'
+      pools.push({ name, health, usedRatio, ...(details === undefined ? { detailsError } : { details }) })
+    }
+    return pools
+  },
+}
+
+function parseDetails(data: unknown): PoolDetails | undefined {
+  const pool = row(data)
+  const state = maybeText(pool?.state)
+  if (pool === undefined || state === undefined) return undefined
+  const errors = maybeText(pool.errors)
+  const dataErrors = errors === 'No known data errors' ? undefined : errors?.replace(/, use '-v'.*/, '')
+  return { state, members: membersBelow(pool), scan: text(pool.scan), dataErrors }
+}
+
+/** Walks the tree, because a pool can be ONLINE while a member is not. Headings such as `spares` have no state. */
+function membersBelow(parent: Row): Member[] {
+  return (rows(parent.children) ?? []).flatMap((child) => {
+    const below = membersBelow(child)
+    const state = maybeText(child.state)
+    if (state === undefined) return below
+    // A spare has no counters, and Proxmox reads the words of "currently in use" as three zeros.
+    const errors = number(child.read) + number(child.write) + number(child.cksum)
+    return [{ name: text(child.name), state, isDisk: below.length === 0, errors }, ...below]
+  })
+}
+
+function poolsOf(context: ClusterContext): (ZfsPool & { readonly node: string; readonly subject: string })[] {
+  return context
+    .known(zfsPoolsReading)
+    .flatMap(({ node, value }) => value.map((pool) => ({ ...pool, node, subject: `${node}/${pool.name}` })))
+}
+
+/** Prefers disks to their groups, which only repeat what is wrong with them. */
+function membersWith({ details }: ZfsPool, isAffected: (member: Member) => boolean): readonly Member[] {
+  const affected = details?.members.filter(isAffected) ?? []
+  return affected.some(({ isDisk }) => isDisk) ? affected.filter(({ isDisk }) => isDisk) : affected
+}
+
+function abbreviate(parts: readonly string[]): string {
+  const more = parts.length - MAX_NAMED_MEMBERS
+  return list(more > 0 ? [...parts.slice(0, MAX_NAMED_MEMBERS), `${more} more`] : parts)
+}
+
+const unhealthyMembers = (pool: ZfsPool) => membersWith(pool, ({ state }) => !HEALTHY_STATES.has(state))
+const stateOf = ({ health, details }: ZfsPool) => (health === 'ONLINE' ? (details?.state ?? health) : health)
+const isHealthy = (pool: ZfsPool) => stateOf(pool) === 'ONLINE' && unhealthyMembers(pool).length === 0
+
+function describeDegradedPool(pool: ZfsPool, node: string): string {
+  const members = abbreviate(unhealthyMembers(pool).map(({ name, state }) => `${name} is ${state}`))
+  const joiner = stateOf(pool) === 'ONLINE' ? ', but ' : ': '
+  const resilver = pool.details?.scan.startsWith('resilver in progress') === true ? ' It is being resilvered.' : ''
+  return `ZFS pool ${pool.name} on ${node} is ${stateOf(pool)}${members === '' ? '' : joiner}${members}.${resilver}`
+}
+
+/** Returns the errors that the last finished scrub or resilver could not repair. */
+function scanErrors({ details }: ZfsPool): number {
+  return Number(/ with (\d+) errors on /.exec(details?.scan ?? '')?.[1] ?? 0)
+}
+
+function describeErrors(pool: ZfsPool, tolerated: number): string[] {
+  const members = membersWith(pool, ({ errors }) => errors > tolerated || !Number.isInteger(errors))
+  const { scan = '', dataErrors } = pool.details ?? {}
+  const kind = scan.startsWith('resilver') ? 'resilver' : 'scrub'
+  return [
+    ...(members.length === 0
+      ? []
+      : [`ZFS has counted read, write or checksum errors on ${abbreviate(members.map(({ name }) => name))}.`]),
+    ...(scanErrors(pool) === 0
+      ? []
+      : [`The last ${kind} found ${count(scanErrors(pool), 'error')} that it could not repair.`]),
+    ...(dataErrors === undefined ? [] : [`Its status says: ${dataErrors}.`]),
+  ]
+}
+
+const findPool = (context: ClusterContext, subject: string) => poolsOf(context).find((pool) => pool.subject === subject)
+
+/**
+ * Reports whether the pool was read completely. A pool that is no longer listed may have failed to import, so it counts
+ * as gone only once no storage of its node is inactive.
+ */
+function isPoolKnown(context: ClusterContext, subject: string): boolean {
+  const { model } = context
+  const [node] = splitNodeSubject(subject)
+  if (!model.nodes.some(({ name }) => name === node)) return model.trusted
+  if (context.read(zfsPoolsReading, node).state === 'unknown') return false
+  const pool = findPool(context, subject)
+  if (pool !== undefined) return pool.details !== undefined
+  return !model.storages.some((each) => each.node === node && each.type === 'zfspool' && each.active !== true)
+}
+
+function poolResolution(recovered: string): CheckAlert['resolution'] {
+  return (subject, context) => {
+    const [node, name] = splitNodeSubject(subject)
+    return `ZFS pool ${name} on ${node} ${findPool(context, subject) === undefined ? 'is no longer imported' : recovered}.`
+  }
+}
+
+const poolDegraded: CheckAlert = {
+  severity: 'critical',
+  about: ['node', 'pool'],
+  means: 'A ZFS pool, or one of its members, is not ONLINE.',
+  firstStep: 'Run zpool status on the node, and reconnect or replace the disk that it names.',
+  forMs: 0,
+  keepFiringMs: 0,
+  summary: (_, { node, pool }) => `ZFS pool ${pool} on ${node} is degraded`,
+  failing: (context) =>
+    poolsOf(context)
+      .filter((pool) => !isHealthy(pool))
+      .map((pool) => ({ subject: pool.subject, sentence: describeDegradedPool(pool, pool.node) })),
+  isKnown: isPoolKnown,
+  resolution: poolResolution('is ONLINE again, with all its members'),
+}
+
+const poolErrors: CheckAlert = {
+  severity: 'warning',
+  about: ['node', 'pool'],
+  means: 'A ZFS pool has read, write or checksum errors, damaged data, or a scrub that found errors.',
+  firstStep: 'Run zpool status -v on the node to see which disks and files are affected.',
+  forMs: 0,
+  keepFiringMs: 0,
+  summary: (_, { node, pool }) => `ZFS pool ${pool} on ${node} has errors`,
+  failing: (context) =>
+    poolsOf(context).flatMap((pool): Finding[] => {
+      const errors = describeErrors(pool, context.threshold(ZFS_ERRORS, { node: pool.node }))
+      const sentence = [`ZFS pool ${pool.name} on ${pool.node} has errors.`, ...errors].join(' ')
+      return errors.length === 0 ? [] : [{ subject: pool.subject, sentence }]
+    }),
+  // A running scrub hides the result of the last one, and has not shown yet that the errors are gone.
+  isKnown: (context, subject) =>
+    isPoolKnown(context, subject) && !/in progress|paused/.test(findPool(context, subject)?.details?.scan ?? ''),
+  resolution: poolResolution('no longer reports errors'),
+}
+
+/** Shortens the `scan` line to its result and date, without the progress of a running scan. */
+function describeScan({ details }: ZfsPool): string {
+  if (details === undefined) return 'unknown'
+  return /^.*? \d\d:\d\d:\d\d \d{4}/.exec(details.scan)?.[0] ?? 'none'
+}
+
+export const zfsPools: Check = {
+  name: 'zfs-pools',
+  title: 'ZFS pools',
+  area: 'storage',
+  readings: [zfsPoolsReading],
+  thresholds: [ZFS_ERRORS],
+  alerts: { PveZfsPoolDegraded: poolDegraded, PveZfsErrors: poolErrors },
+  applies: (context) =>
+    context.model.nodes.some(({ name }) => {
+      const read = context.read(zfsPoolsReading, name)
+      return read.state === 'unknown' || (read.state === 'known' && read.value.length > 0)
+    }),
+  unwatched: (context) =>
+    poolsOf(context).flatMap(({ node, name, detailsError }) =>
+      detailsError === undefined ? [] : [{ node, what: `the members of ZFS pool ${name}`, why: detailsError }],
+    ),
+  metrics: {
+    proxmox_watchdog_cluster_zfs_pool_healthy: {
+      help: 'Whether the ZFS pool and all its members are ONLINE.',
+      labels: ['node', 'pool'],
+      samples: (context) =>
+        samplesOf(poolsOf(context), (pool) => [{ node: pool.node, pool: pool.name }, isHealthy(pool)]),
+    },
+    proxmox_watchdog_cluster_zfs_pool_has_errors: {
+      help: 'Whether the ZFS pool has error counters above zero, damaged data, or a scrub that found errors.',
+      labels: ['node', 'pool'],
+      samples: (context) =>
+        samplesOf(poolsOf(context), (pool) => [
+          { node: pool.node, pool: pool.name },
+          pool.details && describeErrors(pool, 0).length > 0,
+        ]),
+    },
+  },
+  rows: (context) =>
+    poolsOf(context).map((pool) => ({
+      subject: pool.subject,
+      name: `${pool.name} on ${pool.node}`,
+      values: [
+        { label: 'State', text: stateOf(pool) },
+        ...(pool.usedRatio === undefined ? [] : [{ label: 'Used', ratio: pool.usedRatio }]),
+        { label: 'Last scan', text: describeScan(pool) },
+      ],
+    })),
+}
