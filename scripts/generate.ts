@@ -1,10 +1,12 @@
 // `npm run generate` writes the files that derive from the configuration schema, the program and the dashboard
 // definitions.
+
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { generatedFiles } from '../src/app/configuration/texts.ts'
 import { generatedDocuments } from '../src/cli/documents.ts'
+import { clusterRules } from './cluster-rules.ts'
 import { generatedDashboards } from './grafana/files.ts'
 import { generateHoldsDoc } from './holds-page.ts'
 import { prometheusRule } from './prometheus-rule.ts'
@@ -16,7 +18,8 @@ for (const [path, content] of Object.entries({
   ...generatedDocuments(),
   ...generatedDashboards(),
   ...generateHoldsDoc(),
-  ...prometheusRule(root),
+  ...clusterRules(),
+  ...prometheusRule(),
 })) {
   mkdirSync(dirname(`${root}${path}`), { recursive: true })
   writeFileSync(`${root}${path}`, content)

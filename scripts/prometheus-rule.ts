@@ -1,11 +1,17 @@
 import { readFileSync } from 'node:fs'
 import { parse, stringify } from 'yaml'
+import { clusterRules } from './cluster-rules.ts'
 
 const RULE_FILES = ['rules', 'rules-proxmox', 'rules-power'].map((name) => `deploy/prometheus/${name}.yml`)
 
+/** Returns the text of a file of rules. A generated one is built anew, because its copy on disk may be stale. */
+export function ruleFileText(path: string): string {
+  return clusterRules()[path] ?? readFileSync(new URL(`../${path}`, import.meta.url), 'utf8')
+}
+
 /** Returns the alerting rules as a resource for the Prometheus Operator, keyed by its path in the repository. */
-export function prometheusRule(root: string): Readonly<Record<string, string>> {
-  const groups = RULE_FILES.flatMap((path) => parse(readFileSync(`${root}${path}`, 'utf8')).groups)
+export function prometheusRule(): Readonly<Record<string, string>> {
+  const groups = RULE_FILES.flatMap((path) => parse(ruleFileText(path)).groups)
   const rule = {
     apiVersion: 'monitoring.coreos.com/v1',
     kind: 'PrometheusRule',

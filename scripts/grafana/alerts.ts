@@ -1,12 +1,12 @@
-import { readFileSync } from 'node:fs'
 import type { IncomingHeartbeatStatus } from '../../src/ports/alerting.ts'
+import { ruleFileText } from '../prometheus-rule.ts'
 import { buildDashboard } from './dashboard.ts'
 import { type PanelSize, type StateMappings, statPanel, tablePanel, timelinePanel, timeSeriesPanel } from './panels.ts'
 import { countOrZero, enumStateQuery } from './promql.ts'
 
 /** The names of the alerts in the Prometheus rules that ship with the watchdog. */
 const ALERT_NAMES = ['rules.yml', 'rules-power.yml', 'rules-proxmox.yml'].flatMap((file) => {
-  const text = readFileSync(new URL(`../../deploy/prometheus/${file}`, import.meta.url), 'utf8')
+  const text = ruleFileText(`deploy/prometheus/${file}`)
   return [...text.matchAll(/^\s*- alert: (\w+)$/gm)].map(([, name = '']) => name)
 })
 

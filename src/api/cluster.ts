@@ -13,7 +13,9 @@ export const guestSummarySchema = z.object({
   templates: z.int(),
   down: z
     .array(z.string())
-    .describe('IDs (such as `qemu/100`) of stopped guests that should be running according to onboot or HA'),
+    .describe(
+      'IDs (such as `qemu/100`) of stopped guests that should be running, unless a tag or planned work excuses them',
+    ),
   locked: z.array(z.string()),
   notBackedUp: z
     .int()
@@ -37,6 +39,10 @@ export const guest = z.object({
     .boolean()
     .nullable()
     .describe('whether onboot or HA requires the guest to run; null if its settings are unknown'),
+  down: z
+    .boolean()
+    .optional()
+    .describe('true if it should be running but is not, and no tag or planned work excuses that'),
   template: z.boolean(),
   tags: z.array(z.string()),
   lock: z.string().optional(),
@@ -147,6 +153,7 @@ export const clusterStorage = z.object({
   content: z.string(),
   shared: z.boolean(),
   active: z.boolean().nullable().describe('null if unknown'),
+  full: z.boolean().optional().describe('true if it is over its threshold'),
   usedBytes: z.number(),
   totalBytes: z.number(),
 })

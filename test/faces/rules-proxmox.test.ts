@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
+import { CLUSTER_RULES_PATH, clusterRules } from '../../scripts/cluster-rules.ts'
 import { CHECK_ALERTS } from '../../src/core/checks/catalog.ts'
 import { SILENCING_TAGS_PATTERN } from '../../src/core/cluster/guest-duty.ts'
 import { METRICS } from '../../src/http/metrics/table.ts'
@@ -33,16 +34,8 @@ describe('alert rules about clusters', () => {
     }
   })
 
-  it('the cluster rules use only labels that their metrics have', () => {
-    for (const { expr, annotations } of rules) {
-      const names = expr.match(/proxmox_watchdog_\w+|node_reboot_required/g) ?? []
-      const known = names.flatMap((name) => METRICS[name as keyof typeof METRICS].labels as readonly string[])
-      const words = Object.values(annotations).join(' ')
-      for (const [, label] of words.matchAll(/\$labels\.(\w+)/g)) {
-        // Prometheus renames our `job` label to `exported_job`, because it has a `job` label of its own.
-        if (names.length > 0) expect(known).toContain(label?.replace('exported_', ''))
-      }
-    }
+  it('the file of cluster rules is what `npm run generate` writes', () => {
+    expect(readFileSync(RULES, 'utf8')).toBe(clusterRules()[CLUSTER_RULES_PATH])
   })
 
   it('the cluster rules are silenced by the same tags as the watchdog’s own alerts', () => {

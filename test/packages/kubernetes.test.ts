@@ -91,7 +91,7 @@ const containerOf = (objects) => objects.find(({ spec }) => spec?.template).spec
 const said = (loaded) => (loaded.ok ? [] : loaded.problems.map(({ path, message }) => `${path} ${message}`))
 
 test('the alert rules for the Prometheus operator are as `npm run generate` writes them', () => {
-  for (const [path, text] of Object.entries(prometheusRule(root))) {
+  for (const [path, text] of Object.entries(prometheusRule())) {
     expect(readFileSync(join(root, path), 'utf8')).toBe(text)
   }
 })

@@ -167,6 +167,7 @@ export class ClusterService {
         clues: (cluster) => ({
           ...this.#journalFindings.of(cluster),
           ownsNoout: settingOwnersOf(state(), cluster, 'noout').some(({ undoes }) => undoes),
+          journalErrors: this.#reboots?.journalErrors(cluster),
         }),
         cleanStops: (cluster) => this.#journalFindings.cleanStops(cluster),
       },

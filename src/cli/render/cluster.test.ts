@@ -48,7 +48,7 @@ function withGuests(change: (row: GuestRow) => GuestRow): ClusterViews {
 
 const troubled = () =>
   withGuests((row) => {
-    if (row.vmid === 101) return { ...row, status: 'stopped', tags: ['db', 'no-alert'] }
+    if (row.vmid === 101) return { ...row, status: 'stopped', tags: ['db'] }
     return row.vmid === 102 ? { ...row, lock: 'snapshot-delete' } : row
   })
 
@@ -63,6 +63,13 @@ describe('rendering of a cluster', () => {
     ['guests-no-quorum', guestList(alone())],
   ])('the screen %s matches its golden file', async (name, text) => {
     await expect(atEveryWidth(text)).toMatchFileSnapshot(golden(name))
+  })
+
+  it('a stopped guest that is tagged no-alert is not called down', () => {
+    const tagged = withGuests((row) => (row.vmid === 101 ? { ...row, status: 'stopped', tags: ['no-alert'] } : row))
+    const texts = (views: ClusterViews) => [screen, guestList].map((draw) => draw(views)({ paint, columns: 0 }))
+    for (const text of texts(troubled())) expect(text).toMatch(/DOWN|\(qemu\/101\) is stopped/)
+    for (const text of texts(tagged)) expect(text).not.toMatch(/DOWN|\(qemu\/101\) is stopped/)
   })
 
   it('the cluster screen states the quorum margin in words', () => {

@@ -52,9 +52,7 @@ function summaryLines({ quorum, ha, ceph, guests, troubles: listed }: Cluster, {
     ...(isOdd ? [['QDevice', describeQdeviceFailure(quorum, paint)] as const] : []),
     ...(guests.total + guests.templates === 0 ? [] : [['Guests', guestsLine(guests, paint)] as const]),
     ...(ha === undefined || isHaUnused(ha) ? [] : [['HA', describeHa(ha, listed !== undefined, paint)] as const]),
-    ...(ceph === undefined || (ceph.health !== 'HEALTH_OK' && listed !== undefined)
-      ? []
-      : [['Ceph', describeCeph(ceph, paint)] as const]),
+    ...(ceph === undefined ? [] : [['Ceph', describeCeph(ceph, paint)] as const]),
   ]
   const width = Math.max(0, ...lines.map(([title]) => title.length))
   const indent = ' '.repeat(width + 4)
@@ -221,7 +219,7 @@ function storageRow(those: readonly ClusterStorage[]): Cell[] {
     known.type,
     storageState(those),
     totalBytes === 0 ? '' : formatUsage(usedBytes, totalBytes),
-    totalBytes === 0 ? '' : { text: `${Math.floor(ratio * 100)} %`, style: ratio > 0.9 ? 'red' : undefined },
+    totalBytes === 0 ? '' : { text: `${Math.floor(ratio * 100)} %`, style: known.full === true ? 'red' : undefined },
   ]
 }
 

@@ -24,7 +24,7 @@ export function guestsTable(guests: readonly Guest[], canvas: Canvas): string[] 
   const rank = (guest: Guest) => {
     if (guest.template) return 4
     if (guest.frozen !== undefined) return 0
-    if (guest.running === false) return guest.shouldRun === true ? 0 : 3
+    if (guest.running === false) return isDown(guest) ? 0 : 3
     return guest.running === null ? 1 : 2
   }
   return table(COLUMNS, guests.toSorted((a, b) => rank(a) - rank(b)).map(guestRow), canvas)
@@ -46,12 +46,18 @@ function guestRow(guest: Guest): Cell[] {
   ]
 }
 
-function guestStateCell({ template, running, frozen, shouldRun, task }: Guest): Cell {
+/** An older watchdog does not send `down`. */
+function isDown({ down, shouldRun }: Guest): boolean {
+  return down ?? shouldRun === true
+}
+
+function guestStateCell(guest: Guest): Cell {
+  const { template, running, frozen, task } = guest
   if (template) return { text: 'template', style: 'dim' }
   if (running === null) return { text: 'unknown', style: 'yellow' }
   if (frozen !== undefined) return { text: frozen, style: task === undefined ? 'red' : 'yellow' }
   if (running) return { text: 'running', style: 'green' }
-  return shouldRun === true ? { text: 'DOWN', style: 'red' } : { text: 'stopped', style: 'dim' }
+  return isDown(guest) ? { text: 'DOWN', style: 'red' } : { text: 'stopped', style: 'dim' }
 }
 
 function haStateCell({ haState, haRequested }: Guest): Cell {

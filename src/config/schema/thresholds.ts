@@ -1,7 +1,6 @@
 import { z } from 'zod'
 import { ALL_CHECKS, declaredBy } from '../../core/checks/catalog.ts'
 import type { Threshold } from '../../core/checks/frame/thresholds.ts'
-import { list } from '../../core/phrase.ts'
 import { duration, entryName, formatDuration } from '../values.ts'
 
 const MAX_OVERRIDES = 1_000
@@ -12,6 +11,10 @@ function valueSchema({ unit }: Threshold): z.ZodType<number> {
   if (unit === 'duration') return duration()
   const error = `a number ${unit === 'percent' ? 'from 0 to 100, without a percent sign,' : 'of at least 0'} is expected`
   return unit === 'percent' ? z.number(error).min(0, error).max(100, error) : z.number(error).min(0, error)
+}
+
+function selectorNames(per: Threshold['per']): string {
+  return ['cluster', ...per].join(', ').replace(/, (\w+)$/, ' or $1')
 }
 
 function shapeOf(schemaOf: (threshold: Threshold) => z.ZodType<number | undefined>) {
@@ -31,7 +34,7 @@ const override = z
     ...shapeOf((each) =>
       valueSchema(each)
         .optional()
-        .describe(`Can be set by ${list(['cluster', ...each.per])}.`),
+        .describe(`Can be set by ${selectorNames(each.per)}.`),
     ),
   })
   .superRefine((given: Readonly<Record<string, unknown>>, context) => {
@@ -44,7 +47,7 @@ const override = z
     }
     for (const { key, per } of changed) {
       const wrong = selectors.find((selector) => !per.includes(selector))
-      if (wrong !== undefined) report(`\`${key}\` cannot be set by ${wrong}, only by ${list(['cluster', ...per])}`, key)
+      if (wrong !== undefined) report(`\`${key}\` cannot be set by ${wrong}, only by ${selectorNames(per)}`, key)
     }
   })
 

@@ -2,6 +2,7 @@
 export { backupsAndReplication } from './backups/former-rules.ts'
 export { apiAccess } from './cluster/api-access.ts'
 export { highAvailability } from './cluster/ha.ts'
+export { membership } from './cluster/membership.ts'
 export { quorum } from './cluster/quorum.ts'
 export { qdevice } from './cluster/quorum-device.ts'
 export { nodeViews } from './cluster/views.ts'

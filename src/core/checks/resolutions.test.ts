@@ -210,15 +210,8 @@ describe('resolution', () => {
     ['PveGuestDown', 'home/qemu/100', 'g100 (qemu/100) is hibernated.', stoppedWith({ lock: 'suspended' })],
     ['PveGuestDown', 'home/qemu/100', 'g100 (qemu/100) is no longer expected to run.', stoppedWith({ template: true })],
     ['PveGuestLockStuck', 'home/qemu/100', 'g100 (qemu/100) is no longer locked.', running],
-    [
-      'PveGuestLockStuck',
-      'home/qemu/100',
-      'g100 (qemu/100) is still locked, but a vzdump task is now running on it.',
-      backingUp,
-    ],
     ['PveStorageInactive', 'home/pve1/local', 'Storage pve1/local is active again.', local('available')],
     ['PveStorageInactive', 'home/pve1/local', 'Storage pve1/local is no longer enabled.', {}],
-    ['PveStorageFull', 'home/pve1/local', 'Storage pve1/local is inactive.', local('unavailable')],
     ['PveReplicationFailed', 'home/100-0', 'Replication job 100-0 succeeded.', { replication: [job('100-0', 'pve1')] }],
     [
       'PveReplicationFailed',
@@ -234,6 +227,20 @@ describe('resolution', () => {
       holds: false,
       sentence,
     })
+  })
+
+  const nfs = (...statuses: string[]) => ({
+    storages: statuses.map((status, index) => storage(`pve${index + 1}`, 'nfs', { shared: true, status })),
+  })
+  const onlyOneClock = { specs: { pve2: { view: { own: undefined } }, pve3: { view: { own: undefined } } } }
+  it.each<[string, string, string, TestClusterSpec]>([
+    ['PveGuestLockStuck', 'a backup job runs on its node', 'home/qemu/100', backingUp],
+    ['PveStorageFull', 'the storage becomes inactive', 'home/pve1/local', local('unavailable')],
+    ['PveStorageInactive', 'the other nodes lose the storage too', 'home/pve1/nfs', nfs('inactive', 'inactive')],
+    ['PveTimeSkew', 'the other clocks cannot be read', 'home/pve1', onlyOneClock],
+    ['PveRebootRequired', 'the kernels are unknown', 'home/pve1', { view: { updates: read({ pending: [] }) } }],
+  ])('%s does not end just because %s', (name, _, subject, spec) => {
+    expect(clearedAlertKeys(findingsIn(spec, [open(name, subject)]))).toEqual([])
   })
 
   it('a later successful backup resolves PveBackupFailed', () => {

@@ -1,5 +1,6 @@
 import type { RebootVerdict } from '../reboots/types.ts'
 import type { At } from '../time.ts'
+import type { ClusterHost } from './matching.ts'
 import type { ApiFailure } from './types.ts'
 
 /** Information about the cluster from other components. A missing field means that nothing is known. */
@@ -17,6 +18,12 @@ export type ExternalFacts = {
    * notifications.
    */
   readonly powerFailure?: string
+  /** The configured hosts of the cluster. */
+  readonly hosts?: readonly ClusterHost[]
+  /** The hosts that have been matched to a member since the watchdog started. */
+  readonly seenAsNodes?: readonly string[]
+  /** The configured endpoints with their nodes, if known. A member without one has an empty `endpoint`. */
+  readonly endpoints?: readonly { readonly endpoint: string; readonly node?: string }[]
   /** Why the journal of a node cannot be followed. */
   readonly journalErrors?: Readonly<Record<string, { readonly code: ApiFailure; readonly sentence: string }>>
 }

@@ -50,6 +50,7 @@ function buildNodeModel(name: string, sources: NodeSources): NodeModel {
     online,
     standing: judged?.standing ?? 'silent',
     asked: view !== undefined,
+    endpoint: view?.endpoint,
     viewAgeMs: judged?.ageMs,
     costsQuorum: margin?.losingCosts[name],
     haState,

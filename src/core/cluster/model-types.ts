@@ -70,6 +70,7 @@ export type NodeModel = {
   readonly standing: ViewQuality
   /** True if the node has its own endpoint and that endpoint has responded at least once. */
   readonly asked: boolean
+  readonly endpoint?: string
   readonly viewAgeMs?: number
   /** Whether losing the node would cost quorum. Undefined if this is unknown or the node is offline. */
   readonly costsQuorum?: boolean

@@ -44,6 +44,7 @@ export class WatchedCluster {
   #boots: BootsByNode = {}
   #shutdownSigns: CleanStopIndicators = {}
   #episodes: OccurrenceIds = {}
+  readonly #seenAsNodes = new Set<string>()
   #inputs: ClusterInputs = {}
   readonly #poller: ReadingPoller | undefined
   readonly #journals = new Map<string, unknown>()
@@ -114,12 +115,16 @@ export class WatchedCluster {
       outsiders: parts.outsiders?.(),
       cleanStops: mergeCleanStops(completedCleanStops(this.#shutdownSigns), fromJournals),
     })
+    for (const host of peers?.nodes ?? []) this.#seenAsNodes.add(host)
     this.#inputs = {
       ...shared,
       boots: this.#boots,
       stops: withJournalShutdowns(this.#shutdownSigns, fromJournals, model),
       clues: {
         ...parts.clues?.(name),
+        hosts,
+        seenAsNodes: [...this.#seenAsNodes],
+        endpoints: this.#cluster.watch.endpoints(),
         inHands: this.#nodesExpectedDown(model),
         powerFailure: parts.powerFailure?.(name),
       },

@@ -1,5 +1,7 @@
+import type { ApiFailure } from '../../core/cluster/types.ts'
 import { splitBoots } from '../../core/reboots/boots.ts'
 import { stripControlCharacters } from '../../core/reboots/journal-line.ts'
+import type { CodedFailure } from '../../core/result.ts'
 import type { At } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch, JournalExcerpt, JournalQuery } from '../../ports/cluster.ts'
@@ -47,13 +49,18 @@ export class JournalFollower {
   #cursor: string | undefined
   #readAt: At | undefined
   #failures = 0
-  #lastLoggedCode: string | undefined
+  #error: CodedFailure<ApiFailure> | undefined
   #running: Promise<void> = Promise.resolve()
 
   constructor(node: NodeKey, parts: FollowerParts) {
     this.#node = node
     this.#parts = parts
     this.#cursor = parts.cursor
+  }
+
+  /** The reason why the last poll failed, if it did. */
+  get error(): CodedFailure<ApiFailure> | undefined {
+    return this.#error
   }
 
   start(): void {
@@ -84,21 +91,21 @@ export class JournalFollower {
     if (this.#closing.signal.aborted) return 0
     if (outcome.ok) {
       this.#failures = 0
-      this.#lastLoggedCode = undefined
+      this.#error = undefined
       this.#processLines(outcome.value)
       return followMs
     }
-    this.#logOnce(outcome.code, outcome.sentence)
+    this.#recordError(outcome)
     if (outcome.code === 'forbidden' || outcome.code === 'not-supported') return FORBIDDEN_RETRY_MS
     this.#failures += 1
     if (this.#failures >= MAX_FAILURES && maySignalInvalidCursor(outcome.code)) this.#cursor = undefined
     return followMs
   }
 
-  #logOnce(code: string, sentence: string): void {
-    if (code === this.#lastLoggedCode) return
-    this.#lastLoggedCode = code
-    this.#parts.log?.('warn', `Cannot copy the journal of ${this.#node.node}: ${sentence}`)
+  #recordError(error: CodedFailure<ApiFailure>): void {
+    if (error.code === this.#error?.code) return
+    this.#error = error
+    this.#parts.log?.('warn', `Cannot copy the journal of ${this.#node.node}: ${error.sentence}`)
   }
 
   #processLines(part: JournalExcerpt): void {

@@ -64,6 +64,10 @@ export class NodeRebootTracker {
     })
   }
 
+  get journalError() {
+    return this.#follower.error
+  }
+
   get host(): string | undefined {
     return this.#cluster.hostOf(this.key.node)
   }

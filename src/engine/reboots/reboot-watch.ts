@@ -55,6 +55,14 @@ export class RebootWatch {
     return { ok: true, cluster: key.cluster, node: key.node, host, reboots }
   }
 
+  /** Returns why the journal of each node of a cluster cannot be followed. */
+  journalErrors(cluster: string) {
+    const trackers = [...this.#trackers.values()].filter(({ key }) => key.cluster === cluster)
+    return Object.fromEntries(
+      trackers.flatMap(({ key, journalError }) => (journalError ? [[key.node, journalError]] : [])),
+    )
+  }
+
   async #waitWithTimeout(knowing: Promise<void>): Promise<void> {
     const answered = new AbortController()
     const signal = AbortSignal.any([answered.signal, this.#closing.signal])

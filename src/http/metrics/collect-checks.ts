@@ -38,9 +38,9 @@ export function collectChecks(
   for (const judged of alerts) {
     // Prometheus rejects a scrape that has the same series twice.
     const findings = new Map(standingFindings(judged, context).map((each) => [each.subject, each]))
-    for (const { subject, labels } of findings.values()) {
+    for (const { subject, labels, series = [{}] } of findings.values()) {
       const own = checkAlertLabels(judged.name, subjectWithSource(context.source, subject))
-      put(CHECK_FAILING_METRIC, { alert: judged.name, ...own, ...labels }, 1)
+      for (const more of series) put(CHECK_FAILING_METRIC, { alert: judged.name, ...own, ...labels, ...more }, 1)
     }
   }
 }

@@ -141,7 +141,13 @@ test('a cluster shows its quorum margin, and its hosts name their nodes', async 
 
 test('only stopped guests that should be running are listed as down', () => {
   const model = buildClusterModel(healthyViews(), NOON)
-  const guests = model.guests.map((guest) => ({ ...guest, running: false, ha: undefined, onboot: guest.vmid === 100 }))
+  const guests = model.guests.map((guest) => ({
+    ...guest,
+    row: { ...guest.row, haState: undefined },
+    running: false,
+    ha: undefined,
+    onboot: guest.vmid === 100,
+  }))
   expect(guestRows({ ...model, guests })).toMatchObject([{ id: 'home/qemu/100', node: 'pve1' }])
 })
 

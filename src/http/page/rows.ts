@@ -38,7 +38,7 @@ import { hostWatts } from '../../core/queries/host-watts.ts'
 import type { State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { clusterOf, guestCountSummaryOf, STORAGE_FULL_RATIO } from '../views/cluster.ts'
+import { clusterOf, guestCountSummaryOf } from '../views/cluster.ts'
 import { mapDefined } from '../views/moments.ts'
 
 const CLOCK_STEP_MS = 2_000
@@ -187,7 +187,7 @@ function storagesOf(all: readonly ClusterStorage[]): ClusterRow['storages'] {
     const sentence = formatUsage(known.usedBytes, known.totalBytes)
     return {
       name,
-      tone: ratio > STORAGE_FULL_RATIO ? 'warning' : 'ok',
+      tone: known.full === true ? 'warning' : 'ok',
       sentence,
       usedRatio: Math.floor(ratio * 100) / 100,
     }

@@ -8,21 +8,21 @@ import type {
   Quorum,
 } from '../../api/cluster.ts'
 import type { SiteProblem } from '../../api/values.ts'
+import { standingFindings } from '../../core/checks/frame/judge.ts'
+import { storageSubjectOf } from '../../core/checks/storage/storages.ts'
 import { viewsAgree } from '../../core/cluster/agreement.ts'
+import { shouldRun } from '../../core/cluster/guest-duty.ts'
 import { clusterWideMargin } from '../../core/cluster/margin.ts'
 import type { ClusterModel, GuestModel, NodeModel } from '../../core/cluster/model-types.ts'
 import type { ReadError, Section } from '../../core/cluster/types.ts'
-import { asClause, list } from '../../core/phrase.ts'
+import { list } from '../../core/phrase.ts'
+import { checkedClusterOf } from './cluster-models.ts'
 import { mapDefined, pastTimeFromWallMs } from './moments.ts'
 
 /** Converts a cluster model for the API. Data that could not be read is omitted, and listed in `notRead`. */
 export function clusterOf(model: ClusterModel): Cluster {
-  const cluster = clusterDetailsOf(model)
-  return { ...cluster, troubles: findClusterProblems(cluster, model) }
-}
-
-function clusterDetailsOf(model: ClusterModel): Omit<Cluster, 'troubles'> {
   const { agreement, at } = model
+  const full = subjectsFailing(model, 'PveStorageFull')
   return {
     name: model.cluster,
     ownName: model.ownName,
@@ -34,7 +34,10 @@ function clusterDetailsOf(model: ClusterModel): Omit<Cluster, 'troubles'> {
     nodes: model.nodes.map((node) => nodeOf(node, model)),
     ha: haOf(model),
     guests: guestCountSummaryOf(model),
-    storages: model.storages.map(({ active, ageMs: _, ...storage }) => ({ ...storage, active: active ?? null })),
+    storages: model.storages.map((each) => {
+      const { active, ageMs: _, ...storage } = each
+      return { ...storage, active: active ?? null, full: full.has(storageSubjectOf(each)) }
+    }),
     replication: model.replication.map(
       ({ id, guest, source, target, lastSyncS, failures, durationS, error, idle }) => ({
         ...{ id, guest, source, target, failures, durationS, error, idle },
@@ -52,6 +55,7 @@ function clusterDetailsOf(model: ClusterModel): Omit<Cluster, 'troubles'> {
       })),
     ceph: mapDefined(model.ceph, ({ value }) => ({ health: value.health, checks: [...value.checks] })),
     notRead: readFailuresOf(model),
+    troubles: findClusterProblems(model),
   }
 }
 
@@ -143,7 +147,9 @@ function readFailuresOf({ nodes, unreached }: ClusterModel): ClusterReadFailure[
 }
 
 export function guestsOf(model: ClusterModel): Guests {
-  return { cluster: model.cluster, trusted: model.trusted, guests: model.guests.map((guest) => guestOf(guest, model)) }
+  const down = subjectsFailing(model, 'PveGuestDown')
+  const guests = model.guests.map((guest) => ({ ...guestOf(guest, model), down: down.has(guest.id) }))
+  return { cluster: model.cluster, trusted: model.trusted, guests }
 }
 
 function guestOf(guest: GuestModel, { at }: ClusterModel): Guest {
@@ -179,17 +185,8 @@ function guestOf(guest: GuestModel, { at }: ClusterModel): Guest {
   }
 }
 
-/**
- * Reports whether a guest should be running. This depends on the requested HA state if HA manages the guest, and on its
- * `onboot` setting otherwise.
- */
-function shouldRun({ template, ha, onboot }: GuestModel): boolean | undefined {
-  if (template) return false
-  if (ha !== undefined && ha.requestState !== 'ignored') return (ha.requestState ?? ha.state) === 'started'
-  return onboot
-}
-
-export function guestCountSummaryOf({ guests, backups }: ClusterModel): GuestCountSummary {
+export function guestCountSummaryOf(model: ClusterModel): GuestCountSummary {
+  const { guests, backups } = model
   const machines = guests.filter(({ template }) => !template)
   const count = (running: boolean | undefined) => machines.filter((guest) => guest.running === running).length
   const frozen = machines.filter((guest) => guest.frozen !== undefined).length
@@ -201,32 +198,41 @@ export function guestCountSummaryOf({ guests, backups }: ClusterModel): GuestCou
     stopped: count(false),
     unknown: count(undefined),
     templates: guests.length - machines.length,
-    down: ids(machines.filter((guest) => guest.running === false && shouldRun(guest) === true)),
+    down: [...subjectsFailing(model, 'PveGuestDown')],
     locked: ids(machines.filter(({ lock }) => lock !== undefined)),
     notBackedUp: mapDefined(backups, () => machines.filter(({ backedUp }) => backedUp === false).length),
   }
 }
 
-const criticalProblem = (sentence: string): SiteProblem => ({ severity: 'critical', sentence })
-const warningProblem = (sentence: string): SiteProblem => ({ severity: 'warning', sentence })
-
-export const STORAGE_FULL_RATIO = 0.9
 /** The maximum number of names listed in a message. The rest are only counted. */
 const MAX_LISTED_NAMES = 4
+/** A finding whose alert waits longer than this may well be harmless, so it is listed only once the alert fires. */
+const MAX_WAIT_OF_LISTED_MS = 300_000
 
-/** Lists the problems of a cluster, with the most severe first. */
-function findClusterProblems(cluster: Omit<Cluster, 'troubles'>, model: ClusterModel): SiteProblem[] {
-  const all = [
-    ...quorumProblems(cluster, model),
-    ...offlineNodeProblems(cluster),
-    ...disagreementProblems(model),
-    ...haServiceProblems(cluster),
-    ...stoppedGuestProblems(model),
-    ...storageProblems(cluster),
-    ...cephProblems(cluster),
-    ...replicationProblems(cluster),
-  ]
-  return sortMostSevereFirst(all)
+/** Returns the subjects about which an alert's check has a finding that nothing excuses. */
+function subjectsFailing(model: ClusterModel, alert: string): ReadonlySet<string> {
+  const { alerts, context } = checkedClusterOf(model)
+  const findings = alerts.flatMap((judged) => (judged.name === alert ? standingFindings(judged, context) : []))
+  return new Set(findings.map(({ subject }) => subject))
+}
+
+/** Lists what the checks have found in a cluster, with the most severe first. */
+function findClusterProblems(model: ClusterModel): SiteProblem[] {
+  const { alerts, context } = checkedClusterOf(model)
+  const all = alerts.flatMap((judged): SiteProblem[] => {
+    if (judged.alert.severity === 'info') return []
+    const severity = judged.alert.severity === 'warning' ? 'warning' : 'critical'
+    const firing = new Set(context.open(judged.name).flatMap((each) => (each.firing ? [each.subject] : [])))
+    const sentences = standingFindings(judged, context)
+      .filter(({ subject }) => judged.alert.forMs <= MAX_WAIT_OF_LISTED_MS || firing.has(subject))
+      .map(({ sentence }) => sentence)
+    const more = sentences.length - MAX_LISTED_NAMES
+    const shown =
+      more > 1 ? [...sentences.slice(0, MAX_LISTED_NAMES), `${more} more have the same problem.`] : sentences
+    return shown.map((sentence) => ({ severity, sentence }))
+  })
+  if (all.length > 0 || model.nodes.length > 0) return sortMostSevereFirst(all)
+  return [{ severity: 'warning', sentence: `Cluster ${model.cluster} has not responded yet.` }]
 }
 
 export function sortMostSevereFirst(all: readonly SiteProblem[]): SiteProblem[] {
@@ -234,119 +240,6 @@ export function sortMostSevereFirst(all: readonly SiteProblem[]): SiteProblem[] 
     ...all.filter(({ severity }) => severity === 'critical'),
     ...all.filter(({ severity }) => severity === 'warning'),
   ]
-}
-
-function quorumProblems(
-  { name, trusted, nodes, quorum }: Omit<Cluster, 'troubles'>,
-  model: ClusterModel,
-): SiteProblem[] {
-  if (nodes.length === 0) return [warningProblem(`Cluster ${name} has not responded yet.`)]
-  if (!trusted) {
-    const without = nodes.filter(({ standing }) => standing === 'no-quorum').map((node) => node.name)
-    if (without.length === 0)
-      return [criticalProblem(`No node of cluster ${name} is responding. This is its last known state.`)]
-    return [
-      criticalProblem(
-        `Cluster ${name} has no quorum according to ${abbreviateNames(without)}. This is its last known state.`,
-      ),
-    ]
-  }
-  if (quorum === undefined) return []
-  const { survivesFailures, qdevice, qdeviceVotes } = quorum
-  const costly = nodes.filter(({ losingCostsQuorum }) => losingCostsQuorum === true).map((node) => node.name)
-  const whose = costly.length === 0 ? '' : `: losing ${costly.join(' or ')} would break quorum`
-  return [
-    // A single node can never survive a failure, so that is not worth a warning.
-    ...(survivesFailures === 0 && nodes.length > 1
-      ? [warningProblem(`Cluster ${name} cannot survive another failure${whose}.`)]
-      : []),
-    ...(qdevice === 'connected' && model.qdevice?.value.state === 'failed'
-      ? [
-          warningProblem(
-            `${model.qdevice.node} has no connection to the QDevice, and would lose quorum before the other nodes.`,
-          ),
-        ]
-      : []),
-    ...(qdevice === 'failed'
-      ? [
-          warningProblem(
-            `The QDevice of cluster ${name} is not connected: its ${qdeviceVotes === 1 ? 'vote is' : 'votes are'} missing.`,
-          ),
-        ]
-      : []),
-  ]
-}
-
-function offlineNodeProblems({ name, trusted, nodes }: Omit<Cluster, 'troubles'>): SiteProblem[] {
-  if (!trusted) return []
-  return nodes.flatMap(({ name: node, online, lrm }) => [
-    ...(online === false ? [criticalProblem(`${node} is offline in cluster ${name}.`)] : []),
-    ...(online === true && lrm?.dead === true
-      ? [warningProblem(`${node}: its HA resource manager (LRM) has stopped reporting.`)]
-      : []),
-  ])
-}
-
-/**
- * Lists disagreements between the nodes about the cluster state. An isolated node disagrees about every other member,
- * so only its loss of quorum is reported.
- */
-function disagreementProblems({ agreement: { splitBrain, differences } }: ClusterModel): SiteProblem[] {
-  const isCutOff = differences.some(({ about }) => about === 'quorum')
-  const shown = differences.filter(({ about }) => !isCutOff || about !== 'membership')
-  return [...(splitBrain === undefined ? [] : [splitBrain]), ...shown.map(({ sentence }) => sentence)].map(
-    criticalProblem,
-  )
-}
-
-function haServiceProblems({ ha }: Omit<Cluster, 'troubles'>): SiteProblem[] {
-  return (ha?.services ?? []).flatMap(({ sid, node, state, requested }) => {
-    const wanted = requested === undefined ? '' : `, and should be ${requested}`
-    return state === 'error' || state === 'fence'
-      ? [criticalProblem(`${sid} is in HA state ${state} on ${node}${wanted}.`)]
-      : []
-  })
-}
-
-function stoppedGuestProblems({ guests }: ClusterModel): SiteProblem[] {
-  const down = guests.filter((guest) => !guest.template && guest.running === false && shouldRun(guest) === true)
-  if (down.length === 0) return []
-  const names = down.map(({ id, name }) => (name === '' ? id : `${name} (${id})`))
-  return [criticalProblem(`${abbreviateNames(names)} ${down.length === 1 ? 'is' : 'are'} down but should be running.`)]
-}
-
-function storageProblems({ storages }: Omit<Cluster, 'troubles'>): SiteProblem[] {
-  const groups = Map.groupBy(storages, ({ storage, node, shared }) => (shared ? storage : `${storage} on ${node}`))
-  return [...groups].flatMap(([name, those]) => {
-    const away = those.filter(({ active }) => active === false).map(({ node }) => node)
-    const ratio = Math.max(...those.map(({ usedBytes, totalBytes }) => (totalBytes > 0 ? usedBytes / totalBytes : 0)))
-    return [
-      ...(away.length === 0
-        ? []
-        : [criticalProblem(`Storage ${name} is inactive${those[0]?.shared ? ` on ${abbreviateNames(away)}` : ''}.`)]),
-      ...(ratio > STORAGE_FULL_RATIO ? [warningProblem(`Storage ${name} is ${Math.floor(ratio * 100)} % full.`)] : []),
-    ]
-  })
-}
-
-function cephProblems({ name, ceph }: Omit<Cluster, 'troubles'>): SiteProblem[] {
-  if (ceph === undefined || ceph.health === 'HEALTH_OK') return []
-  const say = ceph.health === 'HEALTH_WARN' ? warningProblem : criticalProblem
-  return [
-    say(`Ceph is ${ceph.health} in cluster ${name}${ceph.checks.length === 0 ? '' : `: ${ceph.checks.join('; ')}`}.`),
-  ]
-}
-
-function replicationProblems({ replication }: Omit<Cluster, 'troubles'>): SiteProblem[] {
-  return replication.flatMap(({ id, source, target, failures, error, idle }) => {
-    if (failures === 0 || idle !== undefined) return []
-    const times = failures === 1 ? 'failed' : `failed ${failures} times in a row`
-    return [
-      warningProblem(
-        `Replication ${id} from ${source} to ${target} ${times}${error === undefined ? '' : `: ${asClause(error)}`}.`,
-      ),
-    ]
-  })
 }
 
 /** Joins names as `a, b and c`, or as `a, b, c, d and 3 more` if there are many. */

@@ -177,8 +177,10 @@ function upsSupplyProblems({ state, now }: ViewContext): SiteProblem[] {
 function clusterProblems(daemon: Daemon, down: readonly string[]): SiteProblem[] {
   const all = currentClusters(daemon)
   return all.flatMap(({ model }) => {
-    const known = new Set(down.map((name) => `${name} is offline in cluster ${model.cluster}.`))
-    const news = (clusterOf(model).troubles ?? []).filter(({ sentence }) => !known.has(sentence))
+    const known = down.map((name) => `${name} is offline in cluster ${model.cluster},`)
+    const news = (clusterOf(model).troubles ?? []).filter(
+      ({ sentence }) => !known.some((start) => sentence.startsWith(start)),
+    )
     return news.map(({ severity, sentence }) => {
       const isNamed = all.length === 1 || sentence.includes(`cluster ${model.cluster}`)
       return { severity, sentence: isNamed ? sentence : `${model.cluster}: ${sentence}` }

@@ -72,10 +72,10 @@ function GuestLine({ guest, trusted }: { guest: Guest; trusted: boolean }) {
   )
 }
 
-function stateOf({ template, running, shouldRun }: Guest) {
+function stateOf({ template, running, down }: Guest) {
   if (template) return { rank: 4, tone: 'unknown', label: 'template' } as const
   if (running === null) return { rank: 1, tone: 'warning', label: 'unknown' } as const
   if (running) return { rank: 2, tone: 'ok', label: 'running' } as const
-  if (shouldRun) return { rank: 0, tone: 'critical', label: 'down' } as const
+  if (down) return { rank: 0, tone: 'critical', label: 'down' } as const
   return { rank: 3, tone: 'unknown', label: 'stopped' } as const
 }

@@ -1,7 +1,7 @@
 import { list } from '../../phrase.ts'
 import { PERSISTENT_FAILURES } from '../frame/blind-spots.ts'
 import { type Check, type CheckAlert, MINUTE } from '../frame/check.ts'
-import { findingsPerNode, findNodeByName } from '../frame/subjects.ts'
+import { findNodeByName } from '../frame/subjects.ts'
 
 const apiUnreadable: CheckAlert = {
   severity: 'warning',
@@ -14,15 +14,18 @@ const apiUnreadable: CheckAlert = {
   failing({ model }) {
     const endpoints = Object.entries(model.unreached)
       .filter(([, { code }]) => PERSISTENT_FAILURES.has(code))
-      .map(([endpoint, { sentence }]) => ({
+      .map(([endpoint, { code, sentence }]) => ({
         subject: endpoint,
         sentence: `Cannot read the cluster status from ${endpoint}: ${sentence}`,
+        series: [{ endpoint, code }],
       }))
-    const nodes = findingsPerNode(model.nodes, ({ name, errors }) => {
+    const nodes = model.nodes.flatMap(({ name, endpoint = '', errors }) => {
       const refused = Object.entries(errors).filter(([, { code }]) => PERSISTENT_FAILURES.has(code))
-      if (refused.length === 0) return undefined
-      const [, first] = refused[0] as (typeof refused)[number]
-      return `Cannot read ${list(refused.map(([section]) => section))} from ${name}: ${first.sentence}`
+      const first = refused[0]?.[1]
+      if (first === undefined) return []
+      const sentence = `Cannot read ${list(refused.map(([section]) => section))} from ${name}: ${first.sentence}`
+      const codes = new Set(refused.map(([, { code }]) => code))
+      return [{ subject: name, sentence, series: [...codes].map((code) => ({ endpoint, code })) }]
     })
     return [...endpoints, ...nodes]
   },

@@ -1,8 +1,15 @@
 import { guestName } from '../../cluster/guest-duty.ts'
+import type { HaService } from '../../cluster/types.ts'
 import { durationText } from '../../phrase.ts'
 import { elapsedMs } from '../../time.ts'
-import { type Check, type CheckAlert, MINUTE } from '../frame/check.ts'
-import { findGuestById, guestResolutionMessage, nodeResolutionMessage, samplesOf } from '../frame/subjects.ts'
+import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
+import {
+  findGuestById,
+  findNodeByName,
+  guestResolutionMessage,
+  nodeResolutionMessage,
+  samplesOf,
+} from '../frame/subjects.ts'
 
 /** The service states of the HA manager (PVE::HA::Manager). Any other state is exported as well. */
 const SERVICE_STATES = [
@@ -29,6 +36,7 @@ const haError: CheckAlert = {
       .filter(({ state }) => state === 'error')
       .map(({ sid, node }) => ({
         subject: guestIdOfHaService(sid),
+        series: [{ service: sid, node }],
         sentence: `HA has given up on ${guestName(findGuestById(model, guestIdOfHaService(sid)) ?? { id: sid, name: '' })} on ${node} (state error).`,
       })),
   isKnown: ({ model: { ha, trusted } }) => trusted && ha?.fresh === true,
@@ -49,14 +57,54 @@ const haFence: CheckAlert = {
     const nodes = Object.keys(nodeStates).filter((node) => nodeStates[node] === 'fence')
     const fenced = services.filter(({ state }) => state === 'fence').map(({ node }) => node)
     return [...new Set([...nodes, ...fenced])].map((node) => {
-      const count = services.filter((service) => service.node === node && service.state === 'fence').length
+      const waiting = services.filter((service) => service.node === node && service.state === 'fence')
+      const count = waiting.length
       const wait =
         count === 0 ? '' : `; ${count === 1 ? 'one service is' : `${count} services are`} waiting to be recovered`
-      return { subject: node, sentence: `HA is fencing ${node}${wait}.` }
+      return {
+        subject: node,
+        sentence: `HA is fencing ${node}${wait}.`,
+        series: count === 0 ? undefined : waiting.map(({ sid }) => ({ service: sid })),
+      }
     })
   },
   isKnown: ({ model: { ha, trusted } }) => trusted && ha?.fresh === true,
   resolution: (node) => `HA is no longer fencing ${node}.`,
+}
+
+/** The states that are harmless, or that another alert reports. The API derives `disabled` from `stopped`. */
+const EXPECTED_STATES = new Set([...SERVICE_STATES.filter((state) => state !== 'recovery'), 'disabled'])
+
+/** Explains why HA does not act on a service, or returns undefined if it does. */
+function whyStuck({ state, node }: HaService, { model }: ClusterContext): string | undefined {
+  if (state === 'recovery') return 'HA finds no node on which to recover it.'
+  if (!EXPECTED_STATES.has(state)) return `Its HA state is ${state}, which the watchdog does not know.`
+  const owner = findNodeByName(model, node)
+  const isUnattended = state === 'started' && owner?.online === true && owner.lrm?.dead === true
+  return isUnattended ? `The HA resource manager (pve-ha-lrm) of ${node} has stopped reporting.` : undefined
+}
+
+const haStuck: CheckAlert = {
+  severity: 'warning',
+  about: 'guest',
+  means:
+    'HA does not look after a guest: it finds no node for it, the state is unknown, or the resource manager of its node has stopped reporting.',
+  firstStep: 'Run ha-manager status on a node.',
+  forMs: 10 * MINUTE,
+  keepFiringMs: MINUTE,
+  expectedInPowerFailure: true,
+  summary: (what) => `HA does not look after ${what}`,
+  failing: (context) =>
+    (context.model.ha?.fresh === true ? context.model.ha.value.services : []).flatMap((service) => {
+      const why = whyStuck(service, context)
+      if (why === undefined) return []
+      const subject = guestIdOfHaService(service.sid)
+      const name = guestName(findGuestById(context.model, subject) ?? { id: subject, name: '' })
+      const suppressedBy =
+        context.clues.inHands?.includes(service.node) === true ? `${service.node} is in maintenance.` : undefined
+      return [{ subject, sentence: `HA does not look after ${name}. ${why}`, suppressedBy }]
+    }),
+  resolution: guestResolutionMessage((name) => `The HA state of ${name} has changed.`),
 }
 
 /** A node is reset within two minutes of the first watchdog warning, so older warnings are ignored. */
@@ -90,7 +138,7 @@ export const highAvailability: Check = {
   title: 'High availability',
   area: 'cluster',
   sections: ['ha'],
-  alerts: { PveHaError: haError, PveHaFence: haFence, PveFenceCountdown: fenceCountdown },
+  alerts: { PveHaError: haError, PveHaFence: haFence, PveHaStuck: haStuck, PveFenceCountdown: fenceCountdown },
   metrics: {
     proxmox_watchdog_cluster_ha_armed: {
       help: 'Whether HA is armed; absent on Proxmox VE versions before 9.2, which do not report it.',

@@ -43,6 +43,15 @@ export const qdevice: Check = {
   area: 'cluster',
   sections: ['qdevice'],
   alerts: { PveQDeviceDown: qdeviceDown },
+  unwatched: ({ model: { qdevice } }) =>
+    qdevice?.fresh === true && qdevice.value.state === 'unknown'
+      ? [
+          {
+            what: 'the QDevice',
+            why: `${qdevice.node} reports a state that the watchdog does not know: ${withoutPollTime(qdevice.value.words)}.`,
+          },
+        ]
+      : [],
   metrics: {
     proxmox_watchdog_cluster_qdevice_up: {
       help: 'Whether the QDevice is connected on every node that reports it; absent if there is no QDevice.',

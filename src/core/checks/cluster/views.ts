@@ -19,7 +19,12 @@ const viewsDisagree: CheckAlert = {
     const { agreement, nodes } = model
     if (agreement.differences.length === 0) return []
     const isJoining = agreement.splitBrain === undefined && nodes.some(({ name }) => hasJustBooted(model, name))
-    const sentences = agreement.differences.slice(0, 5).map(({ sentence }) => sentence)
+    // An isolated node disagrees about every other member, so only its loss of quorum is described.
+    const isCutOff = agreement.differences.some(({ about }) => about === 'quorum')
+    const sentences = agreement.differences
+      .filter(({ about }) => !isCutOff || about !== 'membership')
+      .slice(0, 5)
+      .map(({ sentence }) => sentence)
     return [
       {
         subject: CLUSTER_SUBJECT,

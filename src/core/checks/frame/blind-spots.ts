@@ -39,6 +39,8 @@ export type BlindSpot = Unwatched & {
 
 /** Lists what a check cannot see and why. Nodes that are offline are left out, because they have their own alert. */
 export function blindSpotsOf(check: AnyCheck, context: CheckContext): readonly BlindSpot[] {
+  const bug = context.internalErrors.get(check.name)
+  if (bug !== undefined) return [{ what: `"${check.title}"`, why: `Please report this internal error: ${bug}` }]
   const cluster = clusterOfContext(context)
   if (cluster?.model.trusted === false) return []
   const online = cluster?.model.nodes.filter((node) => node.online === true).map(({ name }) => name) ?? []

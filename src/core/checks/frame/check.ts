@@ -45,6 +45,8 @@ export type CheckContext = {
   threshold(threshold: Threshold, target?: ThresholdTarget): number
   /** Returns the open alerts with this name. Their subjects do not include the source. */
   open(alert: CheckAlertName): readonly OpenAlert[]
+  /** The errors that checks have thrown in this evaluation, by the name of the check. */
+  readonly internalErrors: Map<string, string>
   /** True if the source is switched off at times on purpose. */
   readonly mayBeOff: boolean
   /** Returns a sentence with the command that grants these privileges to the watchdog's token. */
@@ -72,6 +74,8 @@ export type Finding = {
   readonly sentence: string
   /** Additional labels that cannot be derived from the subject. */
   readonly labels?: Labels
+  /** Splits the finding into several series of the metric that Prometheus alerts on, each with these further labels. */
+  readonly series?: readonly Labels[]
   /** The reason to suppress a new alert, such as a running backup. An alert that is already firing continues. */
   readonly suppressedBy?: string
   /** Identifies the occurrence. A new value makes the alert fire again even if it never resolved. */
@@ -95,6 +99,13 @@ export type CheckAlert<Context = ClusterContext> = {
   readonly everyTime?: boolean
   /** Suppresses new alerts while the power failure plan shuts the cluster down and starts it again. */
   readonly expectedInPowerFailure?: boolean
+  /** Replaces the generated Prometheus rule by one that also works with prometheus-pve-exporter alone. */
+  readonly exporterRule?: {
+    readonly expr: string
+    readonly forMs: number
+    readonly summary: string
+    readonly description: string
+  }
   /** Returns the title. `what` is `pve1/tank in cluster home`, and `labels` are those of the subject. */
   summary(what: string, labels: Labels): string
   /** Returns everything that is not fine now. It runs every few seconds. */

@@ -64,6 +64,7 @@ function sourceContext(source: string, now: At, nodes: readonly string[], inputs
   const read = <T>(reading: Reading<T>, node = '') => stateOf(reading, readings?.get(readingKey(reading, node)), now)
   return {
     ...{ source, now, read, grantCommand, mayBeOff },
+    internalErrors: new Map(),
     known: (reading) =>
       (reading.per === 'node' ? nodes : ['']).flatMap((node) => {
         const result = read(reading, node)

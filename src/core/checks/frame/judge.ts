@@ -37,7 +37,15 @@ export type CheckedSource = {
 export function runChecks(kind: SourceKind, checks: readonly AnyCheck[], context: CheckContext): CheckedSource {
   const alerts: JudgedAlert[] = []
   for (const check of checks) {
-    for (const [name, alert] of alertsOf(check)) alerts.push(judgeAlert(check, name, alert, context))
+    for (const [name, alert] of alertsOf(check)) {
+      try {
+        alerts.push(judgeAlert(check, name, alert, context))
+      } catch (error) {
+        // The same evaluation feeds the guards of power cycles, so a bug in one check must not end it.
+        context.internalErrors.set(check.name, String(error))
+        alerts.push({ check, name, alert, findings: [], ended: [], unconfirmed: context.open(name) })
+      }
+    }
   }
   return { kind, checks, context, alerts }
 }

@@ -13,6 +13,26 @@ const guestDown: CheckAlert = {
   forMs: 3 * MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
+  // Guests are excluded if a tag silences them, if a task has locked them, or if their node is offline.
+  exporterRule: {
+    expr: `(
+  pve_up{id=~"(qemu|lxc)/.+"} == 0
+    and on (instance, id) (
+      (pve_onboot_status == 1 unless on (instance, id) pve_ha_state{state!="ignored"} == 1)
+        or on (instance, id) pve_ha_state{state=~"started|request_start|request_start_balance|error"} == 1
+    )
+)
+  + on (instance, id) group_left (name, node, tags) (
+    0 * pve_guest_info{template!="1", tags!~"(.*;)?(no-alert|maintenance)(;.*)?"}
+  )
+  unless on (instance, id) pve_lock_state{state=~"backup|migrate|clone|create|rollback|snapshot|suspended"} == 1
+  unless on (instance, node)
+    label_replace(pve_up{id=~"node/.+"} == 0, "node", "$1", "id", "node/(.+)")`,
+    forMs: 5 * MINUTE,
+    summary: '{{ $labels.name }} ({{ $labels.id }}) is down but should be running',
+    description:
+      '{{ $labels.name }} on {{ $labels.node }} has been stopped for 5 minutes, but should be running. Tag it no-alert or maintenance to silence this alert.',
+  },
   summary: (what) => `${what} is down but should be running`,
   failing: (context) =>
     context.model.guests
@@ -92,6 +112,14 @@ const maintenanceTagStale: CheckAlert = {
   firstStep: 'Remove the tag when you are done.',
   forMs: 24 * HOUR,
   keepFiringMs: 0,
+  // The node label is dropped, because the guest may migrate in the meantime.
+  exporterRule: {
+    expr: 'max by (job, instance, id, name) (pve_guest_info{template!="1", tags=~"(.*;)?maintenance(;.*)?"}) == 1',
+    forMs: 24 * HOUR,
+    summary: '{{ $labels.name }} ({{ $labels.id }}) has been tagged maintenance for a day',
+    description:
+      'While the tag is set, you will not be alerted if {{ $labels.name }} goes down. Remove the tag when you are done.',
+  },
   summary: (what) => `${what} has been tagged maintenance for a day`,
   failing: (context) =>
     (isGuestListFresh(context) ? context.model.guests : [])
@@ -112,6 +140,20 @@ export const guestsRunning: Check = {
   area: 'guests',
   sections: ['resources', 'guests', 'ha'],
   alerts: { PveGuestDown: guestDown, PveGuestMaintenanceTagStale: maintenanceTagStale },
+  // pvestatd reports the states. Without it, a node is online but all of its guests are unknown.
+  unwatched(context) {
+    const { guests, nodes } = context.model
+    const unknown = new Set(
+      guests.flatMap(({ running, template, node }) => (running === undefined && !template ? [node] : [])),
+    )
+    return (isGuestListFresh(context) ? nodes : [])
+      .filter(({ name, online }) => online === true && unknown.has(name))
+      .map(({ name }) => ({
+        node: name,
+        what: 'the guests',
+        why: `Proxmox does not know whether they are running, which usually means that pvestatd on ${name} is stuck.`,
+      }))
+  },
   metrics: {
     proxmox_watchdog_cluster_guest_running: {
       help: 'Whether the guest is running; absent if unknown, for example because its node is offline.',

@@ -1,5 +1,5 @@
 import { guestName } from '../../cluster/guest-duty.ts'
-import { type Check, type CheckAlert, MINUTE } from '../frame/check.ts'
+import { type Check, type CheckAlert, HOUR, MINUTE } from '../frame/check.ts'
 import { guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
 
 /** A guest that is suspended to disk stays locked without a task. */
@@ -13,21 +13,28 @@ const stuckLock: CheckAlert = {
   firstStep: 'The last task of the guest shows what left the lock behind.',
   forMs: 30 * MINUTE,
   keepFiringMs: 0,
+  // The exporter knows nothing about tasks, so its rule waits until even a long backup has ended.
+  exporterRule: {
+    expr: 'pve_lock_state{state!="suspended"} == 1',
+    forMs: 3 * HOUR,
+    summary: '{{ $labels.id }} has been locked for three hours',
+    description:
+      '{{ $labels.id }} is locked ({{ $labels.state }}). If no task is running on it, the lock was left behind.',
+  },
   summary: (what) => `${what} is locked with no task running`,
   failing: (context) =>
     (isGuestListFresh(context) && context.model.sections.tasks?.fresh === true ? context.model.guests : [])
-      .filter(({ lock, task }) => lock !== undefined && !LOCKS_WITHOUT_TASK.has(lock) && task === undefined)
+      .filter(({ lock }) => lock !== undefined && !LOCKS_WITHOUT_TASK.has(lock))
       .map((guest) => ({
         subject: guest.id,
         sentence: `${guestName(guest)} on ${guest.node} is locked (${guest.lock}), but no task is running on it. If nothing else is using it, run ${guest.type === 'lxc' ? 'pct' : 'qm'} unlock ${guest.vmid}.`,
+        // A later task, such as the nightly backup, does not remove a lock that was left behind.
+        suppressedBy: guest.task && `A ${guest.task.type} task is running on it.`,
       })),
   isKnown: (context) => isGuestListFresh(context) && context.model.sections.tasks?.fresh === true,
-  resolution: guestResolutionMessage((name, { lock, task }) => {
-    if (lock === undefined) return `${name} is no longer locked.`
-    return task === undefined
-      ? `${name} is hibernated.`
-      : `${name} is still locked, but a ${task.type} task is now running on it.`
-  }),
+  resolution: guestResolutionMessage(
+    (name, { lock }) => `${name} is ${lock === undefined ? 'no longer locked' : 'hibernated'}.`,
+  ),
 }
 
 export const guestLocks: Check = {

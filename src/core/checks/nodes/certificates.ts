@@ -1,6 +1,6 @@
-import { list } from '../../phrase.ts'
+import { count, list } from '../../phrase.ts'
 import { type Check, type CheckAlert, DAY, SECOND } from '../frame/check.ts'
-import { findingsPerNode, isFieldFresh, nodeResolutionMessage, samplesOf } from '../frame/subjects.ts'
+import { isFieldFresh, nodeResolutionMessage, samplesOf } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 
 /** Proxmox checks daily and renews its own certificates when less than two weeks are left. */
@@ -22,17 +22,24 @@ const certificateExpiring: CheckAlert = {
   keepFiringMs: 0,
   summary: (what) => `A certificate of ${what} expires soon`,
   failing: ({ model, threshold }) =>
-    findingsPerNode(model.nodes, ({ name, certificates }) => {
+    model.nodes.flatMap(({ name, certificates }) => {
       const nowS = model.at.wallMs / 1000
       const days = threshold(CERTIFICATE_DAYS, { node: name })
       const soon = (certificates?.fresh === true ? certificates.value : []).filter(
         ({ notAfterS }) => (notAfterS - nowS) * SECOND < days * DAY,
       )
-      if (soon.length === 0) return undefined
+      if (soon.length === 0) return []
       const files = soon.map(
-        ({ file, notAfterS }) => `${file} ${notAfterS <= nowS ? 'has expired' : `expires within ${days} days`}`,
+        ({ file, notAfterS }) =>
+          `${file} ${notAfterS <= nowS ? 'has expired' : `expires within ${count(days, 'day')}`}`,
       )
-      return `On ${name}, certificate ${list(files)}.`
+      return [
+        {
+          subject: name,
+          sentence: `On ${name}, certificate ${list(files)}.`,
+          series: soon.map(({ file }) => ({ file })),
+        },
+      ]
     }),
   isKnown: isFieldFresh('certificates'),
   resolution: nodeResolutionMessage(({ name }) => `The certificates of ${name} are no longer about to expire.`),

@@ -35,7 +35,13 @@ const timeSkew: CheckAlert = {
   },
   isKnown: ({ model }, subject) => {
     const node = findNodeByName(model, subject)
-    return node === undefined ? model.trusted : node.clockOffsetS !== undefined
+    if (node === undefined) return model.trusted
+    // A clock is not known to be right just because the nodes to compare it with have gone.
+    const others = model.nodes.filter((other) => other !== node)
+    return (
+      node.clockOffsetS !== undefined &&
+      (others.length === 0 || others.some(({ clockOffsetS }) => clockOffsetS !== undefined))
+    )
   },
   resolution: nodeResolutionMessage(({ name }) => `The clock of ${name} is back in sync with the other nodes.`),
 }

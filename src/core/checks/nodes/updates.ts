@@ -15,7 +15,10 @@ const rebootRequired: CheckAlert = {
         ? `${name} needs a reboot: it runs kernel ${updates.value.runningKernel}, but ${updates.value.newestKernel} is installed.`
         : undefined,
     ),
-  isKnown: isFieldFresh('updates'),
+  isKnown: (context, subject) => {
+    const node = findNodeByName(context.model, subject)
+    return isFieldFresh('updates')(context, subject) && (node === undefined || node.rebootRequired !== undefined)
+  },
   resolution: nodeResolutionMessage(({ name }) => `${name} is running the newest installed kernel.`),
 }
 

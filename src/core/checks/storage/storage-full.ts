@@ -2,7 +2,13 @@ import type { StorageModel } from '../../cluster/model-types.ts'
 import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
 import { samplesOf } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
-import { isStorageStateKnown, storageResolutionMessage, storageSubjectOf, storagesOfSubject } from './storages.ts'
+import {
+  isActiveOrRemoved,
+  seriesOfStorage,
+  storageResolutionMessage,
+  storageSubjectOf,
+  storagesOfSubject,
+} from './storages.ts'
 
 const STORAGE_FULL: Threshold = {
   key: 'storageFull',
@@ -43,9 +49,15 @@ const storageFull: CheckAlert = {
       const ratio = usedRatioOf(each) ?? 0
       if (ratio <= limitOf(each, context) / 100) return []
       const name = each.shared ? `Shared storage ${each.storage}` : `Storage ${each.storage} on ${each.node}`
-      return [{ subject: storageSubjectOf(each), sentence: `${name} is ${Math.floor(ratio * 100)} % full.` }]
+      return [
+        {
+          subject: storageSubjectOf(each),
+          sentence: `${name} is ${Math.floor(ratio * 100)} % full.`,
+          series: seriesOfStorage(context.model, storageSubjectOf(each)),
+        },
+      ]
     }),
-  isKnown: ({ model }, subject) => isStorageStateKnown(model, subject),
+  isKnown: ({ model }, subject) => isActiveOrRemoved(model, subject),
   resolution(subject, context) {
     const [storage] = storagesOfSubject(context.model, subject)
     const limit = storage === undefined ? STORAGE_FULL.default : limitOf(storage, context)

@@ -1,7 +1,7 @@
 import type { StorageModel } from '../../cluster/model-types.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE } from '../frame/check.ts'
 import { samplesOf } from '../frame/subjects.ts'
-import { isStorageStateKnown, storageResolutionMessage, storagesOfSubject } from './storages.ts'
+import { isActiveOrRemoved, seriesOfStorage, storageResolutionMessage, storagesOfSubject } from './storages.ts'
 
 const storageInactive: CheckAlert = {
   severity: 'critical',
@@ -23,11 +23,16 @@ const storageInactive: CheckAlert = {
         ? `Shared storage ${each.storage} is inactive on every responding node.`
         : `Storage ${each.storage} is inactive on ${each.node}.`
       const those = everywhere ? storagesOfSubject(model, each.storage) : [each]
-      held.set(subject, { subject, sentence, suppressedBy: suppressionReason(each, those, context) })
+      held.set(subject, {
+        subject,
+        sentence,
+        series: seriesOfStorage(model, subject),
+        suppressedBy: suppressionReason(each, those, context),
+      })
     }
     return [...held.values()]
   },
-  isKnown: ({ model }, subject) => isStorageStateKnown(model, subject),
+  isKnown: ({ model }, subject) => isActiveOrRemoved(model, subject),
   resolution: storageResolutionMessage('active again'),
 }
 

@@ -1,3 +1,4 @@
+import type { Labels } from '../../alert-catalog/types.ts'
 import type { ClusterModel, StorageModel } from '../../cluster/model-types.ts'
 import type { CheckAlert } from '../frame/check.ts'
 
@@ -19,13 +20,18 @@ export function storageResolutionMessage(recovered: string): CheckAlert['resolut
   return (subject, { model }) => {
     const storages = storagesOfSubject(model, subject)
     if (storages.length === 0) return `Storage ${subject} is no longer enabled.`
-    return `Storage ${subject} is ${storages.some(({ active }) => active === true) ? recovered : 'inactive'}.`
+    return `Storage ${subject} is ${recovered}.`
   }
 }
 
-/** Reports whether some node recently reported the state of a storage, or no node lists it any more. */
-export function isStorageStateKnown(model: ClusterModel, subject: string): boolean {
+/** An alert about a storage ends only when it is seen to work, or when no node lists it any more. */
+export function isActiveOrRemoved(model: ClusterModel, subject: string): boolean {
   if (!model.trusted || model.sections.resources?.fresh !== true) return false
   const those = storagesOfSubject(model, subject)
-  return those.length === 0 || those.some(({ active }) => active !== undefined)
+  return those.length === 0 || those.some(({ active }) => active === true)
+}
+
+/** Prometheus has one alert for each node that reports on a shared storage. */
+export function seriesOfStorage(model: ClusterModel, subject: string): readonly Labels[] {
+  return storagesOfSubject(model, subject).flatMap(({ node, active }) => (active === undefined ? [] : [{ node }]))
 }

@@ -6,7 +6,7 @@ import { ago, buildClusterViews, NOW, type TestClusterSpec } from '../../cluster
 import type { ApiFailure } from '../../cluster/types.ts'
 import { failure } from '../../result.ts'
 import { blindSpotCheck } from '../frame/blind-spots.ts'
-import type { AnyCheck, OpenAlert } from '../frame/check.ts'
+import type { AnyCheck, CheckContext, OpenAlert } from '../frame/check.ts'
 import { backupServerContext, clusterContext } from '../frame/context.ts'
 import { observationsOf, runChecks } from '../frame/judge.ts'
 import {
@@ -69,6 +69,7 @@ export type Scene = {
   readonly clues?: ExternalFacts
   readonly settings?: Partial<CheckSettings>
   readonly mayBeOff?: boolean
+  readonly grantCommand?: CheckContext['grantCommand']
 }
 
 /** Runs some checks of one kind of source in a situation. */

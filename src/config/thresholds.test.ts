@@ -1,0 +1,26 @@
+import { expect, it } from 'vitest'
+import { thresholds } from './schema/thresholds.ts'
+import { checkSettingsOf } from './thresholds.ts'
+
+it('thresholds get their defaults, and overrides keep their selectors apart from their values', () => {
+  const given = { clockSkew: '10s', overrides: [{ node: 'pve1', storage: 'local', storageFull: 95 }] }
+  expect(checkSettingsOf(thresholds.parse(given))).toMatchObject({
+    thresholds: { clockSkew: 10_000, storageFull: 90 },
+    overrides: [{ node: 'pve1', storage: 'local', thresholds: { storageFull: 95 } }],
+  })
+})
+
+it.each([
+  [{ storageFull: '95%' }, 'a number from 0 to 100, without a percent sign, is expected'],
+  [
+    { overrides: [{ storageFull: 95 }] },
+    'an override needs a `cluster`, `node`, `storage` or `guest` to which it applies',
+  ],
+  [{ overrides: [{ storage: 'local' }] }, 'an override needs a threshold to change, such as `storageFull: 95`'],
+  [
+    { overrides: [{ guest: 100, storageFull: 95 }] },
+    '`storageFull` cannot be set by guest, only by cluster, storage or node',
+  ],
+])('the thresholds %j are refused with the reason', (given, message) => {
+  expect(thresholds.safeParse(given).error?.issues.map((issue) => issue.message)).toEqual([message])
+})

@@ -1,0 +1,98 @@
+import { type ClusterHost, hostsByNode } from '../../cluster/matching.ts'
+import { NO_NODE } from '../../state/policy.ts'
+import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
+import { hasTrustedView } from '../frame/subjects.ts'
+
+/** Compares the members of the cluster with the configuration. It finds nothing without a current list of members. */
+function compare({ model, clues }: ClusterContext) {
+  const members = model.trusted ? model.nodes.filter(({ nodeId }) => nodeId !== undefined) : []
+  const { hosts = [], endpoints = [] } = model.trusted ? clues : {}
+  const hostOf = hostsByNode(members, hosts)
+  const matched = new Set(hostOf.values())
+  return {
+    members,
+    endpoints: endpoints.filter(({ endpoint }) => endpoint !== ''),
+    withoutHost: members.filter(({ name }) => !hostOf.has(name)).map(({ name }) => name),
+    withoutEndpoint: endpoints.flatMap(({ endpoint, node }) => (endpoint === '' && node !== undefined ? [node] : [])),
+    spareHosts: hosts.filter(({ name, node }) => !matched.has(name) && node !== NO_NODE),
+  }
+}
+
+const nodeJoined: CheckAlert = {
+  severity: 'warning',
+  about: 'node',
+  means:
+    'A node has joined the cluster, and is neither a host nor an endpoint in the configuration, so the watchdog does not protect it.',
+  firstStep: 'Run proxmox-watchdog setup proxmox to add it.',
+  forMs: 15 * MINUTE,
+  keepFiringMs: 0,
+  summary: (what) => `${what} is missing from the configuration`,
+  failing(context) {
+    const { members, endpoints, withoutHost, withoutEndpoint } = compare(context)
+    // A node with an endpoint but no host was left out on purpose. So were the others, if only one node is listed.
+    const hasHosts = withoutHost.length < members.length
+    const missing = hasHosts || endpoints.length > 1 ? withoutEndpoint.filter((node) => withoutHost.includes(node)) : []
+    const effect = hasHosts
+      ? 'is not in the configuration. The watchdog does not probe it, recover it, or shut it down in a power failure'
+      : 'has no endpoint in the configuration, so it is only partly watched'
+    return missing.map((node) => ({
+      subject: node,
+      sentence: `${node} is a member of cluster ${context.source}, but ${effect}.`,
+    }))
+  },
+  // An endpoint that has not responded yet could belong to this node.
+  isKnown(context, node) {
+    const { endpoints, withoutHost } = compare(context)
+    return context.model.trusted && (!withoutHost.includes(node) || endpoints.every((each) => each.node !== undefined))
+  },
+  resolution: (node, context) =>
+    compare(context).members.some(({ name }) => name === node)
+      ? `${node} is no longer missing from the configuration.`
+      : `${node} was removed from the cluster.`,
+}
+
+/** Reports whether the URL of an endpoint points at a host. */
+function isEndpointOf(url: string, { address, resolved = [] }: ClusterHost): boolean {
+  const host = /^\w+:\/\/\[?([^\]/]+?)\]?(?::\d+)?$/.exec(url)?.[1]?.toLowerCase()
+  return [address, ...resolved].some((each) => each.toLowerCase() === host)
+}
+
+const nodeLeft: CheckAlert = {
+  severity: 'warning',
+  about: 'node',
+  means: 'A node has left the cluster, but is still in the configuration as a host or an endpoint.',
+  firstStep: 'Run proxmox-watchdog setup proxmox to remove it.',
+  forMs: 15 * MINUTE,
+  keepFiringMs: 0,
+  summary: (_what, { node, cluster }) => `${node} has left cluster ${cluster}`,
+  failing(context) {
+    const { members, endpoints, withoutHost, spareHosts } = compare(context)
+    const isMember = (node: string | undefined) => members.some(({ name }) => name === node)
+    const spareEndpoints = endpoints.filter(({ node }) => !isMember(node))
+    // A host in this cluster need not be a node. It was one if it was seen as a member, or if it has an endpoint that
+    // cannot belong to any member.
+    const seen = [...(context.clues.seenAsNodes ?? []), ...context.open('PveNodeLeft').map(({ subject }) => subject)]
+    const hosts = spareHosts.filter(
+      (host) =>
+        seen.includes(host.name) ||
+        (withoutHost.length === 0 && spareEndpoints.some(({ endpoint }) => isEndpointOf(endpoint, host))),
+    )
+    const others = spareEndpoints.filter(({ endpoint }) => !hosts.some((host) => isEndpointOf(endpoint, host)))
+    return [...new Set([...hosts.map(({ name }) => name), ...others.flatMap(({ node }) => node ?? [])])].map(
+      (name) => ({
+        subject: name,
+        sentence: `${name} is not a member of cluster ${context.source} any more, but is still in the configuration.`,
+      }),
+    )
+  },
+  isKnown: hasTrustedView,
+  resolution: (name) => `The configuration of ${name} matches the cluster again.`,
+}
+
+export const membership: Check = {
+  name: 'membership',
+  title: 'Configured nodes',
+  area: 'cluster',
+  sections: ['status'],
+  alerts: { PveNodeJoined: nodeJoined, PveNodeLeft: nodeLeft },
+}

@@ -1,0 +1,224 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, describe, expect, it } from 'vitest'
+import { stringify } from 'yaml'
+import { CLUSTER_RULES_PATH, clusterRules } from '../../scripts/cluster-rules.ts'
+import type { Labels } from '../../src/core/alert-catalog/types.ts'
+import { CHECK_ALERTS, CHECKS } from '../../src/core/checks/catalog.ts'
+import { clusterOfContext } from '../../src/core/checks/frame/context.ts'
+import { observationsOf } from '../../src/core/checks/frame/judge.ts'
+import { runScene, type Scene } from '../../src/core/checks/testing/scene.ts'
+import {
+  buildClusterViews,
+  guest,
+  lrm,
+  NOW,
+  nodeStatus,
+  read,
+  storage,
+  task,
+} from '../../src/core/cluster/testing/lab.ts'
+import { onbootConfigs, pve3Dead, stoppedGuest } from '../../src/core/cluster/testing/situations.ts'
+import { decide } from '../../src/core/decide.ts'
+import { apply } from '../../src/core/state/apply.ts'
+import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
+import type { Input } from '../../src/core/state/types.ts'
+import { type At, later } from '../../src/core/time.ts'
+import { ObservedAlerts } from '../../src/engine/cluster/observed-alerts.ts'
+import { POLICY } from '../../src/engine/testing/fakes.ts'
+import { CHECK_FAILING_METRIC, collectChecks } from '../../src/http/metrics/collect-checks.ts'
+import { renderPve } from '../../src/http/pve/render.ts'
+import { resolveScrapeTarget } from '../../src/http/pve/target.ts'
+import { runChild } from '../../src/io/process/run-child.ts'
+import { missingPeers, peer } from '../peers/find-peer.ts'
+import { SITUATIONS } from '../released/alert-situations.ts'
+import { FakeCluster } from './fake-cluster.ts'
+
+// Each situation is played to the checks and the core's alerts. What the daemon would serve to Prometheus meanwhile goes
+// to promtool, which must find the same alerts firing at the same times.
+
+const MINUTE = 60_000
+const down = { guests: [stoppedGuest], configs: onbootConfigs }
+const full = { storages: [storage('pve1', 'local', { usedBytes: 93 }), storage('pve2', 'local', { usedBytes: 93 })] }
+const service = { sid: 'vm:100', node: 'pve1', state: 'started', requestState: 'started' }
+
+const SCENES: Readonly<Record<string, Scene>> = {
+  ...Object.fromEntries(Object.entries(SITUATIONS).map(([name, [cluster, clues]]) => [name, { cluster, clues }])),
+  'all is well': { cluster: { guests: [guest(100, 'pve1')], configs: onbootConfigs } },
+  'a node is dead': { cluster: { specs: pve3Dead } },
+  'a node is off on purpose': { cluster: { specs: pve3Dead }, clues: { inHands: ['pve3'] } },
+  'a node is off in a power failure': { cluster: { specs: pve3Dead }, clues: { powerFailure: 'On battery.' } },
+  'a stopped guest is tagged no-alert': { cluster: { ...down, guests: [{ ...stoppedGuest, tags: ['no-alert'] }] } },
+  'a stopped guest is being backed up': {
+    cluster: { ...down, guests: [{ ...stoppedGuest, lock: 'backup' }], tasks: [task('vzdump', 'pve1', '100')] },
+  },
+  'one full storage has a higher threshold': {
+    cluster: full,
+    settings: { overrides: [{ node: 'pve2', storage: 'local', thresholds: { storageFull: 95 } }] },
+  },
+  'a resource manager hangs': { cluster: { ha: { services: [service], lrms: [lrm('pve1', 'active', true)] } } },
+  'a clock is wrong': { cluster: { specs: { pve1: { view: { own: read(nodeStatus({ clockS: 0 })) } } } } },
+  'a kernel and a package wait': {
+    cluster: {
+      view: {
+        updates: read({
+          pending: [{ package: 'a', to: '2' }],
+          runningKernel: '6.8.1-1-pve',
+          newestKernel: '6.8.2-1-pve',
+        }),
+      },
+    },
+  },
+  'the storage cannot be read': {
+    cluster: { view: { errors: { storage: { at: NOW, code: 'timeout', sentence: 'It did not respond.' } } } },
+  },
+}
+
+/** The rules on /pve wait for hours. All other situations are played for 65 minutes, in steps of a minute. */
+const LONG_SCENES: Readonly<Record<string, { stepMs: number; steps: number }>> = {
+  'a guest is locked': { stepMs: 5 * MINUTE, steps: 40 },
+  'a guest is tagged maintenance': { stepMs: 30 * MINUTE, steps: 50 },
+}
+const RECOVERY_STEPS = 8
+
+/** The labels that the released rules had beyond those of the daemon's alerts. Users' routes may depend on them. */
+const RELEASED_LABELS: Readonly<Record<string, readonly string[]>> = {
+  PveStorageFull: ['node'],
+  PveStorageInactive: ['node'],
+  PveHaError: ['service', 'node'],
+  PveHaFence: ['service'],
+  PveCertificateExpiring: ['file'],
+  PveApiUnreadable: ['endpoint', 'code'],
+}
+
+/** Moves the readings that a situation gives explicitly to the current time. */
+function refreshed<T>(value: T, now: At): T {
+  const shift = (key: string, each: unknown) => (key === 'at' ? later(each as At, now.monoMs - NOW.monoMs) : each)
+  return JSON.parse(JSON.stringify(value), shift)
+}
+
+function selector(labels: Labels): string {
+  const pairs = Object.entries(labels).map(
+    ([name, value]) => `${name === 'job' ? 'exported_job' : name}=${JSON.stringify(value)}`,
+  )
+  return pairs.join(',')
+}
+
+/** Plays a situation and its end. Returns the scraped series, and the labels of the firing alerts at each step. */
+function play(scene: Scene, stepMs: number, steps: number) {
+  let now = NOW
+  let state = initialState(EMPTY_SNAPSHOT, { ...POLICY, hosts: [], devices: [] }, now)
+  const feed = (input: Input) => {
+    state = apply(state, decide(state, input, now).changes)
+  }
+  const observed = new ObservedAlerts({ feed, alerts: () => state.alerts, clock: { now: () => now } as never })
+  const series = new Map<string, string[]>()
+  const firing: Labels[][] = []
+  for (let step = 0; step < steps + RECOVERY_STEPS; step += 1, now = later(now, stepMs)) {
+    const current: Scene = step < steps ? scene : { clues: { fences: {} } }
+    const [cluster, clues] = [{ ...refreshed(current.cluster ?? {}, now), now }, refreshed(current.clues ?? {}, now)]
+    const open = observed.open()
+    const checked = runScene(CHECKS.cluster, { ...current, cluster, clues, open })
+    observed.reportFindings(observationsOf(checked).findings, open)
+    feed({ kind: 'wake' })
+    const alerts = Object.values(state.alerts).filter((each) => each.state === 'firing')
+    firing.push(alerts.flatMap(({ name, fired }) => (CHECK_ALERTS.has(name) && fired ? [fired.labels] : [])))
+
+    const record = (name: string, value: string) => {
+      const values = series.get(name) ?? []
+      values[step] = value
+      series.set(name, values)
+    }
+    collectChecks(checked, (name, labels, value) => {
+      if (name === CHECK_FAILING_METRIC) record(`${name}{${selector(labels)}}`, String(value))
+    })
+    const watched = {
+      watch: new FakeCluster(buildClusterViews(cluster)),
+      model: clusterOfContext(checked.context)!.model,
+    }
+    const target = resolveScrapeTarget([watched], 'home')
+    const text = target.ok ? renderPve(target.scope, { cluster: true, node: true }) : ''
+    for (const [, name = '', value = ''] of text.matchAll(
+      /^(pve_(?:up|onboot_status|ha_state|guest_info|lock_state)\{.*\}) (\S+)$/gm,
+    ))
+      record(name, value)
+  }
+  return { series, firing }
+}
+
+const usesExporter = (name = '') => CHECK_ALERTS.get(name)?.exporterRule !== undefined
+const EXPORTER_ALERTS = [...CHECK_ALERTS.keys()].filter(usesExporter).join('|')
+
+function promtoolTest(name: string, scene: Scene) {
+  const { stepMs, steps } = LONG_SCENES[name] ?? { stepMs: MINUTE, steps: 65 }
+  const { series, firing } = play(scene, stepMs, steps)
+  const query = (step: number, expr: string, samples: readonly { labels: string; value: number }[]) => ({
+    ...{ expr, eval_time: `${(step * stepMs) / MINUTE}m`, exp_samples: samples },
+  })
+  const sameNames = (step: number, all: boolean) => {
+    const alerts = (firing[step] ?? []).filter(({ alertname }) => all || !usesExporter(alertname))
+    const names = new Set(alerts.map(({ alertname = '', severity = '' }) => `{${selector({ alertname, severity })}}`))
+    const which = all ? '' : `,alertname!~"${EXPORTER_ALERTS}"`
+    const expr = `group by (alertname, severity) (ALERTS{alertstate="firing"${which}})`
+    return query(
+      step,
+      expr,
+      [...names].map((labels) => ({ labels, value: 1 })),
+    )
+  }
+  const last = steps - 1
+  const sameSubjects = [...Map.groupBy(firing[last] ?? [], ({ alertname = '' }) => alertname)].map(([alert, all]) => {
+    const subjects = all.map(({ alertname, severity, source, ...labels }) =>
+      usesExporter(alert) ? { id: labels.guest ?? '' } : labels,
+    )
+    const by = selector(subjects[0] ?? {}).replaceAll(/="[^"]*"/g, '')
+    const released = (RELEASED_LABELS[alert] ?? []).map((label) => `,${label}!=""`).join('')
+    const expr = `group by (${by}) (ALERTS{alertstate="firing",alertname="${alert}"${released}})`
+    return query(
+      last,
+      expr,
+      subjects.map((labels) => ({ labels: `{${selector(labels)}}`, value: 1 })),
+    )
+  })
+  const test = {
+    name,
+    interval: `${stepMs / MINUTE}m`,
+    input_series: [...series].map(([each, values]) => ({
+      series: each,
+      values: Array.from(firing, (_, step) => values[step] ?? 'stale').join(' '),
+    })),
+    promql_expr_test: [
+      ...Array.from({ length: last }, (_, step) => sameNames(step, false)),
+      sameNames(last, true),
+      ...sameSubjects,
+      sameNames(firing.length - 1, true),
+    ],
+  }
+  return { test, fired: (firing[last] ?? []).map(({ alertname }) => alertname) }
+}
+
+const missing = missingPeers('promtool')
+if (missing !== undefined) console.warn(`skipped: the agreement of the checks and the Prometheus rules: ${missing}`)
+
+describe.skipIf(missing !== undefined)('the checks and the Prometheus rules', () => {
+  const directory = mkdtempSync(join(tmpdir(), 'rules-agreement-'))
+  afterAll(() => rmSync(directory, { recursive: true, force: true }))
+
+  it('the watchdog and Prometheus raise the same alerts in the same situations', async () => {
+    const played = Object.entries(SCENES).map(([name, scene]) => promtoolTest(name, scene))
+    expect(new Set(played.flatMap(({ fired }) => fired)).size).toBeGreaterThanOrEqual(26)
+    writeFileSync(join(directory, 'rules.yml'), clusterRules()[CLUSTER_RULES_PATH] ?? '')
+    // promtool evaluates all tests of a file at one interval.
+    const files = [...Map.groupBy(played, ({ test }) => test.interval)].map(([interval, group]) => {
+      const file = join(directory, `${interval}.test.yml`)
+      const tests = group.map(({ test }) => test)
+      writeFileSync(file, stringify({ rule_files: ['rules.yml'], evaluation_interval: interval, tests }))
+      return file
+    })
+    const found = peer('promtool')
+    const command = 'path' in found ? found.path : 'promtool'
+    const outcome = await runChild({ command, args: ['test', 'rules', ...files], timeoutMs: 120_000 })
+    expect(outcome.end, outcome.stdout + outcome.stderr).toEqual({ kind: 'exited', exitCode: 0 })
+  }, 180_000)
+})
