@@ -4189,6 +4189,7 @@ components:
         active:
           description: null if unknown
           type: [ boolean, "null" ]
+        full: { description: true if it is over its threshold, type: boolean }
         usedBytes: { type: number }
         totalBytes: { type: number }
       required: [ storage, node, type, content, shared, active, usedBytes, totalBytes ]
@@ -4238,7 +4239,7 @@ components:
         down:
           type: array
           items: { type: string }
-          description: IDs (such as `qemu/100`) of stopped guests that should be running according to onboot or HA
+          description: IDs (such as `qemu/100`) of stopped guests that should be running, unless a tag or planned work excuses them
         locked:
           type: array
           items: { type: string }
@@ -4261,6 +4262,7 @@ components:
         shouldRun:
           description: whether onboot or HA requires the guest to run; null if its settings are unknown
           type: [ boolean, "null" ]
+        down: { description: "true if it should be running but is not, and no tag or planned work excuses that", type: boolean }
         template: { type: boolean }
         tags:
           type: array

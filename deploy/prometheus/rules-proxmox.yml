@@ -141,6 +141,23 @@ groups:
           summary: The clock of {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is out of sync
           description: The clock of a node differs from those of the others. Check its time service (chrony).
           runbook_url: docs/runbook.md#pvetimeskew
+      - alert: PveCorosyncLinkDown
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveCorosyncLinkDown"})
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: Corosync link {{ $labels.link }} is down
+          description: A corosync link between two online nodes is down, so the cluster depends on its other links. Run corosync-cfgtool -n on these nodes, then check the cable, switch port and network card of that link.
+          runbook_url: docs/runbook.md#pvecorosynclinkdown
+      - alert: PveCorosyncLinkFlapping
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveCorosyncLinkFlapping"})
+        labels:
+          severity: warning
+        annotations:
+          summary: Corosync link {{ $labels.link }} is flapping
+          description: A corosync link has dropped and returned more often within an hour than `thresholds.linkFlaps` allows. Run corosync-cfgtool -n on these nodes, then check the cable, switch port and network card of that link.
+          runbook_url: docs/runbook.md#pvecorosynclinkflapping
       - alert: PveNodeOffline
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeOffline"})
         for: 1m
@@ -150,6 +167,33 @@ groups:
           summary: '{{ $labels.node }} is offline in cluster {{ $labels.cluster }}'
           description: The quorate nodes report that a node is offline. The alert waits ten minutes after an intentional reboot, and an hour after a clean shutdown. Check the power and network of the node.
           runbook_url: docs/runbook.md#pvenodeoffline
+      - alert: PveNodeMemoryHigh
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeMemoryHigh"})
+        for: 20m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is short of memory'
+          description: A node has used more of its memory than `thresholds.nodeMemory` allows for 20 minutes. Move or shrink a guest, or limit the ZFS cache, before the kernel kills a guest.
+          runbook_url: docs/runbook.md#pvenodememoryhigh
+      - alert: PveNodeRootDiskFull
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeRootDiskFull"})
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The root disk of {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is nearly full
+          description: A node's root file system has been fuller than `thresholds.rootDiskFull` allows for 15 minutes. Find the cause with du -xh / on the node. It is often backups, ISO images, logs or old kernels.
+          runbook_url: docs/runbook.md#pvenoderootdiskfull
+      - alert: PveServiceDown
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveServiceDown"})
+        for: 7m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.service }} is not running on {{ $labels.node }}'
+          description: An essential service of a node, such as pvescheduler or pvestatd, is enabled but not running. Read why with systemctl status on the node, then start the service.
+          runbook_url: docs/runbook.md#pveservicedown
       - alert: PveNodeRebooted
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeRebooted"})
         labels:
@@ -176,6 +220,32 @@ groups:
           summary: '{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} has updates to install'
           description: Package updates are available for a node. Install the updates when it suits you.
           runbook_url: docs/runbook.md#pveupdatespending
+      - alert: PveGuestDiskFull
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestDiskFull"})
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The disk of container {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} is nearly full
+          description: A container's root disk is fuller than `thresholds.containerDiskFull` allows. Delete files in the container, or enlarge its disk with pct resize.
+          runbook_url: docs/runbook.md#pveguestdiskfull
+      - alert: PveGuestFrozen
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestFrozen"})
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} is frozen'
+          description: 'QEMU has stopped executing a VM: after an I/O error, an internal error or a panic, or without a task that explains it. Check the storage and the journal of its node before you resume or restart it.'
+          runbook_url: docs/runbook.md#pveguestfrozen
+      - alert: PveGuestOomKilled
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestOomKilled"})
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} was killed for lack of memory'
+          description: The kernel killed a guest for lack of memory. The alert ends when the guest has been running for ten minutes. Compare the memory of the node with what its guests and the ZFS cache may use, then start the guest.
+          runbook_url: docs/runbook.md#pveguestoomkilled
       - alert: PveGuestNotStarted
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestNotStarted"})
         for: 1m
@@ -185,6 +255,64 @@ groups:
           summary: Guests did not start when {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} booted
           description: Guests that are set to start with their node have not run since it booted. Read the log of the task that starts all guests on that node, then start them.
           runbook_url: docs/runbook.md#pveguestnotstarted
+      - alert: PveCephWarning
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveCephWarning"})
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Ceph in cluster {{ $labels.cluster }} has a warning
+          description: Ceph reports HEALTH_WARN. Muted checks, the watchdog's own `noout` and the effects of a planned reboot are left out. Run ceph health detail on a node.
+          runbook_url: docs/runbook.md#pvecephwarning
+      - alert: PveCephError
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveCephError"})
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: Ceph in cluster {{ $labels.cluster }} has an error
+          description: Ceph reports HEALTH_ERR, so guests may be unable to read or write. Run ceph health detail on a node.
+          runbook_url: docs/runbook.md#pvecepherror
+      - alert: PveDiskFailing
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveDiskFailing"})
+        labels:
+          severity: critical
+        annotations:
+          summary: Disk {{ $labels.disk }} of {{ $labels.node }} is failing
+          description: A disk has failed its SMART check. SSDs are asked directly; for spinning disks, the report comes from smartd. Make sure that its data is backed up, then replace the disk.
+          runbook_url: docs/runbook.md#pvediskfailing
+      - alert: PveDiskBadSectors
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveDiskBadSectors"})
+        labels:
+          severity: warning
+        annotations:
+          summary: Disk {{ $labels.disk }} of {{ $labels.node }} has bad sectors
+          description: smartd reports that a disk has unreadable sectors or has failed a self-test. Check its backups and run a long self-test with smartctl. Replace the disk if the number grows.
+          runbook_url: docs/runbook.md#pvediskbadsectors
+      - alert: PveDiskWorn
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveDiskWorn"})
+        labels:
+          severity: warning
+        annotations:
+          summary: SSD {{ $labels.disk }} of {{ $labels.node }} is worn out
+          description: An SSD has used more of its rated life than `thresholds.ssdWear` allows. Order a replacement, and check that its data is backed up.
+          runbook_url: docs/runbook.md#pvediskworn
+      - alert: PveDiskIoErrors
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveDiskIoErrors"})
+        labels:
+          severity: warning
+        annotations:
+          summary: Disk {{ $labels.disk }} of {{ $labels.node }} has I/O errors
+          description: The kernel of a node has logged I/O errors on a disk. Run journalctl -k on the node, then check the cable, the power and the SMART data of the disk.
+          runbook_url: docs/runbook.md#pvediskioerrors
+      - alert: PvePoolStopped
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PvePoolStopped"})
+        labels:
+          severity: critical
+        annotations:
+          summary: ZFS pool {{ $labels.pool }} on {{ $labels.node }} has stopped
+          description: The kernel has suspended a ZFS pool, or an LVM thin pool has run out of space, become read-only or failed. Run zpool status or lvs -a on the node. Reconnect the disks or make room before you resume any guest.
+          runbook_url: docs/runbook.md#pvepoolstopped
       - alert: PveStorageFull
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveStorageFull"})
         for: 5m
@@ -203,6 +331,30 @@ groups:
           summary: Storage {{ with $labels.node }}{{ . }}{{ end }}{{ with $labels.storage }}{{ if or $labels.node }}/{{ end }}{{ . }}{{ end }}{{ if or $labels.node $labels.storage }} in {{ end }}cluster {{ $labels.cluster }} is not active
           description: A storage that is enabled is not active, and its node has been up for ten minutes. Run pvesm status on the node to see the error.
           runbook_url: docs/runbook.md#pvestorageinactive
+      - alert: PveThinPoolMetadataFull
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveThinPoolMetadataFull"})
+        labels:
+          severity: warning
+        annotations:
+          summary: The metadata of thin pool {{ $labels.pool }} on {{ $labels.node }} is nearly full
+          description: The metadata of an LVM thin pool is fuller than `thresholds.thinMetadataFull` allows. Proxmox shows only its data. Enlarge it with lvextend --poolmetadatasize +1G VG/POOL, or delete snapshots.
+          runbook_url: docs/runbook.md#pvethinpoolmetadatafull
+      - alert: PveZfsPoolDegraded
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveZfsPoolDegraded"})
+        labels:
+          severity: critical
+        annotations:
+          summary: ZFS pool {{ $labels.pool }} on {{ $labels.node }} is degraded
+          description: A ZFS pool, or one of its members, is not ONLINE. Run zpool status on the node, and reconnect or replace the disk that it names.
+          runbook_url: docs/runbook.md#pvezfspooldegraded
+      - alert: PveZfsErrors
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveZfsErrors"})
+        labels:
+          severity: warning
+        annotations:
+          summary: ZFS pool {{ $labels.pool }} on {{ $labels.node }} has errors
+          description: A ZFS pool has read, write or checksum errors, damaged data, or a scrub that found errors. Run zpool status -v on the node to see which disks and files are affected.
+          runbook_url: docs/runbook.md#pvezfserrors
       - alert: PveBackupFailed
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveBackupFailed"})
         labels:
@@ -291,6 +443,11 @@ groups:
             unless on (instance, id) pve_lock_state{state=~"backup|migrate|clone|create|rollback|snapshot|suspended"} == 1
             unless on (instance, node)
               label_replace(pve_up{id=~"node/.+"} == 0, "node", "$1", "id", "node/(.+)")
+            unless on (id, name, node)
+              label_replace(
+                proxmox_watchdog_cluster_guest_running and on (instance, cluster, guest) proxmox_watchdog_cluster_guest_frozen,
+                "id", "$1", "guest", "(.+)"
+              )
         for: 5m
         labels:
           severity: critical

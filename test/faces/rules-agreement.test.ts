@@ -2,7 +2,6 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { stringify } from 'yaml'
 import { CLUSTER_RULES_PATH, clusterRules } from '../../scripts/cluster-rules.ts'
 import type { Labels } from '../../src/core/alert-catalog/types.ts'
 import { CHECK_ALERTS, CHECKS } from '../../src/core/checks/catalog.ts'
@@ -11,6 +10,7 @@ import { observationsOf } from '../../src/core/checks/frame/judge.ts'
 import { runScene, type Scene } from '../../src/core/checks/testing/scene.ts'
 import {
   buildClusterViews,
+  config,
   guest,
   lrm,
   NOW,
@@ -27,7 +27,7 @@ import type { Input } from '../../src/core/state/types.ts'
 import { type At, later } from '../../src/core/time.ts'
 import { ObservedAlerts } from '../../src/engine/cluster/observed-alerts.ts'
 import { POLICY } from '../../src/engine/testing/fakes.ts'
-import { CHECK_FAILING_METRIC, collectChecks } from '../../src/http/metrics/collect-checks.ts'
+import { collectChecks } from '../../src/http/metrics/collect-checks.ts'
 import { renderPve } from '../../src/http/pve/render.ts'
 import { resolveScrapeTarget } from '../../src/http/pve/target.ts'
 import { runChild } from '../../src/io/process/run-child.ts'
@@ -38,6 +38,7 @@ import { FakeCluster } from './fake-cluster.ts'
 // Each situation is played to the checks and the core's alerts. What the daemon would serve to Prometheus meanwhile goes
 // to promtool, which must find the same alerts firing at the same times.
 
+const RULES = clusterRules()[CLUSTER_RULES_PATH] ?? ''
 const MINUTE = 60_000
 const down = { guests: [stoppedGuest], configs: onbootConfigs }
 const full = { storages: [storage('pve1', 'local', { usedBytes: 93 }), storage('pve2', 'local', { usedBytes: 93 })] }
@@ -52,6 +53,9 @@ const SCENES: Readonly<Record<string, Scene>> = {
   'a stopped guest is tagged no-alert': { cluster: { ...down, guests: [{ ...stoppedGuest, tags: ['no-alert'] }] } },
   'a stopped guest is being backed up': {
     cluster: { ...down, guests: [{ ...stoppedGuest, lock: 'backup' }], tasks: [task('vzdump', 'pve1', '100')] },
+  },
+  'a guest is frozen': {
+    cluster: { guests: [guest(101, 'pve1', { status: 'io-error' })], configs: { 'qemu/101': config() } },
   },
   'one full storage has a higher threshold': {
     cluster: full,
@@ -75,11 +79,12 @@ const SCENES: Readonly<Record<string, Scene>> = {
   },
 }
 
-/** The rules on /pve wait for hours. All other situations are played for 65 minutes, in steps of a minute. */
+/** The rules on /pve wait for hours. */
 const LONG_SCENES: Readonly<Record<string, { stepMs: number; steps: number }>> = {
   'a guest is locked': { stepMs: 5 * MINUTE, steps: 40 },
   'a guest is tagged maintenance': { stepMs: 30 * MINUTE, steps: 50 },
 }
+const USUAL_PACE = { stepMs: MINUTE, steps: 65 }
 const RECOVERY_STEPS = 8
 
 /** The labels that the released rules had beyond those of the daemon's alerts. Users' routes may depend on them. */
@@ -131,7 +136,7 @@ function play(scene: Scene, stepMs: number, steps: number) {
       series.set(name, values)
     }
     collectChecks(checked, (name, labels, value) => {
-      if (name === CHECK_FAILING_METRIC) record(`${name}{${selector(labels)}}`, String(value))
+      if (RULES.includes(name)) record(`${name}{${selector(labels)}}`, String(value))
     })
     const watched = {
       watch: new FakeCluster(buildClusterViews(cluster)),
@@ -150,52 +155,50 @@ function play(scene: Scene, stepMs: number, steps: number) {
 const usesExporter = (name = '') => CHECK_ALERTS.get(name)?.exporterRule !== undefined
 const EXPORTER_ALERTS = [...CHECK_ALERTS.keys()].filter(usesExporter).join('|')
 
-function promtoolTest(name: string, scene: Scene) {
-  const { stepMs, steps } = LONG_SCENES[name] ?? { stepMs: MINUTE, steps: 65 }
-  const { series, firing } = play(scene, stepMs, steps)
-  const query = (step: number, expr: string, samples: readonly { labels: string; value: number }[]) => ({
-    ...{ expr, eval_time: `${(step * stepMs) / MINUTE}m`, exp_samples: samples },
+type Played = ReturnType<typeof play> & { readonly instance: string }
+
+/** Builds one promtool test for several situations, each of which is an instance of its own. That is much faster. */
+function promtoolTest(all: readonly Played[], stepMs: number, steps: number) {
+  const query = (step: number, expr: string, samples: readonly Labels[]) => ({
+    expr,
+    eval_time: `${(step * stepMs) / MINUTE}m`,
+    exp_samples: [...new Set(samples.map(selector))].map((labels) => ({ labels: `{${labels}}`, value: 1 })),
   })
-  const sameNames = (step: number, all: boolean) => {
-    const alerts = (firing[step] ?? []).filter(({ alertname }) => all || !usesExporter(alertname))
-    const names = new Set(alerts.map(({ alertname = '', severity = '' }) => `{${selector({ alertname, severity })}}`))
-    const which = all ? '' : `,alertname!~"${EXPORTER_ALERTS}"`
-    const expr = `group by (alertname, severity) (ALERTS{alertstate="firing"${which}})`
-    return query(
-      step,
-      expr,
-      [...names].map((labels) => ({ labels, value: 1 })),
-    )
+  const firingAt = (step: number) =>
+    all.flatMap(({ instance, firing }) => (firing[step] ?? []).map((labels): Labels => ({ ...labels, instance })))
+  const sameNames = (step: number, withExporter: boolean) => {
+    const which = withExporter ? '' : `,alertname!~"${EXPORTER_ALERTS}"`
+    const expected = firingAt(step)
+      .filter(({ alertname }) => withExporter || !usesExporter(alertname))
+      .map(({ instance = '', alertname = '', severity = '' }) => ({ instance, alertname, severity }))
+    return query(step, `group by (instance, alertname, severity) (ALERTS{alertstate="firing"${which}})`, expected)
   }
   const last = steps - 1
-  const sameSubjects = [...Map.groupBy(firing[last] ?? [], ({ alertname = '' }) => alertname)].map(([alert, all]) => {
-    const subjects = all.map(({ alertname, severity, source, ...labels }) =>
-      usesExporter(alert) ? { id: labels.guest ?? '' } : labels,
+  const byAlert = Map.groupBy(firingAt(last), ({ instance = '', alertname = '' }) => selector({ instance, alertname }))
+  const sameSubjects = [...byAlert].map(([which, alerts]) => {
+    const name = alerts[0]?.alertname ?? ''
+    const subjects = alerts.map(({ alertname, severity, source, ...labels }) =>
+      usesExporter(name) ? { id: labels.guest ?? '' } : labels,
     )
     const by = selector(subjects[0] ?? {}).replaceAll(/="[^"]*"/g, '')
-    const released = (RELEASED_LABELS[alert] ?? []).map((label) => `,${label}!=""`).join('')
-    const expr = `group by (${by}) (ALERTS{alertstate="firing",alertname="${alert}"${released}})`
-    return query(
-      last,
-      expr,
-      subjects.map((labels) => ({ labels: `{${selector(labels)}}`, value: 1 })),
-    )
+    const released = (RELEASED_LABELS[name] ?? []).map((label) => `,${label}!=""`).join('')
+    return query(last, `group by (${by}) (ALERTS{alertstate="firing",${which}${released}})`, subjects)
   })
-  const test = {
-    name,
+  return {
     interval: `${stepMs / MINUTE}m`,
-    input_series: [...series].map(([each, values]) => ({
-      series: each,
-      values: Array.from(firing, (_, step) => values[step] ?? 'stale').join(' '),
-    })),
+    input_series: all.flatMap(({ instance, series, firing }) =>
+      [...series].map(([name, values]) => ({
+        series: name.replace('{', `{${selector({ instance })},`),
+        values: Array.from(firing, (_, step) => values[step] ?? 'stale').join(' '),
+      })),
+    ),
     promql_expr_test: [
       ...Array.from({ length: last }, (_, step) => sameNames(step, false)),
       sameNames(last, true),
       ...sameSubjects,
-      sameNames(firing.length - 1, true),
+      sameNames(last + RECOVERY_STEPS, true),
     ],
   }
-  return { test, fired: (firing[last] ?? []).map(({ alertname }) => alertname) }
 }
 
 const missing = missingPeers('promtool')
@@ -206,16 +209,22 @@ describe.skipIf(missing !== undefined)('the checks and the Prometheus rules', ()
   afterAll(() => rmSync(directory, { recursive: true, force: true }))
 
   it('the watchdog and Prometheus raise the same alerts in the same situations', async () => {
-    const played = Object.entries(SCENES).map(([name, scene]) => promtoolTest(name, scene))
-    expect(new Set(played.flatMap(({ fired }) => fired)).size).toBeGreaterThanOrEqual(26)
-    writeFileSync(join(directory, 'rules.yml'), clusterRules()[CLUSTER_RULES_PATH] ?? '')
+    writeFileSync(join(directory, 'rules.yml'), RULES)
+    const fired = new Set<string | undefined>()
     // promtool evaluates all tests of a file at one interval.
-    const files = [...Map.groupBy(played, ({ test }) => test.interval)].map(([interval, group]) => {
-      const file = join(directory, `${interval}.test.yml`)
-      const tests = group.map(({ test }) => test)
-      writeFileSync(file, stringify({ rule_files: ['rules.yml'], evaluation_interval: interval, tests }))
+    const paces = Map.groupBy(Object.entries(SCENES), ([name]) => LONG_SCENES[name] ?? USUAL_PACE)
+    const files = [...paces].map(([{ stepMs, steps }, scenes]) => {
+      const played = scenes.map(([instance, scene]) => ({ instance, ...play(scene, stepMs, steps) }))
+      for (const { alertname } of played.flatMap(({ firing }) => firing[steps - 1] ?? [])) fired.add(alertname)
+      const test = promtoolTest(played, stepMs, steps)
+      const file = join(directory, `${test.interval}.test.json`)
+      writeFileSync(
+        file,
+        JSON.stringify({ rule_files: ['rules.yml'], evaluation_interval: test.interval, tests: [test] }),
+      )
       return file
     })
+    expect(fired.size).toBeGreaterThanOrEqual(27)
     const found = peer('promtool')
     const command = 'path' in found ? found.path : 'promtool'
     const outcome = await runChild({ command, args: ['test', 'rules', ...files], timeoutMs: 120_000 })

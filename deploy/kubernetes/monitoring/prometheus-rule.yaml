@@ -99,243 +99,427 @@ spec:
             runbook_url: docs/runbook.md#watchdoginboxstuck
     - name: proxmox-cluster
       rules:
-        - alert: PveNodeOffline
-          expr: |
-            proxmox_watchdog_cluster_node_online == 0
-              unless on (instance, cluster, node)
-                label_replace(proxmox_watchdog_host_hands_off == 1, "node", "$1", "host", "(.*)")
+        - alert: PveApiUnreadable
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveApiUnreadable"})
           for: 2m
+          labels:
+            severity: warning
+          annotations:
+            summary: The API of {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} cannot be read in full
+            description: A node rejects the API token or denies access to some data, or another server responds at its address. `proxmox-watchdog proxmox check` shows what is missing.
+            runbook_url: docs/runbook.md#pveapiunreadable
+        - alert: PveHaError
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveHaError"})
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: HA has given up on {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }}
+            description: "HA has given up on a service: the service stays unmanaged until an operator intervenes. Fix the cause, then set its HA state to disabled and back to started."
+            runbook_url: docs/runbook.md#pvehaerror
+        - alert: PveHaFence
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveHaFence"})
+          labels:
+            severity: critical
+          annotations:
+            summary: HA is fencing {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }}
+            description: "HA is fencing a node: its services start on other nodes once the node is known to be down. Wait for HA to recover the guests, and do not start them by hand."
+            runbook_url: docs/runbook.md#pvehafence
+        - alert: PveHaStuck
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveHaStuck"})
+          for: 10m
+          labels:
+            severity: warning
+          annotations:
+            summary: HA does not look after {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }}
+            description: "HA does not look after a guest: it finds no node for it, the state is unknown, or the resource manager of its node has stopped reporting. Run ha-manager status on a node."
+            runbook_url: docs/runbook.md#pvehastuck
+        - alert: PveFenceCountdown
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveFenceCountdown"})
+          labels:
+            severity: critical
+          annotations:
+            summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is about to be reset by its watchdog"
+            description: According to its journal, a node is about to be reset by its watchdog. Check the cluster network at once.
+            runbook_url: docs/runbook.md#pvefencecountdown
+        - alert: PveNodeJoined
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeJoined"})
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is missing from the configuration"
+            description: A node has joined the cluster, and is neither a host nor an endpoint in the configuration, so the watchdog does not protect it. Run proxmox-watchdog setup proxmox to add it.
+            runbook_url: docs/runbook.md#pvenodejoined
+        - alert: PveNodeLeft
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeLeft"})
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $labels.node }} has left cluster {{ $labels.cluster }}"
+            description: A node has left the cluster, but is still in the configuration as a host or an endpoint. Run proxmox-watchdog setup proxmox to remove it.
+            runbook_url: docs/runbook.md#pvenodeleft
+        - alert: PveQuorumLost
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveQuorumLost"})
+          for: 15s
+          labels:
+            severity: critical
+          annotations:
+            summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} has lost quorum"
+            description: "A node, or the whole cluster, has lost quorum: nodes with active HA will be reset by their watchdogs. Check the network between the nodes, and run pvecm status on each."
+            runbook_url: docs/runbook.md#pvequorumlost
+        - alert: PveMarginZero
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveMarginZero"})
+          for: 2m
+          labels:
+            severity: warning
+          annotations:
+            summary: cluster {{ $labels.cluster }} will lose quorum if one more vote is lost
+            description: The cluster has lost votes and will lose quorum if it loses one more. Do not reboot another node until the missing votes are back.
+            runbook_url: docs/runbook.md#pvemarginzero
+        - alert: PveVotesMissing
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveVotesMissing"})
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: Votes are missing in cluster {{ $labels.cluster }}
+            description: The votes of offline nodes or of the QDevice have been missing for 15 minutes. Bring the missing members back, or remove them from the cluster.
+            runbook_url: docs/runbook.md#pvevotesmissing
+        - alert: PveQDeviceDown
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveQDeviceDown"})
+          for: 1m
+          labels:
+            severity: warning
+          annotations:
+            summary: The QDevice of cluster {{ $labels.cluster }} is not voting
+            description: The QDevice is not voting. The cluster still has quorum, but survives fewer failures. Check that the QDevice host is reachable and runs corosync-qnetd.
+            runbook_url: docs/runbook.md#pveqdevicedown
+        - alert: PveViewsDisagree
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveViewsDisagree"})
+          for: 1m
+          labels:
+            severity: warning
+          annotations:
+            summary: The nodes of cluster {{ $labels.cluster }} disagree about its state
+            description: The nodes do not agree on who is a member, on quorum, or on the version of corosync.conf. Run proxmox-watchdog cluster to see what each node reports.
+            runbook_url: docs/runbook.md#pveviewsdisagree
+        - alert: PveViewStale
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveViewStale"})
+          for: 3m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is not reporting its status"
+            description: "An online node, or every node, is not reporting its view of the cluster: actions that depend on that information are blocked. Run proxmox-watchdog proxmox check to test the connection."
+            runbook_url: docs/runbook.md#pveviewstale
+        - alert: PveCertificateExpiring
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveCertificateExpiring"})
+          labels:
+            severity: warning
+          annotations:
+            summary: A certificate of {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} expires soon
+            description: A certificate of a node expires within 12 days (`thresholds.certificateDaysLeft`), although Proxmox renews its own certificates two weeks before they expire. Renew with pvecm updatecerts or ACME.
+            runbook_url: docs/runbook.md#pvecertificateexpiring
+        - alert: PveTimeSkew
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveTimeSkew"})
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: The clock of {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is out of sync
+            description: The clock of a node differs from those of the others. Check its time service (chrony).
+            runbook_url: docs/runbook.md#pvetimeskew
+        - alert: PveCorosyncLinkDown
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveCorosyncLinkDown"})
+          for: 3m
+          labels:
+            severity: warning
+          annotations:
+            summary: Corosync link {{ $labels.link }} is down
+            description: A corosync link between two online nodes is down, so the cluster depends on its other links. Run corosync-cfgtool -n on these nodes, then check the cable, switch port and network card of that link.
+            runbook_url: docs/runbook.md#pvecorosynclinkdown
+        - alert: PveCorosyncLinkFlapping
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveCorosyncLinkFlapping"})
+          labels:
+            severity: warning
+          annotations:
+            summary: Corosync link {{ $labels.link }} is flapping
+            description: A corosync link has dropped and returned more often within an hour than `thresholds.linkFlaps` allows. Run corosync-cfgtool -n on these nodes, then check the cable, switch port and network card of that link.
+            runbook_url: docs/runbook.md#pvecorosynclinkflapping
+        - alert: PveNodeOffline
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeOffline"})
+          for: 1m
           labels:
             severity: critical
           annotations:
             summary: "{{ $labels.node }} is offline in cluster {{ $labels.cluster }}"
-            description: According to the quorate nodes, {{ $labels.node }} has been offline for 2 minutes.
+            description: The quorate nodes report that a node is offline. The alert waits ten minutes after an intentional reboot, and an hour after a clean shutdown. Check the power and network of the node.
             runbook_url: docs/runbook.md#pvenodeoffline
-        - alert: PveQuorumLost
-          expr: proxmox_watchdog_cluster_quorate == 0
-          for: 30s
-          labels:
-            severity: critical
-          annotations:
-            summary: "{{ $labels.cluster }} has lost quorum"
-            description: No reachable node of {{ $labels.cluster }} has quorum. Nothing can be changed or started, and nodes with active HA will reset themselves.
-            runbook_url: docs/runbook.md#pvequorumlost
-        - alert: PveMarginZero
-          expr: |
-            proxmox_watchdog_cluster_quorum_margin == 0
-              and on (instance, cluster) proxmox_watchdog_cluster_quorate == 1
-              and on (instance, cluster) proxmox_watchdog_cluster_votes_expected > 1
-              unless on (instance, cluster)
-                (proxmox_watchdog_cluster_votes_expected == 2 and proxmox_watchdog_cluster_votes_present == 2)
-          for: 5m
+        - alert: PveNodeMemoryHigh
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeMemoryHigh"})
+          for: 20m
           labels:
             severity: warning
           annotations:
-            summary: The cluster {{ $labels.cluster }} cannot lose another vote
-            description: "{{ $labels.cluster }} will lose quorum if it loses one more node. Do not reboot or update any node now."
-            runbook_url: docs/runbook.md#pvemarginzero
-        - alert: PveQDeviceDown
-          expr: proxmox_watchdog_cluster_qdevice_up == 0
-          for: 2m
-          labels:
-            severity: warning
-          annotations:
-            summary: The QDevice of {{ $labels.cluster }} is not voting
-            description: The QDevice of {{ $labels.cluster }} has been offline for 2 minutes. The cluster can tolerate fewer node failures without it.
-            runbook_url: docs/runbook.md#pveqdevicedown
-        - alert: PveVotesMissing
-          expr: proxmox_watchdog_cluster_votes_present < proxmox_watchdog_cluster_votes_expected
+            summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is short of memory"
+            description: A node has used more of its memory than `thresholds.nodeMemory` allows for 20 minutes. Move or shrink a guest, or limit the ZFS cache, before the kernel kills a guest.
+            runbook_url: docs/runbook.md#pvenodememoryhigh
+        - alert: PveNodeRootDiskFull
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeRootDiskFull"})
           for: 15m
           labels:
             severity: warning
           annotations:
-            summary: The cluster {{ $labels.cluster }} is missing votes
-            description: Only {{ $value }} of the expected votes of {{ $labels.cluster }} have been present for 15 minutes.
-            runbook_url: docs/runbook.md#pvevotesmissing
-        - alert: PveViewsDisagree
-          expr: proxmox_watchdog_cluster_views_agree == 0
-          for: 2m
+            summary: The root disk of {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is nearly full
+            description: A node's root file system has been fuller than `thresholds.rootDiskFull` allows for 15 minutes. Find the cause with du -xh / on the node. It is often backups, ISO images, logs or old kernels.
+            runbook_url: docs/runbook.md#pvenoderootdiskfull
+        - alert: PveServiceDown
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveServiceDown"})
+          for: 7m
           labels:
             severity: warning
           annotations:
-            summary: The nodes of {{ $labels.cluster }} disagree about its state
-            description: The nodes of {{ $labels.cluster }} disagree about membership or quorum. Run `proxmox-watchdog cluster` to see which nodes disagree.
-            runbook_url: docs/runbook.md#pveviewsdisagree
-        - alert: PveViewStale
-          expr: |
-            proxmox_watchdog_cluster_view_age_seconds > 180
-              unless on (instance, cluster, node) proxmox_watchdog_cluster_node_online == 0
-          for: 1m
-          labels:
-            severity: warning
-          annotations:
-            summary: "{{ $labels.node }} is not reporting its view of the cluster {{ $labels.cluster }}"
-            description: The API of {{ $labels.node }} has not reported its view for {{ $value | humanizeDuration }}.
-            runbook_url: docs/runbook.md#pveviewstale
-        - alert: PveStorageFull
-          expr: proxmox_watchdog_cluster_storage_used_ratio > 0.9
-          for: 10m
-          labels:
-            severity: warning
-          annotations:
-            summary: The storage {{ $labels.storage }} of {{ $labels.node }} is nearly full
-            description: "{{ $labels.storage }} of {{ $labels.node }} in {{ $labels.cluster }} is {{ $value | humanizePercentage }} full."
-            runbook_url: docs/runbook.md#pvestoragefull
-        - alert: PveStorageInactive
-          expr: proxmox_watchdog_cluster_storage_active == 0
-          for: 5m
+            summary: "{{ $labels.service }} is not running on {{ $labels.node }}"
+            description: An essential service of a node, such as pvescheduler or pvestatd, is enabled but not running. Read why with systemctl status on the node, then start the service.
+            runbook_url: docs/runbook.md#pveservicedown
+        - alert: PveNodeRebooted
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeRebooted"})
           labels:
             severity: critical
           annotations:
-            summary: The storage {{ $labels.storage }} of {{ $labels.node }} is not active
-            description: "{{ $labels.storage }} has not been active on {{ $labels.node }} of {{ $labels.cluster }} for 5 minutes."
-            runbook_url: docs/runbook.md#pvestorageinactive
-        - alert: PveBackupFailed
-          expr: |
-            proxmox_watchdog_cluster_backup_age_seconds > 2 * 86400
-              and on (instance, cluster, guest) proxmox_watchdog_cluster_guest_backed_up == 1
-          for: 1h
-          labels:
-            severity: warning
-          annotations:
-            summary: The last good backup of {{ $labels.guest }} of {{ $labels.cluster }} is old
-            description: The last good backup of {{ $labels.guest }} is {{ $value | humanizeDuration }} old.
-            runbook_url: docs/runbook.md#pvebackupfailed
-        - alert: PveGuestNotBackedUp
-          expr: proxmox_watchdog_cluster_guest_backed_up == 0
-          for: 1h
-          labels:
-            severity: warning
-          annotations:
-            summary: "{{ $labels.guest }} of {{ $labels.cluster }} is not backed up"
-            description: "{{ $labels.guest }} of {{ $labels.cluster }} is not covered by any enabled backup job."
-            runbook_url: docs/runbook.md#pveguestnotbackedup
-        - alert: PveReplicationFailed
-          expr: |
-            proxmox_watchdog_cluster_replication_failures > 0
-              unless on (instance, cluster, exported_job) proxmox_watchdog_cluster_replication_on_hold == 1
-          for: 10m
-          labels:
-            severity: warning
-          annotations:
-            summary: The replication {{ $labels.exported_job }} of {{ $labels.cluster }} is failing
-            description: The replication job has failed {{ $value }} times in a row.
-            runbook_url: docs/runbook.md#pvereplicationfailed
-        - alert: PveReplicationStale
-          expr: |
-            proxmox_watchdog_cluster_replication_age_seconds > 97200
-              unless on (instance, cluster, exported_job) proxmox_watchdog_cluster_replication_on_hold == 1
-          for: 15m
-          labels:
-            severity: warning
-          annotations:
-            summary: The replication {{ $labels.exported_job }} of {{ $labels.cluster }} is overdue
-            description: The last good replication is {{ $value | humanizeDuration }} old.
-            runbook_url: docs/runbook.md#pvereplicationstale
-        - alert: PveHaError
-          expr: proxmox_watchdog_cluster_ha_service_state{state="error"} == 1
-          for: 1m
-          labels:
-            severity: critical
-          annotations:
-            summary: HA has given up on {{ $labels.service }} of {{ $labels.cluster }}
-            description: "{{ $labels.service }} on {{ $labels.node }} is in the error state. HA will not manage it until you clear the error."
-            runbook_url: docs/runbook.md#pvehaerror
-        - alert: PveHaFence
-          expr: proxmox_watchdog_cluster_ha_service_state{state="fence"} == 1
-          labels:
-            severity: critical
-          annotations:
-            summary: HA is fencing {{ $labels.node }} of {{ $labels.cluster }}
-            description: "{{ $labels.service }} is waiting for {{ $labels.node }} to be fenced."
-            runbook_url: docs/runbook.md#pvehafence
+            summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} has rebooted unexpectedly"
+            description: A node has rebooted unexpectedly. The alert gives the cause, and resolves after an hour. Check that its guests are running again.
+            runbook_url: docs/runbook.md#pvenoderebooted
         - alert: PveRebootRequired
-          expr: node_reboot_required == 1
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveRebootRequired"})
           for: 1h
           labels:
             severity: info
           annotations:
-            summary: "{{ $labels.node }} of {{ $labels.cluster }} needs a reboot for its new kernel"
-            description: "{{ $labels.node }} has a newer kernel installed than the one it is running."
+            summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} needs a reboot for its new kernel"
+            description: A newer kernel is installed than the running one. Reboot the node when it suits you.
             runbook_url: docs/runbook.md#pverebootrequired
         - alert: PveUpdatesPending
-          expr: proxmox_watchdog_cluster_updates_pending > 0
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveUpdatesPending"})
           for: 1h
           labels:
             severity: info
           annotations:
-            summary: "{{ $labels.node }} of {{ $labels.cluster }} has updates to install"
-            description: "{{ $value }} packages of {{ $labels.node }} can be updated."
+            summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} has updates to install"
+            description: Package updates are available for a node. Install the updates when it suits you.
             runbook_url: docs/runbook.md#pveupdatespending
-        - alert: PveTimeSkew
-          expr: |
-            abs(
-              proxmox_watchdog_cluster_time_skew_seconds
-                - on (instance, cluster) group_left ()
-                  quantile by (instance, cluster) (0.5, proxmox_watchdog_cluster_time_skew_seconds)
-            ) > 3
+        - alert: PveGuestDiskFull
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestDiskFull"})
           for: 10m
           labels:
             severity: warning
           annotations:
-            summary: The clock of {{ $labels.node }} of {{ $labels.cluster }} is out of sync
-            description: The clock of {{ $labels.node }} differs from the others by {{ $value | humanizeDuration }}.
-            runbook_url: docs/runbook.md#pvetimeskew
-        - alert: PveCertificateExpiring
-          expr: proxmox_watchdog_cluster_certificate_expiry_timestamp_seconds - time() < 12 * 86400
-          for: 1h
-          labels:
-            severity: warning
-          annotations:
-            summary: A certificate of {{ $labels.node }} of {{ $labels.cluster }} expires soon
-            description: "{{ $labels.file }} of {{ $labels.node }} expires in {{ $value | humanizeDuration }}."
-            runbook_url: docs/runbook.md#pvecertificateexpiring
-        - alert: PveApiUnreadable
-          expr: |
-            sum by (job, instance, cluster, endpoint, code) (
-              increase(
-                proxmox_watchdog_cluster_api_errors_total{
-                  section!="agent",
-                  code=~"unauthorized|forbidden|tls|fingerprint-mismatch|secret-missing|wrong-cluster|malformed-answer|too-large"
-                }[30m]
-              )
-            ) > 0
-          for: 15m
-          labels:
-            severity: warning
-          annotations:
-            summary: The API of {{ $labels.endpoint }} cannot be read in full
-            description: Requests to {{ $labels.endpoint }} of {{ $labels.cluster }} are failing with the error {{ $labels.code }}. Run `proxmox-watchdog proxmox check` to find the cause.
-            runbook_url: docs/runbook.md#pveapiunreadable
-        - alert: PveGuestNotStarted
-          expr: proxmox_watchdog_node_guests_not_started == 1
+            summary: The disk of container {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} is nearly full
+            description: A container's root disk is fuller than `thresholds.containerDiskFull` allows. Delete files in the container, or enlarge its disk with pct resize.
+            runbook_url: docs/runbook.md#pveguestdiskfull
+        - alert: PveGuestFrozen
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestFrozen"})
           for: 1m
           labels:
             severity: critical
           annotations:
-            summary: Guests of {{ $labels.node }} have not started since it booted
-            description: Some guests that should start when {{ $labels.node }} boots are not running. Run `proxmox-watchdog guests --down` to list them.
+            summary: "{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} is frozen"
+            description: "QEMU has stopped executing a VM: after an I/O error, an internal error or a panic, or without a task that explains it. Check the storage and the journal of its node before you resume or restart it."
+            runbook_url: docs/runbook.md#pveguestfrozen
+        - alert: PveGuestOomKilled
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestOomKilled"})
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} was killed for lack of memory"
+            description: The kernel killed a guest for lack of memory. The alert ends when the guest has been running for ten minutes. Compare the memory of the node with what its guests and the ZFS cache may use, then start the guest.
+            runbook_url: docs/runbook.md#pveguestoomkilled
+        - alert: PveGuestNotStarted
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestNotStarted"})
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: Guests did not start when {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} booted
+            description: Guests that are set to start with their node have not run since it booted. Read the log of the task that starts all guests on that node, then start them.
             runbook_url: docs/runbook.md#pveguestnotstarted
-        - alert: PveFenceCountdown
-          expr: proxmox_watchdog_node_fence_countdown == 1
+        - alert: PveCephWarning
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveCephWarning"})
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: Ceph in cluster {{ $labels.cluster }} has a warning
+            description: Ceph reports HEALTH_WARN. Muted checks, the watchdog's own `noout` and the effects of a planned reboot are left out. Run ceph health detail on a node.
+            runbook_url: docs/runbook.md#pvecephwarning
+        - alert: PveCephError
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveCephError"})
+          for: 1m
           labels:
             severity: critical
           annotations:
-            summary: "{{ $labels.node }} is about to be reset by its watchdog"
-            description: According to its journal, {{ $labels.node }} of {{ $labels.cluster }} is about to reset itself, because its HA agent (LRM) has lost its lock or has stopped feeding the watchdog.
-            runbook_url: docs/runbook.md#pvefencecountdown
-        - alert: PveNodeRebooted
-          expr: proxmox_watchdog_node_rebooted_unexpectedly == 1
+            summary: Ceph in cluster {{ $labels.cluster }} has an error
+            description: Ceph reports HEALTH_ERR, so guests may be unable to read or write. Run ceph health detail on a node.
+            runbook_url: docs/runbook.md#pvecepherror
+        - alert: PveDiskFailing
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveDiskFailing"})
           labels:
             severity: critical
           annotations:
-            summary: "{{ $labels.node }} has rebooted unexpectedly"
-            description: Run `proxmox-watchdog why {{ $labels.node }}` to look for the cause in the journals.
-            runbook_url: docs/runbook.md#pvenoderebooted
+            summary: Disk {{ $labels.disk }} of {{ $labels.node }} is failing
+            description: A disk has failed its SMART check. SSDs are asked directly; for spinning disks, the report comes from smartd. Make sure that its data is backed up, then replace the disk.
+            runbook_url: docs/runbook.md#pvediskfailing
+        - alert: PveDiskBadSectors
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveDiskBadSectors"})
+          labels:
+            severity: warning
+          annotations:
+            summary: Disk {{ $labels.disk }} of {{ $labels.node }} has bad sectors
+            description: smartd reports that a disk has unreadable sectors or has failed a self-test. Check its backups and run a long self-test with smartctl. Replace the disk if the number grows.
+            runbook_url: docs/runbook.md#pvediskbadsectors
+        - alert: PveDiskWorn
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveDiskWorn"})
+          labels:
+            severity: warning
+          annotations:
+            summary: SSD {{ $labels.disk }} of {{ $labels.node }} is worn out
+            description: An SSD has used more of its rated life than `thresholds.ssdWear` allows. Order a replacement, and check that its data is backed up.
+            runbook_url: docs/runbook.md#pvediskworn
+        - alert: PveDiskIoErrors
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveDiskIoErrors"})
+          labels:
+            severity: warning
+          annotations:
+            summary: Disk {{ $labels.disk }} of {{ $labels.node }} has I/O errors
+            description: The kernel of a node has logged I/O errors on a disk. Run journalctl -k on the node, then check the cable, the power and the SMART data of the disk.
+            runbook_url: docs/runbook.md#pvediskioerrors
+        - alert: PvePoolStopped
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PvePoolStopped"})
+          labels:
+            severity: critical
+          annotations:
+            summary: ZFS pool {{ $labels.pool }} on {{ $labels.node }} has stopped
+            description: The kernel has suspended a ZFS pool, or an LVM thin pool has run out of space, become read-only or failed. Run zpool status or lvs -a on the node. Reconnect the disks or make room before you resume any guest.
+            runbook_url: docs/runbook.md#pvepoolstopped
+        - alert: PveStorageFull
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveStorageFull"})
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: Storage {{ with $labels.node }}{{ . }}{{ end }}{{ with $labels.storage }}{{ if or $labels.node }}/{{ end }}{{ . }}{{ end }}{{ if or $labels.node $labels.storage }} in {{ end }}cluster {{ $labels.cluster }} is nearly full
+            description: A storage is more than 90 % full (`thresholds.storageFull`). Delete data that you no longer need, such as old snapshots and backups, or enlarge the storage.
+            runbook_url: docs/runbook.md#pvestoragefull
+        - alert: PveStorageInactive
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveStorageInactive"})
+          for: 2m
+          labels:
+            severity: critical
+          annotations:
+            summary: Storage {{ with $labels.node }}{{ . }}{{ end }}{{ with $labels.storage }}{{ if or $labels.node }}/{{ end }}{{ . }}{{ end }}{{ if or $labels.node $labels.storage }} in {{ end }}cluster {{ $labels.cluster }} is not active
+            description: A storage that is enabled is not active, and its node has been up for ten minutes. Run pvesm status on the node to see the error.
+            runbook_url: docs/runbook.md#pvestorageinactive
+        - alert: PveThinPoolMetadataFull
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveThinPoolMetadataFull"})
+          labels:
+            severity: warning
+          annotations:
+            summary: The metadata of thin pool {{ $labels.pool }} on {{ $labels.node }} is nearly full
+            description: The metadata of an LVM thin pool is fuller than `thresholds.thinMetadataFull` allows. Proxmox shows only its data. Enlarge it with lvextend --poolmetadatasize +1G VG/POOL, or delete snapshots.
+            runbook_url: docs/runbook.md#pvethinpoolmetadatafull
+        - alert: PveZfsPoolDegraded
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveZfsPoolDegraded"})
+          labels:
+            severity: critical
+          annotations:
+            summary: ZFS pool {{ $labels.pool }} on {{ $labels.node }} is degraded
+            description: A ZFS pool, or one of its members, is not ONLINE. Run zpool status on the node, and reconnect or replace the disk that it names.
+            runbook_url: docs/runbook.md#pvezfspooldegraded
+        - alert: PveZfsErrors
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveZfsErrors"})
+          labels:
+            severity: warning
+          annotations:
+            summary: ZFS pool {{ $labels.pool }} on {{ $labels.node }} has errors
+            description: A ZFS pool has read, write or checksum errors, damaged data, or a scrub that found errors. Run zpool status -v on the node to see which disks and files are affected.
+            runbook_url: docs/runbook.md#pvezfserrors
+        - alert: PveBackupFailed
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveBackupFailed"})
+          labels:
+            severity: warning
+          annotations:
+            summary: The last backup of {{ with $labels.node }}{{ . }}{{ end }}{{ with $labels.guest }}{{ if or $labels.node }}/{{ end }}{{ . }}{{ end }}{{ if or $labels.node $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} failed
+            description: The last backup of a guest, or of the guests of a node, failed. Read the log of the backup task.
+            runbook_url: docs/runbook.md#pvebackupfailed
+        - alert: PveGuestNotBackedUp
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestNotBackedUp"})
+          for: 1h
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} is not backed up"
+            description: A guest is not in any enabled backup job, or no job is enabled at all. Templates, guests that a job leaves out by name and those tagged `no-alert` are exempt. Add the guest to a backup job, or tag it no-alert.
+            runbook_url: docs/runbook.md#pveguestnotbackedup
+        - alert: PveReplicationFailed
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveReplicationFailed"})
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: Replication job {{ with $labels.exported_job }}{{ . }}{{ end }}{{ if or $labels.exported_job }} in {{ end }}cluster {{ $labels.cluster }} is failing
+            description: A replication job failed when it last ran. Read the log of the replication job.
+            runbook_url: docs/runbook.md#pvereplicationfailed
+        - alert: PveReplicationStale
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveReplicationStale"})
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: Replication job {{ with $labels.exported_job }}{{ . }}{{ end }}{{ if or $labels.exported_job }} in {{ end }}cluster {{ $labels.cluster }} is overdue
+            description: The last successful replication is more than three scheduled intervals ago. Run pvesr status on the source node.
+            runbook_url: docs/runbook.md#pvereplicationstale
+        - alert: PveUnwatched
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveUnwatched"})
+          for: 30m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is only partly watched"
+            description: A check of a cluster has not been able to read its data for half an hour. The alert says what is not watched, and why. Run proxmox-watchdog proxmox check, and look at the node.
+            runbook_url: docs/runbook.md#pveunwatched
+        - alert: PvePrivilegeMissing
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PvePrivilegeMissing"})
+          for: 5m
+          labels:
+            severity: info
+          annotations:
+            summary: The token of cluster {{ $labels.cluster }} lacks a privilege
+            description: The token of a cluster lacks a privilege that a check needs. The alert has the command that grants it. The checks start by themselves once it is granted.
+            runbook_url: docs/runbook.md#pveprivilegemissing
+        - alert: PbsUnwatched
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PbsUnwatched"})
+          for: 30m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} on {{ end }}Backup Server {{ $labels.server }} is only partly watched"
+            description: A check of a Backup Server has not been able to read its data for half an hour. The alert says what is not watched, and why. Check that the server is up and reachable.
+            runbook_url: docs/runbook.md#pbsunwatched
+        - alert: PbsPrivilegeMissing
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PbsPrivilegeMissing"})
+          for: 5m
+          labels:
+            severity: info
+          annotations:
+            summary: The token of Backup Server {{ $labels.server }} lacks a privilege
+            description: The token of a Backup Server lacks a privilege that a check needs. The alert has the command that grants it. The checks start by themselves once it is granted.
+            runbook_url: docs/runbook.md#pbsprivilegemissing
     - name: proxmox-guests
       rules:
         - alert: PveGuestDown
-          expr: |
+          expr: |-
             (
               pve_up{id=~"(qemu|lxc)/.+"} == 0
                 and on (instance, id) (
@@ -349,6 +533,11 @@ spec:
               unless on (instance, id) pve_lock_state{state=~"backup|migrate|clone|create|rollback|snapshot|suspended"} == 1
               unless on (instance, node)
                 label_replace(pve_up{id=~"node/.+"} == 0, "node", "$1", "id", "node/(.+)")
+              unless on (id, name, node)
+                label_replace(
+                  proxmox_watchdog_cluster_guest_running and on (instance, cluster, guest) proxmox_watchdog_cluster_guest_frozen,
+                  "id", "$1", "guest", "(.+)"
+                )
           for: 5m
           labels:
             severity: critical

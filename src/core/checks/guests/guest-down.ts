@@ -13,7 +13,8 @@ const guestDown: CheckAlert = {
   forMs: 3 * MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
-  // Guests are excluded if a tag silences them, if a task has locked them, or if their node is offline.
+  // Guests are excluded if a tag silences them, if a task has locked them, or if they are frozen or their node is
+  // offline, which have alerts of their own.
   exporterRule: {
     expr: `(
   pve_up{id=~"(qemu|lxc)/.+"} == 0
@@ -27,7 +28,12 @@ const guestDown: CheckAlert = {
   )
   unless on (instance, id) pve_lock_state{state=~"backup|migrate|clone|create|rollback|snapshot|suspended"} == 1
   unless on (instance, node)
-    label_replace(pve_up{id=~"node/.+"} == 0, "node", "$1", "id", "node/(.+)")`,
+    label_replace(pve_up{id=~"node/.+"} == 0, "node", "$1", "id", "node/(.+)")
+  unless on (id, name, node)
+    label_replace(
+      proxmox_watchdog_cluster_guest_running and on (instance, cluster, guest) proxmox_watchdog_cluster_guest_frozen,
+      "id", "$1", "guest", "(.+)"
+    )`,
     forMs: 5 * MINUTE,
     summary: '{{ $labels.name }} ({{ $labels.id }}) is down but should be running',
     description:
