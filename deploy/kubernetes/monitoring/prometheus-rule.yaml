@@ -326,7 +326,7 @@ spec:
             severity: critical
           annotations:
             summary: "{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} is frozen"
-            description: "QEMU has stopped executing a VM: after an I/O error, an internal error or a panic, or without a task that explains it. Check the storage and the journal of its node before you resume or restart it."
+            description: "QEMU has stopped executing a VM: after an I/O error, an internal error or a panic, or without a task that explains it. Look for the cause in the journal of its node first."
             runbook_url: docs/runbook.md#pveguestfrozen
         - alert: PveGuestOomKilled
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestOomKilled"})

@@ -1,5 +1,6 @@
 import {
   hasHung,
+  type JournalReading,
   NOT_APPLICABLE,
   type ReadContext,
   type Reading,
@@ -37,6 +38,8 @@ export type ReadingPollerParts = {
   readonly readings: readonly Reading[]
   readonly targets: () => readonly ReadTarget[]
   readonly clusters: () => ReadContext<unknown>['clusters']
+  /** The values of the journal readings, by `readingKey`. */
+  readonly journals?: ReadonlyMap<string, unknown>
 }
 
 /** The schedule of one target. It is discarded when the node goes away or reboots, which also ends any hang. */
@@ -138,11 +141,12 @@ export class ReadingPoller {
   }
 
   async #read(reading: Reading, node: string): Promise<ReadResponse> {
-    const { clock, source, clusters } = this.#parts
+    const { clock, source, clusters, journals } = this.#parts
     const last = this.#records.get(readingKey(reading, node))?.last?.value
     const previous = last === NOT_APPLICABLE ? undefined : last
     const options = { section: reading.name, isSlow: reading.isSlow, signal: this.#closing.signal }
-    const steps = runReading(reading, { node, previous, now: clock.now(), clusters: clusters() })
+    const journal = <V>(each: JournalReading<V>) => journals?.get(readingKey(each, node)) as V | undefined
+    const steps = runReading(reading, { node, previous, now: clock.now(), clusters: clusters(), journal })
     let step = steps.next()
     while (!step.done) step = steps.next(await source.get(step.value, node === '' ? options : { ...options, node }))
     return step.value

@@ -58,7 +58,7 @@ export class WatchedCluster {
     this.#poller =
       source &&
       new ReadingPoller({
-        ...{ clock: parts.clock, source, readings: READINGS },
+        ...{ clock: parts.clock, source, readings: READINGS, journals: this.#journals },
         targets: () => this.#readTargets(),
         clusters: () => [this.lastModel()],
       })

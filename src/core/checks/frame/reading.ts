@@ -47,6 +47,8 @@ export type ReadContext<T> = {
   readonly clusters: readonly ClusterModel[]
   /** The last value of this reading for this node, however old it is. */
   readonly previous?: T
+  /** Returns the value of a journal reading for this node. */
+  journal?<V>(reading: JournalReading<V>): V | undefined
 }
 
 /** Data that is polled only for checks. Several checks may share one reading, which is then polled once. */

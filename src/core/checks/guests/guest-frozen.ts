@@ -47,7 +47,7 @@ const guestFrozen: CheckAlert = {
   about: 'guest',
   means:
     'QEMU has stopped executing a VM: after an I/O error, an internal error or a panic, or without a task that explains it.',
-  firstStep: 'Check the storage and the journal of its node before you resume or restart it.',
+  firstStep: 'Look for the cause in the journal of its node first.',
   forMs: MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,

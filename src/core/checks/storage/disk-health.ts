@@ -4,7 +4,16 @@ import type { JournalReading } from '../frame/reading.ts'
 import { samplesOf } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 import { affectedSubjects, endsWhen, splitNodeSubject } from '../nodes/lasting-faults.ts'
-import { type Disk, diskLabel, diskListOf, disksReading, findDisk, isDiskReplaced, isSsd } from './disk-list.ts'
+import {
+  type Disk,
+  diskChanges,
+  diskLabel,
+  diskListOf,
+  disksReading,
+  findDisk,
+  isDiskReplaced,
+  isSsd,
+} from './disk-list.ts'
 
 const SSD_WEAR: Threshold = {
   key: 'ssdWear',
@@ -203,7 +212,7 @@ export const diskHealth: Check = {
   title: 'Disks',
   area: 'storage',
   readings: [disksReading],
-  journals: [smartdReports],
+  journals: [smartdReports, diskChanges],
   thresholds: [SSD_WEAR, BAD_SECTORS],
   alerts: { PveDiskFailing: diskFailing, PveDiskBadSectors: badSectors, PveDiskWorn: diskWorn },
   applies: () => true,

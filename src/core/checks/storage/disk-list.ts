@@ -1,7 +1,7 @@
-import { maybeNumber, maybeText, type Row, row, rows, text } from '../../loose.ts'
+import { maybeNumber, maybeText, number, type Row, row, rows, text } from '../../loose.ts'
 import { type At, elapsedMs, later } from '../../time.ts'
-import { type ClusterContext, DAY, MINUTE } from '../frame/check.ts'
-import { get, type ReadContext, type Reading, type ReadSteps, tryGet } from '../frame/reading.ts'
+import { type ClusterContext, MINUTE } from '../frame/check.ts'
+import { get, type JournalReading, type ReadContext, type Reading, type ReadSteps, tryGet } from '../frame/reading.ts'
 import { isNodeRemoved } from '../nodes/lasting-faults.ts'
 import { hasLvmStorage } from './thin-pools.ts'
 
@@ -62,40 +62,48 @@ export const disksReading: Reading<DiskList> = {
   *read(context) {
     const { node, now, previous } = context
     const before = previous?.disks ?? []
+    const changedAt = changeSinceListing(context)
     const isUnconfirmed = before.some(({ failures, misses }) => failures === 1 || misses === 1)
-    const isListValid = previous !== undefined && bootSinceListing(context) === undefined
-    if (isListValid && !isUnconfirmed && elapsedMs(previous.smartAt, now) < SMART_INTERVAL_MS) return previous
-    const keepsList = isListValid && mayListingWakeDisks(context, before) && elapsedMs(previous.listedAt, now) < DAY
-    const entries = keepsList
-      ? before.map(({ name, type, model, serial }): Row => ({ devpath: name, type, model, serial }))
-      : rows(yield* get('/nodes/{node}/disks/list', { node, skipsmart: 1 }))
+    const isRecent = previous !== undefined && elapsedMs(previous.smartAt, now) < SMART_INTERVAL_MS
+    if (isRecent && changedAt === undefined && !isUnconfirmed) return previous
+    const kept = changedAt === undefined && (yield* mayKeepList(context)) ? previous : undefined
+    const entries =
+      kept?.disks.map(({ name, type, model, serial }): Row => ({ devpath: name, type, model, serial })) ??
+      rows(yield* get('/nodes/{node}/disks/list', { node, skipsmart: 1 }))
     if (entries === undefined) return undefined
     const disks: Disk[] = []
-    for (const entry of entries) disks.push(yield* readDisk(entry, context))
+    for (const entry of entries) disks.push(yield* readDisk(entry, context, changedAt ?? now))
     const removed = [...before, ...(previous?.removed ?? [])].filter(
       ({ name }) => !disks.some((disk) => disk.name === name),
     )
-    return { disks, removed, listedAt: keepsList ? previous.listedAt : now, smartAt: now }
+    return { disks, removed, listedAt: kept?.listedAt ?? now, smartAt: now }
   },
 }
 
-/**
- * Returns when the node booted, if that was after its disks were listed. Disks can swap their names at a boot, so one is
- * assumed while the uptime is not known.
- */
-function bootSinceListing({ clusters, node, now, previous }: ReadContext<DiskList>): At | undefined {
+/** When the kernel last added or removed a SATA, SAS, USB or NVMe disk (Linux, drivers/scsi/sd.c and drivers/nvme/). */
+export const diskChanges: JournalReading<At> = {
+  name: 'disk-changes',
+  matches: /\] Attached SCSI |\] Synchronizing SCSI cache|nvme\d+: pci function/,
+  update: (before, { identifier }, { now }) => (identifier === 'kernel' ? now : before),
+}
+
+/** Returns when the node booted or its disks changed, if that was after they were listed. Both can change their names. */
+function changeSinceListing({ clusters, node, previous, journal }: ReadContext<DiskList>): At | undefined {
   const own = clusters[0]?.nodes.find(({ name }) => name === node)?.own
-  const bootedAt = own?.fresh === true ? later(own.at, -own.value.uptimeS * 1000) : now
-  return previous !== undefined && elapsedMs(previous.listedAt, bootedAt) > 0 ? bootedAt : undefined
+  const bootedAt = own && later(own.at, -own.value.uptimeS * 1000)
+  return [bootedAt, journal?.(diskChanges)].find((at) => at && previous && elapsedMs(previous.listedAt, at) > 0)
 }
 
-/** Even without SMART, the list runs LVM commands. See `hasLvmStorage`. */
-function mayListingWakeDisks({ clusters, node }: ReadContext<DiskList>, disks: readonly Disk[]): boolean {
-  return !disks.every(isSsd) && !hasLvmStorage(clusters, node)
+/** Even without SMART, the list runs LVM commands, so it is not read again if that might wake a disk for nothing. */
+function* mayKeepList({ clusters, node, now, previous }: ReadContext<DiskList>): ReadSteps<boolean> {
+  if (previous === undefined || previous.disks.every(isSsd) || hasLvmStorage(clusters, node)) return false
+  if (previous.disks.some(({ failures, misses }) => failures > 0 || misses === 1)) return false
+  // The polled uptime may be from before a reboot, after which the name of an SSD may belong to a spinning disk.
+  const uptimeS = number(row(yield* get('/nodes/{node}/status', { node }))?.uptime)
+  return uptimeS * 1000 > elapsedMs(previous.listedAt, now)
 }
 
-function* readDisk(entry: Row, context: ReadContext<DiskList>): ReadSteps<Disk> {
-  const { node, now, previous } = context
+function* readDisk(entry: Row, { node, previous }: ReadContext<DiskList>, changedAt: At): ReadSteps<Disk> {
   const name = text(entry.devpath).replace(/^\/dev\//, '')
   const identity = { name, type: text(entry.type), model: text(entry.model), serial: text(entry.serial) }
   const atName = [...(previous?.disks ?? []), ...(previous?.removed ?? [])].find((disk) => disk.name === name)
@@ -110,7 +118,7 @@ function* readDisk(entry: Row, context: ReadContext<DiskList>): ReadSteps<Disk> 
   const failures = before?.failures ?? 0
   return {
     ...identity,
-    replacedAt: atName === undefined || before !== undefined ? before?.replacedAt : (bootSinceListing(context) ?? now),
+    replacedAt: atName === undefined || before !== undefined ? before?.replacedAt : changedAt,
     // A disk that stops answering keeps its last results, so that its alerts stay.
     health: health ?? before?.health,
     failures: health === undefined ? failures && failures + 1 : GOOD_HEALTH.has(health) ? 0 : failures + 1,

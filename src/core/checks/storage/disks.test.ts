@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { buildClusterModel } from '../../cluster/model.ts'
-import { ago, buildClusterViews, nodeStatus, read, storage } from '../../cluster/testing/lab.ts'
+import { ago, buildClusterViews, storage } from '../../cluster/testing/lab.ts'
+import type { At } from '../../time.ts'
 import { judge, readWith, type Scene } from '../testing/scene.ts'
 import { diskHealth } from './disk-health.ts'
 import { type DiskList, disksReading } from './disk-list.ts'
@@ -14,14 +15,26 @@ const entry = (name: string, type: string, serial = 'S1') => ({
 })
 const HDD = entry('sda', 'hdd')
 
-type Poll = { agoS?: number; previous?: DiskList; uptimeS?: number; hasLvm?: boolean }
+const STATUS = '/nodes/pve1/status'
 
-function poll(list: object[], smart: object = {}, { agoS = 0, previous, uptimeS = 500_000, hasLvm = true }: Poll = {}) {
+type Poll = { agoS?: number; previous?: DiskList; uptimeS?: number; hasLvm?: boolean; changedAt?: At }
+
+/** `uptimeS` is what the node answers. The uptime in the model is always long. */
+function poll(
+  list: object[],
+  smart: object = {},
+  { agoS = 0, previous, uptimeS = 500_000, hasLvm = true, changedAt }: Poll = {},
+) {
   const now = ago(agoS)
   const storages = hasLvm ? [storage('pve1', 'thin', { pluginType: 'lvmthin' })] : []
-  const views = buildClusterViews({ now, storages, view: { own: read(nodeStatus({ uptimeS }), 5, now) } })
-  const clusters = [buildClusterModel(views, now)]
-  const { asked, value } = readWith(disksReading, { [LIST]: list, [SMART]: smart }, { now, previous, clusters })
+  const clusters = [buildClusterModel(buildClusterViews({ now, storages }), now)]
+  const answers = { [LIST]: list, [SMART]: smart, [STATUS]: { uptime: uptimeS } }
+  const { asked, value } = readWith(disksReading, answers, {
+    now,
+    previous,
+    clusters,
+    journal: <V>() => changedAt as V,
+  })
   return { asked, value: value as DiskList }
 }
 
@@ -50,16 +63,17 @@ describe('sleeping disks', () => {
     expect(poll(disks).asked).toEqual([LIST, SMART])
   })
 
-  test('a node with spinning disks and no LVM storage is listed only once a day', () => {
+  test('a node with spinning disks and no LVM storage is not listed again', () => {
     const disks = [HDD, entry('sdb', 'ssd')]
     const askedAfter = (agoS: number) =>
       poll(disks, {}, { previous: poll(disks, { health: 'PASSED' }, { agoS }).value, hasLvm: false }).asked
-    expect([600, 3_600, 90_000].map(askedAfter)).toEqual([[], [SMART], [LIST, SMART]])
+    expect([600, 3_600, 90_000].map(askedAfter)).toEqual([[], [STATUS, SMART], [STATUS, SMART]])
   })
 
-  test('after a reboot, a spinning disk that has taken the name of an SSD is not asked', () => {
+  test('after a reboot or a swap, a spinning disk that has taken the name of an SSD is not asked', () => {
     const previous = poll([HDD, entry('sdb', 'ssd')], { health: 'PASSED' }, { agoS: 3_600 }).value
-    expect(poll([entry('sdb', 'hdd')], {}, { previous, uptimeS: 60, hasLvm: false }).asked).toEqual([LIST])
+    expect(poll([entry('sdb', 'hdd')], {}, { previous, uptimeS: 60, hasLvm: false }).asked).toEqual([STATUS, LIST])
+    expect(poll([entry('sdb', 'hdd')], {}, { previous, changedAt: ago(60), hasLvm: false }).asked).toEqual([LIST])
   })
 })
 

@@ -56,7 +56,7 @@ const metadataFull: CheckAlert = {
     'The metadata of an LVM thin pool is fuller than `thresholds.thinMetadataFull` allows. Proxmox shows only its data.',
   firstStep: 'Enlarge it with lvextend --poolmetadatasize +1G VG/POOL, or delete snapshots.',
   forMs: 0,
-  keepFiringMs: 15 * MINUTE,
+  keepFiringMs: 0,
   summary: (_, { node, pool }) => `The metadata of thin pool ${pool} on ${node} is nearly full`,
   failing: (context) =>
     poolsOf(context)

@@ -122,7 +122,8 @@ const stateOf = ({ health, details }: ZfsPool) => (health === 'ONLINE' ? (detail
 const isHealthy = (pool: ZfsPool) => stateOf(pool) === 'ONLINE' && unhealthyMembers(pool).length === 0
 
 function describeDegradedPool(pool: ZfsPool, node: string): string {
-  const members = abbreviate(unhealthyMembers(pool).map(({ name, state }) => `${name} is ${state}`))
+  const named = unhealthyMembers(pool).filter(({ name }) => name !== pool.name)
+  const members = abbreviate(named.map(({ name, state }) => `${name} is ${state}`))
   const joiner = stateOf(pool) === 'ONLINE' ? ', but ' : ': '
   const resilver = pool.details?.scan.startsWith('resilver in progress') === true ? ' It is being resilvered.' : ''
   return `ZFS pool ${pool.name} on ${node} is ${stateOf(pool)}${members === '' ? '' : joiner}${members}.${resilver}`

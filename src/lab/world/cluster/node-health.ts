@@ -110,6 +110,9 @@ function actOnDisk(
   if (action.kind === 'disk-replace') {
     disk.condition = 'ok'
     disk.replacements += 1
+    const attached =
+      disk.type === 'hdd' ? `sd 1:0:0:0: [${disk.name}] Attached SCSI disk` : 'nvme nvme0: pci function 0000:01:00.0'
+    appendJournal(world, cluster, node, 'kernel', attached)
     return actionDone(`${label} was replaced`)
   }
   if (action.kind === 'disk-wear') {
