@@ -1262,6 +1262,81 @@ paths:
                     items: { $ref: "#/components/schemas/CheckResult" }
                 required: [ checks ]
         default: { $ref: "#/components/responses/Error" }
+  /api/v1/backups:
+    get:
+      tags: [ backups ]
+      operationId: backups
+      description: The backups of each guest and job, compared with the schedules of the jobs.
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  guests:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        cluster: { type: string }
+                        id: { type: string, description: such as `qemu/100` }
+                        vmid: { type: integer }
+                        name: { type: string }
+                        node: { type: string }
+                        state:
+                          type: string
+                          enum: [ ok, running, waiting, failed, overdue, skipped, unknown, no-job, exempt ]
+                          description: "`waiting`: not due yet; `skipped`: missed because of the watchdog’s own power cycle, reboot or shutdown"
+                        sentence: { description: "the explanation of the state, if it needs one", type: string }
+                        lastGood: { description: the last good backup on any storage, $ref: "#/components/schemas/Past" }
+                        next: { $ref: "#/components/schemas/Future" }
+                        jobs:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              job: { type: string }
+                              storage: { type: string }
+                              state:
+                                type: string
+                                enum: [ ok, running, waiting, failed, overdue, skipped, unknown, no-job, exempt ]
+                                description: "`waiting`: not due yet; `skipped`: missed because of the watchdog’s own power cycle, reboot or shutdown"
+                              lastGood: { $ref: "#/components/schemas/Past" }
+                            required: [ job, state ]
+                        runs:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              ended: { $ref: "#/components/schemas/Past" }
+                              ok: { type: boolean }
+                              storage: { type: string }
+                              error: { type: string }
+                            required: [ ended, ok ]
+                          description: the last seven attempts, newest first; `ended` is the end of the whole task
+                      required: [ cluster, id, vmid, name, node, state, jobs, runs ]
+                  jobs:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        cluster: { type: string }
+                        id: { type: string }
+                        enabled: { type: boolean }
+                        schedule: { type: string }
+                        storage: { type: string }
+                        guests: { type: integer }
+                        state:
+                          type: string
+                          enum: [ ok, running, waiting, failed, overdue, skipped, unknown, no-job, exempt ]
+                          description: "`waiting`: not due yet; `skipped`: missed because of the watchdog’s own power cycle, reboot or shutdown"
+                        lastRun: { $ref: "#/components/schemas/Past" }
+                        next: { $ref: "#/components/schemas/Future" }
+                      required: [ cluster, id, enabled, guests, state ]
+                required: [ guests, jobs ]
+        default: { $ref: "#/components/responses/Error" }
   /api/v1/nodes/{node}/reboots:
     get:
       tags: [ nodes ]

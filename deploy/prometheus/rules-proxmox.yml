@@ -355,13 +355,22 @@ groups:
           summary: ZFS pool {{ $labels.pool }} on {{ $labels.node }} has errors
           description: A ZFS pool has read, write or checksum errors, damaged data, or a scrub that found errors. Run zpool status -v on the node to see which disks and files are affected.
           runbook_url: docs/runbook.md#pvezfserrors
+      - alert: PveBackupRunningLong
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveBackupRunningLong"})
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A backup on {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is taking too long
+          description: A backup task has been running for far longer than usual. Open the task’s log. If it makes no progress, check the backup storage and stop the task.
+          runbook_url: docs/runbook.md#pvebackuprunninglong
       - alert: PveBackupFailed
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveBackupFailed"})
         labels:
           severity: warning
         annotations:
           summary: The last backup of {{ with $labels.node }}{{ . }}{{ end }}{{ with $labels.guest }}{{ if or $labels.node }}/{{ end }}{{ . }}{{ end }}{{ if or $labels.node $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} failed
-          description: The last backup of a guest, or of the guests of a node, failed. Read the log of the backup task.
+          description: The last backup of a guest to one of its storages, or the last backup job on a node, failed. Read the log of the backup task.
           runbook_url: docs/runbook.md#pvebackupfailed
       - alert: PveGuestNotBackedUp
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestNotBackedUp"})
@@ -372,6 +381,33 @@ groups:
           summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} is not backed up'
           description: A guest is not in any enabled backup job, or no job is enabled at all. Templates, guests that a job leaves out by name and those tagged `no-alert` are exempt. Add the guest to a backup job, or tag it no-alert.
           runbook_url: docs/runbook.md#pveguestnotbackedup
+      - alert: PveBackupJobOverdue
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveBackupJobOverdue"})
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Backup job {{ $labels.backup_job }} has not run on {{ $labels.node }}
+          description: An enabled backup job has not run on a node at its scheduled time, or has never run. Run the job now under Datacenter > Backup. Then check that the node is on at that time and that pvescheduler runs.
+          runbook_url: docs/runbook.md#pvebackupjoboverdue
+      - alert: PveBackupOverdue
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveBackupOverdue"})
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The backup of {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} is overdue
+          description: A guest has missed its backup although the job ran, for example because it was on a node that was off. Back the guest up now, and read the log of the job’s last task.
+          runbook_url: docs/runbook.md#pvebackupoverdue
+      - alert: PveBackupSkipped
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveBackupSkipped"})
+        for: 5m
+        labels:
+          severity: info
+        annotations:
+          summary: Backup job {{ $labels.backup_job }} was skipped on {{ $labels.node }}
+          description: Proxmox skipped a backup because the watchdog had power-cycled, rebooted or shut down the node. After a day it counts as overdue. Run the job now, or turn on its option "Repeat missed" so that Proxmox catches up by itself.
+          runbook_url: docs/runbook.md#pvebackupskipped
       - alert: PveReplicationFailed
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveReplicationFailed"})
         for: 5m

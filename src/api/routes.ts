@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { ALERT_ROUTES } from './alerts.ts'
 import { AUDIT_ROUTES } from './audit.ts'
+import { BACKUP_ROUTES } from './backups.ts'
 import { CHECK_ROUTES } from './checks.ts'
 import { CLUSTER_ROUTES } from './cluster.ts'
 import { event, events, eventsQuery, streamQuery } from './events.ts'
@@ -121,6 +122,7 @@ export const ROUTES = {
   ...ALERT_ROUTES,
   ...CLUSTER_ROUTES,
   ...CHECK_ROUTES,
+  ...BACKUP_ROUTES,
   ...REBOOT_ROUTES,
   ...AUDIT_ROUTES,
   ...GUEST_WATCHDOG_ROUTES,

@@ -6,6 +6,7 @@ import { tokensCommand, usersCommand } from './commands/accounts.ts'
 import { alertmanagerCommand } from './commands/alertmanager.ts'
 import { alertsCommand } from './commands/alerts.ts'
 import { auditCommand } from './commands/audit.ts'
+import { backupsCommand } from './commands/backups.ts'
 import { clusterCommand } from './commands/cluster.ts'
 import { configCommand } from './commands/config.ts'
 import { devicesCommand } from './commands/devices.ts'
@@ -50,6 +51,7 @@ const COMMAND_GROUPS: Readonly<Record<string, readonly ((cli: Cli) => Command)[]
     healthCommand,
     clusterCommand,
     guestsCommand,
+    backupsCommand,
     historyCommand,
     whyCommand,
   ],

@@ -105,6 +105,8 @@ function proxmoxSection(lab: Lab, tokenFile: string): string[] {
     ? []
     : [
         'guests: { watchdogPrivileges: manage }',
+        // The default of two hours would take minutes of real time.
+        'thresholds: { backupOverdue: 5m }',
         'proxmox:',
         ...clusters.flatMap(({ nodes }) => {
           const nodeHosts = hosts.filter(({ name }) => nodes.some((node) => node.name === name))

@@ -36,6 +36,7 @@ const COMMAND_SCHEMA = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.enum(['ceph-warn', 'ceph-error', 'ceph-mute', 'ceph-ok']) }),
   z.strictObject({ kind: z.enum(['storage-full', 'storage-freed']), storage: z.string() }),
   z.strictObject({ kind: z.enum(['qdevice-down', 'qdevice-up', 'backup-fail', 'backup-ok']) }),
+  z.strictObject({ kind: z.enum(['backup-often', 'backup-miss', 'backup-omit', 'backup-hang']) }),
   z.strictObject({ kind: z.enum(['strip-offline', 'strip-online']), strip: z.string() }),
   z.strictObject({ kind: z.enum(['gateway-down', 'gateway-up', 'mains-off', 'mains-on']) }),
   z.strictObject({ kind: z.literal('set-battery'), ups: z.string(), percent: z.number().min(0).max(100) }),

@@ -32,6 +32,7 @@ import { GuestService } from './guest-service.ts'
 import { HostNodeMatcher } from './host-matching.ts'
 import { NetconsoleService } from './netconsole-service.ts'
 import { NodeWatchdogService } from './node-watchdog-service.ts'
+import { ownOutageLookup } from './own-outages.ts'
 import type { ClusterServiceParts } from './parts.ts'
 
 /** Polls and evaluates the configured Proxmox clusters, explains node reboots, and follows configuration changes. */
@@ -147,6 +148,8 @@ export class ClusterService {
     )
   }
 
+  readonly #ownOutages = ownOutageLookup((wallMs) => this.#parts.eventsSince(wallMs))
+
   #newMonitor(): ClusterMonitor {
     const { clock, feed, state } = this.#parts
     return new ClusterMonitor(
@@ -168,6 +171,7 @@ export class ClusterService {
           ...this.#journalFindings.of(cluster),
           ownsNoout: settingOwnersOf(state(), cluster, 'noout').some(({ undoes }) => undoes),
           journalErrors: this.#reboots?.journalErrors(cluster),
+          ownOutageAt: (node, wallMs) => this.#ownOutages(this.hostOf(cluster, node) ?? node, wallMs),
         }),
         cleanStops: (cluster) => this.#journalFindings.cleanStops(cluster),
       },

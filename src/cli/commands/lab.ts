@@ -233,11 +233,13 @@ function guestCommand(cli: Cli): Command {
     })
 }
 
+const BACKUP_FAULTS = ['fail', 'hang', 'often', 'miss', 'omit', 'ok'] as const
+
 function backupCommand(cli: Cli): Command {
   return new Command('backup')
-    .description('back up every guest now, and make this and later backups fail or succeed')
-    .addArgument(new Argument('<how>').choices(['fail', 'ok']))
-    .action(async (how: 'fail' | 'ok') => cli.end(await sendToLab(cli, { kind: `backup-${how}` })))
+    .description('make backups fail, hang, run every five minutes, miss their time, omit a guest, or succeed')
+    .addArgument(new Argument('<how>').choices(BACKUP_FAULTS))
+    .action(async (how: (typeof BACKUP_FAULTS)[number]) => cli.end(await sendToLab(cli, { kind: `backup-${how}` })))
 }
 
 function updatesCommand(cli: Cli): Command {

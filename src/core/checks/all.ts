@@ -1,5 +1,8 @@
 // Every check, one on each line. Everything else about a check follows from its file.
-export { backupsAndReplication } from './backups/former-rules.ts'
+export { backupDuration } from './backups/backup-duration.ts'
+export { backupResults } from './backups/backup-results.ts'
+export { backupSchedules } from './backups/backup-schedules.ts'
+export { replication } from './backups/replication.ts'
 export { apiAccess } from './cluster/api-access.ts'
 export { highAvailability } from './cluster/ha.ts'
 export { membership } from './cluster/membership.ts'

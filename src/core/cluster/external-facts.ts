@@ -11,6 +11,8 @@ export type ExternalFacts = {
   readonly reboots?: Readonly<Record<string, { readonly at: At; readonly verdict: RebootVerdict }>>
   /** Whether the watchdog itself has set Ceph's `noout` flag, for an update or a power failure. */
   readonly ownsNoout?: boolean
+  /** Says what the watchdog had done to a node if that is why it was off at a time in the past. */
+  readonly ownOutageAt?: (node: string, wallMs: number) => string | undefined
   /** The nodes that are in maintenance or are being updated by the watchdog. */
   readonly inHands?: readonly string[]
   /**

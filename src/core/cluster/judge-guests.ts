@@ -1,4 +1,4 @@
-import { type BackupsByGuest, backupJobStateOf, isBackupExpected } from './backup-results.ts'
+import { backupJobStateOf, isBackupExpected } from './backup-results.ts'
 import { readingOfNode, type TrustedReading, type ViewContext } from './believed.ts'
 import type { GuestModel } from './model-types.ts'
 import { isRunning, taskOnGuest } from './tasks.ts'
@@ -12,14 +12,15 @@ export type GuestSources = {
   readonly ha: TrustedReading<HaStatus> | undefined
   readonly backups: TrustedReading<Backups> | undefined
   readonly tasks: readonly Task[]
-  readonly results: BackupsByGuest
+  /** The end time of each guest's last successful backup, by VMID. */
+  readonly lastGood: ReadonlyMap<number, number>
 }
 
 /**
  * Builds a model of each guest from the latest cluster resource list, adding its settings, HA state and running task.
  */
 export function buildGuestModels(sources: GuestSources): readonly GuestModel[] {
-  const { resources, ha, backups, tasks, results } = sources
+  const { resources, ha, backups, tasks, lastGood } = sources
   if (resources === undefined) return []
   const settings = newestGuestConfigs(sources.asked)
   const services = new Map(ha?.value.services.map((service) => [service.sid, service]))
@@ -31,7 +32,6 @@ export function buildGuestModels(sources: GuestSources): readonly GuestModel[] {
       const { id, vmid, type, name, node, template, tags, lock } = row
       const known = settings.get(id)
       const hasProcess = isGuestRunning(row, sources)
-      const result = results.get(vmid)
       const backupJob = backups && (uncovered?.has(id) ? 'none' : backupJobStateOf(row, backups.value))
       // The fields are listed explicitly for speed. This code runs for hundreds of guests per second, and object spread
       // would take most of its time.
@@ -61,8 +61,7 @@ export function buildGuestModels(sources: GuestSources): readonly GuestModel[] {
         configAgeMs: known?.ageMs,
         createdS: known?.config.createdS,
         task: running.length === 0 ? undefined : taskOnGuest(running, vmid, node),
-        lastBackup: result?.last,
-        lastGoodBackupS: result?.goodS,
+        lastGoodBackupS: lastGood.get(vmid),
         backedUp: backupJob === 'enabled' || (backupJob && isBackupExpected(row, backups?.value) ? false : undefined),
         backupJob,
       }

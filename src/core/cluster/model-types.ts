@@ -45,7 +45,6 @@ export type ClusterModel = {
   readonly storages: readonly StorageModel[]
   readonly replication: readonly ReplicationModel[]
   readonly backups?: TrustedReading<Backups>
-  readonly brokenBackups: readonly AbortedBackupJob[]
   /** All known tasks, newest first. Running tasks have no end time. */
   readonly tasks: readonly Task[]
   readonly ceph?: TrustedReading<Ceph>
@@ -145,7 +144,6 @@ export type GuestModel = {
   readonly createdS?: number
   /** The task that is currently running on the guest. */
   readonly task?: Task
-  readonly lastBackup?: GuestBackup
   /** The end time of the last successful backup, in seconds. */
   readonly lastGoodBackupS?: number
   /** Whether an enabled backup job covers the guest. */
@@ -168,13 +166,12 @@ export type StorageModel = {
 
 export type ReplicationModel = Replication & { readonly ageMs: number; readonly fresh: boolean }
 
-/** The last backup of a guest. If it failed, `status` holds the reason. */
+/** One backup of a guest, with the times of the whole task. If it failed, `status` holds the reason. */
 export type GuestBackup = {
+  readonly storage?: string
+  readonly startS: number
   readonly endS: number
   readonly node: string
   readonly ok: boolean
   readonly status: string
 }
-
-/** A backup job that ended early, leaving guests that have not been backed up since. */
-export type AbortedBackupJob = { readonly node: string; readonly endS: number; readonly status: string }

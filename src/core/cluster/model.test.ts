@@ -4,11 +4,11 @@ import { readHa } from '../../clients/proxmox/reading/ha.ts'
 import { readQDevice } from '../../clients/proxmox/reading/qdevice.ts'
 import { readResources } from '../../clients/proxmox/reading/resources.ts'
 import { readClusterStatus } from '../../clients/proxmox/reading/status.ts'
-import { readTasks } from '../../clients/proxmox/reading/tasks.ts'
 import { readVotes } from '../../clients/proxmox/reading/votes.ts'
+import { scheduleIntervalS } from '../checks/backups/replication-schedule.ts'
 import { type CleanStop, completedCleanStops, mergeCleanStops, updateCleanStopIndicators } from './clean-stops.ts'
-import { scheduleIntervalS } from './conditions/schedule.ts'
 import { buildClusterModel } from './model.ts'
+import { readTasks } from './task-log.ts'
 import {
   ago,
   buildClusterViews,
@@ -93,7 +93,6 @@ describe('the model', () => {
       watchdog: 'model=i6300esb',
       addresses: ['10.0.0.9'],
       needs: ['local'],
-      lastBackup: { endS: 50, ok: true },
       lastGoodBackupS: 50,
     })
   })

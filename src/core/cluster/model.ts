@@ -1,7 +1,7 @@
 import type { QDevice } from '../state/features/update-observation.ts'
 import type { At } from '../time.ts'
 import { compareViews, type ViewQuality } from './agreement.ts'
-import { backupsByGuest, findAbortedBackupJobs } from './backup-results.ts'
+import { lastGoodBackups } from './backup-results.ts'
 import {
   newestTrustedReading,
   readingOfNode,
@@ -37,8 +37,7 @@ export function buildClusterModel(views: ClusterViews, now: At, pollMs = DEFAULT
   const resources = newestTrustedReading(asked, 'resources') ?? lastKnownReading(asked, 'resources')
   const backups = newestTrustedReading(asked, 'backups')
   const tasks = mergeTaskLists(asked, isOnline)
-  const results = backupsByGuest(tasks)
-  const guests = buildGuestModels({ asked, resources, isOnline, ha, backups, tasks, results })
+  const guests = buildGuestModels({ asked, resources, isOnline, ha, backups, tasks, lastGood: lastGoodBackups(tasks) })
   const votes = newestTrustedReading(asked, 'votes')?.value
   const connected = qdevices.filter(({ value }) => value.state === 'connected').length
   const margin = believed && marginWithPartialQdevice(believed, votes, qdevice?.value, connected)
@@ -58,7 +57,6 @@ export function buildClusterModel(views: ClusterViews, now: At, pollMs = DEFAULT
     storages: buildStorageModels({ asked, resources, isOnline }),
     replication: mergeReplicationJobs(asked),
     backups,
-    brokenBackups: findAbortedBackupJobs(tasks, guests, results),
     tasks,
     ceph: newestTrustedReading(asked, 'ceph'),
     sections: sectionStatesOf(asked),

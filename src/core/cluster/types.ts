@@ -207,7 +207,7 @@ export type Task = {
   readonly endS?: number
   /** `OK`, `WARNINGS: n` or an error message. Undefined while the task is running. */
   readonly status?: string
-  /** The parsed log, which is `unread` until it is fetched. Only failed and multi-guest tasks have one. */
+  /** The parsed log, which is `unread` until it is fetched. Only backups and `startall` have one. */
   readonly log?: TaskLog | 'unread'
   /** True if the task was seen earlier but the node no longer lists it. */
   readonly past?: true
@@ -219,27 +219,52 @@ export type TaskLog = {
   readonly whole: boolean
   /** The outcome for each guest that the log names, by VMID. */
   readonly guests: Readonly<Record<string, { readonly ok: boolean; readonly why?: string }>>
+  readonly command?: BackupCommand
   /** The guests on the node that a backup job listed but never reached. Undefined if the job lists no guests. */
   readonly unreached?: readonly string[]
   /** The final status, taken from the last line of the log. */
   readonly end?: string
 }
 
+/** The options with which a backup task was started. */
+export type BackupCommand = Pick<BackupJob, 'vmids' | 'exclude' | 'pool' | 'storage'> & {
+  readonly isAll: boolean
+  /** Whether it was started by the scheduler and not by hand. */
+  readonly isScheduled: boolean
+}
+
+/** A finished backup task whose log is not waiting to be read. */
+export type BackupRun = Task & { readonly endS: number; readonly log?: TaskLog }
+
+export type BackupJob = {
+  readonly id: string
+  readonly enabled: boolean
+  readonly schedule?: string
+  readonly nextRunS?: number
+  /**
+   * The guests that the job covers. If undefined, it covers all except `exclude`. `pool` and `node` restrict it
+   * further.
+   */
+  readonly vmids?: readonly number[]
+  readonly exclude?: readonly number[]
+  readonly pool?: string
+  readonly node?: string
+  readonly storage?: string
+}
+
+/** A storage that is a namespace of a datastore on a Backup Server. The root namespace is empty. */
+export type ServerStorage = {
+  readonly storage: string
+  readonly server: string
+  readonly fingerprint?: string
+  readonly datastore: string
+  readonly namespace: string
+}
+
 export type Backups = {
-  readonly jobs: readonly {
-    readonly id: string
-    readonly enabled: boolean
-    readonly schedule?: string
-    readonly nextRunS?: number
-    /**
-     * The guests that the job covers. If undefined, it covers all except `exclude`. `pool` and `node` restrict it
-     * further.
-     */
-    readonly vmids?: readonly number[]
-    readonly exclude?: readonly number[]
-    readonly pool?: string
-    readonly node?: string
-  }[]
+  readonly jobs: readonly BackupJob[]
+  /** Undefined if they could not be read. */
+  readonly serverStorages?: readonly ServerStorage[]
   /** The guests that are in no backup job, not even a disabled one. */
   readonly notBackedUp: readonly { readonly id: string; readonly vmid: number; readonly name: string }[]
 }

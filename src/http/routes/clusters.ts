@@ -6,6 +6,7 @@ import type { Daemon } from '../../ports/daemon.ts'
 import { errorResponse, parse } from '../answers.ts'
 import { renderPve } from '../pve/render.ts'
 import { resolveScrapeTarget } from '../pve/target.ts'
+import { backupsOf } from '../views/backups.ts'
 import { checkResultsOf } from '../views/checks.ts'
 import { clusterOf, guestsOf } from '../views/cluster.ts'
 import { clusterNamed, currentClusters, type WatchedClusterModel } from '../views/cluster-models.ts'
@@ -18,6 +19,7 @@ export function addClusterRoutes(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.clusters.path, (context) =>
     context.json({ clusters: currentClusters(daemon).map(({ model }) => clusterOf(model)) }),
   )
+  app.get(ROUTES.backups.path, (context) => context.json(backupsOf(daemon)))
   app.get(ROUTES.checks.path, (context) => context.json({ checks: checkResultsOf(daemon) }))
   app.get(ROUTES.guests.path, (context) => {
     const seen = clusterNamed(daemon, context.req.param('cluster'))

@@ -1,4 +1,5 @@
 import type { PreStartReading } from '../../../core/cluster/missed-starts.ts'
+import { extractFailureReason, readLogLines, readTasks } from '../../../core/cluster/task-log.ts'
 import type { StorageStatus } from '../../../core/cluster/types.ts'
 import { row, text } from '../../../core/loose.ts'
 import { failure } from '../../../core/result.ts'
@@ -10,8 +11,6 @@ import { readHistory } from '../reading/history.ts'
 import { readJournal } from '../reading/journal.ts'
 import { readPermissions } from '../reading/permissions.ts'
 import { readStorage } from '../reading/storage.ts'
-import { extractFailureReason, readLogLines } from '../reading/task-log.ts'
-import { readTasks } from '../reading/tasks.ts'
 import type { ClusterClient } from './cluster-client.ts'
 
 const DEFAULT_JOURNAL_BYTES = 4 * 1024 * 1024

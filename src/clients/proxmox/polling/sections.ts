@@ -1,4 +1,4 @@
-import { readBackups } from '../reading/backups.ts'
+import { readBackups, readServerStorages } from '../reading/backups.ts'
 import { readCeph } from '../reading/ceph.ts'
 import { readCertificates } from '../reading/certificates.ts'
 import { readHa } from '../reading/ha.ts'
@@ -59,12 +59,18 @@ const NOT_BACKED_UP_PATH = '/cluster/backup-info/not-backed-up'
 
 const backupsSection: SectionReader<'backups'> = {
   section: 'backups',
-  read: async ({ ask }) => {
+  read: async ({ ask, resources }) => {
     const jobs = await ask({ method: 'GET', path: '/cluster/backup' })
     if (!jobs.ok) return jobs
     const uncovered = await ask({ method: 'GET', path: NOT_BACKED_UP_PATH })
     if (!uncovered.ok) return uncovered
-    return toSectionOutcome(uncovered.value, NOT_BACKED_UP_PATH, readBackups(jobs.value.data, uncovered.value.data))
+    const backups = readBackups(jobs.value.data, uncovered.value.data)
+    if (backups === undefined || resources?.storages.every(({ pluginType }) => pluginType !== 'pbs') === true) {
+      return toSectionOutcome(uncovered.value, NOT_BACKED_UP_PATH, backups && { ...backups, serverStorages: [] })
+    }
+    const listed = resources && (await ask({ method: 'GET', path: '/storage', params: { type: 'pbs' } }))
+    const serverStorages = listed?.ok === true ? readServerStorages(listed.value.data) : undefined
+    return { ok: true, at: uncovered.value.at, value: { ...backups, serverStorages } }
   },
 }
 

@@ -41,7 +41,7 @@ function cluster(log: (upid: string, start: number) => readonly string[] | Scrip
   return { clock, state, look, asked, dump, endpoint }
 }
 
-test('a task log is read once across all endpoints, and only if the task list is not enough', async () => {
+test('a task log is read once across all endpoints, and only for a finished backup', async () => {
   const { state, look, asked, dump, endpoint } = cluster()
   state.rows = [
     dump(1),
@@ -52,10 +52,10 @@ test('a task log is read once across all endpoints, and only if the task list is
   ]
   const [job, single, failed, start, running] = await look()
   expect(job?.log).toMatchObject({ guests: { 100: { ok: true } } })
-  expect([single?.log, start?.log, running?.log]).toEqual([undefined, undefined, 'unread'])
-  expect(failed?.log).toBeTypeOf('object')
+  expect([start?.log, running?.log]).toEqual([undefined, 'unread'])
+  for (const own of [single, failed]) expect(own?.log).toBeTypeOf('object')
   for (let i = 0; i < 10; i += 1) expect((await look(i % 2))[0]?.log).toEqual(job?.log)
-  expect(asked()).toHaveLength(2)
+  expect(asked()).toHaveLength(3)
   expect(endpoint.asked.flatMap(({ method, path, params }) => violations(method, path, params))).toEqual([])
 })
 

@@ -1,7 +1,6 @@
+import { isRelevantLogLine, readLogLines, readTaskLog, readTasks } from '../../../core/cluster/task-log.ts'
 import type { Task, TaskLog } from '../../../core/cluster/types.ts'
 import { type At, elapsedMs } from '../../../core/time.ts'
-import { isRelevantLogLine, readLogLines, readTaskLog } from '../reading/task-log.ts'
-import { readTasks } from '../reading/tasks.ts'
 import { type PollContext, type SectionOutcome, type SectionReader, unexpectedFormat } from './section.ts'
 
 const TASK_LIST_PATH = '/cluster/tasks'
@@ -66,7 +65,7 @@ export class TaskLogs {
 
   #withLog(task: Task): Task {
     const known = this.#trackedTasks.get(task.upid)
-    return known === undefined || !isLogNeeded(known.task) ? task : { ...task, log: known.log ?? 'unread' }
+    return known === undefined ? task : { ...task, log: known.log ?? 'unread' }
   }
 
   async #read(asking: PollContext, listed: ReadonlySet<string>): Promise<void> {
@@ -76,7 +75,7 @@ export class TaskLogs {
       const paused = this.#unreachableSince.get(task.node)
       // A running task that is no longer listed may have ended, in which case its log contains the result.
       const hasEnded = task.endS !== undefined || (!listed.has(task.upid) && known.tries < MAX_ATTEMPTS)
-      if (!hasEnded || known.log !== undefined || !isLogNeeded(task)) continue
+      if (!hasEnded || known.log !== undefined) continue
       if (paused !== undefined && elapsedMs(paused, asking.now()) < UNREACHABLE_BACKOFF_MS) continue
       while (known.log === undefined && parts > 0) {
         parts -= 1
@@ -133,20 +132,15 @@ export class TaskLogs {
   }
 }
 
-/** Reports whether a task is a backup, or the start of all guests when a node boots. */
+/** Reports whether a task is a backup, or the start of all guests when a node boots. Only its log names a backup's storage. */
 function isTracked({ type }: Task): boolean {
   return type === 'vzdump' || type === 'startall'
-}
-
-/** Reports whether a task's log is needed. For the backup of a single guest, it is needed only to explain a failure. */
-function isLogNeeded({ type, id, status }: Task): boolean {
-  return type === 'startall' || (type === 'vzdump' && (id === '' || !/^(?:OK$|WARNINGS)/.test(status ?? '')))
 }
 
 const UNREACHABLE_CODES: ReadonlySet<string> = new Set(['unreachable', 'timeout', 'peer-unreachable', 'aborted'])
 const PERMANENT_CODES: ReadonlySet<string> = new Set(['not-supported', 'not-found', 'forbidden'])
 
-/** Reads `GET /cluster/tasks`, together with the logs of tasks that cover several guests. */
+/** Reads `GET /cluster/tasks`, together with the logs of backups and of the start of all guests. */
 export class TasksSection implements SectionReader<'tasks'> {
   readonly section = 'tasks'
   readonly #logs: TaskLogs

@@ -1,5 +1,5 @@
-import type { Backups } from '../../../core/cluster/types.ts'
-import { flag, maybeNumber, maybeText, number, optional, type Row, rows } from '../../../core/loose.ts'
+import type { Backups, ServerStorage } from '../../../core/cluster/types.ts'
+import { flag, maybeNumber, maybeText, number, optional, type Row, rows, text } from '../../../core/loose.ts'
 
 /** Parses `GET /cluster/backup` and `GET /cluster/backup-info/not-backed-up`. */
 export function readBackups(jobs: unknown, notBackedUp: unknown): Backups | undefined {
@@ -14,6 +14,7 @@ export function readBackups(jobs: unknown, notBackedUp: unknown): Backups | unde
       ...optional('nextRunS', maybeNumber(row['next-run'])),
       ...optional('vmids', parseNumberList(row.vmid)),
       ...optional('exclude', parseNumberList(row.exclude)),
+      ...optional('storage', maybeText(row.storage)),
       ...optional('pool', maybeText(row.pool)),
       ...optional('node', maybeText(row.node)),
     })),
@@ -24,6 +25,19 @@ export function readBackups(jobs: unknown, notBackedUp: unknown): Backups | unde
         return { id: `${row.type === 'lxc' ? 'lxc' : 'qemu'}/${vmid}`, vmid, name: maybeText(row.name) ?? String(vmid) }
       }),
   }
+}
+
+/** Parses `GET /storage?type=pbs`. */
+export function readServerStorages(data: unknown): readonly ServerStorage[] | undefined {
+  return rows(data)
+    ?.filter((row) => row.type === 'pbs' && !flag(row.disable))
+    .map((row) => ({
+      storage: text(row.storage),
+      server: text(row.server),
+      datastore: text(row.datastore),
+      namespace: text(row.namespace),
+      ...optional('fingerprint', maybeText(row.fingerprint)),
+    }))
 }
 
 /** Returns the schedule of a job. Jobs created before 7.1 have days and a start time instead. */

@@ -3,6 +3,7 @@ import { replicationRunStatus } from '../../world/cluster/replications.ts'
 import { isStorageActive, usedBytes } from '../../world/cluster/storage.ts'
 import type { Cluster, ClusterNode } from '../../world/index.ts'
 import { hasPrivilege } from './access.ts'
+import { nextDueMs } from './backup-jobs.ts'
 import { type ApiCall, isVersion9, type RouteHandler } from './call.ts'
 import { cpuUsage, DISK_BYTES, managerVersion, memoryUsedBytes, rootUsedBytes, toFlag } from './cluster-answers.ts'
 import { PveHttpError } from './refusal.ts'
@@ -153,7 +154,7 @@ export const clusterReplication: RouteHandler = ({ cluster }) => {
 
 export const backupJobs: RouteHandler = ({ cluster, world, wall }) => {
   return cluster.backupJobs.map(({ id, schedule, storage, vmids, enabled }) => {
-    const nextS = wall.s(world.nowMs) + 3_600
+    const nextS = nextDueMs(schedule, wall.ms(world.nowMs)) / 1000
     const which = vmids === undefined ? { all: 1 } : { vmid: vmids.join(',') }
     const job = { id, type: 'vzdump', schedule, storage, mode: 'snapshot', ...which }
     return enabled === false ? { ...job, enabled: 0 } : { ...job, enabled: 1, 'next-run': nextS }

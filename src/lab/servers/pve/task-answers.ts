@@ -1,5 +1,6 @@
 import type { Task } from '../../world/cluster/types.ts'
 import { hasPrivilege } from './access.ts'
+import { runBackupJobs } from './backup-jobs.ts'
 import { type ApiCall, ResultWithFields, type RouteHandler } from './call.ts'
 import { PveHttpError } from './refusal.ts'
 
@@ -43,6 +44,7 @@ function recentTasks({ cluster }: ApiCall): readonly Task[] {
  */
 export const clusterTasks: RouteHandler = (call) => {
   const { node: viewer } = call
+  runBackupJobs(call)
   return recentTasks(call).flatMap((task) => {
     if (!isTaskVisible(call, task)) return []
     const peer = viewer.peers[task.node]
@@ -81,7 +83,7 @@ export const nodeTasks: RouteHandler = (call) => {
   const start = Number(parameters.start ?? 0)
   const limit = Number(parameters.limit ?? 50)
   const errors = /^(1|on|yes|true)$/i.test(parameters.errors ?? '')
-  const rows = cluster.tasks.toReversed().filter((task) => {
+  const rows = [...runBackupJobs(call), ...cluster.tasks].toReversed().filter((task) => {
     const running = task.endMs === undefined
     if (task.node !== node.name || !isTaskVisible(call, task)) return false
     if ((source === 'archive' && running) || (source === 'active' && !running)) return false
@@ -114,7 +116,7 @@ export const taskStatus: RouteHandler = (call) => {
 /** Returns a task's log. Once the task has ended, the last line gives its exit status. */
 export const taskLog: RouteHandler = (call) => {
   const { cluster, parameters } = call
-  const task = cluster.tasks.find((one) => upidOf(call, one) === parameters.upid)
+  const task = [...cluster.tasks, ...runBackupJobs(call)].find((one) => upidOf(call, one) === parameters.upid)
   if (task === undefined) return [{ n: 1, t: 'unable to open file - No such file or directory' }]
   const { status, lines } = task
   const end =

@@ -20,6 +20,11 @@ export class NodeWallClock {
     return this.#startMs + (labMs - this.#labStartMs) / this.#scale + (node?.clockSkewMs ?? 0)
   }
 
+  /** Converts Unix milliseconds to a simulated time. */
+  toLabMs(wallMs: number): number {
+    return this.#labStartMs + (wallMs - this.#startMs) * this.#scale
+  }
+
   /** Converts a simulated time to whole Unix seconds. */
   s(labMs: number, node?: ClusterNode): number {
     return Math.floor(this.ms(labMs, node) / 1000)

@@ -2,6 +2,7 @@ import { actionDone, actionRefused, type LabActionResult } from '../actions.ts'
 import type { World } from '../types.ts'
 import { actOnGuest } from './act-on-guest.ts'
 import { actOnNode } from './act-on-node.ts'
+import { addFrequentJob, endBackupFaults, startHungBackup } from './backup-faults.ts'
 import type { ClusterAction } from './cluster-actions.ts'
 import { armHa, disarmHa } from './disarm.ts'
 import { addTask, backupLogLines } from './tasks.ts'
@@ -37,6 +38,12 @@ export function actOnCluster(world: World, action: ClusterAction): LabActionResu
       cluster.cephFlags ??= new Set()
       cluster.cephFault = undefined
       return actionDone(`the OSDs of ${cluster.name} are healthy`)
+    case 'backup-often':
+    case 'backup-miss':
+    case 'backup-omit':
+      return addFrequentJob(cluster, action.kind)
+    case 'backup-hang':
+      return startHungBackup(world, cluster)
     case 'disarm-ha':
       return disarmHa(world, cluster, action.mode)
     case 'arm-ha':
@@ -71,6 +78,7 @@ function setReplicationFailing(world: World, action: Extract<ClusterAction, { jo
 /** Runs a backup of all guests, as one task on each node that has guests. */
 function backUpAllGuests(world: World, cluster: Cluster, fails: boolean): LabActionResult {
   cluster.backupsFail = fails
+  endBackupFaults(world, cluster)
   const endsAs = fails ? 'job errors' : 'OK'
   for (const node of cluster.nodes) {
     const guests = cluster.guests.filter((guest) => guest.node === node.name)

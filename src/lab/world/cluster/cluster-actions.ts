@@ -36,6 +36,8 @@ type StorageAction =
   | ({ readonly kind: 'ceph-warn' | 'ceph-error' | 'ceph-mute' | 'ceph-ok' } & ClusterSelector)
   /** Runs a backup of all guests that either fails or succeeds. Later backups have the same outcome. */
   | ({ readonly kind: 'backup-fail' | 'backup-ok' } & ClusterSelector)
+  /** `often` adds a job that runs every five minutes. `miss` and `omit` add it too, and make jobs skip all or one guest. */
+  | ({ readonly kind: 'backup-often' | 'backup-miss' | 'backup-omit' | 'backup-hang' } & ClusterSelector)
   /** Starts a backup of one guest, which locks it until the backup ends. */
   | { readonly kind: 'backup-start'; readonly guest: string; readonly forMs?: number }
   | { readonly kind: 'replication-fail' | 'replication-ok'; readonly job: string }
@@ -132,6 +134,10 @@ const CLUSTER_ACTION_KINDS: Readonly<Record<ClusterAction['kind'], true>> = {
   'link-up': true,
   'backup-fail': true,
   'backup-ok': true,
+  'backup-often': true,
+  'backup-miss': true,
+  'backup-omit': true,
+  'backup-hang': true,
   'backup-start': true,
   'replication-fail': true,
   'replication-ok': true,

@@ -304,7 +304,9 @@ export type Cluster = {
   cephFault?: { readonly level: 'warn' | 'error'; readonly muted: boolean }
   readonly storages: Storage[]
   readonly replications: Replication[]
-  readonly backupJobs: readonly BackupJobSpec[]
+  backupJobs: readonly BackupJobSpec[]
+  /** Makes the scheduler skip every job, or leave the first guest of each node out. */
+  backupFault?: 'miss' | 'omit'
   readonly tasks: Task[]
   taskCount: number
   /** The links that are cut. `a>b` means that messages from a do not reach b. */

@@ -1,5 +1,27 @@
-import type { TaskLog } from '../../../core/cluster/types.ts'
-import { optional, rows, text } from '../../../core/loose.ts'
+import { maybeNumber, maybeText, number, optional, rows, text } from '../loose.ts'
+import type { BackupCommand, Task, TaskLog } from './types.ts'
+
+/** Parses `GET /cluster/tasks`, which lists the most recent tasks of each node, including running ones. */
+export function readTasks(data: unknown): readonly Task[] | undefined {
+  return rows(data)?.flatMap((row) => {
+    const upid = maybeText(row.upid)
+    if (upid === undefined) return []
+    const endS = maybeNumber(row.endtime)
+    const status = maybeText(row.status)
+    const task: Task = {
+      upid,
+      node: text(row.node),
+      type: text(row.type),
+      id: text(row.id),
+      user: text(row.user),
+      startS: number(row.starttime),
+      ...optional('endS', endS),
+      // A running task has either no status or the status `RUNNING`.
+      ...optional('status', endS === undefined && /^running$/i.test(status ?? '') ? undefined : status),
+    }
+    return [task]
+  })
+}
 
 /** Parses `GET /nodes/{node}/tasks/{upid}/log` into lines of text. */
 export function readLogLines(data: unknown): readonly string[] | undefined {
@@ -29,7 +51,7 @@ type OutcomesByGuest = Record<string, TaskLog['guests'][string]>
 export function readTaskLog(lines: readonly string[], whole: boolean): TaskLog {
   const guests: OutcomesByGuest = {}
   const begun = new Set<string>()
-  let named: readonly string[] | undefined
+  let command: BackupCommand | undefined
   let elsewhere: readonly string[] = []
   for (const line of lines) {
     const [, started] = /^INFO: Starting Backup of VM (\d+) /.exec(line) ?? []
@@ -38,8 +60,7 @@ export function readTaskLog(lines: readonly string[], whole: boolean): TaskLog {
     if (finished !== undefined) guests[finished] = { ok: true }
     const [, failed, why = ''] = /^ERROR: Backup of VM (\d+) failed - (.*)$/.exec(line) ?? []
     if (failed !== undefined) guests[failed] = { ok: false, why }
-    const [, vmids] = /^INFO: starting new backup job: vzdump((?: \d+)+)(?: |$)/.exec(line) ?? []
-    if (vmids !== undefined) named = vmids.trim().split(' ')
+    command ??= readBackupCommand(line)
     const [, skipped] = /^INFO: skip external VMs: ([\d, ]+)$/.exec(line) ?? []
     if (skipped !== undefined) elsewhere = skipped.split(/, */)
     const [, booted, trouble] = /^Starting (?:VM|CT) (\d+)(?: failed: (.*))?$/.exec(line) ?? []
@@ -47,12 +68,32 @@ export function readTaskLog(lines: readonly string[], whole: boolean): TaskLog {
   }
   // A backup that started but never finished has failed, because the node lost power or the job was killed.
   if (whole) for (const vmid of begun) guests[vmid] ??= { ok: false }
-  const unreached = named?.filter((vmid) => guests[vmid] === undefined && !elsewhere.includes(vmid))
+  const unreached = command?.vmids
+    ?.map(String)
+    .filter((vmid) => guests[vmid] === undefined && !elsewhere.includes(vmid))
   return {
     whole,
     guests,
+    ...optional('command', command),
     ...optional('unreached', whole ? unreached : undefined),
     ...optional('end', finalTaskStatus(lines)),
+  }
+}
+
+/** Parses the first line of a backup's log. Its options come in any order, and free text is in single quotes. */
+function readBackupCommand(line: string): BackupCommand | undefined {
+  const [, vmids, rest] = /^INFO: starting new backup job: vzdump((?: \d+)*)( .*|$)/.exec(line) ?? []
+  if (rest === undefined) return undefined
+  const pairs = rest.matchAll(/ --([\w-]+) ((?:'[^']*'|"'"|[^\s'])+)/g)
+  const options = new Map([...pairs].map(([, name, value = '']) => [name, value.replaceAll("'", '')]))
+  const numbers = (list = '') => list.match(/\d+/g)?.map(Number)
+  return {
+    isAll: options.get('all') === '1',
+    isScheduled: options.get('quiet') === '1',
+    ...optional('vmids', numbers(vmids)),
+    ...optional('exclude', numbers(options.get('exclude'))),
+    ...optional('pool', options.get('pool')),
+    ...optional('storage', options.get('storage')),
   }
 }
 

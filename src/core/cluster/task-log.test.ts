@@ -62,6 +62,7 @@ describe('the log of a backup job', () => {
     expect(readTaskLog([COMMAND, 'INFO: Starting Backup of VM 100 (qemu)'], false)).toEqual({
       whole: false,
       guests: {},
+      command: { isAll: false, isScheduled: false, storage: 'nas', vmids: [100, 101, 102, 103] },
     })
   })
 })

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { guest, NOW_S, read, type TestClusterSpec, task } from './testing/lab.ts'
-import { activeAlertKeys, clearedAlertKeys, findingsIn, open } from './testing/scene.ts'
-import type { Backups, TaskLog } from './types.ts'
+import { guest, NOW_S, read, type TestClusterSpec, task } from '../../cluster/testing/lab.ts'
+import { activeAlertKeys, clearedAlertKeys, findingsIn, open } from '../../cluster/testing/scene.ts'
+import type { Backups, TaskLog } from '../../cluster/types.ts'
 
 type Outcomes = Readonly<Record<number, string | true>>
 

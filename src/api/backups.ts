@@ -1,0 +1,75 @@
+import { z } from 'zod'
+import type { Route } from './route.ts'
+import { futureTimeSchema, pastTimeSchema } from './values.ts'
+
+const backupState = z
+  .enum(['ok', 'running', 'waiting', 'failed', 'overdue', 'skipped', 'unknown', 'no-job', 'exempt'])
+  .describe('`waiting`: not due yet; `skipped`: missed because of the watchdog’s own power cycle, reboot or shutdown')
+export type BackupState = z.infer<typeof backupState>
+
+export const BACKUP_STATE_WORDS: Readonly<Record<BackupState, { text: string; tone: 'ok' | 'warning' | 'dim' }>> = {
+  ok: { text: 'ok', tone: 'ok' },
+  running: { text: 'running', tone: 'ok' },
+  waiting: { text: 'not due yet', tone: 'dim' },
+  failed: { text: 'failed', tone: 'warning' },
+  overdue: { text: 'overdue', tone: 'warning' },
+  skipped: { text: 'skipped', tone: 'warning' },
+  unknown: { text: 'unknown', tone: 'warning' },
+  'no-job': { text: 'in no job', tone: 'warning' },
+  exempt: { text: 'not expected', tone: 'dim' },
+}
+
+const guestBackups = z.object({
+  cluster: z.string(),
+  id: z.string().describe('such as `qemu/100`'),
+  vmid: z.int(),
+  name: z.string(),
+  node: z.string(),
+  state: backupState,
+  sentence: z.string().optional().describe('the explanation of the state, if it needs one'),
+  lastGood: pastTimeSchema.optional().describe('the last good backup on any storage'),
+  next: futureTimeSchema.optional(),
+  jobs: z.array(
+    z.object({
+      job: z.string(),
+      storage: z.string().optional(),
+      state: backupState,
+      lastGood: pastTimeSchema.optional(),
+    }),
+  ),
+  runs: z
+    .array(
+      z.object({
+        ended: pastTimeSchema,
+        ok: z.boolean(),
+        storage: z.string().optional(),
+        error: z.string().optional(),
+      }),
+    )
+    .describe('the last seven attempts, newest first; `ended` is the end of the whole task'),
+})
+
+const backupJob = z.object({
+  cluster: z.string(),
+  id: z.string(),
+  enabled: z.boolean(),
+  schedule: z.string().optional(),
+  storage: z.string().optional(),
+  guests: z.int(),
+  state: backupState,
+  lastRun: pastTimeSchema.optional(),
+  next: futureTimeSchema.optional(),
+})
+
+export const backupsSchema = z.object({ guests: z.array(guestBackups), jobs: z.array(backupJob) })
+export type Backups = z.infer<typeof backupsSchema>
+
+export const BACKUP_ROUTES = {
+  backups: {
+    method: 'GET',
+    path: '/api/v1/backups',
+    on: 'both',
+    says: 'The backups of each guest and job, compared with the schedules of the jobs.',
+    answer: backupsSchema,
+  },
+} as const satisfies Record<string, Route>

@@ -1,0 +1,118 @@
+import { BACKUP_STATE_WORDS, type BackupState, type Backups } from '../../api/backups.ts'
+import type { CheckResult } from '../../api/checks.ts'
+import type { FutureTime, PastTime } from '../../api/values.ts'
+import { durationText, formatByteSize, formatPercentage, localTime } from '../../api/words/format.ts'
+import { wrap } from '../../core/layout.ts'
+import type { Canvas } from '../text/canvas.ts'
+import { sanitizeLine } from '../text/paint.ts'
+import { type Cell, table } from '../text/table.ts'
+
+const GUEST_COLUMNS = [
+  { title: 'GUEST' },
+  { title: 'CLUSTER', spare: 2 },
+  { title: 'NODE', spare: 1 },
+  { title: 'STATE' },
+  { title: 'LAST GOOD', right: true },
+  { title: 'NEXT', right: true, spare: 3 },
+  { title: 'STORAGE', spare: 4 },
+  { title: 'REMARKS', prose: true },
+] as const
+
+const JOB_COLUMNS = [
+  { title: 'JOB' },
+  { title: 'CLUSTER', spare: 2 },
+  { title: 'SCHEDULE' },
+  { title: 'STORAGE', spare: 1 },
+  { title: 'GUESTS', right: true, spare: 4 },
+  { title: 'STATE' },
+  { title: 'LAST RUN', right: true },
+  { title: 'NEXT', right: true, spare: 3 },
+] as const
+
+const STYLES = { ok: 'green', warning: 'yellow', dim: 'dim' } as const
+const MINUTE_MS = 60_000
+
+function stateCell(state: BackupState): Cell {
+  const { text, tone } = BACKUP_STATE_WORDS[state]
+  return { text, style: STYLES[tone] }
+}
+
+const roughly = (ms: number) => durationText(ms < MINUTE_MS ? ms : Math.floor(ms / MINUTE_MS) * MINUTE_MS)
+const agoText = (time?: PastTime) => (time === undefined ? '-' : `${roughly(time.agoMs)} ago`)
+const inText = (time?: FutureTime) => (time === undefined ? '' : `in ${roughly(time.inMs)}`)
+
+/** Renders the guests, those that need attention first, then the jobs, and then each Backup Server. */
+export function renderBackups({ guests, jobs, checks }: Backups & { checks: CheckResult[] }, canvas: Canvas): string {
+  const isSeveral = new Set([...guests, ...jobs].map(({ cluster }) => cluster)).size > 1
+  const rank = ({ state }: Backups['guests'][number]) => Number(BACKUP_STATE_WORDS[state].tone !== 'warning')
+  const guestRows = guests
+    .toSorted((a, b) => rank(a) - rank(b))
+    .map((guest) => [
+      `${guest.name} (${guest.vmid})`,
+      isSeveral ? guest.cluster : '',
+      guest.node,
+      stateCell(guest.state),
+      agoText(guest.lastGood),
+      inText(guest.next),
+      [...new Set(guest.jobs.flatMap(({ storage }) => storage ?? []))].join(', '),
+      guest.sentence ?? '',
+    ])
+  const jobRows = jobs.map((job): Cell[] => [
+    job.id,
+    isSeveral ? job.cluster : '',
+    job.schedule ?? '',
+    job.storage ?? '',
+    job.enabled ? String(job.guests) : '',
+    job.enabled ? stateCell(job.state) : { text: 'disabled', style: 'dim' },
+    agoText(job.lastRun),
+    inText(job.next),
+  ])
+  const ofClusters = checks.filter(({ sourceKind }) => sourceKind === 'cluster')
+  const unlisted = ofClusters.filter(({ name }) => name === 'backup-duration')
+  const ofServers = checks.filter(({ sourceKind, name }) => sourceKind !== 'cluster' && name !== 'blind-spots')
+  const parts = [
+    guests.length > 0
+      ? table(GUEST_COLUMNS, guestRows, canvas)
+      : ofClusters.slice(0, 1).map(() => 'No guests are known.'),
+    jobs.length > 0 ? table(JOB_COLUMNS, jobRows, canvas) : [],
+    warnings([...unlisted.flatMap(findingsOf), ...ofClusters.flatMap(blindSpotsOf)], canvas),
+    ...ofServers.map((check) => serverSection(check, canvas)),
+  ]
+  return parts.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n')
+}
+
+const findingsOf = ({ findings }: CheckResult) => findings.map(({ sentence }) => sentence)
+const blindSpotsOf = ({ unwatched }: CheckResult) => unwatched.map(({ what, why }) => `Cannot check ${what}. ${why}`)
+
+function warnings(sentences: readonly string[], { paint, columns }: Canvas): string[] {
+  return [...new Set(sentences)].map((sentence) => paint('yellow', wrap(sanitizeLine(sentence), columns, '  ')))
+}
+
+function serverSection(check: CheckResult, canvas: Canvas): string[] {
+  const { source, title, state, rows } = check
+  if (state === 'not-applicable') return []
+  const labels = [...new Set(rows.flatMap(({ values }) => values.map(({ label }) => label)))]
+  const columns = ['NAME', 'STATE', ...labels].map((label, index) => ({
+    title: label.toUpperCase(),
+    ...(index > 2 && { spare: index }),
+  }))
+  const cells = rows.map((row): Cell[] => [
+    row.name,
+    row.state === 'failing'
+      ? { text: 'warning', style: 'yellow' }
+      : stateCell(row.state === 'not-applicable' ? 'exempt' : row.state),
+    ...labels.map((label) => valueText(row.values.find((value) => value.label === label))),
+  ])
+  const notes = warnings([...findingsOf(check), ...blindSpotsOf(check)], canvas)
+  return [
+    canvas.paint('bold', sanitizeLine(`${title} on ${source}`)),
+    ...(rows.length > 0 ? table(columns, cells, canvas) : notes.length > 0 ? [] : ['They have not been read yet.']),
+    ...notes,
+  ]
+}
+
+function valueText({ text = '', ratio, bytes, timeMs }: Partial<CheckResult['rows'][number]['values'][number]> = {}) {
+  if (ratio !== undefined) return formatPercentage(ratio)
+  if (bytes !== undefined) return formatByteSize(bytes)
+  return timeMs === undefined ? text : localTime(new Date(timeMs).toISOString())
+}

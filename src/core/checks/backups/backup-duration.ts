@@ -1,0 +1,79 @@
+import { guestName } from '../../cluster/guest-duty.ts'
+import { endedOk, isRunning } from '../../cluster/tasks.ts'
+import type { Task } from '../../cluster/types.ts'
+import { durationText } from '../../phrase.ts'
+import { type Check, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
+import { nodeResolutionMessage, samplesOf } from '../frame/subjects.ts'
+import type { Threshold } from '../frame/thresholds.ts'
+import { timeText } from './calendar.ts'
+import { historyOf, ledgerOf } from './runs.ts'
+
+const BACKUP_DURATION: Threshold = {
+  key: 'backupDuration',
+  unit: 'duration',
+  default: 6 * HOUR,
+  per: ['node'],
+  describe: 'How long a backup task may run. Twice the longest recent good run on its node is always allowed.',
+}
+
+/** Returns the oldest running backup of a node. Any others wait for its lock. */
+function runningBackupOn({ model }: ClusterContext, node: string): Task | undefined {
+  return model.tasks.findLast((task) => task.type === 'vzdump' && task.node === node && isRunning(task))
+}
+
+function findLongBackup(context: ClusterContext, node: string): Finding[] {
+  const task = runningBackupOn(context, node)
+  if (task === undefined) return []
+  const good = ledgerOf(context).runs.filter((run) => run.node === node && endedOk(run))
+  const longestMs = 1000 * Math.max(0, ...good.map(({ startS, endS }) => endS - startS))
+  const limitMs = Math.max(context.threshold(BACKUP_DURATION, { node }), 2 * longestMs)
+  if (context.now.wallMs - task.startS * 1000 <= limitMs) return []
+  const locked = context.model.guests.find((guest) => guest.node === node && guest.lock === 'backup')
+  const sentences = [
+    `A backup on ${node} has been running since ${timeText(task.startS, historyOf(context, node)?.offsetS)}.`,
+    good.length > 0 && `The longest recent one took ${durationText(longestMs)}.`,
+    locked && `It is working on ${guestName(locked)}.`,
+    'No other backup can run on this node until it ends.',
+  ]
+  return [{ subject: node, sentence: sentences.filter(Boolean).join(' '), episode: task.upid }]
+}
+
+export const backupDuration: Check = {
+  name: 'backup-duration',
+  title: 'Running backups',
+  area: 'backups',
+  sections: ['tasks'],
+  thresholds: [BACKUP_DURATION],
+  alerts: {
+    PveBackupRunningLong: {
+      severity: 'warning',
+      about: 'node',
+      means: 'A backup task has been running for far longer than usual.',
+      firstStep: 'Open the task’s log. If it makes no progress, check the backup storage and stop the task.',
+      forMs: 5 * MINUTE,
+      keepFiringMs: 0,
+      summary: (what) => `A backup on ${what} is taking too long`,
+      failing: (context) =>
+        context.model.trusted && context.model.sections.tasks?.fresh === true
+          ? context.model.nodes.flatMap(({ name }) => findLongBackup(context, name))
+          : [],
+      // The running tasks of an offline node are not listed, although they may still run.
+      isKnown: ({ model }, subject) =>
+        model.trusted &&
+        model.sections.tasks?.fresh === true &&
+        !model.nodes.some(({ name, online }) => name === subject && online !== true),
+      resolution: nodeResolutionMessage(({ name }) => `No backup on ${name} is taking too long any more.`),
+    },
+  },
+  metrics: {
+    proxmox_watchdog_cluster_backup_running_seconds: {
+      help: 'Seconds for which the oldest running backup task of a node has run, or 0 if none is running.',
+      labels: ['node'],
+      samples: (context) =>
+        samplesOf(context.model.sections.tasks?.fresh === true ? context.model.nodes : [], ({ name }) => {
+          const startS = runningBackupOn(context, name)?.startS
+          return [{ node: name }, startS === undefined ? 0 : Math.max(0, context.now.wallMs / 1000 - startS)]
+        }),
+    },
+  },
+}

@@ -1,0 +1,188 @@
+import {
+  backupsOfRun,
+  hasUnreadBackupLog,
+  isAbortedBackupRun,
+  jobCoversGuest,
+  storageOfRun,
+} from '../../cluster/backup-results.ts'
+import { guestName } from '../../cluster/guest-duty.ts'
+import type { GuestBackup, GuestModel } from '../../cluster/model-types.ts'
+import type { BackupRun } from '../../cluster/types.ts'
+import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR } from '../frame/check.ts'
+import { findGuestById, guestResolutionMessage, nodeResolutionMessage } from '../frame/subjects.ts'
+import { enabledJobsOf } from './jobs.ts'
+import { backupHistory, ledgerOf, maybeSameStorage } from './runs.ts'
+
+/** How long a failed backup is reported if no job will repeat it, as with a manual backup. */
+const MANUAL_BACKUP_ALERT_S = 86_400
+/** How long a job that failed without missing a guest is reported if it never runs on that node again. */
+const HARMLESS_ABORT_S = 8 * 86_400
+const BACKUP_LOOKBACK_S = 25 * 3600
+
+/** Reports whether an enabled job will back a guest up to a storage again. Until the jobs are read, that is assumed. */
+function willRepeat({ backupJob, row }: GuestModel, storage: string | undefined, { model }: ClusterContext): boolean {
+  if (backupJob !== 'enabled' || storage === undefined) return backupJob === undefined || backupJob === 'enabled'
+  return enabledJobsOf(model).some((job) => maybeSameStorage(job.storage, storage) && jobCoversGuest(job, row))
+}
+
+/** Returns the failed backups of a guest that still matter. A good backup to another storage does not make up for one. */
+export function unresolvedFailuresOf(guest: GuestModel, context: ClusterContext): readonly GuestBackup[] {
+  const backups = guest.backupJob === 'disabled' ? [] : (ledgerOf(context).byGuest.get(guest.vmid) ?? [])
+  return backups.filter(
+    (backup) =>
+      !backup.ok &&
+      backups.find(({ storage }) => maybeSameStorage(storage, backup.storage)) === backup &&
+      // An older guest may have had the same VMID.
+      backup.endS >= (guest.createdS ?? 0) &&
+      (willRepeat(guest, backup.storage, context) || context.now.wallMs / 1000 - backup.endS < MANUAL_BACKUP_ALERT_S),
+  )
+}
+
+export function describeFailedBackup(guest: GuestModel, { node, storage, status }: GuestBackup): string {
+  const target = storage === undefined ? '' : ` to ${storage}`
+  return `The last backup of ${guestName(guest)} on ${node}${target} failed: ${status || 'no reason was logged'}`
+}
+
+/**
+ * Reports whether a job that failed as a whole, for example because its storage was missing, has been made up for: every
+ * guest that it missed has been backed up since. The log names those guests only if the job listed them. Otherwise they
+ * are the guests backed up on that node the day before, or all guests that some job covers.
+ */
+function isMadeUpFor(run: BackupRun, context: ClusterContext): boolean {
+  const { node, startS, endS, log } = run
+  const { runs, byGuest } = ledgerOf(context)
+  const named = storageOfRun(run)
+  // If no job writes to the storage, no backup to it will follow.
+  const storage = enabledJobsOf(context.model).some((job) => job.storage === named) ? named : undefined
+  const alike = runs.filter((each) => each.node === node && maybeSameStorage(storageOfRun(each), storage))
+  const later = alike.filter((each) => each.endS > endS && !isAbortedBackupRun(each))
+  if (later.some((each) => each.log?.command?.isAll === true && each.log.command.exclude === undefined)) return true
+  const before = alike.filter((each) => each.endS <= startS && each.endS > startS - BACKUP_LOOKBACK_S)
+  const usual = new Set(before.flatMap((each) => backupsOfRun(each).map(([vmid]) => vmid)))
+  const meant = context.model.guests.filter((guest) => {
+    if (guest.template || log?.guests[guest.vmid] !== undefined || (guest.createdS ?? 0) > endS) return false
+    if (log?.unreached !== undefined) return log.unreached.includes(String(guest.vmid))
+    return usual.size > 0 ? usual.has(guest.vmid) : guest.node === node
+  })
+  if (meant.length === 0) return later.length > 0 || context.now.wallMs / 1000 - endS > HARMLESS_ABORT_S
+  return meant
+    .filter((guest) => willRepeat(guest, storage, context))
+    .every(({ vmid }) => byGuest.get(vmid)?.some((each) => each.endS > endS && maybeSameStorage(each.storage, storage)))
+}
+
+function abortedJobs(context: ClusterContext): readonly BackupRun[] {
+  const byNode = Map.groupBy(ledgerOf(context).runs.filter(isAbortedBackupRun), ({ node }) => node)
+  return [...byNode.values()].flatMap((runs) => runs.find((run) => !isMadeUpFor(run, context)) ?? [])
+}
+
+/** After a restart, the failure of one storage may be only in the history while the success of another is listed. */
+function mayHideFailure(backups: readonly Pick<GuestBackup, 'ok' | 'storage'>[], context: ClusterContext): boolean {
+  const isUnread = context.model.nodes.some(
+    ({ name, online }) => online === true && context.read(backupHistory, name).state === 'unknown',
+  )
+  return isUnread && backups.every(({ ok }) => ok) && backups.some(({ storage }) => storage !== undefined)
+}
+
+const UNREAD = 'The log of a later backup has not been read yet.'
+
+/** Reports a failed backup for the affected guest, or for the node if the job failed before it reached all its guests. */
+const backupFailed: CheckAlert = {
+  severity: 'warning',
+  about: 'guest-or-node',
+  means: 'The last backup of a guest to one of its storages, or the last backup job on a node, failed.',
+  firstStep: 'Read the log of the backup task.',
+  forMs: 0,
+  keepFiringMs: 0,
+  summary: (what) => `The last backup of ${what} failed`,
+  failing(context) {
+    const { model } = context
+    if (!model.trusted) return []
+    const guests = model.guests.flatMap((guest): Finding[] => {
+      const failures = unresolvedFailuresOf(guest, context)
+      return failures.slice(0, 1).map(({ node, endS }) => ({
+        subject: guest.id,
+        sentence: failures.map((failure) => describeFailedBackup(guest, failure)).join('; '),
+        labels: { node },
+        suppressedBy: hasUnreadBackupLog(model.tasks, endS) ? UNREAD : undefined,
+      }))
+    })
+    const nodes = abortedJobs(context).map(({ node, endS, status = 'no reason was logged' }) => ({
+      subject: node,
+      sentence: `The last backup job on ${node} failed: ${status}`,
+      suppressedBy: hasUnreadBackupLog(model.tasks, endS, node) ? UNREAD : undefined,
+    }))
+    return [...guests, ...nodes]
+  },
+  isKnown(context, subject) {
+    const { model } = context
+    if (!model.trusted || model.sections.tasks?.fresh !== true || hasUnreadBackupLog(model.tasks)) return false
+    // Proxmox lists only recent tasks, so a failure that is no longer listed does not resolve the alert unless the
+    // guest or node was removed.
+    const { runs, byGuest } = ledgerOf(context)
+    if (!subject.includes('/')) {
+      const own = runs.filter(({ node }) => node === subject)
+      const outcomes = own.map((run) => ({ ok: !isAbortedBackupRun(run), storage: storageOfRun(run) }))
+      return !model.nodes.some(({ name }) => name === subject) || (own.length > 0 && !mayHideFailure(outcomes, context))
+    }
+    const guest = findGuestById(model, subject)
+    if (guest === undefined) return model.sections.resources?.fresh === true
+    const backups = byGuest.get(guest.vmid)
+    return guest.backupJob === 'disabled' || (backups !== undefined && !mayHideFailure(backups, context))
+  },
+  resolution(subject, context) {
+    if (!subject.includes('/')) {
+      return nodeResolutionMessage(({ name }) => `The backup jobs on ${name} are no longer failing.`)(subject, context)
+    }
+    return guestResolutionMessage((name, { vmid, backupJob }) => {
+      if (ledgerOf(context).byGuest.get(vmid)?.[0]?.ok === true) return `The last backup of ${name} succeeded.`
+      if (backupJob === 'disabled') return `The backup jobs of ${name} are disabled.`
+      if (backupJob === 'enabled') return `No job repeats the failed backup of ${name}, which is more than a day old.`
+      return `${name} is in no backup job, and its failed backup is more than a day old.`
+    })(subject, context)
+  },
+}
+
+const describeBackupCoverageResolution = guestResolutionMessage((name, { backupJob }) =>
+  backupJob === 'enabled' ? `${name} is now in a backup job.` : `${name} is now exempt from backups.`,
+)
+
+const notBackedUp: CheckAlert = {
+  severity: 'warning',
+  about: 'guest',
+  means:
+    'A guest is not in any enabled backup job, or no job is enabled at all. Templates, guests that a job leaves out by name and those tagged `no-alert` are exempt.',
+  firstStep: 'Add the guest to a backup job, or tag it no-alert.',
+  forMs: HOUR,
+  keepFiringMs: 0,
+  summary: (what) => `${what} is not backed up`,
+  failing({ model: { backups, guests } }) {
+    if (backups?.fresh !== true) return []
+    const without = guests.filter(({ backedUp }) => backedUp === false)
+    if (without.length === 0) return []
+    // If no job is enabled at all, report that once instead of once per guest.
+    if (!backups.value.jobs.some(({ enabled }) => enabled)) {
+      return [{ subject: '', sentence: 'No backup job is enabled, so no guest is backed up.' }]
+    }
+    return without.map((guest) => ({
+      subject: guest.id,
+      sentence: `${guestName(guest)} is not in any ${guest.backupJob === 'disabled' ? 'enabled ' : ''}backup job.`,
+    }))
+  },
+  isKnown: ({ model: { backups, trusted } }) => trusted && backups?.fresh === true,
+  resolution(subject, context) {
+    const isAnyEnabled = context.model.backups?.value.jobs.some(({ enabled }) => enabled) === true
+    if (subject === '') return isAnyEnabled ? 'A backup job is enabled.' : 'No guest needs a backup any more.'
+    const isStillUncovered = findGuestById(context.model, subject)?.backedUp === false
+    return isStillUncovered
+      ? 'No backup job is enabled, so this alert is replaced by a single alert for all guests.'
+      : describeBackupCoverageResolution(subject, context)
+  },
+}
+
+export const backupResults: Check = {
+  name: 'backup-results',
+  title: 'Backup results',
+  area: 'backups',
+  sections: ['tasks', 'backups'],
+  alerts: { PveBackupFailed: backupFailed, PveGuestNotBackedUp: notBackedUp },
+}

@@ -1,0 +1,333 @@
+import { describe, expect, test } from 'vitest'
+import { buildClusterModel } from '../../cluster/model.ts'
+import { readTaskLog } from '../../cluster/task-log.ts'
+import { buildClusterViews, guest, NOW, NOW_S, read, type TestClusterSpec, task } from '../../cluster/testing/lab.ts'
+import type { BackupJob, Task } from '../../cluster/types.ts'
+import type { ClusterContext } from '../frame/check.ts'
+import { judge, Refusal, readWith, runScene, type Scene } from '../testing/scene.ts'
+import { backupDuration } from './backup-duration.ts'
+import { backupResults } from './backup-results.ts'
+import { backupSchedules } from './backup-schedules.ts'
+import { type JobMembers, jobMembers } from './jobs.ts'
+import { backupReportOf } from './report.ts'
+import { type BackupHistory, backupHistory } from './runs.ts'
+
+const HOUR_S = 3_600
+const DAY_S = 24 * HOUR_S
+/** It is Friday, 15 January 2027, 08:00 UTC. This returns 01:00 of an earlier day. */
+const night = (daysAgo: number) => NOW_S - 7 * HOUR_S - daysAgo * DAY_S
+const NIGHTLY: BackupJob = { id: 'nightly', enabled: true, schedule: '01:00', storage: 'nas' }
+const OFFSITE: BackupJob = { ...NIGHTLY, id: 'offsite', storage: 'far' }
+const GUESTS = [100, 101].map((vmid) => guest(vmid, 'pve1'))
+const NODES = ['pve1', 'pve2', 'pve3']
+
+function run(startS: number, more: { options?: string; vmids?: number[]; node?: string; error?: string } = {}): Task {
+  const { options = '--all 1 --quiet 1 --storage nas', vmids = [100, 101], node = 'pve1', error } = more
+  const results = vmids.map((id) =>
+    error ? `ERROR: Backup of VM ${id} failed - ${error}` : `INFO: Finished Backup of VM ${id} (1)`,
+  )
+  const log = readTaskLog([`INFO: starting new backup job: vzdump ${options}`, ...results], true)
+  const id = vmids.length === 1 ? `${vmids[0]}` : ''
+  return task('vzdump', node, id, { startS, endS: startS + 60, status: error ? 'job errors' : 'OK', log })
+}
+
+type Situation = Omit<Scene, 'cluster'> &
+  TestClusterSpec & { jobs?: BackupJob[]; runs?: Task[]; history?: Partial<BackupHistory>; members?: JobMembers }
+
+const clusterOf = ({ jobs = [NIGHTLY], ...spec }: Situation): TestClusterSpec => ({
+  ...{ guests: GUESTS, ...spec },
+  view: { backups: read({ jobs, notBackedUp: [] }) },
+})
+const modelOf = (situation: Situation) => buildClusterModel(buildClusterViews(clusterOf(situation)), NOW)
+
+function membersAt(atS: number, situation: Situation, previous?: JobMembers) {
+  const context = { clusters: [modelOf(situation)], now: { ...NOW, wallMs: atS * 1000 }, previous }
+  return readWith(jobMembers, {}, context).value as JobMembers
+}
+
+/** Unless `members` says otherwise, the watchdog has just started. `runs` are only in the nodes' archives. */
+function sceneOf(situation: Situation): Scene {
+  const { runs = [], history, members = membersAt(NOW_S - 60, situation), readings = [] } = situation
+  const histories = NODES.map((node) => {
+    return [
+      backupHistory,
+      node,
+      { runs: runs.filter((each) => each.node === node), fromS: 0, offsetS: 0, ...history },
+    ] as const
+  })
+  return {
+    ...situation,
+    cluster: clusterOf(situation),
+    readings: [...histories, [jobMembers, '', members], ...readings],
+  }
+}
+
+const schedules = (situation: Situation) => judge(backupSchedules, sceneOf(situation))
+const sentenceOf = (situation: Situation) => schedules(situation).observations[0]?.sentence
+const OVERDUE = 'PveBackupJobOverdue home/nightly/pve1'
+const firing = (key: string) => [{ name: key.split(' ')[0] ?? '', subject: key.split(' ')[1] ?? '', firing: true }]
+const LONG_UP = GUESTS.map((each) => ({ ...each, uptimeS: 30 * DAY_S }))
+
+describe('a missing backup', () => {
+  test('a job that has stopped running is reported with its last run, its due time and its guests', () => {
+    const { failing, observations, samples } = schedules({ runs: [run(night(8))] })
+    expect(failing).toEqual([OVERDUE])
+    expect(observations[0]?.sentence).toMatch(
+      /^Backup job nightly \(01:00, to nas\) has not run on pve1 since 2027-01-07 01:00\. It was last due at 2027-01-15 01:00.* Not backed up: g100 .* and g101 /,
+    )
+    expect(samples.proxmox_watchdog_cluster_backup_missing_guests).toEqual([
+      { labels: { backup_job: 'nightly', node: 'pve1' }, value: 2 },
+    ])
+  })
+
+  test('a job that has never run is reported', () => {
+    expect(sentenceOf({})).toContain('has never run on pve1')
+  })
+
+  test.each<[string, Situation, string]>([
+    ['one night is missing', { runs: [run(night(1))] }, OVERDUE],
+    ['the time zone is unknown', { runs: [run(night(1))], history: { offsetS: undefined } }, OVERDUE],
+    ['a weekly job missed its day', { jobs: [{ ...NIGHTLY, schedule: 'wed 01:00' }], runs: [run(night(9))] }, OVERDUE],
+    [
+      'only the job of another storage ran',
+      { jobs: [NIGHTLY, OFFSITE], runs: [run(night(0))] },
+      'PveBackupJobOverdue home/offsite/pve1',
+    ],
+    [
+      'the job ran only on another node',
+      { guests: [...GUESTS, guest(102, 'pve2')], runs: [run(night(0))] },
+      'PveBackupJobOverdue home/nightly/pve2',
+    ],
+    [
+      'the job leaves out an old guest',
+      { guests: LONG_UP, runs: [run(night(0), { vmids: [100] })] },
+      'PveBackupOverdue home/qemu/101',
+    ],
+    [
+      'the guest has come from a node that missed the job',
+      { runs: [run(night(0), { vmids: [100] }), run(night(1), { vmids: [101], node: 'pve2' })] },
+      'PveBackupOverdue home/qemu/101',
+    ],
+    ['the only job is that of a pool that the token cannot see', { jobs: [{ ...NIGHTLY, pool: 'prod' }] }, OVERDUE],
+  ])('a backup is overdue if %s', (_, situation, alert) => {
+    expect(schedules(situation).failing).toEqual([alert])
+  })
+
+  const watched = (before: Situation, after: Situation) => ({
+    ...after,
+    members: membersAt(NOW_S - HOUR_S, after, membersAt(night(3), before)),
+  })
+  const aborted = task('vzdump', 'pve1', '', {
+    startS: night(0),
+    endS: night(0),
+    status: "could not activate storage 'nas'",
+    log: readTaskLog([], true),
+  })
+
+  test.each<[string, Situation]>([
+    ['the job ran last night', { runs: [run(night(0))] }],
+    ['the run is only in the cluster’s task list', { tasks: [run(night(0))] }],
+    ['the job was due an hour ago', { jobs: [{ ...NIGHTLY, schedule: '07:00' }], runs: [run(night(1) + 6 * HOUR_S)] }],
+    ['a weekly job ran on its day', { jobs: [{ ...NIGHTLY, schedule: 'sat 01:00' }], runs: [run(night(6))] }],
+    ['a monthly job ran on its day', { jobs: [{ ...NIGHTLY, schedule: '*-20 01:00' }], runs: [run(night(26))] }],
+    ['the node is far east', { runs: [run(night(0) - 10 * HOUR_S)], history: { offsetS: 10 * HOUR_S } }],
+    ['the clocks have gone back since the run', { runs: [run(night(0) - HOUR_S)] }],
+    [
+      'the zone is unknown and the last run is within the interval',
+      { runs: [run(NOW_S - 25 * HOUR_S)], history: { offsetS: undefined } },
+    ],
+    ['the job is disabled', { jobs: [{ ...NIGHTLY, enabled: false }] }],
+    ['the job is limited to another node', { jobs: [{ ...NIGHTLY, node: 'pve2' }] }],
+    ['the job is not due before next year', { jobs: [{ ...NIGHTLY, schedule: '2028-01-01' }] }],
+    ['the job is new', watched({ jobs: [] }, {})],
+    ['the job was enabled today', watched({ jobs: [{ ...NIGHTLY, enabled: false }] }, { runs: [run(night(9))] })],
+    [
+      'the schedule was changed today',
+      watched({}, { jobs: [{ ...NIGHTLY, schedule: '05:00' }], runs: [run(night(0))] }),
+    ],
+    ['a guest is new', { runs: [run(night(0), { vmids: [100] })] }],
+    [
+      'an old guest was added to the list of the job',
+      {
+        guests: [...GUESTS, guest(102, 'pve2')],
+        jobs: [{ ...NIGHTLY, vmids: [100, 101, 102] }],
+        runs: [run(night(0), { options: '100 101 --quiet 1 --storage nas' })],
+      },
+    ],
+    [
+      'an old guest is no longer excluded',
+      { guests: LONG_UP, runs: [run(night(0), { options: '--exclude 101 --all 1 --storage nas', vmids: [100] })] },
+    ],
+    ['the guests have moved since their backup', { runs: [run(night(0), { node: 'pve2' })] }],
+    ['the backups failed, which has its own alert', { runs: [run(night(0), { error: 'no space' })] }],
+    ['the job was aborted, which has its own alert', { runs: [aborted, run(night(1))] }],
+    ['the job is still running', { tasks: [task('vzdump', 'pve1', '', { startS: night(0) })], runs: [run(night(1))] }],
+    [
+      'the node is offline',
+      { specs: { pve1: { noReply: true }, pve2: { sees: ['pve2', 'pve3'] }, pve3: { sees: ['pve2', 'pve3'] } } },
+    ],
+    ['the archive does not reach back to the due time', { history: { fromS: NOW_S - HOUR_S } }],
+    [
+      'the threshold is longer',
+      { runs: [run(night(1))], settings: { thresholds: { backupOverdue: 8 * HOUR_S * 1000 } } },
+    ],
+  ])('no backup is overdue if %s', (_, situation) => {
+    expect(schedules(situation).failing).toEqual([])
+  })
+
+  test.each<[string, Situation]>([
+    ['a schedule that is not understood', { jobs: [{ ...NIGHTLY, schedule: 'at dawn' }] }],
+    ['a log that cannot be read', { runs: [{ ...run(night(0)), log: 'unread' }] }],
+    ['an archive that cannot be read', { readings: [[backupHistory, 'pve2', new Refusal('server-error')]] }],
+  ])('%s is reported as unwatched, and ends no alert', (_, situation) => {
+    const { failing, resolved } = schedules({ ...situation, open: firing(OVERDUE) })
+    expect([failing, resolved]).toEqual([[expect.stringMatching(/^PveUnwatched /)], []])
+  })
+
+  test.each<[string, Situation]>([
+    [
+      'one of its guests is backed up by hand',
+      { runs: [run(NOW_S - 600, { options: '100 --storage nas', vmids: [100] })] },
+    ],
+    ['all are backed up to another storage', { runs: [run(NOW_S - 600, { options: '--all 1 --storage local' })] }],
+    ['a run begins', { tasks: [task('vzdump', 'pve1')] }],
+    ['its schedule is edited', watched({}, { jobs: [{ ...NIGHTLY, schedule: '02:00' }] })],
+  ])('the alert of a job does not end if %s', (_, situation) => {
+    expect(schedules({ ...situation, open: firing(OVERDUE) }).resolved).toEqual([])
+  })
+
+  test.each<[Situation, string]>([
+    [{ runs: [run(NOW_S - 600)] }, 'are up to date'],
+    [{ runs: [run(NOW_S - 600, { error: 'x' })] }, 'but it failed'],
+    [{ jobs: [] }, 'was removed'],
+  ])('the alert of a job says how it ended (%#)', (situation, words) => {
+    expect(schedules({ ...situation, open: firing(OVERDUE) }).observations).toMatchObject([
+      { holds: false, sentence: expect.stringContaining(words) },
+    ])
+  })
+})
+
+describe('a backup that the watchdog made Proxmox skip', () => {
+  const offAt = (atS: number) => ({
+    ownOutageAt: (node: string, wallMs: number) =>
+      wallMs === atS * 1000 ? `the watchdog was power-cycling ${node}` : undefined,
+  })
+
+  test('one skipped night is a note that names the cause', () => {
+    const situation = { runs: [run(night(1))], clues: offAt(night(0)) }
+    expect(schedules(situation).failing).toEqual(['PveBackupSkipped home/nightly/pve1'])
+    expect(sentenceOf(situation)).toContain('due at 2027-01-15 01:00, when the watchdog was power-cycling pve1.')
+  })
+
+  test.each<[string, Situation]>([
+    ['the night before is missing too', { runs: [run(night(2))], clues: offAt(night(0)) }],
+    [
+      'the job is weekly',
+      { jobs: [{ ...NIGHTLY, schedule: 'wed 01:00' }], runs: [run(night(9))], clues: offAt(night(2)) },
+    ],
+  ])('a skipped backup is overdue if %s, and the cause is still named', (_, situation) => {
+    expect(schedules(situation).failing).toEqual([OVERDUE])
+    expect(sentenceOf(situation)).toContain('power-cycling')
+  })
+})
+
+describe('failures with several storages', () => {
+  const FAILED = 'PveBackupFailed home/qemu/100'
+  const toFar = (startS: number, error?: string) => run(startS, { options: '--all 1 --storage far', error })
+  const results = (situation: Situation) =>
+    judge(backupResults, sceneOf({ jobs: [NIGHTLY, OFFSITE], open: firing(FAILED), ...situation }))
+
+  test('a failure stays while only another storage succeeds, even if it has left the task list', () => {
+    const { failing, observations } = results({ runs: [toFar(night(2), 'no space')], tasks: [run(night(0))] })
+    expect(failing).toContain(FAILED)
+    expect(observations[0]?.sentence).toContain('on pve1 to far failed: no space')
+  })
+
+  test('a failure does not end after a restart before the archive is read', () => {
+    expect(
+      results({ tasks: [run(night(0))], readings: [[backupHistory, 'pve1', new Refusal('timeout')]] }).resolved,
+    ).toEqual([])
+  })
+
+  test.each<[string, Situation]>([
+    ['its storage works again', { runs: [toFar(night(0)), toFar(night(1), 'x')] }],
+    ['no job has used its storage for a day', { jobs: [NIGHTLY], runs: [run(night(0)), toFar(night(1), 'x')] }],
+  ])('a failure ends if %s', (_, situation) => {
+    expect(results(situation).resolved).toEqual([FAILED])
+  })
+
+  test('a job whose storage was missing is not made up for by the job of another storage', () => {
+    const status = "could not activate storage 'far': no route"
+    const aborted = task('vzdump', 'pve1', '', { startS: night(1), endS: night(1), status, log: readTaskLog([], true) })
+    expect(results({ runs: [run(night(0)), aborted] }).failing).toEqual(['PveBackupFailed home/pve1'])
+    expect(results({ runs: [toFar(night(0)), aborted] }).failing).toEqual([])
+  })
+})
+
+test.each<[string, number, Situation, boolean]>([
+  ['five hours', 5, {}, false],
+  ['seven hours', 7, {}, true],
+  ['seven hours where five are usual', 7, { runs: [{ ...run(night(1)), endS: night(1) + 5 * HOUR_S }] }, false],
+  [
+    'seven hours with a higher limit for its node',
+    7,
+    { settings: { overrides: [{ node: 'pve1', thresholds: { backupDuration: DAY_S * 1000 } }] } },
+    false,
+  ],
+])('a backup that has run for %s is judged by the limit and by past runs', (_, hours, situation, isLong) => {
+  const tasks = [task('vzdump', 'pve1', '', { startS: NOW_S - hours * HOUR_S })]
+  expect(judge(backupDuration, sceneOf({ ...situation, tasks })).failing).toEqual(
+    isLong ? ['PveBackupRunningLong home/pve1'] : [],
+  )
+})
+
+describe('the history of a node', () => {
+  const rowOf = (startS: number, type = 'vzdump') => ({
+    upid: `u${startS}`,
+    node: 'pve1',
+    type,
+    id: '',
+    starttime: startS,
+    endtime: startS + 9,
+    status: 'OK',
+  })
+  const log = [{ t: "INFO: starting new backup job: vzdump --notes-template 'x --storage y' --storage nas --all 1" }]
+  const answersOf = (rows: ReturnType<typeof rowOf>[]) => ({
+    '/nodes/pve1/tasks': rows,
+    '/nodes/pve1/time': { time: NOW_S, localtime: NOW_S + 19_801 },
+    ...Object.fromEntries(rows.map(({ upid }) => [`/nodes/pve1/tasks/${upid}/log`, log])),
+  })
+
+  test('each log is read once, and a later reading costs two requests', () => {
+    const answers = answersOf([rowOf(night(0)), rowOf(night(0) - 9, 'qmstart'), rowOf(night(1))])
+    const first = readWith(backupHistory, answers)
+    const previous = first.value as BackupHistory
+    expect(first.asked).toHaveLength(4)
+    expect(previous).toMatchObject({
+      fromS: 0,
+      offsetS: 19_800,
+      runs: Array(2).fill({ log: { command: { storage: 'nas', isAll: true } } }),
+    })
+    expect(readWith(backupHistory, answers, { previous }).asked).toHaveLength(2)
+  })
+
+  test('a long archive may have lost its older tasks', () => {
+    const rows = Array.from({ length: 500 }, (_, index) => rowOf(NOW_S - index, 'qmstart'))
+    expect(readWith(backupHistory, answersOf(rows)).value).toMatchObject({ fromS: NOW_S - 499 })
+  })
+})
+
+test('the report gives each guest the worst state of its jobs', () => {
+  const jobs = [NIGHTLY, { ...OFFSITE, vmids: [101] }]
+  const { context } = runScene([backupSchedules], sceneOf({ jobs, runs: [run(night(0))] }))
+  expect(backupReportOf(context as ClusterContext)).toMatchObject({
+    guests: [
+      { state: 'ok', sentences: [] },
+      { state: 'overdue', sentences: [expect.stringContaining('job offsite')] },
+    ],
+    jobs: [
+      { state: 'ok', guests: 2, lastRunS: night(0) },
+      { state: 'overdue', guests: 1, lastRunS: undefined },
+    ],
+  })
+})

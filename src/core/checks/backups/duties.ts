@@ -1,0 +1,187 @@
+import { finishedBackupRuns, isAbortedBackupRun } from '../../cluster/backup-results.ts'
+import type { GuestBackup, GuestModel } from '../../cluster/model-types.ts'
+import { endedOk, isRunning } from '../../cluster/tasks.ts'
+import type { BackupCommand, BackupJob, Task } from '../../cluster/types.ts'
+import { memoized } from '../../state/derived.ts'
+import { type ClusterContext, HOUR } from '../frame/check.ts'
+import type { Threshold } from '../frame/thresholds.ts'
+import { lastDueS } from './calendar.ts'
+import { calendarOf, enabledJobsOf, guestsOfJob, jobKeyOf, jobMembers, longestGapOf } from './jobs.ts'
+import { type BackupLedger, historyOf, isHistoryComplete, ledgerOf, maybeSameStorage } from './runs.ts'
+
+export const BACKUP_OVERDUE: Threshold = {
+  key: 'backupOverdue',
+  unit: 'duration',
+  default: 2 * HOUR,
+  per: ['node', 'storage', 'guest'],
+  describe: 'How long after its scheduled time a backup that has not begun counts as overdue.',
+}
+
+/** Unless a job runs every hour, a run counts from this long before its time, because the zone's offset may have changed by an hour since. */
+const EARLY_S = 3_900
+/** The scheduler looks for due jobs once a minute. */
+const PUNCTUAL_S = 300
+/** A run that the watchdog itself made Proxmox skip is excused for this long, which lets a nightly job catch up. */
+const SKIP_PATIENCE_S = 86_400
+
+/** The state of one guest in one job. `waiting` means that the job has not been due since the guest joined it. */
+export type Duty = {
+  readonly job: BackupJob
+  readonly guest: GuestModel
+  readonly state: 'ok' | 'running' | 'waiting' | 'failed' | 'overdue' | 'skipped' | 'unknown'
+  readonly lastGood?: GuestBackup
+  /** Set if the backup is missing, even while a task runs that may make up for it. */
+  readonly miss?: Miss
+  /** Why the state is unknown, if no other alert says so. */
+  readonly blindness?: string
+}
+
+export type Miss = {
+  /** Whether the job ran on the guest's node and left it out. */
+  readonly hasJobRun: boolean
+  /** Undefined if the node's time zone is unknown. */
+  readonly dueS?: number
+  /** What the watchdog had done to the node at that time. */
+  readonly ownCause?: string
+  /** True while the watchdog's own action is the only reason why the backup is missing. */
+  readonly isExcused: boolean
+  readonly suppressedBy?: string
+}
+
+/** The last time at which a job should have run on a node, with what has run since. */
+type Slot = {
+  readonly dueS: number
+  /** A run that began at this time or later counts. */
+  readonly fromS: number
+  readonly isExact: boolean
+  /** The runs of the job on all nodes, and the tasks that may be such runs. */
+  readonly runs: readonly Task[]
+}
+
+/** Judges each guest of each enabled job against the job's schedule. */
+export const dutiesOf = memoized((context: ClusterContext): readonly Duty[] => {
+  const { model } = context
+  const ledger = ledgerOf(context)
+  const members = context.read(jobMembers)
+  const joined = members.state === 'known' ? members.value : undefined
+  const canJudge = isHistoryComplete(context) && model.backups?.fresh === true && joined?.firstS !== undefined
+  const busy = new Set(model.tasks.flatMap((task) => (task.type === 'vzdump' && isRunning(task) ? task.node : [])))
+  const online = new Set(model.nodes.flatMap(({ name, online }) => (online === true ? name : [])))
+  const open = new Set(
+    (['PveBackupJobOverdue', 'PveBackupOverdue'] as const).flatMap((name) =>
+      context.open(name).flatMap(({ subject, firing }) => (firing ? subject : [])),
+    ),
+  )
+  const nowS = context.now.wallMs / 1000
+
+  return enabledJobsOf(model).flatMap((job) => {
+    const slots = new Map<string, Slot | undefined>()
+    const slotAt = (node: string, agoS: number) => {
+      const key = `${node} ${agoS}`
+      if (!slots.has(key)) slots.set(key, slotOf(job, nowS - agoS, historyOf(context, node)?.offsetS, ledger))
+      return slots.get(key)
+    }
+    const sinceS = joined?.sinceS.get(jobKeyOf(job))
+    const isInPool = ({ node, vmid }: GuestModel) =>
+      ledger.runs.find((run) => run.node === node && run.log?.command?.pool === job.pool)?.log?.guests[vmid] !==
+      undefined
+
+    return guestsOfJob(model, job, isInPool).map((guest): Duty => {
+      const { vmid, node } = guest
+      const backups = ledger.byGuest.get(vmid)
+      const last = backups?.find(({ storage }) => maybeSameStorage(storage, job.storage))
+      const lastGood = backups?.find(({ ok, storage }) => ok && maybeSameStorage(storage, job.storage))
+      const duty = (state: Duty['state'], miss?: Miss, blindness?: string): Duty => {
+        const isBeingMade = guest.lock === 'backup' || miss !== undefined
+        return { job, guest, lastGood, miss, blindness, state: isBeingMade && busy.has(node) ? 'running' : state }
+      }
+      const graceS = context.threshold(BACKUP_OVERDUE, { node, storage: job.storage, guest: vmid }) / 1000
+      const slot = slotAt(node, graceS)
+      const isMet = (due: Slot | undefined) => last !== undefined && last.startS >= (due?.fromS ?? 0)
+      if (job.schedule !== undefined && calendarOf(job) === undefined) {
+        return duty('unknown', undefined, `The schedule "${job.schedule}" of job ${job.id} is not understood.`)
+      }
+      if (isMet(slot)) return duty(last?.ok === true ? 'ok' : 'failed')
+      const history = historyOf(context, node)
+      if (!canJudge || history === undefined) return duty('unknown')
+      if (slot === undefined) return duty('waiting')
+
+      // An alert that is firing must not end just because somebody has edited the job.
+      const isOpen = open.has(`${job.id}/${node}`) || open.has(guest.id)
+      const seenS = sinceS?.get(vmid) ?? nowS
+      const knownS = Math.max(seenS === joined.firstS || isOpen ? 0 : seenS, guest.createdS ?? 0)
+      if (knownS > slot.dueS) return duty(last === undefined ? 'waiting' : last.ok ? 'ok' : 'failed')
+      const existed = last !== undefined || seenS < slot.dueS || nowS - guest.row.uptimeS < slot.dueS || isOpen
+      const verdict = judgeRuns(slot, guest, existed)
+      if (verdict === 'failed' || verdict === 'waiting') return duty(verdict)
+      if (verdict === 'unread') {
+        return duty('unknown', undefined, online.has(node) ? 'The log of a backup task cannot be read.' : undefined)
+      }
+      if (last === undefined && verdict === 'not-run' && history.fromS > slot.dueS) return duty('unknown')
+
+      // HA or an update may have moved the guest away from the node that was off.
+      const causeOn = (name: string) => context.clues.ownOutageAt?.(name, slot.dueS * 1000)
+      const ownCause = slot.isExact ? (causeOn(node) ?? (last && causeOn(last.node))) : undefined
+      const earlier = ownCause === undefined ? undefined : slotAt(node, graceS + SKIP_PATIENCE_S)
+      const isExcused = ownCause !== undefined && !isOpen && (isMet(earlier) || knownS > (earlier?.dueS ?? 0))
+      return duty(isExcused ? 'skipped' : 'overdue', {
+        hasJobRun: verdict === 'left-out',
+        dueS: slot.isExact ? slot.dueS : undefined,
+        ownCause,
+        isExcused,
+        suppressedBy: busy.has(node)
+          ? `A backup is running on ${node}.`
+          : online.has(node)
+            ? undefined
+            : `${node} is offline.`,
+      })
+    })
+  })
+})
+
+/** Without the node's time zone, only the longest pause of the schedule says when a run must have happened. */
+function slotOf(job: BackupJob, atS: number, offsetS: number | undefined, { tasks }: BackupLedger): Slot | undefined {
+  const calendar = calendarOf(job)
+  if (calendar === undefined) return undefined
+  const isExact = offsetS !== undefined || calendar.isUtc
+  const gapS = longestGapOf(job, atS)
+  const dueS = isExact ? lastDueS(calendar, atS, offsetS ?? 0) : gapS && atS - gapS
+  if (dueS === undefined) return undefined
+  const fromS = dueS - ((gapS ?? EARLY_S) < EARLY_S ? 0 : EARLY_S)
+  return { dueS, fromS, isExact, runs: tasks.filter((task) => task.startS >= fromS && mayBeRunOf(job, task, dueS)) }
+}
+
+/** Neither a task nor its log names its job (pve-guest-common, PVE/VZDump/Common.pm, command_line), so this compares options. */
+export function mayBeRunOf(job: BackupJob, task: Task, dueS = 0): boolean {
+  const command = commandOf(task)
+  if (command === undefined)
+    return task.id === '' || task.log === 'unread' || job.vmids?.includes(Number(task.id)) === true
+  if (!maybeSameStorage(command.storage, job.storage)) return false
+  // The job's guests may have been changed since.
+  if (command.isScheduled && Math.abs(task.startS - dueS) <= PUNCTUAL_S) return true
+  if (job.pool !== undefined) return command.pool === job.pool
+  if (job.vmids === undefined) return command.vmids === undefined && command.pool === undefined
+  const shared = command.vmids?.filter((vmid) => job.vmids?.includes(vmid)).length ?? 0
+  return shared >= Math.min(command.isScheduled ? 1 : 2, job.vmids.length)
+}
+
+const commandOf = ({ log }: Task) => (typeof log === 'object' ? log.command : undefined)
+
+/** Says why the runs since a due time contain no backup of a guest. `existed` is true if the guest is not new. */
+function judgeRuns({ runs }: Slot, { node, vmid }: GuestModel, existed: boolean) {
+  // The guest may have been on another node at the time.
+  if (runs.some((run) => run.log === 'unread' && (run.id === '' || run.id === String(vmid)))) return 'unread'
+  if (runs.length > 0 && runs.every((run) => leavesOut(commandOf(run), vmid))) return 'waiting'
+  const own = finishedBackupRuns(runs).filter((run) => run.node === node && (run.id === '' || commandOf(run)))
+  if (own.length === 0) return 'not-run'
+  if (own.some(isAbortedBackupRun)) return 'failed'
+  if (own.some((run) => endedOk(run) && !commandOf(run) && !hasResults(run))) return 'unread'
+  // A guest that is missing from the run of a pool has probably joined the pool since.
+  return existed && !own.every((run) => commandOf(run)?.pool !== undefined) ? 'left-out' : 'waiting'
+}
+
+const hasResults = ({ log }: Task) => typeof log === 'object' && Object.keys(log.guests).length > 0
+
+function leavesOut(command: BackupCommand | undefined, vmid: number): boolean {
+  return command?.vmids?.includes(vmid) === false || command?.exclude?.includes(vmid) === true
+}

@@ -1,0 +1,119 @@
+import { guestName, whyNotReplicated } from '../../cluster/guest-duty.ts'
+import type { ClusterModel } from '../../cluster/model-types.ts'
+import type { Replication } from '../../cluster/types.ts'
+import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
+import { scheduleIntervalS } from './replication-schedule.ts'
+
+/** Returns the replication jobs that are expected to run. */
+const activeReplicationJobs = ({ trusted, replication }: ClusterModel) =>
+  trusted ? replication.filter(({ fresh, idle }) => fresh && idle === undefined) : []
+
+/** Only the source node reports on a job, so its state is unknown while that node is offline. */
+const isReplicationJobKnown: NonNullable<CheckAlert['isKnown']> = ({ model }, subject) => {
+  const job = model.replication.find(({ id }) => id === subject)
+  return model.trusted && (job === undefined ? model.sections.replication?.fresh === true : job.fresh)
+}
+
+function replicatedGuestName({ guest: vmid }: Replication, { model }: ClusterContext): string {
+  const guest = model.guests.find((each) => each.vmid === vmid)
+  return guest === undefined ? `guest ${vmid}` : guestName(guest)
+}
+
+/**
+ * Builds the function that describes how a replication alert ended. `recovered` is the text for a job that is still
+ * enabled.
+ */
+function replicationResolutionMessage(recovered: string): CheckAlert['resolution'] {
+  return (id, { model }) => {
+    const job = model.replication.find((each) => each.id === id)
+    if (job === undefined) return `Replication job ${id} was removed.`
+    return `Replication job ${id} ${job.idle === undefined ? recovered : `is ${job.idle}`}.`
+  }
+}
+
+const replicationFailed: CheckAlert = {
+  severity: 'warning',
+  about: 'job',
+  means: 'A replication job failed when it last ran.',
+  firstStep: 'Read the log of the replication job.',
+  forMs: 5 * MINUTE,
+  keepFiringMs: 0,
+  expectedInPowerFailure: true,
+  summary: (what) => `Replication job ${what} is failing`,
+  failing: (context) =>
+    activeReplicationJobs(context.model)
+      .filter(({ failures, error }) => failures > 0 || error !== undefined)
+      .map((job) => ({
+        subject: job.id,
+        sentence: `Replication job ${job.id} of ${replicatedGuestName(job, context)} from ${job.source} to ${job.target} failed${job.error === undefined ? '.' : `: ${job.error}`}`,
+        suppressedBy:
+          whyNotReplicated(job, context.model, context.clues.inHands) ?? rebootSuppressionReason(job, context),
+      })),
+  isKnown: isReplicationJobKnown,
+  resolution: replicationResolutionMessage('succeeded'),
+}
+
+/** Explains a failure that is due to a reboot of the source or target node. Proxmox retries such jobs by itself. */
+function rebootSuppressionReason(
+  { source, target, lastTryS }: Replication,
+  { boots, stops, model }: ClusterContext,
+): string | undefined {
+  const nowS = model.at.wallMs / 1000
+  for (const node of [source, target]) {
+    if (stops[node]?.kind === 'rebooting') return `${node} is being rebooted.`
+    const bootedS = boots[node]?.bootedS ?? 0
+    if (lastTryS < bootedS && nowS - bootedS < REPLICATION_BOOT_GRACE_S)
+      return `${node} has booted, and the job has not run since.`
+  }
+  return undefined
+}
+
+/**
+ * Proxmox waits up to half an hour before it retries a failed job (pve-guest-common, PVE/ReplicationState.pm,
+ * job_status).
+ */
+const REPLICATION_BOOT_GRACE_S = 2_400
+
+const STALE_INTERVALS = 3
+
+const REPLICATION_GRACE_S = 900
+
+const replicationStale: CheckAlert = {
+  severity: 'warning',
+  about: 'job',
+  means: 'The last successful replication is more than three scheduled intervals ago.',
+  firstStep: 'Run pvesr status on the source node.',
+  forMs: 5 * MINUTE,
+  keepFiringMs: 0,
+  expectedInPowerFailure: true,
+  summary: (what) => `Replication job ${what} is overdue`,
+  failing: (context) =>
+    activeReplicationJobs(context.model)
+      // If a job has never succeeded, compare the current time with its scheduled time instead.
+      .filter(({ lastSyncS, nextSyncS, schedule }) => {
+        const nowS = context.model.at.wallMs / 1000
+        if (lastSyncS === 0) return nextSyncS > 0 && nowS > nextSyncS + REPLICATION_GRACE_S
+        return nowS > lastSyncS + STALE_INTERVALS * scheduleIntervalS(schedule) + REPLICATION_GRACE_S
+      })
+      .map((job) => ({
+        subject: job.id,
+        sentence: `Replication job ${job.id} of ${replicatedGuestName(job, context)} to ${job.target} is overdue: ${job.lastSyncS === 0 ? 'it has never succeeded' : 'the last sync was more than three intervals ago'}.`,
+        suppressedBy:
+          whyNotReplicated(job, context.model, context.clues.inHands) ??
+          rebootSuppressionReason(job, context) ??
+          (context.model.guests.find(({ vmid }) => vmid === job.guest)?.task === undefined
+            ? undefined
+            : 'A task is running on the guest.'),
+      })),
+  isKnown: isReplicationJobKnown,
+  resolution: replicationResolutionMessage('is up to date again'),
+}
+
+export const replication: Check = {
+  name: 'replication',
+  title: 'Replication',
+  area: 'backups',
+  sections: ['replication'],
+  alerts: { PveReplicationFailed: replicationFailed, PveReplicationStale: replicationStale },
+  applies: ({ model }) => model.replication.length > 0,
+}

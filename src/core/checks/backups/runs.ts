@@ -1,0 +1,144 @@
+import { backupsOfRun, finishedBackupRuns } from '../../cluster/backup-results.ts'
+import type { ClusterModel, GuestBackup } from '../../cluster/model-types.ts'
+import { isRelevantLogLine, readLogLines, readTaskLog, readTasks } from '../../cluster/task-log.ts'
+import type { BackupRun, Task, TaskLog } from '../../cluster/types.ts'
+import { maybeNumber, row } from '../../loose.ts'
+import { memoized } from '../../state/derived.ts'
+import { type ClusterContext, MINUTE } from '../frame/check.ts'
+import { get, type Reading, type ReadSteps, tryGet } from '../frame/reading.ts'
+import { longestGapOf } from './jobs.ts'
+
+export type BackupHistory = {
+  /** The node's finished backup tasks, newest first. */
+  readonly runs: readonly Task[]
+  /** Older runs may be missing. It is 0 if the history is complete. */
+  readonly fromS: number
+  /** The node's local time minus UTC. */
+  readonly offsetS?: number
+}
+
+const TASKS_PATH = '/nodes/{node}/tasks'
+/** Proxmox keeps two index files of 50 kB (pve-common, PVE/RESTEnvironment.pm), so this lists every task. */
+const ALL_TASKS = 5_000
+/** An archive with fewer tasks has never lost any. */
+const MIN_TASKS_AFTER_ROTATION = 400
+/** This many runs are kept even if no schedule needs them, to find the last good backup. */
+const MIN_RUNS = 20
+const MAX_RUNS = 300
+const PAGE_LINES = 5_000
+const MAX_PAGES_OF_LOG = 20
+/** The first reading catches up. Later ones need no logs at all, unless the cluster's task list has missed a run. */
+const MAX_LOGS = { first: 30, later: 7 }
+const QUARTER_HOUR_S = 900
+
+/** The cluster's task list has only the last 25 tasks of each node, which on a busy node is less than a night. */
+export const backupHistory: Reading<BackupHistory> = {
+  name: 'backup-history',
+  what: 'the past backups',
+  per: 'node',
+  everyMs: 10 * MINUTE,
+  needs: [{ path: '/nodes', anyOf: ['Sys.Audit'], below: true }],
+  *read({ node, previous, now, clusters: [model] }) {
+    const params = previous === undefined ? { limit: ALL_TASKS } : { typefilter: 'vzdump', limit: MIN_RUNS }
+    const listed = readTasks(yield* get(TASKS_PATH, { node, ...params }))
+    if (listed === undefined) return undefined
+    const isRotated = previous === undefined && listed.length >= MIN_TASKS_AFTER_ROTATION
+    const all = mergeRuns(previous?.runs ?? [], model?.tasks ?? [], listed).filter((run) => run.node === node)
+    const nowS = now.wallMs / 1000
+    const gapsS = model?.backups?.value.jobs.map((job) => (job.enabled && longestGapOf(job, nowS)) || 0)
+    const neededS = gapsS === undefined ? 0 : nowS - 2 * Math.max(0, ...gapsS)
+    const kept = all.filter((run, index) => index < MIN_RUNS || (index < MAX_RUNS && run.startS >= neededS))
+    const fromS = Math.max(
+      previous?.fromS ?? 0,
+      isRotated ? (listed.at(-1)?.startS ?? 0) : 0,
+      all[kept.length]?.startS ?? 0,
+    )
+    const runs: Task[] = []
+    let logsLeft = previous === undefined ? MAX_LOGS.first : MAX_LOGS.later
+    for (const run of kept) {
+      const isWanted = !hasLog(run) && logsLeft-- > 0
+      runs.push(hasLog(run) ? run : { ...run, log: (isWanted && (yield* readLog(run))) || 'unread' })
+    }
+    return { runs, fromS, offsetS: (yield* readOffsetS(node)) ?? previous?.offsetS }
+  },
+}
+
+const hasLog = ({ log }: Task) => typeof log === 'object' && log.whole
+
+/** Returns the finished backup tasks of several lists, newest first. A version with its log is preferred. */
+function mergeRuns(...lists: (readonly Task[])[]): Task[] {
+  const byId = new Map<string, Task>()
+  for (const task of lists.flat()) {
+    if (task.type !== 'vzdump' || task.endS === undefined) continue
+    const known = byId.get(task.upid)
+    const isBetter = known === undefined || (!hasLog(known) && typeof task.log === 'object')
+    if (isBetter) byId.set(task.upid, task)
+  }
+  return [...byId.values()].sort((a, b) => b.startS - a.startS)
+}
+
+function* readLog({ node, upid }: Task): ReadSteps<TaskLog | undefined> {
+  const lines: string[] = []
+  for (let page = 0; page < MAX_PAGES_OF_LOG; page += 1) {
+    const params = { node, upid, start: page * PAGE_LINES, limit: PAGE_LINES }
+    const response = yield* tryGet('/nodes/{node}/tasks/{upid}/log', params)
+    const part = response.ok ? readLogLines(response.value) : undefined
+    if (part === undefined) return undefined
+    lines.push(...part.filter(isRelevantLogLine))
+    if (part.length < PAGE_LINES) break
+  }
+  return readTaskLog(lines, true)
+}
+
+function* readOffsetS(node: string): ReadSteps<number | undefined> {
+  const response = yield* tryGet('/nodes/{node}/time', { node })
+  const { time, localtime } = (response.ok && row(response.value)) || {}
+  const [utcS, localS] = [maybeNumber(time), maybeNumber(localtime)]
+  if (utcS === undefined || localS === undefined) return undefined
+  return Math.round((localS - utcS) / QUARTER_HOUR_S) * QUARTER_HOUR_S
+}
+
+/** Returns a node's history however old it is, because the cluster's task list has what happened since. */
+export function historyOf(context: ClusterContext, node: string): BackupHistory | undefined {
+  const result = context.read(backupHistory, node)
+  if (result.state === 'not-applicable') return undefined
+  return result.state === 'known' ? result.value : result.last?.value
+}
+
+/** Reports whether no backup on an online node can have gone unseen. */
+export function isHistoryComplete(context: ClusterContext): boolean {
+  const { trusted, sections, nodes } = context.model
+  const isRead = ({ name, online }: ClusterModel['nodes'][number]) => online !== true || historyOf(context, name)
+  return trusted && sections.tasks?.fresh === true && nodes.every(isRead)
+}
+
+/** All known backups of a cluster, newest first. */
+export type BackupLedger = {
+  /** The finished tasks, including those whose log has not been read. */
+  readonly tasks: readonly Task[]
+  readonly runs: readonly BackupRun[]
+  readonly byGuest: ReadonlyMap<number, readonly GuestBackup[]>
+}
+
+/** Holds the ledger that was last built with a task as the newest, because the tasks rarely change between two runs. */
+const cacheOf = memoized((_newest: Task): { ledger?: BackupLedger } => ({}))
+
+export const ledgerOf = memoized((context: ClusterContext): BackupLedger => {
+  const { nodes, tasks: recent } = context.model
+  const tasks = mergeRuns(...nodes.map(({ name }) => historyOf(context, name)?.runs ?? []), recent)
+  const cache = tasks[0] === undefined ? {} : cacheOf(tasks[0])
+  const { ledger } = cache
+  if (ledger?.tasks.length === tasks.length && ledger.tasks.every((task, index) => task === tasks[index])) return ledger
+  const runs = finishedBackupRuns(tasks)
+  const byGuest = new Map<number, GuestBackup[]>()
+  for (const [vmid, backup] of runs.flatMap(backupsOfRun)) {
+    if (byGuest.get(vmid)?.push(backup) === undefined) byGuest.set(vmid, [backup])
+  }
+  cache.ledger = { tasks, runs, byGuest }
+  return cache.ledger
+})
+
+/** A job without a storage uses the node's default, and a run that ends early may not name its own. */
+export function maybeSameStorage(a: string | undefined, b: string | undefined): boolean {
+  return a === undefined || b === undefined || a === b
+}

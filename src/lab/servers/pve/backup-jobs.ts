@@ -1,0 +1,75 @@
+import type { BackupJobSpec } from '../../world/cluster/spec.ts'
+import { addTask, backupLogLines } from '../../world/cluster/tasks.ts'
+import type { Cluster, Task } from '../../world/cluster/types.ts'
+import type { ApiCall } from './call.ts'
+
+const MINUTE_MS = 60_000
+const DAY_MS = 1_440 * MINUTE_MS
+const PAST_RUNS = 3
+
+type Site = Pick<ApiCall, 'world' | 'cluster' | 'wall'>
+
+/** The lab knows two kinds of schedule: a time of day such as `02:00`, and a number of minutes such as `*\/5`. */
+function periodOf(schedule: string): { readonly everyMs: number; readonly atMs: number } {
+  const [, step, hour, minute] = /^(?:\*\/(\d+)|(\d+):(\d+))$/.exec(schedule) ?? []
+  if (step !== undefined) return { everyMs: Number(step) * MINUTE_MS, atMs: 0 }
+  if (hour === undefined) throw new RangeError(`the lab does not know the schedule ${schedule}`)
+  return { everyMs: DAY_MS, atMs: (Number(hour) * 60 + Number(minute)) * MINUTE_MS }
+}
+
+export function nextDueMs(schedule: string, wallMs: number): number {
+  const { everyMs, atMs } = periodOf(schedule)
+  return (Math.floor((wallMs - atMs) / everyMs) + 1) * everyMs + atMs
+}
+
+const schedulers = new WeakMap<Cluster, { lookedMs: number; readonly archive: readonly Task[] }>()
+
+/**
+ * Runs the jobs that have become due since the last request, as pvescheduler does (pve-manager, PVE/Jobs.pm). Schedules
+ * follow the wall clock, which the simulated world does not know. Returns the runs from before the lab started, oldest
+ * first; they are only in the nodes' archives.
+ */
+export function runBackupJobs(site: Site): readonly Task[] {
+  const { world, cluster, wall } = site
+  const scheduler = schedulers.get(cluster) ?? { lookedMs: world.nowMs, archive: pastRuns(site) }
+  schedulers.set(cluster, scheduler)
+  for (const job of cluster.backupJobs) {
+    const dueMs = wall.toLabMs(nextDueMs(job.schedule, wall.ms(world.nowMs)) - periodOf(job.schedule).everyMs)
+    if (job.enabled === false || dueMs <= scheduler.lookedMs || cluster.backupFault === 'miss') continue
+    for (const { name, running, quorate, bootedMs, health } of cluster.nodes) {
+      const isAble = running && quorate && bootedMs <= dueMs && !health.stoppedServices.has('pvescheduler')
+      const run = isAble ? runOf(cluster, job, name) : undefined
+      if (run !== undefined) addTask(world, cluster, { ...run, forMs: 0 })
+    }
+  }
+  scheduler.lookedMs = world.nowMs
+  return scheduler.archive
+}
+
+function pastRuns({ world, cluster, wall }: Site): Task[] {
+  const healthy = { ...cluster, backupsFail: false, backupFault: undefined }
+  const jobs = cluster.backupJobs.filter(({ enabled, schedule }) => enabled !== false && schedule.includes(':'))
+  const runs = jobs.flatMap((job) =>
+    Array.from({ length: PAST_RUNS }, (_, night) => {
+      const startMs = wall.toLabMs(nextDueMs(job.schedule, wall.ms(world.nowMs)) - (night + 1) * DAY_MS)
+      return cluster.nodes.flatMap(({ name }) => {
+        const run = runOf(healthy, job, name)
+        const endMs = Math.min(world.nowMs, wall.toLabMs(wall.ms(startMs) + MINUTE_MS))
+        return run === undefined ? [] : { ...run, user: 'root@pam', startMs, endMs, endsAtMs: endMs, status: 'OK' }
+      })
+    }).flat(),
+  )
+  return runs.sort((a, b) => a.startMs - b.startMs).map((run, index) => ({ ...run, serial: 100_000 + index }))
+}
+
+/** A job that lists its guests leaves no task on a node that has none of them (PVE/API2/VZDump.pm). */
+function runOf(cluster: Cluster, { vmids, storage }: BackupJobSpec, node: string) {
+  const guests = cluster.guests.filter((guest) => guest.node === node && (vmids?.includes(guest.vmid) ?? true))
+  if (guests.length === 0 && vmids !== undefined) return undefined
+  const lines = [
+    `INFO: starting new backup job: vzdump ${vmids?.join(' ') ?? '--all 1'} --quiet 1 --notes-template '{{guestname}}' --storage ${storage} --mode snapshot`,
+    ...backupLogLines(guests.slice(cluster.backupFault === 'omit' && guests.length > 1 ? 1 : 0), cluster.backupsFail),
+  ]
+  const endsAs = cluster.backupsFail && guests.length > 0 ? 'job errors' : 'OK'
+  return { node, type: 'vzdump', id: guests.length === 1 ? `${guests[0]?.vmid}` : '', endsAs, lines }
+}
