@@ -29,7 +29,7 @@ RUN apt-get update \
   && rm -rf /var/lib/apt/lists/* /var/cache/apt/* /var/cache/debconf/* /var/log/* \
   && echo 'proxmox-watchdog:x:10001:10001::/var/lib/proxmox-watchdog:/usr/sbin/nologin' >> /etc/passwd \
   && echo 'proxmox-watchdog:x:10001:' >> /etc/group \
-  && install -d -o 10001 -g 10001 -m 0750 /var/lib/proxmox-watchdog \
+  && install -d -o 10001 -g 10001 -m 0750 /etc/proxmox-watchdog /var/lib/proxmox-watchdog \
   && ln -s /opt/proxmox-watchdog/bin/proxmox-watchdog /usr/bin/proxmox-watchdog
 COPY --from=build /program /opt/proxmox-watchdog
 

@@ -1,4 +1,4 @@
-# Start this with `docker compose up --detach --build`. See docs/install.md#container.
+# Run `docker compose run --rm --build watchdog setup`, then `docker compose up --detach`. See docs/install.md#container.
 services:
   watchdog:
     build: .
@@ -13,15 +13,9 @@ services:
     read_only: true
     cap_drop: [ALL]
     cap_add: [NET_RAW]
-    environment:
-      MODE: dry-run
-      HOSTS: REPLACE-ME
-      KASA_IP: REPLACE-ME
-      KASA_USERNAME: REPLACE-ME
-      KASA_PASSWORD: ${KASA_PASSWORD:-REPLACE-ME}
     volumes:
+      - config:/etc/proxmox-watchdog
       - state:/var/lib/proxmox-watchdog
-      # Uncomment this to use a file instead of `environment`. See docs/configuration.md.
-      # - ./config.yaml:/etc/proxmox-watchdog/config.yaml:ro
 volumes:
+  config:
   state:

@@ -1,5 +1,4 @@
-# This is an example of /etc/proxmox-watchdog/config.yaml. To generate one that lists your outlets, run
-# `proxmox-watchdog init ADDRESS-OF-THE-STRIP`.
+# This is an example of /etc/proxmox-watchdog/config.yaml. `sudo proxmox-watchdog setup` writes one for your cluster.
 # All keys are described in /usr/share/doc/proxmox-watchdog/docs/configuration.md.
 
 # In dry-run mode the watchdog only reports the power cycles that it would run. Change this to `act` once you trust it.

@@ -32,6 +32,7 @@ import { proxmoxCommand } from './commands/proxmox.ts'
 import { reloadCommand } from './commands/reload.ts'
 import { resumeCommand } from './commands/resume.ts'
 import { runCommand } from './commands/run.ts'
+import { setupCommand } from './commands/setup.ts'
 import { startCommand } from './commands/start.ts'
 import { stateCommand } from './commands/state.ts'
 import { statusCommand } from './commands/status.ts'
@@ -43,7 +44,16 @@ import { whyCommand } from './commands/why.ts'
 /** The commands grouped by task, in the order of `--help`. Each command loads its dependencies only when it runs. */
 const COMMAND_GROUPS: Readonly<Record<string, readonly ((cli: Cli) => Command)[]>> = {
   'Run the watchdog': [runCommand, reloadCommand, startCommand, labCommand],
-  'Set up': [discoverCommand, initCommand, configCommand, proxmoxCommand, nodesCommand, usersCommand, tokensCommand],
+  'Set up': [
+    setupCommand,
+    discoverCommand,
+    initCommand,
+    configCommand,
+    proxmoxCommand,
+    nodesCommand,
+    usersCommand,
+    tokensCommand,
+  ],
   'See what is happening': [
     statusCommand,
     explainCommand,

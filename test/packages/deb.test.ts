@@ -4,8 +4,10 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { promisify } from 'node:util'
+import { promisify, stripVTControlCharacters } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { LAB_CREDENTIALS, LAB_ROOT } from '../../src/lab/servers/index.ts'
+import { until } from '../e2e/site/until.ts'
 import { cannotBoot, Debian } from '../peers/debian.ts'
 
 const reason = cannotBoot() ?? (spawnSync('dpkg-deb', ['--version']).status === 0 ? undefined : 'there is no dpkg-deb')
@@ -13,9 +15,10 @@ if (reason !== undefined) console.warn(`skipped: the Debian package: ${reason}`)
 
 const UNIT = 'proxmox-watchdog.service'
 const STRIP_AT_HOME = fileURLToPath(new URL('../peers/strip-at-home.ts', import.meta.url))
+const CLUSTER_AT_HOME = fileURLToPath(new URL('../peers/cluster-at-home.ts', import.meta.url))
 const DOCS = readFileSync(new URL('../../docs/install.md', import.meta.url), 'utf8')
-const [, COMMANDS = ''] = /## Debian package.*?```sh\nsudo apt-get install [^\n]+\n(.*?)```/s.exec(DOCS) ?? []
-const [, password = ''] = /KASA_PASSWORD='([^']+)'/.exec(COMMANDS) ?? []
+const [, SETUP = 'false'] = /## Debian package.*?```sh\nsudo apt-get install [^\n]+\n(.*?)\n```/s.exec(DOCS) ?? []
+const password = 'the password of the TP-Link account'
 const [strip, host] = ['192.168.1.205', '192.168.1.105']
 const CONFIGURATION = `mode: dry-run
 http: { listen: 127.0.0.1, port: 8000 }
@@ -142,15 +145,96 @@ describe.skipIf(reason)('the Debian package', () => {
     ])
   })
 
-  test('on a new machine the service waits for its configuration, and runs after the commands of docs/install.md', async () => {
+  test('on a new machine the service waits for its configuration, and says to run setup', async () => {
     await debian.root(`rm -r /etc/systemd/system/${UNIT}.*`)
     const installed = await install('1.1')
-    expect(installed).toMatchObject({ code: 0, output: expect.stringContaining('no configuration yet. Create /etc/') })
+    expect(installed).toMatchObject({ code: 0, output: expect.stringContaining('sudo proxmox-watchdog setup') })
     expect(await property('ActiveState')).toBe('inactive')
     const started = await debian.root(`systemctl start ${UNIT}`)
     expect(started).toMatchObject({ code: 1, output: expect.stringContaining('Assertion failed') })
     await debian.root('mkdir -p /var/lib/proxmox-watchdog/breadcrumbs; chown -R nobody /var/lib/proxmox-watchdog')
-    const configured = await debian.owner(COMMANDS)
-    expect(configured).toMatchObject({ code: 0, output: expect.stringContaining('mode dry-run') })
+    const unprivileged = await debian.owner('proxmox-watchdog setup')
+    expect(unprivileged).toMatchObject({ code: 77, output: expect.stringContaining('sudo proxmox-watchdog setup') })
   })
+
+  /** Runs a command on a terminal, and types each answer once its question has appeared. */
+  async function converse(command: string, script: readonly (readonly [question: string, keys: string])[]) {
+    const child = debian.ownerOnTerminal(command)
+    const ended = once(child, 'close')
+    let [raw, seen] = ['', 0]
+    child.stdout.setEncoding('utf8').on('data', (text) => (raw += text))
+    for (const [question, keys] of script) {
+      await until(() => raw.includes(question, seen) || child.exitCode !== null)
+      expect(stripVTControlCharacters(raw.slice(seen))).toContain(question)
+      seen = raw.length
+      child.stdin.write(keys)
+    }
+    const [code] = await ended
+    return { code, output: stripVTControlCharacters(raw) }
+  }
+
+  test('setup on a terminal leads from one address to a service that recovers a hung host and says so', async () => {
+    const lab = debian.spawnOnNetwork(CLUSTER_AT_HOME, ['--hang', 'pve3'])
+    let printed = ''
+    lab.stdout?.setEncoding('utf8').on('data', (text) => (printed += text))
+    await until(() => printed.includes('\n'))
+    const webhook = printed.trim()
+    const [enter, down, pagePassword] = ['\r', '\u001b[B', 'a page password']
+    const connect = [
+      ['Address of one Proxmox node', `127.77.1.105${enter}`],
+      ['certificate of your node', 'y'],
+    ] as const
+    const cancelled = await converse(SETUP, [
+      ...connect,
+      ['needs an API token', enter],
+      ['Password of root@pam', LAB_ROOT.password + enter],
+      ['Address of a Discord', '\u0003'],
+    ])
+    expect(cancelled).toMatchObject({ code: 130, output: expect.stringContaining('The configuration was not changed') })
+
+    const { code, output } = await converse(SETUP, [
+      ...connect,
+      ['Address of a Discord', webhook + enter],
+      ['Did it arrive', enter],
+      ['Ping address', enter],
+      ['smart strip', down + enter],
+      ['Address of the device', `127.77.1.205:8080${enter}`],
+      ['What kind of device', enter],
+      ['TP-Link account', LAB_CREDENTIALS.username + enter],
+      ['Password of', LAB_CREDENTIALS.password + enter],
+      ['plugged into', enter],
+      ['never be switched', enter],
+      ['NUT server', enter],
+      ['over SSH', enter],
+      ['Choose a password', pagePassword + enter],
+      ['Repeat the password', pagePassword + enter],
+      ['Who can reach', enter],
+      ['Write this and start', enter],
+    ])
+    expect({ code, output }).toMatchObject({
+      code: 0,
+      output: expect.stringMatching(/running in mode dry-run.*The page is at.*pve4/s),
+    })
+    for (const secret of [LAB_ROOT.password, webhook, pagePassword])
+      expect(cancelled.output + output).not.toContain(secret)
+    const installed = await debian.root(`systemctl is-enabled ${UNIT}; proxmox-watchdog proxmox check > /dev/null
+      stat -c '%a %U:%G' /etc/proxmox-watchdog/secrets/* | sort -u; proxmox-watchdog users list`)
+    expect(installed).toMatchObject({
+      code: 0,
+      output: expect.stringMatching(/^enabled\n640 root:proxmox-watchdog\nNAME.*\nadmin /),
+    })
+
+    // The default timing would take a quarter of an hour.
+    await debian.root(`sed -i 's/probes: .https./probes: [{ https: { timeout: 2s } }]/' /etc/proxmox-watchdog/config.yaml
+      echo 'rounds: { interval: 3s }\nrecovery: { offHold: 2s, bootGrace: 5m, startupGrace: 0s }' >> /etc/proxmox-watchdog/config.yaml`)
+    const acting = await converse('sudo proxmox-watchdog setup act', [['act anyway', 'y']])
+    expect(acting).toMatchObject({ code: 0, output: expect.stringContaining('outlets verify pve1') })
+    lab.kill('SIGUSR2')
+    const recovered = await until(async () => {
+      const { output } = await debian.root('sleep 3; proxmox-watchdog events')
+      return /strip\/2.* verified off.*strip\/2.* verified on.*pve3 answers again/s.test(output)
+    })
+    expect(recovered, (await debian.root('proxmox-watchdog events; proxmox-watchdog explain pve3')).output).toBe(true)
+    expect(await until(() => printed.includes('pve3'))).toBe(true)
+  }, 600_000)
 })

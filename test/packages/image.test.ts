@@ -134,6 +134,20 @@ describe.skipIf(why !== undefined)(`the image${why === undefined ? '' : `: ${why
     120_000,
   )
 
+  test('setup writes to the volumes of compose.yaml, and the next container runs with what it wrote', async () => {
+    const options = [
+      ...asComposed.filter((option) => !option.startsWith('--env=')),
+      ...compose.volumes.map((each) => `--volume=${each}`),
+    ]
+    const answers = ['--skip=proxmox,notifications,page', '--hosts=pve1=127.0.0.2', '--yes']
+    expect(await containers.run('podman', 'run', '--rm', ...options, image, 'setup', ...answers)).toContain(
+      'Wrote /etc/',
+    )
+    const id = await containers.run('podman', 'run', '--detach', ...options, image)
+    expect(await answer(id, /pve1/, 'proxmox-watchdog', 'status')).toContain('dry-run')
+    await containers.run('podman', 'stop', '--time=60', id)
+  }, 120_000)
+
   test('the container reports what is wrong with its volume', async () => {
     const volume = join(folder, 'volume')
     const start = (mode) =>

@@ -1,4 +1,10 @@
-import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process'
+import {
+  type ChildProcess,
+  type ChildProcessWithoutNullStreams,
+  execFile,
+  execFileSync,
+  spawn,
+} from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
@@ -9,6 +15,8 @@ import { missingPeers, peer } from './find-peer.ts'
 const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url))
 const BOOT = fileURLToPath(new URL('./debian-boot.sh', import.meta.url))
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
+const NAMESPACES = ['--mount', '--pid', '--uts', '--ipc', '--net', '--cgroup', '--root', '--wd']
+const AS_OWNER = ['setpriv', '--reuid=owner', '--regid=owner', '--init-groups', '--reset-env']
 const BOOTS_WITHIN_MS = 60_000
 /** Longer than any one command takes on a busy machine. */
 const COMMAND_MS = 120_000
@@ -104,7 +112,30 @@ export class Debian {
 
   /** Runs commands as an ordinary user with sudo, and stops at the first one that fails. */
   owner(commands: string): Promise<Ran> {
-    return this.#run(['setpriv', '--reuid=owner', '--regid=owner', '--init-groups', '--reset-env'], `cd\n${commands}`)
+    return this.#run(AS_OWNER, `cd\n${commands}`)
+  }
+
+  /** Starts a command as that user on a pseudo-terminal, which the child's standard input types on. */
+  ownerOnTerminal(command: string): ChildProcessWithoutNullStreams {
+    const terminal = [
+      'env',
+      'TERM=xterm',
+      `PATH=${PATH}`,
+      'script',
+      '-qefc',
+      `stty cols 100 rows 40; cd; ${command}`,
+      '/dev/null',
+    ]
+    return spawn('nsenter', [
+      '--target',
+      this.#init(),
+      ...NAMESPACES,
+      'env',
+      '-i',
+      `PATH=${PATH}`,
+      ...AS_OWNER,
+      ...terminal,
+    ])
   }
 
   root(commands: string): Promise<Ran> {
@@ -156,12 +187,16 @@ export class Debian {
   }
 
   #run(as: readonly string[], commands: string): Promise<Ran> {
-    const inside = ['--mount', '--pid', '--uts', '--ipc', '--net', '--cgroup', '--root', '--wd']
     const shell = ['env', '-i', `PATH=${PATH}`, ...as, 'bash', '-ec', `export PATH=${PATH}\nexec 2>&1\n${commands}`]
     return new Promise((resolve) => {
-      execFile('nsenter', ['--target', this.#init(), ...inside, ...shell], { timeout: COMMAND_MS }, (error, output) => {
-        resolve({ code: error === null ? 0 : Number(error.code ?? 1), output })
-      })
+      execFile(
+        'nsenter',
+        ['--target', this.#init(), ...NAMESPACES, ...shell],
+        { timeout: COMMAND_MS },
+        (error, output) => {
+          resolve({ code: error === null ? 0 : Number(error.code ?? 1), output })
+        },
+      )
     })
   }
 }

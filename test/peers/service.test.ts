@@ -6,26 +6,21 @@ import { cannotBoot, Debian } from './debian.ts'
 
 /** These tests run the manual's own commands as an ordinary user on a fresh Debian with a real systemd. */
 const page = (name: string) => readFileSync(new URL(`../../docs/${name}.md`, import.meta.url), 'utf8')
-const STEPS = page('getting-started')
 const STRIP_AT_HOME = fileURLToPath(new URL('./strip-at-home.ts', import.meta.url))
 /** The Debian has no internet access. Its packages are preinstalled, and this checkout replaces the clone. */
 const NEEDS_NETWORK = /apt-get install|git clone|setup\.mjs/
 
 const blocks = (text: string) => [...text.matchAll(/```sh\n(.*?)```/gs)].map(([, block = '']) => block)
-/** Returns the first command in the steps that begins with `start`, as one line. */
-function inline(start: string): string {
-  const spans = [...STEPS.replaceAll(/```.*?```/gs, '').matchAll(/`([^`]+)`/g)]
-  const commands = spans.map(([, span = '']) => span.replaceAll(/\s+/g, ' '))
-  return commands.find((command) => command.startsWith(start)) ?? `false # the first steps do not say ${start}`
-}
 
 const [cloned = 'false'] = blocks(page('install').split('\n## A clone\n')[1] ?? '')
 const lines = cloned.trim().split('\n')
-const install = lines.filter((line) => !NEEDS_NETWORK.test(line)).join('\n')
-const [prepare = 'false', asService = 'false'] = blocks(STEPS)
-const init = inline('proxmox-watchdog init')
-const [, strip = '', username = '', host = ''] = /init (\S+) --username (\S+) --host \w+=(\S+)/.exec(init) ?? []
-const password = /KASA_PASSWORD='([^']+)'/.exec(prepare)?.[1] ?? ''
+const setup = lines.at(-1)
+const install = lines
+  .slice(0, -1)
+  .filter((line) => !NEEDS_NETWORK.test(line))
+  .join('\n')
+const [strip, host, username, password] = ['192.168.1.205', '192.168.1.105', 'me@example.com', 'the Kasa password']
+const prepare = `export KASA_PASSWORD='${password}'`
 
 const reason = cannotBoot()
 if (reason !== undefined) console.warn(`skipped: the first steps on a Debian of its own: ${reason}`)
@@ -44,14 +39,13 @@ describe.skipIf(reason)('the first steps after an installation from a clone, fol
   const service = async (property: string) =>
     (await debian.root(`systemctl show --value --property=${property} proxmox-watchdog`)).output.trim()
 
-  test('an ordinary user can try the program before installing the service', async () => {
-    const look = inline('proxmox-watchdog status').replace('--watch ', '')
+  test('an ordinary user can try the program with `init` before installing the service', async () => {
     const looked = await debian.owner(`${prepare}
-      ${inline('proxmox-watchdog discover 1')}
-      ${init}
-      ${inline('proxmox-watchdog config check')}
-      ${inline('proxmox-watchdog run')} > log &
-      until ${look} 2> /dev/null; do sleep 0.2; done
+      proxmox-watchdog discover ${strip} --username ${username}
+      proxmox-watchdog init ${strip} --username ${username} --host pve1=${host}
+      proxmox-watchdog config check
+      proxmox-watchdog run --state-directory ./state > log &
+      until proxmox-watchdog status --state-directory ./state 2> /dev/null; do sleep 0.2; done
       kill $(cat state/lock.pid)
       wait`)
     expect(looked).toMatchObject({
@@ -61,7 +55,10 @@ describe.skipIf(reason)('the first steps after an installation from a clone, fol
   })
 
   test('the documented steps end with a running service and show its status', async () => {
-    const made = await debian.owner(`${prepare}\n${asService}`)
+    const made = await debian.owner(`rm proxmox-watchdog.yaml
+      echo '${password}' | ${setup} --skip proxmox,notifications,page --hosts pve1=${host} \\
+        --device ${strip} --username ${username} --device-password-file - --yes
+      sudo proxmox-watchdog config check`)
     expect(made.output).toMatch(/\nWatchdog .*dry-run/i)
     expect(made.output).toMatch(/\npve1 /)
     expect(made.output).not.toMatch(/secret-missing|out-of-reach/)

@@ -23,7 +23,7 @@ const WRITE_ACCESS = /^(?:ports\/write-access\.ts|engine\/actions\/|clients\/(?:
 /** The runner, the clients themselves, their stand-ins, and the one file that connects them in the daemon. */
 const WRITERS = /^(?:engine\/actions\/|clients\/(?:proxmox|ssh)\/|lab\/|app\/proxmox\/clients\.ts$)|\/testing\//
 /** These files serve commands that a person runs outside the daemon. */
-const OFFLINE = /^app\/(?:node-package\/|proxmox\/(?:audit-offline|check|check-endpoint)\.ts$)/
+const OFFLINE = /^app\/(?:node-package\/|setup\/|proxmox\/(?:audit-offline|check|check-endpoint)\.ts$)/
 
 /** The specifiers that a source file imports or re-exports from, types included. */
 export function importsOf(source: string): string[] {

@@ -50,12 +50,8 @@ export function listAccounts(directory: string, kind: AccountKind) {
 
 function addAccount(directory: string, account: Omit<Account, 'createdMs'>): StoreResult {
   const { kind, name } = account
-  if (!ACCOUNT_NAME.test(name)) {
-    return failure(
-      'invalid',
-      'A name must start with a letter or digit, and may have up to 48 letters (a to z), digits and the characters . @ _ -',
-    )
-  }
+  const refused = checkName(name)
+  if (refused !== undefined) return refused
   const added = withAccounts(directory, (store) => store.add({ ...account, createdMs: Date.now() }))
   if (!added.ok || added.value) return added
   return failure('exists', `A ${kind} called ${name} already exists: choose another name, or remove it first.`)
@@ -63,6 +59,19 @@ function addAccount(directory: string, account: Omit<Account, 'createdMs'>): Sto
 
 function noSuchAccount(kind: AccountKind, name: string) {
   return failure('missing', `There is no ${kind} called ${name}; \`${kind}s list\` shows the names.`)
+}
+
+/** Returns the reason why a user cannot have this name or password, if there is one. */
+export function accountProblem(name: string, password: string) {
+  return checkName(name) ?? checkPassword(password)
+}
+
+function checkName(name: string) {
+  if (ACCOUNT_NAME.test(name)) return undefined
+  return failure(
+    'invalid',
+    'A name must start with a letter or digit, and may have up to 48 letters (a to z), digits and the characters . @ _ -',
+  )
 }
 
 function checkPassword(password: string) {

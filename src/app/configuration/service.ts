@@ -96,7 +96,8 @@ export function serviceUserCanRead(file: string): boolean | undefined {
   }
 }
 
-function serviceUser(): { readonly uid: number; readonly gids: readonly number[] } | undefined {
+/** Returns the IDs of the service's user, with its own group first, or undefined if there is no such user. */
+export function serviceUser(): { readonly uid: number; readonly gids: readonly number[] } | undefined {
   try {
     const lines = (file: string) => readFileSync(file, 'utf8').split('\n')
     const found = lines('/etc/passwd').find((line) => line.startsWith(`${SERVICE_USER}:`))

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { stringify } from 'yaml'
 import type { DeviceRef } from '../../core/state/features/power.ts'
-import { LAB_API_TOKEN, LAB_CERTIFICATE, LAB_CREDENTIALS, LAB_UPSD_USER, type Lab } from '../../lab/servers/index.ts'
+import { LAB_API_TOKEN, LAB_CREDENTIALS, LAB_UPSD_USER, type Lab } from '../../lab/servers/index.ts'
 import type { LabPaths } from './lab-directory.ts'
 import { scaleTimeout } from './pace.ts'
 
@@ -113,7 +113,6 @@ function proxmoxSection(lab: Lab, tokenFile: string): string[] {
           return [
             `  - cluster: ${nodeHosts[0]?.cluster}`,
             `    token: { id: "${LAB_API_TOKEN.id}", secret: { file: ${tokenFile} } }`,
-            `    tls: { fingerprint: "${new X509Certificate(LAB_CERTIFICATE).fingerprint256}" }`,
             // The timeout is in simulated time. It equals one real second at full speed, and more if the lab runs
             // slower.
             '    timeout: 30s',
@@ -122,7 +121,8 @@ function proxmoxSection(lab: Lab, tokenFile: string): string[] {
             `    ssh: { keyFile: /dev/null, port: ${nodeHosts[0]?.bannerPort} }`,
             '    endpoints:',
             ...nodeHosts.map(({ name, address, httpsPort }) => {
-              return `      - { node: ${name}, url: "https://${address}:${httpsPort}" }`
+              const { fingerprint256 } = new X509Certificate(lab.proxmox().certificateOf(name))
+              return `      - { node: ${name}, url: "https://${address}:${httpsPort}", tls: { fingerprint: "${fingerprint256}" } }`
             }),
           ]
         }),

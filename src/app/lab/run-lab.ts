@@ -126,7 +126,7 @@ async function openLab({ env, write, strip }: LabRunOptions, clock: PacedClock):
         timeScale: clock.pace,
         network: labSubnetOf(number),
         // The nodes and the watchdog share the same accelerated clock.
-        proxmox: { wallStartMs: () => clock.now().wallMs, wallScale: 1 },
+        proxmox: { wallStartMs: () => clock.now().wallMs, wallScale: 1, nodeCertificates: true },
       })
       return { lab, number, paths }
     } catch (error) {

@@ -6,8 +6,11 @@ import type { Exit } from '../exit-codes.ts'
 
 type Options = DeviceOptions & { readonly wait: string; readonly json?: boolean }
 
-/** Adds the options that `discover` and `init` need to connect to a device that is not configured yet. */
-export function addDeviceOptions(command: Command): Command {
+const PASSWORD_HINT =
+  '\nA password or token is never an argument. It is prompted for, or taken from a variable such as KASA_PASSWORD.'
+
+/** Adds the options that `discover`, `init` and `setup` need to connect to a device that is not configured yet. */
+export function addDeviceOptions(command: Command, withPasswordHint = true): Command {
   const port = numberArgument(1, 65_535)
   return command
     .option('--driver <name>', 'the kind of device, such as shelly or tasmota; for an address, kasa by default')
@@ -19,10 +22,7 @@ export function addDeviceOptions(command: Command): Command {
       'any other setting of the driver, such as timeout=10s; may be repeated',
       collectRepeatedOption,
     )
-    .addHelpText(
-      'after',
-      '\nA password or token is never an argument. It is prompted for, or taken from a variable such as KASA_PASSWORD.',
-    )
+    .addHelpText('after', withPasswordHint ? PASSWORD_HINT : '')
 }
 
 export function discoverCommand(cli: Cli): Command {

@@ -1,8 +1,8 @@
 import { Command } from 'commander'
-import type { InitialDevice, InitialOutlet } from '../../config/initial.ts'
+import type { InitialOutlet } from '../../config/initial.ts'
 import { collectRepeatedOption } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
-import type { DeviceDiscoveryResult, DeviceOptions } from '../discover-device.ts'
+import type { DeviceOptions } from '../discover-device.ts'
 import type { Exit } from '../exit-codes.ts'
 import { addDeviceOptions } from './discover.ts'
 
@@ -32,7 +32,7 @@ export function initCommand(cli: Cli): Command {
     .option('--gateway <address>', 'the address to probe as a network check; by default this machine’s gateway')
     .addHelpText(
       'after',
-      '\nExamples:\n  proxmox-watchdog init 192.168.1.205 --host pve1=192.168.1.105 --host pve2=192.168.1.106\n  proxmox-watchdog init 192.168.1.206 --driver shelly --host pve1=192.168.1.105@0',
+      '\n`setup` does this and more, with questions instead of a file to edit.\n\nExamples:\n  proxmox-watchdog init 192.168.1.205 --host pve1=192.168.1.105 --host pve2=192.168.1.106\n  proxmox-watchdog init 192.168.1.206 --driver shelly --host pve1=192.168.1.105@0',
     )
   return addDeviceOptions(init).action(async (address: string, options: Options) =>
     cli.end(await writeInitialConfiguration(cli, address, options)),
@@ -69,7 +69,10 @@ async function writeInitialConfiguration(cli: Cli, address: string, options: Opt
   const { renderInitialConfiguration } = await import('../../config/initial.ts')
   const { defaultGateway } = await import('../../app/default-gateway.ts')
   const { setup } = found
-  const devices = buildInitialDevices(cli, found, hosts)
+  const { devicesFor, proposeOutlets } = await import('../setup/outlet-mapping.ts')
+  const outlets = proposeOutlets(found, hosts)
+  for (const host of hosts) warnIfHostUnmatched(cli, host, outlets)
+  const devices = devicesFor(found, outlets)
   if (devices.length === 0) {
     const sentence =
       'Specify which switch powers which host with --host NAME=ADDRESS@OUTLET. `discover` lists the outlets.'
@@ -106,43 +109,6 @@ type HostOption = { readonly text: string; readonly name: string; readonly addre
 function parseHost(text: string): HostOption {
   const [, name = '', address = '', outlet] = HOST_OPTION_PATTERN.exec(text) ?? []
   return { text, name: name.trim(), address, outlet }
-}
-
-/**
- * Returns the power devices to write to the configuration. A smart home hub yields one device for each of its switches
- * that powers a host.
- */
-function buildInitialDevices(
-  cli: Cli,
-  found: DeviceDiscoveryResult & { ok: true },
-  hosts: readonly HostOption[],
-): InitialDevice[] {
-  const { identity, setup, section } = found
-  const isHub = setup.hubSchema !== undefined
-  // If there is one host and the device has one outlet, assume that this outlet powers the host. This does not apply to
-  // a smart home hub, whose only switch could control anything.
-  const isObvious = !isHub && identity.outlets.length === 1 && hosts.length === 1 && hosts[0]?.outlet === undefined
-  const outlets = identity.outlets.map((outlet) => ({
-    ...outlet,
-    host: (isObvious ? hosts[0] : findHostForOutlet(outlet, hosts))?.name,
-  }))
-  for (const host of hosts) warnIfHostUnmatched(cli, host, outlets)
-  const device = { driver: found.driver.driver, model: identity.model, numbering: setup.numbering }
-  if (!isHub) return [{ ...device, name: setup.name, section, outlets }]
-  return outlets
-    .filter(({ host }) => host !== undefined)
-    .map((outlet, index) => ({
-      ...device,
-      name: `${setup.name}-${index + 1}`,
-      section: [...section, ...(outlet.section ?? [])],
-      outlets: [{ ...outlet, outlet: '' }],
-    }))
-}
-
-function findHostForOutlet({ outlet, alias }: InitialOutlet, hosts: readonly HostOption[]): HostOption | undefined {
-  const isCalled = (host: HostOption) =>
-    host.outlet === undefined && host.name.toLowerCase() === alias?.trim().toLowerCase()
-  return hosts.find((host) => host.outlet === outlet) ?? hosts.find(isCalled)
 }
 
 /**

@@ -13,6 +13,8 @@ export type ScriptOptions = {
   /** The OpenSSH client, given as a path or as a name in PATH. */
   readonly program?: string
   readonly maxOutputBytes?: number
+  /** The local user that runs the client, if root tests the access of the service. */
+  readonly user?: { readonly uid: number; readonly gid: number }
 }
 
 const MAX_OUTPUT_BYTES = 256 * 1024
@@ -28,7 +30,7 @@ export async function runScript(
   settings: SshSettings,
   node: string,
   script: string,
-  { timeoutMs, signal, program = 'ssh', maxOutputBytes = MAX_OUTPUT_BYTES }: ScriptOptions,
+  { timeoutMs, signal, program = 'ssh', maxOutputBytes = MAX_OUTPUT_BYTES, user }: ScriptOptions,
 ): Promise<Result<{ stdout: string }, ShellFailure>> {
   const address = addressOf(settings, node)
   if (address === undefined) {
@@ -44,6 +46,7 @@ export async function runScript(
     timeoutMs,
     maxOutputBytes,
     signal,
+    user,
   })
   return outcome.end.kind === 'exited' && outcome.end.exitCode === 0 && !outcome.timedOut && !outcome.aborted
     ? { ok: true, stdout: outcome.stdout }

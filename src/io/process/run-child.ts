@@ -14,6 +14,8 @@ export type ChildRequest = {
   readonly maxOutputBytes?: number
   /** Extra environment variables. They override the few variables that a child inherits. */
   readonly env?: Readonly<Record<string, string>>
+  /** The user to run the program as. Only root can choose one. */
+  readonly user?: { readonly uid: number; readonly gid: number }
   /** The delay between SIGTERM and SIGKILL, 500 ms by default. */
   readonly killGraceMs?: number
   /** How long to wait after SIGKILL before reporting the child as `unkillable`, 1 s by default. */
@@ -70,6 +72,8 @@ export function runChild(request: ChildRequest): Promise<ChildOutcome> {
   try {
     child = spawn(request.command, request.args, {
       detached: true,
+      uid: request.user?.uid,
+      gid: request.user?.gid,
       env: childEnvironment(request.env),
       stdio: ['pipe', 'pipe', 'pipe'],
     })

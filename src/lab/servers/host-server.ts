@@ -26,8 +26,9 @@ export async function serveHost(
   address: string,
   ports: { readonly https: number; readonly banner: number },
   serveApi?: ApiRequestHandler,
+  cert = LAB_CERTIFICATE,
 ): Promise<HostServer> {
-  const web = createServer({ key: LAB_KEY, cert: LAB_CERTIFICATE, requestTimeout: 0, headersTimeout: 0 })
+  const web = createServer({ key: LAB_KEY, cert, requestTimeout: 0, headersTimeout: 0 })
   // Idle connections are never closed, because a hung host would not close them either.
   web.keepAliveTimeout = 0
   web.on('clientError', (_error, socket) => socket.destroy())

@@ -13,6 +13,7 @@ export type { LoggedQuery, ProtocolViolation, ViolationCode } from './kasa/viola
 export { Lab } from './lab.ts'
 export { LabError } from './lab-fault.ts'
 export { assignAddresses, DEFAULT_LAB_PORTS, LAB_CREDENTIALS, type LabOptions, type LabPorts } from './options.ts'
+export { LAB_ADMINISTRATOR, LAB_ROOT } from './pve/access-control.ts'
 export { NO_PVE_FAULTS, type PveFaults } from './pve/faults.ts'
 export {
   ALL_PRIVILEGES,

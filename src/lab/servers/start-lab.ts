@@ -42,7 +42,8 @@ export async function startLab(options: LabOptions): Promise<Lab> {
     for (const { name } of world.hosts) {
       const serveApi: ApiRequestHandler = (request, response, answers) => pve.serve(name, request, response, answers)
       const isNode = findNode(world, name) !== undefined
-      hosts.set(name, await serveHost(name, addressOf(addresses, name), ports, isNode ? serveApi : undefined))
+      const address = addressOf(addresses, name)
+      hosts.set(name, await serveHost(name, address, ports, isNode ? serveApi : undefined, pve.certificateOf(name)))
     }
     await openStrips({ world, addresses, ports, options, realMs, lab, strips, switches, opened })
     lab.changed()

@@ -11,7 +11,7 @@ export type RoleRequest = {
   readonly major: number
 }
 
-type Role = {
+export type Role = {
   readonly name: string
   readonly path: string
   readonly privileges: readonly string[]
@@ -71,7 +71,7 @@ function userCommands({ user, token }: RoleRequest): readonly string[] {
  * Returns one read-only role for the root, and one role for each subtree that needs more. A deeper role replaces the
  * inherited one, so it must repeat the read privileges.
  */
-function rolesFor({ features, major }: RoleRequest): readonly Role[] {
+export function rolesFor({ features, major }: Pick<RoleRequest, 'features' | 'major'>): readonly Role[] {
   const needs = features.flatMap((feature) => requiredPrivilegesOf(feature, major))
   const at = (path: RequiredPrivilege['path']) =>
     [...new Set(needs.filter((need) => need.path === path).map(({ anyOf }) => anyOf[0] ?? ''))].sort()

@@ -1,5 +1,5 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
-import type { Grants, PveDelays, PveOptions } from './options.ts'
+import type { ApiToken, ApiUser, Grants, PveDelays, PveOptions } from './options.ts'
 import { LAB_TOKENS, LAB_USERS } from './options.ts'
 import type { Permission } from './parameters.ts'
 import { PveHttpError } from './refusal.ts'
@@ -11,32 +11,58 @@ const SIGNING_KEY = 'proxmox-watchdog lab only'
 
 export type Caller = { readonly user: string; readonly tokenId: string | undefined; readonly grants: Grants }
 
+/** The accounts that exist besides those of `PveOptions`. */
+export type AccountDirectory = {
+  user(name: string): ApiUser | undefined
+  token(id: string): ApiToken | undefined
+  /** Returns the kinds of second factor that a user has, as Proxmox announces them, or undefined if there is none. */
+  challengeOf(user: string): object | undefined
+  /** Checks a response such as `totp:123456`. */
+  acceptsSecondFactor(user: string, response: string): boolean
+}
+
 /** Implements authentication for the emulated API, with API tokens or with tickets and their CSRF tokens. */
 export class PveAuthenticator {
   readonly #options: PveOptions
+  readonly #directory: AccountDirectory
   readonly #delays: PveDelays
   readonly #nowSeconds: () => number
 
-  constructor(options: PveOptions, delays: PveDelays, nowS: () => number) {
+  constructor(options: PveOptions, directory: AccountDirectory, delays: PveDelays, nowS: () => number) {
+    this.#directory = directory
     this.#options = options
     this.#delays = delays
     this.#nowSeconds = nowS
   }
 
-  /** Handles `POST /access/ticket`. A valid ticket is accepted in place of the password. */
-  ticket(username: string, password: string) {
-    const users = this.#options.users ?? LAB_USERS
-    const user = Object.hasOwn(users, username) ? users[username] : undefined
+  /**
+   * Handles `POST /access/ticket`. A valid ticket is accepted in place of the password. A user with a second factor
+   * first gets a ticket that is good only as the `challenge` of a second call, whose `password` is the response.
+   */
+  ticket(username: string, password: string, challenge?: string) {
+    const user = this.#userCalled(username)
+    const isRenewal = this.#userForTicket(password) === username
     const good =
-      user !== undefined &&
-      (constantTimeEqual(password, user.password ?? '') || this.#userForTicket(password) === username)
-    if (!good || password === '') {
+      challenge === undefined
+        ? isRenewal || constantTimeEqual(password, user?.password ?? '')
+        : isChallengeOf(username, challenge) && this.#directory.acceptsSecondFactor(username, password)
+    if (user === undefined || !good || password === '') {
       throw new PveHttpError(401, 'authentication failure', { afterMs: this.#delays.refusedLoginMs })
     }
     const nowS = this.#nowSeconds()
-    const stamped = `PVE:${username}:${hexTimestamp(nowS)}`
     const CSRFPreventionToken = `${hexTimestamp(nowS)}:${sign(`${hexTimestamp(nowS)}:${username}`)}`
+    const factors = challenge === undefined && !isRenewal ? this.#directory.challengeOf(username) : undefined
+    if (factors !== undefined) {
+      const half = `PVE:!tfa!${encodeURIComponent(JSON.stringify(factors))}:${hexTimestamp(nowS)}`
+      return { username, ticket: `${half}::${sign(half + username)}`, CSRFPreventionToken, NeedTFA: 1 }
+    }
+    const stamped = `PVE:${username}:${hexTimestamp(nowS)}`
     return { username, ticket: `${stamped}::${sign(stamped)}`, CSRFPreventionToken, cap: capabilities(user.grants) }
+  }
+
+  #userCalled(name: string): ApiUser | undefined {
+    const users = this.#options.users ?? LAB_USERS
+    return Object.hasOwn(users, name) ? users[name] : this.#directory.user(name)
   }
 
   /** Authenticates a request by its headers. A write that uses a ticket also needs the CSRF token. */
@@ -46,7 +72,7 @@ export class PveAuthenticator {
     const ticket = /(?:^|;\s*)PVEAuthCookie=([^;]*)/.exec(firstHeaderValue(headers.cookie))?.[1]
     if (ticket === undefined) throw new PveHttpError(401, 'No ticket')
     const user = this.#userForTicket(decodeURIComponent(ticket))
-    const known = user === undefined ? undefined : (this.#options.users ?? LAB_USERS)[user]
+    const known = user === undefined ? undefined : this.#userCalled(user)
     if (user === undefined || known === undefined) throw new PveHttpError(401, 'permission denied - invalid PVE ticket')
     if (writes && !this.#isCsrfTokenValid(firstHeaderValue(headers.csrfpreventiontoken), user)) {
       throw new PveHttpError(401, 'Permission denied - invalid csrf token')
@@ -59,7 +85,7 @@ export class PveAuthenticator {
     const afterMs = this.#delays.refusedLoginMs
     if (id === undefined || secret === undefined) throw new PveHttpError(401, 'no token provided!', { afterMs })
     const tokens = this.#options.tokens ?? LAB_TOKENS
-    const token = Object.hasOwn(tokens, id) ? tokens[id] : undefined
+    const token = Object.hasOwn(tokens, id) ? tokens[id] : this.#directory.token(id)
     if (token === undefined) throw new PveHttpError(401, 'invalid token value!', { afterMs })
     if (!constantTimeEqual(secret, token.secret)) throw new PveHttpError(401, 'invalid token value!', { afterMs })
     const [user = '', tokenId] = id.split('!')
@@ -118,6 +144,11 @@ function capabilities(grants: Grants): Record<string, Record<string, number>> {
   const of = (prefix: string) =>
     Object.fromEntries(all.filter((privilege) => privilege.startsWith(prefix)).map((privilege) => [privilege, 1]))
   return { vms: of('VM.'), storage: of('Datastore.'), nodes: of('Sys.'), dc: of('Sys.'), access: {} }
+}
+
+function isChallengeOf(user: string, ticket: string): boolean {
+  const [half = ''] = ticket.split('::')
+  return half.startsWith('PVE:!tfa!') && constantTimeEqual(ticket, `${half}::${sign(half + user)}`)
 }
 
 function sign(what: string): string {

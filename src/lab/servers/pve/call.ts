@@ -17,6 +17,8 @@ export type ApiCall = {
   readonly caller: Caller
   readonly delays: PveDelays
   readonly faults: PveFaults
+  /** The node's certificates, in PEM form. */
+  readonly certificates?: { readonly own: string; readonly custom?: string }
 }
 
 /** A route handler. It returns the `data` field of the response, or throws to send an error response. */

@@ -33,6 +33,13 @@ export type PveOptions = {
   readonly tokens?: Readonly<Record<string, ApiToken>>
   readonly users?: Readonly<Record<string, ApiUser>>
   readonly delays?: Partial<PveDelays>
+  /**
+   * Gives each node its own certificate, signed by `LAB_CERTIFICATE` as the cluster's CA. By default all nodes present
+   * `LAB_CERTIFICATE` itself, so that one fingerprint pins them all.
+   */
+  readonly nodeCertificates?: boolean
+  /** The certificates for `LAB_KEY` that nodes present instead of their own, as from ACME, keyed by host name. */
+  readonly customCertificates?: Readonly<Record<string, string>>
   /** Returns the wall-clock time at which the lab starts, in Unix milliseconds. The default is `Date.now`. */
   readonly wallStartMs?: () => number
   /**

@@ -4,8 +4,10 @@ import { receivesFrom } from '../../world/cluster/membership.ts'
 import { scheduleClusterSteps } from '../../world/cluster/touch.ts'
 import { type ClusterNode, findNode, type World } from '../../world/index.ts'
 import { checkPermission, PveAuthenticator } from './access.ts'
+import { AccessControl } from './access-control.ts'
 import { type ApiCall, ResultWithEffect } from './call.ts'
 import { NO_PVE_FAULTS, type PveFaults } from './faults.ts'
+import { NodeCertificates } from './node-certificates.ts'
 import { DEFAULT_PVE_DELAYS, type PveDelays, type PveOptions } from './options.ts'
 import { API_SCHEMA, type ApiParameters, checkParameters } from './parameters.ts'
 import { PveHttpError } from './refusal.ts'
@@ -42,6 +44,9 @@ export class PveApi {
   readonly #environment: PveEnvironment
   readonly #delays: PveDelays
   readonly #authenticator: PveAuthenticator
+  readonly #certificates: NodeCertificates
+  /** The users, roles, ACL entries and tokens that can be changed through the API. */
+  readonly accessControl = new AccessControl()
   readonly #faults = new Map<string, PveFaults>()
   readonly #stopController = new AbortController()
   readonly #recordedCalls: RecordedCall[] = []
@@ -49,7 +54,15 @@ export class PveApi {
   constructor(site: PveEnvironment, options: PveOptions) {
     this.#environment = site
     this.#delays = { ...DEFAULT_PVE_DELAYS, ...options.delays }
-    this.#authenticator = new PveAuthenticator(options, this.#delays, () => site.wall.s(site.world.nowMs))
+    const nowS = () => site.wall.s(site.world.nowMs)
+    this.#authenticator = new PveAuthenticator(options, this.accessControl, this.#delays, nowS)
+    this.#certificates = new NodeCertificates(site.world, options)
+  }
+
+  /** Returns the certificate that a host presents, in PEM form. */
+  certificateOf(host: string): string {
+    const { own, custom } = this.#certificates.of(host)
+    return custom ?? own
   }
 
   /** Replaces the faults of a node's API. Pass `{}` to clear them. */
@@ -114,6 +127,10 @@ export class PveApi {
         ])
         return { reply: successReply(Object.fromEntries(grants), false), isJournal: false }
       }
+      if (path.startsWith('/access/')) {
+        const data = this.accessControl.serve(request.method ?? '', path, given, caller, found.cluster.version)
+        return { reply: successReply(data, false), isJournal: false }
+      }
       const route = findRoute(request.method, path)
       if (route === undefined) throw new PveHttpError(501, `Method '${request.method} ${path}' not implemented`)
       const version = faults.version ?? found.cluster.version
@@ -124,7 +141,7 @@ export class PveApi {
       const { world, wall } = this.#environment
       const { cluster } = found
       const call: ApiCall = { world, cluster, node, wall, version, parameters, caller, delays: this.#delays, faults }
-      const answer = route.answer(call)
+      const answer = route.answer({ ...call, certificates: this.#certificates.of(node.name) })
       if (writes) this.#applyWrites()
       const isJournal = route.path.endsWith('/journal')
       if (!(answer instanceof ResultWithEffect)) return { reply: successReply(answer, isJournal), isJournal }
@@ -155,7 +172,8 @@ export class PveApi {
     if (method === undefined) return null
     checkParameters('/access/ticket', method, given, '9.2')
     const { username = '', password = '', realm } = given
-    return this.#authenticator.ticket(username.includes('@') ? username : `${username}@${realm ?? 'pam'}`, password)
+    const user = username.includes('@') ? username : `${username}@${realm ?? 'pam'}`
+    return this.#authenticator.ticket(user, password, given['tfa-challenge'])
   }
 
   /**

@@ -1,4 +1,5 @@
-import { hash } from '../../world/cluster/journal.ts'
+import { X509Certificate } from 'node:crypto'
+import { LAB_CERTIFICATE } from '../certificate.ts'
 import type { RouteHandler } from './call.ts'
 
 /** Lists the pending updates. The field names are capitalised, as in apt. */
@@ -55,23 +56,29 @@ export const listPackageVersions: RouteHandler = ({ node, version }) => {
   ]
 }
 
-export const listCertificates: RouteHandler = ({ node, wall }) => {
-  const fingerprint = Array.from({ length: 32 }, (_, index) => hash(`${node.name}/pem/${index}`) % 256)
+export const listCertificates: RouteHandler = ({ node, wall, certificates }) => {
+  const { own = LAB_CERTIFICATE, custom } = certificates ?? {}
+  const namesIn = (pem: string) =>
+    new X509Certificate(pem).subjectAltName?.split(', ').map((name) => name.split(':')[1])
   const notafter = wall.s(node.certificateUntilMs)
-  const one = (filename: string, subject: string) => ({
+  const one = (filename: string, pem: string, subject: string) => ({
     filename,
     subject,
     issuer: '/CN=Proxmox Virtual Environment/OU=lab/O=PVE Cluster Manager CA',
-    fingerprint: fingerprint.map((byte) => byte.toString(16).toUpperCase().padStart(2, '0')).join(':'),
+    fingerprint: new X509Certificate(pem).fingerprint256,
     notbefore: notafter - 730 * 86_400,
     notafter,
     'public-key-type': 'rsaEncryption',
     'public-key-bits': 2048,
     san: [node.address, node.name, `${node.name}.lab.invalid`],
-    pem: '-----BEGIN CERTIFICATE-----\nbGFiIG9ubHk=\n-----END CERTIFICATE-----\n',
+    pem,
   })
   return [
-    { ...one('pve-root-ca.pem', '/CN=Proxmox Virtual Environment/OU=lab/O=PVE Cluster Manager CA'), san: [] },
-    one('pve-ssl.pem', `/OU=PVE Cluster Node/O=Proxmox Virtual Environment/CN=${node.name}.lab.invalid`),
+    {
+      ...one('pve-root-ca.pem', LAB_CERTIFICATE, '/CN=Proxmox Virtual Environment/OU=lab/O=PVE Cluster Manager CA'),
+      san: [],
+    },
+    one('pve-ssl.pem', own, `/OU=PVE Cluster Node/O=Proxmox Virtual Environment/CN=${node.name}.lab.invalid`),
+    ...(custom === undefined ? [] : [{ ...one('pveproxy-ssl.pem', custom, `/CN=${node.name}`), san: namesIn(custom) }]),
   ]
 }

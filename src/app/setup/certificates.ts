@@ -1,0 +1,74 @@
+import type { X509Certificate } from 'node:crypto'
+import { isIP } from 'node:net'
+import { connect } from 'node:tls'
+import { isNetworkAddress } from '../../config/values.ts'
+import type { Result } from '../../core/result.ts'
+import type { TlsSettings } from '../../io/tls/pinning.ts'
+
+export const PROXMOX_PORT = 8006
+const TIMEOUT_MS = 5_000
+
+export type HostAndPort = { readonly host: string; readonly port?: number }
+
+/** Parses an address as people type or paste it: `pve1`, `10.0.0.1:8006`, `fd00::1` or a URL from the browser. */
+export function parseAddress(typed: string): HostAndPort | undefined {
+  const text = typed.trim()
+  if (isIP(text) !== 0) return { host: text }
+  const [, bracketed, plain, port] =
+    /^(?:https?:\/\/)?(?:\[([^\]]+)\]|([^:/#?]+))(?::(\d{1,5}))?(?:[/#?].*)?$/.exec(text) ?? []
+  const host = bracketed ?? plain ?? ''
+  if (!isNetworkAddress(host)) return undefined
+  if (port === undefined) return { host }
+  return Number(port) >= 1 && Number(port) <= 65_535 ? { host, port: Number(port) } : undefined
+}
+
+export function urlOf({ host, port = PROXMOX_PORT }: HostAndPort): string {
+  return `https://${host.includes(':') ? `[${host}]` : host}:${port}`
+}
+
+export function hostAndPortOf(url: string): Required<HostAndPort> {
+  const { hostname, port } = new URL(url)
+  return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || 443) }
+}
+
+export type PresentedCertificate = Result<{ certificate: X509Certificate; isTrusted: boolean }>
+
+const CONNECTION_ERRORS: Readonly<Record<string, string>> = {
+  ECONNREFUSED: 'refused the connection',
+  ENOTFOUND: 'has a name that DNS does not know',
+  EAI_AGAIN: 'has a name that cannot be looked up, because DNS does not respond',
+  EHOSTUNREACH: 'cannot be reached from this machine',
+  ENETUNREACH: 'is in a network to which this machine has no route',
+  ETIMEDOUT: 'did not respond',
+}
+
+/**
+ * Fetches a server's certificate without sending a request. `isTrusted` says whether it is valid for the address and
+ * signed by `ca`, or by a public authority if `ca` is not given.
+ */
+export function fetchCertificate(url: string, ca?: string): Promise<PresentedCertificate> {
+  const { host, port } = hostAndPortOf(url)
+  return new Promise((resolve) => {
+    const socket = connect({ host, port, ca, servername: isIP(host) ? undefined : host, rejectUnauthorized: false })
+    const end = (result: PresentedCertificate) => {
+      socket.destroy()
+      resolve(result)
+    }
+    const fail = (code = 'EPROTO') =>
+      end({ ok: false, sentence: `${url} ${CONNECTION_ERRORS[code] ?? `did not accept a TLS connection (${code})`}.` })
+    socket.setTimeout(TIMEOUT_MS, () => fail('ETIMEDOUT'))
+    socket.on('error', (error: NodeJS.ErrnoException) => fail(error.code))
+    socket.on('secureConnect', () => {
+      const certificate = socket.getPeerX509Certificate()
+      return certificate === undefined ? fail() : end({ ok: true, certificate, isTrusted: socket.authorized })
+    })
+  })
+}
+
+export function isSameFingerprint(one: string, other: string): boolean {
+  const digits = (text: string) => text.replaceAll(/[:\s]/g, '').toLowerCase()
+  return digits(one) === digits(other)
+}
+
+/** An address of a node with the way to verify it. Without `tls`, a public authority must have signed its certificate. */
+export type TrustedEndpoint = { readonly url: string; readonly tls?: TlsSettings }

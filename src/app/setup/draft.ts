@@ -1,0 +1,141 @@
+import { isDeepStrictEqual } from 'node:util'
+import { type Document, isCollection, isMap, isNode, isSeq, Pair, parseDocument, Scalar, visit } from 'yaml'
+import { type Path, valueAt } from '../../config/path.ts'
+import { normalizePastedText } from '../../config/slips/as-seen.ts'
+import { isRecord } from '../../core/json.ts'
+
+const FORMAT = { lineWidth: 0 } as const
+/** A new value is written on one line if its JSON is at most this long. */
+const MAX_INLINE_LENGTH = 104
+
+/** A configuration file that is being edited. Comments, other keys and the layout of unchanged lines are kept. */
+export class Draft {
+  readonly #original: string
+  #document: Document
+
+  constructor(text: string) {
+    this.#original = parseDocument(text).errors.length === 0 ? text : normalizePastedText(text)
+    this.#document = parseDocument(this.#original)
+  }
+
+  get(path: Path): unknown {
+    return valueAt(this.#document.toJS(), path)
+  }
+
+  /** Returns the entries of a list of maps. A missing list is empty. */
+  entries(path: Path): readonly Record<string, unknown>[] {
+    const list = this.get(path)
+    return Array.isArray(list) ? list.map((entry) => (isRecord(entry) ? entry : {})) : []
+  }
+
+  set(path: Path, value: unknown): void {
+    if (isDeepStrictEqual(this.get(path), value)) return
+    this.#prepareSection(path)
+    this.#prepareParents(path)
+    const before = this.#document.getIn(path, true)
+    const node = this.#nodeOf(value)
+    if (isNode(before)) Object.assign(node, { comment: before.comment, commentBefore: before.commentBefore })
+    this.#document.setIn(path, node)
+    this.#openLongParents(path)
+  }
+
+  /** Adds an entry to a list, which is created if needed. */
+  append(path: Path, value: unknown): void {
+    if (!isSeq(this.#document.getIn(path))) this.set(path, this.get(path) ?? [])
+    const list = this.#document.getIn(path)
+    if (!isSeq(list)) return this.set(path, [...(this.get(path) as unknown[]), value])
+    if (list.items.length === 0) list.flow = !isRecord(value)
+    list.add(this.#nodeOf(value))
+    this.#openLongParents([...path, 0])
+  }
+
+  remove(path: Path): void {
+    if (this.get(path) === undefined) return
+    this.#prepareParents(path)
+    this.#document.deleteIn(path)
+  }
+
+  /** Removes the matching entries of a list. */
+  removeFrom(path: Path, matches: (entry: unknown) => boolean): void {
+    const list = this.get(path)
+    if (!Array.isArray(list)) return
+    for (let index = list.length - 1; index >= 0; index--) if (matches(list[index])) this.remove([...path, index])
+  }
+
+  /** Returns a function that undoes all later changes. */
+  checkpoint(): () => void {
+    const saved = this.#document.clone()
+    return () => {
+      this.#document = saved.clone()
+    }
+  }
+
+  text(): string {
+    const before = parseDocument(this.#original)
+    const [plain, untouched] = [this.#document.toString(FORMAT), before.toString(FORMAT)]
+    if (plain === untouched) return this.#original
+    // The library respaces every line that it prints. Lines that it would have printed anyway get their spacing back.
+    const squeeze = (line: string) => line.replaceAll(/(?<=\S)\s+/g, '')
+    const written = new Map(this.#original.split(/\r?\n/).map((line) => [squeeze(line), line]))
+    const unchanged = new Set(untouched.split('\n'))
+    const tidy = (line: string) => line.replaceAll('[ ', '[').replaceAll(' ]', ']')
+    const lines = plain.split('\n').map((line) => (unchanged.has(line) && written.get(squeeze(line))) || tidy(line))
+    const restored = lines.join(this.#original.includes('\r\n') ? '\r\n' : '\n')
+    return isDeepStrictEqual(parseDocument(restored).toJS(), this.#document.toJS()) ? restored : plain
+  }
+
+  /** Begins a new section with an empty line. */
+  #prepareSection([key]: Path): void {
+    if (!isMap(this.#document.contents) || this.#document.has(key)) return
+    this.#document.add(new Pair(Object.assign(new Scalar(key), { spaceBefore: true }), null))
+  }
+
+  /** Makes sure that every step of the path is a collection of its own, and neither empty nor an alias of another. */
+  #prepareParents(path: Path): void {
+    for (let depth = 1; depth < path.length; depth++) {
+      const parent = path.slice(0, depth)
+      if (isCollection(this.#document.getIn(parent))) continue
+      this.#document.setIn(parent, this.#document.createNode(this.get(parent) ?? {}))
+    }
+  }
+
+  /** Spreads the collections on a path over several lines once they have grown too long for one. */
+  #openLongParents(path: Path): void {
+    for (let depth = 1; depth < path.length; depth++) {
+      const parent = this.#document.getIn(path.slice(0, depth))
+      if (isCollection(parent) && JSON.stringify(this.get(path.slice(0, depth))).length > MAX_INLINE_LENGTH)
+        parent.flow = false
+    }
+  }
+
+  #nodeOf(value: unknown) {
+    const node = this.#document.createNode(value, { aliasDuplicateObjects: false })
+    visit(node, (_, each) => {
+      if (isMap(each) || isSeq(each)) each.flow = JSON.stringify(each.toJSON()).length <= MAX_INLINE_LENGTH
+    })
+    return node
+  }
+}
+
+/** Lists the changed lines with `+` or `-`, each run with the line before it. */
+export function changedLines(before: string, after: string): string[] {
+  const [old = [], now = []] = [before, after].map((text) => (text === '' ? [] : text.trimEnd().split(/\r?\n/)))
+  const lastIndex = new Map(now.map((line, index) => [line, index]))
+  const lines: string[] = []
+  for (let from = 0, to = 0; from < old.length || to < now.length; ) {
+    if (old[from] === now[to]) {
+      lines.push(`  ${now[to++]}`)
+      from++
+    } else if (from < old.length && (lastIndex.get(old[from] ?? '') ?? -1) < to) lines.push(`- ${old[from++]}`)
+    else lines.push(`+ ${now[to++]}`)
+  }
+  const isChange = (line = ' ') => !line.startsWith(' ')
+  return lines.filter((line, index) => isChange(line) || (isChange(lines[index + 1]) && line.trim() !== ''))
+}
+
+/** Returns `wanted`, or the first of `wanted-2`, `wanted-3` and so on that is not taken. */
+export function freeName(wanted: string, isTaken: (name: string) => boolean): string {
+  let name = wanted
+  for (let number = 2; isTaken(name); number++) name = `${wanted}-${number}`
+  return name
+}

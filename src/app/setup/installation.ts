@@ -1,0 +1,200 @@
+import {
+  accessSync,
+  chmodSync,
+  chownSync,
+  constants,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
+import { basename, dirname, join, resolve } from 'node:path'
+import { DEFAULT_CONFIG_FILES, locateFile, SERVICE_CONFIG_FILE } from '../../config/locate.ts'
+import { failure, type Result } from '../../core/result.ts'
+import { runChild } from '../../io/process/run-child.ts'
+import { readConfigurationFile } from '../configuration/read-file.ts'
+import { serviceUser } from '../configuration/service.ts'
+import { freeName } from './draft.ts'
+
+export const UNIT = 'proxmox-watchdog'
+/** A restart may take as long as the unit's timeouts for stopping and starting together. */
+const SYSTEMCTL_TIMEOUT_MS = 400_000
+
+export type Owner = { readonly uid: number; readonly gid: number }
+
+/** Who runs the watchdog: systemd, a container whose own user owns /etc/proxmox-watchdog, or the user by hand. */
+export type InstallationKind = 'service' | 'container' | 'manual'
+
+export async function systemctl(...args: readonly string[]): Promise<Result<{ output: string }>> {
+  const { end, stdout, stderr } = await runChild({ command: 'systemctl', args, timeoutMs: SYSTEMCTL_TIMEOUT_MS })
+  if (end.kind === 'exited' && end.exitCode === 0) return { ok: true, output: stdout.trim() }
+  return { ok: false, sentence: stderr.trim() || `systemctl ${args.join(' ')} failed.` }
+}
+
+/** Decides which configuration file `setup` edits, and checks that it may. */
+export async function findInstallation(named: string | undefined, env: NodeJS.ProcessEnv) {
+  const located = locateFile(named, env, existsSync)
+  const found = located.how === 'none' ? undefined : resolve(located.file)
+  const kind = found === undefined || found === SERVICE_CONFIG_FILE ? await kindOfThisMachine() : 'manual'
+  const file = found ?? (kind === 'manual' ? resolve(DEFAULT_CONFIG_FILES[0]) : SERVICE_CONFIG_FILE)
+  if (kind === 'service' && process.geteuid?.() !== 0) {
+    return failure('permission', `Only root can set up the service. Run: sudo proxmox-watchdog setup`)
+  }
+  const read = existsSync(file) ? readConfigurationFile(file) : undefined
+  if (read?.ok === false) return failure('permission', `${file} cannot be read: ${read.sentence}.`)
+  const installation = new Installation(kind, file, read?.text)
+  const trouble = installation.prepare()
+  return trouble === undefined ? ({ ok: true, installation } as const) : failure('permission', trouble)
+}
+
+async function kindOfThisMachine(): Promise<InstallationKind> {
+  const user = serviceUser()
+  if (user === undefined) return 'manual'
+  const unit = existsSync('/run/systemd/system')
+    ? await systemctl('show', '--value', '--property=LoadState', UNIT)
+    : undefined
+  if (unit?.ok && unit.output === 'loaded') return 'service'
+  return user.uid === process.geteuid?.() ? 'container' : 'manual'
+}
+
+/**
+ * The files of one installation. New secrets never overwrite a file, and nothing refers to them until `commit` replaces
+ * the configuration in one rename. Until then the running watchdog is unaffected, and `discard` removes them again.
+ */
+export class Installation {
+  readonly kind: InstallationKind
+  readonly file: string
+  /** The text of the configuration before `setup`, or undefined if there was none. */
+  readonly original: string | undefined
+  /** The service's user, if root is setting up for it. */
+  readonly owner: Owner | undefined
+  readonly secretsDirectory: string
+  #added: string[] = []
+
+  constructor(kind: InstallationKind, file: string, original: string | undefined) {
+    const isOfService = file === SERVICE_CONFIG_FILE
+    const user = isOfService && process.geteuid?.() === 0 ? serviceUser() : undefined
+    this.kind = kind
+    this.file = file
+    this.original = original
+    this.owner = user && { uid: user.uid, gid: user.gids[0] ?? user.uid }
+    this.secretsDirectory = join(dirname(file), isOfService ? 'secrets' : `${basename(file, '.yaml')}-secrets`)
+  }
+
+  /** Creates the folder of the configuration. Returns the reason if it cannot be written. */
+  prepare(): string | undefined {
+    const folder = dirname(this.file)
+    try {
+      if (mkdirSync(folder, { recursive: true }) !== undefined && this.kind === 'service') chmodSync(folder, 0o755)
+      accessSync(folder, constants.W_OK)
+      return undefined
+    } catch (error) {
+      const remedy =
+        this.kind === 'container' ? 'Mount a writable volume there' : 'Use sudo, or choose another file with --config'
+      return `${folder} cannot be written (${(error as NodeJS.ErrnoException).code}). ${remedy}.`
+    }
+  }
+
+  /** Stores a secret or certificate and returns its path. A file that already has this content is reused. */
+  addFile(name: string, content: string): string {
+    const text = `${content.replace(/\n+$/, '')}\n`
+    const [, stem = name, extension = ''] = /^(.*)(\.pem)$/.exec(name) ?? []
+    this.ensureSecretsDirectory()
+    const pathOf = (file: string) => join(this.secretsDirectory, file)
+    const files = readdirSync(this.secretsDirectory)
+    const same = files.find((file) => file.startsWith(stem) && readFileSync(pathOf(file), 'utf8') === text)
+    if (same !== undefined) return pathOf(same)
+    const path = pathOf(freeName(stem, (each) => files.includes(each + extension)) + extension)
+    this.#added.push(path)
+    writeFileSync(path, text, { flag: 'wx', mode: 0o600, flush: true })
+    this.#shareWithService(path, 0o640)
+    return path
+  }
+
+  /** Returns a function that removes the files that are added from now on. */
+  checkpoint(): () => void {
+    const { length } = this.#added
+    return () => {
+      for (const path of this.#added.splice(length)) rmSync(path, { force: true })
+    }
+  }
+
+  ensureSecretsDirectory(): void {
+    if (mkdirSync(this.secretsDirectory, { recursive: true, mode: 0o700 }))
+      this.#shareWithService(this.secretsDirectory, 0o750)
+  }
+
+  /** Creates the state directory as the service would, so that a login or a host key can be stored before it starts. */
+  ensureStateDirectory(directory: string): void {
+    if (mkdirSync(directory, { recursive: true, mode: 0o750 }) !== undefined && this.owner !== undefined) {
+      chownSync(directory, this.owner.uid, this.owner.gid)
+    }
+  }
+
+  /** Returns the new files to which a configuration refers. */
+  filesUsedBy(text: string): readonly string[] {
+    const words = new Set(text.split(/[\s"',{}]+/))
+    return this.#added.filter((path) => words.has(path) || (/[\s"',{}]/.test(path) && text.includes(path)))
+  }
+
+  /** Reports whether somebody else has changed the configuration since it was read. */
+  hasChanged(): boolean {
+    const read = existsSync(this.file) ? readConfigurationFile(this.file) : undefined
+    return read?.ok === false || read?.text !== this.original
+  }
+
+  /** Replaces the configuration. Returns the path of the backup, if there was a file before. */
+  commit(text: string): string | undefined {
+    const stamp = new Date().toISOString().replaceAll(/[-:]|\..*/g, '')
+    const backup = this.original === undefined ? undefined : freeName(`${this.file}.before-${stamp}`, existsSync)
+    if (backup !== undefined) this.#writeLikeConfiguration(backup, readFileSync(this.file))
+    this.#replaceConfiguration(text)
+    const used = this.filesUsedBy(text)
+    this.#added = this.#added.filter((path) => !used.includes(path))
+    return backup
+  }
+
+  /** Puts a backup back in place of the configuration. */
+  restore(backup: string): void {
+    this.#replaceConfiguration(readFileSync(backup))
+  }
+
+  /** Removes the new files to which no configuration refers. */
+  discard(): void {
+    for (const path of this.#added.splice(0)) rmSync(path, { force: true })
+    if (existsSync(this.secretsDirectory) && readdirSync(this.secretsDirectory).length === 0)
+      rmdirSync(this.secretsDirectory)
+  }
+
+  #replaceConfiguration(content: string | Buffer): void {
+    const target = existsSync(this.file) ? realpathSync(this.file) : this.file
+    const next = `${target}.${process.pid}.new`
+    try {
+      this.#writeLikeConfiguration(next, content)
+      renameSync(next, target)
+    } finally {
+      rmSync(next, { force: true })
+    }
+  }
+
+  /** Writes a new file with the owner and mode of the configuration. A new configuration holds no secrets. */
+  #writeLikeConfiguration(path: string, content: string | Buffer): void {
+    const before = statSync(this.file, { throwIfNoEntry: false })
+    writeFileSync(path, content, { flag: 'wx', mode: 0o600, flush: true })
+    if (before !== undefined && process.geteuid?.() === 0) chownSync(path, before.uid, before.gid)
+    chmodSync(path, before === undefined ? 0o644 : before.mode & 0o777)
+  }
+
+  /** Lets the service read a file that only root can change. */
+  #shareWithService(path: string, mode: number): void {
+    if (this.owner === undefined) return
+    chownSync(path, 0, this.owner.gid)
+    chmodSync(path, mode)
+  }
+}

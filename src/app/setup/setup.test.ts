@@ -1,0 +1,118 @@
+import { describe, expect, test } from 'vitest'
+import { typedFactorsOf } from '../../clients/proxmox/admin-session.ts'
+import { parseAddress } from './certificates.ts'
+import { type ApiCaller, findOwnGuest, surveyCluster } from './cluster-survey.ts'
+import { changedLines, Draft } from './draft.ts'
+import { parseToken } from './proxmox-access.ts'
+
+describe('editing a configuration', () => {
+  const original = `# Mine.
+mode:   act    # since May
+future: {a: [1,2]}
+
+hosts:
+  # The old one.
+  - { name: pve1, address: "10.0.0.1", probes: [icmp] }   # loud
+`
+
+  test('an edit keeps comments, unknown keys and the spacing of other lines', () => {
+    const draft = new Draft(original)
+    draft.append(['hosts'], { name: 'pve2', address: '10.0.0.2', probes: ['https'] })
+    expect(changedLines(original, draft.text())).toEqual([
+      '    - { name: pve1, address: "10.0.0.1", probes: [icmp] }   # loud',
+      '+   - { name: pve2, address: 10.0.0.2, probes: [https] }',
+    ])
+  })
+
+  test('a changed value keeps its comment, and brackets inside a text are left alone', () => {
+    const draft = new Draft(original)
+    draft.set(['mode'], 'dry-run')
+    draft.set(['label'], '[ NAS ]')
+    expect(draft.text()).toContain('mode: dry-run # since May')
+    expect(new Draft(draft.text()).get(['label'])).toBe('[ NAS ]')
+  })
+
+  test('a list that has only comments gets its first entry', () => {
+    const draft = new Draft('hosts:\n  # - name: NAME\nmode: act\n')
+    draft.append(['hosts'], { name: 'pve1' })
+    expect(draft.text()).toContain('# - name: NAME')
+    expect(new Draft(draft.text()).entries(['hosts'])).toEqual([{ name: 'pve1' }])
+  })
+
+  test('an edit below an alias does not change the value that it refers to', () => {
+    const draft = new Draft('a: &shared { list: [1] }\nb: *shared\n')
+    draft.append(['b', 'list'], 2)
+    const edited = new Draft(draft.text())
+    expect([edited.get(['a']), edited.get(['b'])]).toEqual([{ list: [1] }, { list: [1, 2] }])
+  })
+
+  test('an undone edit leaves the text exactly as it was', () => {
+    const draft = new Draft(original)
+    const undo = draft.checkpoint()
+    draft.removeFrom(['hosts'], () => true)
+    undo()
+    expect(draft.text()).toBe(original)
+  })
+})
+
+test.each([
+  [' pve1 ', { host: 'pve1' }],
+  ['10.0.0.1:443', { host: '10.0.0.1', port: 443 }],
+  ['fd00::1', { host: 'fd00::1' }],
+  ['https://[fd00::1]:8006/#v1:0', { host: 'fd00::1', port: 8006 }],
+  ['10.0.0.300', undefined],
+  ['pve1:99999', undefined],
+  ['root:secret@pve1', undefined],
+])('the typed address "%s" is read as %j', (typed, address) => {
+  expect(parseAddress(typed)).toEqual(address)
+})
+
+test('a token is found in whatever pveum printed', () => {
+  const secret = '01234567-89ab-cdef-0123-456789abcdef'
+  expect(parseToken(` ${secret}\n`)).toEqual({ secret })
+  for (const text of [`PVEAPIToken=a@pve!b=${secret}`, `│ full-tokenid │ a@pve!b │\n│ value │ ${secret} │`]) {
+    expect(parseToken(text)).toEqual({ id: 'a@pve!b', secret })
+  }
+  expect(parseToken('hunter2')).toBeUndefined()
+})
+
+test('a security key and used-up recovery keys are not offered as second factors', () => {
+  const ticket = (challenge: object) =>
+    `PVE:!tfa!${JSON.stringify(challenge).replaceAll(':', '%3A')}:6543ABCD::signature`
+  expect(typedFactorsOf(ticket({ totp: true, recovery: [3] }))).toEqual(['totp', 'recovery'])
+  expect(typedFactorsOf(ticket({ webauthn: { publicKey: {} }, recovery: [] }))).toEqual([])
+})
+
+describe('reading a cluster', () => {
+  const answering =
+    (answers: Readonly<Record<string, unknown>>): ApiCaller =>
+    async ({ path, params }) => ({ ok: true, data: answers[`${path} ${params?.vmid}`] ?? answers[path] })
+
+  test('the address of a node that has never been online comes from corosync', async () => {
+    const read = await surveyCluster(
+      answering({
+        '/version': { version: '8.4.1', release: '8.4' },
+        '/cluster/status': [
+          { type: 'cluster', name: 'home' },
+          { type: 'node', name: 'pve2', online: 0 },
+        ],
+        '/cluster/config/nodes': [{ name: 'pve2', ring0_addr: '10.0.0.2' }],
+      }),
+    )
+    expect(read).toMatchObject({ survey: { name: 'home', major: 8, nodes: [{ name: 'pve2', ip: '10.0.0.2' }] } })
+  })
+
+  test('the guest that runs the watchdog is recognized by its MAC address, not by its name', async () => {
+    const guest = { type: 'lxc', status: 'running' }
+    const call = answering({
+      '/cluster/resources': [
+        { ...guest, vmid: 100, name: 'watchdog', node: 'pve1' },
+        { ...guest, vmid: 101, name: 'tools', node: 'pve2' },
+      ],
+      '/nodes/{node}/lxc/{vmid}/config 100': { net0: 'name=eth0,hwaddr=BC:24:11:00:00:01' },
+      '/nodes/{node}/lxc/{vmid}/config 101': { net1: 'name=eth0,hwaddr=BC:24:11:00:00:02' },
+    })
+    expect(await findOwnGuest(call, 'watchdog', ['bc:24:11:00:00:02'])).toEqual({ node: 'pve2', guest: 'tools (101)' })
+    expect(await findOwnGuest(call, 'watchdog', ['bc:24:11:00:00:03'])).toBeUndefined()
+  })
+})

@@ -1,0 +1,43 @@
+import { chownSync, existsSync } from 'node:fs'
+import { hostname } from 'node:os'
+import { join } from 'node:path'
+import { runScript } from '../../clients/ssh/run-script.ts'
+import type { SshSettings } from '../../clients/ssh/settings.ts'
+import type { Result } from '../../core/result.ts'
+import { runChild } from '../../io/process/run-child.ts'
+import type { Installation } from './installation.ts'
+
+const TIMEOUT_MS = 20_000
+
+/**
+ * Returns the watchdog's SSH key, and creates it if there is none. The key is kept even if `setup` is cancelled, because
+ * the owner may already have installed it on the nodes.
+ */
+export async function ensureSshKey(
+  installation: Installation,
+  configured: string | undefined,
+): Promise<Result<{ keyFile: string; publicKey: string }>> {
+  const keyFile = configured ?? join(installation.secretsDirectory, 'ssh-key')
+  const { owner } = installation
+  if (configured === undefined && !existsSync(keyFile)) {
+    installation.ensureSecretsDirectory()
+    const made = await sshKeygen('-q', '-t', 'ed25519', '-N', '', '-C', `proxmox-watchdog@${hostname()}`, '-f', keyFile)
+    if (!made.ok) return made
+    // ssh refuses a key that its group can read, so the key must belong to the service itself.
+    if (owner !== undefined) chownSync(keyFile, owner.uid, owner.gid)
+  }
+  const read = await sshKeygen('-y', '-P', '', '-f', keyFile)
+  return read.ok ? { ok: true, keyFile, publicKey: read.output } : read
+}
+
+async function sshKeygen(...args: readonly string[]): Promise<Result<{ output: string }>> {
+  const { end, stdout, stderr } = await runChild({ command: 'ssh-keygen', args, timeoutMs: TIMEOUT_MS })
+  if (end.kind === 'exited' && end.exitCode === 0) return { ok: true, output: stdout.trim() }
+  if (end.kind === 'not-started') return { ok: false, sentence: 'ssh-keygen is missing. Install openssh-client.' }
+  return { ok: false, sentence: `ssh-keygen failed: ${stderr.trim()}` }
+}
+
+/** Logs in to a host exactly as the service will, as the service's user. This also records the host's key. */
+export function trySsh({ owner }: Installation, settings: SshSettings, host: string) {
+  return runScript(settings, host, 'true\n', { timeoutMs: TIMEOUT_MS, user: owner })
+}

@@ -1,0 +1,25 @@
+import { SetupStopped } from './dialogue.ts'
+import { clientFor } from './running-watchdog.ts'
+import type { Session } from './session.ts'
+
+/** Lists what the running watchdog has not proven yet, and ends the dry run. The user confirms that with the change. */
+export async function setUpAct(session: Session): Promise<{ readonly isProven: boolean }> {
+  const { dialogue, draft } = session
+  const status = await clientFor(session).call('status')
+  if (!status.ok) {
+    throw new SetupStopped(status.exit, `Only a running watchdog knows what it has proven. ${status.sentence}`)
+  }
+  const gaps = (status.value.unprotected ?? []).filter(({ code }) => code !== 'dry-run')
+  const typed = (command: string) => {
+    const [, words] = /^(?:sudo )?proxmox-watchdog (.*)/.exec(command) ?? []
+    return words === undefined ? command : session.command(words)
+  }
+  const lines = gaps.map(({ sentence, command }) => `${sentence}\n    ${typed(command)}`)
+  if (gaps.length > 0) dialogue.say('warning', ['Not proven or protected yet:', ...lines].join('\n'))
+  else dialogue.say('good', 'Every outlet is verified, and you will be notified.')
+  if (session.configuration().mode === 'act') dialogue.say('plain', 'The watchdog is already in mode act.')
+  else
+    dialogue.say('plain', 'In mode act, the watchdog power-cycles dead hosts and shuts hosts down in a power failure.')
+  draft.set(['mode'], 'act')
+  return { isProven: gaps.length === 0 }
+}

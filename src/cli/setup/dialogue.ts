@@ -1,0 +1,174 @@
+import { readFileSync } from 'node:fs'
+import { decodeText } from '../../config/saved-text.ts'
+import { readFileBounded } from '../../io/process/read-bounded.ts'
+import type { Exit } from '../exit-codes.ts'
+import type { Terminal } from '../terminal.ts'
+import { flagOf, type OptionOf, type SetupOptions } from './options.ts'
+
+const MAX_SECRET_BYTES = 64 * 1024
+const PIPE_TIMEOUT_MS = 60_000
+
+export type Choice<Value extends string = string> = {
+  readonly value: Value
+  readonly label: string
+  readonly hint?: string
+}
+
+/** `copy` is text that the user must be able to copy, so it is neither wrapped nor decorated. */
+export type Tone = 'title' | 'heading' | 'plain' | 'good' | 'warning' | 'error' | 'copy' | 'end'
+
+/** The questions of a terminal. Each returns undefined if the user cancels. */
+export interface Prompts {
+  text(message: string, initial?: string): Promise<string | undefined>
+  secret(message: string): Promise<string | undefined>
+  confirm(message: string, initial: boolean): Promise<boolean | undefined>
+  select(message: string, choices: readonly Choice[], initial?: string): Promise<string | undefined>
+  multiselect(message: string, choices: readonly Choice[], initial: readonly string[]): Promise<string[] | undefined>
+  print(tone: Tone, text: string): void
+}
+
+/** Ends `setup` before anything is written. It is thrown because any of dozens of questions can be the last one. */
+export class SetupStopped extends Error {
+  readonly exit: Exit
+
+  constructor(exit: Exit, sentence: string) {
+    super(sentence)
+    this.exit = exit
+  }
+}
+
+/** Leaves the current step and undoes its changes. */
+export class StepSkipped extends Error {}
+
+type Question<Option, Value> = {
+  /** The option that answers the question. A question without one must only be asked on a terminal. */
+  readonly option?: Option
+  /** The answer if there is neither the option nor a terminal. Without it, the missing answer is an error. */
+  readonly unattended?: Value
+}
+
+/**
+ * Gets each answer from its flag, or else from the terminal. A flag answers only once, so that a question is asked on
+ * the terminal if its flag's answer did not work.
+ */
+export class Dialogue {
+  readonly #terminal: Terminal
+  readonly #prompts: Prompts | undefined
+  readonly #unused: Record<string, unknown>
+  #hasReadInput = false
+
+  constructor(terminal: Terminal, options: SetupOptions, prompts: Prompts | undefined) {
+    this.#terminal = terminal
+    this.#prompts = prompts
+    this.#unused = { ...options }
+  }
+
+  get canAsk(): boolean {
+    return this.#prompts !== undefined
+  }
+
+  has(option: keyof SetupOptions): boolean {
+    return this.#unused[option] !== undefined
+  }
+
+  take<Option extends keyof SetupOptions>(option: Option | undefined): SetupOptions[Option] | undefined {
+    if (option === undefined) return undefined
+    const value = this.#unused[option] as SetupOptions[Option]
+    this.#unused[option] = undefined
+    return value
+  }
+
+  say(tone: Tone, text: string): void {
+    if (this.#prompts !== undefined) this.#prompts.print(tone, text)
+    else if (tone === 'warning' || tone === 'error') this.#terminal.err(text)
+    else if (tone === 'copy') this.#terminal.raw(`${text}\n`)
+    else this.#terminal.out(tone === 'heading' ? `\n${text}` : text)
+  }
+
+  async text(message: string, question: Question<OptionOf<string>, string> & { initial?: string } = {}) {
+    const answer =
+      this.take(question.option) ?? (await this.#ask(message, question, (p) => p.text(message, question.initial)))
+    return answer.trim()
+  }
+
+  /** The option names a file, so that the secret appears neither in `ps` nor in the shell's history. */
+  async secret(message: string, question: Question<OptionOf<string>, string> = {}): Promise<string> {
+    const file = this.take(question.option)
+    if (file === undefined || question.option === undefined)
+      return this.#ask(message, question, (p) => p.secret(message))
+    return this.#readSecret(flagOf(question.option), file)
+  }
+
+  async confirm(message: string, initial: boolean, question: Question<OptionOf<boolean>, boolean> = {}) {
+    return this.take(question.option) ?? this.#ask(message, question, (p) => p.confirm(message, initial))
+  }
+
+  async select<const Value extends string>(
+    message: string,
+    choices: readonly Choice<Value>[],
+    question: Question<OptionOf<string>, Value> & { initial?: Value } = {},
+  ): Promise<Value> {
+    const given = this.take(question.option)
+    if (given !== undefined) return this.#among(choices, given, question.option)
+    return (await this.#ask<string>(message, question, (p) => p.select(message, choices, question.initial))) as Value
+  }
+
+  async multiselect<const Value extends string>(
+    message: string,
+    choices: readonly Choice<Value>[],
+    question: Question<OptionOf<string>, readonly Value[]> & { initial: readonly Value[] },
+  ): Promise<readonly Value[]> {
+    const given = this.take(question.option)
+    if (given !== undefined) return splitList(given).map((each) => this.#among(choices, each, question.option))
+    return (await this.#ask<readonly string[]>(message, question, (p) =>
+      p.multiselect(message, choices, question.initial),
+    )) as Value[]
+  }
+
+  async #ask<Value>(
+    message: string,
+    { option, unattended }: Question<keyof SetupOptions, Value>,
+    ask: (prompts: Prompts) => Promise<Value | undefined>,
+  ): Promise<Value> {
+    if (this.#prompts !== undefined) {
+      const answer = await ask(this.#prompts)
+      if (answer === undefined) throw new SetupStopped('interrupted', 'Cancelled.')
+      return answer
+    }
+    if (unattended !== undefined) return unattended
+    const question = message.replace(/ \([^()]*\)$/, '')
+    const remedy = option === undefined ? 'Run setup in a terminal.' : `Answer it with ${flagOf(option)}.`
+    throw new SetupStopped('usage', `There is no terminal to ask "${question}". ${remedy}`)
+  }
+
+  #among<Value extends string>(choices: readonly Choice<Value>[], given: string, option?: keyof SetupOptions): Value {
+    const choice = choices.find(({ value }) => value === given)
+    if (choice !== undefined) return choice.value
+    const expected = choices.map(({ value }) => value).join(', ')
+    throw new SetupStopped('usage', `${option && flagOf(option)} ${given}: one of ${expected} is expected.`)
+  }
+
+  #readSecret(flag: string, file: string): string {
+    if (file === '-' && this.#hasReadInput)
+      throw new SetupStopped('usage', `${flag}: only one secret can come from standard input.`)
+    this.#hasReadInput ||= file === '-'
+    let text: string
+    try {
+      text = decodeText(file === '-' ? readFileSync(0) : readFileBounded(file, MAX_SECRET_BYTES, PIPE_TIMEOUT_MS))
+    } catch (error) {
+      // The name is not shown, because it may be the secret itself, given by mistake.
+      const { code } = error as NodeJS.ErrnoException
+      throw new SetupStopped(
+        'usage',
+        `The file of ${flag} cannot be read (${code}). Give the path of a file that holds the secret.`,
+      )
+    }
+    const secret = text.replace(/^\uFEFF|[\r\n]+$/g, '')
+    if (secret === '') throw new SetupStopped('usage', `The file of ${flag} is empty.`)
+    return secret
+  }
+}
+
+export function splitList(text: string): string[] {
+  return text.split(/[\s,]+/).filter((each) => each !== '')
+}

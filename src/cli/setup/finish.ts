@@ -1,0 +1,128 @@
+import { addUser, setPassword } from '../../app/access/manage.ts'
+import { inspectMachine } from '../../app/configuration/surroundings.ts'
+import { changedLines } from '../../app/setup/draft.ts'
+import { forgetPendingToken } from '../../app/setup/pending-token.ts'
+import type { Configuration } from '../../config/configuration.ts'
+import type { RiskCode } from '../../config/risks/risk.ts'
+import { risks } from '../../config/risks/risks.ts'
+import type { Exit } from '../exit-codes.ts'
+import { SetupStopped } from './dialogue.ts'
+import { pageAddress } from './page.ts'
+import { settlePrivileges } from './privileges.ts'
+import { applyConfiguration, clientFor, recover, showFirstStatus } from './running-watchdog.ts'
+import type { Session } from './session.ts'
+
+/** The steps have already explained these risks, or the checklist of `status` shows them. */
+const EXPLAINED_RISKS: readonly RiskCode[] = [
+  'nothing-to-cycle',
+  'never-recovered',
+  'one-channel',
+  'nobody-outside',
+  'carrier-unknown',
+  'state-out-of-reach',
+]
+
+export type Ending = {
+  readonly before: Configuration
+  readonly question: string
+  /** Whether pressing Enter writes the changes. */
+  readonly isRecommended: boolean
+  readonly showsPage: boolean
+  /** Runs work that must not be interrupted halfway. */
+  readonly uninterrupted: <T>(work: () => Promise<T>) => Promise<T>
+}
+
+/** Shows the changes, and after a confirmation grants the privileges, writes the files and starts the watchdog. */
+export async function finish(session: Session, ending: Ending): Promise<Exit> {
+  const { dialogue, installation, options } = session
+  const text = session.draft.text()
+  const isChanged = text !== installation.original
+  if (isChanged || session.login !== undefined) {
+    showChanges(session, ending.before)
+    const isAgreed = await dialogue.confirm(ending.question, ending.isRecommended, { option: 'yes' })
+    if (!isAgreed) throw new SetupStopped('no', 'Nothing was written.')
+  } else dialogue.say('plain', 'The configuration stays as it is.')
+  const revocations = await settlePrivileges(session, ending.before)
+  if (installation.hasChanged()) {
+    throw new SetupStopped('cannotCreate', `Somebody else has changed ${installation.file} meanwhile. Run setup again.`)
+  }
+  const written = await ending.uninterrupted(() => write(session, isChanged ? text : undefined))
+  if (written.exit !== 'ok') return written.exit
+  if (session.visitedClusters.size > 0) forgetPendingToken(installation)
+  for (const revoke of revocations) await revoke()
+
+  const configuration = session.configuration()
+  const next = [...session.nextCommands].map(([words, purpose]) => `${session.command(words)}\n    ${purpose}`)
+  if (next.length > 0) dialogue.say('plain', ['Next:', ...next].join('\n'))
+  dialogue.say('end', ending.showsPage ? `Done. The page is at ${pageAddress(configuration)}` : 'Done.')
+  const hasNewUps = JSON.stringify(configuration.ups?.policy) !== JSON.stringify(ending.before.ups?.policy)
+  if (written.isRunning && options.start !== false) await showFirstStatus(session, hasNewUps)
+  return 'ok'
+}
+
+function showChanges(session: Session, before: Configuration): void {
+  const { dialogue, installation, login } = session
+  const text = session.draft.text()
+  const lines = changedLines(installation.original ?? '', text)
+  if (lines.length > 0) {
+    dialogue.say(
+      'plain',
+      `${installation.original === undefined ? 'The new file' : 'Changes to'} ${installation.file}:`,
+    )
+    dialogue.say(
+      'copy',
+      (installation.original === undefined ? text.trimEnd() : lines.join('\n')).replaceAll(/^(?=.)/gm, '    '),
+    )
+  }
+  const more = [
+    ...(installation.filesUsedBy(text).length === 0
+      ? []
+      : [
+          `The secrets go to ${installation.secretsDirectory}, which only ${installation.owner ? 'root and the service' : 'you'} can read.`,
+        ]),
+    ...(login === undefined ? [] : [`${login.name} can log in to the page with the new password.`]),
+  ]
+  if (more.length > 0) dialogue.say('plain', more.join('\n'))
+  const machine = inspectMachine()
+  const known = new Set(risks(before, machine).map(({ sentence }) => sentence))
+  for (const { code, sentence, remedy } of risks(session.configuration(), machine)) {
+    if (!known.has(sentence) && !EXPLAINED_RISKS.includes(code)) dialogue.say('warning', `${sentence} ${remedy}`)
+  }
+}
+
+/** Writes and applies the configuration. If the watchdog does not accept it, the previous one is put back. */
+async function write(session: Session, text: string | undefined): Promise<{ exit: Exit; isRunning?: boolean }> {
+  const { dialogue, installation, options } = session
+  const wasRunning = (await clientFor(session).call('health')).ok
+  const backup = text === undefined ? undefined : installation.commit(text)
+  if (text !== undefined) {
+    dialogue.say(
+      'good',
+      `Wrote ${installation.file}.${backup === undefined ? '' : ` The previous version is ${backup}.`}`,
+    )
+  }
+  const isNeeded = options.start !== false && (text !== undefined || !wasRunning)
+  const applied = isNeeded ? await applyConfiguration(session) : ({ ok: true, isRunning: wasRunning } as const)
+  if (!applied.ok && backup !== undefined) {
+    installation.restore(backup)
+    await recover(session, wasRunning)
+    dialogue.say('error', `${applied.sentence} The previous configuration is back in place.`)
+    return { exit: 'configuration' }
+  }
+  const hasLogin = await createLogin(session)
+  if (!applied.ok) dialogue.say('error', applied.sentence)
+  return applied.ok ? { exit: hasLogin ? 'ok' : 'state', isRunning: applied.isRunning } : { exit: 'unavailable' }
+}
+
+async function createLogin(session: Session): Promise<boolean> {
+  const { login, installation, dialogue } = session
+  if (login === undefined) return true
+  const { stateDirectory } = session.configuration()
+  installation.ensureStateDirectory(stateDirectory)
+  const added = await addUser(stateDirectory, { ...login, role: 'operator' })
+  const done =
+    !added.ok && added.code === 'exists' ? await setPassword(stateDirectory, login.name, login.password) : added
+  if (!done.ok)
+    dialogue.say('error', `The login was not created. ${done.sentence} Run: ${session.command('setup page')}`)
+  return done.ok
+}

@@ -1,0 +1,195 @@
+import { randomBytes } from 'node:crypto'
+import { hostname } from 'node:os'
+import { isDeepStrictEqual } from 'node:util'
+import { createChannels } from '../../app/alerting/create-channels.ts'
+import { channelUrlProblem, driverOfUrl } from '../../app/alerting/url-notifier.ts'
+import { lookUpDriver, REGISTRIES } from '../../app/registry.ts'
+import { freeName } from '../../app/setup/draft.ts'
+import { InMemorySecret } from '../../config/secret.ts'
+import { composeTestMessage } from '../../core/alerts/delivery/compose.ts'
+import { asClause, list } from '../../core/phrase.ts'
+import type { Dialogue } from './dialogue.ts'
+import { type Attempt, failed, type Session } from './session.ts'
+
+const SEND_TIMEOUT_MS = 60_000
+const UUID_AT_END = /\/[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\/?$/
+
+/** Adds a channel and a heartbeat, and tries each at once. */
+export async function setUpNotifications(session: Session): Promise<void> {
+  const { dialogue } = session
+  const { channels, heartbeats } = session.configuration().alerting
+  const names = [...channels, ...heartbeats].map(({ name }) => name)
+  if (names.length > 0) dialogue.say('plain', `Already set up: ${list(names)}. What you enter now is added.`)
+  // A script must say that it wants no channel at all, by skipping the step.
+  const isOptional = channels.length > 0 || dialogue.has('heartbeatFile')
+  await session.attempt(() => addChannel(session, isOptional))
+  if (dialogue.canAsk && !dialogue.has('heartbeatFile')) {
+    dialogue.say(
+      'plain',
+      'A watchdog that has lost its power or its network cannot tell you so, but a service that expects its heartbeat every minute can. Healthchecks.io has a free plan, and Uptime Kuma works too.',
+    )
+  }
+  await session.attempt(() => addHeartbeat(session))
+}
+
+async function addChannel(session: Session, isOptional: boolean): Promise<Attempt> {
+  const { dialogue } = session
+  const message = 'Address of a Discord or Slack webhook or an ntfy topic (Enter for other channels, or to skip)'
+  const pasted = await dialogue.secret(message, { option: 'channelFile', unattended: isOptional ? '' : undefined })
+  const address = pasted.trim() || (dialogue.canAsk ? await askForOtherChannel(dialogue) : '')
+  if (address === '') return { ok: true }
+  const described = await describeChannel(session, address)
+  if (!described.ok) return described
+  const name = addEntry(session, 'channels', described.name, described.entry)
+  const { alerting } = session.configuration()
+  const { notifiers } = await createChannels(
+    alerting.channels.filter((each) => each.name === name),
+    1,
+  )
+  const sender = { sender: alerting.alerts.sender ?? hostname() }
+  const test = composeTestMessage('test', randomBytes(8).toString('hex'), sender, Date.now())
+  for (const notifier of notifiers) {
+    const sent = await notifier.send({ message: test, plain: false }, AbortSignal.timeout(SEND_TIMEOUT_MS))
+    await notifier.close()
+    if (!sent.ok)
+      return failed(
+        `The test message was not accepted: ${withoutStop(sent.sentence)}. Check the address.`,
+        'unavailable',
+      )
+  }
+  if (!dialogue.canAsk) dialogue.say('good', `${name} accepted a test message.`)
+  const hasArrived = await dialogue.confirm('A test message was sent. Did it arrive?', true, { unattended: true })
+  return hasArrived ? { ok: true } : failed('Then the address leads somewhere else. Check it, or try another channel.')
+}
+
+const withoutStop = (sentence: string) => sentence.replace(/\.$/, '')
+
+/** Asks for the parts of a channel that has no address to paste, and returns its URL. */
+async function askForOtherChannel(dialogue: Dialogue): Promise<string> {
+  const kind = await dialogue.select('Another channel?', [
+    { value: 'none', label: 'No, skip this' },
+    { value: 'email', label: 'E-mail' },
+    { value: 'telegram', label: 'Telegram' },
+    { value: 'gotify', label: 'Gotify' },
+    { value: 'pushover', label: 'Pushover' },
+  ])
+  const secret = async (message: string) => (await dialogue.secret(message)).trim()
+  const encoded = async (message: string) => encodeURIComponent(await dialogue.text(message))
+  switch (kind) {
+    case 'none':
+      return ''
+    case 'telegram':
+      return `telegram://${await secret('Token of the bot, from @BotFather')}@telegram?chats=${await encoded('ID of the chat')}`
+    case 'pushover':
+      return `pushover://shoutrrr:${await secret('API token of the application')}@${await secret('Your user key')}`
+    case 'gotify': {
+      const server = await dialogue.text('Address of the server, such as https://gotify.example.org')
+      const token = await secret('Token of the application')
+      return `gotify://${server.replace(/^https?:\/\/|\/$/g, '')}/${token}${server.startsWith('http://') ? '?disabletls=yes' : ''}`
+    }
+    case 'email': {
+      const server = await dialogue.text('Mail server and port, such as smtp.example.org:587')
+      const user = await encoded('User name (Enter if it needs no login)')
+      const login = user === '' ? '' : `${user}:${encodeURIComponent(await dialogue.secret('Password'))}@`
+      const [from, to] = [await encoded('Address of the sender'), await encoded('Your address')]
+      return `${server.endsWith(':465') ? 'smtps' : 'smtp'}://${login}${server}/?from=${from}&to=${to}`
+    }
+  }
+}
+
+type Entry = Readonly<Record<string, unknown>>
+
+/** Turns an address into a channel. No message quotes the address, because it is a secret. */
+async function describeChannel(session: Session, typed: string): Promise<Attempt<{ name: string; entry: Entry }>> {
+  const address = /^[\w.-]+(?::\d+)?\//.test(typed) ? `https://${typed}` : typed
+  const url = URL.parse(address)
+  if (url === null) return failed('That is not an address. It should begin with https://.')
+  if (!/^https?:$/.test(url.protocol)) {
+    const [found, problem] = [driverOfUrl(new InMemorySecret(address)), channelUrlProblem(new InMemorySecret(address))]
+    if (!found.ok || problem !== undefined) return failed(`That cannot be used: ${problem}.`)
+    const name = found.driver.type
+    return { ok: true, name, entry: { type: 'url', url: session.secretFile(`${name}-url`, address) } }
+  }
+  const guess = session.dialogue.has('channelType') ? undefined : guessChannelType(url)
+  const type =
+    guess ??
+    (await session.dialogue.select(
+      'Which service is at this address?',
+      [
+        { value: 'ntfy', label: 'ntfy' },
+        { value: 'discord', label: 'Discord' },
+        { value: 'slack', label: 'Slack, or one that accepts its webhooks' },
+        { value: 'webhook', label: 'A webhook of my own', hint: 'it gets JSON' },
+      ],
+      { option: 'channelType' },
+    ))
+  if (type !== 'ntfy') {
+    const secret = session.secretFile(`${type}-url`, address)
+    return { ok: true, name: type, entry: { type, [type === 'webhook' ? 'url' : 'webhook']: secret } }
+  }
+  const [, base = '', topic] = /^(.*)\/([\w-]+)\/?$/.exec(url.pathname) ?? []
+  if (topic === undefined) return failed('The address must end with the topic, as in https://ntfy.sh/TOPIC.')
+  const [username, password] = [url.username, url.password].map(
+    (part) => new URLSearchParams(`_=${part.replaceAll('+', '%2B')}`).get('_') ?? '',
+  )
+  // ntfy takes an access token in the place of the password if there is no user name.
+  const secret = password ? session.secretFile('ntfy-password', password) : undefined
+  const login = username ? { username, password: secret } : { token: secret }
+  return {
+    ok: true,
+    name: type,
+    entry: { type, server: url.origin + base, topic: session.secretFile('ntfy-topic', topic), ...login },
+  }
+}
+
+export function guessChannelType({ hostname, pathname }: URL): 'discord' | 'slack' | 'ntfy' | undefined {
+  if (/^\/api(?:\/v\d+)?\/webhooks\/\d+\//.test(pathname)) return 'discord'
+  if (hostname === 'hooks.slack.com' || /^\/services\/T\w+\/B\w+\//.test(pathname)) return 'slack'
+  return /(?:^|\.)ntfy\./.test(hostname) ? 'ntfy' : undefined
+}
+
+export function guessHeartbeatType({ hostname, pathname }: URL): 'healthchecks' | 'uptime-kuma' | 'url' {
+  if (pathname.includes('/api/push/')) return 'uptime-kuma'
+  return hostname === 'hc-ping.com' || (pathname.includes('/ping/') && UUID_AT_END.test(pathname))
+    ? 'healthchecks'
+    : 'url'
+}
+
+async function addHeartbeat(session: Session): Promise<Attempt> {
+  const { dialogue } = session
+  const message = 'Ping address of the heartbeat (Enter to skip)'
+  const address = (await dialogue.secret(message, { option: 'heartbeatFile', unattended: '' })).trim()
+  if (address === '') return { ok: true }
+  const url = URL.parse(address)
+  if (url === null || !/^https?:$/.test(url.protocol))
+    return failed('That is not an address. It should begin with https://.')
+  const type = guessHeartbeatType(url)
+  const entry = { type, url: session.secretFile('heartbeat-url', address) }
+  const name = addEntry(session, 'heartbeats', type === 'url' ? 'heartbeat' : type, entry)
+  const { heartbeats, alerts } = session.configuration().alerting
+  const sender = await lookUpDriver(REGISTRIES.heartbeats, type).create(
+    name,
+    heartbeats.find((each) => each.name === name)?.settings,
+  )
+  const report = { well: true, reasons: [], sender: alerts.sender ?? hostname() }
+  const sent = await sender.beat(report, AbortSignal.timeout(SEND_TIMEOUT_MS))
+  if (!sent.ok)
+    return failed(
+      `The heartbeat was not accepted: ${withoutStop(asClause(sent.sentence))}. Check the address.`,
+      'unavailable',
+    )
+  dialogue.say('good', 'The first heartbeat was accepted. Set the service to expect one every minute.')
+  return { ok: true }
+}
+
+/** Adds a named entry to a list, unless an earlier run has added the same. Returns its name. */
+function addEntry({ draft }: Session, key: string, wanted: string, entry: Entry): string {
+  const entries = draft.entries([key])
+  const same = entries.find((each) =>
+    Object.entries(entry).every(([name, value]) => isDeepStrictEqual(each[name], value)),
+  )
+  if (same !== undefined) return String(same.name)
+  const name = freeName(wanted, (each) => entries.some((other) => other.name === each))
+  draft.append([key], { name, ...entry })
+  return name
+}

@@ -1,0 +1,62 @@
+import type { DeviceOptions } from '../discover-device.ts'
+
+export const STEPS = ['proxmox', 'notifications', 'power', 'ups', 'updates', 'page'] as const
+export type Step = (typeof STEPS)[number]
+
+/** The flags of `setup`. Each answers one question. */
+export type SetupOptions = DeviceOptions & {
+  readonly skip?: string
+  readonly yes?: boolean
+  readonly start?: boolean
+
+  readonly address?: string
+  readonly fingerprint?: string
+  readonly admin?: string
+  readonly passwordFile?: string
+  readonly otpFile?: string
+  readonly tokenFile?: string
+  readonly tokenId?: string
+  readonly replaceToken?: boolean
+  readonly revokePrivileges?: boolean
+  readonly grantLater?: boolean
+  readonly cluster?: string
+  readonly matchByName?: boolean
+  readonly removeNodes?: boolean
+  readonly runsOn?: string
+  readonly hosts?: string
+
+  readonly channelFile?: string
+  readonly channelType?: string
+  readonly heartbeatFile?: string
+
+  readonly device?: string
+  readonly devicePasswordFile?: string
+  readonly outlet?: readonly string[]
+  readonly outletRole?: string
+  readonly protect?: string
+
+  readonly ups?: string
+  readonly upsName?: string
+  readonly upsUser?: string
+  readonly upsPasswordFile?: string
+  readonly upsHosts?: string
+  readonly upsLast?: string
+  readonly upsAfter?: string
+
+  readonly sshFor?: string
+  readonly sshPort?: number
+
+  readonly pageUser?: string
+  readonly pagePasswordFile?: string
+  readonly listen?: string
+  readonly pagePort?: number
+}
+
+/** The names of the options whose value has the given type. */
+export type OptionOf<Value> = {
+  [Key in keyof SetupOptions]-?: NonNullable<SetupOptions[Key]> extends Value ? Key : never
+}[keyof SetupOptions]
+
+export function flagOf(option: keyof SetupOptions): string {
+  return `--${option.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`
+}

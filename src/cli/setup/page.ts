@@ -1,0 +1,92 @@
+import { once } from 'node:events'
+import { existsSync } from 'node:fs'
+import { createServer, isIP } from 'node:net'
+import { accountProblem, listAccounts, MIN_PASSWORD_LENGTH } from '../../app/access/manage.ts'
+import { ownAddresses } from '../../app/configuration/surroundings.ts'
+import type { Configuration } from '../../config/configuration.ts'
+import { list } from '../../core/phrase.ts'
+import { SetupStopped } from './dialogue.ts'
+import { type Attempt, failed, type Session } from './session.ts'
+
+const DEFAULT_USER = 'admin'
+const [LOOPBACK, ANY_ADDRESS] = ['127.0.0.1', '0.0.0.0']
+const MAX_PORTS_TRIED = 20
+
+const isLoopback = (address: string) => /^(?:127\.|::1$|localhost$)/.test(address)
+
+/** Asks for a login and for who can reach the page. The login is created when the changes are written. */
+export async function setUpPage(session: Session): Promise<void> {
+  const { dialogue, draft, options } = session
+  const { http, stateDirectory } = session.configuration()
+  const listed = existsSync(stateDirectory) ? listAccounts(stateDirectory, 'user') : undefined
+  const users = listed?.ok ? listed.value.map(({ name }) => name) : []
+  if (users.length > 0) dialogue.say('plain', `These logins exist: ${list(users)}.`)
+  await session.attempt(() => askForLogin(session, users))
+
+  const hasLogin = session.login !== undefined || users.length > 0 || (http.proxy ?? http.openId) !== undefined
+  const given = isIP(options.listen ?? '') === 0 ? undefined : dialogue.take('listen')
+  const current = isLoopback(http.listen) ? 'local' : 'network'
+  const choices = [
+    { value: 'network', label: 'Every machine on my network', hint: 'with the login' },
+    { value: 'local', label: 'Only this machine' },
+  ] as const
+  const initial = session.installation.original === undefined ? 'network' : current
+  const question = { option: 'listen', initial, unattended: current } as const
+  const who =
+    given ??
+    (hasLogin || dialogue.has('listen') ? await dialogue.select('Who can reach the page?', choices, question) : current)
+  const listen = who === current ? http.listen : who === 'local' ? LOOPBACK : who === 'network' ? ANY_ADDRESS : who
+  if (listen !== http.listen) draft.set(['http', 'listen'], listen)
+  if (current === 'local' && !isLoopback(listen)) {
+    if (!hasLogin)
+      throw new SetupStopped('usage', 'Nobody could log in to the page. Create a login with --page-password-file.')
+    // Otherwise opening the port would also show the state of the cluster to everybody, through the API.
+    if (draft.get(['http', 'read']) === undefined) draft.set(['http', 'read'], 'login')
+  }
+  if (options.pagePort !== undefined) draft.set(['http', 'port'], options.pagePort)
+}
+
+async function askForLogin(session: Session, users: readonly string[]): Promise<Attempt> {
+  const { dialogue, options } = session
+  const isScripted = dialogue.has('pagePasswordFile')
+  const isOptional = users.length > 0 || dialogue.has('listen')
+  const asksName = users.length > 0 && !isScripted && dialogue.canAsk
+  const name =
+    options.pageUser ??
+    (asksName ? await dialogue.text('Name of a login to add or change (Enter for none)') : DEFAULT_USER)
+  if (name === '') return { ok: true }
+  const message = `Choose a password for the login "${name}" (at least ${MIN_PASSWORD_LENGTH} characters; Enter to skip)`
+  const password = await dialogue.secret(message, {
+    option: 'pagePasswordFile',
+    unattended: isOptional ? '' : undefined,
+  })
+  if (password === '') return { ok: true }
+  const problem = accountProblem(name, password)
+  if (problem !== undefined) return failed(problem.sentence)
+  if (!isScripted && (await dialogue.secret('Repeat the password')) !== password) return failed('The passwords differ.')
+  session.login = { name, password }
+  return { ok: true }
+}
+
+/** Moves the page of a new installation to the next free port if another program has the usual one. */
+export async function avoidUsedPort(session: Session): Promise<void> {
+  const { listen, port } = session.configuration().http
+  for (let next = port; next < port + MAX_PORTS_TRIED; next++) {
+    const server = createServer().listen(next, listen)
+    const error = await once(server, 'listening').then(
+      () => undefined,
+      (reason: NodeJS.ErrnoException) => reason,
+    )
+    await new Promise((resolve) => server.close(resolve))
+    if (error?.code === 'EADDRINUSE') continue
+    if (next !== port) session.draft.set(['http', 'port'], next)
+    return
+  }
+}
+
+/** Returns the address at which the owner opens the page. */
+export function pageAddress({ http }: Configuration): string {
+  const isAny = http.listen === ANY_ADDRESS || http.listen === '::'
+  const host = isAny ? (ownAddresses().find((address) => isIP(address) === 4) ?? LOOPBACK) : http.listen
+  return http.url ?? `${http.tls ? 'https' : 'http'}://${isIP(host) === 6 ? `[${host}]` : host}:${http.port}/`
+}

@@ -1,0 +1,105 @@
+import type { X509Certificate } from 'node:crypto'
+import {
+  fetchCertificate,
+  isSameFingerprint,
+  parseAddress,
+  type TrustedEndpoint,
+  urlOf,
+} from '../../app/setup/certificates.ts'
+import { AdminSession, type TypedFactor } from '../../app/setup/cluster-survey.ts'
+import { SetupStopped, StepSkipped } from './dialogue.ts'
+import { type Attempt, failed, type Session } from './session.ts'
+
+export const DEFAULT_ADMINISTRATOR = 'root@pam'
+
+export type ConfirmedNode = { readonly endpoint: TrustedEndpoint; readonly fingerprint: string }
+
+/**
+ * Asks for the address of a node and establishes trust in its certificate. The returned endpoint accepts only that
+ * certificate, and no credential may be sent in any other way.
+ */
+export async function confirmNode({ dialogue }: Session): Promise<Attempt<ConfirmedNode>> {
+  const typed = await dialogue.text('Address of one Proxmox node (Enter skips this step)', { option: 'address' })
+  if (typed === '') throw new StepSkipped()
+  const address = parseAddress(typed)
+  if (address === undefined)
+    return failed('That is not an address. Enter one such as 192.168.1.105 or pve1.example.org.')
+  const url = urlOf(address)
+  const found = await fetchCertificate(url)
+  if (!found.ok) {
+    const remedy = 'Check the address, and that the Proxmox web interface opens there from this machine.'
+    return failed(`${found.sentence} ${remedy}`, 'unavailable')
+  }
+  const fingerprint = found.certificate.fingerprint256
+  const confirmed = { ok: true, endpoint: { url, tls: { fingerprint } }, fingerprint } as const
+  const expected = dialogue.take('fingerprint')
+  if (expected !== undefined) {
+    if (isSameFingerprint(expected, fingerprint)) return confirmed
+    const sentence = `The certificate of ${url} does not match --fingerprint, so nothing was sent to it. Its fingerprint is ${fingerprint}.`
+    throw new SetupStopped('noPermission', sentence)
+  }
+  if (found.isTrusted) {
+    dialogue.say('good', `A public authority has signed the certificate of ${address.host}.`)
+    return confirmed
+  }
+  if (!dialogue.canAsk) {
+    const sentence = `The certificate of ${url} is not trusted yet, so nothing was sent to it. Compare its fingerprint with the one in Proxmox, and pass it with --fingerprint ${fingerprint}`
+    throw new SetupStopped('usage', sentence)
+  }
+  dialogue.say('plain', describeCertificate(found.certificate))
+  if (await dialogue.confirm('Is this the certificate of your node?', false)) return confirmed
+  return failed('Nothing was sent to that address.', 'noPermission')
+}
+
+function describeCertificate({ subject, issuer, validToDate, fingerprint256 }: X509Certificate): string {
+  const nameIn = (text = '') => /^CN=(.*)$/m.exec(text)?.[1] ?? text.replaceAll('\n', ', ')
+  return [
+    `Issued to    ${nameIn(subject)}`,
+    `Issued by    ${nameIn(issuer)}`,
+    `Valid until  ${validToDate.toISOString().slice(0, 10)}`,
+    `Fingerprint  ${fingerprint256.slice(0, 48)}`,
+    `             ${fingerprint256.slice(48)}`,
+    'Proxmox shows the fingerprint under the node > System > Certificates.',
+  ].join('\n')
+}
+
+/** Logs an administrator in. The password is used for this one request and kept nowhere. */
+export async function logIn(
+  { dialogue }: Session,
+  { url, tls }: TrustedEndpoint,
+  name: string,
+): Promise<Attempt<{ admin: AdminSession }>> {
+  const admin = new AdminSession(url, tls, name.includes('@') ? name : `${name}@pam`)
+  const password = await dialogue.secret(`Password of ${admin.user} (used once, not stored)`, {
+    option: 'passwordFile',
+  })
+  if (password === '') return failed('No password was entered.')
+  const first = await admin.logIn(password)
+  if (!first.ok) {
+    if (first.code !== 'unauthorized') return first
+    const remedy = 'Check the password and the realm: @pam for a Linux user, @pve for a user of Proxmox itself.'
+    return failed(`Proxmox rejected the login of ${admin.user}. ${remedy}`, 'noPermission')
+  }
+  if (first.factors === undefined) return { ok: true, admin }
+  if (first.factors.length === 0) {
+    const sentence = `${admin.user} has no second factor that can be typed; a security key works only in a browser. Create the token yourself and paste it, or pass it with --token-file.`
+    return failed(sentence, 'noPermission')
+  }
+  const kinds = first.factors.map((factor) => FACTOR_NAMES[factor]).join(' or ')
+  const code = (await dialogue.secret(`Second factor: ${kinds}`, { option: 'otpFile' })).replaceAll(/\s/g, '')
+  const second = await admin.answerChallenge(factorOf(code), code)
+  if (second.ok) return { ok: true, admin }
+  if (second.code !== 'unauthorized') return second
+  return failed('Proxmox rejected the second factor. Wait for the next code, and log in again.', 'noPermission')
+}
+
+const FACTOR_NAMES: Readonly<Record<TypedFactor, string>> = {
+  totp: 'the code from your authenticator app',
+  yubico: 'a Yubico OTP',
+  recovery: 'a recovery key',
+}
+
+/** A TOTP code has only digits, a recovery key has dashes, and a Yubico OTP has only letters. */
+function factorOf(code: string): TypedFactor {
+  return /^\d*$/.test(code) ? 'totp' : code.includes('-') ? 'recovery' : 'yubico'
+}

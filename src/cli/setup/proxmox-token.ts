@@ -1,0 +1,219 @@
+import { loadConfiguration } from '../../app/configuration/load.ts'
+import { type ConfiguredCluster, configuredClusters } from '../../app/proxmox/configured.ts'
+import { hostAndPortOf } from '../../app/setup/certificates.ts'
+import { type AdminSession, type ClusterSurvey, callerOf, surveyCluster } from '../../app/setup/cluster-survey.ts'
+import { freeName } from '../../app/setup/draft.ts'
+import { keepPendingToken, readPendingToken } from '../../app/setup/pending-token.ts'
+import { createToken, hasToken, parseToken, readAccessState } from '../../app/setup/proxmox-access.ts'
+import type { ProxmoxAuth } from '../../clients/proxmox/settings.ts'
+import { InMemorySecret } from '../../config/secret.ts'
+import type { ProxmoxFeature } from '../../core/audit/access/features.ts'
+import { isTokenName, isUserName, roleCommands } from '../../core/audit/access/role-commands.ts'
+import { SetupStopped, StepSkipped } from './dialogue.ts'
+import { grantAsAdministrator } from './privileges.ts'
+import { type ConfirmedNode, DEFAULT_ADMINISTRATOR, logIn } from './proxmox-login.ts'
+import { type Attempt, failed, type Session } from './session.ts'
+
+const DEFAULT_TOKEN_ID = 'watchdog@pve!watchdog'
+
+type Token = { readonly id: string; readonly secret: string }
+
+export type ClusterAccess = {
+  readonly survey: ClusterSurvey
+  readonly auth: ProxmoxAuth
+  /** The token to store. It is undefined if the configuration already has working credentials. */
+  readonly token?: Token
+  readonly admin?: AdminSession
+}
+
+const authOf = ({ id, secret }: Token): ProxmoxAuth => ({ kind: 'token', id, secret: new InMemorySecret(secret) })
+
+/** Returns the configured cluster that has an endpoint at the confirmed address or at that of one of the nodes. */
+export function findConfiguredCluster(
+  session: Session,
+  node: ConfirmedNode,
+  survey?: ClusterSurvey,
+): ConfiguredCluster | undefined {
+  const addresses = [hostAndPortOf(node.endpoint.url).host, ...(survey?.nodes.map(({ ip }) => ip) ?? [])]
+  const { hosts } = session.configuration()
+  return configuredClusters(session.configuration()).find(
+    ({ settings }) =>
+      settings.endpoints.some(({ url }) => addresses.includes(hostAndPortOf(url).host)) ||
+      hosts.some(({ cluster, address }) => cluster === settings.cluster && addresses.includes(address) && survey),
+  )
+}
+
+/** Gets a token that can read the cluster: the configured one, that of an unfinished run, a pasted one or a new one. */
+export async function obtainAccess(session: Session, node: ConfirmedNode): Promise<ClusterAccess> {
+  const { dialogue } = session
+  const known = dialogue.has('tokenFile') || dialogue.has('passwordFile') ? undefined : await reuseAccess(session, node)
+  if (known !== undefined) return known
+  return session.attempt<ClusterAccess>(async () => {
+    const way = await chooseWay(session)
+    if (way === 'skip') throw new StepSkipped()
+    if (way === 'commands') await printTokenCommands(session)
+    if (way === 'commands' || way === 'token') return usePastedToken(session, node)
+    const name =
+      way === 'root'
+        ? DEFAULT_ADMINISTRATOR
+        : await dialogue.text('Administrator, such as anna@pve', { option: 'admin' })
+    const login = await logIn(session, node.endpoint, name)
+    return login.ok ? useAdministrator(session, node, login.admin) : login
+  })
+}
+
+async function chooseWay({ dialogue }: Session) {
+  if (dialogue.has('tokenFile')) return 'token'
+  if (dialogue.has('admin')) return 'other'
+  if (dialogue.has('passwordFile')) return 'root'
+  if (!dialogue.canAsk) {
+    const sentence =
+      'The watchdog needs an API token. Pass one with --token-file, or pass an administrator’s password with --password-file to create it.'
+    throw new SetupStopped('usage', sentence)
+  }
+  return dialogue.select('The watchdog needs an API token. How should it get one?', [
+    { value: 'root', label: `Log in once as ${DEFAULT_ADMINISTRATOR}, and create it` },
+    { value: 'other', label: 'Log in once as another administrator, and create it' },
+    { value: 'commands', label: 'Show the commands that create it, to run on a node' },
+    { value: 'token', label: 'Paste a token that I already have' },
+    { value: 'skip', label: 'Skip this step' },
+  ])
+}
+
+async function reuseAccess(session: Session, node: ConfirmedNode): Promise<ClusterAccess | undefined> {
+  const configured = findConfiguredCluster(session, node)?.settings.auth
+  const pending = readPendingToken(session.installation)
+  const candidates = [
+    ...(configured === undefined ? [] : [{ auth: configured, token: undefined }]),
+    ...(pending?.fingerprint === node.fingerprint ? [{ auth: authOf(pending), token: pending }] : []),
+  ]
+  for (const { auth, token } of candidates) {
+    const read = await surveyCluster(callerOf(node.endpoint, auth))
+    if (!read.ok) continue
+    if (token !== undefined) session.dialogue.say('good', `Continuing with the token ${token.id} of the last run.`)
+    return { survey: read.survey, auth, token }
+  }
+  return undefined
+}
+
+async function printTokenCommands({ dialogue, options }: Session): Promise<void> {
+  const major = await dialogue.select('Which version of Proxmox VE do the nodes run?', [
+    { value: '9', label: '9' },
+    { value: '8', label: '8 or 7' },
+  ])
+  const [user = '', token] = (options.tokenId ?? DEFAULT_TOKEN_ID).split('!')
+  const commands = roleCommands({ features: basicFeatures(), user, token, major: Number(major) })
+  dialogue.say('plain', 'Run these commands as root on a node. They print the secret of the token as its "value".')
+  // The last command only lists the permissions, which would push the secret off the screen.
+  dialogue.say(
+    'copy',
+    commands
+      .filter((line) => /^\s*pveum/.test(line))
+      .slice(0, -1)
+      .join('\n'),
+  )
+}
+
+async function usePastedToken(session: Session, node: ConfirmedNode): Promise<Attempt<ClusterAccess>> {
+  const { dialogue, options } = session
+  const isFromFile = dialogue.has('tokenFile')
+  const parsed = parseToken(await dialogue.secret('Secret of the token', { option: 'tokenFile' }))
+  if (parsed === undefined)
+    return failed('That is not the secret of a token, which looks like 01234567-89ab-cdef-0123-456789abcdef.')
+  const named = parsed.id ?? options.tokenId ?? (isFromFile ? DEFAULT_TOKEN_ID : undefined)
+  const token = {
+    id: named ?? (await dialogue.text('ID of the token', { initial: DEFAULT_TOKEN_ID })),
+    secret: parsed.secret,
+  }
+  if (!isTokenId(token.id)) return failed(`The ID of a token looks like ${DEFAULT_TOKEN_ID}.`)
+  return tryToken(session, node, token)
+}
+
+async function tryToken(session: Session, node: ConfirmedNode, token: Token): Promise<Attempt<ClusterAccess>> {
+  const auth = authOf(token)
+  const read = await surveyCluster(callerOf(node.endpoint, auth))
+  if (read.ok) {
+    keepPendingToken(session.installation, { ...token, cluster: read.survey.name, fingerprint: node.fingerprint })
+    return { ok: true, survey: read.survey, auth, token }
+  }
+  if (read.code === 'unauthorized') {
+    const remedy = 'Check its ID and secret, and that neither it nor its user is disabled or has expired.'
+    return failed(`Proxmox rejected the token ${token.id}. ${remedy}`, 'noPermission')
+  }
+  if (read.code !== 'forbidden') return read
+  const [user, name] = token.id.split('!')
+  const remedy = `\`proxmox-watchdog proxmox role --user ${user} --token ${name}\` prints the commands that grant its privileges.`
+  return failed(`The token ${token.id} may not read the cluster. ${remedy}`, 'noPermission')
+}
+
+async function useAdministrator(
+  session: Session,
+  node: ConfirmedNode,
+  admin: AdminSession,
+): Promise<Attempt<ClusterAccess>> {
+  const read = await surveyCluster(admin.call)
+  if (!read.ok) return refusedTo(admin, read)
+  const { survey } = read
+  const works = async (auth: ProxmoxAuth) =>
+    (await callerOf(node.endpoint, auth)({ method: 'GET', path: '/version' })).ok
+  const { tokenId, replaceToken } = session.options
+  const isWanted = (id: string | undefined) => replaceToken !== true && (tokenId === undefined || tokenId === id)
+  const configured = findConfiguredCluster(session, node, survey)?.settings.auth
+  const configuredId = configured?.kind === 'token' ? configured.id : undefined
+  if (configured !== undefined && isWanted(configuredId) && (await works(configured))) {
+    return { ok: true, survey, auth: configured, admin }
+  }
+  const pending = readPendingToken(session.installation)
+  const isUsable = pending?.cluster === survey.name && isWanted(pending.id) && (await works(authOf(pending)))
+  if (isUsable) session.dialogue.say('good', `Continuing with the token ${pending.id} of the last run.`)
+  const made = isUsable
+    ? { ok: true as const, token: pending }
+    : await makeToken(session, admin, tokenId ?? configuredId ?? DEFAULT_TOKEN_ID)
+  if (!made.ok) return made
+  const { token } = made
+  keepPendingToken(session.installation, { ...token, cluster: survey.name, fingerprint: node.fingerprint })
+  const granted = await grantAsAdministrator(session, admin, token.id, basicFeatures(), survey.major)
+  if (!granted.ok) return refusedTo(admin, granted)
+  const tried = await tryToken(session, node, token)
+  return tried.ok ? { ...tried, admin } : tried
+}
+
+async function makeToken(session: Session, admin: AdminSession, wanted: string): Promise<Attempt<{ token: Token }>> {
+  const { dialogue } = session
+  if (!isTokenId(wanted)) throw new SetupStopped('usage', `--token-id: an ID such as ${DEFAULT_TOKEN_ID} is expected.`)
+  const read = await readAccessState(admin.call)
+  if (!read.ok) return refusedTo(admin, read)
+  const free = freeName(wanted, (id) => hasToken(read.state, id))
+  const exists = `The token ${wanted} already exists, and Proxmox cannot show its secret again.`
+  let way = free === wanted ? 'new' : dialogue.take('replaceToken') ? 'replace' : undefined
+  if (way === undefined && !dialogue.canAsk) {
+    const remedy = `Pass it with --token-file, create another with --token-id '${free}', or pass --replace-token.`
+    throw new SetupStopped('usage', `${exists} ${remedy}`)
+  }
+  way ??= await dialogue.select(exists, [
+    { value: 'new', label: `Keep it, and create ${free}` },
+    { value: 'replace', label: 'Replace it', hint: 'whatever uses it now loses access' },
+  ])
+  const id = way === 'new' ? free : wanted
+  const created = await createToken(admin.call, read.state, id, way === 'replace')
+  if (!created.ok) return refusedTo(admin, created)
+  dialogue.say('good', `Created the token ${id}.`)
+  return { ok: true, token: { id, secret: created.secret } }
+}
+
+function refusedTo(admin: AdminSession, failure: { readonly sentence: string; readonly code?: string }) {
+  if (failure.code !== 'forbidden') return failed(failure.sentence, 'unavailable')
+  return failed(`${failure.sentence} ${admin.user} needs the role Administrator on /.`, 'noPermission')
+}
+
+function isTokenId(id: string): boolean {
+  const [user = '', name = '', ...rest] = id.split('!')
+  return isUserName(user) && isTokenName(name) && rest.length === 0
+}
+
+/** Returns the features that any cluster has, before a step enables more. */
+function basicFeatures(): readonly ProxmoxFeature[] {
+  const text = `proxmox: [{ endpoints: [{ url: "https://pve:8006" }], token: { id: ${DEFAULT_TOKEN_ID}, secret: { env: TOKEN } } }]`
+  const loaded = loadConfiguration({ text, env: {} })
+  return (loaded.ok ? configuredClusters(loaded.configuration)[0]?.features : undefined) ?? ['views']
+}

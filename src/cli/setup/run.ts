@@ -1,0 +1,159 @@
+import { addServiceEnvironment } from '../../app/configuration/service.ts'
+import { defaultGateway } from '../../app/default-gateway.ts'
+import { findInstallation } from '../../app/setup/installation.ts'
+import { readPendingToken } from '../../app/setup/pending-token.ts'
+import { definedVariableNames } from '../../config/environment/variables.ts'
+import { type Cli, fail } from '../cli.ts'
+import { type Exit, exitCode } from '../exit-codes.ts'
+import { setUpAct } from './act.ts'
+import { Dialogue, type Prompts, SetupStopped, StepSkipped, splitList } from './dialogue.ts'
+import { type Ending, finish } from './finish.ts'
+import { setUpNotifications } from './notifications.ts'
+import { type SetupOptions, STEPS, type Step } from './options.ts'
+import { avoidUsedPort, setUpPage } from './page.ts'
+import { setUpPower } from './power.ts'
+import { askForHosts, markOwnHost, setUpProxmox } from './proxmox.ts'
+import { Session } from './session.ts'
+import { setUpUpdates } from './updates.ts'
+import { setUpUps } from './ups.ts'
+
+const STEP_TABLE: Readonly<Record<Step, readonly [title: string, run: (session: Session) => Promise<void>]>> = {
+  proxmox: ['Proxmox', setUpProxmox],
+  notifications: ['Notifications', setUpNotifications],
+  power: ['Power (optional)', setUpPower],
+  ups: ['UPS (optional)', setUpUps],
+  updates: ['Updates and the node package (optional)', setUpUpdates],
+  page: ['The page', setUpPage],
+}
+
+const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+
+/** Implements `setup`. Without `prompts`, every answer must come from the options. */
+export async function runSetup(
+  cli: Cli,
+  only: Step | 'act' | undefined,
+  options: SetupOptions,
+  prompts: Prompts | undefined,
+): Promise<Exit> {
+  const skipped = splitList(options.skip ?? '')
+  const unknown = skipped.find((name) => !Object.hasOwn(STEP_TABLE, name))
+  if (unknown !== undefined) {
+    return fail(cli, { exit: 'usage', sentence: `--skip ${unknown}: one of ${STEPS.join(', ')} is expected.` })
+  }
+  const found = await findInstallation(cli.globals().config, cli.env)
+  if (!found.ok) return fail(cli, { exit: 'noPermission', sentence: found.sentence })
+  const { installation } = found
+  addServiceEnvironment(installation.file, cli.env)
+  const overriding = definedVariableNames(cli.env).find((name) => name === 'HOSTS' || name === 'KASA_IP')
+  if (overriding !== undefined) {
+    const sentence = `The variable ${overriding} configures this watchdog and would override what setup writes. Remove it first.`
+    return fail(cli, { exit: 'configuration', sentence })
+  }
+  if (installation.original === undefined && only !== undefined && only !== 'proxmox') {
+    return fail(cli, {
+      exit: 'configuration',
+      sentence: 'There is no configuration yet. Run `proxmox-watchdog setup` first.',
+    })
+  }
+
+  const dialogue = new Dialogue(cli.terminal, options, prompts)
+  let hasWritten = false
+  const reportStop = (sentence: string) => {
+    const token = readPendingToken(installation)
+    const kept = token === undefined ? '' : ` The next run continues with the token ${token.id}.`
+    dialogue.say('error', hasWritten ? sentence : `${sentence}\nThe configuration was not changed.${kept}`)
+  }
+  let isWriting = false
+  const onSignal = () => {
+    if (isWriting) return
+    installation.discard()
+    reportStop('Cancelled.')
+    process.exit(exitCode('interrupted'))
+  }
+  const uninterrupted: Ending['uninterrupted'] = async (work) => {
+    isWriting = true
+    const result = await work().finally(() => {
+      isWriting = false
+    })
+    hasWritten = true
+    return result
+  }
+  const discard = () => installation.discard()
+  for (const signal of STOP_SIGNALS) process.on(signal, onSignal)
+  process.on('exit', discard)
+  try {
+    const steps = STEPS.filter((step) => (only ?? step) === step && !skipped.includes(step))
+    return await converse(
+      new Session(cli, options, dialogue, installation),
+      only === 'act' ? only : steps,
+      uninterrupted,
+    )
+  } catch (error) {
+    const { syscall, path, code } = error as NodeJS.ErrnoException
+    const isFileError = syscall !== undefined && path !== undefined
+    if (!(error instanceof SetupStopped) && !isFileError) throw error
+    reportStop(error instanceof SetupStopped ? error.message : `${path} cannot be used (${code}).`)
+    return error instanceof SetupStopped ? error.exit : 'cannotCreate'
+  } finally {
+    for (const signal of STOP_SIGNALS) process.off(signal, onSignal)
+    process.off('exit', discard)
+    discard()
+  }
+}
+
+async function converse(
+  session: Session,
+  steps: readonly Step[] | 'act',
+  uninterrupted: Ending['uninterrupted'],
+): Promise<Exit> {
+  const { dialogue, draft, installation, options } = session
+  dialogue.say('title', 'proxmox-watchdog setup')
+  const before = session.configuration()
+  if (steps === 'act') {
+    const { isProven } = await setUpAct(session)
+    const question = isProven ? 'Let the watchdog act?' : 'Let the watchdog act anyway?'
+    return finish(session, { before, question, isRecommended: isProven, showsPage: false, uninterrupted })
+  }
+  const isNew = installation.original === undefined
+  if (dialogue.canAsk)
+    dialogue.say('plain', `${installation.file} is written at the end, after you have seen it. Ctrl-C cancels.`)
+  for (const step of STEPS) {
+    if (steps.includes(step)) await runStep(session, step, steps.length > 1 ? `${STEPS.indexOf(step) + 1}/7 ` : '')
+    if (step !== 'proxmox') continue
+    if (isNew && draft.entries(['hosts']).length === 0) await askForHosts(session)
+    if (isNew) addGateway(session)
+    if (options.runsOn !== undefined) markOwnHost(session, options.runsOn)
+  }
+  if (isNew && options.pagePort === undefined) await avoidUsedPort(session)
+  dialogue.say('heading', `${steps.length > 1 ? '7/7 ' : ''}Review`)
+  const question =
+    isNew && installation.kind === 'service' && options.start !== false
+      ? 'Write this and start the watchdog?'
+      : 'Write this?'
+  return finish(session, {
+    before,
+    question,
+    isRecommended: true,
+    showsPage: isNew || steps.includes('page'),
+    uninterrupted,
+  })
+}
+
+async function runStep(session: Session, step: Step, number: string): Promise<void> {
+  const [title, run] = STEP_TABLE[step]
+  session.dialogue.say('heading', number + title)
+  const undo = session.checkpoint()
+  try {
+    await run(session)
+  } catch (error) {
+    if (!(error instanceof StepSkipped)) throw error
+    undo()
+  }
+}
+
+/** Adds the gateway as a reference, unless all hosts are on loopback, as they are in the lab. */
+function addGateway({ draft }: Session): void {
+  const address = defaultGateway()
+  const isLab = draft.entries(['hosts']).every((host) => String(host.address).startsWith('127.'))
+  if (address !== undefined && !isLab) draft.append(['references'], { name: 'gateway', address })
+}

@@ -1,0 +1,66 @@
+import { join } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
+import { SOCKET_NAME } from '../../api/socket-name.ts'
+import { systemctl, UNIT } from '../../app/setup/installation.ts'
+import type { Result } from '../../core/result.ts'
+import { Client } from '../client.ts'
+import { renderStatus } from '../render/status.ts'
+import { canvasOf } from '../text/canvas.ts'
+import type { Session } from './session.ts'
+
+/** The first status is shown once every host has answered, or after this time. */
+const FIRST_ROUND_MS = 10_000
+const POLL_MS = 500
+
+export function clientFor(session: Session): Client {
+  return new Client(join(session.configuration().stateDirectory, SOCKET_NAME))
+}
+
+/** Makes the watchdog use the written configuration. `isRunning` is false if the user has to start it. */
+export async function applyConfiguration(session: Session): Promise<Result<{ isRunning: boolean }>> {
+  const { dialogue, installation } = session
+  const { kind } = installation
+  const reloaded = await clientFor(session).call('reload', { timeoutMs: 120_000 })
+  if (reloaded.ok && !reloaded.value.ok) return { ok: false, sentence: reloaded.value.sentence }
+  if (reloaded.ok && (reloaded.value.needsRestart ?? []).length === 0) {
+    dialogue.say('good', 'The running watchdog has loaded the changes.')
+    return { ok: true, isRunning: true }
+  }
+  if (kind !== 'service') {
+    const start =
+      kind === 'container' ? `docker compose ${reloaded.ok ? 'restart' : 'up --detach'}` : session.command('run')
+    const what = reloaded.ok ? 'Some changes need a restart. Start the watchdog again with' : 'Start the watchdog with'
+    dialogue.say('warning', `${what}: ${start}`)
+    return { ok: true, isRunning: reloaded.ok }
+  }
+  const enabled = installation.original === undefined ? await systemctl('enable', UNIT) : undefined
+  const started = enabled?.ok === false ? enabled : await systemctl('restart', UNIT)
+  if (!started.ok) return { ok: false, sentence: `The service did not start; \`journalctl -u ${UNIT}\` says why.` }
+  dialogue.say('good', `The service is running in mode ${session.configuration().mode}.`)
+  return { ok: true, isRunning: true }
+}
+
+/** Returns to the restored configuration after the new one could not be applied. */
+export async function recover(session: Session, wasRunning: boolean): Promise<void> {
+  const isRunning = (await clientFor(session).call('reload')).ok
+  if (wasRunning && !isRunning && session.installation.kind === 'service') await systemctl('restart', UNIT)
+}
+
+/** Prints `status`, and the forecast of a power failure if a UPS was set up. */
+export async function showFirstStatus(session: Session, withUpsPlan: boolean): Promise<void> {
+  const { cli } = session
+  const client = clientFor(session)
+  let reply = await client.call('status')
+  for (let waited = 0; waited < FIRST_ROUND_MS; waited += POLL_MS) {
+    if (!reply.ok || reply.value.hosts.every(({ verdict }) => verdict !== 'unknown')) break
+    await setTimeout(POLL_MS)
+    reply = await client.call('status')
+  }
+  if (withUpsPlan) {
+    const { planPowerFailure } = await import('../ups/plan.ts')
+    const { stateDirectory } = session.configuration()
+    cli.terminal.out('')
+    await planPowerFailure({ ...cli, globals: () => ({ stateDirectory }) }, undefined, {})
+  }
+  cli.terminal.out(`\n${reply.ok ? renderStatus(reply.value, canvasOf(cli.terminal)) : reply.sentence}`)
+}

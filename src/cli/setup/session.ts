@@ -1,0 +1,111 @@
+import { dirname, join, resolve } from 'node:path'
+import { loadConfiguration } from '../../app/configuration/load.ts'
+import type { AdminSession } from '../../app/setup/cluster-survey.ts'
+import { Draft } from '../../app/setup/draft.ts'
+import type { Installation } from '../../app/setup/installation.ts'
+import type { Configuration } from '../../config/configuration.ts'
+import { SERVICE_CONFIG_FILE } from '../../config/locate.ts'
+import { formatProblems } from '../../config/problem.ts'
+import type { Failure, Result } from '../../core/result.ts'
+import type { Cli } from '../cli.ts'
+import type { Exit } from '../exit-codes.ts'
+import { type Dialogue, SetupStopped } from './dialogue.ts'
+import type { SetupOptions } from './options.ts'
+
+const NEW_FILE = `# The configuration of proxmox-watchdog. Change it with \`proxmox-watchdog setup STEP\`, or by hand.
+# docs/configuration.md describes every key, and \`proxmox-watchdog config check\` reports errors and risks.
+
+# dry-run only reports what the watchdog would do. \`proxmox-watchdog setup act\` lets it act.
+mode: dry-run
+http: { listen: 127.0.0.1 }
+`
+
+export type Attempt<Value = unknown> = Result<Value, Failure<{ exit?: Exit }>>
+
+export function failed(sentence: string, exit: Exit = 'usage'): Failure<{ exit: Exit }> {
+  return { ok: false, exit, sentence }
+}
+
+/** What the steps of one run share. They edit `draft`; nothing else that a running watchdog reads is changed. */
+export class Session {
+  readonly cli: Cli
+  readonly options: SetupOptions
+  readonly dialogue: Dialogue
+  readonly installation: Installation
+  readonly draft: Draft
+  /** The administrators who have logged in, by the name of their cluster in the configuration. */
+  readonly administrators = new Map<string, AdminSession>()
+  /** The clusters whose privileges are checked at the end, even if their features have not changed. */
+  readonly visitedClusters = new Set<string>()
+  /** The commands to suggest at the end, each with its purpose. */
+  readonly nextCommands = new Map<string, string>()
+  /** The host on which, or in a guest of which, this machine runs. */
+  ownHost: string | undefined
+  /** The login to create for the page. */
+  login: { readonly name: string; readonly password: string } | undefined
+
+  constructor(cli: Cli, options: SetupOptions, dialogue: Dialogue, installation: Installation) {
+    this.cli = cli
+    this.options = options
+    this.dialogue = dialogue
+    this.installation = installation
+    this.draft = new Draft(installation.original ?? NEW_FILE)
+    if (installation.original !== undefined) return
+    // Only the service can use the default state directory.
+    const beside = installation.file === SERVICE_CONFIG_FILE ? undefined : join(dirname(installation.file), 'state')
+    const stateDirectory = cli.globals().stateDirectory ?? beside
+    if (stateDirectory !== undefined) this.draft.set(['stateDirectory'], resolve(stateDirectory))
+  }
+
+  /** Returns the draft as the watchdog would load it. */
+  configuration(): Configuration {
+    const loaded = this.#load()
+    if (!loaded.ok) throw new SetupStopped('configuration', loaded.sentence)
+    return loaded.configuration
+  }
+
+  /**
+   * Runs `ask` until it succeeds and leaves a valid draft. The changes of a failed try are undone. Without a terminal,
+   * the first failure ends the run.
+   */
+  async attempt<Value>(ask: () => Promise<Attempt<Value>>): Promise<Readonly<Value>> {
+    for (;;) {
+      const undo = this.checkpoint()
+      const tried = await ask()
+      const loaded = tried.ok ? this.#load() : tried
+      if (tried.ok && loaded.ok) return tried
+      undo()
+      const { exit = 'unavailable', sentence } = loaded as Failure<{ exit?: Exit }>
+      if (!this.dialogue.canAsk) throw new SetupStopped(exit, sentence)
+      this.dialogue.say('error', sentence)
+    }
+  }
+
+  /** Returns a function that undoes all later changes to the draft, and removes the secrets that they added. */
+  checkpoint(): () => void {
+    const undos = [this.draft.checkpoint(), this.installation.checkpoint()]
+    return () => {
+      for (const undo of undos) undo()
+    }
+  }
+
+  /** Stores a secret, and returns the reference to it for the configuration. */
+  secretFile(name: string, secret: string): { readonly file: string } {
+    return { file: this.installation.addFile(name, secret) }
+  }
+
+  /** Returns a command line as the user has to type it for this installation. */
+  command(words: string): string {
+    const { kind, file } = this.installation
+    const named = this.cli.globals().config === undefined ? '' : ` --config ${file}`
+    if (kind === 'container') return `docker compose exec watchdog proxmox-watchdog ${words}`
+    return `${kind === 'service' && this.cli.env.SUDO_USER ? 'sudo ' : ''}proxmox-watchdog ${words}${named}`
+  }
+
+  #load(): Attempt<{ configuration: Configuration }> {
+    const loaded = loadConfiguration({ file: this.installation.file, text: this.draft.text(), env: this.cli.env })
+    if (!loaded.ok) return failed(formatProblems(loaded.problems), 'configuration')
+    const { stateDirectory = loaded.configuration.stateDirectory } = this.cli.globals()
+    return { ok: true, configuration: { ...loaded.configuration, stateDirectory: resolve(stateDirectory) } }
+  }
+}

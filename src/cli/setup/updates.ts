@@ -1,0 +1,82 @@
+import { configuredClusters } from '../../app/proxmox/configured.ts'
+import { ensureSshKey, trySsh } from '../../app/setup/ssh-access.ts'
+import { list } from '../../core/phrase.ts'
+import { shellWord } from '../../core/visible.ts'
+import { SetupStopped, StepSkipped } from './dialogue.ts'
+import { type Attempt, failed, type Session } from './session.ts'
+
+/** Every node of a cluster reads this file as the authorized keys of root. */
+const AUTHORIZED_KEYS = '/etc/pve/priv/authorized_keys'
+
+/** Gives the watchdog SSH access to the nodes, for rolling updates and the node package. */
+export async function setUpUpdates(session: Session): Promise<void> {
+  const { dialogue, draft } = session
+  const { proxmox } = session.configuration()
+  if (proxmox.length === 0) {
+    dialogue.say('plain', `This step needs Proxmox: ${session.command('setup proxmox')}`)
+    return
+  }
+  const features = await dialogue.multiselect(
+    'These features log in to the nodes as root over SSH. Which do you want? (Enter for none)',
+    [
+      { value: 'updates', label: 'Rolling updates', hint: 'one node at a time, when you ask for it' },
+      { value: 'node-package', label: 'The node package', hint: 'waits for storage at boot, repairs the network' },
+    ],
+    { option: 'sshFor', initial: [], unattended: [] },
+  )
+  if (features.length === 0) return
+  for (const index of proxmox.keys()) await connectCluster(session, index)
+  if (features.includes('updates')) {
+    draft.set(['updates'], draft.get(['updates']) ?? {})
+    session.nextCommands.set('updates plan', 'shows what an update of the nodes would do')
+  }
+  if (features.includes('node-package')) {
+    draft.set(['nodes'], draft.get(['nodes']) ?? {})
+    session.nextCommands.set('nodes install --all', 'installs the package on the nodes')
+  }
+}
+
+async function connectCluster(session: Session, index: number): Promise<void> {
+  const { dialogue, draft, installation, options } = session
+  const { proxmox, stateDirectory } = session.configuration()
+  const key = await ensureSshKey(installation, proxmox[index]?.ssh?.keyFile)
+  if (!key.ok) {
+    if (!dialogue.canAsk) throw new SetupStopped('unavailable', key.sentence)
+    dialogue.say('error', `${key.sentence} Then run: ${session.command('setup updates')}`)
+    throw new StepSkipped()
+  }
+  draft.set(['proxmox', index, 'ssh', 'keyFile'], key.keyFile)
+  if (options.sshPort !== undefined) draft.set(['proxmox', index, 'ssh', 'port'], options.sshPort)
+  installation.ensureStateDirectory(stateDirectory)
+  if ((await tryNodes(session, index)).ok) return
+  dialogue.say(
+    'plain',
+    `Run this as root on one node of ${proxmox[index]?.cluster}. It lets the watchdog log in to all of them:`,
+  )
+  dialogue.say('copy', `echo ${shellWord(key.publicKey)} >> ${AUTHORIZED_KEYS}`)
+  await session.attempt(async () => {
+    const choices = [
+      { value: 'test', label: 'I have run it: test the login' },
+      { value: 'skip', label: 'Skip this step' },
+    ] as const
+    if ((await dialogue.select('Has the key been installed?', choices, { unattended: 'test' })) === 'skip')
+      throw new StepSkipped()
+    return tryNodes(session, index)
+  })
+}
+
+async function tryNodes(session: Session, index: number): Promise<Attempt> {
+  const ssh = configuredClusters(session.configuration())[index]?.ssh
+  if (ssh === undefined) return failed('SSH is not configured.', 'software')
+  const results = await Promise.all(
+    Object.keys(ssh.addresses).map(async (host) => ({ host, tried: await trySsh(session.installation, ssh, host) })),
+  )
+  const reached = results.filter(({ tried }) => tried.ok).map(({ host }) => host)
+  const failures = results.flatMap(({ tried }) => (tried.ok ? [] : [tried]))
+  const reasons = failures.map(({ sentence }) => sentence).join('\n')
+  // A node that is switched off gets the key with the cluster's file system, and need not hold up the others.
+  if (reached.length === 0 || failures.some(({ code }) => code !== 'unreachable')) return failed(reasons, 'unavailable')
+  session.dialogue.say('good', `The watchdog can log in to ${list(reached)}.`)
+  if (failures.length > 0) session.dialogue.say('warning', reasons)
+  return { ok: true }
+}

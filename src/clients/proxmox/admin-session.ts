@@ -1,0 +1,95 @@
+import { parseJsonObject } from '../../core/json.ts'
+import { type CodedFailure, failure, type Result } from '../../core/result.ts'
+import type { TlsSettings } from '../../io/tls/pinning.ts'
+import { Connection } from './api/connection.ts'
+import { classifyErrorResponse } from './api/refusals.ts'
+import { type ApiRequest, encodeRequest } from './api/request.ts'
+
+/** Sends one request to a node as a certain user or token. */
+export type ApiCaller = (request: ApiRequest) => Promise<Result<{ data: unknown }, CodedFailure>>
+
+/** The second factors that can be typed. A security key (WebAuthn) needs a browser. */
+export type TypedFactor = 'totp' | 'yubico' | 'recovery'
+
+export type LoginOutcome = Result<{ factors?: readonly TypedFactor[] }, CodedFailure>
+
+/** Proxmox delays the answer to a wrong password by three seconds, and an LDAP realm may take longer. */
+const TIMEOUT_MS = 30_000
+const MAX_BYTES = 8 * 1024 * 1024
+const CHALLENGE_PREFIX = 'PVE:!tfa!'
+
+/**
+ * The interactive login of an administrator. It holds only the ticket, never the password. The protocol is that of
+ * `create_ticket` in PVE/API2/AccessControl.pm (pve-access-control): a user with a second factor gets a ticket that lists
+ * the factors, and sends it back as `tfa-challenge`, with `KIND:CODE` as the password.
+ */
+export class AdminSession {
+  readonly user: string
+  readonly #origin: string
+  readonly #connection: Connection
+  #headers: Readonly<Record<string, string>> = {}
+  #challenge: string | undefined
+
+  constructor(url: string, tls: TlsSettings | undefined, user: string) {
+    this.user = user
+    this.#origin = new URL(url).origin
+    this.#connection = new Connection(new URL(this.#origin), tls)
+  }
+
+  /** Sends the password. If the result has `factors`, the login must be completed with `answerChallenge`. */
+  logIn(password: string): Promise<LoginOutcome> {
+    return this.#requestTicket(password, undefined)
+  }
+
+  answerChallenge(factor: TypedFactor, code: string): Promise<LoginOutcome> {
+    return this.#requestTicket(`${factor}:${code}`, this.#challenge)
+  }
+
+  readonly call: ApiCaller = (request) => this.#send(request, this.#headers)
+
+  async #requestTicket(password: string, challenge: string | undefined): Promise<LoginOutcome> {
+    // Proxmox VE 7 needs `new-format` to announce the factors. Later versions ignore it.
+    const params = { username: this.user, password, 'tfa-challenge': challenge, 'new-format': true }
+    const answer = await this.#send({ method: 'POST', path: '/access/ticket', params }, {}, password)
+    if (!answer.ok) return answer
+    const { ticket, CSRFPreventionToken } = (answer.data ?? {}) as Readonly<Record<string, unknown>>
+    if (typeof ticket !== 'string' || typeof CSRFPreventionToken !== 'string') {
+      return failure('malformed-answer', `${this.#origin} returned no ticket for the login.`)
+    }
+    if (ticket.startsWith(CHALLENGE_PREFIX)) {
+      this.#challenge = ticket
+      return { ok: true, factors: typedFactorsOf(ticket) }
+    }
+    this.#headers = { cookie: `PVEAuthCookie=${encodeURIComponent(ticket)}`, csrfpreventiontoken: CSRFPreventionToken }
+    return { ok: true }
+  }
+
+  async #send(request: ApiRequest, headers: Readonly<Record<string, string>>, secret?: string): ReturnType<ApiCaller> {
+    const { method } = request
+    const signal = AbortSignal.timeout(TIMEOUT_MS)
+    const limit = { maxBytes: MAX_BYTES, onOverflow: 'fail' } as const
+    const answer = await this.#connection.exchange({ method, ...encodeRequest(request), headers, limit, signal })
+    if (!answer.ok) {
+      return failure(answer.code, `${this.#origin} ${signal.aborted ? 'did not respond in time' : answer.sentence}.`)
+    }
+    if (answer.status !== 200) {
+      const redact = (text: string) => (secret ? text.replaceAll(secret, '***') : text)
+      const { code, sentence } = classifyErrorResponse(answer, method, redact)
+      return failure(code, `${this.#origin} ${sentence}.`)
+    }
+    const body = parseJsonObject(answer.text)
+    return body !== undefined && 'data' in body
+      ? { ok: true, data: body.data }
+      : failure('malformed-answer', `${this.#origin} is not the API of Proxmox VE, which usually has port 8006.`)
+  }
+}
+
+/** Reads the challenge, which is percent-encoded JSON such as `{"totp":true,"recovery":[0,1]}`. */
+export function typedFactorsOf(ticket: string): readonly TypedFactor[] {
+  const [encoded = ''] = ticket.slice(CHALLENGE_PREFIX.length).split(':')
+  const challenge = parseJsonObject(new URLSearchParams(`json=${encoded}`).get('json') ?? '') ?? {}
+  return (['totp', 'yubico', 'recovery'] as const).filter((factor) => {
+    const offer = challenge[factor]
+    return Array.isArray(offer) ? offer.length > 0 : Boolean(offer) && offer !== 'unavailable'
+  })
+}

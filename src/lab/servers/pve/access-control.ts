@@ -1,0 +1,216 @@
+import { randomUUID } from 'node:crypto'
+import type { ProxmoxVersion } from '../../world/index.ts'
+import { type AccountDirectory, type Caller, checkPermission } from './access.ts'
+import { ALL_PRIVILEGES, type ApiToken, type ApiUser, type Grants } from './options.ts'
+import { type ApiMethodSchema, type ApiParameters, checkParameters } from './parameters.ts'
+import { PveHttpError } from './refusal.ts'
+
+/** LAB ONLY: the administrators of the emulated cluster. The second one needs a second factor. */
+export const LAB_ROOT = { name: 'root@pam', password: 'lab-only' } as const
+export const LAB_ADMINISTRATOR = {
+  name: 'admin@pve',
+  password: 'lab-only',
+  totp: '123456',
+  recoveryKey: '1ab0-ab1e-1ab0-ab1e',
+} as const
+
+const ADDED_IN_PVE9 = /^VM\.(?:GuestAgent\.|Replicate)/
+const REMOVED_IN_PVE9 = /^VM\.Monitor$/
+const PRIVILEGES = [
+  ...new Set([
+    ...ALL_PRIVILEGES,
+    ...['Datastore.AllocateSpace', 'Permissions.Modify', 'Realm.AllocateUser', 'User.Modify'],
+    ...['VM.Backup', 'VM.Console', 'VM.GuestAgent.FileRead'],
+  ]),
+]
+/** The paths that `GET /access/permissions` lists even without an ACL entry. */
+const TOP_PATHS = ['/', '/access', '/access/groups', '/nodes', '/pool', '/sdn', '/storage', '/vms']
+
+type User = { readonly password?: string; readonly tokens: Map<string, { secret: string; privsep: boolean }> }
+type AclEntry = { path: string; type: 'user' | 'token'; ugid: string; roleid: string; propagate: 0 | 1 }
+type Operation = {
+  /** The names of the parameters. Optional ones end with `?`. */
+  readonly takes: readonly string[]
+  readonly needs?: readonly [path: string, privilege: string]
+  readonly run: (given: ApiParameters, version: ProxmoxVersion) => unknown
+}
+
+/**
+ * The users, roles, ACL entries and tokens of the emulated cluster, with the API calls that change them. It follows
+ * PVE/API2/{User,Role,ACL}.pm and `roles` in PVE/AccessControl.pm of pve-access-control, without groups and pools.
+ */
+export class AccessControl implements AccountDirectory {
+  readonly roles = new Map<string, readonly string[]>([
+    ['Administrator', PRIVILEGES],
+    ['PVEAuditor', PRIVILEGES.filter((privilege) => privilege.endsWith('.Audit'))],
+  ])
+  readonly users = new Map<string, User>(
+    [LAB_ROOT, LAB_ADMINISTRATOR].map(({ name, password }) => [name, { password, tokens: new Map() }]),
+  )
+  acl: AclEntry[] = [{ path: '/', type: 'user', ugid: LAB_ADMINISTRATOR.name, roleid: 'Administrator', propagate: 1 }]
+  #hasRecoveryKey = true
+
+  user(name: string): ApiUser | undefined {
+    const user = this.users.get(name)
+    return user && { password: user.password, grants: this.#grantsOf([name]) }
+  }
+
+  /** A token with separate privileges has only those that both it and its user were given. */
+  token(id: string): ApiToken | undefined {
+    const [user = '', name = ''] = id.split('!')
+    const token = this.users.get(user)?.tokens.get(name)
+    return token && { secret: token.secret, grants: this.#grantsOf(token.privsep ? [user, id] : [user]) }
+  }
+
+  challengeOf(user: string): object | undefined {
+    return user === LAB_ADMINISTRATOR.name ? { totp: true, recovery: this.#hasRecoveryKey ? [0] : [] } : undefined
+  }
+
+  acceptsSecondFactor(user: string, response: string): boolean {
+    if (user !== LAB_ADMINISTRATOR.name) return false
+    if (response === `totp:${LAB_ADMINISTRATOR.totp}`) return true
+    const isRecovery = this.#hasRecoveryKey && response === `recovery:${LAB_ADMINISTRATOR.recoveryKey}`
+    if (isRecovery) this.#hasRecoveryKey = false
+    return isRecovery
+  }
+
+  /** Serves a call below `/access/` and returns its data, or throws an error response. */
+  serve(verb: string, path: string, given: ApiParameters, caller: Caller, version: ProxmoxVersion): unknown {
+    const [kind, id, below, name] = path.split('/').slice(2).map(decodeURIComponent)
+    const key = [verb, kind, id && '{id}', below, name && '{name}'].filter(Boolean).join(' ')
+    const operation = this.#operations(id ?? '', name ?? '')[key]
+    if (operation === undefined) throw new PveHttpError(501, `Method '${verb} ${path}' not implemented`)
+    const { takes, needs } = operation
+    if (needs !== undefined) checkPermission(['perm', needs[0], [needs[1]]], given, caller)
+    const parameters: ApiMethodSchema['parameters'] = Object.fromEntries(
+      takes.map((each) => [each.replace('?', ''), { optional: Number(each.endsWith('?')) }]),
+    )
+    checkParameters(path, { parameters }, given, version)
+    return operation.run(given, version) ?? null
+  }
+
+  #operations(id: string, name: string): Readonly<Record<string, Operation>> {
+    const modifyUsers = ['/access/groups', 'User.Modify'] as const
+    const modifyRoles = ['/access', 'Sys.Modify'] as const
+    return {
+      'GET users': {
+        takes: ['full?', 'enabled?'],
+        run: ({ full }) =>
+          [...this.users].map(([userid, { tokens }]) => ({
+            userid,
+            enable: 1,
+            expire: 0,
+            ...(full === '1' ? { groups: '', tokens: tokens.size === 0 ? null : listTokens(tokens) } : {}),
+          })),
+      },
+      'POST users': {
+        takes: ['userid', 'comment?'],
+        needs: modifyUsers,
+        run: ({ userid = '' }) => {
+          if (this.users.has(userid)) throw new PveHttpError(500, `create user failed: user '${userid}' already exists`)
+          this.users.set(userid, { tokens: new Map() })
+        },
+      },
+      'POST users {id} token {name}': {
+        takes: ['privsep?', 'comment?', 'expire?'],
+        needs: modifyUsers,
+        run: ({ privsep = '1' }) => {
+          const { tokens } = this.#existingUser(id)
+          const errors = { tokenid: 'Token already exists.' }
+          if (tokens.has(name)) throw new PveHttpError(400, 'Parameter verification failed.', { errors })
+          const secret = randomUUID()
+          tokens.set(name, { secret, privsep: privsep === '1' })
+          return { 'full-tokenid': `${id}!${name}`, info: { privsep }, value: secret }
+        },
+      },
+      'DELETE users {id} token {name}': {
+        takes: [],
+        needs: modifyUsers,
+        run: () => {
+          const isDeleted = this.#existingUser(id).tokens.delete(name)
+          if (!isDeleted) throw new PveHttpError(500, `no such token '${name}' for user '${id}'`)
+          this.acl = this.acl.filter(({ ugid }) => ugid !== `${id}!${name}`)
+        },
+      },
+      'GET roles': {
+        takes: [],
+        run: () => [...this.roles].map(([roleid, privileges]) => ({ roleid, privs: privileges.toSorted().join(',') })),
+      },
+      'POST roles': {
+        takes: ['roleid', 'privs?'],
+        needs: modifyRoles,
+        run: ({ roleid = '', privs }, version) => {
+          if (this.roles.has(roleid)) throw new PveHttpError(500, `create role failed: role '${roleid}' already exists`)
+          this.roles.set(roleid, validPrivileges(privs, version))
+        },
+      },
+      'PUT roles {id}': {
+        takes: ['privs?', 'append?'],
+        needs: modifyRoles,
+        run: ({ privs, append }, version) => {
+          const before = this.roles.get(id)
+          if (before === undefined) throw new PveHttpError(500, `update role failed: role '${id}' does not exist`)
+          this.roles.set(id, [...new Set([...(append === '1' ? before : []), ...validPrivileges(privs, version)])])
+        },
+      },
+      'GET acl': { takes: [], run: () => this.acl },
+      'PUT acl': {
+        takes: ['path', 'roles', 'users?', 'tokens?', 'propagate?', 'delete?'],
+        needs: ['{path}', 'Permissions.Modify'],
+        run: (given) => this.#updateAcl(given),
+      },
+    }
+  }
+
+  #updateAcl({ path = '', roles: roleid = '', users, tokens, propagate, delete: remove }: ApiParameters): void {
+    const refuse = (why: string) => new PveHttpError(500, `ACL update failed: ${why}`)
+    if (!this.roles.has(roleid)) throw refuse(`role '${roleid}' does not exist`)
+    if (users !== undefined && !this.users.has(users)) throw refuse(`user '${users}' does not exist`)
+    if (tokens !== undefined && this.token(tokens) === undefined) throw refuse(`no such token '${tokens}'`)
+    for (const [type, ugid] of [['user', users] as const, ['token', tokens] as const]) {
+      if (ugid === undefined) continue
+      this.acl = this.acl.filter((entry) => entry.path !== path || entry.ugid !== ugid || entry.roleid !== roleid)
+      if (remove !== '1') this.acl.push({ path, type, ugid, roleid, propagate: propagate === '0' ? 0 : 1 })
+    }
+  }
+
+  #existingUser(name: string): User {
+    const user = this.users.get(name)
+    if (user === undefined) throw new PveHttpError(500, `no such user ('${name}')`)
+    return user
+  }
+
+  /** Returns the privileges that all of the given users and tokens have. */
+  #grantsOf(holders: readonly string[]): Grants {
+    const paths = new Set([...TOP_PATHS, ...this.acl.map(({ path }) => path)])
+    const grants = [...paths].map((path) => {
+      const held = holders.map((holder) => this.#privilegesOf(holder, path))
+      return [path, PRIVILEGES.filter((privilege) => held.every((each) => each.includes(privilege)))] as const
+    })
+    return Object.fromEntries(grants.filter(([, privileges]) => privileges.length > 0))
+  }
+
+  /** The deepest ACL entries on the way to `path` replace those above them. */
+  #privilegesOf(holder: string, path: string): readonly string[] {
+    if (holder === LAB_ROOT.name) return PRIVILEGES
+    for (let at = path; ; at = at.slice(0, at.lastIndexOf('/')) || '/') {
+      const entries = this.acl.filter(
+        (entry) => entry.ugid === holder && entry.path === at && (at === path || entry.propagate === 1),
+      )
+      if (entries.length > 0 || at === '/') return entries.flatMap(({ roleid }) => this.roles.get(roleid) ?? [])
+    }
+  }
+}
+
+function listTokens(tokens: User['tokens']) {
+  return [...tokens].map(([tokenid, { privsep }]) => ({ tokenid, privsep: Number(privsep), expire: 0 }))
+}
+
+/** One unknown privilege makes the whole call fail. */
+function validPrivileges(list: string | undefined, version: ProxmoxVersion): readonly string[] {
+  const privileges = list?.split(/[,; ]+/) ?? []
+  const absent = version.startsWith('9') ? REMOVED_IN_PVE9 : ADDED_IN_PVE9
+  const invalid = privileges.find((privilege) => !PRIVILEGES.includes(privilege) || absent.test(privilege))
+  if (invalid !== undefined) throw new PveHttpError(500, `invalid privilege '${invalid}'`)
+  return privileges
+}

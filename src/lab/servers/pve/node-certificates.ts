@@ -1,0 +1,46 @@
+import { createPrivateKey, createPublicKey } from 'node:crypto'
+import { findNode, type World } from '../../world/index.ts'
+import { LAB_CERTIFICATE, LAB_KEY } from '../certificate.ts'
+import { issueCertificate } from '../x509.ts'
+import type { PveOptions } from './options.ts'
+
+/** The subject of `LAB_CERTIFICATE`. */
+const AUTHORITY = { organization: 'proxmox-watchdog lab only', name: 'pve-lab.invalid' }
+
+/**
+ * The certificates that the hosts present. As in Proxmox, the cluster's CA signs one for each node, which is valid for
+ * its address and its name, and the node does not send the CA along with it. All of them use the lab's public key.
+ */
+export class NodeCertificates {
+  readonly #world: World
+  readonly #options: PveOptions
+  readonly #byHost = new Map<string, string>()
+
+  constructor(world: World, options: PveOptions) {
+    this.#world = world
+    this.#options = options
+  }
+
+  of(host: string): { readonly own: string; readonly custom?: string } {
+    return { own: this.#ownCertificateOf(host), custom: this.#options.customCertificates?.[host] }
+  }
+
+  #ownCertificateOf(host: string): string {
+    const node = this.#options.nodeCertificates ? findNode(this.#world, host)?.node : undefined
+    if (node === undefined) return LAB_CERTIFICATE
+    const certificate =
+      this.#byHost.get(host) ??
+      issueCertificate({
+        subject: { organization: 'Proxmox Virtual Environment', name: `${host}.lab.invalid` },
+        publicKey: createPublicKey(LAB_KEY),
+        issuer: AUTHORITY,
+        issuerKey: createPrivateKey(LAB_KEY),
+        validFor: [node.address, host, `${host}.lab.invalid`],
+        isAuthority: false,
+        fromMs: Date.UTC(2020, 0),
+        untilMs: Date.UTC(2049, 0),
+      })
+    this.#byHost.set(host, certificate)
+    return certificate
+  }
+}

@@ -1,0 +1,207 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { listAccounts } from '../../src/app/access/manage.ts'
+import { SystemClock } from '../../src/app/system-clock.ts'
+import { type ChannelEmulator, ChannelServer } from '../../src/lab/servers/channels/channel-server.ts'
+import { DiscordEmulator } from '../../src/lab/servers/channels/discord.ts'
+import { NtfyEmulator } from '../../src/lab/servers/channels/ntfy.ts'
+import { HealthchecksEmulator } from '../../src/lab/servers/heartbeats/healthchecks.ts'
+import { LAB_CREDENTIALS, LAB_ROOT, LAB_UPSD_USER, type LabOptions } from '../../src/lab/servers/index.ts'
+import { STRIP_KINDS } from '../../src/lab/servers/switches/kinds.ts'
+import { InProcess } from '../e2e/site/in-process.ts'
+import { CANCEL, ENTER, type Exchange, SetupSite } from './site.ts'
+
+const WRITE: Exchange = ['Write this', ENTER]
+
+async function connected(options?: Partial<LabOptions>): Promise<SetupSite> {
+  const site = await SetupSite.open(options)
+  expect((await site.setup('proxmox', site.asRoot())).exit).toBe('ok')
+  return site
+}
+
+async function serve(emulator: ChannelEmulator): Promise<string> {
+  const server = await ChannelServer.open(emulator)
+  onTestFinished(() => server.stop())
+  return server.url
+}
+
+describe('setup notifications', () => {
+  test('a channel is kept only if its test message arrived, and the heartbeat is tried at once', async () => {
+    const site = await connected()
+    const [discord, ntfy] = [new DiscordEmulator(), new NtfyEmulator()]
+    const healthchecks = new HealthchecksEmulator({ pingKey: '', bodyLimit: 100, saysOkAnyway: true, nowMs: Date.now })
+    const check = healthchecks.addCheck('01234567-89ab-cdef-0123-456789abcdef', 'watchdog')
+    const [webhook, pings] = [(await serve(discord)) + discord.path, `${await serve(healthchecks)}/ping/`]
+    const { exit, output } = await site.setup('notifications', {}, [
+      ['Discord or Slack', `${webhook}x`],
+      ['Discord or Slack', `${await serve(ntfy)}/my-topic`],
+      ['Which service', 'ntfy'],
+      ['Did it arrive', false],
+      ['Discord or Slack', webhook],
+      ['Did it arrive', true],
+      ['heartbeat', pings + check.uuid.replace('0', 'f')],
+      ['heartbeat', pings + check.uuid],
+      WRITE,
+    ])
+    expect(exit).toBe('ok')
+    expect([discord.messages.length, ntfy.messages.length, check.status]).toEqual([1, 1, 'up'])
+    expect(output).toMatch(/test message was not accepted.*heartbeat was not accepted/s)
+    const { channels, heartbeats } = site.written()
+    expect([channels, heartbeats]).toMatchObject([[{ type: 'discord' }], [{ type: 'healthchecks' }]])
+    expect(readFileSync(channels[0].webhook.file, 'utf8')).toBe(`${webhook}\n`)
+    expect(Object.keys(site.files()).filter((name) => /url|topic/.test(name))).toHaveLength(2)
+    for (const secret of [discord.path, check.uuid, 'my-topic']) expect(output + site.text()).not.toContain(secret)
+
+    const files = site.files()
+    expect((await site.setup('notifications', { channelFile: site.secret(webhook), yes: true })).exit).toBe('ok')
+    expect(site.files()).toEqual(files)
+  })
+})
+
+describe('setup power', () => {
+  const strip = (site: SetupSite): Exchange[] => [
+    ['smart strip', 'address'],
+    ['Address of the device', `${site.lab.strip('strip').address}:${site.lab.strip('strip').ports.klap}`],
+    ['What kind', 'kasa'],
+    ['TP-Link account', LAB_CREDENTIALS.username],
+    ['Password of', LAB_CREDENTIALS.password],
+  ]
+  const outlets = (site: SetupSite) =>
+    site.written().hosts.map((host: { power?: [{ outlet: number }] }) => host.power?.[0]?.outlet)
+
+  test('outlets named after hosts are proposed, and others in use are protected', async () => {
+    const site = await connected()
+    const script: Exchange[] = [...strip(site), ['plugged into', ENTER], ['never be switched', ENTER], WRITE]
+    const { output } = await site.setup('power', {}, script)
+    expect(output).toMatch(/4 +Plug 5 +nas +on +[\d.]+ W\n/)
+    expect(output).toContain('power on after AC loss')
+    expect(outlets(site)).toEqual([0, 1, 2, 5])
+    expect(site.written().powerDevices).toMatchObject([{ outlets: [{ outlet: 4, label: 'nas', protected: true }] }])
+
+    const swap: Exchange[] = [
+      ['powers pve1', '1'],
+      ['powers pve2', '0'],
+      ['powers pve3', ENTER],
+      ['powers pve4', ENTER],
+    ]
+    await site.setup('power', {}, [
+      ...strip(site),
+      ['plugged into', false],
+      ...swap,
+      ['never be switched', ENTER],
+      WRITE,
+    ])
+    expect(outlets(site)).toEqual([1, 0, 2, 5])
+    expect(site.written().powerDevices).toHaveLength(1)
+  })
+
+  test('a script cannot give a host a protected, shared or unknown outlet, nor accept a proposal unseen', async () => {
+    const site = await connected()
+    const { address, ports } = site.lab.strip('strip')
+    const login = { username: LAB_CREDENTIALS.username, devicePasswordFile: site.secret(LAB_CREDENTIALS.password) }
+    const options = { device: address, port: ports.klap, ...login }
+    expect((await site.setup('power', options)).output).toContain('--outlet HOST=OUTLET')
+    expect((await site.setup('power', { ...options, outlet: ['pve1=0'], protect: '3,4', yes: true })).exit).toBe('ok')
+    const files = site.files()
+    for (const outlet of [['pve2=4'], ['pve2=9'], ['pve9=1'], ['pve2=1', 'pve3=1']]) {
+      expect((await site.setup('power', { ...options, outlet, yes: true })).exit).not.toBe('ok')
+    }
+    expect(site.files()).toEqual(files)
+  })
+
+  test.each(['shelly', 'tasmota', 'home-assistant'])('a device of the kind %s is set up from flags', async (driver) => {
+    const site = await connected(STRIP_KINDS.get(driver)!.options)
+    const server = site.lab.switchServer('strip')!
+    const outlet = driver === 'home-assistant' ? undefined : [`pve2=${server.outletName(1)}`]
+    const devicePasswordFile = site.secret(LAB_CREDENTIALS.password)
+    const options = { device: `${server.address}:${server.port}`, driver, devicePasswordFile, outlet, yes: true }
+    expect(await site.setup('power', options)).toMatchObject({ exit: 'ok' })
+    expect(site.written().hosts[1].power).toHaveLength(1)
+    expect(site.text()).not.toContain('env:')
+  })
+})
+
+describe('setup ups', () => {
+  test('a UPS gets its hosts and stages, and the token gets the privileges to shut them down', async () => {
+    const site = await connected()
+    const { address, port } = site.lab.state().upsd!
+    const unit = (password: string): Exchange[] => [
+      ['NUT server', `${address}:${port}`],
+      ['A user of upsd', LAB_UPSD_USER.username],
+      ['Password of', password],
+    ]
+    const { exit, output } = await site.setup('ups', {}, [
+      ...unit('wrong'),
+      ...unit(LAB_UPSD_USER.password),
+      ['Which hosts', ENTER],
+      ['shuts down last', 'pve2'],
+      ['Use these stages', false],
+      ['Time on battery', '2m, 10m'],
+      WRITE,
+      ['cannot grant itself', 'commands'],
+      ['when you have run them', ENTER],
+      ['cannot grant itself', 'login'],
+      ['Administrator', ENTER],
+      ['Password of root@pam', LAB_ROOT.password],
+    ])
+    expect(exit).toBe('ok')
+    expect(output).toContain('Stage secondaries, after 5 min: pve1, pve3 and pve4 shut down.')
+    expect(output).toMatch(/pveum role add ProxmoxWatchdogNodes .*Sys\.PowerMgmt.*still missing/s)
+    expect(site.written().ups.stages).toMatchObject([{ after: '2m' }, { after: '10m', hosts: ['pve2'] }])
+    const { ok, features } = await site.check()
+    expect([ok, features.find(({ feature }) => feature === 'power')]).toMatchObject([
+      true,
+      { wanted: true, missing: [] },
+    ])
+  })
+})
+
+describe('setup page', () => {
+  test('the page is opened to the network only together with a login', async () => {
+    const site = await connected()
+    expect((await site.setup('page', { listen: 'network', yes: true })).exit).toBe('usage')
+    const { output } = await site.setup('page', {}, [
+      ['Choose a password', 'short'],
+      ['Choose a password', 'long enough'],
+      ['Repeat', 'long enough'],
+      ['Who can reach', 'network'],
+      WRITE,
+    ])
+    expect(output).toMatch(/must have 8 to.*The page is at http:/s)
+    expect(site.written().http).toMatchObject({ listen: '0.0.0.0', read: 'login' })
+    expect(listAccounts(join(site.folder, 'state'), 'user')).toMatchObject({
+      value: [{ name: 'admin', role: 'operator' }],
+    })
+  })
+})
+
+describe('with a running watchdog', () => {
+  async function running() {
+    const site = await SetupSite.open()
+    const host = `{ name: pve1, address: ${site.address()}, probes: [https] }`
+    writeFileSync(site.file, `stateDirectory: state\nhttp: { listen: ${site.network}.200 }\nhosts: [${host}]\n`)
+    const watchdog = await InProcess.start({ configurationFile: site.file }, new SystemClock())
+    onTestFinished(() => watchdog.stop())
+    return { site, watchdog, mode: () => watchdog.daemon.state().policy.mode }
+  }
+
+  test('setup act lists what is unproven, and switches only after an explicit yes', async () => {
+    const { site, mode } = await running()
+    const declined = await site.setup('act', {}, [['act anyway', ENTER]])
+    expect(declined).toMatchObject({ exit: 'no', output: expect.stringMatching(/no heartbeat.*setup notifications/s) })
+    expect((await site.setup('act', {}, [['act anyway', CANCEL]])).exit).toBe('interrupted')
+    expect(mode()).toBe('dry-run')
+    expect((await site.setup('act', {}, [['act anyway', true]])).exit).toBe('ok')
+    expect(mode()).toBe('act')
+  })
+
+  test('a configuration that the watchdog refuses is taken back', async () => {
+    const { site, watchdog } = await running()
+    const before = site.text()
+    watchdog.daemon.reload = async () => ({ ok: false, sentence: 'A power cycle is under way.' })
+    const refused = await site.setup('act', { yes: true })
+    expect(refused).toMatchObject({ exit: 'configuration', output: expect.stringContaining('is back in place') })
+    expect(site.text()).toBe(before)
+  })
+})
