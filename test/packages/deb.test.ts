@@ -225,16 +225,15 @@ describe.skipIf(reason)('the Debian package', () => {
     })
 
     // The default timing would take a quarter of an hour.
-    await debian.root(`sed -i 's/probes: .https./probes: [{ https: { timeout: 2s } }]/' /etc/proxmox-watchdog/config.yaml
-      echo 'rounds: { interval: 3s }\nrecovery: { offHold: 2s, bootGrace: 5m, startupGrace: 0s }' >> /etc/proxmox-watchdog/config.yaml`)
+    const quicker =
+      'rounds: { interval: 6s, failureThreshold: 2 }\nrecovery: { offHold: 2s, bootGrace: 5m, startupGrace: 0s }'
+    await debian.root(`echo '${quicker}' >> /etc/proxmox-watchdog/config.yaml`)
     const acting = await converse('sudo proxmox-watchdog setup act', [['act anyway', 'y']])
     expect(acting).toMatchObject({ code: 0, output: expect.stringContaining('outlets verify pve1') })
     lab.kill('SIGUSR2')
-    const recovered = await until(async () => {
-      const { output } = await debian.root('sleep 3; proxmox-watchdog events')
-      return /strip\/2.* verified off.*strip\/2.* verified on.*pve3 answers again/s.test(output)
-    })
-    expect(recovered, (await debian.root('proxmox-watchdog events; proxmox-watchdog explain pve3')).output).toBe(true)
+    const events = async () => (await debian.root('sleep 5; proxmox-watchdog events')).output
+    const isRecovered = await until(async () => (await events()).includes('host-recovered'))
+    expect(isRecovered && (await events())).toMatch(/outlets-off .*strip\/2.*host-recovered +pve3/s)
     expect(await until(() => printed.includes('pve3'))).toBe(true)
   }, 600_000)
 })

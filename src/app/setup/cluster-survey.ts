@@ -15,6 +15,7 @@ import {
   hostAndPortOf,
   isSameFingerprint,
   PROXMOX_PORT,
+  type PresentedCertificate,
   type TrustedEndpoint,
   urlOf,
 } from './certificates.ts'
@@ -128,9 +129,12 @@ export async function findNodeEndpoint(
   const direct = [...new Set([...(node.local ? [via.url] : []), ...(node.ip === undefined ? [] : urlsOf(node.ip))])]
   const names = served?.isCustom ? served.names.map((name) => name.replace(/^\*/, node.name)) : []
   const named = names.filter(isNetworkAddress).flatMap(urlsOf)
-  const seen = await Promise.all(direct.map(async (url) => ({ url, found: await fetchCertificate(url, ca) })))
-  const signed = seen.find(({ found }) => found.ok && found.isTrusted)
-  if (signed !== undefined) return { url: signed.url, trust: ca === undefined ? 'public' : 'ca' }
+  const seen: { readonly url: string; readonly found: PresentedCertificate }[] = []
+  for (const url of direct) {
+    const found = await fetchCertificate(url, ca)
+    if (found.ok && found.isTrusted) return { url, trust: ca === undefined ? 'public' : 'ca' }
+    seen.push({ url, found })
+  }
 
   const known = [served?.fingerprint, node.local && via.tls && 'fingerprint' in via.tls && via.tls.fingerprint]
   const isKnown = (fingerprint: string) => known.some((each) => each && isSameFingerprint(each, fingerprint))

@@ -16,13 +16,14 @@ import {
 } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { DEFAULT_CONFIG_FILES, locateFile, SERVICE_CONFIG_FILE } from '../../config/locate.ts'
-import { failure, type Result } from '../../core/result.ts'
+import { failure } from '../../core/result.ts'
 import { runChild } from '../../io/process/run-child.ts'
 import { readConfigurationFile } from '../configuration/read-file.ts'
 import { serviceUser } from '../configuration/service.ts'
 import { freeName } from './draft.ts'
 
 export const UNIT = 'proxmox-watchdog'
+const UNIT_DIRECTORIES = ['/etc/systemd/system', '/usr/lib/systemd/system', '/lib/systemd/system']
 /** A restart may take as long as the unit's timeouts for stopping and starting together. */
 const SYSTEMCTL_TIMEOUT_MS = 400_000
 
@@ -31,17 +32,17 @@ export type Owner = { readonly uid: number; readonly gid: number }
 /** Who runs the watchdog: systemd, a container whose own user owns /etc/proxmox-watchdog, or the user by hand. */
 export type InstallationKind = 'service' | 'container' | 'manual'
 
-export async function systemctl(...args: readonly string[]): Promise<Result<{ output: string }>> {
-  const { end, stdout, stderr } = await runChild({ command: 'systemctl', args, timeoutMs: SYSTEMCTL_TIMEOUT_MS })
-  if (end.kind === 'exited' && end.exitCode === 0) return { ok: true, output: stdout.trim() }
-  return { ok: false, sentence: stderr.trim() || `systemctl ${args.join(' ')} failed.` }
+/** Runs `systemctl VERB` on the service, and reports whether it succeeded. */
+export async function systemctl(verb: 'enable' | 'restart'): Promise<boolean> {
+  const { end } = await runChild({ command: 'systemctl', args: [verb, UNIT], timeoutMs: SYSTEMCTL_TIMEOUT_MS })
+  return end.kind === 'exited' && end.exitCode === 0
 }
 
 /** Decides which configuration file `setup` edits, and checks that it may. */
-export async function findInstallation(named: string | undefined, env: NodeJS.ProcessEnv) {
+export function findInstallation(named: string | undefined, env: NodeJS.ProcessEnv) {
   const located = locateFile(named, env, existsSync)
   const found = located.how === 'none' ? undefined : resolve(located.file)
-  const kind = found === undefined || found === SERVICE_CONFIG_FILE ? await kindOfThisMachine() : 'manual'
+  const kind = found === undefined || found === SERVICE_CONFIG_FILE ? kindOfThisMachine() : 'manual'
   const file = found ?? (kind === 'manual' ? resolve(DEFAULT_CONFIG_FILES[0]) : SERVICE_CONFIG_FILE)
   if (kind === 'service' && process.geteuid?.() !== 0) {
     return failure('permission', `Only root can set up the service. Run: sudo proxmox-watchdog setup`)
@@ -53,13 +54,12 @@ export async function findInstallation(named: string | undefined, env: NodeJS.Pr
   return trouble === undefined ? ({ ok: true, installation } as const) : failure('permission', trouble)
 }
 
-async function kindOfThisMachine(): Promise<InstallationKind> {
+function kindOfThisMachine(): InstallationKind {
   const user = serviceUser()
   if (user === undefined) return 'manual'
-  const unit = existsSync('/run/systemd/system')
-    ? await systemctl('show', '--value', '--property=LoadState', UNIT)
-    : undefined
-  if (unit?.ok && unit.output === 'loaded') return 'service'
+  // The files are checked because systemctl needs D-Bus to answer an ordinary user, and a small container has none.
+  const hasUnit = UNIT_DIRECTORIES.some((directory) => existsSync(`${directory}/${UNIT}.service`))
+  if (hasUnit && existsSync('/run/systemd/system')) return 'service'
   return user.uid === process.geteuid?.() ? 'container' : 'manual'
 }
 

@@ -28,6 +28,7 @@ export type Ending = {
   /** Whether pressing Enter writes the changes. */
   readonly isRecommended: boolean
   readonly showsPage: boolean
+  readonly showsStatus: boolean
   /** Runs work that must not be interrupted halfway. */
   readonly uninterrupted: <T>(work: () => Promise<T>) => Promise<T>
 }
@@ -56,7 +57,7 @@ export async function finish(session: Session, ending: Ending): Promise<Exit> {
   if (next.length > 0) dialogue.say('plain', ['Next:', ...next].join('\n'))
   dialogue.say('end', ending.showsPage ? `Done. The page is at ${pageAddress(configuration)}` : 'Done.')
   const hasNewUps = JSON.stringify(configuration.ups?.policy) !== JSON.stringify(ending.before.ups?.policy)
-  if (written.isRunning && options.start !== false) await showFirstStatus(session, hasNewUps)
+  if (ending.showsStatus && written.isRunning && options.start !== false) await showFirstStatus(session, hasNewUps)
   return 'ok'
 }
 

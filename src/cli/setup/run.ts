@@ -40,7 +40,7 @@ export async function runSetup(
   if (unknown !== undefined) {
     return fail(cli, { exit: 'usage', sentence: `--skip ${unknown}: one of ${STEPS.join(', ')} is expected.` })
   }
-  const found = await findInstallation(cli.globals().config, cli.env)
+  const found = findInstallation(cli.globals().config, cli.env)
   if (!found.ok) return fail(cli, { exit: 'noPermission', sentence: found.sentence })
   const { installation } = found
   addServiceEnvironment(installation.file, cli.env)
@@ -112,7 +112,14 @@ async function converse(
   if (steps === 'act') {
     const { isProven } = await setUpAct(session)
     const question = isProven ? 'Let the watchdog act?' : 'Let the watchdog act anyway?'
-    return finish(session, { before, question, isRecommended: isProven, showsPage: false, uninterrupted })
+    return finish(session, {
+      before,
+      question,
+      isRecommended: isProven,
+      showsPage: false,
+      showsStatus: false,
+      uninterrupted,
+    })
   }
   const isNew = installation.original === undefined
   if (dialogue.canAsk)
@@ -135,6 +142,7 @@ async function converse(
     question,
     isRecommended: true,
     showsPage: isNew || steps.includes('page'),
+    showsStatus: true,
     uninterrupted,
   })
 }

@@ -33,9 +33,10 @@ export async function applyConfiguration(session: Session): Promise<Result<{ isR
     dialogue.say('warning', `${what}: ${start}`)
     return { ok: true, isRunning: reloaded.ok }
   }
-  const enabled = installation.original === undefined ? await systemctl('enable', UNIT) : undefined
-  const started = enabled?.ok === false ? enabled : await systemctl('restart', UNIT)
-  if (!started.ok) return { ok: false, sentence: `The service did not start; \`journalctl -u ${UNIT}\` says why.` }
+  const isEnabled = installation.original !== undefined || (await systemctl('enable'))
+  if (!isEnabled || !(await systemctl('restart'))) {
+    return { ok: false, sentence: `The service did not start; \`journalctl -u ${UNIT}\` says why.` }
+  }
   dialogue.say('good', `The service is running in mode ${session.configuration().mode}.`)
   return { ok: true, isRunning: true }
 }
@@ -43,7 +44,7 @@ export async function applyConfiguration(session: Session): Promise<Result<{ isR
 /** Returns to the restored configuration after the new one could not be applied. */
 export async function recover(session: Session, wasRunning: boolean): Promise<void> {
   const isRunning = (await clientFor(session).call('reload')).ok
-  if (wasRunning && !isRunning && session.installation.kind === 'service') await systemctl('restart', UNIT)
+  if (wasRunning && !isRunning && session.installation.kind === 'service') await systemctl('restart')
 }
 
 /** Prints `status`, and the forecast of a power failure if a UPS was set up. */
