@@ -230,6 +230,7 @@ const SUGGESTED_COMMANDS = [
   ['lab strip offline', 'disconnect the power strip; undo with lab strip online'],
   ['cluster', 'show nodes, quorum, HA and guests; then try lab partition pve1'],
   ['lab guest app3 stop', 'stop a guest; also try lab storage nas full, lab qdevice down, lab backup fail'],
+  ['lab disk fail', 'let a disk of a ZFS mirror die; also try lab guest web1 freeze'],
   ['lab mains off', 'start a power failure; see ups status and ups plan; end it with lab mains on'],
   ['updates run', 'update the nodes one by one; try updates plan or lab hang-reboot pve2 first'],
   ['lab discord down', 'break Discord; alerts are queued until lab discord up'],

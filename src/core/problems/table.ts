@@ -76,6 +76,8 @@ const ROWS: Readonly<Record<string, Row>> = {
 
   PveStorageInactive: { role: 'effect', by: ['host', 'storage'], opens: 'storage' },
   PveNodeRootDiskFull: { role: 'effect', by: [{ alert: 'PveStorageFull', same: 'node', where: { storage: 'local' } }] },
+  PveBackupJobOverdue: { role: 'effect', by: [SCHEDULER_DOWN] },
+  PveCorosyncLinkDown: { role: 'worse', by: [{ alert: 'PveCorosyncLinkFlapping', same: 'cluster' }] },
   PveZfsPoolDegraded: { role: 'worse', by: [FAILING_DISK, { alert: 'PvePoolStopped', same: 'node' }] },
   PveZfsErrors: { role: 'effect', by: [FAILING_DISK, { alert: 'PveZfsPoolDegraded', same: 'node' }, BAD_SECTORS] },
   PveDiskIoErrors: { role: 'effect', by: [FAILING_DISK, { alert: 'PveZfsPoolDegraded', same: 'node' }, BAD_SECTORS] },

@@ -9,6 +9,7 @@ import {
   diskChanges,
   diskLabel,
   diskListOf,
+  diskResolution,
   disksReading,
   findDisk,
   isDiskReplaced,
@@ -116,15 +117,6 @@ function reportedDisks(context: ClusterContext, matches: (report: Report, node: 
   })
 }
 
-function diskResolution(recovered: string): CheckAlert['resolution'] {
-  return (subject, context) => {
-    const [node, name] = splitNodeSubject(subject)
-    return findDisk(context, node, name) === undefined
-      ? `${node} no longer reports disk ${name}: it was removed, or has failed completely.`
-      : `${diskLabel(context, node, name)} ${recovered}.`
-  }
-}
-
 const diskFailing: CheckAlert = {
   severity: 'critical',
   about: ['node', 'disk'],
@@ -154,7 +146,7 @@ const diskFailing: CheckAlert = {
     const hasPassed = answersItself(context, node, name) && findDisk(context, node, name)?.failures === 0
     return hasPassed || isDiskGone(context, node, name, since, sentence)
   }),
-  resolution: diskResolution('is not reported as failing'),
+  resolution: diskResolution('PveDiskFailing', 'passes its SMART check again'),
 }
 
 const badSectors: CheckAlert = {
@@ -178,7 +170,7 @@ const badSectors: CheckAlert = {
     const hasHarmlessReport = reports.some(({ disk, kind }) => disk === name && kind !== 'health')
     return hasHarmlessReport || isDiskGone(context, node, name, since, sentence)
   }),
-  resolution: diskResolution('has no bad sectors above the limit'),
+  resolution: diskResolution('PveDiskBadSectors', 'has no bad sectors above the limit'),
 }
 
 const diskWorn: CheckAlert = {
@@ -201,7 +193,7 @@ const diskWorn: CheckAlert = {
     if (!context.model.nodes.some((each) => each.name === node)) return context.model.trusted
     return context.read(disksReading, node).state !== 'unknown' && (findDisk(context, node, name)?.misses ?? 0) === 0
   },
-  resolution: diskResolution('is not worn beyond the limit'),
+  resolution: diskResolution('PveDiskWorn', 'is not worn beyond the limit'),
 }
 
 /** Virtual disks, RAID volumes and flash drives count as SSDs too, but have no SMART data. */

@@ -1,8 +1,9 @@
+import type { CheckAlertName } from '../../alert-catalog/own-types.ts'
 import { maybeNumber, maybeText, number, type Row, row, rows, text } from '../../loose.ts'
 import { type At, elapsedMs, later } from '../../time.ts'
-import { type ClusterContext, MINUTE } from '../frame/check.ts'
+import { type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
 import { get, type JournalReading, type ReadContext, type Reading, type ReadSteps, tryGet } from '../frame/reading.ts'
-import { isNodeRemoved } from '../nodes/lasting-faults.ts'
+import { isNodeRemoved, splitNodeSubject } from '../nodes/lasting-faults.ts'
 import { hasLvmStorage } from './thin-pools.ts'
 
 // Proxmox runs smartctl without a check for standby, so it wakes every disk that it asks (pve-storage,
@@ -155,4 +156,18 @@ export function isDiskReplaced(context: ClusterContext, node: string, name: stri
   const disk = findDisk(context, node, name)
   if (disk?.replacedAt !== undefined && elapsedMs(at, disk.replacedAt) > 0) return true
   return disk !== undefined && sentence.includes(', serial ') && !sentence.includes(`, serial ${disk.serial})`)
+}
+
+/** Builds the function that says how a disk's alert ended. `recovered` is the text for a disk that is still there. */
+export function diskResolution(alert: CheckAlertName, recovered: string): CheckAlert['resolution'] {
+  return (subject, context) => {
+    const [node, name] = splitNodeSubject(subject)
+    const { since = context.now, sentence } = context.open(alert).find((each) => each.subject === subject) ?? {}
+    const disk = findDisk(context, node, name)
+    if (disk === undefined)
+      return `${node} does not list disk ${name}, and no longer reports its fault. If you did not remove it, it may have failed completely.`
+    return isDiskReplaced(context, node, name, since, sentence)
+      ? `Disk ${name} of ${node} is now a different disk (${disk.model}, serial ${disk.serial}).`
+      : `${diskLabel(context, node, name)} ${recovered}.`
+  }
 }

@@ -137,6 +137,9 @@ describe('smartd', () => {
     const resolved = (disks: (typeof HDD)[]) =>
       judged(firing('PveDiskFailing', 'sda', 30 * 86_400), disks).resolved.length
     expect([[HDD], [entry('sda', 'hdd', 'S2')], []].map(resolved)).toEqual([0, 1, 1])
+    expect(judged(firing('PveDiskFailing', 'sda'), [entry('sda', 'hdd', 'S2')]).observations[0]?.sentence).toBe(
+      'Disk sda of pve1 is now a different disk (Model, serial S2).',
+    )
   })
 
   test('a disk that is inserted some time after the old one was removed counts as its replacement', () => {
@@ -152,6 +155,7 @@ describe('I/O errors', () => {
     ['I/O error, dev sda, sector 52488 op 0x0:(READ) flags 0x0', 'sda'],
     ['blk_update_request: critical medium error, dev sda, sector 8 op 0x0:(READ)', 'sda'],
     ['Buffer I/O error on dev nvme0n1p3, logical block 5, lost async page write', 'nvme0n1'],
+    ['EXT4-fs (dm-1): Remounting filesystem read-only', 'dm-1'],
     ['critical target error, dev sda, sector 8 op 0x3:(DISCARD) flags 0x0', undefined],
     ['I/O error, dev sr0, sector 0 op 0x0:(READ)', undefined],
     ['I/O error, dev nbd0, sector 0 op 0x0:(READ)', undefined],

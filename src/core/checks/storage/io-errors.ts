@@ -4,7 +4,7 @@ import type { JournalReading } from '../frame/reading.ts'
 import { findNodeByName, samplesOf } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 import { endsWhen, hasBootedSince, isNodeRemoved, splitNodeSubject } from '../nodes/lasting-faults.ts'
-import { diskLabel, findDisk, isDiskReplaced } from './disk-list.ts'
+import { diskLabel, diskResolution, findDisk, isDiskReplaced } from './disk-list.ts'
 
 const IO_ERRORS_QUIET: Threshold = {
   key: 'ioErrorsQuiet',
@@ -26,14 +26,16 @@ const MAX_DISKS = 64
  */
 const IO_ERROR =
   /(?:(?:I\/O|critical medium|critical target|timeout) error, dev|Buffer I\/O error on dev(?:ice)?) (nvme\d+(?:c\d+)?n\d+|mmcblk\d+|md\d+|[sv]d[a-z]+)/
+/** Errors on any device count if they have stopped its file system (Linux, fs/ext4/super.c). */
+const READ_ONLY = /^EXT4-fs \(([\w-]+)\): Remounting filesystem read-only/
 /** A disk that does not support these commands rejects them with an error. */
 const OPTIONAL_COMMAND = /\((?:DISCARD|WRITE_ZEROES|WRITE_SAME|SECURE_ERASE)\)/
 
 const ioErrors: JournalReading<readonly DiskErrors[]> = {
   name: 'io-errors',
-  matches: / error(?:, | on )dev/,
+  matches: / error(?:, | on )dev|Remounting filesystem read-only/,
   update(before = [], { identifier, pid, message }, { now }) {
-    const disk = IO_ERROR.exec(message)?.[1]?.replace(/^(nvme\d+)c\d+/, '$1')
+    const disk = (IO_ERROR.exec(message) ?? READ_ONLY.exec(message))?.[1]?.replace(/^(nvme\d+)c\d+/, '$1')
     if (identifier !== 'kernel' || pid !== undefined || disk === undefined || OPTIONAL_COMMAND.test(message))
       return before
     return [...before.filter((each) => each.disk !== disk), { disk, at: now }].slice(-MAX_DISKS)
@@ -76,8 +78,7 @@ const diskIoErrors: CheckAlert = {
     const last = context.journal(ioErrors, node)?.find((each) => each.disk === disk)
     return hasEnded(context, node, disk, last?.at ?? since, sentence)
   }),
-  resolution: (subject, context) =>
-    `${diskLabel(context, ...splitNodeSubject(subject))} has had no further I/O errors.`,
+  resolution: diskResolution('PveDiskIoErrors', 'has had no further I/O errors'),
 }
 
 export const diskErrors: Check = {
