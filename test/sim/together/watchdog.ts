@@ -69,7 +69,11 @@ export class Watchdog {
       breadcrumbs: openBreadcrumbFolder(stateDirectory),
       nodeAccess: wires.ssh(),
       assembly: await this.#assemble(),
-      reassemble: async () => ({ ok: true, assembly: await this.#assemble(), note: '' }),
+      reassemble: async () => ({
+        ok: true,
+        assembly: await this.#assemble(),
+        recordApplied: () => ({ ok: true, sentence: '' }),
+      }),
       onFatal: (sentence) => this.#site.fault(`the watchdog gave up: ${sentence}`),
       log: (level, sentence) => level === 'error' && wires.isAlive && this.#site.fault(`error in the log: ${sentence}`),
     })
