@@ -55,11 +55,11 @@ const allBut = (code: string, ...free: ActionPurpose[]) => all(code, ...PURPOSES
 const GUESTS = ['guest-recovery', 'missed-start'] as const
 const STEPS = ['update', 'update-take-out'] as const
 const CYCLES = ['switch-recovery', 'switch-update'] as const
-const PAUSED = all('paused', ...CYCLES, ...STEPS, ...GUESTS, 'patching')
+const PAUSED = all('paused', ...CYCLES, ...STEPS, 'proof-order', ...GUESTS, 'patching')
 const DRY_RUN = allBut('dry-run', 'switch-operator', 'disarm', 'arm-ha', 'order')
 const POWER_FAILURE = {
   ...all('ups-on-battery', ...STEPS, 'update-undo'),
-  ...all('power-failure', ...GUESTS, 'patching'),
+  ...all('power-failure', ...GUESTS, 'patching', 'proof-order'),
 }
 const ON_BATTERY = { ...POWER_FAILURE, ...all('ups-on-battery', ...CYCLES, 'switch-ups') }
 const diskFull = () => edited((draft) => draft.putRound({ storeOk: false }))
@@ -80,7 +80,7 @@ const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
   [
     'the guest is paused as a host',
     () => paused('pve3'),
-    all('paused', ...STEPS, ...GUESTS, 'patching'),
+    all('paused', ...STEPS, 'proof-order', ...GUESTS, 'patching'),
     { ...PVE2, guestHost: 'pve3' },
   ],
   [
@@ -89,7 +89,7 @@ const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
       const feeds = { key: 'feeds', peers: { home: { unmatched: { pve3: 'Set its node.' } } } }
       return { ...paused('pve3'), feeds: { feeds } as unknown as State['feeds'] }
     },
-    all('paused', ...STEPS, ...GUESTS, 'patching'),
+    all('paused', ...STEPS, 'proof-order', ...GUESTS, 'patching'),
     { node: 'unknown' },
   ],
   [
@@ -117,7 +117,7 @@ const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
   [
     'the power failure plan has a lease on the host',
     () => requested({ target: 'pve2', purpose: 'ups', goal: 'hands-off', blocks: ['recovery', 'update'] }),
-    all('paused', ...STEPS, ...GUESTS, 'patching'),
+    all('paused', ...STEPS, 'proof-order', ...GUESTS, 'patching'),
   ],
   [
     'guests are being patched',

@@ -56,6 +56,8 @@ export const DEEP_TEST_FILES: Readonly<Record<string, Readonly<Record<string, st
   'test/peers/guest-watchdog.test.ts': { GUEST_SYSTEMD: '1' },
   'test/peers/updates/boot-loaders.test.ts': { BOOT_LOADERS: '1' },
   'test/power-devices/kasa/recordings.test.ts': { KASA_FIXTURES: join(root, '.cache/python-kasa/tests/fixtures') },
+  'test/sim/proofs/every-step.test.ts': { PROOFS_DEEP: '1' },
+  'test/sim/proofs/mutants.test.ts': { PROOFS_DEEP: '1' },
   'test/sim/together/nights.test.ts': { TOGETHER_NIGHTS: '67' },
 }
 

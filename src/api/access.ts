@@ -50,6 +50,8 @@ export const HTTP_ACCESS_RULES: Readonly<Record<SocketRoute, HttpAccessRule>> = 
   testGuestWatchdog: { needs: 'operator' },
   disarmNodeWatchdog: { needs: 'operator' },
   armNodeWatchdog: { needs: 'operator' },
+  runProof: { needs: 'operator' },
+  planProof: { needs: 'operator', asks: 'the plan of a recovery test' },
   runUpdate: { needs: 'operator' },
   pauseUpdate: { needs: 'operator' },
   resumeUpdate: { needs: 'operator' },

@@ -38,12 +38,21 @@ const hostUpdate = z.object({
   packages: z.number().optional(),
   rebootReasons: messageListSchema,
   guests: z.array(guestPlacementSchema.extend({ step: z.enum(['leaving', 'away', 'back', 'left']) })),
+  test: z
+    .object({
+      stage: z.string().optional().describe('what the test is doing; missing while guests are moved, and at its end'),
+      passed: z.boolean().optional().describe('missing while the test has no result, and if it was aborted'),
+      code: z.string().optional(),
+    })
+    .optional()
+    .describe('the test of the host’s recovery or outlet, if the run includes one'),
   notes: messageListSchema,
 })
 export type HostUpdateResponse = z.infer<typeof hostUpdate>
 
 const updateRun = z.object({
   id: z.string(),
+  kind: z.enum(['update', 'recovery-test', 'load-test']).optional().describe('a test installs nothing'),
   by: z.string(),
   state: z
     .enum(RUN_STATES)
@@ -120,6 +129,28 @@ export const UPDATE_REQUESTS = {
   }),
 }
 
+export const proofOptions = z.strictObject({
+  host: singleLineString(255),
+  byLoad: z.boolean().optional().describe('only check that the outlet’s watts follow a CPU load, and cut nothing'),
+  drain: z.boolean().optional().describe('with `byLoad`: move the guests away first, as a recovery test always does'),
+  acceptRisk: z
+    .boolean()
+    .optional()
+    .describe('cut an outlet that nothing shows to be the right one, although another machine may lose power'),
+})
+export const proofRequest = proofOptions.extend({ by: callerNameSchema })
+
+const proofPlan = z.object({
+  kind: z.enum(['recovery-test', 'load-test']),
+  host: z.string(),
+  objections: updateBlockersSchema.describe('a test begins only if there are none'),
+  warnings: messageListSchema,
+  guests: z.array(guestPlacementSchema).readonly(),
+  steps: messageListSchema,
+  takesMs: z.number().describe('a rough estimate'),
+})
+export type ProofPlanResponse = z.infer<typeof proofPlan>
+
 const updateOrderResponse = z.object({ ok: z.boolean(), code: z.string(), sentence: z.string() })
 
 const orderRoute = (order: keyof typeof UPDATE_REQUESTS, says: string) =>
@@ -155,6 +186,23 @@ export const UPDATE_ROUTES = {
     says: 'Shows what a rolling update would do, and what would block it. Runs `apt-get update` on the hosts, which may take minutes.',
     body: updateOptions,
     answer: updatePlan,
+  },
+  planProof: {
+    method: 'POST',
+    path: '/api/v1/recovery-tests/plan',
+    on: 'socket',
+    says: 'Shows what a test of a host’s recovery would do, and what blocks it. Changes nothing.',
+    body: proofOptions,
+    answer: proofPlan,
+  },
+  runProof: {
+    method: 'POST',
+    path: '/api/v1/recovery-tests/run',
+    on: 'socket',
+    says: 'Empties a host, cuts its power and brings it back. The test is shown, paused and aborted like an update.',
+    body: proofRequest,
+    answer: updateOrderResponse,
+    noWith: 409,
   },
   runUpdate: orderRoute('run', 'Starts a rolling update.'),
   pauseUpdate: orderRoute('pause', 'Pauses the update. A migration, upgrade or reboot that has begun will finish.'),

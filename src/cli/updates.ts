@@ -1,6 +1,12 @@
 import { MAX_EVENTS } from '../api/events.ts'
 import { clockTime } from '../api/words/format.ts'
-import { describeUpdateAbort, describeUpdateStart, NOT_CONFIGURED, objectionCount } from '../api/words/updates.ts'
+import {
+  describeUpdateAbort,
+  describeUpdateStart,
+  isTestRun,
+  NOT_CONFIGURED,
+  objectionCount,
+} from '../api/words/updates.ts'
 import { list } from '../core/phrase.ts'
 import { type Cli, fail } from './cli.ts'
 import type { Client, Reply } from './client.ts'
@@ -17,6 +23,7 @@ type BooleanFlag = 'securityOnly' | 'now' | 'force' | 'yes' | 'wait' | 'watch' |
 export type UpdateFlags = { readonly only?: readonly string[] } & { readonly [Name in BooleanFlag]?: boolean }
 
 const PLAN_TIMEOUT_MS = 900_000
+const FOLLOWED_EVENTS = ['update-progress', 'outlets-off', 'cycle-cut-short', 'cycle-done', 'cycle-abandoned']
 const POLL_INTERVAL_MS = 1_000
 /**
  * How long to wait for an unreachable watchdog. The watchdog is unreachable while its own host reboots, but a script
@@ -112,7 +119,7 @@ async function sendUpdateRequest(
 }
 
 /** Prints each step of the update until it ends or needs manual action. */
-async function followUpdate(cli: Cli, client: Client, afterId: number): Promise<Exit> {
+export async function followUpdate(cli: Cli, client: Client, afterId: number): Promise<Exit> {
   const stop = interruptSignal()
   const print = (at: string, sentence: string) => cli.terminal.out(`${clockTime(at)}  ${sanitizeLine(sentence)}`)
   let after = afterId
@@ -133,10 +140,11 @@ async function followUpdate(cli: Cli, client: Client, afterId: number): Promise<
     awaySinceMs = undefined
     const { events } = news.value
     after = events.at(-1)?.id ?? after
-    for (const { at, sentence } of events.filter(({ code }) => code === 'update-progress')) print(at, sentence)
+    for (const { at, sentence } of events.filter(({ code }) => FOLLOWED_EVENTS.includes(code))) print(at, sentence)
     if (!['running', 'waiting', 'aborting'].includes(live.state)) {
       cli.terminal.out(`\n${renderUpdateRun(live, canvasOf(cli.terminal))}`)
-      return live.state === 'finished' ? 'ok' : 'no'
+      const hasFailed = isTestRun(live) && live.hosts[0]?.test?.passed !== true
+      return live.state !== 'finished' ? 'no' : hasFailed ? 'unproven' : 'ok'
     }
     // Use the watchdog's clock so that the time matches the event timestamps. In a simulation, that clock runs faster
     // than real time.

@@ -268,6 +268,8 @@ export const EVENT_CODES = {
   'update-aborting': ['info', 'An operator has aborted a rolling update; its current host is put back into service.'],
   'update-stopped': ['critical', 'A rolling update has stopped and needs an operator.'],
   'update-ended': ['info', 'A rolling update has ended; the message summarizes it.'],
+  'proof-started': ['info', 'A test of a host’s recovery or of its outlet has started.'],
+  'proof-ended': ['info', 'A test of a host’s recovery or of its outlet has ended; the message gives the result.'],
   'guest-watchdog-changed': ['info', 'An operator enabled, disabled or set up the watchdog of a VM.'],
   'guest-watchdog-expired': ['warning', 'The watchdog of a VM expired and took its action, usually a reset.'],
   'guest-reset-probable': ['warning', 'A VM with a watchdog restarted without a task; its watchdog probably reset it.'],

@@ -5,6 +5,7 @@ import { reportOutletConflicts } from './power/outlet-conflicts.ts'
 import { deviceOf, hostsOnOutlet } from './power/outlets.ts'
 import { endRequest } from './power/requests.ts'
 import { activeUpdateRun, currentHost } from './queries/live-update.ts'
+import { runNameOf } from './queries/proofs.ts'
 import { activePowerOutage } from './queries/supply.ts'
 import { migrateProvenOutlets } from './recovery/verification.ts'
 import type { Draft } from './state/draft.ts'
@@ -71,7 +72,9 @@ function describeUnfinishedWork(state: State, open: readonly PowerOperation[]): 
   const updated = run && currentHost(run)
   const work = [
     ...open.map(({ kind, target }) => `the ${OPERATION_NAMES[kind]} of ${target}`),
-    ...(updated === undefined ? [] : [`the update of ${updated.host} (${run?.paused ? 'paused' : updated.step})`]),
+    ...(run === undefined || updated === undefined
+      ? []
+      : [`the ${runNameOf(run)} of ${updated.host} (${run.paused ? 'paused' : updated.step})`]),
     ...(activePowerOutage(state) === undefined ? [] : ['a power failure']),
   ]
   return work.length === 0 ? 'with no unfinished work' : `taking over ${work.join(', ')}`

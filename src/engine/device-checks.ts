@@ -1,3 +1,4 @@
+import { deviceCheckIntervalMs } from '../core/queries/proofs.ts'
 import type { DevicePoll } from '../core/state/types.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { DeviceQueues } from './device-queues.ts'
@@ -32,7 +33,7 @@ export class DeviceChecks {
     while (!this.#closing.signal.aborted) {
       const names = this.#engine.state.policy.devices.map(({ name }) => name)
       await Promise.all(names.map((name) => this.#check(name)))
-      await this.#clock.sleep(this.#engine.state.policy.deviceCheckMs, this.#closing.signal)
+      await this.#clock.sleep(deviceCheckIntervalMs(this.#engine.state), this.#closing.signal)
     }
   }
 

@@ -1,7 +1,9 @@
 import type { DecisionStep } from '../core/decide.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
+import type { ProofOptions } from '../core/state/features/proofs.ts'
 import type { RunOptions, UpdateOrder } from '../core/state/features/updates.ts'
 import type { UpdateForecast } from '../core/updates/forecast/types.ts'
+import type { ProofPlan } from '../core/updates/proof/plan.ts'
 
 export type PlanAnswer = Result<{ forecast: UpdateForecast }, CodedFailure>
 
@@ -14,6 +16,10 @@ export interface UpdatesControl {
   order(order: UpdateOrder): Promise<OrderAnswer>
   /** Runs `apt-get update` on the hosts and changes nothing else. It can take minutes if a mirror hangs. */
   plan(options: RunOptions): Promise<PlanAnswer>
+  /** Shows what a test of one host would do, and what blocks it. It changes nothing. */
+  planProof(options: ProofOptions): Promise<Result<{ plan: ProofPlan }, CodedFailure>>
+  /** Checks the host again, and starts its test unless anything objects. */
+  prove(options: ProofOptions, by: string): Promise<OrderAnswer>
   /** Returns the time until the next update window, or 0 if a window is open or none is configured. */
   windowOpensInMs(): number
 }

@@ -275,6 +275,15 @@ const updatedHostSchema = z.looseObject({
   since: timestampSchema,
   work: z.looseObject({ at: timestampSchema, packages: z.number(), rebootReasons: stringListSchema }).optional(),
   upgrade: z.looseObject({ attempt: z.number(), since: timestampSchema }).optional(),
+  proof: z
+    .looseObject({
+      outlets: stringListSchema,
+      expectedEndAt: timestampSchema,
+      times: z.looseObject({}),
+      load: z.looseObject({ samples: z.array(z.record(z.string(), z.number())).readonly() }).optional(),
+      cut: z.looseObject({ askedAt: timestampSchema, epoch: z.number() }).optional(),
+    })
+    .optional(),
   storages: stringListSchema,
   guests: z.array(z.looseObject({ guest: z.string(), name: z.string(), returns: z.number() })).readonly(),
   notes: stringListSchema,

@@ -23,7 +23,7 @@ export function scheduleSentence({ automatic, windows, opens }: NonNullable<Upda
 }
 
 /** Formats an estimated duration, rounded to whole minutes. */
-function formatEstimate(ms: number): string {
+export function formatEstimate(ms: number): string {
   return durationText(Math.max(1, Math.round(ms / 60_000)) * 60_000)
 }
 
@@ -31,9 +31,21 @@ export function isDone({ step, result }: Pick<HostUpdateResponse, 'step' | 'resu
   return step === 'finished' && (result === 'updated' || result === 'up-to-date')
 }
 
+export function isTestRun({ kind = 'update' }: UpdateRunResponse): boolean {
+  return kind !== 'update'
+}
+
+export function runTitle({ kind, securityOnly }: UpdateRunResponse): string {
+  if (kind === 'recovery-test') return 'Recovery test'
+  if (kind === 'load-test') return 'Load test'
+  return securityOnly ? 'Security update' : 'Update'
+}
+
 /** Describes the progress of a rolling update: how many hosts are done, and the estimated time left. */
-export function progressOf({ hosts, leftMs }: UpdateRunResponse): string {
+export function progressOf(run: UpdateRunResponse): string {
+  const { hosts, leftMs } = run
   const left = leftMs === undefined ? '' : `, about ${formatEstimate(leftMs)} left`
+  if (isTestRun(run)) return `${hosts[0]?.host}${left}`
   return `${hosts.filter(isDone).length} of ${count(hosts.length, 'host')} done${left}`
 }
 
@@ -49,7 +61,12 @@ export function hostState(
   const { step, result } = host
   if (run.ended === undefined && step !== 'finished') {
     const tone = step === 'pending' ? 'unknown' : run.state === 'stopped' ? 'critical' : 'warning'
-    return { text: step === 'draining' ? 'moving guests' : step.replaceAll('-', ' '), tone }
+    return { text: host.test?.stage ?? (step === 'draining' ? 'moving guests' : step.replaceAll('-', ' ')), tone }
+  }
+  if (isTestRun(run)) {
+    const passed = host.test?.passed
+    if (passed === undefined) return { text: 'not tested', tone: 'unknown' }
+    return passed ? { text: 'passed', tone: 'ok' } : { text: 'did not pass', tone: 'critical' }
   }
   const tones = { updated: 'ok', 'up-to-date': 'ok', incomplete: 'critical', 'not-updated': 'unknown' } as const
   return { text: result.replaceAll('-', ' '), tone: tones[result] }

@@ -3,12 +3,14 @@ import { rejectUnknownSubcommands } from '../arguments.ts'
 import type { Cli } from '../cli.ts'
 import type { SwitchOptions } from '../outlets/outlets.ts'
 import type { SwitchAction } from '../outlets/progress.ts'
+import type { ProveOptions } from '../outlets/prove.ts'
 
 const TARGET_ARGUMENT_HELP = 'a host, or DEVICE/OUTLET'
 const EXAMPLES = `
 Examples:
   proxmox-watchdog outlets list
-  proxmox-watchdog outlets verify pve1
+  proxmox-watchdog outlets verify pve1 --by-load
+  proxmox-watchdog outlets verify pve1 --drain
   proxmox-watchdog outlets off pve3 --for 2h --reason "new disk"
   proxmox-watchdog outlets cycle strip/4 --protected --yes
 
@@ -35,6 +37,14 @@ export function outletsCommand(cli: Cli): Command {
     'how long it stays off',
   )
   addSwitchCommand(cli, outlets, 'verify', 'run a supervised power cycle to confirm that the outlet powers the host')
+    .option('--drain', 'move the guests away first, and back afterwards (docs/proving-recovery.md)')
+    .option('--by-load', 'cut nothing, and check that the outlet’s watts follow a CPU load on the host')
+    .option(
+      '--accept-risk',
+      'with --drain: cut an unproved outlet without evidence, although another machine may lose power',
+    )
+    .option('--plan', 'with --drain or --by-load: only show the plan')
+    .option('--no-wait', 'with --drain or --by-load: return once the test has started')
   return outlets
 }
 
@@ -46,7 +56,11 @@ function addSwitchCommand(cli: Cli, outlets: Command, wanted: SwitchAction, desc
     .option('-y, --yes', 'do not ask for confirmation')
     .option('--protected', 'allow switching a protected outlet')
     .option('--reason <text>', 'the reason to record in the event history', 'by hand')
-    .action(async (target: string, options: SwitchOptions) => {
+    .action(async (target: string, options: SwitchOptions & ProveOptions) => {
+      if (options.drain || options.byLoad || options.acceptRisk || options.plan || options.wait === false) {
+        const { proveHost } = await import('../outlets/prove.ts')
+        return cli.end(await proveHost(cli, target, options))
+      }
       const { switchOutlet } = await import('../outlets/outlets.ts')
       cli.end(await switchOutlet(cli, wanted, target, options))
     })

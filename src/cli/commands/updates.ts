@@ -17,7 +17,7 @@ export function updatesCommand(cli: Cli): Command {
   const group = new Command('updates')
     .description('update the Proxmox hosts one at a time, without downtime')
     .addHelpText('after', HELP_EPILOGUE)
-  const add = (name: keyof typeof import('../updates.ts'), description: string) =>
+  const add = (name: Exclude<keyof typeof import('../updates.ts'), 'followUpdate'>, description: string) =>
     group
       .command(name, { isDefault: name === 'status' })
       .description(description)

@@ -11,6 +11,7 @@ import {
   planVerdict,
   progressOf,
   RUN_TONES,
+  runTitle,
   scheduleSentence,
 } from '../../api/words/updates.ts'
 import type { Canvas } from '../text/canvas.ts'
@@ -31,8 +32,8 @@ export function renderUpdates({ schedule, run }: Updates, canvas: Canvas): strin
 
 export function renderUpdateRun(run: UpdateRunResponse, canvas: Canvas): string {
   const { paint } = canvas
-  const { state, securityOnly, started, by, sentence, hosts } = run
-  const title = paint('bold', securityOnly ? 'Security update' : 'Update')
+  const { state, started, by, sentence, hosts } = run
+  const title = paint('bold', runTitle(run))
   const rows = hosts.map((host) => {
     const { text, tone } = hostState(host, run)
     const ms = isBeingUpdated(host, run) ? host.since.agoMs : host.tookMs

@@ -95,6 +95,11 @@ export const updates = section({
     .describe(
       '`cycle` power-cycles a host whose reboot hangs, and boots the previous kernel if its boot loader allows that.',
     ),
+  proveRecoveryAfterMs: duration(DAY_MS, 3_650 * DAY_MS)
+    .optional()
+    .describe(
+      'After rebooting a host whose recovery was last proved longer ago than this, such as `180d`, cut its power once while it is empty (docs/proving-recovery.md). Default: never.',
+    ),
   waitDeadlineMs: deadlineSchema('45m').describe(
     'How long an update may be blocked by a backup, a lock, Ceph or an alert before it stops.',
   ),

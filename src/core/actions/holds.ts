@@ -66,7 +66,7 @@ const SWITCH_ROWS = {
     work: [installingPackagesRule('always'), hostRequestRule('updating', 'update', 'recovery')],
   },
   'switch-update': {
-    what: 'Power-cycle a host whose reboot hangs after an update',
+    what: 'Power-cycle a host whose reboot hangs after an update, or an emptied host in a recovery test',
     ...SWITCH_HOLDS,
     pause: [hostRequestRule('paused', 'operator', 'update')],
     maintenance: [hostRequestRule('maintenance', 'maintenance', 'update')],
@@ -134,6 +134,12 @@ export const HOLDS = {
     battery: [...UPDATE_HOLDS.battery, upsUnknownRule],
   },
   'update-undo': { what: 'Undo an aborted rolling update', ...UPDATE_HOLDS, pause: [], maintenance: [], work: [] },
+  'proof-order': {
+    what: 'Accept a recovery test or a load test, which then has the holds of a rolling update',
+    ...UPDATE_HOLDS,
+    battery: GUEST_HOLDS.battery,
+    'dry-run': [dryRun('The watchdog is in dry-run mode, so it runs no tests.')],
+  },
   'guest-recovery': {
     what: 'Reset a hung VM',
     ...GUEST_HOLDS,

@@ -1,6 +1,7 @@
 import { list } from '../phrase.ts'
 import { activeUpdateRun, currentHost } from '../queries/live-update.ts'
 import { planNeedsHaDisarmed } from '../queries/plan-progress.ts'
+import { runNameOf } from '../queries/proofs.ts'
 import { activePowerOutage } from '../queries/supply.ts'
 import type { State } from '../state/types.ts'
 
@@ -90,8 +91,8 @@ function powerPlanAsSettingOwner(state: State, cluster: string, setting: SharedS
 function updateAsSettingOwner(state: State, cluster: string, setting: SharedSetting): SettingOwner | undefined {
   const run = activeUpdateRun(state)
   const host = run && currentHost(run)
-  if (host?.cluster !== cluster) return undefined
-  const about = { id: 'update', reason: `the update of ${host.host}` }
+  if (run === undefined || host?.cluster !== cluster) return undefined
+  const about = { id: 'update', reason: `the ${runNameOf(run)} of ${host.host}` }
   if (setting !== 'ha-disarmed') {
     const isSet = (setting === 'noout' ? host.noout : host.maintenance) !== undefined
     // In its last step, the update may already have cleared `noout`, so other features must not rely on the update to

@@ -688,6 +688,14 @@ export const WATCHDOG_ALERTS = {
     forMs: 60 * MINUTE,
     keepFiringMs: 0,
   },
+  ProxmoxRecoveryTestEnded: {
+    severity: 'info',
+    about: 'host',
+    kind: 'notice',
+    means: 'A test of a host’s recovery or of its outlet has ended. It is a warning if the test did not pass.',
+    forMs: 0,
+    keepFiringMs: 0,
+  },
   UpdateEnded: {
     severity: 'info',
     about: 'watchdog',

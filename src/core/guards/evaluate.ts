@@ -1,6 +1,6 @@
 import { holdsOn, type SwitchPurpose } from '../actions/holds.ts'
 import { GUARDS, type GuardCode, type Hold } from '../codes.ts'
-import type { PowerOperation, Purpose } from '../state/features/power.ts'
+import { isProofCut, type PowerOperation, type Purpose } from '../state/features/power.ts'
 import { hostRecordOf } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
@@ -51,7 +51,25 @@ export function refusalsFor(
   unresponsive = unresponsiveHosts(state),
 ): Hold<GuardCode>[] {
   const found = evaluateBlockingGuards(guardContextOf(state, host, purpose, now, self, unresponsive))
-  return found.filter((hold, index) => found.findIndex(({ code }) => code === hold.code) === index)
+  const distinct = found.filter((hold, index) => found.findIndex(({ code }) => code === hold.code) === index)
+  return self !== undefined && isProofCut(self) ? distinct.filter(appliesToProof) : distinct
+}
+
+/**
+ * The guards that a recovery test is exempt from. It cuts a host that is running, so it needs no evidence that the host
+ * is dead. It also settles doubts about an outlet, for which it gathers its own evidence.
+ */
+const NOT_FOR_PROOFS: readonly GuardCode[] = [
+  'evidence-missing',
+  'peers-see-it',
+  'seen-elsewhere',
+  'alone',
+  'mapping-suspect',
+  'outlet-name-mismatch',
+]
+
+export function appliesToProof({ code }: Hold<GuardCode>): boolean {
+  return !NOT_FOR_PROOFS.includes(code)
 }
 
 function evaluateBlockingGuards(situation: GuardContext, skipped?: GuardCode): Hold<GuardCode>[] {

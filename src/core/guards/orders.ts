@@ -1,4 +1,7 @@
 import { durationText } from '../phrase.ts'
+import { activeProofOf, arePrimaryOutletsProven } from '../queries/proofs.ts'
+import { isProofCut } from '../state/features/power.ts'
+import { metaOf } from '../state/initial.ts'
 import { sinceMs } from '../state/since.ts'
 import type { Guard, GuardContext } from './guard.ts'
 
@@ -8,6 +11,7 @@ const MAX_OPERATOR_REQUEST_AGE_MS = 120_000
 /** The guards that check operator requests. Pauses and maintenance are checked in actions/holds.ts. */
 export const operatorRequestGuards: readonly Guard[] = [
   { code: 'order-stale', purposes: ['operator'], check: checkRequestAge },
+  { code: 'order-stale', purposes: ['update'], check: checkProofStillWantsCut },
 ]
 
 /**
@@ -19,4 +23,23 @@ function checkRequestAge({ state, self, now }: GuardContext): string | undefined
   const ms = sinceMs(state, madeAt, now)
   if (ms <= MAX_OPERATOR_REQUEST_AGE_MS) return undefined
   return `The power cut was requested ${durationText(ms)} ago and could not be carried out in time. Repeat the request if you still want it.`
+}
+
+/**
+ * Blocks the power cut of a recovery test unless the test still wants exactly this cut. The host was found empty when
+ * the cut was requested, and that finding does not outlast a restart or a delay.
+ */
+function checkProofStillWantsCut(context: GuardContext): string | undefined {
+  const { state, host, self } = context
+  if (self === undefined || !isProofCut(self)) return undefined
+  const test = activeProofOf(state)
+  if (test?.host.host !== host.name || test.host.step !== 'booting' || test.proof.outcome !== undefined)
+    return 'The recovery test has ended.'
+  const { run, proof } = test
+  if (run.paused !== undefined || run.abortedBy !== undefined) return 'The recovery test was paused or aborted.'
+  if (proof.cut?.epoch !== metaOf(state).epoch) return `The watchdog has restarted since it checked ${host.name}.`
+  if (self.level !== 0 || self.mappingHash !== proof.mappingHash) return 'These are not the outlets under test.'
+  if (proof.evidence === undefined || (proof.evidence === 'proven' && !arePrimaryOutletsProven(state, host)))
+    return `It is no longer certain that these outlets power ${host.name}.`
+  return checkRequestAge(context)
 }

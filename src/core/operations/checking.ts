@@ -6,11 +6,12 @@ import { firstUsableDeviceLevel } from '../power/level.ts'
 import { tripCauseOf, turnedOffBy } from '../power/outlet-faults.ts'
 import { endRequest } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
-import { OPERATION_NAMES, outletKey, outletList, type PowerOperation } from '../state/features/power.ts'
+import { isProofCut, OPERATION_NAMES, outletKey, outletList, type PowerOperation } from '../state/features/power.ts'
 import { hostRecordOf } from '../state/initial.ts'
 import { later, reached } from '../time.ts'
 import { issueCommand, putOperation, slowestCommandMsOf } from './command.ts'
 import { ensureFreshFinalProbe } from './final-probe.ts'
+import { recordProofCut } from './proof-cut.ts'
 
 /** The number of attempts to reach a power device before the host's fallback device is used. */
 const IDENTIFY_TRIES = 3
@@ -107,6 +108,7 @@ export function blockingGuards(draft: Draft, operation: PowerOperation): Hold<Gu
 function beginPowerCut(draft: Draft, operation: PowerOperation): void {
   const slowest = Math.max(...operation.legs.map((leg) => slowestCommandMsOf(draft, leg)))
   const cycles = countCycle(draft, operation)
+  recordProofCut(draft, operation, { hasBegun: true })
   const seen = draft.state.hostsNow[operation.target]
   if (seen !== undefined) {
     draft.put('hostsNow', operation.target, {
@@ -182,6 +184,7 @@ export function cancelOperation(
 ): void {
   draft.put('intents', operation.id, undefined)
   endRequest(draft, operation.claim.id)
+  recordProofCut(draft, operation, { failure: { code, sentence } })
   const seen = draft.state.hostsNow[operation.target]
   if (seen !== undefined && operation.purpose === 'recovery') {
     const times = (seen.abandoned?.times ?? 0) + 1
@@ -217,7 +220,8 @@ export function tryFallbackDevice(draft: Draft, operation: PowerOperation, reaso
   const level =
     host === undefined ? undefined : firstUsableDeviceLevel(draft.state, host, operation.level + 1, operation.purpose)
   const refs = level === undefined ? undefined : host?.levels[level]
-  if (request === undefined || level === undefined || refs === undefined) return false
+  // A recovery test has evidence only for the outlets that it began with.
+  if (request === undefined || level === undefined || refs === undefined || isProofCut(operation)) return false
   draft.put('intents', operation.id, undefined)
   draft.report(
     'cycle-fallback',

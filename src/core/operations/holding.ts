@@ -1,7 +1,7 @@
 import { durationText } from '../phrase.ts'
 import { outletSubjectPhrase } from '../power/arbiter.ts'
 import type { Draft } from '../state/draft.ts'
-import { outletKey, type PowerOperation } from '../state/features/power.ts'
+import { isProofCut, outletKey, type PowerOperation } from '../state/features/power.ts'
 import { roundOf } from '../state/initial.ts'
 import { type At, later, reached } from '../time.ts'
 import { issueCommand, putOperation } from './command.ts'
@@ -12,6 +12,8 @@ import { abortAndRestorePower, abortReasonIfBackOn, startTurningOn } from './tur
  * was turned off.
  */
 export const MAPPING_PROBE_DELAYS_MS: readonly number[] = [10_000, 20_000]
+/** A recovery test probes sooner and more often, so that another host gets its power back at once. */
+const PROOF_PROBE_DELAYS_MS: readonly number[] = [1_000, 5_000, ...MAPPING_PROBE_DELAYS_MS]
 
 /**
  * Handles an operation whose outlets are confirmed to be off. A power cycle waits for its off time to pass, and a
@@ -55,14 +57,15 @@ export function offPeriodEnd(draft: Draft, operation: PowerOperation): At {
 }
 
 function probeForMapping(draft: Draft, operation: PowerOperation): void {
-  const asked = operation.mappingProbes ?? MAPPING_PROBE_DELAYS_MS.length
-  const wait = MAPPING_PROBE_DELAYS_MS[asked]
+  const delaysMs = isProofCut(operation) ? PROOF_PROBE_DELAYS_MS : MAPPING_PROBE_DELAYS_MS
+  const asked = operation.mappingProbes ?? delaysMs.length
+  const wait = delaysMs[asked]
   if (wait === undefined || operation.allOffAt === undefined) return
   const at = later(operation.allOffAt, wait)
   if (!reached(at, draft.now)) return draft.wakeBy(at)
   putOperation(draft, operation.id, { mappingProbes: asked + 1 })
   draft.effect({ kind: 'probe', hosts: [operation.target, ...(operation.othersAlive ?? [])] })
-  const next = MAPPING_PROBE_DELAYS_MS[asked + 1]
+  const next = delaysMs[asked + 1]
   if (next !== undefined) draft.wakeBy(later(operation.allOffAt, next))
 }
 

@@ -1,7 +1,7 @@
 import { markMappingSuspect } from '../power/outlets.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Evidence, EvidenceByHost } from '../state/features/evidence.ts'
-import { outletKey, type PowerOperation } from '../state/features/power.ts'
+import { isProofCut, outletKey, type PowerOperation } from '../state/features/power.ts'
 import { operationsIn } from '../state/rows.ts'
 import { later, reached } from '../time.ts'
 import { putOperation } from './command.ts'
@@ -51,11 +51,10 @@ function checkMapping(draft: Draft, operation: PowerOperation, byHost: EvidenceB
     const answers = (byHost.get(name) ?? []).filter(({ sentAt }) => reached(offAt, sentAt) && !reached(within, sentAt))
     if (answers.length === 0) continue
     if (recordOtherHostProbe(draft, draft.state.intents[operation.id] as PowerOperation, name, answers)) {
-      return abortForWrongMapping(
-        draft,
-        operation,
-        `${name} stopped responding when outlet ${outlets()} of ${operation.target} was turned off.`,
-      )
+      const sentence = `${name} stopped responding when outlet ${outlets()} of ${operation.target} was turned off.`
+      // The other host now has to boot, and must not be "recovered" meanwhile through an outlet that is not its own.
+      if (isProofCut(operation)) markMappingSuspect(draft, name, sentence)
+      return abortForWrongMapping(draft, operation, sentence)
     }
   }
 }

@@ -5,6 +5,7 @@ import { hostsOnOutlet } from '../power/outlets.ts'
 import { endRequest } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
 import {
+  isProofCut,
   OPERATION_NAMES,
   type OutletProgress,
   outletKey,
@@ -16,6 +17,7 @@ import type { HostRecord } from '../state/types.ts'
 import { type At, elapsedMs, later, reached } from '../time.ts'
 import { tryFallbackDevice } from './checking.ts'
 import { backoffMs, issueCommand, putOperation, TIMER_SLACK_MS, updateOutletProgress } from './command.ts'
+import { recordProofCut } from './proof-cut.ts'
 import { startWakeOnLan } from './wake-on-lan.ts'
 
 /**
@@ -145,6 +147,8 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
     draft.put('outlets', key, { key, lastState: 'on', timerUntil })
   }
   reportFinish(draft, operation, about)
+  const { aborted: failure, allOffAt: offAt } = operation
+  recordProofCut(draft, operation, failure ? { failure } : { offAt, onAt: poweredOnAt(operation) ?? draft.now })
   draft.wakeIn(0)
   // If the outlet never went off, the host was not affected, so its fallback power device may be tried at once.
   if (operation.aborted?.code === 'off-failed' && tryFallbackDevice(draft, operation, operation.aborted.sentence))
@@ -158,7 +162,7 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
     draft.putRecord(host.name, {
       bootGraceUntil: later(draft.now, host.bootGraceMs),
       ...outageWithCycledOutlets(draft, operation),
-      ...(operation.verifiesMapping === true && operation.aborted === undefined
+      ...(operation.verifiesMapping === true && !isProofCut(operation) && operation.aborted === undefined
         ? {
             verifying: {
               intent: operation.id,
@@ -172,7 +176,8 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
           }
         : {}),
     })
-    startWakeOnLan(draft, host, operation.purpose)
+    // A test wakes the host exactly if recovery would. The update's own lease must not hold those packets back.
+    startWakeOnLan(draft, host, isProofCut(operation) && host.wakeOnLan !== undefined ? 'operator' : operation.purpose)
   }
   if (operation.kind === 'cycle' && cut) draft.putMeta({ lastCycleEndedAt: draft.now })
 }

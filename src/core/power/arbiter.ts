@@ -3,6 +3,7 @@ import { cachedPerCollection } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
 import {
   type DeviceRef,
+  isProofCut,
   type OutletProgress,
   outletKey,
   outletList,
@@ -153,7 +154,10 @@ function isOffForRequest(state: State, request: PowerRequest): boolean {
 /** Records a new power operation. Nothing is sent to a device in this step. */
 function beginOperation(draft: Draft, request: PowerRequest): void {
   const subject = hostPolicyOfTarget(draft.state, request.target)
-  const level = subject === undefined ? 0 : (firstUsableDeviceLevel(draft.state, subject, 0, request.purpose) ?? 0)
+  const level =
+    subject === undefined || isProofCut(request)
+      ? 0
+      : (firstUsableDeviceLevel(draft.state, subject, 0, request.purpose) ?? 0)
   const off = request.goal === 'on' ? offOutlets(draft.state, request.target, subject) : []
   const refs = off.length > 0 ? off : (subject?.levels[level] ?? [])
   if (refs.length === 0) {

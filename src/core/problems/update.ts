@@ -1,5 +1,6 @@
 import { count } from '../phrase.ts'
 import { activeUpdateRun, currentHost, estimateRemainingMs, hasStopped } from '../queries/live-update.ts'
+import { describeProofStage, runNameOf } from '../queries/proofs.ts'
 import type { HostStep } from '../state/features/updates.ts'
 import { requestsIn } from '../state/rows.ts'
 import type { Cause, Site } from './types.ts'
@@ -30,11 +31,13 @@ export function updateCause({ state, now }: Site): Cause | undefined {
   const common = {
     ...({ id: 'update', kind: 'update', planned: true, severity: 'info' } as const),
     ...{ hosts, clusters: isAway ? [current.cluster] : [], host: current?.host, cluster: current?.cluster },
-    title: `Rolling update: ${done} of ${count(run.hosts.length, 'host')} done`,
+    title: run.isProof
+      ? `Planned ${runNameOf(run)} of ${current?.host}`
+      : `Rolling update: ${done} of ${count(run.hosts.length, 'host')} done`,
     sinceMs: run.startedAt.wallMs,
   }
   if (hasStopped(run)) {
-    const title = 'The rolling update has stopped'
+    const title = `The ${run.isProof ? `${runNameOf(run)} of ${current?.host}` : 'rolling update'} has stopped`
     return { ...common, planned: false, severity: 'critical', title, action: run.paused?.sentence }
   }
   if (run.paused !== undefined) return { ...common, doing: `Paused by ${run.paused.by}` }
@@ -43,6 +46,11 @@ export function updateCause({ state, now }: Site): Cause | undefined {
     return { ...common, planned: false, severity: 'critical', title, doing: 'Power-cycling it' }
   }
   const leftMs = estimateRemainingMs(run, state.policy.updates?.canary?.host, now)
+  const stage = current && describeProofStage(current)
+  if (stage !== undefined) {
+    const due = { what: 'done', atMs: current?.proof?.expectedEndAt.wallMs ?? 0 } as const
+    return { ...common, detail: run.waiting?.sentence, doing: `Testing ${current?.host}: ${stage}`, due }
+  }
   return {
     ...common,
     detail: run.waiting?.sentence,

@@ -1,7 +1,7 @@
 import { cachedPerCollection } from '../state/derived.ts'
 import type { HostUpdate, UpdateRun } from '../state/features/updates.ts'
 import type { State } from '../state/types.ts'
-import { type At, elapsedMs } from '../time.ts'
+import { type At, elapsedMs, reached } from '../time.ts'
 
 // Returns the update that is in progress. These queries are separate because the update code is loaded only if updates
 // are configured.
@@ -52,7 +52,13 @@ export function changesToUndo(run: UpdateRun): readonly string[] {
  * Estimates the remaining time of a rolling update from the hosts that have finished. The canary host is excluded,
  * because its duration includes the observation period after its update.
  */
-export function estimateRemainingMs({ hosts }: UpdateRun, canary: string | undefined, now: At): number | undefined {
+export function estimateRemainingMs(
+  { hosts, isProof }: UpdateRun,
+  canary: string | undefined,
+  now: At,
+): number | undefined {
+  const end = isProof && hosts[0]?.proof?.expectedEndAt
+  if (end !== undefined) return reached(end, now) ? undefined : Math.round(elapsedMs(now, end))
   const times = hosts.flatMap((host) =>
     host.result === 'updated' && host.host !== canary ? (hostUpdateDurationMs(host) ?? []) : [],
   )

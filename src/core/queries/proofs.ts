@@ -1,7 +1,9 @@
 import { outletKey } from '../state/features/power.ts'
-import type { RecoveryProof, RecoveryTimes } from '../state/features/proofs.ts'
+import type { ProofKind, ProofProgress, RecoveryProof, RecoveryTimes } from '../state/features/proofs.ts'
+import type { HostUpdate, UpdateRun } from '../state/features/updates.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
+import { activeUpdateRun, currentHost } from './live-update.ts'
 
 /** Returns the outlets that recovery tries first, as `DEVICE/OUTLET`. */
 export function primaryOutletsOf({ levels }: HostPolicy): readonly string[] {
@@ -37,4 +39,36 @@ export function lastProofOf(state: State, host: HostPolicy): RecoveryProof | und
 /** Returns the newest measurement of one duration, from any test or recovery of the host. */
 export function lastMeasuredMs(state: State, host: string, time: keyof RecoveryTimes): number | undefined {
   return state.hosts[host]?.proofs?.findLast((proof) => proof[time] !== undefined)?.[time]
+}
+
+/** Returns the test of the host that the active run is working on, until that host is back in service. */
+export function activeProofOf(state: State): { run: UpdateRun; host: HostUpdate; proof: ProofProgress } | undefined {
+  const run = activeUpdateRun(state)
+  const host = run && currentHost(run)
+  return run && host?.proof && { run, host, proof: host.proof }
+}
+
+export function runKindOf({ isProof, hosts }: UpdateRun): 'update' | ProofKind {
+  return (isProof && hosts[0]?.proof?.kind) || 'update'
+}
+
+/** Returns what a run is called in messages: `update`, `recovery test` or `load test`. */
+export function runNameOf(run: UpdateRun): string {
+  return runKindOf(run).replace('-', ' ')
+}
+
+/** Describes what a host's test is doing, or returns undefined if the host is at an ordinary step of an update. */
+export function describeProofStage({ step, proof }: HostUpdate): string | undefined {
+  if (proof === undefined) return undefined
+  if (step === 'booting') return proof.cut?.onAt === undefined && !proof.outcome ? 'cutting the power' : 'booting'
+  if (proof.outcome !== undefined || (step !== 'rebooting' && step !== 'observing')) return undefined
+  return proof.load === undefined ? 'preparing the power cut' : 'testing the outlet by load'
+}
+
+const LOAD_TEST_CHECK_MS = 10_000
+
+/** Returns the interval between two polls of the power devices. A load test needs their meters more often. */
+export function deviceCheckIntervalMs(state: State): number {
+  const { deviceCheckMs } = state.policy
+  return activeProofOf(state)?.proof.load === undefined ? deviceCheckMs : Math.min(deviceCheckMs, LOAD_TEST_CHECK_MS)
 }

@@ -14,7 +14,7 @@ function waitIf(holds: boolean, code: string, sentence: string): Hold[] {
   return holds ? [{ code, sentence }] : []
 }
 
-function stopIf(holds: boolean, code: string, sentence: string): Hold[] {
+export function stopIf(holds: boolean, code: string, sentence: string): Hold[] {
   return holds ? [{ code, sentence, lasting: true }] : []
 }
 

@@ -11,6 +11,9 @@ import type { HostUpdate } from '../state/features/updates.ts'
 import { feedsOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 
+/** The cluster data of an older observation is discarded, because the process was stalled or the API is too slow. */
+export const MAX_OBSERVATION_AGE_MS = 2 * 60_000
+
 /** The part of an observation that concerns one host. */
 export type HostContext = HostObservation & {
   readonly host: string

@@ -3,13 +3,15 @@ import { respondToOperator } from '../orders/answer.ts'
 import { list } from '../phrase.ts'
 import { hostOf } from '../power/arbiter.ts'
 import { activeUpdateRun, currentHost, hasStopped } from '../queries/live-update.ts'
+import { runNameOf } from '../queries/proofs.ts'
 import { type CodedFailure, failure, type Result } from '../result.ts'
 import type { Draft } from '../state/draft.ts'
 import type { HostUpdate, RunOptions, UpdateOrder, UpdateRun, UpdatesPolicy } from '../state/features/updates.ts'
 import { roundOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
-import type { At } from '../time.ts'
-import { isWatchdogHost } from './host-context.ts'
+import { type At, elapsedMs } from '../time.ts'
+import { isWatchdogHost, MAX_OBSERVATION_AGE_MS } from './host-context.ts'
+import { planProof } from './proof/plan.ts'
 import { endRun } from './steps/finish.ts'
 
 type OrderResponse = { readonly ok: boolean; readonly code: string; readonly sentence: string }
@@ -18,13 +20,10 @@ type OrderResponse = { readonly ok: boolean; readonly code: string; readonly sen
 export function handleUpdateOrder(draft: Draft, order: UpdateOrder): void {
   const { ok, code, sentence } = dispatchOrder(draft, order)
   if (!ok) {
-    draft.report(
-      'order-refused',
-      `The request from ${order.by} to ${order.order} the update was refused. ${sentence}`,
-      {
-        guards: [code],
-      },
-    )
+    const what = order.order === 'prove' ? `test ${order.host}` : `${order.order} the update`
+    draft.report('order-refused', `The request from ${order.by} to ${what} was refused. ${sentence}`, {
+      guards: [code],
+    })
   }
   respondToOperator(draft, ok, code, sentence)
 }
@@ -32,6 +31,7 @@ export function handleUpdateOrder(draft: Draft, order: UpdateOrder): void {
 function dispatchOrder(draft: Draft, order: UpdateOrder): OrderResponse {
   if (roundOf(draft.state).stopping) return failure('stopping', 'The watchdog is stopping: it accepts no requests.')
   if (order.order === 'run') return startUpdate(draft, order)
+  if (order.order === 'prove') return startProof(draft, order)
   const run = activeUpdateRun(draft.state)
   if (run === undefined) return failure('no-update', 'No update is in progress.')
   if (order.order === 'pause') return pauseUpdate(draft, run, order.by)
@@ -49,8 +49,10 @@ export function newRun(
 ): Result<{ run: UpdateRun; policy: UpdatesPolicy }, CodedFailure> {
   const policy = state.policy.updates
   if (policy === undefined) return failure('not-configured', 'Updates are not configured: add `updates: {}`.')
-  if (activeUpdateRun(state) !== undefined) {
-    return failure('update-in-progress', 'An update is already in progress; proxmox-watchdog updates status shows it.')
+  const active = activeUpdateRun(state)
+  if (active !== undefined) {
+    const what = active.isProof ? `A ${runNameOf(active)}` : 'An update'
+    return failure('update-in-progress', `${what} is already in progress; proxmox-watchdog updates status shows it.`)
   }
   const { only = policy.hosts, securityOnly = policy.securityOnly } = options
   const unknown = only.filter((host) => !policy.hosts.includes(host))
@@ -96,20 +98,44 @@ function startUpdate(draft: Draft, order: UpdateOrder & RunOptions): OrderRespon
   return { ok: true, code: 'started', sentence }
 }
 
+function startProof(draft: Draft, order: Extract<UpdateOrder, { order: 'prove' }>): OrderResponse {
+  const { state, now } = draft
+  const { by, host, observation } = order
+  const made = newRun(state, { only: [host], now: true }, by, now)
+  if (!made.ok) return made
+  if (elapsedMs(observation.at, now) >= MAX_OBSERVATION_AGE_MS)
+    return failure('cluster-unknown', 'The cluster took too long to respond. Try again.')
+  const { plan, run } = planProof({ ...made, state, options: order, observation, now })
+  if (run === undefined)
+    return failure(plan.objections[0]?.code ?? 'refused', plan.objections.map(({ sentence }) => sentence).join(' '))
+  const id = draft.newId('update')
+  draft.put('updateRuns', id, { ...run, id })
+  const sentence = `The ${runNameOf(run)} of ${host} has started.`
+  draft.report('proof-started', `${by}: ${sentence}`, { host })
+  return { ok: true, code: 'started', sentence }
+}
+
 function pauseUpdate(draft: Draft, run: UpdateRun, by: string): OrderResponse {
-  if (run.paused !== undefined) return { ok: true, code: 'paused', sentence: 'The update is already paused.' }
-  const paused = { code: 'paused', sentence: `${by} has paused the update.`, at: draft.now, by }
+  if (run.paused !== undefined)
+    return { ok: true, code: 'paused', sentence: `The ${runNameOf(run)} is already paused.` }
+  const paused = { code: 'paused', sentence: `${by} has paused the ${runNameOf(run)}.`, at: draft.now, by }
   draft.put('updateRuns', run.id, { ...run, turn: run.turn + 1, paused })
-  const sentence = 'The update is paused. A migration, upgrade or reboot that has begun will finish.'
+  const sentence = `The ${runNameOf(run)} is paused. ${describeWhatFinishes(run)}`
   draft.report('update-paused', `${by}: ${sentence}`)
   return { ok: true, code: 'paused', sentence }
 }
 
 function resumeUpdate(draft: Draft, run: UpdateRun, { by, now = false }: { by: string; now?: boolean }): OrderResponse {
-  if (run.paused === undefined && !now) return { ok: true, code: 'resumed', sentence: 'The update was not paused.' }
+  if (run.paused === undefined && !now)
+    return { ok: true, code: 'resumed', sentence: `The ${runNameOf(run)} was not paused.` }
   draft.put('updateRuns', run.id, { ...resumedRun(run, draft.now), ignoresWindows: run.ignoresWindows || now })
-  draft.report('update-resumed', `${by}: The update is resumed.`)
-  return { ok: true, code: 'resumed', sentence: 'The update is resumed.' }
+  const sentence = `The ${runNameOf(run)} is resumed.`
+  draft.report('update-resumed', `${by}: ${sentence}`)
+  return { ok: true, code: 'resumed', sentence }
+}
+
+function describeWhatFinishes({ isProof }: UpdateRun): string {
+  return `A migration${isProof ? ' or power cycle' : ', upgrade or reboot'} that has begun will finish.`
 }
 
 function abortUpdate(
@@ -122,7 +148,7 @@ function abortUpdate(
     return { ok: true, code: 'aborted', sentence: endRun(draft, { ...run, abortedBy: by }) }
   }
   draft.put('updateRuns', run.id, { ...resumedRun(run, draft.now), abortedBy: by })
-  const sentence = `The update ends once ${host.host} is back in service. A migration, upgrade or reboot that has begun will finish.`
+  const sentence = `The ${runNameOf(run)} ends once ${host.host} is back in service. ${describeWhatFinishes(run)}`
   draft.report('update-aborting', `${by}: ${sentence}`)
   return { ok: true, code: 'aborting', sentence }
 }

@@ -1,4 +1,5 @@
 import { list } from '../phrase.ts'
+import { runNameOf } from '../queries/proofs.ts'
 import type { UpdateClusterState, UpdateNode, UpdateObservation } from '../state/features/update-observation.ts'
 import { HOST_STEPS } from '../state/features/updates.ts'
 import type { UpdateRunEditor } from './run-edit.ts'
@@ -23,7 +24,7 @@ export function watchOtherNodes(edit: UpdateRunEditor, observation: UpdateObserv
   const isAborted = edit.run.abortedBy !== undefined
   const gone = others.filter((node) => hasRebooted(node) || (!node.online && !isAborted))
   if (gone.length === 0) return
-  const sentence = `${list(gone.map(({ node }) => node))} left the cluster during the update of ${host}.`
+  const sentence = `${list(gone.map(({ node }) => node))} left the cluster during the ${runNameOf(edit.run)} of ${host}.`
   if (HOST_STEPS.indexOf(step) < HOST_STEPS.indexOf('booting')) edit.stop('node-offline', sentence)
   else edit.recordDeferredProblem('node-offline', sentence)
 }

@@ -2,8 +2,10 @@ import { endAttempt, mayRetry, NO_ATTEMPT, sendAttempt } from '../actions/attemp
 import type { Hold } from '../codes.ts'
 import { asClause, durationText } from '../phrase.ts'
 import { currentHost, hasStopped } from '../queries/live-update.ts'
+import { runNameOf } from '../queries/proofs.ts'
 import type { Draft } from '../state/draft.ts'
 import { type ActionResult, describeAction } from '../state/features/cluster-actions.ts'
+import type { ProofProgress } from '../state/features/proofs.ts'
 import type {
   GuestMove,
   HostStep,
@@ -91,8 +93,41 @@ export class UpdateRunEditor {
     this.set({ turn: this.run.turn + 1, waiting: undefined })
   }
 
+  /** The current host's test. Only the steps of a test may use this. */
+  get proof(): ProofProgress {
+    return this.host.proof as ProofProgress
+  }
+
+  setProof(part: Partial<ProofProgress>): void {
+    this.setHost({ proof: { ...this.proof, ...part } })
+  }
+
+  /** Reports whether the current host has a test without a result, and is not yet being put back into service. */
+  get isProving(): boolean {
+    const { proof, step } = this.host
+    const isRestoring = step === 'starting-guests' || step === 'leaving-maintenance' || step === 'returning-guests'
+    return proof !== undefined && proof.outcome === undefined && !isRestoring
+  }
+
+  /** Records the result of the test. Unless the host may be without power, it is then put back into service. */
+  endProof(ok: boolean, code: string, reason: string): void {
+    const { host, step } = this.host
+    const sentence = ok ? reason : `The ${this.proof.kind.replace('-', ' ')} of ${host} did not pass. ${reason}`
+    this.setProof({ outcome: { ok, code, sentence, at: this.draft.now }, load: undefined })
+    if (step === 'booting' || step === 'observing') this.set({ turn: this.run.turn + 1, waiting: undefined })
+    else this.goToStep('starting-guests')
+  }
+
+  /** Stops the run until it is resumed. A test is given up instead, and stops only if its host has not come back. */
   stop(code: string, sentence: string): void {
-    stopRun(this.draft, this.run, code, sentence)
+    const isGivenUp = this.isProving && this.host.step !== 'booting'
+    if (this.isProving) this.endProof(false, code, sentence)
+    if (!isGivenUp) stopRun(this.draft, this.run, code, sentence)
+  }
+
+  reportProgress(what: string): void {
+    const { host, proof } = this.host
+    this.draft.report('update-progress', `${proof ? 'Testing' : 'Updating'} ${host}: ${what}.`, { host })
   }
 
   /** Waits without a deadline, for a condition that ends by itself or has its own alert. */
@@ -108,7 +143,7 @@ export class UpdateRunEditor {
     const { waiting } = this.run
     const since = waiting?.since ?? this.draft.now
     if (this.isDeadlineExceeded(since, deadlineMs))
-      this.stop(code, `${sentence} The update has waited for ${durationText(deadlineMs)}.`)
+      this.stop(code, `${sentence} The ${runNameOf(this.run)} has waited for ${durationText(deadlineMs)}.`)
     else if (waiting?.sentence !== sentence || waiting.since !== since) this.set({ waiting: { code, sentence, since } })
   }
 
@@ -181,7 +216,7 @@ export class UpdateRunEditor {
     this.setHost(marks)
     this.set({ turn: run.turn + 1, waiting: undefined, lastAction })
     const again = sent.attempts > 1 ? ` (attempt ${sent.attempts})` : ''
-    draft.report('update-progress', `Updating ${host}: ${what}${again}.`, { host })
+    this.reportProgress(what + again)
     return undefined
   }
 
@@ -210,7 +245,7 @@ export function stopRun(draft: Draft, run: UpdateRun, code: string, reason: stri
   const sentence = reason + quorumAdvice(currentHost(run))
   const paused = { code, sentence, at: draft.now }
   draft.put('updateRuns', run.id, { ...run, turn: run.turn + 1, waiting: undefined, paused })
-  draft.report('update-stopped', `The update has stopped: ${sentence}`, { guards: [code] })
+  draft.report('update-stopped', `The ${runNameOf(run)} has stopped: ${sentence}`, { guards: [code] })
 }
 
 /** The watchdog never forces quorum itself: if the other node were alive, both could run the same guest. */
@@ -232,6 +267,10 @@ export function describeWork(work: UpdateWork, { host, cluster }: HostUpdate): s
       return `make the new kernel the default on ${host}`
     case 'reboot':
       return `reboot ${host}`
+    case 'load':
+      return `keep the CPUs of ${host} busy for ${durationText(work.seconds * 1_000)} (round ${work.pulse})`
+    case 'sync':
+      return `sync the file systems of ${host}`
     default:
       return describeAction({ ...work, cluster })
   }

@@ -68,6 +68,7 @@ export function updateClusterStateOf(
         replicationJobs: own.map(({ target, idle }) => ({ target, isRemoved: idle === 'being removed' })),
         lastFailure: failed && (sources.explained?.get(failed.upid) ?? failed.status),
         isStoppedInHa: found.ha?.requestState === 'stopped',
+        addresses: found.addresses,
         runsWatchdog: isWatchdogGuest(found, sources.ownAddresses),
       }
     }),

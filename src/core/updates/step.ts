@@ -3,17 +3,27 @@ import { holdsOn } from '../actions/holds.ts'
 import { holdLease } from '../power/lease.ts'
 import { endRequest } from '../power/requests.ts'
 import { activeUpdateRun, currentHost, hasStopped } from '../queries/live-update.ts'
+import { runNameOf } from '../queries/proofs.ts'
 import type { Draft } from '../state/draft.ts'
 import type { ActionResult } from '../state/features/cluster-actions.ts'
+import { isProofCut } from '../state/features/power.ts'
 import type { ObservationRequest, UpdateObservation } from '../state/features/update-observation.ts'
 import type { HostUpdate, UpdateRun } from '../state/features/updates.ts'
 import { metaOf, roundOf } from '../state/initial.ts'
 import type { Input, State } from '../state/types.ts'
 import { type At, elapsedMs } from '../time.ts'
 import { clusterBlockers, powerFailureBlocker } from './checks.ts'
-import { type HostContext, hostContextOf, type InspectedHostContext, inspectedHostContextOf } from './host-context.ts'
+import {
+  type HostContext,
+  hostContextOf,
+  type InspectedHostContext,
+  inspectedHostContextOf,
+  MAX_OBSERVATION_AGE_MS,
+} from './host-context.ts'
 import { handleUpdateOrder } from './orders.ts'
 import { watchOtherNodes } from './other-nodes.ts'
+import { awaitProofBoot } from './proof/boot.ts'
+import { prepareCut } from './proof/cut.ts'
 import { stopRun, UpdateRunEditor, withResult } from './run-edit.ts'
 import { awaitWindow, checkAllHosts, checkHost, isWindowOpen } from './steps/check.ts'
 import { drain, enterMaintenance } from './steps/drain.ts'
@@ -22,8 +32,6 @@ import { awaitBoot, reboot } from './steps/reboot.ts'
 import { leaveMaintenance, returnGuests, startGuests } from './steps/restore.ts'
 import { upgrade, upgradeUnitName, watchUpgrade } from './steps/upgrade.ts'
 
-/** The cluster data of an older observation is discarded, because the process was stalled or the API is too slow. */
-const MAX_OBSERVATION_AGE_MS = 2 * 60_000
 const MAX_PACKAGE_CHECK_AGE_MS = 10 * 60_000
 const TIMED_OUT_RESULT: ActionResult = { outcome: 'unclear', code: 'timeout', sentence: 'The action timed out.' }
 const RESTARTED_RESULT: ActionResult = {
@@ -40,7 +48,24 @@ export function stepUpdates(draft: Draft, input: Input): void {
   if (input.kind === 'update-order') handleUpdateOrder(draft, input.order)
   const run = activeUpdateRun(draft.state)
   if (run !== undefined && !roundOf(draft.state).stopping) stepRun(draft, run, input)
+  superviseProof(draft)
   renewUpdateLease(draft)
+}
+
+/**
+ * Gives a test up when a power failure begins. Ending its request cancels a cut that has not begun, and turns an outlet
+ * that is off on at once. It also ends a load test that has its result and nothing to undo.
+ */
+function superviseProof(draft: Draft): void {
+  const run = activeUpdateRun(draft.state)
+  const policy = draft.state.policy.updates
+  if (run === undefined || policy === undefined || currentHost(run)?.proof === undefined) return
+  const edit = new UpdateRunEditor(draft, policy, run.id)
+  if (edit.isProving && powerFailureBlocker(draft.state, draft.now) !== undefined) {
+    edit.endProof(false, 'ups-on-battery', 'It gave way to a power failure.')
+    for (const { id } of Object.values(draft.state.claims).filter(isProofCut)) endRequest(draft, id)
+  }
+  if (run.isProof && edit.host.step === 'observing' && !edit.isProving) finishHost(edit)
 }
 
 function stepRun(draft: Draft, run: UpdateRun, input: Input): void {
@@ -115,7 +140,7 @@ export function advanceHostUpdate(edit: UpdateRunEditor, observation: UpdateObse
     const seen = observation.hosts[host.host]
     return seen && watchUpgrade(edit, host.upgrade, seen)
   }
-  if (isIdle(edit.run, host)) return
+  if (isIdle(edit.run, host) || edit.host.step !== host.step) return
   if (power !== undefined) return edit.rest(power.code, power.sentence)
   if (!run.surveyed) return checkAllHosts(edit, observation)
   switch (host.step) {
@@ -128,11 +153,11 @@ export function advanceHostUpdate(edit: UpdateRunEditor, observation: UpdateObse
     case 'draining':
       return runDisruptiveStep(edit, observation, drain)
     case 'upgrading':
-      return runDisruptiveStep(edit, observation, upgrade)
+      return runDisruptiveStep(edit, observation, host.proof ? prepareCut : upgrade)
     case 'rebooting':
-      return runDisruptiveStep(edit, observation, reboot)
+      return runDisruptiveStep(edit, observation, host.proof ? prepareCut : reboot)
     case 'booting':
-      return awaitBoot(edit, observation)
+      return host.proof?.cut ? awaitProofBoot(edit, observation) : awaitBoot(edit, observation)
     case 'starting-guests':
       return runRestoreStep(edit, observation, startGuests)
     case 'leaving-maintenance':
@@ -140,7 +165,8 @@ export function advanceHostUpdate(edit: UpdateRunEditor, observation: UpdateObse
     case 'returning-guests':
       return runRestoreStep(edit, observation, returnGuests)
     case 'observing':
-      return run.abortedBy === undefined ? withHost(edit, observation, observeCanary) : finishHost(edit)
+      if (run.abortedBy !== undefined) return finishHost(edit)
+      return withHost(edit, observation, run.isProof ? prepareCut : observeCanary)
   }
 }
 
@@ -207,5 +233,6 @@ function renewUpdateLease(draft: Draft): void {
   for (const lease of leases) if (lease.target !== target) endRequest(draft, lease.id)
   if (run === undefined || target === undefined) return
   const held = leases.find((lease) => lease.target === target)
-  holdLease(draft, held, { target, purpose: 'update', by: run.by, reason: 'a rolling update', blocks: ['recovery'] })
+  const reason = run.isProof ? `a ${runNameOf(run)}` : 'a rolling update'
+  holdLease(draft, held, { target, purpose: 'update', by: run.by, reason, blocks: ['recovery'] })
 }

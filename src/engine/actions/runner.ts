@@ -107,6 +107,8 @@ export class ActionRunner implements Actions {
       case 'upgrade':
       case 'try-kernel':
       case 'end-trial':
+      case 'load':
+      case 'sync':
       case 'reboot': {
         const updater = this.#parts.updaters?.().find((each) => each.cluster === cluster)
         if (updater === undefined || target?.host === undefined) return sshNotConfigured(target?.host ?? cluster)

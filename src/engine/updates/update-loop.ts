@@ -1,10 +1,12 @@
 import { activeUpdateRun } from '../../core/queries/live-update.ts'
 import { failure } from '../../core/result.ts'
+import type { ProofOptions } from '../../core/state/features/proofs.ts'
 import type { RunOptions, UpdateOrder } from '../../core/state/features/updates.ts'
 import { sinceStartMs } from '../../core/state/since.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import { forecastUpdate, type UpdateForecastInput } from '../../core/updates/forecast/forecast.ts'
 import { newRun } from '../../core/updates/orders.ts'
+import { observationForProof, planProof } from '../../core/updates/proof/plan.ts'
 import { nextObservationRequest, stepUpdates } from '../../core/updates/step.ts'
 import { isRunDue, msUntilNextWindow } from '../../core/updates/windows.ts'
 import type { LeaderGate } from '../../ports/pair.ts'
@@ -93,6 +95,28 @@ export class UpdateLoop implements UpdatesModule, UpdatesControl {
     return this.#parts.forecast?.(question, this.#closing.signal) ?? { ok: true, forecast: forecastUpdate(question) }
   }
 
+  async planProof(options: ProofOptions): ReturnType<UpdatesControl['planProof']> {
+    const { state, clock } = this.#parts
+    const seen = await this.#observeForProof(options)
+    return seen.ok ? { ok: true, plan: planProof({ ...seen, options, state: state(), now: clock.now() }).plan } : seen
+  }
+
+  async prove(options: ProofOptions, by: string): Promise<OrderAnswer> {
+    const seen = await this.#observeForProof(options)
+    return seen.ok ? this.order({ ...options, order: 'prove', by, observation: seen.observation }) : seen
+  }
+
+  async #observeForProof(options: ProofOptions) {
+    const { state, clock } = this.#parts
+    const made = newRun(state(), { only: [options.host], now: true }, 'plan', clock.now())
+    if (!made.ok) return made
+    this.#observer.forget()
+    return {
+      ...made,
+      observation: await this.#observer.look(observationForProof(made.run, options), this.#closing.signal),
+    }
+  }
+
   async #loop(): Promise<void> {
     const { state, clock, feed } = this.#parts
     const { signal } = this.#closing
@@ -126,7 +150,9 @@ export class UpdateLoop implements UpdatesModule, UpdatesControl {
     // the cluster's state.
     if (policy?.automatic !== true || sinceStartMs(state, clock.now()) < FIRST_RUN_DELAY_MS) return
     const { wallMs } = clock.now()
-    const ends = Object.values(state.updateRuns).map(({ ended }) => ended?.at.wallMs ?? wallMs)
+    // A test that has ended in this window must not take the place of the window's update.
+    const runs = Object.values(state.updateRuns).filter(({ isProof, ended }) => !isProof || ended === undefined)
+    const ends = runs.map(({ ended }) => ended?.at.wallMs ?? wallMs)
     if (!isRunDue(policy.windows, minuteOfWeek(), wallMs - Math.max(this.#scheduledWallMs, ...ends))) return
     this.#scheduledWallMs = wallMs
     await order({ order: 'run', by: 'schedule' })

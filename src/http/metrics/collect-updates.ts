@@ -15,7 +15,7 @@ export function collectUpdates(state: State, put: SampleRecorder): void {
   for (const { host, step, since } of run.ended === undefined ? run.hosts : []) {
     put('proxmox_watchdog_update_step_start_timestamp_seconds', { host, step }, since.wallMs / 1_000)
   }
-  const done = runs.toReversed().flatMap(({ hosts }) => hosts.filter(isDone))
+  const done = runs.toReversed().flatMap(({ hosts, isProof }) => (isProof ? [] : hosts.filter(isDone)))
   for (const [host, at] of new Map(done.map(({ host, finishedAt, since }) => [host, finishedAt ?? since]))) {
     if (state.policy.updates?.hosts.includes(host))
       put('proxmox_watchdog_update_last_success_timestamp_seconds', { host }, at.wallMs / 1_000)

@@ -1,6 +1,13 @@
 import type { Hono } from 'hono'
 import { ROUTES } from '../../api/routes.ts'
-import { UPDATE_REQUESTS, type UpdatePlan, updateOptions } from '../../api/updates.ts'
+import {
+  type ProofPlanResponse,
+  proofOptions,
+  proofRequest,
+  UPDATE_REQUESTS,
+  type UpdatePlan,
+  updateOptions,
+} from '../../api/updates.ts'
 import { NOT_CONFIGURED } from '../../api/words/updates.ts'
 import { failure } from '../../core/result.ts'
 import type { Daemon } from '../../ports/daemon.ts'
@@ -8,6 +15,10 @@ import { bodyOf, errorResponse } from '../answers.ts'
 import { newestRuns, updateRunOf, updatesOf } from '../views/updates.ts'
 
 const UPDATES_NOT_CONFIGURED = failure('not-configured', NOT_CONFIGURED)
+const PROOFS_NOT_CONFIGURED = failure(
+  'not-configured',
+  'A test uses the steps of a rolling update. Add `ssh` to the cluster under `proxmox`, and `updates: {}` to the configuration. That does not start any updates.',
+)
 
 export function addUpdateReadRoutes(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.updates.path, (context) => context.json(updatesOf(daemon, daemon.now())))
@@ -25,6 +36,20 @@ export function addUpdateControlRoutes(app: Hono, daemon: Daemon): void {
     return answer.ok
       ? context.json(answer.forecast satisfies UpdatePlan)
       : errorResponse(context, 'refused', answer.sentence)
+  })
+  app.post(ROUTES.planProof.path, async (context) => {
+    const body = await bodyOf(context, proofOptions)
+    if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
+    const answer = (await daemon.updates?.()?.planProof(body.value)) ?? PROOFS_NOT_CONFIGURED
+    if (!answer.ok) return errorResponse(context, 'refused', answer.sentence)
+    return context.json(answer.plan satisfies ProofPlanResponse)
+  })
+  app.post(ROUTES.runProof.path, async (context) => {
+    const body = await bodyOf(context, proofRequest)
+    if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
+    const { by, ...options } = body.value
+    const { ok, code, sentence } = (await daemon.updates?.()?.prove(options, by)) ?? PROOFS_NOT_CONFIGURED
+    return context.json({ ok, code, sentence }, ok ? 200 : ROUTES.runProof.noWith)
   })
   for (const order of ['run', 'pause', 'resume', 'abort'] as const) {
     const route = ROUTES[`${order}Update`]

@@ -6,6 +6,7 @@ import {
   hasStopped,
   hostUpdateDurationMs,
 } from '../../core/queries/live-update.ts'
+import { describeProofStage, runKindOf } from '../../core/queries/proofs.ts'
 import type { HostUpdate, UpdateRun } from '../../core/state/features/updates.ts'
 import type { State } from '../../core/state/types.ts'
 import { type At, later } from '../../core/time.ts'
@@ -37,7 +38,7 @@ export function runStateOf(run: UpdateRun): UpdateRunResponse['state'] {
   if (run.paused !== undefined) return hasStopped(run) ? 'stopped' : 'paused'
   if (run.abortedBy !== undefined) return 'aborting'
   // Waiting for a migration, dpkg or a boot is part of updating a host, so it counts as running.
-  return run.waiting !== undefined && currentHost(run)?.startedAt === undefined ? 'waiting' : 'running'
+  return run.waiting !== undefined && !run.isProof && currentHost(run)?.startedAt === undefined ? 'waiting' : 'running'
 }
 
 export function updateRunOf({ policy }: State, run: UpdateRun, now: At): UpdateRunResponse {
@@ -46,6 +47,7 @@ export function updateRunOf({ policy }: State, run: UpdateRun, now: At): UpdateR
   const held = ended === undefined ? (run.paused ?? run.waiting) : undefined
   return {
     id,
+    kind: runKindOf(run),
     by,
     state,
     code: held?.code,
@@ -55,7 +57,8 @@ export function updateRunOf({ policy }: State, run: UpdateRun, now: At): UpdateR
     ended: mapDefined(ended, ({ at }) => toPastTime(at, now)),
     leftMs: state === 'running' ? estimateRemainingMs(run, policy.updates?.canary?.host, now) : undefined,
     leftovers: ended === undefined ? changesToUndo(run) : [],
-    hosts: run.hosts.map((host) => hostUpdateOf(host, now)),
+    // The work of a test exists only for older instances, and is not an update to show.
+    hosts: run.hosts.map((host) => hostUpdateOf(run.isProof ? { ...host, work: undefined } : host, now)),
   }
 }
 
@@ -84,6 +87,11 @@ function hostUpdateOf(update: HostUpdate, now: At): HostUpdateResponse {
       target,
       sentence,
       step,
+    })),
+    test: mapDefined(update.proof, ({ outcome }) => ({
+      stage: describeProofStage(update),
+      passed: outcome?.ok,
+      code: outcome?.code,
     })),
     notes,
   }

@@ -41,6 +41,7 @@ export class SimulatedNodes implements NodeAccess {
       cluster.nodes.map((node) => {
         const inside = new SimulatedPackageSystem(around, node)
         Object.assign(inside, { runningKernel: node.runningKernel, installedKernel: node.runningKernel, packages: [] })
+        inside.serves = cluster.storages.filter(({ servedBy }) => servedBy === node.host.name).map(({ name }) => name)
         return { cluster: cluster.name, node, inside, mux: new WatchdogMux(around, cluster, node) }
       }),
     )

@@ -14,6 +14,9 @@ export const NEW_KERNEL = '6.14.11-4-pve'
 export const KERNEL_PACKAGE = 'proxmox-kernel-6.14'
 export const SECURITY_UPDATE_PACKAGE = 'libssl3'
 
+/** The watts that a host draws in addition while all its CPUs are busy. */
+const BUSY_WATTS = 35
+
 type LabHandle = { readonly nowMs: number; act(action: Action): unknown }
 
 /** Reports whether the node is reachable over the network, through its API or SSH. */
@@ -33,6 +36,8 @@ export class SimulatedPackageSystem {
   problems: readonly HostProblem[] = []
   rebootReasons: readonly string[] = []
   servicesDown: readonly string[] = []
+  serves?: readonly string[]
+  storageServers?: HostFacts['storageServers']
   noOneShot?: string
   sshError?: string
   aptError?: string
@@ -49,6 +54,7 @@ export class SimulatedPackageSystem {
   readonly #node: ClusterNode
   #oneShotKernel?: string
   #bootEpoch = -1
+  #loadEndsMs?: number
   #bootCount: number
 
   constructor(around: LabHandle, node: ClusterNode) {
@@ -69,6 +75,10 @@ export class SimulatedPackageSystem {
       this.runningKernel = this.#oneShotKernel ?? this.fallbackKernel ?? this.installedKernel
       this.#oneShotKernel = undefined
       if (this.newKernelHangs && this.runningKernel === this.offeredKernel) this.#lab.act({ kind: 'hang', host: name })
+    }
+    if (this.#loadEndsMs !== undefined && this.#lab.nowMs >= this.#loadEndsMs) {
+      this.#loadEndsMs = undefined
+      this.#lab.act({ kind: 'set-load', host: name, watts: Math.max(0, host.loadWatts - BUSY_WATTS) })
     }
     if (this.dpkg === undefined || host.state === 'hung') return
     if (host.state === 'up' && this.#lab.nowMs < this.dpkg.endsMs) return
@@ -92,6 +102,8 @@ export class SimulatedPackageSystem {
       problems,
       rebootReasons,
       servicesDown,
+      serves: this.serves,
+      storageServers: this.storageServers,
     }
     return refusal ?? { ok: true, facts }
   }
@@ -119,6 +131,11 @@ export class SimulatedPackageSystem {
     } else if (action.do === 'try-kernel') {
       this.#oneShotKernel = action.kernel
       this.fallbackKernel = action.fallback
+    } else if (action.do === 'load') {
+      const { name, host } = this.#node
+      const watts = host.loadWatts + (this.#loadEndsMs === undefined ? BUSY_WATTS : 0)
+      this.#loadEndsMs = nowMs + action.seconds * 1000
+      this.#lab.act({ kind: 'set-load', host: name, watts })
     } else if (action.do === 'end-trial') {
       this.#oneShotKernel = undefined
       this.fallbackKernel = undefined

@@ -111,7 +111,9 @@ export class ProxmoxSide {
   act(action: ClusterAction, end: (result: ActionResult) => void): void {
     const { cluster } = this
     const node =
-      'node' in action ? this.node(action.node) : cluster.nodes.find((each) => isNodeReachable(each) && each.quorate)
+      'node' in action && action.do !== 'wake'
+        ? this.node(action.node)
+        : cluster.nodes.find((each) => isNodeReachable(each) && each.quorate)
     const serial = cluster.taskCount + 1
     try {
       for (const request of requestsOf(action)) {
@@ -178,9 +180,9 @@ function requestOf(action: ClusterAction): Request {
       return ['POST', '/cluster/ha/status/arm-ha']
     case 'shutdown-node':
       return ['POST', `/nodes/${action.node}/status`, { command: 'shutdown' }]
+    case 'wake':
+      return ['POST', `/nodes/${action.node}/wakeonlan`]
     case 'replicate':
       return ['POST', `/nodes/${action.node}/replication/${action.job}/schedule_now`]
-    default:
-      throw new Error(`${action.do} is not part of these nights`)
   }
 }

@@ -97,7 +97,7 @@ export class UpdateNight {
     )
   }
 
-  order(order: UpdateOrder['order'], options: RunOptions & { force?: boolean } = {}): this {
+  order(order: Exclude<UpdateOrder['order'], 'prove'>, options: RunOptions & { force?: boolean } = {}): this {
     this.sim.deliver({ kind: 'update-order', order: { order, by: 'cli:root', ...options } })
     return this
   }
@@ -179,15 +179,8 @@ export class UpdateNight {
     }
   }
 
-  #report(): string {
-    const { paused, waiting, ended } = this.run ?? {}
-    return `${(paused ?? waiting ?? ended)?.sentence}\n${this.sim.story(20)}`
-  }
-
-  #tick(): void {
+  readUps(): void {
     const { sim } = this
-    sim.at(sim.nowMs + LOOK_MS, () => this.#tick())
-    for (const inside of this.#insides.values()) inside.follow()
     for (const ups of sim.world.upses) {
       const { name, status, chargePercent, runtimeMs } = readUps(sim.world, ups)
       const reading = {
@@ -203,6 +196,18 @@ export class UpdateNight {
       const model = this.proxmox.model()
       if (model.trusted) sim.deliver({ kind: 'power-site', site: powerPlanClusterOf(model, (node) => node) })
     }
+  }
+
+  #report(): string {
+    const { paused, waiting, ended } = this.run ?? {}
+    return `${(paused ?? waiting ?? ended)?.sentence}\n${this.sim.story(20)}`
+  }
+
+  #tick(): void {
+    const { sim } = this
+    sim.at(sim.nowMs + LOOK_MS, () => this.#tick())
+    for (const inside of this.#insides.values()) inside.follow()
+    this.readUps()
     this.#show(0)
   }
 
@@ -239,7 +244,8 @@ export class UpdateNight {
       if (!killAt.sent) return
     }
     this.actions.push(this.run.lastAction?.what ?? '')
-    if ('guest' in work || 'way' in work || work.do === 'ceph-flags') return this.proxmox.act(work, end)
+    if ('guest' in work || 'way' in work || work.do === 'ceph-flags' || work.do === 'wake')
+      return this.proxmox.act(work, end)
     const outcome = this.inside(host).act(work)
     sim.at(sim.nowMs + SECOND, () => end(outcome.ok ? DONE : failed(outcome.sentence)))
   }

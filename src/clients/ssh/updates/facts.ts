@@ -33,7 +33,37 @@ export function readFacts(node: string, report: ScriptReport): HostFacts | undef
     packagesBusy: report.has('busy'),
     servicesDown: servicesDown(report),
     problems: hostProblems(node, report),
+    ...readStorageRoles(report),
     ...(report.has('upgrade') && { upgrade: readUpgrade(node, report) }),
+  }
+}
+
+const STORAGE_SERVICE_BY_PORT = new Map([
+  ['2049', 'NFS'],
+  ['445', 'SMB'],
+  ['3260', 'iSCSI'],
+  ['4420', 'NVMe over TCP'],
+])
+
+/** Finds the storage that the host serves to others, and the servers of the storage that it only uses. */
+function readStorageRoles(report: ScriptReport): Pick<HostFacts, 'serves' | 'storageServers'> {
+  const own = new Set(report.all('own-address'))
+  const serves = new Set<string>()
+  const servers: [string, string[]][] = []
+  for (const line of report.all('storage-server')) {
+    const [storage = '', ...addresses] = line.trim().split(/\s+/)
+    // With a loopback address, each node is its own server.
+    if (addresses.some((each) => own.has(each) && !/^(?:127\.|::1$)/.test(each))) serves.add(storage)
+    else servers.push([storage, [...new Set(addresses)]])
+  }
+  for (const line of report.all('storage-client')) {
+    const [, port = '', client = ''] = /:(\d+) \[?(?:::ffff:)?(.+?)\]?(?:%\S+)?:\d+$/.exec(line) ?? []
+    const service = STORAGE_SERVICE_BY_PORT.get(port)
+    if (service !== undefined && !own.has(client)) serves.add(`${service} to ${client}`)
+  }
+  return {
+    ...(serves.size > 0 && { serves: [...serves] }),
+    ...(servers.length > 0 && { storageServers: Object.fromEntries(servers) }),
   }
 }
 

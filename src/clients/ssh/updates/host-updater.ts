@@ -35,7 +35,7 @@ const SAFE_NAME_PATTERN = /^[A-Za-z0-9][\w.+~-]{0,199}$/
  * The shell functions in host-scripts/. They are read at load time, because updating the watchdog's own host may
  * replace the files.
  */
-export const HOST_FUNCTIONS = ['prelude', 'apt', 'upgrade', 'boot', 'inspect']
+export const HOST_FUNCTIONS = ['prelude', 'apt', 'upgrade', 'boot', 'proof', 'inspect']
   .map((name) => readFileSync(join(import.meta.dirname, 'host-scripts', `${name}.sh`), 'utf8'))
   .concat(nodeFile('lib/next-kernel.sh'))
   .join('\n')
@@ -109,6 +109,10 @@ function commandForAction(action: HostAction): readonly string[] {
       return ['end_trial']
     case 'reboot':
       return ['reboot_from', action.bootId]
+    case 'load':
+      return ['load_cpus', formatSeconds(action.seconds * 1000)]
+    case 'sync':
+      return ['sync_for_cut']
   }
 }
 

@@ -53,6 +53,7 @@ const NOTICE_BY_EVENT_CODE: Partial<Record<EventCode, NoticeName>> = {
   'ups-forced-shutdown': 'UpsForcedShutdown',
   'ups-fsd-latched': 'UpsForcedShutdownLatched',
   'update-ended': 'UpdateEnded',
+  'proof-ended': 'ProxmoxRecoveryTestEnded',
   'watchdog-late': 'WatchdogLate',
   'watchdog-late-exit': 'WatchdogLate',
   'watchdog-suspended': 'WatchdogLate',
@@ -115,9 +116,9 @@ function passesRateLimit(context: AlertContext, code: EventCode): boolean {
   return true
 }
 
-/** Raises the severity if a rolling update left work undone, because an operator must then finish it. */
+/** Raises the severity if an update left work undone or a test failed, because an operator is then needed. */
 function severityLabelOverride({ code, severity }: Event): Labels {
-  return code === 'update-ended' && severity === 'warning' ? { severity } : {}
+  return (code === 'update-ended' || code === 'proof-ended') && severity === 'warning' ? { severity } : {}
 }
 
 function noticeSubjectOf({ code, host, device, outlet, guest }: Event): string {
@@ -218,6 +219,7 @@ const SUMMARIES: Record<NoticeName, (subject: string, sentence: string, code: Ev
       : `${host} is being shut down: power failure`,
   PowerFailureTrouble: (_, sentence) => firstClauseOf(sentence),
   UpdateEnded: (_, sentence) => firstClauseOf(sentence),
+  ProxmoxRecoveryTestEnded: (_, sentence) => firstClauseOf(sentence),
   PowerFailureOver: () => 'The power failure is over',
   UpsForcedShutdown: (_, sentence) => firstClauseOf(sentence),
   UpsForcedShutdownLatched: (_, sentence) => firstClauseOf(sentence),

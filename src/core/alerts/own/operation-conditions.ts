@@ -2,7 +2,7 @@ import type { ConditionAlertName } from '../../alert-catalog/table.ts'
 import type { EventCode } from '../../codes.ts'
 import { durationText } from '../../phrase.ts'
 import { outletSubjectPhrase } from '../../power/arbiter.ts'
-import { outletList, type PowerOperation } from '../../state/features/power.ts'
+import { isProofCut, outletList, type PowerOperation } from '../../state/features/power.ts'
 import { reached } from '../../time.ts'
 import type { AlertContext } from './condition.ts'
 import { type Condition, isRaised, raisedDescriptionOf, targetDisplayName } from './condition.ts'
@@ -31,9 +31,9 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
     isTouched: (before, after) => before.intents !== after.intents,
     judge: (context, target) => {
       const operation = context.operationFor(target)
-      return operation !== undefined && isRealPowerCycle(operation) && hasCommittedPowerOff(operation)
-        ? 'holds'
-        : 'over'
+      // The cut of a recovery test is planned work on an empty host, and must not wake anyone.
+      if (operation === undefined || isProofCut(operation)) return 'over'
+      return isRealPowerCycle(operation) && hasCommittedPowerOff(operation) ? 'holds' : 'over'
     },
     // The summary has no verb, because it is shown both while the alert fires and after it resolves.
     summary: (_context, target) => `Power cycle of ${targetDisplayName(target)}`,

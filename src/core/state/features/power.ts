@@ -169,6 +169,11 @@ export type PowerOperation = {
   readonly onFailedTold?: boolean
 }
 
+/** Reports whether a request or an operation is the power cut of a recovery test, which cuts a running host. */
+export function isProofCut({ purpose, verifiesMapping }: Pick<PowerRequest, 'purpose' | 'verifiesMapping'>): boolean {
+  return purpose === 'update' && verifiesMapping === true
+}
+
 /** An OFF command is dropped unless it is sent within this time of the final probe or the operator's request. */
 export const OFF_SEND_DEADLINE_MS = 5_000
 

@@ -22,3 +22,59 @@ export type RecoveryProof = RecoveryTimes & {
   /** The outlets that were cycled, as `DEVICE/OUTLET`. */
   readonly outlets: readonly string[]
 }
+
+/** A `recovery-test` cuts the host's power. A `load-test` only watches the meters while the host's CPUs are busy. */
+export type ProofKind = 'recovery-test' | 'load-test'
+
+export type ProofOptions = {
+  readonly host: string
+  /** Whether to move the guests away first. A recovery test always does. */
+  readonly drain?: boolean
+  /** Whether to run only the load test, which cuts nothing. */
+  readonly byLoad?: boolean
+  /** Whether the owner accepts that another machine may lose power, if nothing shows that the outlet is right. */
+  readonly acceptRisk?: boolean
+}
+
+/** The watts of each metered outlet at one moment, by `DEVICE/OUTLET`. */
+export type MeterSample = Readonly<Record<string, number>>
+
+/**
+ * The progress of a test, which is stored in the host's part of an update run. It uses only the steps that older
+ * versions know. An older instance that takes over ignores this record, finds nothing to install or reboot, and puts
+ * the host back into service.
+ */
+export type ProofProgress = {
+  readonly kind: ProofKind
+  /** The outlets under test. The hash detects a reload that has changed them or their devices. */
+  readonly outlets: readonly string[]
+  readonly mappingHash: string
+  /** A rough estimate of when the host will be back in service. */
+  readonly expectedEndAt: At
+  readonly acceptsRisk?: boolean
+  /** The reason to believe that the outlets power this host. Nothing is cut while this is undefined. */
+  readonly evidence?: 'proven' | 'load' | 'accepted'
+  /** Set until the load test has a result. The samples alternate between idle and load, starting with idle. */
+  readonly load?: { readonly pulses: number; readonly samples: readonly MeterSample[] }
+  readonly cut?: ProofCut
+  /** The time at which Wake-on-LAN was first tried, because the host had not booted by itself. */
+  readonly wokenAt?: At
+  readonly times: RecoveryTimes
+  readonly outcome?: { readonly ok: boolean; readonly code: string; readonly sentence: string; readonly at: At }
+}
+
+/** The last request of a test to cut the power, and what became of it. */
+export type ProofCut = {
+  readonly attempt: number
+  readonly node: string
+  readonly askedAt: At
+  /** The start counter of the process that checked the host. A later process checks it again. */
+  readonly epoch: number
+  /** Whether the power operation has passed its checks, so that an OFF may have been sent. */
+  readonly hasBegun?: boolean
+  /** The times of the verified OFF and of the ON. They are set only if the cycle ran to its end. */
+  readonly offAt?: At
+  readonly onAt?: At
+  /** The reason why the operation was cancelled or ended early. */
+  readonly failure?: { readonly code: string; readonly sentence: string }
+}

@@ -167,6 +167,8 @@ export type UpdateGuest = PowerPlanGuest & {
   readonly lastFailure?: string
   /** Whether the guest's requested HA state is `stopped`, so that HA shuts it down if it runs. */
   readonly isStoppedInHa?: boolean
+  /** The guest's IP addresses, as far as they are known. */
+  readonly addresses?: readonly string[]
   readonly runsWatchdog: boolean
 }
 

@@ -1,7 +1,9 @@
 import type { Hold } from '../../codes.ts'
 import type { At } from '../../time.ts'
 import type { ActionOf, ActionResult, Attempt, HaReleaseMethod } from './cluster-actions.ts'
+import type { ProofOptions, ProofProgress } from './proofs.ts'
 import type { HostAction } from './update-host.ts'
+import type { UpdateObservation } from './update-observation.ts'
 
 /** The `updates` section of the configuration. Each field is described in config/schema/updates.ts. */
 export type UpdatesPolicy = {
@@ -21,6 +23,7 @@ export type UpdatesPolicy = {
   readonly minChargePercent: number
   readonly twoNodes: 'refuse' | 'disarm-ha'
   readonly onHungReboot: 'alert' | 'cycle'
+  readonly proveRecoveryAfterMs?: number
   readonly waitDeadlineMs: number
   readonly migrationDeadlineMs: number
   readonly upgradeDeadlineMs: number
@@ -38,6 +41,8 @@ export type RunOptions = {
 
 export type UpdateOrder = { readonly by: string } & (
   | ({ readonly order: 'run' } & RunOptions)
+  /** Starts a test of one host. The order carries a fresh observation, so that it can be refused at once. */
+  | ({ readonly order: 'prove'; readonly observation: UpdateObservation } & ProofOptions)
   | { readonly order: 'pause' }
   | { readonly order: 'resume'; readonly now?: boolean }
   /**
@@ -59,6 +64,8 @@ export type UpdateRun = {
   readonly startedS: number
   readonly securityOnly: boolean
   readonly ignoresWindows: boolean
+  /** Whether the run only tests its one host, and installs nothing. */
+  readonly isProof?: true
   /** Whether every host has passed the initial check, which runs before any host is changed. */
   readonly surveyed: boolean
   /** The hosts, in the order in which they are updated. */
@@ -165,6 +172,8 @@ export type HostUpdate = {
   readonly uptimes?: Readonly<Record<string, number>>
   /** The boot ID of the canary host at the start of its observation period, which is used to detect a reboot. */
   readonly observedBootId?: string
+  /** The test of the host's recovery or outlet, if this run includes one. */
+  readonly proof?: ProofProgress
   /** A problem that stops the run once this host is back in service. */
   readonly trouble?: Hold
   /** Remarks for the final report. */
@@ -197,7 +206,7 @@ export type GuestMove = Placement & {
 
 export type UpdateWork =
   | HostAction
-  | ActionOf<'migrate-guest' | 'stop-guest' | 'start-guest' | 'ceph-flags' | 'quiet-ha' | 'arm-ha'>
+  | ActionOf<'migrate-guest' | 'stop-guest' | 'start-guest' | 'ceph-flags' | 'quiet-ha' | 'arm-ha' | 'wake'>
 
 /**
  * An update action together with its stored ID. If there is no result after `limitMs`, the outcome counts as unclear.

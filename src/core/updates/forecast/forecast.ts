@@ -16,6 +16,7 @@ import {
 } from '../checks.ts'
 import { type InspectedHostContext, inspectedHostContextOf, isWatchdogHost } from '../host-context.ts'
 import { placeGuests } from '../placement.ts'
+import { isProofDue, whyUpdateSkipsProof } from '../proof/monthly.ts'
 import { describeWork, SETTLE_MS, UpdateRunEditor, withResult } from '../run-edit.ts'
 import { otherNodeOfTwoNodeCluster } from '../site.ts'
 import { advanceHostUpdate } from '../step.ts'
@@ -105,6 +106,7 @@ function forecastHost(question: UpdateForecastInput, update: HostUpdate, startMs
     objections: uniqueByMessage([...objections, ...(played.steps.length > 0 ? passing : [])]),
     warnings: [
       ...uniqueByMessage(warnings).map(({ sentence }) => sentence),
+      ...(boot === undefined ? [] : describeProof(question, context, played.guests)),
       ...(boot === undefined || survivor === undefined
         ? []
         : [
@@ -138,7 +140,9 @@ function simulateHostUpdate(
   pending: PendingUpgrade,
   startMs: number,
 ) {
-  const { policy, observation } = question
+  const { observation } = question
+  // The model has no outlets, so a recovery test is described instead of simulated.
+  const policy = { ...question.policy, proveRecoveryAfterMs: undefined }
   const model = new HostModel(context, pending)
   const onMains = { ...question.state, powerOutages: {}, policy: { ...question.state.policy, ups: undefined } }
   const objections: Hold[] = []
@@ -201,6 +205,26 @@ function removeBlockingGuests(
   const placed = new Set(placements.filter(({ way }) => way !== 'blocked').map(({ guest }) => guest))
   model.remove(({ guest }) => !placed.has(guest))
   return placements.filter(({ way }) => way === 'blocked')
+}
+
+function describeProof(
+  { state, policy, now }: UpdateForecastInput,
+  context: InspectedHostContext,
+  guests: readonly Placement[],
+): string[] {
+  const host = hostOf(state, context.host)
+  if (host === undefined || !isProofDue(state, policy, host, now)) return []
+  const { facts } = context
+  const boot = { ...facts.boot, runningKernel: facts.boot.nextKernel, fallbackKernel: undefined }
+  const why = whyUpdateSkipsProof(
+    state,
+    host,
+    { ...context, facts: { ...facts, boot, rebootReasons: [] } },
+    guests,
+    now,
+  )
+  if (why !== undefined) return [`The recovery of ${host.name} is due to be tested, but will not be. ${why}`]
+  return [`After the reboot, the power of ${host.name} is cut once to test its recovery.`]
 }
 
 function describeHungRebootOutcome(

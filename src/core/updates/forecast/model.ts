@@ -11,11 +11,15 @@ const COMMAND_MS = 15_000
 const GUEST_START_STOP_MS = 30_000
 const UPGRADE_MS = 60_000
 const UPGRADE_PER_PACKAGE_MS = 3_000
-const REBOOT_MS = 3 * 60_000
+export const REBOOT_MS = 3 * 60_000
 /** The assumed migration speed, which is that of Gigabit Ethernet. The time to copy local disks is not included. */
 const MIGRATION_BYTES_PER_MS = 110_000
 /** Matches the reboot reason for a new kernel. */
 const NEW_KERNEL_PATTERN = /^kernel (\S+)/
+
+export function estimateMigrationMs(guest: UpdateGuest | undefined): number {
+  return COMMAND_MS + Math.round((guest?.memoryBytes ?? 0) / MIGRATION_BYTES_PER_MS)
+}
 
 /** Simulates one host and its cluster, assuming that nothing blocks the update and every action succeeds. */
 export class HostModel {
@@ -142,7 +146,7 @@ export class HostModel {
 
   #migrate(guest: string, node: string): number {
     this.#setGuest(guest, { node, running: true })
-    return COMMAND_MS + Math.round((this.#guest(guest)?.memoryBytes ?? 0) / MIGRATION_BYTES_PER_MS)
+    return estimateMigrationMs(this.#guest(guest))
   }
 
   #guest(id: string): UpdateGuest | undefined {

@@ -1,5 +1,7 @@
 import { durationText, list } from '../../phrase.ts'
 import { changesToUndo, currentHost } from '../../queries/live-update.ts'
+import { runNameOf } from '../../queries/proofs.ts'
+import { measuredSince } from '../../recovery/verification.ts'
 import type { Draft } from '../../state/draft.ts'
 import type { HostUpdate, UpdateRun } from '../../state/features/updates.ts'
 import { elapsedMs } from '../../time.ts'
@@ -43,14 +45,30 @@ export function observeCanary(edit: UpdateRunEditor, context: InspectedHostConte
 export function finishHost(edit: UpdateRunEditor): void {
   const { draft } = edit
   const { host, result, trouble } = edit.host
-  if (trouble !== undefined) {
+  // A test has no further hosts to protect, so its report is enough.
+  if (trouble !== undefined && !edit.run.isProof) {
     edit.setHost({ trouble: undefined })
     return edit.stop(trouble.code, trouble.sentence)
   }
+  if (edit.host.proof !== undefined) finishProof(edit)
   edit.goToStep('finished', { finishedAt: draft.now })
   edit.set({ lastAction: undefined })
-  draft.report('update-progress', `${host} is ${HOST_RESULT_LABELS[result]}.`, { host })
+  if (!edit.run.isProof) draft.report('update-progress', `${host} is ${HOST_RESULT_LABELS[result]}.`, { host })
   if (edit.run.abortedBy !== undefined || currentHost(edit.run) === undefined) endRun(draft, edit.run)
+}
+
+/** Adds the time that the guests took to return to a new proof, and reports the test of an update. */
+function finishProof(edit: UpdateRunEditor): void {
+  const { draft } = edit
+  const { host } = edit.host
+  const { outcome, kind } = edit.proof
+  const proofs = draft.state.hosts[host]?.proofs ?? []
+  const last = proofs.at(-1)
+  if (outcome?.ok && kind === 'recovery-test' && last?.by === 'test')
+    draft.putRecord(host, { proofs: proofs.with(-1, { ...last, returnMs: measuredSince(draft, outcome.at) }) })
+  if (outcome === undefined || edit.run.isProof) return
+  edit.note(outcome.sentence)
+  if (!outcome.ok) draft.report('proof-ended', outcome.sentence, { host, severity: 'warning' })
 }
 
 /** Ends the run and returns its report. */
@@ -64,20 +82,29 @@ export function endRun(draft: Draft, run: UpdateRun): string {
     const hosts = run.hosts.filter((host) => host.result === result).map(({ host }) => host)
     return hosts.length === 0 ? [] : [`${list(hosts)} ${words}`]
   })
+  const tested = run.isProof && run.hosts[0]
+  const outcome = tested?.proof?.outcome
+  const cause = run.abortedBy === undefined ? 'was given up by an instance with an older version' : how
+  const verdict = outcome?.sentence ?? `The ${runNameOf(run)} of ${tested?.host} ${cause}.`
   const sentence = [
-    `The update ${how} after ${durationText(elapsedMs(run.startedAt, draft.now))}: ${results.join('; ')}.`,
+    tested === undefined
+      ? `The update ${how} after ${durationText(elapsedMs(run.startedAt, draft.now))}: ${results.join('; ')}.`
+      : verdict,
     ...(left.length === 0 ? [] : [`You need to undo these changes by hand: ${list(left)}.`]),
     ...installing.map(
       ({ host }) => `dpkg may still be running on ${host}, which is no longer protected from a power cycle.`,
     ),
-    ...run.hosts.flatMap(({ notes }) => notes),
+    ...run.hosts.flatMap(({ notes }) => notes).filter((note) => !verdict.includes(note)),
   ].join(' ')
   const older = Object.values(draft.state.updateRuns)
     .filter(({ id }) => id !== run.id)
     .sort((a, b) => b.startedAt.wallMs - a.startedAt.wallMs)
   for (const { id } of older.slice(MAX_KEPT_RUNS - 1)) draft.put('updateRuns', id, undefined)
   draft.put('updateRuns', run.id, { ...run, waiting: undefined, paused: undefined, ended: { at: draft.now, sentence } })
-  draft.report('update-ended', sentence, { severity: isUndone ? 'warning' : 'info' })
+  const hasFailed = tested !== undefined && (outcome?.ok === false || tested.trouble !== undefined)
+  const severity = isUndone || hasFailed ? 'warning' : 'info'
+  if (tested === undefined) draft.report('update-ended', sentence, { severity })
+  else draft.report('proof-ended', sentence, { severity, host: tested.host })
   return sentence
 }
 

@@ -1,3 +1,4 @@
+import type { Hold } from '../../codes.ts'
 import { refusalsFor } from '../../guards/evaluate.ts'
 import { asClause, durationText, list } from '../../phrase.ts'
 import { hostOf, operationOnTarget } from '../../power/arbiter.ts'
@@ -37,12 +38,7 @@ export function reboot(edit: UpdateRunEditor, context: InspectedHostContext): vo
   if (!isDrained(edit, context)) return edit.goToStep('entering-maintenance')
   if (edit.isBlockedBy(packageManagerBlockers(context)) || edit.isBlockedBy(hostProblemBlockers(facts.problems, true)))
     return
-  if (!releaseWatchdogs(edit, context)) return
-  if (site.ceph?.noout === false && edit.host.noout !== 'set') {
-    const work = { do: 'ceph-flags', set: true, flags: ['noout'] } as const
-    if (!edit.wasActionAccepted(work)) return edit.send(work, { noout: 'requested' })
-    edit.setHost({ noout: 'set' })
-  }
+  if (!releaseWatchdogs(edit, context) || !setNoout(edit, context)) return
   const marks = {
     reboot: {
       bootId,
@@ -56,10 +52,24 @@ export function reboot(edit: UpdateRunEditor, context: InspectedHostContext): vo
     if (!edit.wasActionAccepted(work)) return edit.send(work, { ...marks, trial: 'requested' })
     edit.setHost({ trial: 'set' })
   }
-  const moved = new Set(edit.host.guests.map(({ guest }) => guest))
-  const keptStopped = guestsStartedByReboot(context).flatMap(({ guest }) => (moved.has(guest) ? [] : [guest]))
   const booting = { result: 'incomplete', step: 'booting', since: edit.draft.now } as const
-  edit.send({ do: 'reboot', bootId }, { ...marks, ...booting, keptStopped })
+  edit.send({ do: 'reboot', bootId }, { ...marks, ...booting, keptStopped: guestsToKeepStopped(edit, context) })
+}
+
+/** Keeps Ceph from rebalancing while the host is down. Returns true once that is done, or if it is not needed. */
+export function setNoout(edit: UpdateRunEditor, { site }: HostContext): boolean {
+  if (site.ceph?.noout !== false || edit.host.noout === 'set') return true
+  const work = { do: 'ceph-flags', set: true, flags: ['noout'] } as const
+  const isSet = edit.wasActionAccepted(work)
+  if (isSet) edit.setHost({ noout: 'set' })
+  else edit.send(work, { noout: 'requested' })
+  return isSet
+}
+
+/** Returns the guests that the next boot will start, although they were already stopped before the run. */
+export function guestsToKeepStopped(edit: UpdateRunEditor, context: HostContext): readonly string[] {
+  const moved = new Set(edit.host.guests.map(({ guest }) => guest))
+  return guestsStartedByReboot(context).flatMap(({ guest }) => (moved.has(guest) ? [] : [guest]))
 }
 
 /**
@@ -75,28 +85,13 @@ export function guestsStartedByReboot({ site, node }: Pick<HostContext, 'site' |
 
 /** Waits until the host has a new boot ID, has rejoined the cluster, and has its services and storages back. */
 export function awaitBoot(edit: UpdateRunEditor, observation: UpdateObservation): void {
-  const { host, storages } = edit.host
+  const { host } = edit.host
   const expected = edit.host.reboot as Reboot
   const inspected = observation.hosts[host]?.inspected
   if (inspected?.ok !== true) return handleHostUnreachable(edit, expected, inspected?.sentence ?? '')
   if (inspected.facts.bootId === expected.bootId) return handleNotRebooted(edit, expected)
-  const seen = inspectedHostContextOf(edit.draft.state, observation, edit.host)
-  if (!seen.ok) return edit.wait(seen.code, seen.sentence)
-  const { site, node, facts } = seen.context
-  // Without corosync a node describes itself as a single node with quorum.
-  const missesSurvivor = expected.survivor !== undefined && !site.nodes.some((each) => each.node === expected.survivor)
-  if (!node.online || areOtherNodesOffline(site, host) || missesSurvivor)
-    return edit.wait('not-member', `${host} has booted, but has not rejoined the cluster.`)
-  if (edit.isBlockedBy(serviceBlockers(seen.context))) return
-  // The cluster status is read after the host has reported its new boot ID, so the storages were confirmed after the
-  // reboot.
-  const confirmed = node.storages.filter((storage) => storage.confirmed).map(({ storage }) => storage)
-  const missing = storages.filter((name) => !confirmed.includes(name))
-  if (missing.length > 0) {
-    const state = confirmed.length < node.storages.length ? 'has not been reported as active by' : 'is not active on'
-    return edit.wait('storage', `Storage ${list(missing)} ${state} ${host}.`)
-  }
-  const { runningKernel, fallbackKernel } = facts.boot
+  if (!hasRejoined(edit, observation)) return
+  const { runningKernel, fallbackKernel } = inspected.facts.boot
   if (runningKernel === expected.kernel) {
     if (expected.cycles > 0)
       edit.recordDeferredProblem('reboot-hung', `The reboot of ${host} was overdue, and a power cycle was requested.`)
@@ -107,6 +102,31 @@ export function awaitBoot(edit: UpdateRunEditor, observation: UpdateObservation)
   const sentence = `${host} runs kernel ${runningKernel} instead of ${expected.kernel}${kept}.${cause} Find out why before other hosts get the new kernel.`
   edit.recordDeferredProblem('wrong-kernel', sentence)
   edit.goToStep('starting-guests', { trial: undefined })
+}
+
+/** Reports whether a host that has booted is a member again, with its services and storages. Otherwise the run waits. */
+export function hasRejoined(edit: UpdateRunEditor, observation: UpdateObservation): boolean {
+  const seen = inspectedHostContextOf(edit.draft.state, observation, edit.host)
+  const missing = seen.ok ? whatIsNotBack(edit.host, seen.context) : seen
+  if (missing !== undefined) edit.wait(missing.code, missing.sentence)
+  return missing === undefined
+}
+
+function whatIsNotBack({ host, storages, reboot }: HostUpdate, context: InspectedHostContext): Hold | undefined {
+  const { site, node } = context
+  // Without corosync a node describes itself as a single node with quorum.
+  const missesSurvivor = reboot?.survivor !== undefined && !site.nodes.some((each) => each.node === reboot.survivor)
+  if (!node.online || areOtherNodesOffline(site, host) || missesSurvivor)
+    return { code: 'not-member', sentence: `${host} has booted, but has not rejoined the cluster.` }
+  const [services] = serviceBlockers(context)
+  if (services !== undefined) return services
+  // The cluster status is read after the host has reported its new boot ID, so the storages were confirmed after the
+  // reboot.
+  const confirmed = node.storages.filter((storage) => storage.confirmed).map(({ storage }) => storage)
+  const missing = storages.filter((name) => !confirmed.includes(name))
+  if (missing.length === 0) return undefined
+  const state = confirmed.length < node.storages.length ? 'has not been reported as active by' : 'is not active on'
+  return { code: 'storage', sentence: `Storage ${list(missing)} ${state} ${host}.` }
 }
 
 function handleNotRebooted(edit: UpdateRunEditor, { bootId }: Reboot): void {

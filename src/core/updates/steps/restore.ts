@@ -3,6 +3,7 @@ import type { UpdateGuest } from '../../state/features/update-observation.ts'
 import type { GuestMove } from '../../state/features/updates.ts'
 import { cephBlockers } from '../checks.ts'
 import type { HostContext } from '../host-context.ts'
+import { beginProofIfDue } from '../proof/monthly.ts'
 import type { UpdateRunEditor } from '../run-edit.ts'
 import { findGuestById } from '../site.ts'
 import { DEFAULT_GUEST_SHUTDOWN_MS, guestOf, lastFailureOf } from './drain.ts'
@@ -37,6 +38,7 @@ export function startGuests(edit: UpdateRunEditor, context: HostContext): void {
     edit.setHost({ trial: undefined })
   }
   if (context.node.startsGuests) return waitForOnboot(edit, context)
+  if (beginProofIfDue(edit, context)) return
   if (!stopGuestsStartedByReboot(edit, context)) return
   if (context.site.ha.busy === undefined) recordReturnedGuests(edit, context)
   for (const move of guestsNotBack(edit)) {

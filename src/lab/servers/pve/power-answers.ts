@@ -97,6 +97,6 @@ export const wakeOnLan: RouteHandler = ({ world, cluster, node, parameters }) =>
   if (address === undefined) throw new PveHttpError(500, `No wake on LAN MAC address defined for '${name}'!`)
   const host = world.hosts.find((each) => each.name === name)
   return new ResultWithEffect(address, () => {
-    if (host?.state === 'off') act(world, { kind: 'press-power-button', host: name })
+    if (host?.state === 'standby') act(world, { kind: 'press-power-button', host: name })
   })
 }

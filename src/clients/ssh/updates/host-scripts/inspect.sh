@@ -34,6 +34,7 @@ inspect() {
   if packages_busy; then echo 'busy yes'; else report_packages; fi
   report_units
   report_space
+  report_storage_roles
   for file in /run/reboot-required /etc/corosync/corosync.conf /etc/network/interfaces.new; do
     [ ! -e "$file" ] || echo "exists $file"
   done

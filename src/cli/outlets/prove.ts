@@ -1,0 +1,82 @@
+import type { ProofPlanResponse } from '../../api/updates.ts'
+import { formatEstimate } from '../../api/words/updates.ts'
+import { type Cli, fail } from '../cli.ts'
+import { clientOf } from '../client.ts'
+import { confirm } from '../confirm.ts'
+import type { Exit } from '../exit-codes.ts'
+import { canonicalName } from '../names.ts'
+import { requesterName } from '../orders.ts'
+import { type Canvas, canvasOf } from '../text/canvas.ts'
+import { type Style, sanitizeLine } from '../text/paint.ts'
+import { wrap } from '../text/table.ts'
+import { followUpdate } from '../updates.ts'
+
+export type ProveOptions = {
+  readonly [Flag in 'drain' | 'byLoad' | 'acceptRisk' | 'plan' | 'wait' | 'yes' | 'protected']?: boolean
+}
+
+/** The watchdog logs in to the host, and asks Proxmox about each of its guests. */
+const CHECK_TIMEOUT_MS = 300_000
+
+/** Runs `outlets verify --drain` or `--by-load`: shows the plan, asks for confirmation, and follows the test. */
+export async function proveHost(cli: Cli, name: string, flags: ProveOptions): Promise<Exit> {
+  const mistake = usageMistake(flags)
+  if (mistake !== undefined) return fail(cli, { exit: 'usage', sentence: mistake })
+  const found = await clientOf(cli)
+  if (!found.ok) return fail(cli, found)
+  const { client } = found
+  const { drain, byLoad, acceptRisk } = flags
+  const body = { host: await canonicalName(client, 'host', name), drain, byLoad, acceptRisk }
+  const plan = await client.call('planProof', { body, timeoutMs: CHECK_TIMEOUT_MS })
+  if (!plan.ok) return fail(cli, plan)
+  cli.terminal.out(renderProofPlan(plan.value, canvasOf(cli.terminal)))
+  if (plan.value.objections.length > 0) return 'no'
+  if (flags.plan) return 'ok'
+  const agreed = await askToBegin(cli, plan.value, flags.yes === true)
+  if (!agreed.ok) return fail(cli, agreed)
+  const before = await client.call('events', { query: { limit: 1 } })
+  if (!before.ok) return fail(cli, before)
+  const by = requesterName(cli.env)
+  const reply = await client.call('runProof', { body: { ...body, by }, timeoutMs: CHECK_TIMEOUT_MS })
+  if (!reply.ok) return fail(cli, reply)
+  const { ok, code, sentence } = reply.value
+  if (!ok) return fail(cli, { exit: 'no', sentence: `Refused: ${sentence}` })
+  if (code === 'not-stored') return fail(cli, { exit: 'state', sentence })
+  cli.terminal.out(`${sentence} It continues if you close this terminal; \`proxmox-watchdog updates abort\` ends it.`)
+  return flags.wait === false ? 'ok' : followUpdate(cli, client, before.value.events.at(-1)?.id ?? 0)
+}
+
+function usageMistake({ drain, byLoad, acceptRisk, protected: isProtected }: ProveOptions): string | undefined {
+  if (!drain && !byLoad) return '--accept-risk, --plan and --no-wait need --drain or --by-load. Nothing was done.'
+  if (byLoad && acceptRisk) return '--by-load cuts nothing, so --accept-risk does not apply to it.'
+  return isProtected ? '--protected cannot be combined with --drain or --by-load.' : undefined
+}
+
+/** A power cut needs the host's name typed, so that a habitual "y" cannot cut the wrong host. */
+async function askToBegin(cli: Cli, { kind, host }: ProofPlanResponse, yes: boolean): ReturnType<typeof confirm> {
+  if (kind === 'load-test') return confirm(cli, 'No outlet will be switched.', yes)
+  const warning = `The power of ${sanitizeLine(host)} will be cut.`
+  if (yes || !cli.terminal.canAsk) return confirm(cli, warning, yes)
+  const { askLine } = await import('../ask.ts')
+  if ((await askLine(`${warning} Type its name to continue:`)) === host) return { ok: true }
+  return { ok: false, exit: 'no', sentence: `That is not ${host}. Nothing was done.` }
+}
+
+export function renderProofPlan(plan: ProofPlanResponse, { paint, columns }: Canvas): string {
+  const { kind, host, objections, warnings, guests, steps, takesMs } = plan
+  const line = (text: string, style?: Style) => paint(style, wrap(`  ${sanitizeLine(text)}`, columns, '     '))
+  const title = sanitizeLine(`${kind.replace('-', ' ')} of ${host}`)
+  if (objections.length > 0) {
+    const reasons = objections.map(({ sentence }) => line(`- ${sentence}`))
+    return [paint('red', `The ${title} cannot begin now:`), ...reasons].join('\n')
+  }
+  const sections = [
+    [
+      paint('bold', `The ${title} takes about ${formatEstimate(takesMs)}:`),
+      ...steps.map((step, index) => line(`${index + 1}. ${step}`)),
+    ],
+    guests.map(({ sentence, way }) => line(sentence, way === 'shut-down' ? 'yellow' : undefined)),
+    warnings.map((sentence) => line(`Warning: ${sentence}`, 'yellow')),
+  ]
+  return sections.flatMap((lines) => (lines.length === 0 ? [] : [lines.join('\n')])).join('\n\n')
+}

@@ -1,0 +1,44 @@
+# shellcheck shell=sh
+# These functions serve the test of a host's recovery, in which its power is cut on purpose.
+
+# Keeps every CPU busy for $1 seconds at the lowest priority. systemd ends the load, whatever happens to the watchdog.
+load_cpus() {
+  systemctl stop proxmox-watchdog-load 2>/dev/null
+  systemctl reset-failed proxmox-watchdog-load 2>/dev/null
+  must systemd-run --unit proxmox-watchdog-load --collect -p Nice=19 -p CPUWeight=1 -p "RuntimeMaxSec=$(($1 + 5))" \
+    sh -c "seq $(nproc) | timeout $1 xargs -P 0 -I N sha256sum /dev/zero || true"
+}
+
+# Writes the caches of the local file systems to disk. A plain `sync` would hang on a dead NFS mount.
+sync_for_cut() {
+  take_turn
+  packages_busy && refuse 'apt or dpkg is running'
+  must sync -f / /boot /var
+  while read -r _ path type _; do
+    case $type in
+      ext[234] | xfs | btrfs | vfat) must sync -f "$(printf '%b' "$(printf '%s' "$path" | sed 's/\\/\\0/g')")" ;;
+    esac
+  done </proc/mounts
+  if [ -d /sys/module/zfs ] && has zpool; then must zpool sync; fi
+}
+
+# Reports this host's addresses, the servers of the cluster's storages, and the clients of its own storage services.
+report_storage_roles() {
+  ip -o address 2>/dev/null | awk '{ sub(/\/.*/, "", $4); print "own-address", $4 }'
+  timeout 5 cat /etc/pve/storage.cfg 2>/dev/null | awk '
+    function flush() { if (server != "" && !disabled) print id, server; server = ""; disabled = 0 }
+    /^[a-z]+:/ { flush(); id = $2; type = $1 }
+    ($1 == "server" || $1 == "portal") && type != "pbs:" { server = $2 }
+    $1 == "disable" && $2 != "0" { disabled = 1 }
+    END { flush() }' | head -n 20 | while read -r id server; do
+    # A portal may have a port, and an IPv6 address then has brackets.
+    case $server in
+      \[*) server=${server#\[} server=${server%%]*} ;;
+      *:*:*) ;;
+      *) server=${server%%:*} ;;
+    esac
+    echo "storage-server $id $server $(timeout 1 getent ahosts "$server" | awk '!seen[$1]++ { printf "%s ", $1 }')"
+  done
+  ss -Htn state established '( sport = :2049 or sport = :445 or sport = :3260 or sport = :4420 )' 2>/dev/null |
+    awk '{ print "storage-client", $3, $4 }' | head -n 200
+}

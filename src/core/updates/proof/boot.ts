@@ -1,0 +1,133 @@
+import { wakeOnLanOf } from '../../operations/wake-on-lan.ts'
+import { asClause, durationText, list } from '../../phrase.ts'
+import { hostOf, operationOnTarget } from '../../power/arbiter.ts'
+import { markMappingSuspect, offOnPurpose } from '../../power/outlets.ts'
+import { requestsForTarget } from '../../power/requests.ts'
+import { hostWatts } from '../../queries/host-watts.ts'
+import { measuredSince, recordProof } from '../../recovery/verification.ts'
+import { isProofCut } from '../../state/features/power.ts'
+import type { ProofCut } from '../../state/features/proofs.ts'
+import type { HostFacts } from '../../state/features/update-host.ts'
+import type { UpdateObservation } from '../../state/features/update-observation.ts'
+import type { HostPolicy } from '../../state/policy.ts'
+import { reached } from '../../time.ts'
+import { MAX_ATTEMPTS, type UpdateRunEditor } from '../run-edit.ts'
+import { hasRejoined } from '../steps/reboot.ts'
+
+/** A server's management controller draws up to this much while the server is off. */
+const MAX_STANDBY_WATTS = 20
+const FIRMWARE_ADVICE =
+  'Its firmware is probably set to stay off when power returns: set "Restore on AC Power Loss" (or "AC Recovery") to "Power On".'
+
+/** Follows a recovery test from the request to cut the power until the host is back in the cluster. */
+export function awaitProofBoot(edit: UpdateRunEditor, observation: UpdateObservation): void {
+  const { draft } = edit
+  const { host, reboot } = edit.host
+  const cut = edit.proof.cut as ProofCut
+  if (operationOnTarget(draft.state, host) !== undefined || requestsForTarget(draft.state, host).some(isProofCut))
+    return edit.rest('power-cycle', `${host} is being power-cycled.`)
+  if (cut.hasBegun !== true) return handleCutNotBegun(edit, cut)
+  if (edit.isProving && cut.onAt === undefined) {
+    const { code = 'interrupted', sentence = 'The power cycle was interrupted.' } = cut.failure ?? {}
+    return edit.endProof(false, code, sentence)
+  }
+  const inspected = observation.hosts[host]?.inspected
+  if (inspected?.ok !== true) return awaitStart(edit, hostOf(draft.state, host) as HostPolicy, inspected?.sentence)
+  const hasBooted = inspected.facts.bootId !== reboot?.bootId
+  if (edit.isProving && !hasBooted) {
+    const sentence = `${host} kept running while outlet ${list(edit.proof.outlets)} was off.`
+    markMappingSuspect(draft, host, sentence)
+    return edit.endProof(false, 'mapping-suspect', sentence)
+  }
+  const { times } = edit.proof
+  if (edit.isProving && times.downMs === undefined && measuredSince(draft, cut.offAt) !== undefined) {
+    const [bootMs, downMs] = [measuredSince(draft, cut.onAt), measuredSince(draft, cut.offAt)]
+    edit.setProof({ times: { ...times, bootMs, downMs } })
+  }
+  if (!hasRejoined(edit, observation)) return
+  if (edit.isProving) concludeProof(edit, cut, inspected.facts)
+  if (areOthersBack(edit, observation)) edit.goToStep('starting-guests', hasBooted ? {} : { keptStopped: undefined })
+}
+
+/** No OFF was sent, so the host is checked again and the cut is requested anew, a few times at most. */
+function handleCutNotBegun(edit: UpdateRunEditor, { attempt, failure }: ProofCut): void {
+  if (edit.isProving && attempt >= MAX_ATTEMPTS) {
+    const { code = 'interrupted', sentence = 'The watchdog was restarted.' } = failure ?? {}
+    edit.endProof(false, code, `The power could not be cut: ${sentence}`)
+  }
+  edit.goToStep(edit.isProving ? 'rebooting' : 'starting-guests', { keptStopped: undefined })
+}
+
+/** After a wrong outlet, another node is booting. The guests that were moved there can only return once it is back. */
+function areOthersBack(edit: UpdateRunEditor, { sites }: UpdateObservation): boolean {
+  const { hostsNow } = edit.draft.state
+  const away = (sites[edit.host.cluster]?.nodes ?? []).filter(
+    ({ online, startsGuests, host = '' }) =>
+      host !== edit.host.host && (!online || startsGuests || (hostsNow[host]?.failures ?? 0) > 0),
+  )
+  if (away.length === 0 || edit.run.abortedBy !== undefined) return true
+  edit.wait('node-offline', `${list(away.map(({ node }) => node))} is not back in the cluster.`)
+  return false
+}
+
+/** Waits for the host as long as recovery would. Then it tries Wake-on-LAN, waits once more, and calls a person. */
+function awaitStart(edit: UpdateRunEditor, host: HostPolicy, sshError = ''): void {
+  const { state, now } = edit.draft
+  const { name, bootGraceMs } = host
+  const { cut, wokenAt } = edit.proof
+  if (offOnPurpose(state, host)) return edit.rest('switched-off', `${name} is being kept off on request.`)
+  const isOverdue = edit.isDeadlineExceeded(edit.host.since, bootGraceMs)
+  const lifeAt = state.hostsNow[name]?.lastLifeAt
+  const hasReplied = lifeAt !== undefined && reached(cut?.onAt ?? edit.host.since, lifeAt)
+  const mayWake = !hasReplied && edit.run.paused === undefined
+  if (isOverdue && mayWake && wokenAt === undefined) {
+    edit.setProof({ wokenAt: now })
+    return edit.goToStep('booting')
+  }
+  const wake = { do: 'wake', node: cut?.node ?? name, host: name, mac: wakeOnLanOf(state.policy, host)?.mac } as const
+  if (isOverdue) return edit.stop('no-boot', describeMissingHost(edit, host, hasReplied ? sshError : undefined))
+  if (wokenAt === undefined) return edit.rest('booting', `${name} is booting.`)
+  if (!mayWake || edit.trySendAction(wake) !== undefined)
+    edit.rest('booting', `${name} did not boot in ${durationText(bootGraceMs)}, so Wake-on-LAN was tried.`)
+}
+
+/** Says why a host is probably not back. `sshError` is given if the host has replied to a probe. */
+function describeMissingHost(edit: UpdateRunEditor, host: HostPolicy, sshError: string | undefined): string {
+  const { state } = edit.draft
+  const { name } = host
+  const safe = 'The guests that were moved keep running on the other nodes.'
+  if (sshError !== undefined)
+    return `${name} has started, but does not respond to SSH: ${asClause(sshError)}. Check its console. ${safe}`
+  const watts = hostWatts(state, host)
+  if (watts !== undefined && watts > Math.max(state.policy.standbyWatts, MAX_STANDBY_WATTS))
+    return `${name} draws ${Math.round(watts)} W, so it has started, but it has not finished booting. Check its console. ${safe}`
+  const error = edit.run.lastAction?.lastError
+  const wake = error === undefined ? 'Wake-on-LAN did not start it' : `Wake-on-LAN failed (${asClause(error)})`
+  const tried = edit.proof.wokenAt === undefined ? '' : `, and ${wake}`
+  return `${name} did not boot when its power returned${tried}. ${FIRMWARE_ADVICE} Press its power button. ${safe}`
+}
+
+function concludeProof(edit: UpdateRunEditor, { onAt }: ProofCut, { boot }: HostFacts): void {
+  const { draft } = edit
+  const { host, reboot } = edit.host
+  if (boot.runningKernel !== reboot?.kernel) {
+    const sentence = `${host} has booted kernel ${boot.runningKernel} instead of ${reboot?.kernel}. Check its boot loader.`
+    edit.recordDeferredProblem('wrong-kernel', sentence)
+  }
+  const { trouble } = edit.host
+  if (trouble !== undefined) return edit.endProof(false, trouble.code, trouble.sentence)
+  const { outlets, wokenAt } = edit.proof
+  if (wokenAt !== undefined) {
+    const sentence = `${host} did not boot within its bootGrace, and came back only after Wake-on-LAN was tried. ${FIRMWARE_ADVICE} If it is just slow, raise its bootGrace.`
+    return edit.endProof(false, 'no-boot', sentence)
+  }
+  const times = { ...edit.proof.times, readyMs: measuredSince(draft, onAt) }
+  recordProof(draft, host, { at: draft.now, by: 'test', outlets, ...times })
+  const { bootMs, readyMs } = times
+  const took =
+    bootMs === undefined || readyMs === undefined
+      ? ''
+      : ` It booted in ${durationText(bootMs)}, and had quorum and its storages after ${durationText(readyMs)}.`
+  const sentence = `The recovery of ${host} is proved: it went down and came back with outlet ${list(outlets)}, and no other host stopped.${took}`
+  edit.endProof(true, 'proved', sentence)
+}

@@ -1,0 +1,77 @@
+import type { GuardCode, Hold } from '../../codes.ts'
+import { appliesToProof, refusalsFor } from '../../guards/evaluate.ts'
+import { list } from '../../phrase.ts'
+import type { HostUpdate } from '../../state/features/updates.ts'
+import type { HostPolicy } from '../../state/policy.ts'
+import type { State } from '../../state/types.ts'
+import type { At } from '../../time.ts'
+import { hostProblemBlockers, packageManagerBlockers, rebootReasonsOf, stopIf } from '../checks.ts'
+import type { InspectedHostContext } from '../host-context.ts'
+import { findGuestById, runningGuestsOnNode } from '../site.ts'
+
+/** The guards that do not clear by themselves, so that a test does not wait for them. */
+const LASTING_GUARDS: readonly GuardCode[] = [
+  'unmapped',
+  'protected-outlet',
+  'runs-here',
+  'outlet-missing',
+  'identity-mismatch',
+  'switched-off-by-operator',
+  'dry-run',
+]
+
+/**
+ * Returns the reasons not to cut the power of a running host, in addition to those that block a reboot. They are
+ * checked before any guest is moved, and again right before the cut. `moves` says what happens to the host's guests.
+ */
+export function cutBlockers(
+  state: State,
+  host: HostPolicy,
+  context: InspectedHostContext,
+  moves: readonly Pick<HostUpdate['guests'][number], 'guest' | 'way'>[],
+  now: At,
+): Hold[] {
+  const { site, node, facts } = context
+  const { name } = host
+  const guests = moves.flatMap(({ guest }) => findGuestById(site, guest) ?? [])
+  const runsWatchdog = [...guests, ...runningGuestsOnNode(site, node.node)].some((guest) => guest.runsWatchdog)
+  const guards = refusalsFor(state, host, 'update', now).filter(appliesToProof)
+  const served = servedStorages(context, moves)
+  const pending = [...rebootReasonsOf(facts), ...(facts.boot.fallbackKernel ? ['an unfinished kernel trial'] : [])]
+  return [
+    ...guards.map((hold) => ({ ...hold, lasting: LASTING_GUARDS.includes(hold.code) })),
+    ...stopIf(runsWatchdog, 'runs-here', `The watchdog runs in a guest of ${name}.`),
+    ...stopIf(
+      site.nodes.length === 2 && site.margin.qdevice === 'none',
+      'quorum-cost',
+      'A cluster of two nodes needs a QDevice before one of them may lose power in a test.',
+    ),
+    ...stopIf(
+      served.length > 0,
+      'serves-storage',
+      `${name} serves storage to other machines (${list(served)}), which would hang without it.`,
+    ),
+    ...stopIf(
+      pending.length > 0,
+      'reboot-pending',
+      `${name} is waiting for a reboot (${list(pending)}), which should not happen in a power cut. Run proxmox-watchdog updates run --only ${name} first.`,
+    ),
+    ...hostProblemBlockers(facts.problems, true),
+    ...packageManagerBlockers(context),
+  ]
+}
+
+/** Returns the storage that the host serves, either itself or from a guest that would be shut down. */
+function servedStorages(
+  { site, facts }: InspectedHostContext,
+  moves: Parameters<typeof cutBlockers>[3],
+): readonly string[] {
+  const stopping = moves.filter(({ way }) => way !== 'ha' && way !== 'migrate')
+  const ofGuests = stopping.flatMap(({ guest: id }) => {
+    const { name, addresses = [] } = findGuestById(site, id) ?? {}
+    return Object.entries(facts.storageServers ?? {})
+      .filter(([, servers]) => servers.some((server) => addresses.includes(server)))
+      .map(([storage]) => `${storage} from its guest ${name}`)
+  })
+  return [...(facts.serves ?? []), ...ofGuests]
+}

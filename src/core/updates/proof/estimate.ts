@@ -1,0 +1,20 @@
+import { VERIFICATION_OFF_TIME_MS } from '../../orders/switch-order.ts'
+import { lastMeasuredMs } from '../../queries/proofs.ts'
+import type { UpdateClusterState } from '../../state/features/update-observation.ts'
+import type { Placement } from '../../state/features/updates.ts'
+import type { State } from '../../state/types.ts'
+import { estimateMigrationMs, REBOOT_MS } from '../forecast/model.ts'
+import { findGuestById } from '../site.ts'
+
+/** The time that HA needs to let go of a node, or to take it back. */
+const HA_MS = 60_000
+
+/** Estimates the time from the last check before a cut until the host is back in the cluster. */
+export function estimateCutMs(state: State, host: string): number {
+  return HA_MS + VERIFICATION_OFF_TIME_MS + (lastMeasuredMs(state, host, 'readyMs') ?? REBOOT_MS)
+}
+
+/** Estimates the time that the guests need to leave their host, or to return. */
+export function estimateMovesMs(site: UpdateClusterState, guests: readonly Placement[]): number {
+  return guests.reduce((sum, { guest }) => sum + estimateMigrationMs(findGuestById(site, guest)), HA_MS)
+}

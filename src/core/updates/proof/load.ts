@@ -1,0 +1,118 @@
+import { list } from '../../phrase.ts'
+import { hostOf } from '../../power/arbiter.ts'
+import { outletKey } from '../../state/features/power.ts'
+import type { MeterSample, ProofProgress } from '../../state/features/proofs.ts'
+import type { HostPolicy } from '../../state/policy.ts'
+import { allOutlets } from '../../state/policy-index.ts'
+import type { State } from '../../state/types.ts'
+import { type At, later, reached } from '../../time.ts'
+import type { UpdateRunEditor } from '../run-edit.ts'
+
+export const LOAD_ROUNDS = 3
+export const LOAD_MS = 60_000
+/** The time that a meter gets to show a change. */
+const METER_SETTLE_MS = 20_000
+export const LOAD_TEST_MS = LOAD_ROUNDS * (LOAD_MS + METER_SETTLE_MS + 20_000)
+/** A round is repeated if the meters were not read while its load lasted. */
+const MAX_PULSES = 2 * LOAD_ROUNDS
+const METER_WAIT_MS = 3 * 60_000
+/** Even a small machine draws this much more when all its CPUs are busy. */
+const MIN_RISE_WATTS = 3
+
+type LoadProgress = NonNullable<ProofProgress['load']>
+/** `contradicts` means that another outlet follows the load, and `unclear` that none does. */
+export type LoadVerdict = { readonly says: 'confirms' | 'contradicts' | 'unclear'; readonly sentence: string }
+
+/** Reports whether every outlet that recovery tries first has a meter. */
+export function hasMeters({ devicesNow }: State, { levels: [primary = []] }: HostPolicy): boolean {
+  const isMetered = primary.map(({ device, outlet }) => devicesNow[device]?.readings[outlet]?.watts !== undefined)
+  return primary.length > 0 && !isMetered.includes(false)
+}
+
+/**
+ * Takes the next step of the load test: it samples all meters while the host is idle, loads its CPUs, samples again,
+ * and so on. Returns the verdict once there is one.
+ */
+export function stepLoadTest(edit: UpdateRunEditor, { pulses, samples }: LoadProgress): LoadVerdict | undefined {
+  const { state, now } = edit.draft
+  const { host, since } = edit.host
+  const pulse = { do: 'load', seconds: LOAD_MS / 1_000, pulse: pulses } as const
+  const isLoaded = samples.length % 2 === 1
+  if (isLoaded && !edit.wasActionAccepted(pulse)) return void edit.send(pulse)
+  // The load began at some time between the request and its result.
+  const { askedAt = since, at = since } = edit.run.lastAction ?? {}
+  const from = later(pulses === 0 ? since : at, METER_SETTLE_MS + (isLoaded || pulses === 0 ? 0 : LOAD_MS))
+  const until = isLoaded ? later(askedAt, LOAD_MS) : undefined
+  const sample = sampleMeters(state, edit.proof.outlets, from, until)
+  if (sample === undefined) {
+    const isMissed = until !== undefined && reached(until, now)
+    const isOverdue = edit.isDeadlineExceeded(from, state.policy.deviceCheckMs + METER_WAIT_MS)
+    if (isMissed && pulses < MAX_PULSES) advance(edit, { pulses: pulses + 1, samples })
+    else if (isMissed || isOverdue) return { says: 'unclear', sentence: 'The meters could not be read in time.' }
+    else edit.rest('load', `The meters are being read while ${host} is ${isLoaded ? 'busy' : 'idle'}.`)
+    return undefined
+  }
+  const all = [...samples, sample]
+  if (all.length <= 2 * LOAD_ROUNDS) return void advance(edit, { pulses: pulses + (isLoaded ? 0 : 1), samples: all })
+  const subject = hostOf(state, host)
+  return judgeLoad(host, all, edit.proof.outlets, subject === undefined ? [] : allOutlets(subject).map(outletKey))
+}
+
+function advance(edit: UpdateRunEditor, load: LoadProgress): void {
+  edit.setProof({ load })
+  edit.set({ turn: edit.run.turn + 1, waiting: undefined })
+}
+
+/** Returns the watts of all metered outlets, or undefined unless every responding meter was read in the given time. */
+function sampleMeters(state: State, needed: readonly string[], from: At, until?: At): MeterSample | undefined {
+  const sample: Record<string, number> = {}
+  for (const { device, reachable, identityOk, readings } of Object.values(state.devicesNow)) {
+    if (reachable !== true || identityOk === false || !state.policy.devices.some(({ name }) => name === device))
+      continue
+    for (const [outlet, { watts, at }] of Object.entries(readings)) {
+      if (watts === undefined || !Number.isFinite(watts)) continue
+      if (!reached(from, at) || (until !== undefined && reached(until, at))) return undefined
+      sample[outletKey({ device, outlet })] = watts
+    }
+  }
+  return needed.every((key) => key in sample) ? sample : undefined
+}
+
+/**
+ * Judges the samples, which alternate between idle and load. `tested` must follow the load. Apart from them, only the
+ * host's fallback devices among `own` may, because they measure the same power.
+ */
+export function judgeLoad(
+  host: string,
+  samples: readonly MeterSample[],
+  tested: readonly string[],
+  own: readonly string[],
+): LoadVerdict {
+  const followers = Object.keys(samples[0] ?? {}).filter((key) => riseOf(samples, key) !== undefined)
+  const describe = (keys: readonly string[]) =>
+    list(keys.map((key) => `${key} (+${Math.round(riseOf(samples, key) ?? 0)} W)`))
+  const others = followers.filter((key) => !own.includes(key))
+  const flat = tested.filter((key) => !followers.includes(key))
+  if (others.length > 0) {
+    const too = flat.length > 0 ? `, not on ${list(flat)}` : ` as well as on ${list(tested)}`
+    const sentence = `The load on ${host} showed on outlet ${describe(others)}${too}. Check the cabling, and the power setting of ${host}.`
+    return { says: 'contradicts', sentence }
+  }
+  if (flat.length > 0) {
+    const sentence = `The watts of outlet ${list(flat)} did not clearly follow the load on ${host}. It may be the wrong outlet, its meter may be too slow, or the host's own load may vary too much.`
+    return { says: 'unclear', sentence }
+  }
+  const sentence = `Outlet ${describe(tested)} followed the load on ${host} ${LOAD_ROUNDS} times, and no other metered outlet did.`
+  return { says: 'confirms', sentence }
+}
+
+/**
+ * Returns by how much every sample under load exceeds every idle sample, or undefined if the outlet did not follow the
+ * load. The gap must be larger than the variation between idle samples, so that a busy neighbour is not taken for it.
+ */
+function riseOf(samples: readonly MeterSample[], key: string): number | undefined {
+  const watts = (parity: number) => samples.filter((_, at) => at % 2 === parity).map((each) => each[key] ?? Number.NaN)
+  const [idle, loaded] = [watts(0), watts(1)]
+  const gap = Math.min(...loaded) - Math.max(...idle)
+  return gap >= Math.max(MIN_RISE_WATTS, Math.max(...idle) - Math.min(...idle)) ? gap : undefined
+}
