@@ -2078,6 +2078,10 @@ paths:
                     type: object
                     properties:
                       id: { type: string }
+                      kind:
+                        description: a test installs nothing
+                        type: string
+                        enum: [ update, recovery-test, load-test ]
                       by: { type: string }
                       state:
                         type: string
@@ -2130,6 +2134,13 @@ paths:
                                     type: string
                                     enum: [ leaving, away, back, left ]
                                 required: [ guest, name, way, sentence, step ]
+                            test:
+                              description: the test of the host’s recovery or outlet, if the run includes one
+                              type: object
+                              properties:
+                                stage: { description: "what the test is doing; missing while guests are moved, and at its end", type: string }
+                                passed: { description: "missing while the test has no result, and if it was aborted", type: boolean }
+                                code: { type: string }
                             notes:
                               readOnly: true
                               type: array
@@ -2157,6 +2168,10 @@ paths:
                       type: object
                       properties:
                         id: { type: string }
+                        kind:
+                          description: a test installs nothing
+                          type: string
+                          enum: [ update, recovery-test, load-test ]
                         by: { type: string }
                         state:
                           type: string
@@ -2209,6 +2224,13 @@ paths:
                                       type: string
                                       enum: [ leaving, away, back, left ]
                                   required: [ guest, name, way, sentence, step ]
+                              test:
+                                description: the test of the host’s recovery or outlet, if the run includes one
+                                type: object
+                                properties:
+                                  stage: { description: "what the test is doing; missing while guests are moved, and at its end", type: string }
+                                  passed: { description: "missing while the test has no result, and if it was aborted", type: boolean }
+                                  code: { type: string }
                               notes:
                                 readOnly: true
                                 type: array
@@ -2333,6 +2355,125 @@ paths:
                           items: { type: string }
                       required: [ host, canary, runsWatchdog, rebootReasons, guests, steps, takesMs, objections, warnings ]
                 required: [ securityOnly, startsInMs, takesMs, objections, hosts ]
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/recovery-tests/plan:
+    post:
+      tags: [ recovery-tests ]
+      operationId: planProof
+      description: |-
+        Shows what a test of a host’s recovery would do, and what blocks it. Changes nothing.
+
+        On the HTTP port, the caller must have the operator role.
+      security:
+        - token: [ operator ]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                host: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$" }
+                byLoad: { description: "only check that the outlet’s watts follow a CPU load, and cut nothing", type: boolean }
+                drain: { description: "with `byLoad`: move the guests away first, as a recovery test always does", type: boolean }
+                acceptRisk: { description: "cut an outlet that nothing shows to be the right one, although another machine may lose power", type: boolean }
+              required: [ host ]
+              additionalProperties: false
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  kind:
+                    type: string
+                    enum: [ recovery-test, load-test ]
+                  host: { type: string }
+                  objections:
+                    readOnly: true
+                    description: a test begins only if there are none
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        code: { type: string }
+                        sentence: { type: string }
+                        lasting: { description: "true if this problem is not expected to clear by itself, so the update does not wait for it", type: boolean }
+                      required: [ code, sentence ]
+                  warnings:
+                    readOnly: true
+                    type: array
+                    items: { type: string }
+                  guests:
+                    readOnly: true
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        guest: { type: string }
+                        name: { type: string }
+                        way:
+                          type: string
+                          enum: [ ha, migrate, shut-down, with-host, stay, blocked ]
+                        target: { type: string }
+                        sentence: { type: string }
+                      required: [ guest, name, way, sentence ]
+                  steps:
+                    readOnly: true
+                    type: array
+                    items: { type: string }
+                  takesMs: { type: number, description: a rough estimate }
+                required: [ kind, host, objections, warnings, guests, steps, takesMs ]
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/recovery-tests/run:
+    post:
+      tags: [ recovery-tests ]
+      operationId: runProof
+      description: |-
+        Empties a host, cuts its power and brings it back. The test is shown, paused and aborted like an update.
+
+        On the HTTP port, the caller must have the operator role.
+      security:
+        - token: [ operator ]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                host: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$" }
+                byLoad: { description: "only check that the outlet’s watts follow a CPU load, and cut nothing", type: boolean }
+                drain: { description: "with `byLoad`: move the guests away first, as a recovery test always does", type: boolean }
+                acceptRisk: { description: "cut an outlet that nothing shows to be the right one, although another machine may lose power", type: boolean }
+                by: { type: string, pattern: "^[\\w.:@-]{1,64}$" }
+              required: [ host, by ]
+              additionalProperties: false
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  ok: { type: boolean }
+                  code: { type: string }
+                  sentence: { type: string }
+                required: [ ok, code, sentence ]
+        "409":
+          description: The request was refused, and `ok` is false.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  ok: { type: boolean }
+                  code: { type: string }
+                  sentence: { type: string }
+                required: [ ok, code, sentence ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/updates/run:
     post:

@@ -1,7 +1,9 @@
+import { hostOf } from '../power/arbiter.ts'
 import { markMappingSuspect } from '../power/outlets.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Evidence, EvidenceByHost } from '../state/features/evidence.ts'
 import { isProofCut, outletKey, type PowerOperation } from '../state/features/power.ts'
+import { feedsOf } from '../state/initial.ts'
 import { operationsIn } from '../state/rows.ts'
 import { later, reached } from '../time.ts'
 import { putOperation } from './command.ts'
@@ -52,6 +54,7 @@ function checkMapping(draft: Draft, operation: PowerOperation, byHost: EvidenceB
     if (answers.length === 0) continue
     if (recordOtherHostProbe(draft, draft.state.intents[operation.id] as PowerOperation, name, answers)) {
       const sentence = `${name} stopped responding when outlet ${outlets()} of ${operation.target} was turned off.`
+      if (mayHaveFencedItself(draft, operation, name)) return abortInDoubt(draft, operation, sentence)
       // The other host now has to boot, and must not be "recovered" meanwhile through an outlet that is not its own.
       if (isProofCut(operation)) markMappingSuspect(draft, name, sentence)
       return abortForWrongMapping(draft, operation, sentence)
@@ -78,6 +81,25 @@ function recordOtherHostProbe(
   putOperation(draft, operation.id, { othersSilent: [...once, name] })
   draft.effect({ kind: 'probe', hosts: [name] })
   return false
+}
+
+/**
+ * Reports whether another host is a node that lost quorum when the target died. With HA, such a node resets itself
+ * about a minute later, which is just when recovery cuts the target's power.
+ */
+function mayHaveFencedItself({ state }: Draft, { target, purpose }: PowerOperation, name: string): boolean {
+  const view = feedsOf(state).peers[hostOf(state, target)?.cluster ?? '']
+  return purpose === 'recovery' && view?.nodes.includes(name) === true && view.words?.[target]?.quorate === false
+}
+
+/**
+ * Turns the outlet on at once, in case it is the wrong one, but leaves the verdict open. The outlet was right if the
+ * target now boots, and is suspected if it does not.
+ */
+function abortInDoubt(draft: Draft, operation: PowerOperation, observed: string): void {
+  draft.putRecord(operation.target, { mappingDoubt: `${observed} ${operation.target} did not come back.` })
+  const sentence = `${observed} It had no quorum, and has probably fenced itself.`
+  putOperation(draft, operation.id, { aborted: { code: 'mapping-suspect', sentence } })
 }
 
 function abortForWrongMapping(draft: Draft, operation: PowerOperation, sentence: string): void {

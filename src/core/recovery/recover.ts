@@ -7,7 +7,7 @@ import { isAlive, unresponsiveHosts } from '../guards/storm.ts'
 import { resendWakeOnLan } from '../operations/wake-on-lan.ts'
 import { count, durationText } from '../phrase.ts'
 import { arbitrateTarget, operationOnTarget } from '../power/arbiter.ts'
-import { offOnPurposePredicate } from '../power/outlets.ts'
+import { markMappingSuspect, offOnPurposePredicate } from '../power/outlets.ts'
 import { makeRequest, requestsForTarget } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
 import { outletList } from '../state/features/power.ts'
@@ -64,6 +64,7 @@ function handleRespondingHost(draft: Draft, host: HostPolicy, now: LiveHostState
   }
   const record = draft.state.hosts[host.name]
   if (record === undefined || now.failures > 0) return
+  if (record.mappingDoubt !== undefined) draft.putRecord(host.name, { mappingDoubt: undefined })
   if (
     record.bootGraceUntil !== undefined &&
     hasRepliedSincePowerOn(host, record.bootGraceUntil, now) &&
@@ -125,6 +126,7 @@ function closeOutage(draft: Draft, host: HostPolicy, now: LiveHostState): void {
 function handleDeadHost(draft: Draft, host: HostPolicy, now: LiveHostState, unresponsive: UnresponsiveHosts): void {
   openOutage(draft, host, now)
   if (operationOnTarget(draft.state, host.name) !== undefined) return
+  settleMappingDoubt(draft, host, unresponsive)
   const refusals = lockOutAtLimit(
     draft,
     host,
@@ -133,6 +135,16 @@ function handleDeadHost(draft: Draft, host: HostPolicy, now: LiveHostState, unre
   recordRefusals(draft, host, hostNowOf(draft, host.name), refusals)
   if (refusals.length === 0) return tryCycle(draft, host, now)
   if (refusals.length === 1 && refusals[0]?.code === 'dry-run') reportDryRunCycle(draft, host)
+}
+
+/** Suspects a doubted outlet once its host has had its time to boot, and before it could be cut again. */
+function settleMappingDoubt(draft: Draft, host: HostPolicy, unresponsive: UnresponsiveHosts): void {
+  const doubt = draft.state.hosts[host.name]?.mappingDoubt
+  if (doubt === undefined) return
+  const refusals = refusalsFor(draft.state, host, 'recovery', draft.now, undefined, unresponsive)
+  if (refusals.some(({ code }) => code === 'boot-grace')) return
+  draft.putRecord(host.name, { mappingDoubt: undefined })
+  markMappingSuspect(draft, host.name, doubt)
 }
 
 function openOutage(draft: Draft, host: HostPolicy, now: LiveHostState): void {

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
 import { lastMeasuredMs, lastProofOf } from '../../../src/core/queries/proofs.ts'
 import type { HostPolicy } from '../../../src/core/state/policy.ts'
+import { withCluster } from '../cluster/cluster-site.ts'
 import { realCore } from '../core.ts'
 import { operator, site, untilCut, wait } from '../scenarios/scenario.ts'
-import { HOUR, host, MINUTE, ref, SECOND } from '../setup.ts'
+import { HOUR, host, MINUTE, ref, SECOND, threeHosts } from '../setup.ts'
 import type { Simulation } from '../simulation.ts'
 
 const proofOf = (sim: Simulation) => lastProofOf(sim.state, sim.policy.hosts[0] as HostPolicy)
@@ -58,4 +59,33 @@ test('a proof no longer applies on another outlet or a replaced device, but its 
   operator(sim, { order: 'accept-device', device: 'strip' })
   expect(proofOf(sim)).toBeUndefined()
   expect(lastMeasuredMs(sim.state, 'pve1', 'bootMs')).toBeDefined()
+})
+
+/** Two nodes with HA and no QDevice. The survivor fences itself about a minute after pve1 hangs. */
+function twoNodesWithHa(): Simulation {
+  const guests = [{ vmid: 100, name: 'web', node: 'pve2', ha: 'started' }] as const
+  const cluster = { qdevice: undefined, nodes: [{ host: 'pve1' }, { host: 'pve2' }], guests }
+  return site({ core: realCore }, withCluster(threeHosts({ intervalMs: 15 * SECOND }), cluster))
+}
+
+test('a survivor of two nodes that fences itself right after the cut is not taken for a wrong outlet', () => {
+  const sim = twoNodesWithHa()
+  untilCut(sim)
+  expect(sim.hostState('pve2')).toBe('up')
+  wait(sim, MINUTE, 'pve2 fences itself', () => sim.hostState('pve2') !== 'up')
+  wait(sim, HOUR, 'pve1 is back', () => sim.has('host-recovered', 'pve1'))
+  sim.runFor(20 * MINUTE)
+  expect([sim.has('mapping-suspect'), sim.world.cuts.map((cut) => cut.host)]).toEqual([false, ['pve1']])
+  expect(sim.state.hosts.pve1?.mappingDoubt).toBeUndefined()
+})
+
+test('a survivor of two nodes that is really on the outlet gets its power back at once, and is not cut again', () => {
+  const sim = twoNodesWithHa()
+  sim.act({ kind: 'replug', host: 'pve1', supplies: [{ strip: 'strip', outlet: 1 }] })
+  sim.act({ kind: 'replug', host: 'pve2', supplies: [{ strip: 'strip', outlet: 0 }] })
+  untilCut(sim)
+  wait(sim, 20 * SECOND, 'the outlet is on again', () => sim.isOn('strip', 0))
+  sim.crash({ downMs: MINUTE })
+  sim.runFor(HOUR)
+  expect([sim.has('mapping-suspect', 'pve1'), sim.world.cuts.map((cut) => cut.host)]).toEqual([true, ['pve2']])
 })

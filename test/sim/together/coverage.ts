@@ -16,7 +16,7 @@ const SIGNS = {
 export const FEATURES = [
   ...(Object.keys(SIGNS) as (keyof typeof SIGNS)[]),
   ...(['recovery', 'disarm (freeze)', 'disarm (ignore)', 'pause', 'maintenance', 'kill'] as const),
-  ...(['update', 'update of two nodes'] as const),
+  ...(['update', 'update of two nodes', 'recovery test'] as const),
   ...(['HA disarmed by hand', 'noout by hand', 'HA maintenance by hand'] as const),
 ]
 export type Feature = (typeof FEATURES)[number]
@@ -24,7 +24,7 @@ export type Feature = (typeof FEATURES)[number]
 /** Long-running work, and the features that are part of it. */
 const OWN: Readonly<Record<string, readonly Feature[]>> = {
   'power failure': ['shutdown', 'return', 'postponement'],
-  update: ['update', 'update of two nodes'],
+  update: ['update', 'update of two nodes', 'recovery test'],
   disarm: ['disarm (freeze)', 'disarm (ignore)'],
   'hung host': ['recovery'],
   'patch run': ['snapshot', 'rollback'],

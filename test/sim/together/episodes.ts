@@ -50,6 +50,12 @@ export async function update(site: Site, only?: readonly string[]): Promise<void
   await site.ask('updates run', (daemon) => daemon.updates()?.order({ order: 'run', by: BY, only }))
 }
 
+export async function prove(site: Site, host: string): Promise<void> {
+  site.judge.tested.add(host)
+  const answer = await site.ask(`outlets verify ${host} --drain`, (daemon) => daemon.updates()?.prove({ host }, BY))
+  if (answer?.ok === false) site.judge.tested.delete(host)
+}
+
 export async function disarm(site: Site, node: string, mode: 'freeze' | 'ignore', forMs: number): Promise<void> {
   const wasOrdered = site.judge.isDisarmOrdered
   site.judge.isDisarmOrdered = true

@@ -36,6 +36,8 @@ export class Judge {
   readonly held = new Map<string, string>()
   /** Hosts that were reported as `mapping-suspect`, which only a person can clear. */
   readonly lockedOut = new Set<string>()
+  /** Hosts whose recovery test a person has ordered, and which may therefore be cut once while they run. */
+  readonly tested = new Set<string>()
   readonly #site: Site
   readonly #ranAtDusk: ReadonlySet<number>
   /** Guests that need not run in the morning, mostly because their node hung or a person rebooted it. */
@@ -80,7 +82,7 @@ export class Judge {
     this.#excuseUnknownGuests(change)
     this.#excuseRace(change)
     const cut = world.hosts.find(({ name }) => change === `outlet ${name} off`)
-    if (cut?.state === 'up') this.#site.fault(`cut the power of ${cut.name}, which was running`)
+    if (cut?.state === 'up') this.#checkCutOfRunningHost(cut.name)
     // Neither a pause nor maintenance holds back the power failure plan, which also starts a host that hangs.
     const isRecovery = cut?.state === 'hung' && !this.#hasStageBegun
     const node = isRecovery ? cut.name : /nodes\/(\w+)\/.*(?:\/reset|\/snapshot|\/rollback)/.exec(change)?.[1]
@@ -130,6 +132,20 @@ export class Judge {
     ]
     const undone = [...this.byHand.keys()].filter((setting) => !settings.includes(setting))
     return [...undone.map((each) => `undid what a person set: ${each}`), ...left.map((each) => `not restored: ${each}`)]
+  }
+
+  /** Only a recovery test may cut a running host, and only while losing it costs nothing. */
+  #checkCutOfRunningHost(host: string): void {
+    const { cluster, coverage } = this.#site
+    const faults = {
+      'which was running': !this.tested.delete(host),
+      'which had guests': cluster.guests.some(({ node, running }) => node === host && running),
+      'without noout': cluster.cephFlags?.has('noout') === false,
+      'in a cluster of two': cluster.nodes.length === 2,
+      'during a pause or maintenance': [...this.held.values()].some((target) => target === '*' || target === host),
+    }
+    for (const [why, is] of Object.entries(faults)) if (is) this.#site.fault(`cut the power of ${host}, ${why}`)
+    coverage.acted('recovery test')
   }
 
   /** Reports whether a change undoes earlier work of the watchdog, which dry-run does not hold back. */

@@ -60,6 +60,8 @@ export function randomNight(seed: number): Script {
   maybe(0.6, episodes.killAt, 'before-reply', minutes(0, 1))
   maybe(0.4, episodes.drainBattery, pick(8, 18, 30))
   if (random() < 0.35) script.push([random() * 4, (site) => episodes.postpone(site, minutes(1, 8))])
+  // A test refuses a cluster in trouble, so it begins before most other episodes.
+  if (seed % 4 === 3) script.push([random(), (site) => episodes.prove(site, node())])
   return { layout, seed, episodes: script }
 }
 

@@ -6,6 +6,7 @@ import {
   patch,
   postpone,
   powerFailure,
+  prove,
   reboot,
   setByHand,
   switchMode,
@@ -68,5 +69,12 @@ export const STORIES = {
     [2, (site) => hang(site, 'pve2')],
     [10, (site) => setByHand(site, 'noout')],
     [11, (site) => update(site, ['pve3'])],
+  ),
+  'a recovery test outlasts a kill, a pause, and noout that a person has set': story(
+    THREE_NODES,
+    [0, (site) => setByHand(site, 'noout')],
+    [0.2, (site) => prove(site, 'pve3')],
+    [2, (site) => site.kill(5_000)],
+    [3, (site) => hold(site, undefined, MINUTE_MS)],
   ),
 } satisfies Record<string, Script>
