@@ -152,8 +152,8 @@ export class OptionalServices {
    * Reports whether the Proxmox service is needed. Even after a cluster is removed, its alerts may need to be resolved
    * or a node's watchdog re-armed.
    */
-  #needsProxmox({ proxmox, netconsole }: Configuration): boolean {
-    if (proxmox.length > 0 || netconsole !== undefined) return true
+  #needsProxmox({ proxmox, pbs, netconsole }: Configuration): boolean {
+    if (proxmox.length > 0 || pbs.length > 0 || netconsole !== undefined) return true
     const { state } = this.#parts
     if (Object.values(state().alerts).some(({ name }) => isCheckAlert(name))) return true
     if (Object.values(state().alerts).some(({ name }) => name === 'ProxmoxGuestHung')) return true

@@ -1,6 +1,6 @@
 import type { ClusterInputs } from '../core/checks/frame/context.ts'
 import type { CheckedSource } from '../core/checks/frame/judge.ts'
-import type { ReadRequest, ReadResponse } from '../core/checks/frame/reading.ts'
+import type { ReadRequest, ReadResponse, ServerIdentity } from '../core/checks/frame/reading.ts'
 import type { RequiredPrivilege } from '../core/cluster/sections.ts'
 
 export type ReadOptions = {
@@ -26,6 +26,7 @@ export interface BackupServer extends CheckSource {
   readonly name: string
   /** True if the server is switched off at times on purpose, so that it is no problem if it cannot be reached. */
   readonly mayBeOff: boolean
+  readonly identity?: ServerIdentity
 }
 
 /** What the daemon has collected for the checks, so that views and metrics can show the same results as the alerts. */

@@ -1,7 +1,14 @@
 import { X509Certificate } from 'node:crypto'
 import { stringify } from 'yaml'
 import type { DeviceRef } from '../../core/state/features/power.ts'
-import { LAB_API_TOKEN, LAB_CREDENTIALS, LAB_UPSD_USER, type Lab } from '../../lab/servers/index.ts'
+import {
+  LAB_API_TOKEN,
+  LAB_CERTIFICATE,
+  LAB_CREDENTIALS,
+  LAB_PBS_TOKEN,
+  LAB_UPSD_USER,
+  type Lab,
+} from '../../lab/servers/index.ts'
 import type { LabPaths } from './lab-directory.ts'
 import { scaleTimeout } from './pace.ts'
 
@@ -14,7 +21,8 @@ const NAS = 'nas'
 /** Returns the watchdog's configuration file for the lab, written as it would be for real hardware. */
 export function labConfiguration(
   lab: Lab,
-  paths: Pick<LabPaths, 'state' | 'password' | 'webhook' | 'apiToken' | 'upsPassword'>,
+  paths: Pick<LabPaths, 'state' | 'password' | 'webhook' | 'apiToken' | 'upsPassword'> &
+    Partial<Pick<LabPaths, 'pbsToken'>>,
   httpPort: number,
   pace: number,
 ): string {
@@ -32,6 +40,7 @@ export function labConfiguration(
     `  - { name: gateway, address: ${gateway.address}, probes: [{ tcp: { port: ${gateway.port}, ${timeout(PROBE_TIMEOUT_MS)} } }] }`,
     stringify({ powerDevices: power }, { aliasDuplicateObjects: false }).trimEnd(),
     ...proxmoxSection(lab, paths.apiToken),
+    ...pbsSection(lab, paths.pbsToken),
     ...updatesSection(lab),
     ...upsSection(lab, paths.upsPassword),
     'channels:',
@@ -127,6 +136,17 @@ function proxmoxSection(lab: Lab, tokenFile: string): string[] {
           ]
         }),
       ]
+}
+
+function pbsSection(lab: Lab, tokenFile: string | undefined): string[] {
+  const server = lab.backupServer()
+  if (server === undefined) return []
+  return [
+    'pbs:',
+    `  - url: "${server.url}"`,
+    `    token: { id: "${LAB_PBS_TOKEN.id}", secret: { file: ${tokenFile} } }`,
+    `    tls: { fingerprint: "${new X509Certificate(LAB_CERTIFICATE).fingerprint256}" }`,
+  ]
 }
 
 /**

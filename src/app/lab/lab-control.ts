@@ -3,6 +3,7 @@ import { z } from 'zod'
 import { parseJson } from '../../core/json.ts'
 import { exchange } from '../../io/http-client/exchange.ts'
 import type { Lab } from '../../lab/servers/index.ts'
+import { PBS_FAULTS, type PbsFault } from '../../lab/servers/pbs/answers.ts'
 import type { SimulatedNodes } from '../../lab/servers/simulated-nodes.ts'
 import {
   DISK_ACTIONS,
@@ -23,6 +24,7 @@ const COMMAND_SCHEMA = z.discriminatedUnion('kind', [
   }),
   z.strictObject({ kind: z.literal('break-boot'), host: z.string(), boots: z.literal(1) }),
   z.strictObject({ kind: z.literal('new-updates') }),
+  z.strictObject({ kind: z.literal('pbs'), fault: z.enum(PBS_FAULTS) }),
   z.strictObject({ kind: z.enum(['guest-stop', 'guest-start', 'guest-hang']), guest: z.string() }),
   z.strictObject({ kind: z.literal('guest-freeze'), guest: z.string(), state: z.enum(FROZEN_STATES) }),
   z.strictObject({
@@ -51,12 +53,20 @@ const RESULT_SCHEMA = z.strictObject({ ok: z.boolean(), sentence: z.string() })
 const MAX_COMMAND_BYTES = 4096
 
 /** A lab command changes the simulated world or the notification channel, or releases new updates. */
-export type LabControlCommand = Action | { readonly kind: ChannelCommand } | { readonly kind: 'new-updates' }
+export type LabControlCommand =
+  | Action
+  | { readonly kind: ChannelCommand }
+  | { readonly kind: 'new-updates' }
+  | { readonly kind: 'pbs'; readonly fault: PbsFault }
 
 /** Accepts lab commands on a Unix socket that belongs to the current user. */
 export function serveLabControl(lab: Lab, channel: LabChannel, nodes: SimulatedNodes, socket: string): Promise<Server> {
   const carryOut = (order: LabControlCommand) => {
     if (order.kind === 'new-updates') return nodes.publishUpdates()
+    if (order.kind === 'pbs') {
+      const sentence = 'This lab has no Backup Server. Start it with: proxmox-watchdog lab --pbs'
+      return lab.backupServer()?.cause(order.fault) ?? { ok: false, sentence }
+    }
     return isChannelCommand(order) ? channel.order(order.kind) : lab.act(order)
   }
   const server = createServer((incoming, outgoing) => void handleControlRequest(carryOut, incoming, outgoing))

@@ -5,7 +5,16 @@ import { durationText } from '../../core/phrase.ts'
 import type { CodedFailure, Result } from '../../core/result.ts'
 import { outletKey } from '../../core/state/features/power.ts'
 import type { Event } from '../../core/state/types.ts'
-import { LAB_API_TOKEN, LAB_CREDENTIALS, LAB_UPSD_USER, type Lab, LabError, startLab } from '../../lab/servers/index.ts'
+import {
+  LAB_API_TOKEN,
+  LAB_CREDENTIALS,
+  LAB_PBS_TOKEN,
+  LAB_UPSD_USER,
+  type Lab,
+  LabError,
+  startLab,
+  withBackupServer,
+} from '../../lab/servers/index.ts'
 import { SimulatedNodes } from '../../lab/servers/simulated-nodes.ts'
 import type { StripKind } from '../../lab/servers/switches/kinds.ts'
 import { homeLabWithUps } from '../../lab/world/index.ts'
@@ -36,6 +45,8 @@ export type LabRunOptions = {
   /** The number of simulated seconds per real second. The default depends on the speed of the machine. */
   readonly pace?: number
   readonly strip: StripKind
+  /** Whether the lab has a Backup Server. */
+  readonly pbs?: boolean
   /** Whether to run the guided tour. Without it, the lab waits for commands from another terminal. */
   readonly tour: boolean
   /** Whether to keep running after the tour, until interrupted. */
@@ -110,7 +121,7 @@ type OpenedLab = { readonly lab: Lab; readonly number: number; readonly paths: L
  * Starts a lab on the first free loopback subnet. Only one lab can listen on a subnet, so the subnet determines the
  * lab's number and directory. A directory that belongs to another user is reported and skipped.
  */
-async function openLab({ env, write, strip }: LabRunOptions, clock: PacedClock): Promise<OpenedLab> {
+async function openLab({ env, write, strip, pbs }: LabRunOptions, clock: PacedClock): Promise<OpenedLab> {
   let taken = ''
   for (let number = 1; number <= MAX_LABS; number++) {
     const paths = labPaths(labDirectory(env, number))
@@ -123,6 +134,7 @@ async function openLab({ env, write, strip }: LabRunOptions, clock: PacedClock):
       const lab = await startLab({
         ...strip.options,
         spec: homeLabWithUps(),
+        ...(pbs === true && { spec: withBackupServer(homeLabWithUps()), backupServerPort: 8007 }),
         timeScale: clock.pace,
         network: labSubnetOf(number),
         // The nodes and the watchdog share the same accelerated clock.
@@ -166,6 +178,7 @@ async function runWatchdogInLab(
   if (trouble !== undefined) return { ok: false, code: 'cannot-start', sentence: `The lab cannot start: ${trouble}` }
   channel.writeWebhook(paths.webhook)
   writeFileSync(paths.apiToken, `${LAB_API_TOKEN.secret}\n`, { mode: 0o600 })
+  if (options.pbs === true) writeFileSync(paths.pbsToken, `${LAB_PBS_TOKEN.secret}\n`, { mode: 0o600 })
   writeFileSync(paths.upsPassword, `${LAB_UPSD_USER.password}\n`, { mode: 0o600 })
   writeFileSync(paths.configuration, labConfiguration(lab, paths, HTTP_PORT + number - 1, clock.pace))
   const user = await addUser(paths.state, { name: PAGE_USER, password: site.password, role: 'operator' })

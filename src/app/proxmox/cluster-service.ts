@@ -25,6 +25,7 @@ import type { NodeKey } from '../../ports/journal-tails.ts'
 import type { NodeWatchdogs } from '../../ports/node-watchdog.ts'
 import type { RebootsAnswer } from '../../ports/reboots.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
+import { BackupServerClients } from './backup-servers.ts'
 import type { ClusterClients } from './clients.ts'
 import { type ConfiguredCluster, configuredClusters } from './configured.ts'
 import { collectAuditInput } from './gather-audit.ts'
@@ -77,6 +78,7 @@ export class ClusterService {
     this.#clients.use(this.#clusters)
     this.#monitor = this.#newMonitor()
     this.#monitor.start()
+    await this.#monitor.useBackupServers(await this.#backupServers.use(this.#configuration))
     await this.#guests.use(this.#clients.watches())
     this.#reboots = this.#createRebootWatch()
     this.#reboots.start()
@@ -91,6 +93,7 @@ export class ClusterService {
     const gone = this.#clients.use(this.#clusters)
     await this.#reboots?.stop()
     await this.#monitor?.reconfigure(this.#monitoredClusters())
+    await this.#monitor?.useBackupServers(await this.#backupServers.use(configuration))
     await this.#guests.use(this.#clients.watches())
     await Promise.all(gone.map((watch) => watch.close()))
     this.#reboots = this.#createRebootWatch()
@@ -148,6 +151,7 @@ export class ClusterService {
     )
   }
 
+  readonly #backupServers = new BackupServerClients()
   readonly #ownOutages = ownOutageLookup((wallMs) => this.#parts.eventsSince(wallMs))
 
   #newMonitor(): ClusterMonitor {

@@ -6,6 +6,7 @@ import type { Exit } from '../exit-codes.ts'
 type LabRunOptions = {
   readonly strip?: string
   readonly pace?: string
+  readonly pbs?: boolean
   readonly tour: boolean
   readonly stay?: boolean
 }
@@ -36,6 +37,7 @@ export function labCommand(cli: Cli): Command {
       `simulated seconds per real second, 1 to ${MAX_PACE} (default: 30, less on a slow machine)`,
     )
     .option('--strip <kind>', 'the kind of power device, such as shelly or tasmota (default: kasa)')
+    .option('--pbs', 'add a Proxmox Backup Server')
     .option('--no-tour', 'skip the tour and wait for commands from another terminal')
     .option('--stay', 'keep running after the tour until interrupted (the default on a terminal)')
     .addHelpText(
@@ -74,6 +76,7 @@ export function labCommand(cli: Cli): Command {
     linkCommand,
     guestCommand,
     backupCommand,
+    pbsCommand,
     updatesCommand,
     hangRebootCommand,
   ]
@@ -242,6 +245,15 @@ function backupCommand(cli: Cli): Command {
     .action(async (how: (typeof BACKUP_FAULTS)[number]) => cli.end(await sendToLab(cli, { kind: `backup-${how}` })))
 }
 
+const PBS_FAULTS = ['verify-fail', 'sync-fail', 'stall', 'lose-snapshots', 'full', 'maintenance', 'off', 'ok'] as const
+
+function pbsCommand(cli: Cli): Command {
+  return new Command('pbs')
+    .description('cause a fault on the Backup Server of `lab --pbs`, or end all of them')
+    .addArgument(new Argument('<how>').choices(PBS_FAULTS))
+    .action(async (fault: (typeof PBS_FAULTS)[number]) => cli.end(await sendToLab(cli, { kind: 'pbs', fault })))
+}
+
 function updatesCommand(cli: Cli): Command {
   return new Command('new-updates')
     .description('release a new kernel and a security update for the hosts to install')
@@ -275,6 +287,7 @@ export async function startLabRun(cli: Cli, options: LabRunOptions): Promise<Exi
     env,
     pace,
     strip,
+    pbs: options.pbs,
     tour: options.tour,
     stay: options.stay === true,
     write: (text) => terminal.raw(text),

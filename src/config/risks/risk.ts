@@ -92,6 +92,7 @@ export function configuredComponents({
   images,
   alerting,
   proxmox,
+  pbs,
   ups,
   http,
 }: Configuration): readonly { name: string; settings: unknown; driver?: string }[] {
@@ -107,6 +108,7 @@ export function configuredComponents({
     ...(http.proxy === undefined ? [] : [{ name: 'http.proxy', settings: http.proxy }]),
     ...(http.openId === undefined ? [] : [{ name: 'http.openId', settings: http.openId }]),
     ...expectations.map(({ name, ...settings }) => ({ name, settings })),
+    ...pbs.map(({ name, ...settings }) => ({ name: `the Backup Server ${name}`, settings })),
     ...proxmox.map(({ cluster, auth, ...settings }) => {
       // Rename the credentials to `token` or `login`, because messages must use the same key names as the configuration
       // file.

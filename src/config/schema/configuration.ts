@@ -9,6 +9,7 @@ import { http } from './http.ts'
 import { images } from './images.ts'
 import { nodes } from './nodes.ts'
 import { pair } from './pair.ts'
+import { pbs } from './pbs.ts'
 import { powerDeviceSchema } from './power-devices.ts'
 import { guests, netconsole, proxmox } from './proxmox.ts'
 import { section } from './section.ts'
@@ -43,6 +44,7 @@ export function configurationSchema(registries: Registries) {
       .prefault([])
       .describe('Power strips, PDUs, BMCs and other devices that switch power.'),
     proxmox,
+    pbs,
     guests,
     thresholds,
     nodes,

@@ -1,4 +1,7 @@
 // Every check, one on each line. Everything else about a check follows from its file.
+export { serverDatastores } from './backup-server/datastores.ts'
+export { serverJobs } from './backup-server/server-jobs.ts'
+export { serverSnapshots } from './backup-server/snapshots.ts'
 export { backupDuration } from './backups/backup-duration.ts'
 export { backupResults } from './backups/backup-results.ts'
 export { backupSchedules } from './backups/backup-schedules.ts'

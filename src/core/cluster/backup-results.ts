@@ -83,10 +83,11 @@ export function isBackupExpected({ template, tags, vmid }: GuestRow, backups?: B
 
 /**
  * Reports whether a job includes a guest, as get_included_guests in pve-manager's PVE/VZDump.pm does. A guest's pool is
- * visible only with access to that pool (PVE/API2/Cluster.pm), so a guest without one may be in any pool.
+ * visible only with access to that pool (PVE/API2/Cluster.pm), so a guest without one may be in any pool. The job of a
+ * pool does not include its nested pools (PVE/API2Tools.pm, get_resource_pool_guest_members).
  */
 export function jobCoversGuest({ vmids, exclude = [], pool, node }: BackupJob, guest: GuestRow): boolean {
   if (node !== undefined && node !== guest.node) return false
-  if (pool !== undefined) return guest.pool === undefined || `${guest.pool}/`.startsWith(`${pool}/`)
+  if (pool !== undefined) return guest.pool === undefined || guest.pool === pool
   return vmids === undefined ? !exclude.includes(guest.vmid) : vmids.includes(guest.vmid)
 }

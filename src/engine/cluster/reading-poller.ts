@@ -9,7 +9,7 @@ import {
   readingKey,
   runReading,
 } from '../../core/checks/frame/reading.ts'
-import type { CheckSource } from '../../ports/check-source.ts'
+import type { BackupServer } from '../../ports/check-source.ts'
 import type { Clock } from '../../ports/clock.ts'
 
 const MINUTE = 60_000
@@ -34,7 +34,7 @@ export type ReadTarget = { readonly node: string; readonly boot?: number }
 
 export type ReadingPollerParts = {
   readonly clock: Clock
-  readonly source: Pick<CheckSource, 'get'>
+  readonly source: Pick<BackupServer, 'get' | 'identity'>
   readonly readings: readonly Reading[]
   readonly targets: () => readonly ReadTarget[]
   readonly clusters: () => ReadContext<unknown>['clusters']
@@ -146,7 +146,14 @@ export class ReadingPoller {
     const previous = last === NOT_APPLICABLE ? undefined : last
     const options = { section: reading.name, isSlow: reading.isSlow, signal: this.#closing.signal }
     const journal = <V>(each: JournalReading<V>) => journals?.get(readingKey(each, node)) as V | undefined
-    const steps = runReading(reading, { node, previous, now: clock.now(), clusters: clusters(), journal })
+    const steps = runReading(reading, {
+      node,
+      previous,
+      now: clock.now(),
+      clusters: clusters(),
+      journal,
+      server: source.identity,
+    })
     let step = steps.next()
     while (!step.done) step = steps.next(await source.get(step.value, node === '' ? options : { ...options, node }))
     return step.value

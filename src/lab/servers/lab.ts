@@ -12,6 +12,7 @@ import type { StripServer } from './kasa/strip-server.ts'
 import type { LabClock } from './lab-clock.ts'
 import { LabError } from './lab-fault.ts'
 import type { Listener, ListenerMode } from './listener.ts'
+import type { PbsServer } from './pbs/pbs-server.ts'
 import type { PveApi } from './pve/pve-api.ts'
 import { describeLab, type LabServers, type LabState } from './state.ts'
 import type { SwitchServer } from './switches/switch-server.ts'
@@ -25,6 +26,7 @@ type AllLabServers = LabServers & {
   readonly gateway: Listener
   readonly pve: PveApi
   readonly upsd?: UpsdServer
+  readonly pbs?: PbsServer
 }
 
 /** Exposes the simulated world on real sockets. Simulated time advances until `stop` is called. */
@@ -107,6 +109,10 @@ export class Lab {
     return this.#servers.pve
   }
 
+  backupServer(): PbsServer | undefined {
+    return this.#servers.pbs
+  }
+
   /**
    * Resolves to true as soon as the condition holds, or to false if `withinRealMs` of real time passes or the lab stops
    * first. The condition is checked after each action, request and scheduled event, not continuously.
@@ -152,7 +158,7 @@ export class Lab {
       gateway,
       ...(upsd === undefined ? [] : [upsd]),
     ]
-    await Promise.all(servers.map((server) => server.stop()))
+    await Promise.all([...servers, this.#servers.pbs].map((server) => server?.stop()))
   }
 
   *#syncSockets(): Generator<Promise<void>> {

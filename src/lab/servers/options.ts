@@ -59,14 +59,18 @@ export type LabOptions = {
   readonly random?: () => number
   /** The users, tokens and failure delays of the emulated Proxmox API. */
   readonly proxmox?: PveOptions
+  /** If set, a Backup Server listens on this port. `withBackupServer` gives a cluster a storage on it. */
+  readonly backupServerPort?: number
   /** A monotonic clock in milliseconds, by default `performance.now`. */
   readonly realMs?: () => number
 }
 
-const FIRST_HOST_NUMBER = { gateway: 1, nas: 10, host: 105, strip: 205, upsd: 251 }
+const FIRST_HOST_NUMBER = { gateway: 1, nas: 10, pbs: 11, host: 105, strip: 205, upsd: 251 }
 
 /** Assigns a loopback address to each host and strip, to the gateway and to upsd. */
-export function assignAddresses(options: Pick<LabOptions, 'spec' | 'network' | 'addresses'>): Record<string, string> {
+export function assignAddresses(
+  options: Pick<LabOptions, 'spec' | 'network' | 'addresses' | 'backupServerPort'>,
+): Record<string, string> {
   const { spec, network = '127.77.0', addresses: given = {} } = options
   if (!/^127\.\d{1,3}\.\d{1,3}$/.test(network)) {
     throw new LabError('bad-options', `the lab's network must be a loopback prefix such as 127.77.0, not ${network}`)
@@ -81,6 +85,7 @@ export function assignAddresses(options: Pick<LabOptions, 'spec' | 'network' | '
     addresses[name] = `${network}.${FIRST_HOST_NUMBER.strip + index}`
   })
   if ((spec.upses ?? []).length > 0) addresses.upsd = `${network}.${FIRST_HOST_NUMBER.upsd}`
+  if (options.backupServerPort !== undefined) addresses.pbs = `${network}.${FIRST_HOST_NUMBER.pbs}`
   Object.assign(addresses, given)
   for (const address of Object.values(addresses)) {
     if (!address.startsWith('127.'))

@@ -7,6 +7,7 @@ import { LabClock } from './lab-clock.ts'
 import { LabError } from './lab-fault.ts'
 import { Listener } from './listener.ts'
 import { assignAddresses, DEFAULT_LAB_PORTS, LAB_CREDENTIALS, type LabOptions, type LabPorts } from './options.ts'
+import { openBackupServer } from './pbs/in-lab.ts'
 import { PveApi } from './pve/pve-api.ts'
 import { NodeWallClock } from './pve/wall.ts'
 import type { SwitchServer } from './switches/switch-server.ts'
@@ -34,10 +35,14 @@ export async function startLab(options: LabOptions): Promise<Lab> {
     const strips = new Map<string, StripServer>()
     const switches = new Map<string, SwitchServer>()
     const clock = new LabClock(timeScale, world.nowMs, realMs)
-    const pve = createProxmoxApi(options, world, timeScale, () => lab)
+    const { wallStartMs = Date.now, wallScale = timeScale } = options.proxmox ?? {}
+    const wall = new NodeWallClock(wallStartMs(), world.nowMs, wallScale)
+    const pve = createProxmoxApi(options, world, wall, () => lab)
+    const pbs = await openBackupServer(addresses.pbs, options.backupServerPort, wall, () => lab)
+    if (pbs !== undefined) opened.push(pbs)
     const upsd = await openUpsd(world, addresses, ports.upsd, () => lab)
     if (upsd !== undefined) opened.push(upsd)
-    const lab: Lab = new Lab(world, clock, { hosts, strips, switches, gateway, pve, upsd })
+    const lab: Lab = new Lab(world, clock, { hosts, strips, switches, gateway, pve, upsd, pbs })
     opened.push(lab)
     for (const { name } of world.hosts) {
       const serveApi: ApiRequestHandler = (request, response, answers) => pve.serve(name, request, response, answers)
@@ -74,9 +79,8 @@ async function openUpsd(
  * Creates the emulated Proxmox API. The `lab` parameter is a getter, because the lab object is created after this call
  * but before the first request arrives.
  */
-function createProxmoxApi(options: LabOptions, world: World, timeScale: number, lab: () => Lab): PveApi {
+function createProxmoxApi(options: LabOptions, world: World, wall: NodeWallClock, lab: () => Lab): PveApi {
   const given = options.proxmox ?? {}
-  const wall = new NodeWallClock((given.wallStartMs ?? Date.now)(), world.nowMs, given.wallScale ?? timeScale)
   return new PveApi({ world, wall, catchUp: () => lab().catchUp(), changed: () => lab().changed() }, given)
 }
 

@@ -39,12 +39,20 @@ export function* fail(response: CodedFailure<ApiFailure>): ReadSteps<undefined> 
 /** The result of a reading on a node that does not have the feature, such as ZFS. */
 export const NOT_APPLICABLE = Symbol('not applicable')
 
+/** What tells the storages on a Backup Server from others: its host, its pinned fingerprint, or their configured names. */
+export type ServerIdentity = {
+  readonly host: string
+  readonly fingerprint?: string
+  readonly storages?: readonly string[]
+}
+
 export type ReadContext<T> = {
   /** The node that is read. It is empty unless the reading is made for each node. */
   readonly node: string
   readonly now: At
   /** The cluster that is read, or all clusters if the source is a Backup Server. */
   readonly clusters: readonly ClusterModel[]
+  readonly server?: ServerIdentity
   /** The last value of this reading for this node, however old it is. */
   readonly previous?: T
   /** Returns the value of a journal reading for this node. */

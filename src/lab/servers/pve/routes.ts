@@ -41,12 +41,14 @@ import { API_SCHEMA, type ApiMethodSchema } from './parameters.ts'
 import { bulkGuestAction, nodeConfig, rebootOrShutDownNode, startGuest, stopGuest, wakeOnLan } from './power-answers.ts'
 import { listResources } from './resource-answers.ts'
 import { deleteSnapshot, listSnapshots, rollBackSnapshot, storageContent, takeSnapshot } from './snapshot-answers.ts'
+import { listStorages } from './storage-answers.ts'
 import { clusterLog, clusterTasks, nodeTasks, taskLog, taskStatus } from './task-answers.ts'
 import { listCertificates, listPackageVersions, listPendingUpdates } from './update-answers.ts'
 import { pendingConfig, resetVm, resumeVm, setConfig } from './vm-answers.ts'
 
 const GET_ROUTES: Readonly<Record<string, RouteHandler>> = {
   '/version': getVersion,
+  '/storage': listStorages,
   '/cluster/status': clusterStatus,
   '/cluster/resources': listResources,
   '/cluster/config/nodes': listCorosyncNodes,

@@ -1,0 +1,18 @@
+import type { Configuration } from '../../config/configuration.ts'
+import type { BackupServer } from '../../ports/check-source.ts'
+
+/** Keeps the clients of the Backup Servers across reloads, so that what has been read from an unchanged one stays. */
+export class BackupServerClients {
+  #clients = new Map<string, BackupServer>()
+
+  async use({ pbs }: Configuration): Promise<readonly BackupServer[]> {
+    const before = this.#clients
+    this.#clients = new Map()
+    for (const settings of pbs) {
+      const { createBackupServer } = await import('../../clients/pbs/backup-server.ts')
+      const key = JSON.stringify(settings)
+      this.#clients.set(key, before.get(key) ?? createBackupServer(settings))
+    }
+    return [...this.#clients.values()]
+  }
+}

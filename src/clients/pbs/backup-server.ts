@@ -1,0 +1,109 @@
+import { type Revealable, SecretMissing } from '../../config/secret.ts'
+import type { ReadRequest, ReadResponse } from '../../core/checks/frame/reading.ts'
+import type { ApiFailure } from '../../core/cluster/types.ts'
+import { parseJsonObject } from '../../core/json.ts'
+import { asClause } from '../../core/phrase.ts'
+import { failure } from '../../core/result.ts'
+import { shellWord } from '../../core/visible.ts'
+import { type HttpResponse, httpCall } from '../../io/http-client/call.ts'
+import type { TlsSettings } from '../../io/tls/pinning.ts'
+import type { BackupServer } from '../../ports/check-source.ts'
+
+export type BackupServerSettings = {
+  readonly name: string
+  readonly url: string
+  readonly token: { readonly id: string; readonly secret: Revealable }
+  readonly tls?: TlsSettings
+  readonly mayBeOff: boolean
+  readonly storages?: readonly string[]
+  readonly timeoutMs: number
+}
+
+const DEFAULT_PORT = '8007'
+const MAX_RESPONSE_BYTES = 8 * 1024 ** 2
+const MAX_QUOTED_LENGTH = 200
+
+/** The server answers most errors of a handler with 400 and plain text (proxmox-rest-server, src/formatter.rs). */
+const FAILURES: Readonly<Record<number, ApiFailure>> = {
+  400: 'rejected',
+  401: 'unauthorized',
+  403: 'forbidden',
+  404: 'not-found',
+}
+
+/** Returns a read-only client of a Proxmox Backup Server. It keeps no connection open, so it needs no closing. */
+export function createBackupServer(settings: BackupServerSettings): BackupServer {
+  const { name, mayBeOff, storages, tls, token, timeoutMs } = settings
+  const base = new URL(settings.url)
+  // URL drops the port 443, which somebody with a reverse proxy may have given.
+  if (!/^https:\/\/[^/]*:\d+(?:[/?#]|$)/i.test(settings.url)) base.port = DEFAULT_PORT
+  const fingerprint = tls !== undefined && 'fingerprint' in tls ? tls.fingerprint : undefined
+  return {
+    ...{ name, mayBeOff },
+    identity: { host: base.hostname.replace(/^\[|\]$/g, ''), fingerprint, storages },
+    async get(request, { signal }) {
+      let secret: string
+      try {
+        secret = token.secret.reveal()
+      } catch (error) {
+        if (!(error instanceof SecretMissing)) throw error
+        return failure('secret-missing', `${name} was not contacted: ${error.message}.`)
+      }
+      const url = urlOf(base, request)
+      const headers = { authorization: `PBSAPIToken=${token.id}:${secret}`, accept: 'application/json' }
+      const response = await httpCall({
+        url: url.href,
+        headers,
+        tls,
+        timeoutMs,
+        signal,
+        maxAnswerBytes: MAX_RESPONSE_BYTES,
+      })
+      if (response.ok)
+        return resultOf(settings, url.pathname, { ...response, text: response.text.replaceAll(secret, '***') })
+      const hint =
+        response.code === 'tls' && tls === undefined ? ' Set `tls.fingerprint` to the one on its dashboard.' : ''
+      return failure(response.code, `${name} at ${base.host} cannot be read: ${response.sentence}.${hint}`)
+    },
+    grantCommand(needs) {
+      // A token has only the privileges that its user has too.
+      const ids = [token.id.split('!')[0] ?? '', token.id].map(shellWord)
+      const grants = new Set(needs.map(({ path, anyOf }) => `${path} ${anyOf[0]?.replace('.', '')}`))
+      const commands = [...grants].flatMap((grant) =>
+        ids.map((id) => `proxmox-backup-manager acl update ${grant} --auth-id ${id}`),
+      )
+      return `Run on ${name}: ${commands.join('; ')}`
+    },
+  }
+}
+
+function urlOf(base: URL, { path, params = {} }: ReadRequest): URL {
+  const filled = path.replace(/\{([^}]+)\}/g, (_, key: string) => encodeURIComponent(String(params[key])))
+  const url = new URL(`/api2/json${filled}`, base)
+  for (const [key, value] of Object.entries(params)) {
+    if (value !== undefined && !path.includes(`{${key}}`)) url.searchParams.set(key, String(value))
+  }
+  return url
+}
+
+function resultOf({ name, token }: BackupServerSettings, path: string, { status, text }: HttpResponse): ReadResponse {
+  if (status === 200) {
+    const value = parseJsonObject(text)?.data
+    if (value !== undefined) return { ok: true, value }
+    return failure('malformed-answer', `${name} did not respond like a Proxmox Backup Server. Check its \`url\`.`)
+  }
+  if (status === 401)
+    return failure(
+      'unauthorized',
+      `${name} does not accept the token ${token.id}. Check its ID, its secret and its expiry date.`,
+    )
+  // Servers before 3.2 do not have this path, which is the only one that may be missing.
+  const code = status === 404 && path.endsWith('/admin/gc') ? 'not-supported' : (FAILURES[status] ?? 'server-error')
+  const reason = text.trimStart().startsWith('<') ? '' : text.replace(/\s+/g, ' ').trim().slice(0, MAX_QUOTED_LENGTH)
+  // A reverse proxy responds in place of a server that is off.
+  const isOff = status >= 502 && status <= 504
+  return failure(
+    isOff ? 'unreachable' : code,
+    `${name} refused GET ${path} with status ${status}${reason && `: ${asClause(reason)}`}.`,
+  )
+}

@@ -1,0 +1,45 @@
+import { z } from 'zod'
+import { tlsSchema } from '../../io/tls/pinning.ts'
+import { duration, entryName, secret } from '../values.ts'
+import { section } from './section.ts'
+
+const MAX_SERVERS = 16
+
+const server = section({
+  name: entryName().default('pbs').describe('Name of the server in alerts and metrics.'),
+  url: z
+    .url({ protocol: /^https$/, error: 'an address such as https://192.168.1.30:8007 is expected' })
+    .refine((text) => !text.includes('@'), 'an address without a login is expected')
+    .describe('The address of the server’s web interface. The port is 8007 unless it is given.'),
+  token: section({
+    id: z
+      .string()
+      .regex(/^[^\s:/!]+@[\w.-]+![\w.-]+$/, 'a token such as watchdog@pbs!watchdog is expected')
+      .describe('User, realm and name of the token.'),
+    secret: secret('token').describe('The secret of the token.'),
+  }).describe('A read-only API token; docs/backups.md has the commands that create it.'),
+  tls: tlsSchema().optional(),
+  mayBeOff: z
+    .boolean()
+    .default(false)
+    .describe('The server is switched off at times on purpose, so no alert fires while it cannot be reached.'),
+  storages: z
+    .array(entryName())
+    .optional()
+    .describe(
+      'The Proxmox VE storages that are on this server. By default, those with the same address or fingerprint. Use `[]` for a server that only holds copies.',
+    ),
+  timeoutMs: duration(500, 120_000).prefault('30s').describe('Timeout for one request.'),
+})
+
+export const pbs = z
+  .array(server)
+  .max(MAX_SERVERS)
+  .superRefine((servers, context) => {
+    for (const [index, { name }] of servers.entries()) {
+      if (servers.findIndex((other) => other.name === name) === index) continue
+      context.addIssue({ code: 'custom', path: [index], message: `there are two Backup Servers called ${name}` })
+    }
+  })
+  .prefault([])
+  .describe('Proxmox Backup Servers whose snapshots, jobs and datastores are checked (docs/backups.md).')

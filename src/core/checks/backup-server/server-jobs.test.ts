@@ -1,0 +1,118 @@
+import { expect, test } from 'vitest'
+import { NOW, NOW_S } from '../../cluster/testing/lab.ts'
+import { later } from '../../time.ts'
+import { judge, readWith } from '../testing/scene.ts'
+import { type Datastore, datastores, serverDatastores } from './datastores.ts'
+import { JOB_READINGS, type ServerJob, serverJobs } from './server-jobs.ts'
+
+const DAY_S = 86_400
+const TANK: Datastore = { name: 'tank', usedRatio: 0.4, isUnplugged: false }
+const DONE = {
+  id: 'a',
+  store: 'tank',
+  schedule: 'daily',
+  'last-run-upid': 'U',
+  'last-run-state': 'OK',
+  'next-run': NOW_S + 60,
+}
+const RUNNING = { ...DONE, 'last-run-state': undefined }
+const LATE = { ...DONE, 'next-run': NOW_S - DAY_S }
+type Seen = readonly [minutesAgo: number, job: object | undefined]
+
+function judgeJob(kind: 'prune' | 'gc', seen: readonly Seen[], open?: string, store = TANK) {
+  let jobs: readonly ServerJob[] | undefined
+  for (const [minutesAgo, job] of seen) {
+    const context = { previous: jobs, now: later(NOW, -minutesAgo * 60_000) }
+    jobs = readWith(JOB_READINGS[kind], { [`/admin/${kind}`]: job ? [job] : [] }, context).value as ServerJob[]
+  }
+  const subject = `vault/${kind}/${kind === 'gc' ? 'tank' : 'a'}`
+  return judge(serverJobs, {
+    readings: [
+      [datastores, '', [store]],
+      [JOB_READINGS[kind], '', jobs],
+    ],
+    open: open === undefined ? [] : [{ name: open, subject, firing: true }],
+  })
+}
+
+test.each([
+  ['prune', 'OK', false],
+  ['prune', 'WARNINGS: 2', false],
+  ['gc', 'WARNINGS: 2', true],
+  ['prune', 'unknown', true],
+  ['prune', 'disk quota exceeded', true],
+] as const)('a %s job that ended with "%s" counts as failed: %s', (kind, status, isFailed) => {
+  expect(judgeJob(kind, [[0, { ...DONE, 'last-run-state': status }]]).failing).toHaveLength(Number(isFailed))
+})
+
+test('a failure lasts while the job runs again, also after a restart, and ends with its success', () => {
+  const failed: Seen = [5, { ...DONE, 'last-run-state': 'no space' }]
+  expect(judgeJob('prune', [failed, [0, RUNNING]]).failing).toEqual(['PbsJobFailed vault/prune/a'])
+  expect(judgeJob('prune', [[0, RUNNING]], 'PbsJobFailed').resolved).toEqual([])
+  expect(judgeJob('prune', [failed, [0, DONE]], 'PbsJobFailed').resolved).toHaveLength(1)
+})
+
+test('a garbage collection that is not listed has ended only if its datastore is gone', () => {
+  expect(judgeJob('gc', [[0, undefined]], 'PbsJobFailed').resolved).toEqual([])
+  expect(judgeJob('gc', [[0, undefined]], 'PbsJobFailed', { ...TANK, name: 'other' }).resolved).toHaveLength(1)
+})
+
+test.each<[string, Seen[], number, Datastore?]>([
+  [
+    'is late in two readings',
+    [
+      [5, LATE],
+      [0, LATE],
+    ],
+    1,
+  ],
+  [
+    'is late on a server that has just been switched on',
+    [
+      [3_000, LATE],
+      [0, LATE],
+    ],
+    0,
+  ],
+  [
+    'is disabled',
+    [
+      [5, { ...LATE, disable: true }],
+      [0, { ...LATE, disable: true }],
+    ],
+    0,
+  ],
+  [
+    'is for a datastore that is unplugged',
+    [
+      [5, LATE],
+      [0, LATE],
+    ],
+    0,
+    { name: 'tank', isUnplugged: true },
+  ],
+])('a job that %s is judged accordingly', (_, seen, alerts, store) => {
+  expect(judgeJob('prune', seen, undefined, store).failing).toHaveLength(alerts)
+})
+
+test('a garbage collection that never runs is overdue, although the server keeps moving its next run', () => {
+  const never = (minutesAgo: number): Seen => [
+    minutesAgo,
+    { store: 'tank', schedule: 'daily', upid: null, 'next-run': NOW_S - minutesAgo * 60 + 600 },
+  ]
+  expect(judgeJob('gc', [never(2_000), never(5), never(0)]).observations[0]?.sentence).toContain(
+    'it has never completed',
+  )
+})
+
+test.each([
+  [0.91, 0, 1],
+  [0.7, NOW_S + 3 * DAY_S, 1],
+  [0.7, NOW_S + 30 * DAY_S, 0],
+  [0.7, NOW_S - DAY_S, 0],
+  [0.2, NOW_S + 3 * DAY_S, 0],
+])('a datastore that is %s full, with the estimate %s, raises %s alerts', (usedRatio, fullS, alerts) => {
+  expect(
+    judge(serverDatastores, { readings: [[datastores, '', [{ ...TANK, usedRatio, fullS }]]] }).failing,
+  ).toHaveLength(alerts)
+})

@@ -1,0 +1,204 @@
+import { flag, maybeNumber, maybeText, type Row, rows, text } from '../../loose.ts'
+import { failure } from '../../result.ts'
+import { timeText } from '../backups/calendar.ts'
+import { type BackupServerCheck, type BackupServerContext, HOUR, MINUTE } from '../frame/check.ts'
+import { fail, get, type Reading, type ReadSteps, tryGet } from '../frame/reading.ts'
+import { samplesOf } from '../frame/subjects.ts'
+import type { Threshold } from '../frame/thresholds.ts'
+import { DATASTORE_AUDIT, datastores, datastoresOf, hasPrivilege } from './datastores.ts'
+
+const JOB_NAMES = { verify: 'Verify job', sync: 'Sync job', prune: 'Prune job', gc: 'Garbage collection of' } as const
+type JobKind = keyof typeof JOB_NAMES
+
+export type ServerJob = {
+  readonly kind: JobKind
+  /** The ID of the job, or the datastore of a garbage collection. */
+  readonly id: string
+  readonly store: string
+  readonly schedule?: string
+  /** The last finished run. `status` is `OK`, `WARNINGS: n`, `unknown`, or the text of an error. */
+  readonly last?: { readonly status: string; readonly endS?: number }
+  readonly isRunning: boolean
+  /** The server counts this from the last run, so it stays in the past while the job does not run. */
+  readonly dueS?: number
+  /** When the job was seen, and whether it had been seen with the same due time shortly before. */
+  readonly seenS: number
+  readonly isSteady: boolean
+}
+
+const EVERY_MS = 5 * MINUTE
+/** A longer pause between two readings may mean that the server was off, and has had no time to catch up. */
+const MAX_STEADY_GAP_S = (3 * EVERY_MS) / 1000
+
+function parseJob(kind: JobKind, job: Row, previous: readonly ServerJob[], seenS: number): ServerJob {
+  const id = text(kind === 'gc' ? job.store : job.id)
+  const before = previous.find((each) => each.kind === kind && each.id === id)
+  const status = maybeText(job['last-run-state'])
+  const schedule = maybeText(job.schedule)
+  const nextS = maybeNumber(job['next-run'])
+  // Until a garbage collection has succeeded once, the server reports no run and counts its next one from now
+  // (proxmox-backup 3.2.4, src/api2/admin/datastore.rs, garbage_collection_status).
+  const isUnproven = kind === 'gc' && job.upid == null && schedule === before?.schedule
+  const dueS = isUnproven ? (before?.dueS ?? nextS) : nextS
+  return {
+    ...{ kind, id, store: text(job.store), schedule, dueS, seenS },
+    // The result of the last run is hidden while the job runs.
+    last: status === undefined ? before?.last : { status, endS: maybeNumber(job['last-run-endtime']) },
+    isRunning: status === undefined && (job['last-run-upid'] ?? job.upid) != null,
+    isSteady: before !== undefined && before.dueS === dueS && seenS - before.seenS <= MAX_STEADY_GAP_S,
+  }
+}
+
+function jobReading(
+  kind: JobKind,
+  what: string,
+  list: () => ReadSteps<unknown> = () => get(`/admin/${kind}`),
+  needs: Reading['needs'] = [],
+): Reading<readonly ServerJob[]> {
+  return {
+    ...{ name: `${kind}-jobs`, what, per: 'source', everyMs: EVERY_MS, needs: [DATASTORE_AUDIT, ...needs] },
+    *read({ previous = [], now }) {
+      const listed = rows(yield* list())?.filter((job) => !flag(job.disable))
+      return listed?.map((job) => parseJob(kind, job, previous, now.wallMs / 1000))
+    },
+  }
+}
+
+function* listSyncJobs(): ReadSteps<unknown> {
+  // Push jobs are listed only on request. Servers before 3.3 have none, and refuse the parameter.
+  const all = yield* tryGet('/admin/sync', { 'sync-direction': 'all' })
+  const listed = all.ok ? all.value : all.code === 'rejected' ? yield* get('/admin/sync') : yield* fail(all)
+  if (yield* hasPrivilege('/remote', 'Remote.Audit')) return listed
+  return yield* fail(failure('forbidden', 'The server hides sync jobs from a token without Remote.Audit.'))
+}
+
+export const JOB_READINGS = {
+  verify: jobReading('verify', 'the verify jobs'),
+  sync: jobReading('sync', 'the sync jobs', listSyncJobs, [{ path: '/remote', anyOf: ['Remote.Audit'], below: true }]),
+  prune: jobReading('prune', 'the prune jobs'),
+  gc: jobReading('gc', 'the garbage collections'),
+} as const
+
+const SERVER_JOB_OVERDUE: Threshold = {
+  key: 'serverJobOverdue',
+  unit: 'duration',
+  default: 12 * HOUR,
+  per: ['storage'],
+  describe: 'How long a job of a Backup Server may be late, or keep running when its next run is due.',
+}
+
+const jobsOf = (context: BackupServerContext) =>
+  Object.values(JOB_READINGS).flatMap((reading) => context.known(reading).flatMap(({ value }) => value))
+const subjectOf = ({ kind, id }: ServerJob) => `${kind}/${id}`
+const nameOf = ({ kind, id }: ServerJob) => `${JOB_NAMES[kind]} ${id}`
+const nameFrom = (kind = '', id = '') => `${JOB_NAMES[kind as JobKind] ?? 'Job'} ${id}`
+
+/** A garbage collection warns when chunks are missing. Other jobs warn about harmless things, such as a busy group. */
+function hasFailed({ kind, last }: ServerJob): boolean {
+  return last !== undefined && last.status !== 'OK' && (kind === 'gc' || !/^WARNINGS: \d+$/.test(last.status))
+}
+
+function isLate({ dueS, seenS, store }: ServerJob, context: BackupServerContext): boolean {
+  const isUnplugged = datastoresOf(context).some((each) => each.name === store && each.isUnplugged)
+  const limitMs = context.threshold(SERVER_JOB_OVERDUE, { storage: store })
+  return dueS !== undefined && !isUnplugged && (seenS - dueS) * 1000 > limitMs
+}
+
+function describeFailure(job: ServerJob, { source }: BackupServerContext): string {
+  const { status, endS } = job.last ?? {}
+  const when = endS === undefined ? '' : ` at ${timeText(endS)}`
+  if (status === 'unknown') return `${nameOf(job)} on ${source} was interrupted${when}.`
+  return `${nameOf(job)} on ${source} ${status?.startsWith('WARNINGS') ? 'ended' : 'failed'}${when}: ${status}`
+}
+
+/** Builds the test of whether the job of an alert has been read, and shows a result that ends the alert. */
+function hasEnded(isOver: (job: ServerJob, context: BackupServerContext) => boolean) {
+  return (context: BackupServerContext, subject: string): boolean => {
+    const [kind, id] = subject.split('/')
+    const reading = JOB_READINGS[kind as JobKind] as Reading<readonly ServerJob[]> | undefined
+    if (reading !== undefined && context.read(reading).state === 'unknown') return false
+    const job = jobsOf(context).find((each) => subjectOf(each) === subject)
+    if (job !== undefined) return isOver(job, context)
+    // The list of garbage collections leaves out a datastore that cannot be read.
+    const isRemoved =
+      context.read(datastores).state === 'known' && !datastoresOf(context).some(({ name }) => name === id)
+    return kind !== 'gc' || isRemoved
+  }
+}
+
+const resolutionFor = (words: string) => (subject: string, context: BackupServerContext) =>
+  `${nameFrom(...subject.split('/'))} ${jobsOf(context).some((job) => subjectOf(job) === subject) ? words : 'was removed or disabled'}.`
+
+export const serverJobs: BackupServerCheck = {
+  name: 'pbs-jobs',
+  title: 'Jobs',
+  area: 'backups',
+  source: 'backup-server',
+  readings: [datastores, ...Object.values(JOB_READINGS)],
+  thresholds: [SERVER_JOB_OVERDUE],
+  alerts: {
+    PbsJobFailed: {
+      severity: 'warning',
+      about: ['kind', 'server_job'],
+      means: 'The last run of a verify, sync or prune job, or of a garbage collection, failed.',
+      firstStep: 'Read the log of its last task on the Backup Server.',
+      forMs: 0,
+      keepFiringMs: 0,
+      summary: (_, { kind, server_job, server }) => `${nameFrom(kind, server_job)} on ${server} failed`,
+      failing: (context) =>
+        jobsOf(context)
+          .filter(hasFailed)
+          .map((job) => ({ subject: subjectOf(job), sentence: describeFailure(job, context) })),
+      isKnown: hasEnded(({ last }) => last !== undefined),
+      resolution: resolutionFor('has succeeded'),
+    },
+    PbsJobOverdue: {
+      severity: 'warning',
+      about: ['kind', 'server_job'],
+      means: 'A verify, sync or prune job, or a garbage collection, has not run at its time or does not end.',
+      firstStep: 'Look for a stuck task on the Backup Server, and check that proxmox-backup-proxy runs.',
+      forMs: 0,
+      keepFiringMs: 0,
+      summary: (_, { kind, server_job, server }) => `${nameFrom(kind, server_job)} on ${server} is overdue`,
+      failing: (context) =>
+        jobsOf(context)
+          .filter((job) => job.isSteady && isLate(job, context))
+          .map((job) => ({
+            subject: subjectOf(job),
+            sentence: `${nameOf(job)} on ${context.source} was due at ${timeText(job.dueS ?? 0)}, but ${job.isRunning ? 'its previous run has not ended' : job.last === undefined ? 'it has never completed' : 'it has not run'}.`,
+          })),
+      // After a restart, a garbage collection that has never run looks as if it were on time.
+      isKnown: hasEnded((job, context) => !isLate(job, context) && (job.last !== undefined || job.dueS === undefined)),
+      resolution: resolutionFor('is no longer overdue'),
+    },
+  },
+  metrics: {
+    proxmox_watchdog_pbs_job_ok: {
+      help: 'Whether the last run of a verify, sync, prune or gc job succeeded.',
+      labels: ['kind', 'server_job'],
+      samples: (context) =>
+        samplesOf(jobsOf(context), (job) => [{ kind: job.kind, server_job: job.id }, job.last && !hasFailed(job)]),
+    },
+    proxmox_watchdog_pbs_job_due_timestamp_seconds: {
+      help: 'When a job is due. It stays in the past while the job does not run.',
+      labels: ['kind', 'server_job'],
+      samples: (context) => samplesOf(jobsOf(context), (job) => [{ kind: job.kind, server_job: job.id }, job.dueS]),
+    },
+  },
+  applies: (context) => jobsOf(context).length > 0,
+  rows: (context) =>
+    jobsOf(context).map((job) => ({
+      subject: subjectOf(job),
+      name: nameOf(job),
+      ...(job.schedule === undefined && job.last === undefined && { state: 'not-applicable' }),
+      values: [
+        {
+          label: 'Last run',
+          ...(job.last?.endS === undefined
+            ? { text: job.isRunning ? 'running' : 'never' }
+            : { timeMs: job.last.endS * 1000 }),
+        },
+        { label: 'Schedule', text: job.schedule ?? 'none' },
+      ],
+    })),
+}

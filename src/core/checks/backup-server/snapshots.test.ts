@@ -1,0 +1,101 @@
+import { expect, test } from 'vitest'
+import { buildClusterModel } from '../../cluster/model.ts'
+import { readTaskLog } from '../../cluster/task-log.ts'
+import { buildClusterViews, guest, NOW, NOW_S, read, type TestClusterSpec, task } from '../../cluster/testing/lab.ts'
+import { later } from '../../time.ts'
+import { judge, Refusal, readWith } from '../testing/scene.ts'
+import { type Snapshots, serverSnapshots, snapshots } from './snapshots.ts'
+
+const HOUR_S = 3_600
+const GROUPS = '/admin/datastore/tank/groups?ns=home'
+const LIST = '/admin/datastore/tank/snapshots'
+const OVERDUE = 'PbsSnapshotOverdue vault/home/far/100'
+
+type Situation = TestClusterSpec & { schedule?: string; previous?: Snapshots; hoursAgo?: number }
+
+function look(
+  answers: Record<string, unknown>,
+  { schedule = '03:00', previous, hoursAgo = 0, ...spec }: Situation = {},
+) {
+  const serverStorages = [{ storage: 'far', server: 'PBS.lan', datastore: 'tank', namespace: 'home' }]
+  const backups = read({
+    jobs: [{ id: 'a', enabled: true, schedule, storage: 'far' }],
+    notBackedUp: [],
+    serverStorages,
+  })
+  const clusters = [
+    buildClusterModel(buildClusterViews({ guests: [guest(100, 'pve1')], view: { backups }, ...spec }), NOW),
+  ]
+  const context = { clusters, previous, server: { host: 'pbs.lan' }, now: later(NOW, -hoursAgo * HOUR_S * 1000) }
+  const { value, asked } = readWith(snapshots, answers, context)
+  const open = ['PbsSnapshotOverdue', 'PbsVerificationFailed'].map((name) => ({
+    name,
+    subject: 'vault/home/far/100',
+    firing: true,
+  }))
+  return { value: value as Snapshots, asked, ...judge(serverSnapshots, { readings: [[snapshots, '', value]], open }) }
+}
+
+/** The answers for one group. The newest snapshot comes last, and one without a size is unfinished. */
+function groupOf(list: { hours: number; size?: number; verification?: object }[], type = 'vm') {
+  const rows = list.map(({ hours, ...more }) => ({ 'backup-time': NOW_S - hours * HOUR_S, size: 1, ...more }))
+  const last = rows.at(-1)
+  const files = last?.size === undefined ? [] : ['index.json.blob']
+  const group = {
+    'backup-type': type,
+    'backup-id': '100',
+    'backup-count': rows.length,
+    'last-backup': last?.['backup-time'],
+    files,
+  }
+  return { [GROUPS]: [group], [LIST]: rows }
+}
+
+test.each<[string, Record<string, unknown>, Situation, string[]]>([
+  ['is from last night', groupOf([{ hours: 5 }]), {}, []],
+  ['is from the night before', groupOf([{ hours: 50 }]), {}, []],
+  ['is three days old', groupOf([{ hours: 72 }]), {}, [OVERDUE]],
+  ['is three days old and the job is weekly', groupOf([{ hours: 72 }]), { schedule: 'sat 03:00' }, []],
+  ['is old and only an unfinished one is new', groupOf([{ hours: 72 }, { hours: 1, size: undefined }]), {}, [OVERDUE]],
+  [
+    'is old and the guest is tagged no-alert',
+    groupOf([{ hours: 72 }]),
+    { guests: [guest(100, 'pve1', { tags: ['no-alert'] })] },
+    [],
+  ],
+  ['is old and belongs to a container with the same number', groupOf([{ hours: 72 }], 'ct'), {}, []],
+])('a guest whose newest snapshot %s is judged by its job', (_, answers, situation, alerts) => {
+  expect(look(answers, situation).failing).toEqual(alerts)
+})
+
+test('a guest without a snapshot gets time for its first backup, unless Proxmox VE says that it was made', () => {
+  const none = { [GROUPS]: [] }
+  expect(look(none)).toMatchObject({ failing: [], resolved: ['PbsVerificationFailed vault/home/far/100'] })
+  expect(look(none, { previous: look(none, { hoursAgo: 60 }).value }).failing).toEqual([OVERDUE])
+  const log = readTaskLog(['INFO: starting new backup job: vzdump 100 --storage far'], true)
+  const tasks = [task('vzdump', 'pve1', '100', { endS: NOW_S - 9, status: 'OK', log })]
+  expect(look(none, { tasks }).observations[0]?.sentence).toContain('although Proxmox VE reported a good backup')
+})
+
+test('a damaged snapshot is reported although a newer one is good', () => {
+  const answers = groupOf([
+    { hours: 29, verification: { state: 'failed' } },
+    { hours: 5, verification: { state: 'ok' } },
+  ])
+  expect(look(answers).failing).toEqual(['PbsVerificationFailed vault/home/far/100'])
+})
+
+test('no alert ends while the datastore, the snapshots or the cluster cannot be read', () => {
+  expect(look({ [GROUPS]: new Refusal('rejected') })).toMatchObject({ failing: ['PbsUnwatched vault'], resolved: [] })
+  expect(look({ ...groupOf([{ hours: 5 }]), [LIST]: new Refusal('rejected') }).resolved).toEqual([OVERDUE])
+  expect(look({}, { view: {} })).toMatchObject({ failing: [], resolved: [] })
+})
+
+test('the snapshots of a guest are listed again only if its group has changed, or after three hours', () => {
+  const answers = groupOf([{ hours: 5 }])
+  const requestsAfter = (hoursAgo: number, now = answers) =>
+    look(now, { previous: look(answers, { hoursAgo }).value }).asked.length
+  expect([requestsAfter(0.1), requestsAfter(1), requestsAfter(1, groupOf([{ hours: 0 }])), requestsAfter(4)]).toEqual([
+    0, 1, 2, 2,
+  ])
+})

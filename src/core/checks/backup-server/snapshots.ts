@@ -1,0 +1,334 @@
+import { backupsOfRun, finishedBackupRuns, NO_ALERT_TAG } from '../../cluster/backup-results.ts'
+import { guestName } from '../../cluster/guest-duty.ts'
+import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
+import type { ServerStorage } from '../../cluster/types.ts'
+import { maybeNumber, number, type Row, row, rows, text } from '../../loose.ts'
+import { count } from '../../phrase.ts'
+import { timeText } from '../backups/calendar.ts'
+import { enabledJobsOf, guestsOfJob, longestGapOf } from '../backups/jobs.ts'
+import { type BackupServerCheck, type BackupServerContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
+import { fail, type Reading, type ReadSteps, type ServerIdentity, tryGet } from '../frame/reading.ts'
+import { samplesOf } from '../frame/subjects.ts'
+import type { Threshold } from '../frame/thresholds.ts'
+import { DATASTORE_AUDIT, datastoresOf } from './datastores.ts'
+
+/** The snapshots of one living guest in one storage. Times are those of the snapshots, in Unix seconds. */
+export type GuestSnapshots = {
+  /** `CLUSTER/STORAGE/VMID` */
+  readonly subject: string
+  readonly storage: string
+  readonly guest: Pick<GuestModel, 'id' | 'vmid' | 'name' | 'tags'>
+  readonly newestS?: number
+  readonly count: number
+  /** The shortest pause of the jobs that back the guest up here, and since when there has been such a job. */
+  readonly expected?: { readonly gapS: number; readonly sinceS: number }
+  /** The start of the last backup that Proxmox VE reported as good. */
+  readonly reportedS?: number
+  /** Undefined until the snapshots have been listed. `version` is the state of the group at that time. */
+  readonly listed?: {
+    readonly atS: number
+    readonly version: string
+    readonly newestS?: number
+    readonly failedS: readonly number[]
+    readonly verifiedS?: number
+  }
+}
+
+export type Snapshots = {
+  readonly atS: number
+  readonly guests: readonly GuestSnapshots[]
+  /** The beginnings of the subjects that could not be read, with the reason if no other alert gives it. */
+  readonly gaps: readonly { readonly prefix: string; readonly datastore?: string; readonly why?: string }[]
+}
+
+const GROUPS_EVERY_S = 600
+/** A verification changes nothing in the list of groups, so each group is also listed this often. */
+const LIST_EVERY_S = 3 * 3_600
+/** Listing a group reads the manifest of each of its snapshots. */
+const MAX_LISTS_PER_READING = 40
+
+const normalFingerprint = (fingerprint = '') => fingerprint.replaceAll(':', '').toLowerCase()
+
+function isOnServer({ storage, server, fingerprint }: ServerStorage, identity: ServerIdentity): boolean {
+  if (identity.storages !== undefined) return identity.storages.includes(storage)
+  const isPinned =
+    fingerprint !== undefined && normalFingerprint(fingerprint) === normalFingerprint(identity.fingerprint)
+  return isPinned || server.replace(/^\[|\]$/g, '').toLowerCase() === identity.host
+}
+
+const isReadable = (model: ClusterModel) =>
+  model.trusted && model.sections.resources?.fresh === true && model.backups?.value.serverStorages !== undefined
+
+/** Starts from the guests that exist, because the server also keeps those that were deleted or belong to others. */
+export const snapshots: Reading<Snapshots> = {
+  name: 'snapshots',
+  what: 'the snapshots',
+  per: 'source',
+  // The reading waits for the clusters at first, and then pauses by itself.
+  everyMs: MINUTE,
+  needs: [DATASTORE_AUDIT],
+  *read({ previous, now, clusters, server = { host: '' } }) {
+    const atS = Math.floor(now.wallMs / 1000)
+    const isNewCluster = ({ cluster }: ClusterModel) => previous?.gaps.some(({ prefix }) => prefix === `${cluster}/`)
+    const isDue = previous === undefined || Math.abs(atS - previous.atS) >= GROUPS_EVERY_S
+    if (!isDue && !clusters.some((model) => isNewCluster(model) && isReadable(model))) return previous
+    const before = new Map(previous?.guests.map((each) => [each.subject, each]))
+    const found: { guest: GuestSnapshots; version: string; params: Record<string, string | undefined> }[] = []
+    const gaps: Snapshots['gaps'][number][] = []
+    let matched = 0
+    for (const model of clusters) {
+      if (!isReadable(model)) {
+        const isRefused = model.backups !== undefined && model.backups.value.serverStorages === undefined
+        const why = isRefused ? `The storages of cluster ${model.cluster} cannot be read.` : undefined
+        gaps.push({ prefix: `${model.cluster}/`, why })
+        continue
+      }
+      for (const storage of model.backups?.value.serverStorages?.filter((each) => isOnServer(each, server)) ?? []) {
+        matched += 1
+        const prefix = `${model.cluster}/${storage.storage}/`
+        const place = { store: storage.datastore, ns: storage.namespace || undefined }
+        const response = yield* tryGet('/admin/datastore/{store}/groups', place)
+        if (!response.ok && !['rejected', 'not-found', 'server-error'].includes(response.code))
+          return yield* fail(response)
+        const groups = response.ok ? rows(response.value) : []
+        if (groups === undefined) return undefined
+        if (!response.ok) gaps.push({ prefix, datastore: storage.datastore, why: response.sentence })
+        else
+          for (const each of guestsIn(model, storage.storage, groups, before, atS))
+            found.push({ ...each, params: { ...place, ...each.params } })
+      }
+    }
+    if (clusters.length > 0 && gaps.length === 0 && matched === 0 && server.storages?.length !== 0) {
+      const why =
+        'No storage of a cluster points to this server. Name them under `storages`, or set `storages: []` if it only holds copies.'
+      gaps.push({ prefix: '', why })
+    }
+    const urgency = ({ guest, version }: (typeof found)[number]) =>
+      guest.listed?.version === version ? guest.listed.atS : 0
+    const stale = found.filter((each) => each.guest.count > 0 && atS - urgency(each) >= LIST_EVERY_S)
+    for (const each of stale.sort((a, b) => urgency(a) - urgency(b)).slice(0, MAX_LISTS_PER_READING)) {
+      const listed = yield* listSnapshots(each.params)
+      if (listed === undefined)
+        gaps.push({
+          prefix: each.guest.subject,
+          why: `The snapshots of ${guestName(each.guest.guest)} cannot be listed.`,
+        })
+      else each.guest = { ...each.guest, newestS: listed.newestS, listed: { ...listed, atS, version: each.version } }
+    }
+    return { atS, guests: found.map(({ guest }) => guest), gaps }
+  },
+}
+
+function guestsIn(
+  model: ClusterModel,
+  storage: string,
+  groups: readonly Row[],
+  before: ReadonlyMap<string, GuestSnapshots>,
+  atS: number,
+) {
+  const byId = new Map(groups.map((group) => [`${text(group['backup-type'])}/${text(group['backup-id'])}`, group]))
+  const gapsS = new Map<number, number>()
+  for (const job of enabledJobsOf(model).filter((each) => each.storage === storage)) {
+    const gapS = longestGapOf(job, atS)
+    if (gapS === undefined) continue
+    for (const { vmid } of guestsOfJob(model, job)) gapsS.set(vmid, Math.min(gapS, gapsS.get(vmid) ?? gapS))
+  }
+  const good = finishedBackupRuns(model.tasks)
+    .flatMap(backupsOfRun)
+    .filter(([, each]) => each.ok && each.storage === storage)
+  const reported = new Map(good.toReversed())
+  return model.guests.flatMap(({ id, vmid, name, tags, type }) => {
+    const params = { 'backup-type': type === 'lxc' ? 'ct' : 'vm', 'backup-id': String(vmid) }
+    const group = byId.get(`${params['backup-type']}/${vmid}`)
+    const gapS = gapsS.get(vmid)
+    if (group === undefined && gapS === undefined) return []
+    const subject = `${model.cluster}/${storage}/${vmid}`
+    const known = before.get(subject)
+    // A snapshot gets its manifest last. Until then it is unfinished, and may still be the one that the group names.
+    const isFinished = Array.isArray(group?.files) && group.files.includes('index.json.blob')
+    const version = `${group?.['last-backup']} ${group?.['backup-count']} ${isFinished}`
+    const listed = group && known?.listed
+    const guest: GuestSnapshots = {
+      ...{ subject, storage, guest: { id, vmid, name, tags }, listed, count: number(group?.['backup-count']) },
+      newestS: isFinished ? maybeNumber(group?.['last-backup']) : listed?.newestS,
+      expected: gapS === undefined ? undefined : { gapS, sinceS: known?.expected?.sinceS ?? atS },
+      reportedS: reported.get(vmid)?.startS ?? known?.reportedS,
+    }
+    return { guest, version, params }
+  })
+}
+
+function* listSnapshots(
+  params: Record<string, string | undefined>,
+): ReadSteps<Omit<NonNullable<GuestSnapshots['listed']>, 'atS' | 'version'> | undefined> {
+  const response = yield* tryGet('/admin/datastore/{store}/snapshots', params)
+  const listed = response.ok ? rows(response.value) : undefined
+  if (listed === undefined) return undefined
+  const timesOf = (isWanted: (snapshot: Row, state: unknown) => boolean) =>
+    listed
+      .filter((each) => isWanted(each, row(each.verification)?.state))
+      .map((each) => number(each['backup-time']))
+      .sort((a, b) => b - a)
+  return {
+    newestS: timesOf(({ size }) => size != null)[0],
+    failedS: timesOf((_, state) => state !== undefined && state !== 'ok'),
+    verifiedS: timesOf((_, state) => state === 'ok')[0],
+  }
+}
+
+const SNAPSHOT_OVERDUE: Threshold = {
+  key: 'snapshotOverdue',
+  unit: 'duration',
+  default: 30 * HOUR,
+  per: ['storage', 'guest'],
+  describe: 'How much older than the interval of its job the newest snapshot of a guest on a Backup Server may be.',
+}
+
+/** A snapshot is dated by the node that makes it, a little after the task has begun. */
+const CLOCK_TOLERANCE_S = 300
+
+const guestsOf = (context: BackupServerContext) => context.known(snapshots).flatMap(({ value }) => value.guests)
+
+function describeIfMissing(each: GuestSnapshots, atS: number, context: BackupServerContext): string | undefined {
+  const { guest, storage, newestS, expected, reportedS } = each
+  if (expected === undefined || guest.tags.includes(NO_ALERT_TAG) || !isJudged(each)) return undefined
+  const place = `${context.source} (storage ${storage})`
+  const has =
+    newestS === undefined
+      ? `${guestName(guest)} has no snapshot on ${place}`
+      : `The newest snapshot of ${guestName(guest)} on ${place} is from ${timeText(newestS)}`
+  if (reportedS !== undefined && (newestS ?? 0) < reportedS - CLOCK_TOLERANCE_S) {
+    return `${has}, although Proxmox VE reported a good backup at ${timeText(reportedS)}.`
+  }
+  const limitS = expected.gapS + context.threshold(SNAPSHOT_OVERDUE, { storage, guest: guest.vmid }) / 1000
+  return atS - (newestS ?? expected.sinceS) > limitS ? `${has}, although a job should back it up there.` : undefined
+}
+
+/** Reports whether the newest finished snapshot of a guest is known, or that it has none. */
+const isJudged = ({ count, newestS, listed }: GuestSnapshots) =>
+  count === 0 || newestS !== undefined || listed !== undefined
+
+function findingsOf(
+  context: BackupServerContext,
+  describe: (guest: GuestSnapshots, atS: number) => string | undefined,
+) {
+  return context.known(snapshots).flatMap(({ value }) =>
+    value.guests.flatMap((guest): Finding[] => {
+      const sentence = describe(guest, value.atS)
+      return sentence === undefined ? [] : [{ subject: guest.subject, sentence }]
+    }),
+  )
+}
+
+/** Builds the test of whether a guest's snapshots have been read and show that its alert has ended. */
+function hasEnded(isOver: (guest: GuestSnapshots) => boolean) {
+  return (context: BackupServerContext, subject: string) =>
+    context.known(snapshots).some(({ value: { gaps, guests } }) => {
+      const guest = guests.find((each) => each.subject === subject)
+      return guest === undefined ? !gaps.some(({ prefix }) => subject.startsWith(prefix)) : isOver(guest)
+    })
+}
+
+function resolutionFor(describe: (name: string, guest: GuestSnapshots) => string) {
+  return (subject: string, context: BackupServerContext) => {
+    const each = guestsOf(context).find((guest) => guest.subject === subject)
+    return each === undefined
+      ? `Guest ${subject.split('/').at(-1)} was removed, or is no longer backed up to ${context.source}.`
+      : describe(guestName(each.guest), each)
+  }
+}
+
+const LABELS = ['cluster', 'storage', 'vmid'] as const
+const labelsOf = ({ subject, storage, guest }: GuestSnapshots) => ({
+  cluster: subject.split('/')[0] ?? '',
+  storage,
+  vmid: String(guest.vmid),
+})
+const timeValue = (label: string, atS: number | undefined) =>
+  atS === undefined ? { label, text: 'none' } : { label, timeMs: atS * 1000 }
+
+export const serverSnapshots: BackupServerCheck = {
+  name: 'pbs-snapshots',
+  title: 'Snapshots',
+  area: 'backups',
+  source: 'backup-server',
+  readings: [snapshots],
+  thresholds: [SNAPSHOT_OVERDUE],
+  alerts: {
+    PbsSnapshotOverdue: {
+      severity: 'warning',
+      about: LABELS,
+      means: 'A guest that a job backs up to a Backup Server has no recent snapshot there.',
+      firstStep: 'Back the guest up now, and check that no prune or sync job removes its new snapshots.',
+      forMs: 15 * MINUTE,
+      keepFiringMs: 0,
+      summary: (_, { vmid, server }) => `Guest ${vmid} has no recent snapshot on ${server}`,
+      failing: (context) => findingsOf(context, (guest, atS) => describeIfMissing(guest, atS, context)),
+      isKnown: hasEnded(
+        ({ newestS, expected, guest }) =>
+          newestS !== undefined || expected === undefined || guest.tags.includes(NO_ALERT_TAG),
+      ),
+      resolution: resolutionFor((name, { expected, guest }) =>
+        expected === undefined || guest.tags.includes(NO_ALERT_TAG)
+          ? `No snapshot of ${name} is expected any more.`
+          : `${name} has a recent snapshot.`,
+      ),
+    },
+    PbsVerificationFailed: {
+      severity: 'critical',
+      about: LABELS,
+      means: 'A snapshot of an existing guest has failed its verification, and cannot be restored completely.',
+      firstStep: 'Back the guest up now, then check the disks of the datastore.',
+      forMs: 0,
+      keepFiringMs: 0,
+      summary: (_, { vmid, server }) => `A backup of guest ${vmid} on ${server} is damaged`,
+      failing: (context) =>
+        findingsOf(context, ({ guest, storage, listed }) => {
+          const [failedS] = listed?.failedS ?? []
+          if (listed === undefined || failedS === undefined) return undefined
+          const good =
+            listed.verifiedS === undefined
+              ? 'None is verified as good.'
+              : `The newest good one is from ${timeText(listed.verifiedS)}.`
+          return `Verification failed for ${count(listed.failedS.length, 'snapshot')} of ${guestName(guest)} on ${context.source} (storage ${storage}), most recently that of ${timeText(failedS)}. ${good}`
+        }),
+      isKnown: hasEnded(({ listed, count }) => listed !== undefined || count === 0),
+      resolution: resolutionFor((name) => `${name} has no damaged snapshot any more.`),
+    },
+  },
+  unwatched(context) {
+    const unavailable = datastoresOf(context).flatMap(({ name, error, isUnplugged }) =>
+      error || isUnplugged ? name : [],
+    )
+    const gaps = context.known(snapshots).flatMap(({ value }) => value.gaps)
+    return gaps.flatMap(({ why, datastore = '' }) =>
+      why === undefined || unavailable.includes(datastore) ? [] : { what: 'the snapshots', why },
+    )
+  },
+  applies: (context) => context.known(snapshots).some(({ value }) => value.guests.length + value.gaps.length > 0),
+  metrics: {
+    proxmox_watchdog_pbs_snapshot_timestamp_seconds: {
+      help: 'The time of the newest finished snapshot of a guest, or 0 if it has none.',
+      labels: LABELS,
+      samples: (context) =>
+        samplesOf(guestsOf(context).filter(isJudged), (each) => [labelsOf(each), each.newestS ?? 0]),
+    },
+    proxmox_watchdog_pbs_snapshots_damaged: {
+      help: 'Number of snapshots of a guest that failed their verification.',
+      labels: LABELS,
+      samples: (context) => samplesOf(guestsOf(context), (each) => [labelsOf(each), each.listed?.failedS.length]),
+    },
+  },
+  rows: (context) =>
+    guestsOf(context).map((each) => ({
+      subject: each.subject,
+      name: `${each.guest.name} (${each.guest.vmid})`,
+      ...(isJudged(each) ? each.newestS === undefined && { state: 'not-applicable' } : { state: 'unknown' }),
+      values: [
+        timeValue('Newest', each.newestS),
+        { label: 'Storage', text: each.storage },
+        { label: 'Snapshots', text: String(each.count) },
+        ...(each.listed === undefined ? [] : [timeValue('Newest verified', each.listed.verifiedS)]),
+      ],
+    })),
+}

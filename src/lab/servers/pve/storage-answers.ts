@@ -1,0 +1,19 @@
+import { X509Certificate } from 'node:crypto'
+import { LAB_CERTIFICATE } from '../certificate.ts'
+import { LAB_DATASTORE, LAB_NAMESPACE } from '../pbs/answers.ts'
+import { hasPrivilege } from './access.ts'
+import type { RouteHandler } from './call.ts'
+
+/** Lists the storage configuration. A storage on the Backup Server names it only by its certificate. */
+export const listStorages: RouteHandler = ({ cluster, caller, parameters }) =>
+  cluster.storages
+    .filter(({ name }) => hasPrivilege(caller, `/storage/${name}`, 'Datastore.Audit', 'Datastore.AllocateSpace'))
+    .filter(({ type }) => (parameters.type ?? type) === type)
+    .map(({ name, type, content, shared }) => ({
+      ...{ storage: name, type, content },
+      ...(shared && { shared: 1 }),
+      ...(type === 'pbs' && {
+        ...{ server: 'pbs.invalid', datastore: LAB_DATASTORE, namespace: LAB_NAMESPACE, username: 'backup@pbs' },
+        fingerprint: new X509Certificate(LAB_CERTIFICATE).fingerprint256.toLowerCase(),
+      }),
+    }))
