@@ -534,6 +534,57 @@ spec:
             summary: The token of cluster {{ $labels.cluster }} lacks a privilege
             description: The token of a cluster lacks a privilege that a check needs. The alert has the command that grants it. The checks start by themselves once it is granted.
             runbook_url: docs/runbook.md#pveprivilegemissing
+        - alert: PbsDatastoreFull
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PbsDatastoreFull"})
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: Datastore {{ with $labels.datastore }}{{ . }}{{ end }}{{ if or $labels.datastore }} on {{ end }}Backup Server {{ $labels.server }} is filling up
+            description: A datastore is more than 90 % full (`thresholds.datastoreFull`), or will be full within a week. Prune old snapshots and run the garbage collection, which needs some free space itself.
+            runbook_url: docs/runbook.md#pbsdatastorefull
+        - alert: PbsDatastoreUnavailable
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PbsDatastoreUnavailable"})
+          for: 1h
+          labels:
+            severity: warning
+          annotations:
+            summary: Datastore {{ with $labels.datastore }}{{ . }}{{ end }}{{ if or $labels.datastore }} on {{ end }}Backup Server {{ $labels.server }} is not available
+            description: A datastore cannot be read. A removable one that is not plugged in is exempt. Check that its disk is mounted and that it is not in maintenance mode.
+            runbook_url: docs/runbook.md#pbsdatastoreunavailable
+        - alert: PbsJobFailed
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PbsJobFailed"})
+          labels:
+            severity: warning
+          annotations:
+            summary: Job {{ $labels.server_job }} on {{ $labels.server }} failed
+            description: The last run of a verify, sync or prune job, or of a garbage collection, failed. Read the log of its last task on the Backup Server.
+            runbook_url: docs/runbook.md#pbsjobfailed
+        - alert: PbsJobOverdue
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PbsJobOverdue"})
+          labels:
+            severity: warning
+          annotations:
+            summary: Job {{ $labels.server_job }} on {{ $labels.server }} is overdue
+            description: A verify, sync or prune job, or a garbage collection, has not run at its time or does not end. Look for a stuck task on the Backup Server, and check that proxmox-backup-proxy runs.
+            runbook_url: docs/runbook.md#pbsjoboverdue
+        - alert: PbsSnapshotOverdue
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PbsSnapshotOverdue"})
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: Guest {{ $labels.vmid }} has no recent snapshot on {{ $labels.server }}
+            description: A guest that a job backs up to a Backup Server has no recent snapshot there. Back the guest up now, and check that no prune or sync job removes its new snapshots.
+            runbook_url: docs/runbook.md#pbssnapshotoverdue
+        - alert: PbsVerificationFailed
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PbsVerificationFailed"})
+          labels:
+            severity: critical
+          annotations:
+            summary: A backup of guest {{ $labels.vmid }} on {{ $labels.server }} is damaged
+            description: A snapshot of an existing guest has failed its verification, and cannot be restored completely. Back the guest up now, then check the disks of the datastore.
+            runbook_url: docs/runbook.md#pbsverificationfailed
         - alert: PbsUnwatched
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PbsUnwatched"})
           for: 30m

@@ -101,6 +101,7 @@ test.each<[PbsFault, number[], string[]]>([
     [0, 5],
     ['gc/tank', 'prune/p-daily', 'sync/s-offsite', 'verify/v-daily'].map((job) => `PbsJobOverdue vault/${job}`),
   ],
+  ['lose-snapshots', [0], ['PbsSnapshotOverdue vault/home/far/100']],
   ['full', [0], ['PbsDatastoreFull vault/tank']],
   ['maintenance', [0], ['PbsDatastoreUnavailable vault/tank']],
   ['off', [0], ['PbsUnwatched vault']],

@@ -75,3 +75,10 @@ it('the startall log shows which guests started and which failed', () => {
     end: 'OK',
   })
 })
+
+it('the options of a backup are read from the line that Proxmox VE 9.2.11 logs, whatever its notes say', () => {
+  const line = String.raw`INFO: starting new backup job: vzdump --notes-template '{{guestname}} it'\''s --storage x' --node pve1 --all 1 --exclude 101 --storage local --quiet 1`
+  const expected = { isAll: true, isScheduled: true, exclude: [101] }
+  expect(readTaskLog([line], true).command).toEqual({ ...expected, storage: 'local' })
+  expect(readTaskLog([line.replace(' --storage local', '')], true).command).toEqual(expected)
+})

@@ -84,7 +84,7 @@ export function readTaskLog(lines: readonly string[], whole: boolean): TaskLog {
 function readBackupCommand(line: string): BackupCommand | undefined {
   const [, vmids, rest] = /^INFO: starting new backup job: vzdump((?: \d+)*)( .*|$)/.exec(line) ?? []
   if (rest === undefined) return undefined
-  const pairs = rest.matchAll(/ --([\w-]+) ((?:'[^']*'|"'"|[^\s'])+)/g)
+  const pairs = rest.matchAll(/ --([\w-]+) ((?:'[^']*'|\\'|[^\s'])+)/g)
   const options = new Map([...pairs].map(([, name, value = '']) => [name, value.replaceAll("'", '')]))
   const numbers = (list = '') => list.match(/\d+/g)?.map(Number)
   return {

@@ -13,9 +13,9 @@ export type { LoggedQuery, ProtocolViolation, ViolationCode } from './kasa/viola
 export { Lab } from './lab.ts'
 export { LabError } from './lab-fault.ts'
 export { assignAddresses, DEFAULT_LAB_PORTS, LAB_CREDENTIALS, type LabOptions, type LabPorts } from './options.ts'
-export { LAB_ADMINISTRATOR, LAB_ROOT } from './pve/access-control.ts'
 export { withBackupServer } from './pbs/in-lab.ts'
 export { LAB_PBS_TOKEN } from './pbs/pbs-server.ts'
+export { LAB_ADMINISTRATOR, LAB_ROOT } from './pve/access-control.ts'
 export { NO_PVE_FAULTS, type PveFaults } from './pve/faults.ts'
 export {
   ALL_PRIVILEGES,

@@ -52,6 +52,7 @@ export function configurationOf({ nodes }: Layout, mode: Mode, stateDirectory: s
     stateDirectory,
     rounds: { interval: '20s', failureThreshold: 3 },
     recovery: { offHold: '30s', bootGrace: '3m', startupGrace: '40s' },
+    thresholds: { backupOverdue: '5m' },
     references: [{ name: 'gateway', address: GATEWAY, probes: ['icmp'] }],
     powerDevices: [{ name: 'strip', driver: 'kasa', address: '127.78.0.253' }],
     hosts: nodes.map((name, outlet) => ({

@@ -91,11 +91,12 @@ test('no alert ends while the datastore, the snapshots or the cluster cannot be 
   expect(look({}, { view: {} })).toMatchObject({ failing: [], resolved: [] })
 })
 
-test('the snapshots of a guest are listed again only if its group has changed, or after three hours', () => {
+test('the snapshots of a guest are listed again only after a backup or a verify job, or after three hours', () => {
   const answers = groupOf([{ hours: 5 }])
   const requestsAfter = (hoursAgo: number, now = answers) =>
     look(now, { previous: look(answers, { hoursAgo }).value }).asked.length
+  expect(requestsAfter(1, { ...answers, ...{ '/admin/verify': [{ 'last-run-endtime': NOW_S }] } })).toBe(3)
   expect([requestsAfter(0.1), requestsAfter(1), requestsAfter(1, groupOf([{ hours: 0 }])), requestsAfter(4)]).toEqual([
-    0, 1, 2, 2,
+    0, 2, 3, 3,
   ])
 })

@@ -42,7 +42,7 @@ export type Snapshots = {
 }
 
 const GROUPS_EVERY_S = 600
-/** A verification changes nothing in the list of groups, so each group is also listed this often. */
+/** A verification by hand changes nothing in the list of groups, so each group is also listed this often. */
 const LIST_EVERY_S = 3 * 3_600
 /** Listing a group reads the manifest of each of its snapshots. */
 const MAX_LISTS_PER_READING = 40
@@ -72,6 +72,12 @@ export const snapshots: Reading<Snapshots> = {
     const isNewCluster = ({ cluster }: ClusterModel) => previous?.gaps.some(({ prefix }) => prefix === `${cluster}/`)
     const isDue = previous === undefined || Math.abs(atS - previous.atS) >= GROUPS_EVERY_S
     if (!isDue && !clusters.some((model) => isNewCluster(model) && isReadable(model))) return previous
+    // A verify job that has ended may have changed the state of any snapshot.
+    const verifications = yield* tryGet('/admin/verify')
+    const verifiedS = Math.max(
+      0,
+      ...(rows(verifications.ok && verifications.value) ?? []).map((job) => number(job['last-run-endtime'])),
+    )
     const before = new Map(previous?.guests.map((each) => [each.subject, each]))
     const found: { guest: GuestSnapshots; version: string; params: Record<string, string | undefined> }[] = []
     const gaps: Snapshots['gaps'][number][] = []
@@ -95,7 +101,7 @@ export const snapshots: Reading<Snapshots> = {
         if (!response.ok) gaps.push({ prefix, datastore: storage.datastore, why: response.sentence })
         else
           for (const each of guestsIn(model, storage.storage, groups, before, atS))
-            found.push({ ...each, params: { ...place, ...each.params } })
+            found.push({ ...each, version: `${each.version} ${verifiedS}`, params: { ...place, ...each.params } })
       }
     }
     if (clusters.length > 0 && gaps.length === 0 && matched === 0 && server.storages?.length !== 0) {

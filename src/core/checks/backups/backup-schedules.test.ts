@@ -36,7 +36,7 @@ type Situation = Omit<Scene, 'cluster'> &
 
 const clusterOf = ({ jobs = [NIGHTLY], ...spec }: Situation): TestClusterSpec => ({
   ...{ guests: GUESTS, ...spec },
-  view: { backups: read({ jobs, notBackedUp: [] }) },
+  view: { backups: read({ jobs, notBackedUp: [] }, 5, spec.now) },
 })
 const modelOf = (situation: Situation) => buildClusterModel(buildClusterViews(clusterOf(situation)), NOW)
 
@@ -330,4 +330,38 @@ test('the report gives each guest the worst state of its jobs', () => {
       { state: 'overdue', guests: 1, lastRunS: undefined },
     ],
   })
+})
+
+test('a month with migrations, new guests, restarts and a power failure at backup time raises no warning', () => {
+  const jobs = [NIGHTLY, { ...OFFSITE, schedule: 'sat 03:00', vmids: [100] }]
+  const runs: Task[] = []
+  const seen = new Set<string>()
+  let members: JobMembers | undefined
+  for (let hour = 0; hour < 32 * 24; hour += 1) {
+    // The month begins at 01:00 on a Saturday.
+    const atS = night(6) + hour * HOUR_S
+    const day = Math.floor(hour / 24)
+    const vmids = [100, 101, ...(hour > 9 * 24 + 5 ? [102] : [])]
+    const guests = vmids.map((vmid) => guest(vmid, NODES[(vmid + Math.floor((hour + 10) / 100)) % 3] ?? ''))
+    for (const node of NODES) {
+      const own = guests.flatMap((each) => (each.node === node ? each.vmid : []))
+      if (hour % 24 === 0 && day !== 17) runs.unshift(run(atS, { node, vmids: own }))
+      if (hour % 168 === 2 && own.includes(100))
+        runs.unshift(run(atS, { node, vmids: [100], options: '100 --quiet 1 --storage far' }))
+    }
+    if (hour % 3 !== 0 || hour < 3) continue
+    const now = { ...NOW, wallMs: (atS + 600) * 1000 }
+    const clusters = [buildClusterModel(buildClusterViews(clusterOf({ jobs, guests, now })), now)]
+    members = readWith(jobMembers, {}, { clusters, now, previous: hour % 120 === 111 ? undefined : members })
+      .value as JobMembers
+    const clues = {
+      ownOutageAt: (_: string, wallMs: number) => (wallMs === night(6 - 17) * 1000 ? 'it was off' : undefined),
+    }
+    const { alerts } = runScene(
+      [backupSchedules, backupResults, backupDuration],
+      sceneOf({ jobs, guests, runs, members, now, clues }),
+    )
+    for (const { name, findings } of alerts) if (findings.length > 0) seen.add(`${name} on day ${day}`)
+  }
+  expect([...seen]).toEqual(['PveBackupSkipped on day 17'])
 })

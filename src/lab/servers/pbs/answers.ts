@@ -62,7 +62,7 @@ function jobStatus({ nowS, faults }: PbsState, error?: string) {
     schedule: 'daily',
     'last-run-upid': UPID,
     'last-run-state': error ?? 'OK',
-    'last-run-endtime': lastS,
+    'last-run-endtime': lastS + (error === undefined ? 0 : 1),
     'next-run': lastS + DAY_S,
   }
 }
@@ -78,7 +78,9 @@ function snapshotsIn(state: PbsState, { store, ns = '' }: Parameters): readonly 
   if (ns !== LAB_NAMESPACE) throw new PbsError(400, 'ENOENT: No such file or directory')
   const [first] = state.snapshots
   const kept = state.snapshots.filter(({ id }) => !state.faults.has('lose-snapshots') || id !== first?.id)
-  return [{ type: 'vm', id: '999', timeS: 1_700_000_000 }, ...kept]
+  const old =
+    first !== undefined && kept.length < state.snapshots.length ? [{ ...first, timeS: first.timeS - 30 * DAY_S }] : []
+  return [{ type: 'vm', id: '999', timeS: 1_700_000_000 }, ...old, ...kept]
 }
 
 const filesOf = ({ type }: Snapshot) => [type === 'vm' ? 'drive-scsi0.img.fidx' : 'root.pxar.didx', 'index.json.blob']

@@ -1,0 +1,50 @@
+import { afterEach, expect, test } from 'vitest'
+import { hang } from './episodes.ts'
+import { THREE_NODES } from './night.ts'
+import { MINUTE_MS, Site } from './site.ts'
+
+let site: Site
+afterEach(() => site.watchdog.close())
+
+function firing() {
+  return Object.values(site.watchdog.daemon?.state().alerts ?? {}).filter(
+    ({ name, state }) => /^Pve(?:Backup|Unwatched)/.test(name) && state === 'firing',
+  )
+}
+const keys = () =>
+  firing()
+    .map(({ name, subject }) => `${name} ${subject}`)
+    .sort()
+
+test('a stopped scheduler and a hung backup raise alerts, which outlast a restart and end with the next run', async () => {
+  site = new Site(THREE_NODES, 0)
+  const expected = ['PveBackupJobOverdue main/backup-often/pve2', 'PveBackupRunningLong main/pve1']
+  await site.pass(2 * MINUTE_MS)
+  site.act({ kind: 'backup-often' })
+  site.act({ kind: 'backup-hang' })
+  site.act({ kind: 'service-stop', host: 'pve2', service: 'pvescheduler' })
+  await site.pass(25 * MINUTE_MS, () => keys().length >= expected.length)
+  expect(keys()).toEqual(expected)
+
+  site.kill(MINUTE_MS)
+  await site.pass(4 * MINUTE_MS)
+  expect(keys()).toEqual(expected)
+  expect(site.diary.filter((line) => /are up to date/.test(line))).toEqual([])
+
+  site.act({ kind: 'service-start', host: 'pve2', service: 'pvescheduler' })
+  site.act({ kind: 'backup-ok' })
+  await site.pass(10 * MINUTE_MS, () => keys().length === 0)
+  expect(keys()).toEqual([])
+})
+
+test('a backup that is due while the watchdog power-cycles the node is reported as skipped for that reason', async () => {
+  site = new Site(THREE_NODES, 0)
+  const due = new Date(site.watchdog.machine.now().wallMs + 5 * MINUTE_MS)
+  const schedule = `${due.getUTCHours()}:${due.getUTCMinutes()}`
+  site.cluster.backupJobs = [{ id: 'nightly', schedule, storage: 'local' }]
+  await site.pass(2 * MINUTE_MS)
+  hang(site, 'pve3')
+  await site.pass(25 * MINUTE_MS, () => keys().length > 0)
+  expect(keys()).toEqual(['PveBackupSkipped main/nightly/pve3'])
+  expect(JSON.stringify(firing())).toContain('when the watchdog was power-cycling pve3')
+})
