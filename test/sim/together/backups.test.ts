@@ -39,10 +39,10 @@ test('a stopped scheduler and a hung backup raise alerts, which outlast a restar
 
 test('a backup that is due while the watchdog power-cycles the node is reported as skipped for that reason', async () => {
   site = new Site(THREE_NODES, 0)
-  const due = new Date(site.watchdog.machine.now().wallMs + 5 * MINUTE_MS)
+  const due = new Date(site.watchdog.machine.now().wallMs + 4 * MINUTE_MS)
   const schedule = `${due.getUTCHours()}:${due.getUTCMinutes()}`
   site.cluster.backupJobs = [{ id: 'nightly', schedule, storage: 'local' }]
-  await site.pass(2 * MINUTE_MS)
+  await site.pass(2.5 * MINUTE_MS)
   hang(site, 'pve3')
   await site.pass(25 * MINUTE_MS, () => keys().length > 0)
   expect(keys()).toEqual(['PveBackupSkipped main/nightly/pve3'])
