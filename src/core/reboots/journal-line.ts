@@ -173,7 +173,7 @@ export function lastJournalLine(lines: readonly string[]): JournalLine | undefin
 
 /** The length of the year that is assumed for the short format. */
 const YEAR_MS = 366 * 86_400_000
-const HALF_A_YEAR_MS = YEAR_MS / 2
+export const HALF_A_YEAR_MS = YEAR_MS / 2
 
 /** Returns the milliseconds between two lines of a log. The result is negative if the clock went backwards. */
 export function msBetweenLines(from: JournalLine, to: JournalLine): number {

@@ -1,5 +1,5 @@
 import { type Clue, cluesIn } from './clues.ts'
-import { lastJournalLine, msBetweenLines, parseLine } from './journal-line.ts'
+import { HALF_A_YEAR_MS, lastJournalLine, msBetweenLines, parseLine } from './journal-line.ts'
 import type { BootRecord, EvidenceLine, LineSource, RebootEvidence } from './types.ts'
 
 /** All recorded lines from the end of one boot, merged into one list, oldest first. */
@@ -46,6 +46,8 @@ function linesMissingFromDisk(disk: readonly string[], copy: readonly string[]):
   return copy.filter((text) => {
     const line = parseLine(text)
     const ms = line === undefined ? -1 : msBetweenLines(diskEnd, line)
+    // The lines have no year, so one from December seems to come eleven months after the next January.
+    if (ms > HALF_A_YEAR_MS) return false
     // With timestamps in whole seconds, several lines can share the last second.
     return ms > 0 || (ms === 0 && !disk.includes(text))
   })
