@@ -1,5 +1,6 @@
 // `npm run bench` prints each measurement next to its baseline, and exits with 1 if a limit is exceeded. `npm run bench
 // -- probing` runs only the named benchmarks. docs/benchmarks.md describes them.
+
 import { delimiter, dirname } from 'node:path'
 import { installPeers } from '../scripts/peers.ts'
 import { peer } from '../test/peers/find-peer.ts'
@@ -7,6 +8,7 @@ import { benchAlertAcks } from './alert-acks.ts'
 import { benchAlertDelivery } from './alert-chain.ts'
 import { benchAlertOutbox } from './alert-outbox.ts'
 import { benchAlertStore } from './alert-store.ts'
+import { benchChecks } from './checks.ts'
 import { benchClusterScrapes } from './cluster-scrapes.ts'
 import { benchDaemonMemory } from './daemon-memory.ts'
 import { benchTimeToFirstByte } from './first-byte.ts'
@@ -36,6 +38,7 @@ const BENCHMARKS: Record<string, BenchModule> = {
   'alert-chain': benchAlertDelivery,
   proxmox: benchProxmoxPolling,
   'proxmox-memory': benchProxmoxMemory,
+  checks: benchChecks,
   'cluster-faces': benchClusterScrapes,
   ups: benchUps,
   pair: benchFailoverPair,
@@ -45,7 +48,7 @@ const BENCHMARKS: Record<string, BenchModule> = {
 }
 
 /** These benchmarks run only if they are named on the command line. */
-const OPT_IN_BENCHMARKS: ReadonlySet<string> = new Set(['proxmox-memory'])
+const OPT_IN_BENCHMARKS: ReadonlySet<string> = new Set(['proxmox-memory', 'checks'])
 
 /** These benchmarks are mostly idle and measure only other processes, so they can run concurrently. */
 const CONCURRENT_BENCHMARKS: ReadonlySet<string> = new Set(['daemon-memory', 'pair', 'page-load'])

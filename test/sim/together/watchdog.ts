@@ -25,6 +25,8 @@ export class Watchdog {
   mode: Mode = 'act'
   /** The mode in the configuration file. */
   configuredMode: Mode = 'act'
+  /** Sections that replace those of the usual configuration at the next start or reload. */
+  sections: object = {}
   readonly machine: Machine
   readonly #site: Site
   readonly #directory = mkdtempSync(join(tmpdir(), 'together-'))
@@ -111,7 +113,10 @@ export class Watchdog {
   }
 
   async #assemble(): Promise<DaemonComponents> {
-    const text = JSON.stringify(configurationOf(this.#site.layout, this.configuredMode, this.#directory))
+    const text = JSON.stringify({
+      ...configurationOf(this.#site.layout, this.configuredMode, this.#directory),
+      ...this.sections,
+    })
     const loaded = loadConfiguration({ file: 'simulated.yaml', text, env: { TOKEN: 'unused' } })
     if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
     const assembly = await createComponents(loaded.configuration, this.#wires.clock)

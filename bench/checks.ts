@@ -1,0 +1,108 @@
+import { execFile, spawnSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { LAB_API_TOKEN, startLab } from '../src/lab/servers/index.ts'
+import { claimNetwork, FREE_PORTS } from '../src/lab/testing/network.ts'
+import type { WorldSpec } from '../src/lab/world/index.ts'
+import { type BenchModule, type BenchRow, rowWithMaxRatio } from './row.ts'
+
+/** The last commit without the checks of disks, backup schedules and the like. */
+const BASELINE = 'b6f58908'
+const MAX_RATIO = 1.25
+const ROOT = fileURLToPath(new URL('..', import.meta.url))
+/** The flags with which bin/proxmox-watchdog starts Node. */
+const NODE_FLAGS = ['--memory-saver-mode', '--no-maglev', '--min-semi-space-size=3', '--max-semi-space-size=3']
+const WARM_UP_MINUTES = 3
+/** A node that is polled on time gets about four requests for the cluster status per minute. */
+const MIN_POLLS_PER_MINUTE = 3.6
+
+const SIZES = [
+  { nodes: 3, guests: 50, pace: 15, minutes: 30 },
+  { nodes: 30, guests: 500, pace: 2, minutes: 10 },
+] as const
+type Size = (typeof SIZES)[number]
+type Cost = { readonly calls: number; readonly polls: number; readonly cpuMs: number }
+
+/** Compares the API calls and CPU time of the daemon with those of the baseline. Both watch the same lab at once. */
+export const benchChecks: BenchModule = async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'bench-checks-'))
+  try {
+    const baseline = join(directory, 'baseline')
+    mkdirSync(baseline)
+    const archive = spawnSync('git', ['archive', BASELINE, 'src', 'package.json'], { cwd: ROOT, maxBuffer: 2 ** 28 })
+    if (archive.status !== 0) return [{ name: 'the cost of the checks', skipped: `git does not have ${BASELINE}` }]
+    spawnSync('tar', ['-x', '-C', baseline], { input: archive.stdout })
+    symlinkSync(join(ROOT, 'node_modules'), join(baseline, 'node_modules'))
+    const rows: BenchRow[] = []
+    for (const size of SIZES) rows.push(...(await compare(size, baseline, directory)))
+    return rows
+  } finally {
+    rmSync(directory, { recursive: true, force: true })
+  }
+}
+
+async function compare(size: Size, baseline: string, directory: string): Promise<readonly BenchRow[]> {
+  const lab = await startLab({
+    spec: worldOf(size),
+    timeScale: size.pace,
+    ports: FREE_PORTS,
+    network: await claimNetwork(),
+  })
+  try {
+    const endpoints = lab.state().hosts.map(({ address, httpsPort }) => ({ url: `https://${address}:${httpsPort}` }))
+    const [ours, peer] = await Promise.all([
+      measure(ROOT, size, endpoints, directory),
+      measure(baseline, size, endpoints, directory),
+    ])
+    if (Math.min(ours.polls, peer.polls) / size.nodes < MIN_POLLS_PER_MINUTE) {
+      throw new Error(`this machine cannot serve ${size.nodes} nodes at ${size.pace} times their speed`)
+    }
+    const name = `${size.nodes} nodes and ${size.guests} guests, against ${BASELINE}`
+    const calls = { ours: ours.calls / size.nodes, peer: peer.calls / size.nodes }
+    return [
+      rowWithMaxRatio(MAX_RATIO, { name: `${name}: calls per node and minute`, ...calls, unit: 'calls' }),
+      rowWithMaxRatio(MAX_RATIO, {
+        name: `${name}: CPU per minute`,
+        ours: ours.cpuMs,
+        peer: peer.cpuMs,
+        unit: 'CPU ms',
+      }),
+    ]
+  } finally {
+    await lab.stop()
+  }
+}
+
+async function measure(root: string, size: Size, endpoints: readonly object[], directory: string): Promise<Cost> {
+  const stateDirectory = mkdtempSync(join(directory, 'state-'))
+  const file = join(stateDirectory, 'config.yaml')
+  const token = { id: LAB_API_TOKEN.id, secret: { env: 'TOKEN' } }
+  const proxmox = [{ cluster: 'main', endpoints, token, tls: { verify: false } }]
+  writeFileSync(file, JSON.stringify({ stateDirectory, http: { listen: `${await claimNetwork()}.2` }, proxmox }))
+  const program = fileURLToPath(new URL('./paced-daemon.ts', import.meta.url))
+  const args = [...NODE_FLAGS, program, root, file, ...[size.pace, WARM_UP_MINUTES, size.minutes].map(String)]
+  const { stdout } = await promisify(execFile)(process.execPath, args, { env: { TOKEN: LAB_API_TOKEN.secret } })
+  return JSON.parse(stdout)
+}
+
+function worldOf({ nodes, guests }: Size): WorldSpec {
+  const names = Array.from({ length: nodes }, (_, index) => `pve${index + 1}`)
+  return {
+    strips: [{ name: 'strip', deviceId: 'ID', outletCount: nodes }],
+    hosts: names.map((name, outlet) => ({ name, supplies: [{ strip: 'strip', outlet }] })),
+    clusters: [
+      {
+        name: 'main',
+        storages: [{ name: 'local' }, { name: 'nas', type: 'nfs', shared: true, content: 'images,backup' }],
+        backupJobs: [{ id: 'nightly', schedule: '02:00', storage: 'nas' }],
+        guests: Array.from({ length: guests }, (_, index) => ({
+          ...{ vmid: 100 + index, name: `guest${index}`, node: names[index % nodes] ?? '', onboot: true },
+          type: index % 3 === 0 ? 'lxc' : 'qemu',
+        })),
+      },
+    ],
+  }
+}

@@ -1,0 +1,39 @@
+// This program runs the daemon of a source tree on a fast clock, and prints its API calls and CPU time per minute. Its
+// arguments are the tree, the configuration file, the pace, and the simulated minutes of warm-up and of measurement.
+import { readFileSync } from 'node:fs'
+
+const [root = '', file = '', ...numbers] = process.argv.slice(2)
+const [pace = 1, warmUpMinutes = 0, minutes = 1] = numbers.map(Number)
+
+const { startDaemon }: typeof import('../src/app/start.ts') = await import(`${root}/src/app/start.ts`)
+const { createLog }: typeof import('../src/app/log.ts') = await import(`${root}/src/app/log.ts`)
+const { PacedClock }: typeof import('../src/app/system-clock.ts') = await import(`${root}/src/app/system-clock.ts`)
+const { loadConfiguration }: typeof import('../src/app/configuration/load.ts') = await import(
+  `${root}/src/app/configuration/load.ts`
+)
+
+const clock = new PacedClock(pace)
+const started = await startDaemon({
+  load: () => loadConfiguration({ file, text: readFileSync(file, 'utf8'), env: { TOKEN: process.env.TOKEN } }),
+  clock,
+  log: createLog('silent'),
+  onFatal: () => process.exit(1),
+})
+if (!started.ok) throw new Error(JSON.stringify(started))
+const { daemon } = started
+
+function totals() {
+  const stats = daemon.clusters().flatMap((watch) => watch.stats())
+  const { user, system } = process.cpuUsage()
+  const sum = (section?: string) =>
+    stats.reduce((all, each) => all + ((section ?? each.section) === each.section ? each.calls : 0), 0)
+  return { calls: sum(), polls: sum('status'), cpuMs: (user + system) / 1_000 }
+}
+
+await clock.sleep(warmUpMinutes * 60_000)
+const before = totals()
+await clock.sleep(minutes * 60_000)
+const after = totals()
+const perMinute = (key: keyof typeof before) => (after[key] - before[key]) / minutes
+console.log(JSON.stringify({ calls: perMinute('calls'), polls: perMinute('polls'), cpuMs: perMinute('cpuMs') }))
+process.exit(0)
