@@ -1,3 +1,4 @@
+import { checkSections } from './checks.ts'
 import { buildDashboard, labelVariable } from './dashboard.ts'
 import { barGaugePanel, type PanelSize, statPanel, tablePanel, timelinePanel, timeSeriesPanel } from './panels.ts'
 
@@ -30,10 +31,170 @@ const STAT_SIZE: PanelSize = { width: 6, height: 4 }
 const HALF_WIDTH: PanelSize = { width: 12, height: 8 }
 const LOAD_THRESHOLDS = ['green', [0.8, 'orange'], [0.95, 'red']] as const
 
+const SECTIONS = [
+  {
+    panels: [
+      statPanel('Tolerated node failures', STAT_SIZE, {
+        about: 'How many more nodes can fail in the worst case without the cluster losing quorum.',
+        queries: [{ expr: `min(proxmox_watchdog_cluster_quorum_margin${CLUSTER_SELECTOR})` }],
+        steps: ['red', [1, 'green']],
+        runbook: ['PveMarginZero'],
+      }),
+      statPanel('Quorum', STAT_SIZE, {
+        about: 'Without quorum nothing can be started or changed, and HA resets the nodes.',
+        queries: [{ expr: `max(proxmox_watchdog_cluster_quorate${CLUSTER_SELECTOR})` }],
+        states: { 1: ['Yes', 'green'], 0: ['Lost', 'red'] },
+        runbook: ['PveQuorumLost'],
+      }),
+      statPanel('Nodes offline', STAT_SIZE, {
+        about: 'Nodes that are offline in their cluster now.',
+        queries: [
+          { expr: `count(max by (node) (proxmox_watchdog_cluster_node_online${NODE_SELECTOR}) == 0) or vector(0)` },
+        ],
+        steps: ['green', [1, 'red']],
+        runbook: ['PveNodeOffline'],
+      }),
+      statPanel('Running guests', STAT_SIZE, {
+        about: 'Virtual machines and containers.',
+        queries: [{ expr: `sum(max by (guest) (proxmox_watchdog_cluster_guest_running${NODE_SELECTOR}))` }],
+        runbook: ['PveGuestDown'],
+      }),
+      statPanel('CPU', STAT_SIZE, {
+        about: 'CPU usage across all cores of the selected nodes.',
+        queries: [{ expr: `sum(${NODE_CPU_USAGE} * ${NODE_CORES}) / sum(${NODE_CORES})` }],
+        unit: 'percentunit',
+        decimals: 0,
+        steps: LOAD_THRESHOLDS,
+      }),
+      statPanel('Memory', STAT_SIZE, {
+        about: 'Memory usage across the selected nodes.',
+        queries: [{ expr: `sum(${MEMORY_USED}) / sum(${MEMORY_TOTAL})` }],
+        unit: 'percentunit',
+        decimals: 0,
+        steps: LOAD_THRESHOLDS,
+      }),
+      statPanel('Fullest storage', STAT_SIZE, {
+        about: 'The usage of the fullest storage.',
+        queries: [{ expr: `max(proxmox_watchdog_cluster_storage_used_ratio${NODE_SELECTOR})` }],
+        unit: 'percentunit',
+        decimals: 0,
+        steps: ['green', [0.8, 'orange'], [0.9, 'red']],
+        runbook: ['PveStorageFull'],
+      }),
+      statPanel('Guests without backup', STAT_SIZE, {
+        about: 'Guests that no enabled backup job covers.',
+        queries: [
+          {
+            expr: `count(max by (guest) (proxmox_watchdog_cluster_guest_backed_up${CLUSTER_SELECTOR}) == 0) or vector(0)`,
+          },
+        ],
+        steps: ['green', [1, 'orange']],
+        runbook: ['PveGuestNotBackedUp', 'PveBackupFailed'],
+      }),
+    ],
+  },
+  {
+    title: 'Load',
+    panels: [
+      timeSeriesPanel(
+        'CPU',
+        { width: 24, height: 10 },
+        {
+          about: 'CPU usage of each node, and of the whole cluster weighted by cores.',
+          queries: [
+            { expr: `sum(${NODE_CPU_USAGE} * ${NODE_CORES}) / sum(${NODE_CORES})`, legend: 'cluster' },
+            { expr: NODE_CPU_USAGE, legend: '{{node}}' },
+          ],
+          unit: 'percentunit',
+          min: 0,
+          colours: { cluster: 'text' },
+        },
+      ),
+      timeSeriesPanel('Memory', HALF_WIDTH, {
+        about: 'Memory usage of each node.',
+        queries: [{ expr: `${MEMORY_USED} / ${MEMORY_TOTAL}`, legend: '{{node}}' }],
+        unit: 'percentunit',
+        min: 0,
+        max: 1,
+      }),
+      barGaugePanel('Busiest guests', HALF_WIDTH, {
+        about: 'The ten guests with the highest CPU usage at the end of the time range, relative to their cores.',
+        queries: [{ expr: `topk(10, ${guestMetric('pve_cpu_usage_ratio')})`, legend: '{{name}}' }],
+        unit: 'percentunit',
+        decimals: 0,
+        min: 0,
+        max: 1,
+        steps: LOAD_THRESHOLDS,
+      }),
+      timeSeriesPanel('Guest network traffic', HALF_WIDTH, {
+        about: 'The total network traffic of all guests.',
+        queries: [
+          { expr: guestThroughput('network_receive_bytes'), legend: 'received' },
+          { expr: guestThroughput('network_transmit_bytes'), legend: 'sent' },
+        ],
+        unit: 'Bps',
+        min: 0,
+      }),
+      timeSeriesPanel('Guest disk I/O', HALF_WIDTH, {
+        about: 'The total disk throughput of all guests.',
+        queries: [
+          { expr: guestThroughput('disk_read_bytes'), legend: 'read' },
+          { expr: guestThroughput('disk_written_bytes'), legend: 'written' },
+        ],
+        unit: 'Bps',
+        min: 0,
+      }),
+    ],
+  },
+  {
+    title: 'Margin',
+    panels: [
+      timeSeriesPanel(
+        'Votes',
+        HALF_WIDTH,
+        {
+          about: 'Quorum is lost when fewer votes are present than needed.',
+          queries: [
+            { expr: `max(proxmox_watchdog_cluster_votes_present${CLUSTER_SELECTOR})`, legend: 'present' },
+            { expr: `max(proxmox_watchdog_cluster_votes_needed${CLUSTER_SELECTOR})`, legend: 'needed' },
+          ],
+          decimals: 0,
+          min: 0,
+          colours: { present: 'green', needed: 'red' },
+          runbook: ['PveVotesMissing', 'PveQDeviceDown'],
+        },
+        { steps: true },
+      ),
+      timelinePanel('Members', HALF_WIDTH, {
+        about: 'Which nodes were members of the cluster.',
+        queries: [{ expr: `max by (node) (proxmox_watchdog_cluster_node_online${NODE_SELECTOR})`, legend: '{{node}}' }],
+        states: { 1: ['online', 'green'], 0: ['offline', 'red'] },
+        runbook: ['PveNodeOffline'],
+      }),
+      timeSeriesPanel('Storage', HALF_WIDTH, {
+        about: 'Usage of each storage. For local storage, the fullest node is shown.',
+        queries: [
+          {
+            expr: `max by (storage) (proxmox_watchdog_cluster_storage_used_ratio${NODE_SELECTOR})`,
+            legend: '{{storage}}',
+          },
+        ],
+        unit: 'percentunit',
+        min: 0,
+        max: 1,
+        steps: ['transparent', [0.9, 'red']],
+        runbook: ['PveStorageFull'],
+      }),
+      nodesTable(HALF_WIDTH),
+    ],
+  },
+]
+
 export const clusterDashboard = buildDashboard({
   uid: 'proxmox-watchdog-cluster',
   title: 'Proxmox cluster',
-  about: 'The quorum margin of the cluster, and the state and load of its nodes, guests and storage.',
+  about:
+    'The quorum margin of the cluster, the state and load of its nodes, guests and storage, and what the checks have measured.',
   variables: [
     labelVariable({ name: 'cluster', label: 'Cluster', values: 'proxmox_watchdog_cluster_quorum_margin, cluster' }),
     labelVariable({
@@ -43,166 +204,7 @@ export const clusterDashboard = buildDashboard({
       many: 'each',
     }),
   ],
-  sections: [
-    {
-      panels: [
-        statPanel('Tolerated node failures', STAT_SIZE, {
-          about: 'How many more nodes can fail in the worst case without the cluster losing quorum.',
-          queries: [{ expr: `min(proxmox_watchdog_cluster_quorum_margin${CLUSTER_SELECTOR})` }],
-          steps: ['red', [1, 'green']],
-          runbook: ['PveMarginZero'],
-        }),
-        statPanel('Quorum', STAT_SIZE, {
-          about: 'Without quorum nothing can be started or changed, and HA resets the nodes.',
-          queries: [{ expr: `max(proxmox_watchdog_cluster_quorate${CLUSTER_SELECTOR})` }],
-          states: { 1: ['Yes', 'green'], 0: ['Lost', 'red'] },
-          runbook: ['PveQuorumLost'],
-        }),
-        statPanel('Nodes offline', STAT_SIZE, {
-          about: 'Nodes that are offline in their cluster now.',
-          queries: [
-            { expr: `count(max by (node) (proxmox_watchdog_cluster_node_online${NODE_SELECTOR}) == 0) or vector(0)` },
-          ],
-          steps: ['green', [1, 'red']],
-          runbook: ['PveNodeOffline'],
-        }),
-        statPanel('Running guests', STAT_SIZE, {
-          about: 'Virtual machines and containers.',
-          queries: [{ expr: `sum(max by (guest) (proxmox_watchdog_cluster_guest_running${NODE_SELECTOR}))` }],
-          runbook: ['PveGuestDown'],
-        }),
-        statPanel('CPU', STAT_SIZE, {
-          about: 'CPU usage across all cores of the selected nodes.',
-          queries: [{ expr: `sum(${NODE_CPU_USAGE} * ${NODE_CORES}) / sum(${NODE_CORES})` }],
-          unit: 'percentunit',
-          decimals: 0,
-          steps: LOAD_THRESHOLDS,
-        }),
-        statPanel('Memory', STAT_SIZE, {
-          about: 'Memory usage across the selected nodes.',
-          queries: [{ expr: `sum(${MEMORY_USED}) / sum(${MEMORY_TOTAL})` }],
-          unit: 'percentunit',
-          decimals: 0,
-          steps: LOAD_THRESHOLDS,
-        }),
-        statPanel('Fullest storage', STAT_SIZE, {
-          about: 'The usage of the fullest storage.',
-          queries: [{ expr: `max(proxmox_watchdog_cluster_storage_used_ratio${NODE_SELECTOR})` }],
-          unit: 'percentunit',
-          decimals: 0,
-          steps: ['green', [0.8, 'orange'], [0.9, 'red']],
-          runbook: ['PveStorageFull'],
-        }),
-        statPanel('Guests without backup', STAT_SIZE, {
-          about: 'Guests that no enabled backup job covers.',
-          queries: [
-            {
-              expr: `count(max by (guest) (proxmox_watchdog_cluster_guest_backed_up${CLUSTER_SELECTOR}) == 0) or vector(0)`,
-            },
-          ],
-          steps: ['green', [1, 'orange']],
-          runbook: ['PveGuestNotBackedUp', 'PveBackupFailed'],
-        }),
-      ],
-    },
-    {
-      title: 'Load',
-      panels: [
-        timeSeriesPanel(
-          'CPU',
-          { width: 24, height: 10 },
-          {
-            about: 'CPU usage of each node, and of the whole cluster weighted by cores.',
-            queries: [
-              { expr: `sum(${NODE_CPU_USAGE} * ${NODE_CORES}) / sum(${NODE_CORES})`, legend: 'cluster' },
-              { expr: NODE_CPU_USAGE, legend: '{{node}}' },
-            ],
-            unit: 'percentunit',
-            min: 0,
-            colours: { cluster: 'text' },
-          },
-        ),
-        timeSeriesPanel('Memory', HALF_WIDTH, {
-          about: 'Memory usage of each node.',
-          queries: [{ expr: `${MEMORY_USED} / ${MEMORY_TOTAL}`, legend: '{{node}}' }],
-          unit: 'percentunit',
-          min: 0,
-          max: 1,
-        }),
-        barGaugePanel('Busiest guests', HALF_WIDTH, {
-          about: 'The ten guests with the highest CPU usage at the end of the time range, relative to their cores.',
-          queries: [{ expr: `topk(10, ${guestMetric('pve_cpu_usage_ratio')})`, legend: '{{name}}' }],
-          unit: 'percentunit',
-          decimals: 0,
-          min: 0,
-          max: 1,
-          steps: LOAD_THRESHOLDS,
-        }),
-        timeSeriesPanel('Guest network traffic', HALF_WIDTH, {
-          about: 'The total network traffic of all guests.',
-          queries: [
-            { expr: guestThroughput('network_receive_bytes'), legend: 'received' },
-            { expr: guestThroughput('network_transmit_bytes'), legend: 'sent' },
-          ],
-          unit: 'Bps',
-          min: 0,
-        }),
-        timeSeriesPanel('Guest disk I/O', HALF_WIDTH, {
-          about: 'The total disk throughput of all guests.',
-          queries: [
-            { expr: guestThroughput('disk_read_bytes'), legend: 'read' },
-            { expr: guestThroughput('disk_written_bytes'), legend: 'written' },
-          ],
-          unit: 'Bps',
-          min: 0,
-        }),
-      ],
-    },
-    {
-      title: 'Margin',
-      panels: [
-        timeSeriesPanel(
-          'Votes',
-          HALF_WIDTH,
-          {
-            about: 'Quorum is lost when fewer votes are present than needed.',
-            queries: [
-              { expr: `max(proxmox_watchdog_cluster_votes_present${CLUSTER_SELECTOR})`, legend: 'present' },
-              { expr: `max(proxmox_watchdog_cluster_votes_needed${CLUSTER_SELECTOR})`, legend: 'needed' },
-            ],
-            decimals: 0,
-            min: 0,
-            colours: { present: 'green', needed: 'red' },
-            runbook: ['PveVotesMissing', 'PveQDeviceDown'],
-          },
-          { steps: true },
-        ),
-        timelinePanel('Members', HALF_WIDTH, {
-          about: 'Which nodes were members of the cluster.',
-          queries: [
-            { expr: `max by (node) (proxmox_watchdog_cluster_node_online${NODE_SELECTOR})`, legend: '{{node}}' },
-          ],
-          states: { 1: ['online', 'green'], 0: ['offline', 'red'] },
-          runbook: ['PveNodeOffline'],
-        }),
-        timeSeriesPanel('Storage', HALF_WIDTH, {
-          about: 'Usage of each storage. For local storage, the fullest node is shown.',
-          queries: [
-            {
-              expr: `max by (storage) (proxmox_watchdog_cluster_storage_used_ratio${NODE_SELECTOR})`,
-              legend: '{{storage}}',
-            },
-          ],
-          unit: 'percentunit',
-          min: 0,
-          max: 1,
-          steps: ['transparent', [0.9, 'red']],
-          runbook: ['PveStorageFull'],
-        }),
-        nodesTable(HALF_WIDTH),
-      ],
-    },
-  ],
+  sections: [...SECTIONS, ...checkSections(JSON.stringify(SECTIONS))],
 })
 
 function nodesTable(size: PanelSize) {

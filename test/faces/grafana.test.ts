@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { parse, stringify } from 'yaml'
+import { NOTHING_TO_REPORT } from '../../scripts/grafana/checks.ts'
 import { generatedDashboards } from '../../scripts/grafana/files.ts'
 import { LAB_UPSD_USER } from '../../src/lab/servers/index.ts'
 import { homeLabWithUps } from '../../src/lab/world/index.ts'
@@ -105,7 +106,10 @@ describe.skipIf(missing !== undefined)('a real Prometheus that scrapes the lab a
   }
 
   const queriesOf = ({ panels }) =>
-    panels.flatMap(({ targets = [] }) => targets.map(({ expr, legendFormat }) => ({ expr, legend: legendFormat })))
+    panels.flatMap(({ targets = [], fieldConfig }) => {
+      const mayBeEmpty = fieldConfig?.defaults.noValue === NOTHING_TO_REPORT
+      return targets.map(({ expr, legendFormat }) => ({ expr, legend: legendFormat, mayBeEmpty }))
+    })
 
   const isAboutTrouble = (expr) => expr.includes('ALERTS{')
 
@@ -114,7 +118,14 @@ describe.skipIf(missing !== undefined)('a real Prometheus that scrapes the lab a
     for (const dashboard of dashboards) {
       const values = await valuesOf(dashboard)
       const queries = queriesOf(dashboard).filter(({ expr }) => !isAboutTrouble(expr))
-      asked.push(...queries.map(({ expr, legend }) => ({ expr: filled(expr, values), legend })))
+      // The panels of checks are empty without a fault, Ceph or a Backup Server, but their queries must be valid.
+      const optional = queries.filter(({ expr, mayBeEmpty }) => mayBeEmpty && !expr.includes('zfs_pool'))
+      for (const { expr } of optional) await ask('/api/v1/query', { query: filled(expr, values) })
+      asked.push(
+        ...queries
+          .filter((query) => !optional.includes(query))
+          .map(({ expr, legend }) => ({ expr: filled(expr, values), legend })),
+      )
     }
     expect(asked.length).toBeGreaterThan(50)
     expect(await withoutData(asked)).toEqual([])

@@ -8,6 +8,7 @@ import type {
   Quorum,
 } from '../../api/cluster.ts'
 import type { SiteProblem } from '../../api/values.ts'
+import { declaredBy } from '../../core/checks/catalog.ts'
 import { standingFindings } from '../../core/checks/frame/judge.ts'
 import { storageSubjectOf } from '../../core/checks/storage/storages.ts'
 import { viewsAgree } from '../../core/cluster/agreement.ts'
@@ -16,6 +17,7 @@ import { clusterWideMargin } from '../../core/cluster/margin.ts'
 import type { ClusterModel, GuestModel, NodeModel } from '../../core/cluster/model-types.ts'
 import type { ReadError, Section } from '../../core/cluster/types.ts'
 import { list } from '../../core/phrase.ts'
+import { elapsedMs } from '../../core/time.ts'
 import { checkedClusterOf } from './cluster-models.ts'
 import { mapDefined, pastTimeFromWallMs } from './moments.ts'
 
@@ -133,7 +135,8 @@ function haOf({ ha }: ClusterModel): Cluster['ha'] {
   }))
 }
 
-function readFailuresOf({ nodes, unreached }: ClusterModel): ClusterReadFailure[] {
+function readFailuresOf(model: ClusterModel): ClusterReadFailure[] {
+  const { nodes, unreached } = model
   const endpoints = Object.entries(unreached).map(([endpoint, { code, sentence }]) => ({
     ...{ node: endpoint, code, sentence },
   }))
@@ -143,7 +146,21 @@ function readFailuresOf({ nodes, unreached }: ClusterModel): ClusterReadFailure[
       lastReadAgeMs: node.ages[section],
     })),
   )
-  return [...endpoints, ...sections]
+  return [...endpoints, ...sections, ...failedReadingsOf(model)]
+}
+
+function failedReadingsOf(model: ClusterModel): ClusterReadFailure[] {
+  const { checks, context } = checkedClusterOf(model)
+  const online = model.nodes.filter((node) => node.online === true).map(({ name }) => name)
+  return declaredBy(checks, ({ readings }) => readings).flatMap((reading) =>
+    (reading.per === 'node' ? online : ['']).flatMap((node) => {
+      const result = context.read(reading, node)
+      if (result.state !== 'unknown' || result.error === undefined) return []
+      const { code, sentence } = result.error
+      const lastReadAgeMs = result.last && elapsedMs(result.last.at, model.at)
+      return [{ node: node || model.cluster, section: reading.name, code, sentence, lastReadAgeMs }]
+    }),
+  )
 }
 
 export function guestsOf(model: ClusterModel): Guests {

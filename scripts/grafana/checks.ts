@@ -1,0 +1,95 @@
+import { ALL_CHECKS } from '../../src/core/checks/catalog.ts'
+import { CHECK_AREAS, type CheckArea } from '../../src/core/checks/frame/check.ts'
+import { SOURCE_LABELS } from '../../src/core/checks/frame/labels.ts'
+import { CHECK_FAILING_METRIC } from '../../src/http/metrics/collect-checks.ts'
+import { type PanelSize, type SizedPanel, timelinePanel, timeSeriesPanel } from './panels.ts'
+
+const AREA_TITLES: Readonly<Record<CheckArea, string>> = {
+  cluster: 'Checks of the cluster',
+  nodes: 'Checks of nodes',
+  guests: 'Checks of guests',
+  storage: 'Checks of storage and disks',
+  backups: 'Checks of backups',
+}
+
+/** This has a series for every state of every service, and the findings show the states that matter. */
+const LEFT_OUT = 'proxmox_watchdog_cluster_ha_service_state'
+const HALF_WIDTH: PanelSize = { width: 12, height: 7 }
+const FULL_WIDTH: PanelSize = { width: 24, height: 7 }
+
+/** The text of panels whose metric is absent as long as there is nothing to report. */
+export const NOTHING_TO_REPORT = 'Nothing to report'
+
+/** Turns `proxmox_watchdog_cluster_zfs_pool_healthy` into `ZFS pool healthy`. */
+function titleOf(metric: string): string {
+  const words = metric
+    .replace(/^proxmox_watchdog_(?:cluster_)?|(?:_timestamp)?_seconds$|_ratio$/g, '')
+    .replaceAll('_', ' ')
+    .replace(/^pbs/, 'Backup Server:')
+    .replace(/\b(?:zfs|oom|ha)\b/g, (word) => word.toUpperCase())
+    .replace(/\bio\b/, 'I/O')
+    .replace('qdevice', 'QDevice')
+  return words.charAt(0).toUpperCase() + words.slice(1)
+}
+
+function unitOf(metric: string): string | undefined {
+  if (metric.endsWith('_ratio')) return 'percentunit'
+  return metric.endsWith('_seconds') ? 's' : undefined
+}
+
+/** A point in time is shown as its distance from now. Zero stands for never, and is left out. */
+function distanceOf(metric: string): 'since' | 'until' | undefined {
+  if (!metric.endsWith('_timestamp_seconds')) return undefined
+  return /_(?:expiry|due)_/.test(metric) ? 'until' : 'since'
+}
+
+function expressionOf(metric: string, selector: string): string {
+  const distance = distanceOf(metric)
+  if (distance === undefined) return `${metric}${selector}`
+  return distance === 'since' ? `time() - (${metric}${selector} > 0)` : `(${metric}${selector} > 0) - time()`
+}
+
+const findingsPanel = timelinePanel('Findings', FULL_WIDTH, {
+  about: 'What the checks have found, including findings that ended before their alert fired.',
+  queries: [
+    {
+      expr: `max without (instance, job) (${CHECK_FAILING_METRIC}{cluster=~"$cluster|"})`,
+      legend: '{{alert}} {{server}} {{node}} {{guest}} {{storage}} {{pool}} {{disk}} {{service}}',
+    },
+  ],
+  states: { 1: ['failing', 'red'] },
+  nothing: NOTHING_TO_REPORT,
+})
+
+/** Returns the findings of all checks, and a panel for each metric of a check that the text `shown` does not mention. */
+export function checkSections(shown: string): readonly { title: string; panels: readonly SizedPanel[] }[] {
+  const sections = CHECK_AREAS.map((area) => {
+    const metrics = ALL_CHECKS.filter((check) => check.area === area)
+      .flatMap((check) => Object.entries(check.metrics ?? {}).map(([name, metric]) => ({ check, name, ...metric })))
+      .filter(({ name }) => name !== LEFT_OUT && !shown.includes(name))
+    const panels = metrics.map(({ check: { source = 'cluster', alerts }, name, help, labels }, index) => {
+      const by = source === 'cluster' ? labels : [...new Set([SOURCE_LABELS[source], ...labels])]
+      const value = expressionOf(name, source === 'cluster' ? '{cluster="$cluster"}' : '')
+      const distance = distanceOf(name)
+      const isAlone = index === metrics.length - 1 && index % 2 === 0
+      return timeSeriesPanel(
+        distance === undefined ? titleOf(name) : `${titleOf(name)} (time ${distance})`,
+        isAlone ? FULL_WIDTH : HALF_WIDTH,
+        {
+          about: help,
+          queries: [
+            {
+              expr: `max by (${by.join(', ')}) (${value})`,
+              legend: by.length === 0 ? titleOf(name) : by.map((label) => `{{${label}}}`).join(' '),
+            },
+          ],
+          unit: unitOf(name),
+          nothing: NOTHING_TO_REPORT,
+          runbook: Object.keys(alerts),
+        },
+      )
+    })
+    return { title: AREA_TITLES[area], panels }
+  })
+  return [{ title: 'Findings', panels: [findingsPanel] }, ...sections.filter(({ panels }) => panels.length > 0)]
+}
