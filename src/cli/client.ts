@@ -1,3 +1,4 @@
+import { existsSync, readFileSync } from 'node:fs'
 import { request } from 'node:http'
 import { dirname, join, resolve } from 'node:path'
 import type { z } from 'zod'
@@ -5,6 +6,7 @@ import { apiError } from '../api/errors.ts'
 import { withBothNames } from '../api/former-names.ts'
 import { ROUTES, type RouteName } from '../api/routes.ts'
 import { SOCKET_NAME } from '../api/socket-name.ts'
+import { DEFAULT_CONFIG_FILES, DEFAULT_STATE_DIRECTORY, locateFile } from '../config/locate.ts'
 import { parseJson } from '../core/json.ts'
 import type { Failure, Result } from '../core/result.ts'
 import { exchange } from '../io/http-client/exchange.ts'
@@ -108,7 +110,7 @@ export function connectionFailure(path: string, error: { code?: string; message:
       return {
         ok: false,
         exit: 'unavailable',
-        sentence: `No watchdog is listening on ${path}: it is not running, or keeps its state elsewhere (--state-directory DIR, --config FILE).`,
+        sentence: `No watchdog is listening on ${path}: it is not running, or keeps its state elsewhere (--state-directory DIR, --config FILE).${setupHint(path)}`,
       }
     case 'EACCES':
     case 'EPERM':
@@ -139,6 +141,11 @@ export function connectionFailure(path: string, error: { code?: string; message:
   }
 }
 
+function setupHint(socket: string): string {
+  const isUnconfigured = dirname(socket) === DEFAULT_STATE_DIRECTORY && !DEFAULT_CONFIG_FILES.some(existsSync)
+  return isUnconfigured ? ' If it has no configuration yet, run `sudo proxmox-watchdog setup`.' : ''
+}
+
 type StateDirectoryResult = Result<{ directory: string }, CliFailure>
 
 /**
@@ -151,8 +158,6 @@ export async function stateDirectory(cli: Cli, withLab = true): Promise<StateDir
   const { stateDirectory: given, config, lab } = cli.globals()
   if (given !== undefined) return { ok: true, directory: resolve(given) }
   if (lab !== undefined && withLab) return labStateDirectory(cli)
-  const { existsSync } = await import('node:fs')
-  const { locateFile, DEFAULT_STATE_DIRECTORY } = await import('../config/locate.ts')
   const located = locateFile(config, cli.env, existsSync)
   if (located.how !== 'none') {
     const read = await readStateDirectory(located.file)
@@ -180,7 +185,6 @@ async function labStateDirectory(cli: Cli): Promise<StateDirectoryResult> {
 
 /** Reads only `stateDirectory` from the file, so that errors elsewhere in it do not prevent reaching the watchdog. */
 async function readStateDirectory(file: string): Promise<{ directory: string | undefined } | { sentence: string }> {
-  const { readFileSync } = await import('node:fs')
   const { decodeText } = await import('../config/saved-text.ts')
   let text: string
   try {

@@ -120,6 +120,13 @@ describe('connecting a cluster', () => {
     expect((await site.check()).ok).toBe(true)
   })
 
+  test('the node that has an address of this machine is marked, so that it is never power-cycled', async () => {
+    const site = await SetupSite.open()
+    site.surroundings = { machine: { ownAddresses: [site.address('pve2')] }, networks: [] }
+    expect((await site.setup('proxmox', site.asRoot())).output).toContain('The watchdog runs on pve2.')
+    expect(names(site.written().hosts.filter((host: { runsHere?: true }) => host.runsHere))).toEqual(['pve2'])
+  })
+
   test('a certificate that no authority vouches for is pinned, with a warning about its renewal', async () => {
     const site = await SetupSite.open({ proxmox: { nodeCertificates: false } })
     const { output } = await site.setup('proxmox', site.asRoot())
@@ -163,7 +170,7 @@ describe('a second run', () => {
     const site = await SetupSite.open()
     await site.setup('proxmox', site.asRoot())
     const [files, tokens] = [site.files(), structuredClone(tokensOf(site))]
-    expect((await site.setup('proxmox', site.asRoot())).exit).toBe('ok')
+    expect((await site.setup('proxmox', { ...site.asRoot(), replaceToken: true })).exit).toBe('ok')
     expect((await site.setup('proxmox', {}, [])).output).toContain('No node has joined or left.')
     expect([site.files(), tokensOf(site)]).toEqual([files, tokens])
   })
@@ -192,7 +199,7 @@ describe('a second run', () => {
     expect(role()).toEqual(expect.arrayContaining(['VM.GuestAgent.Audit', 'VM.Snapshot']))
     await site.setup('proxmox', site.asRoot(), [['needs VM.Snapshot on /vms', ENTER]])
     expect(role()).toContain('VM.Snapshot')
-    await site.setup('proxmox', { ...site.asRoot(), revokePrivileges: true })
+    await site.setup('proxmox', { passwordFile: site.asRoot().passwordFile, revokePrivileges: true })
     expect(role()).not.toContain('VM.Snapshot')
     expect((await site.check()).ok).toBe(true)
   })
@@ -258,6 +265,16 @@ describe('a second run', () => {
     expect(site.text()).toMatch(/^# Mine\.\n.*# the old one/s)
     expect(Object.entries(site.files()).find(([name]) => name.startsWith('config.yaml.before-'))?.[1]).toBe(before)
     expect(statSync(site.file).mode & 0o777).toBe(0o640)
+  })
+
+  test('a file with an error is reported and left alone', async () => {
+    const site = await SetupSite.open()
+    writeFileSync(site.file, 'hosts: [{ name: nas\n')
+    expect(await site.setup('proxmox', site.asRoot())).toMatchObject({
+      exit: 'configuration',
+      output: expect.stringContaining('config.yaml:'),
+    })
+    expect(site.files()).toEqual({ 'config.yaml': 'hosts: [{ name: nas\n' })
   })
 
   test('an edit that somebody makes during the questions is not overwritten', async () => {

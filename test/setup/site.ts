@@ -12,6 +12,7 @@ import { NULL_CLI } from '../../src/cli/reference.ts'
 import type { Choice, Prompts } from '../../src/cli/setup/dialogue.ts'
 import type { SetupOptions, Step } from '../../src/cli/setup/options.ts'
 import { runSetup } from '../../src/cli/setup/run.ts'
+import type { Surroundings } from '../../src/cli/setup/session.ts'
 import { LAB_ROOT, type Lab, type LabOptions, startLab } from '../../src/lab/servers/index.ts'
 import { claimNetwork } from '../../src/lab/testing/network.ts'
 import { homeLabWithUps } from '../../src/lab/world/index.ts'
@@ -28,6 +29,7 @@ export class SetupSite {
   readonly network: string
   readonly folder = mkdtempSync(join(tmpdir(), 'watchdog-setup-'))
   readonly file = join(this.folder, 'config.yaml')
+  surroundings: Surroundings = { machine: {}, networks: [] }
 
   private constructor(lab: Lab, network: string) {
     this.lab = lab
@@ -124,7 +126,7 @@ export class SetupSite {
     }
     const terminal = { ...NULL_CLI.terminal, out: print, raw: print, err: print }
     const cli = { ...NULL_CLI, env: {}, terminal, globals: () => ({ config: this.file }) }
-    const exit = await runSetup(cli, step, options, script && prompts)
+    const exit = await runSetup(cli, step, options, script && prompts, this.surroundings)
     if (left.length > 0) throw new Error(`"${left[0]?.[0]}" was not asked:\n${output}`)
     return { exit, output }
   }

@@ -94,6 +94,49 @@ describe('setup power', () => {
     ])
     expect(outlets(site)).toEqual([1, 0, 2, 5])
     expect(site.written().powerDevices).toHaveLength(1)
+
+    // The owner's mapping is proposed again in spite of the names, and a host can be taken off the strip.
+    const drop = ['pve1', 'pve2', 'pve3'].map((host): Exchange => [`powers ${host}`, ENTER])
+    await site.setup('power', {}, [
+      ...strip(site),
+      ['plugged into', false],
+      ...drop,
+      ['powers pve4', '(none)'],
+      ['never be switched', ENTER],
+      ['another power device', ENTER],
+      WRITE,
+    ])
+    expect(outlets(site)).toEqual([1, 0, 2, undefined])
+  })
+
+  test('a strip that is found on the network needs no address, and a second device can be the fallback', async () => {
+    const site = await connected()
+    const { address } = site.lab.strip('strip')
+    const network = {
+      bindAddress: '127.0.0.1',
+      broadcastAddress: address,
+      mdns: { address, port: 5353 },
+      waitMs: 1_000,
+    }
+    site.surroundings = { machine: {}, networks: [network] }
+    const other = `powerDevices: [{ name: old, driver: tasmota, address: ${site.network}.99 }]\n`
+    writeFileSync(
+      site.file,
+      site.text().replace('- { name: pve1,', '- { name: pve1, power: [{ device: old, outlet: 1 }],') + other,
+    )
+    await site.setup('power', {}, [
+      ['smart strip', 'search'],
+      ['Which one', ENTER],
+      ...strip(site).slice(3),
+      ['plugged into', ENTER],
+      ['pve1 already has old', 'fallback'],
+      ['never be switched', ENTER],
+      WRITE,
+    ])
+    expect(site.written().hosts[0]).toMatchObject({
+      power: [{ device: 'old' }],
+      fallback: [{ device: 'strip', outlet: 0 }],
+    })
   })
 
   test('a script cannot give a host a protected, shared or unknown outlet, nor accept a proposal unseen', async () => {
@@ -118,6 +161,9 @@ describe('setup power', () => {
     const options = { device: `${server.address}:${server.port}`, driver, devicePasswordFile, outlet, yes: true }
     expect(await site.setup('power', options)).toMatchObject({ exit: 'ok' })
     expect(site.written().hosts[1].power).toHaveLength(1)
+    const files = site.files()
+    expect(await site.setup('power', options)).toMatchObject({ exit: 'ok' })
+    expect(site.files()).toEqual(files)
     expect(site.text()).not.toContain('env:')
   })
 })

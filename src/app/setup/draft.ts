@@ -11,11 +11,15 @@ const MAX_INLINE_LENGTH = 104
 /** A configuration file that is being edited. Comments, other keys and the layout of unchanged lines are kept. */
 export class Draft {
   readonly #original: string
+  /** The original as the library prints it. */
+  readonly #untouched: string
   #document: Document
+  #printed: { readonly plain: string; readonly text: string } | undefined
 
   constructor(text: string) {
     this.#original = parseDocument(text).errors.length === 0 ? text : normalizePastedText(text)
     this.#document = parseDocument(this.#original)
+    this.#untouched = this.#document.errors.length === 0 ? this.#document.toString(FORMAT) : ''
   }
 
   get(path: Path): unknown {
@@ -71,13 +75,18 @@ export class Draft {
   }
 
   text(): string {
-    const before = parseDocument(this.#original)
-    const [plain, untouched] = [this.#document.toString(FORMAT), before.toString(FORMAT)]
-    if (plain === untouched) return this.#original
-    // The library respaces every line that it prints. Lines that it would have printed anyway get their spacing back.
+    if (this.#document.errors.length > 0) return this.#original
+    const plain = this.#document.toString(FORMAT)
+    if (plain === this.#untouched) return this.#original
+    if (this.#printed?.plain !== plain) this.#printed = { plain, text: this.#withOriginalSpacing(plain) }
+    return this.#printed.text
+  }
+
+  /** The library respaces every line that it prints. This gives the lines that no edit has touched their spacing back. */
+  #withOriginalSpacing(plain: string): string {
     const squeeze = (line: string) => line.replaceAll(/(?<=\S)\s+/g, '')
     const written = new Map(this.#original.split(/\r?\n/).map((line) => [squeeze(line), line]))
-    const unchanged = new Set(untouched.split('\n'))
+    const unchanged = new Set(this.#untouched.split('\n'))
     const tidy = (line: string) => line.replaceAll('[ ', '[').replaceAll(' ]', ']')
     const lines = plain.split('\n').map((line) => (unchanged.has(line) && written.get(squeeze(line))) || tidy(line))
     const restored = lines.join(this.#original.includes('\r\n') ? '\r\n' : '\n')

@@ -1,6 +1,8 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { z } from 'zod'
+import type { Configuration } from '../../config/configuration.ts'
+import type { Revealable } from '../../config/secret.ts'
 import { parseJson } from '../../core/json.ts'
 import type { Installation } from './installation.ts'
 
@@ -33,6 +35,18 @@ export function keepPendingToken(installation: Installation, token: PendingToken
   writeFileSync(join(installation.secretsDirectory, FILE_NAME), JSON.stringify(token), { mode: 0o600, flush: true })
 }
 
-export function forgetPendingToken({ secretsDirectory }: Installation): void {
-  rmSync(join(secretsDirectory, FILE_NAME), { force: true })
+/** Removes the file once the written configuration uses its token. */
+export function forgetPendingToken(installation: Installation, { proxmox }: Configuration): void {
+  const pending = readPendingToken(installation)
+  if (!proxmox.some(({ auth }) => auth.kind === 'token' && auth.id === pending?.id && hasSecret(auth.secret, pending)))
+    return
+  rmSync(join(installation.secretsDirectory, FILE_NAME), { force: true })
+}
+
+function hasSecret(secret: Revealable, pending: PendingToken): boolean {
+  try {
+    return secret.reveal() === pending.secret
+  } catch {
+    return false
+  }
 }

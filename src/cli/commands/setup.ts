@@ -28,7 +28,7 @@ export function setupCommand(cli: Cli): Command {
     .option('--otp-file <file>', 'the administrator’s one-time code or recovery key')
     .option('--token-file <file>', 'an existing token: its secret, or what `pveum user token add` printed')
     .option('--token-id <user@realm!name>', 'the token to create or use; watchdog@pve!watchdog by default')
-    .option('--replace-token', 'delete a token of that name, and create it again')
+    .option('--replace-token', 'if a token of that name exists and its secret is unknown, create it anew')
     .option('--revoke-privileges', 'allow taking away privileges that no feature needs')
     .option('--grant-later', 'go on if the token lacks privileges; `proxmox role` prints the commands that grant them')
     .option('--cluster <name>', 'the name of a new cluster in the configuration; its own name by default')

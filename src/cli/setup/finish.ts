@@ -1,5 +1,4 @@
 import { addUser, setPassword } from '../../app/access/manage.ts'
-import { inspectMachine } from '../../app/configuration/surroundings.ts'
 import { changedLines } from '../../app/setup/draft.ts'
 import { forgetPendingToken } from '../../app/setup/pending-token.ts'
 import type { Configuration } from '../../config/configuration.ts'
@@ -24,7 +23,8 @@ const EXPLAINED_RISKS: readonly RiskCode[] = [
 
 export type Ending = {
   readonly before: Configuration
-  readonly question: string
+  /** Replaces the usual question whether to write the changes. */
+  readonly question?: string
   /** Whether pressing Enter writes the changes. */
   readonly isRecommended: boolean
   readonly showsPage: boolean
@@ -38,18 +38,25 @@ export async function finish(session: Session, ending: Ending): Promise<Exit> {
   const { dialogue, installation, options } = session
   const text = session.draft.text()
   const isChanged = text !== installation.original
-  if (isChanged || session.login !== undefined) {
-    showChanges(session, ending.before)
-    const isAgreed = await dialogue.confirm(ending.question, ending.isRecommended, { option: 'yes' })
-    if (!isAgreed) throw new SetupStopped('no', 'Nothing was written.')
-  } else dialogue.say('plain', 'The configuration stays as it is.')
+  const wasRunning = (await clientFor(session).call('health')).ok
+  // A service may have been stopped on purpose, so starting it needs consent even if nothing is written.
+  const starts = installation.kind === 'service' && options.start !== false && !wasRunning
+  if (isChanged || session.login !== undefined) showChanges(session, ending.before)
+  else dialogue.say('plain', 'The configuration stays as it is.')
+  if (isChanged || session.login !== undefined || starts) {
+    const start = `start the watchdog in mode ${session.configuration().mode}`
+    const question =
+      ending.question ?? (!starts ? 'Write this?' : isChanged ? `Write this and ${start}?` : `Do you want to ${start}?`)
+    if (!(await dialogue.confirm(question, ending.isRecommended, { option: 'yes' })))
+      throw new SetupStopped('no', 'Nothing was written.')
+  }
   const revocations = await settlePrivileges(session, ending.before)
   if (installation.hasChanged()) {
     throw new SetupStopped('cannotCreate', `Somebody else has changed ${installation.file} meanwhile. Run setup again.`)
   }
-  const written = await ending.uninterrupted(() => write(session, isChanged ? text : undefined))
+  const written = await ending.uninterrupted(() => write(session, isChanged ? text : undefined, wasRunning))
   if (written.exit !== 'ok') return written.exit
-  if (session.visitedClusters.size > 0) forgetPendingToken(installation)
+  forgetPendingToken(installation, session.configuration())
   for (const revoke of revocations) await revoke()
 
   const configuration = session.configuration()
@@ -84,7 +91,7 @@ function showChanges(session: Session, before: Configuration): void {
     ...(login === undefined ? [] : [`${login.name} can log in to the page with the new password.`]),
   ]
   if (more.length > 0) dialogue.say('plain', more.join('\n'))
-  const machine = inspectMachine()
+  const machine = session.surroundings.machine
   const known = new Set(risks(before, machine).map(({ sentence }) => sentence))
   for (const { code, sentence, remedy } of risks(session.configuration(), machine)) {
     if (!known.has(sentence) && !EXPLAINED_RISKS.includes(code)) dialogue.say('warning', `${sentence} ${remedy}`)
@@ -92,9 +99,12 @@ function showChanges(session: Session, before: Configuration): void {
 }
 
 /** Writes and applies the configuration. If the watchdog does not accept it, the previous one is put back. */
-async function write(session: Session, text: string | undefined): Promise<{ exit: Exit; isRunning?: boolean }> {
+async function write(
+  session: Session,
+  text: string | undefined,
+  wasRunning: boolean,
+): Promise<{ exit: Exit; isRunning?: boolean }> {
   const { dialogue, installation, options } = session
-  const wasRunning = (await clientFor(session).call('health')).ok
   const backup = text === undefined ? undefined : installation.commit(text)
   if (text !== undefined) {
     dialogue.say(

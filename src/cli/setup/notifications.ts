@@ -65,7 +65,7 @@ async function addChannel(session: Session, isOptional: boolean): Promise<Attemp
 const withoutStop = (sentence: string) => sentence.replace(/\.$/, '')
 
 /** Asks for the parts of a channel that has no address to paste, and returns its URL. */
-async function askForOtherChannel(dialogue: Dialogue): Promise<string> {
+export async function askForOtherChannel(dialogue: Dialogue): Promise<string> {
   const kind = await dialogue.select('Another channel?', [
     { value: 'none', label: 'No, skip this' },
     { value: 'email', label: 'E-mail' },

@@ -41,7 +41,10 @@ export async function setUpPage(session: Session): Promise<void> {
     if (!hasLogin)
       throw new SetupStopped('usage', 'Nobody could log in to the page. Create a login with --page-password-file.')
     // Otherwise opening the port would also show the state of the cluster to everybody, through the API.
-    if (draft.get(['http', 'read']) === undefined) draft.set(['http', 'read'], 'login')
+    if (draft.get(['http', 'read']) === undefined) {
+      draft.set(['http', 'read'], 'login')
+      dialogue.say('plain', `Prometheus will need a token too: ${session.command('tokens add prometheus')}`)
+    }
   }
   if (options.pagePort !== undefined) draft.set(['http', 'port'], options.pagePort)
 }

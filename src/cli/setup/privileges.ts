@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type ConfiguredCluster, configuredClusters } from '../../app/proxmox/configured.ts'
+import type { TrustedEndpoint } from '../../app/setup/certificates.ts'
 import { type AdminSession, callerOf, surveyCluster } from '../../app/setup/cluster-survey.ts'
 import {
   type AccessPlan,
@@ -53,6 +54,17 @@ export async function settlePrivileges(session: Session, before: Configuration):
   return revocations
 }
 
+/** The token or user of a cluster, with what is needed to check and change its privileges. */
+type Holder = {
+  readonly cluster: string
+  readonly id: string
+  readonly features: readonly ProxmoxFeature[]
+  readonly major: number
+  readonly endpoint: TrustedEndpoint
+  /** Returns the privileges that it lacks now. */
+  readonly missing: () => Promise<readonly string[]>
+}
+
 async function settleCluster(session: Session, cluster: ConfiguredCluster): Promise<(() => Promise<void>) | undefined> {
   const { dialogue, options } = session
   const { settings, features } = cluster
@@ -66,62 +78,93 @@ async function settleCluster(session: Session, cluster: ConfiguredCluster): Prom
     )
     return undefined
   }
-  const { endpoint, major } = node
-  const [user = '', token] = id.split('!')
-  let admin = session.administrators.get(settings.cluster)
-  const { plan } = await session.attempt<{ plan?: AccessPlan }>(async () => {
-    const read = await readMissingPrivileges(callerOf(endpoint, settings.auth), features, major)
+  const missing = async () => {
+    const read = await readMissingPrivileges(callerOf(node.endpoint, settings.auth), features, node.major)
     if (!read.ok) throw new SetupStopped('unavailable', read.sentence)
-    const isComplete = read.missing.length === 0
-    // A token that its owner has set up in another way is left alone as long as it is sufficient.
-    if (isComplete && (admin === undefined || !(await usesOwnRoles(admin, id, features, major)))) return { ok: true }
-    if (admin === undefined) {
-      const lack = `${id} still needs ${list(read.missing)}.`
-      const way = await chooseWayToGrant(session, lack)
-      if (way === 'later') {
-        const role = `proxmox role --user ${user} ${token === undefined ? '--no-token' : `--token ${token}`} --pve ${major}`
-        dialogue.say('warning', `${lack} The features that need them will not work until you grant them.`)
-        if (options.grantLater !== true)
-          session.nextCommands.set(role, 'prints the commands that grant the missing privileges')
-        return { ok: true }
-      }
-      if (way === 'commands') {
-        dialogue.say('plain', 'Run these commands as root on a node:')
-        const commands = roleCommands({ features, user, token, major }).filter((line) =>
-          /^pveum (?:role|acl)/.test(line),
-        )
-        dialogue.say('copy', commands.join('\n'))
-        await dialogue.text('Press Enter when you have run them')
-        const again = await readMissingPrivileges(callerOf(endpoint, settings.auth), features, major)
-        return again.ok && again.missing.length === 0 ? { ok: true } : failed('Some privileges are still missing.')
-      }
-      const name = await dialogue.text('Administrator', {
-        option: 'admin',
-        initial: DEFAULT_ADMINISTRATOR,
-        unattended: DEFAULT_ADMINISTRATOR,
-      })
-      const login = await logIn(session, endpoint, name)
-      if (!login.ok) return login
-      admin = login.admin
-    }
-    const granted = await grantAsAdministrator(session, admin, id, features, major)
-    if (!granted.ok) admin = undefined
-    else if (!isComplete) dialogue.say('good', `Granted ${id} ${list(read.missing)}.`)
-    return granted
-  })
+    return read.missing
+  }
+  const { plan } = await session.attempt(() =>
+    grant(session, { ...node, cluster: settings.cluster, id, features, missing }),
+  )
+  const admin = session.administrators.get(settings.cluster)
   if (admin === undefined || plan === undefined || plan.surplus.length === 0) return undefined
-  const { call } = admin
   const surplus = `No feature of this watchdog needs ${list(plan.surplus)}, but another watchdog with the same roles may.`
-  const isAgreed =
-    options.revokePrivileges ?? (await dialogue.confirm(`${surplus} Revoke that?`, false, { unattended: false }))
-  if (!isAgreed) {
+  if (
+    !(options.revokePrivileges ?? (await dialogue.confirm(`${surplus} Revoke that?`, false, { unattended: false })))
+  ) {
     if (!dialogue.canAsk) dialogue.say('warning', `${surplus} --revoke-privileges takes that away.`)
     return undefined
   }
   return async () => {
-    const sent = await sendAll(call, plan.revocations)
+    const sent = await sendAll(admin.call, plan.revocations)
     dialogue.say(sent.ok ? 'good' : 'warning', sent.ok ? `Revoked ${list(plan.surplus)}.` : sent.sentence)
   }
+}
+
+/** Makes one try to complete the privileges. The result has a plan only if an administrator has looked at the roles. */
+async function grant(session: Session, holder: Holder): Promise<Attempt<{ plan?: AccessPlan }>> {
+  const { dialogue, options, administrators } = session
+  const { cluster, id, features, major } = holder
+  const missing = await holder.missing()
+  let admin = administrators.get(cluster)
+  if (admin === undefined) {
+    if (missing.length === 0 && options.revokePrivileges !== true) return { ok: true }
+    const lack = `${id} still needs ${list(missing)}.`
+    const way = missing.length === 0 ? 'login' : await chooseWayToGrant(session, lack)
+    if (way === 'later') return postponeGrant(session, holder, lack)
+    if (way === 'commands') return grantByHand(session, holder)
+    const question = { option: 'admin', initial: DEFAULT_ADMINISTRATOR, unattended: DEFAULT_ADMINISTRATOR } as const
+    const login = await logIn(session, holder.endpoint, await dialogue.text('Administrator', question))
+    if (!login.ok) return login
+    admin = login.admin
+  }
+  // A token that its owner has set up in another way is left alone as long as it is sufficient.
+  if (missing.length === 0 && !(await usesOwnRoles(admin, id, features, major))) return { ok: true }
+  const granted = await grantAsAdministrator(session, admin, id, features, major)
+  if (!granted.ok) {
+    administrators.delete(cluster)
+    return granted
+  }
+  administrators.set(cluster, admin)
+  const still = await holder.missing()
+  if (still.length > 0) {
+    dialogue.say(
+      'warning',
+      `${id} still lacks ${list(still)}. Look for an entry that overrides its roles under Datacenter > Permissions.`,
+    )
+  } else if (missing.length > 0) dialogue.say('good', `Granted ${id} ${list(missing)}.`)
+  return granted
+}
+
+function postponeGrant(session: Session, { id, major }: Holder, lack: string): Attempt {
+  const [user, token] = id.split('!')
+  if (session.options.grantLater === true) {
+    session.dialogue.say('plain', `${lack} They are to be granted after the set-up.`)
+    return { ok: true }
+  }
+  session.dialogue.say('warning', `${lack} The features that need them will not work until you grant them.`)
+  const role = `proxmox role --user ${user} ${token === undefined ? '--no-token' : `--token ${token}`} --pve ${major}`
+  session.nextCommands.set(role, 'prints the commands that grant the missing privileges')
+  return { ok: true }
+}
+
+async function grantByHand({ dialogue }: Session, holder: Holder): Promise<Attempt> {
+  dialogue.say('plain', 'Run these commands as root on a node:')
+  dialogue.say('copy', commandsThatOnlyAdd(holder.id, holder.features, holder.major))
+  await dialogue.text('Press Enter when you have run them')
+  return (await holder.missing()).length === 0 ? { ok: true } : failed('Some privileges are still missing.')
+}
+
+/**
+ * Returns the commands of `proxmox role`, changed so that an existing role keeps its privileges. The comments and the
+ * listing at the end are left out, because they would push the secret of a new token off the screen.
+ */
+export function commandsThatOnlyAdd(id: string, features: readonly ProxmoxFeature[], major: number): string {
+  const [user = '', token] = id.split('!')
+  return roleCommands({ features, user, token, major })
+    .filter((line) => /^\s*pveum/.test(line) && !/^pveum user (?:token )?permissions/.test(line))
+    .map((line) => (line.includes('pveum role modify') ? `${line} --append 1` : line))
+    .join('\n')
 }
 
 async function usesOwnRoles(admin: AdminSession, id: string, features: readonly ProxmoxFeature[], major: number) {

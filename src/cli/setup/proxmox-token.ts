@@ -8,9 +8,9 @@ import { createToken, hasToken, parseToken, readAccessState } from '../../app/se
 import type { ProxmoxAuth } from '../../clients/proxmox/settings.ts'
 import { InMemorySecret } from '../../config/secret.ts'
 import type { ProxmoxFeature } from '../../core/audit/access/features.ts'
-import { isTokenName, isUserName, roleCommands } from '../../core/audit/access/role-commands.ts'
+import { isTokenName, isUserName } from '../../core/audit/access/role-commands.ts'
 import { SetupStopped, StepSkipped } from './dialogue.ts'
-import { grantAsAdministrator } from './privileges.ts'
+import { commandsThatOnlyAdd, grantAsAdministrator } from './privileges.ts'
 import { type ConfirmedNode, DEFAULT_ADMINISTRATOR, logIn } from './proxmox-login.ts'
 import { type Attempt, failed, type Session } from './session.ts'
 
@@ -45,7 +45,10 @@ export function findConfiguredCluster(
 
 /** Gets a token that can read the cluster: the configured one, that of an unfinished run, a pasted one or a new one. */
 export async function obtainAccess(session: Session, node: ConfirmedNode): Promise<ClusterAccess> {
-  const { dialogue } = session
+  const { dialogue, options } = session
+  if (!isTokenId(options.tokenId ?? DEFAULT_TOKEN_ID)) {
+    throw new SetupStopped('usage', `--token-id: an ID such as ${DEFAULT_TOKEN_ID} is expected.`)
+  }
   const known = dialogue.has('tokenFile') || dialogue.has('passwordFile') ? undefined : await reuseAccess(session, node)
   if (known !== undefined) return known
   return session.attempt<ClusterAccess>(async () => {
@@ -101,17 +104,8 @@ async function printTokenCommands({ dialogue, options }: Session): Promise<void>
     { value: '9', label: '9' },
     { value: '8', label: '8 or 7' },
   ])
-  const [user = '', token] = (options.tokenId ?? DEFAULT_TOKEN_ID).split('!')
-  const commands = roleCommands({ features: basicFeatures(), user, token, major: Number(major) })
   dialogue.say('plain', 'Run these commands as root on a node. They print the secret of the token as its "value".')
-  // The last command only lists the permissions, which would push the secret off the screen.
-  dialogue.say(
-    'copy',
-    commands
-      .filter((line) => /^\s*pveum/.test(line))
-      .slice(0, -1)
-      .join('\n'),
-  )
+  dialogue.say('copy', commandsThatOnlyAdd(options.tokenId ?? DEFAULT_TOKEN_ID, basicFeatures(), Number(major)))
 }
 
 async function usePastedToken(session: Session, node: ConfirmedNode): Promise<Attempt<ClusterAccess>> {
@@ -156,8 +150,9 @@ async function useAdministrator(
   const { survey } = read
   const works = async (auth: ProxmoxAuth) =>
     (await callerOf(node.endpoint, auth)({ method: 'GET', path: '/version' })).ok
-  const { tokenId, replaceToken } = session.options
-  const isWanted = (id: string | undefined) => replaceToken !== true && (tokenId === undefined || tokenId === id)
+  const { tokenId } = session.options
+  // A token that works is never replaced, because a run that is cancelled later must leave it working.
+  const isWanted = (id: string | undefined) => tokenId === undefined || tokenId === id
   const configured = findConfiguredCluster(session, node, survey)?.settings.auth
   const configuredId = configured?.kind === 'token' ? configured.id : undefined
   if (configured !== undefined && isWanted(configuredId) && (await works(configured))) {
@@ -180,7 +175,6 @@ async function useAdministrator(
 
 async function makeToken(session: Session, admin: AdminSession, wanted: string): Promise<Attempt<{ token: Token }>> {
   const { dialogue } = session
-  if (!isTokenId(wanted)) throw new SetupStopped('usage', `--token-id: an ID such as ${DEFAULT_TOKEN_ID} is expected.`)
   const read = await readAccessState(admin.call)
   if (!read.ok) return refusedTo(admin, read)
   const free = freeName(wanted, (id) => hasToken(read.state, id))

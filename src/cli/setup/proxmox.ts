@@ -1,5 +1,4 @@
 import { existsSync } from 'node:fs'
-import { inspectMachine } from '../../app/configuration/surroundings.ts'
 import { type ConfiguredCluster, configuredClusters } from '../../app/proxmox/configured.ts'
 import { type ClusterSurvey, callerOf, findOwnGuest, surveyCluster } from '../../app/setup/cluster-survey.ts'
 import { freeName } from '../../app/setup/draft.ts'
@@ -72,7 +71,7 @@ async function connect(session: Session): Promise<ConnectedCluster> {
 /** Finds out whether this machine is one of the nodes, or a guest on one. */
 async function noticeOwnNode(session: Session, cluster: ConnectedCluster, hostsByNode: ReadonlyMap<string, string>) {
   const { dialogue } = session
-  const { ownAddresses = [], hostName = '', guest } = inspectMachine()
+  const { ownAddresses = [], hostName = '', guest } = session.surroundings.machine
   const isThisNode = (name: string) => existsSync('/etc/pve/local') && hostName.split('.')[0] === name
   const node = cluster.survey.nodes.find(({ name, ip }) => ownAddresses.includes(ip ?? '') || isThisNode(name))
   // A guest can migrate, so its node is not written down. The watchdog keeps track of it by itself.

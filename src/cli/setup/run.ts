@@ -1,9 +1,11 @@
 import { addServiceEnvironment } from '../../app/configuration/service.ts'
+import { inspectMachine } from '../../app/configuration/surroundings.ts'
 import { defaultGateway } from '../../app/default-gateway.ts'
 import { findInstallation } from '../../app/setup/installation.ts'
 import { readPendingToken } from '../../app/setup/pending-token.ts'
 import { definedVariableNames } from '../../config/environment/variables.ts'
 import { type Cli, fail } from '../cli.ts'
+import { localNetworks } from '../discover-network.ts'
 import { type Exit, exitCode } from '../exit-codes.ts'
 import { setUpAct } from './act.ts'
 import { Dialogue, type Prompts, SetupStopped, StepSkipped, splitList } from './dialogue.ts'
@@ -13,7 +15,7 @@ import { type SetupOptions, STEPS, type Step } from './options.ts'
 import { avoidUsedPort, setUpPage } from './page.ts'
 import { setUpPower } from './power.ts'
 import { askForHosts, markOwnHost, setUpProxmox } from './proxmox.ts'
-import { Session } from './session.ts'
+import { Session, type Surroundings } from './session.ts'
 import { setUpUpdates } from './updates.ts'
 import { setUpUps } from './ups.ts'
 
@@ -26,6 +28,7 @@ const STEP_TABLE: Readonly<Record<Step, readonly [title: string, run: (session: 
   page: ['The page', setUpPage],
 }
 
+const SEARCH_MS = 3_000
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
 /** Implements `setup`. Without `prompts`, every answer must come from the options. */
@@ -34,6 +37,7 @@ export async function runSetup(
   only: Step | 'act' | undefined,
   options: SetupOptions,
   prompts: Prompts | undefined,
+  surroundings: Surroundings = { machine: inspectMachine(), networks: localNetworks(SEARCH_MS) },
 ): Promise<Exit> {
   const skipped = splitList(options.skip ?? '')
   const unknown = skipped.find((name) => !Object.hasOwn(STEP_TABLE, name))
@@ -84,7 +88,7 @@ export async function runSetup(
   try {
     const steps = STEPS.filter((step) => (only ?? step) === step && !skipped.includes(step))
     return await converse(
-      new Session(cli, options, dialogue, installation),
+      new Session(cli, options, dialogue, installation, surroundings),
       only === 'act' ? only : steps,
       uninterrupted,
     )
@@ -133,13 +137,8 @@ async function converse(
   }
   if (isNew && options.pagePort === undefined) await avoidUsedPort(session)
   dialogue.say('heading', `${steps.length > 1 ? '7/7 ' : ''}Review`)
-  const question =
-    isNew && installation.kind === 'service' && options.start !== false
-      ? 'Write this and start the watchdog?'
-      : 'Write this?'
   return finish(session, {
     before,
-    question,
     isRecommended: true,
     showsPage: isNew || steps.includes('page'),
     showsStatus: true,

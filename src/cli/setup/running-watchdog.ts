@@ -33,7 +33,7 @@ export async function applyConfiguration(session: Session): Promise<Result<{ isR
     dialogue.say('warning', `${what}: ${start}`)
     return { ok: true, isRunning: reloaded.ok }
   }
-  const isEnabled = installation.original !== undefined || (await systemctl('enable'))
+  const isEnabled = reloaded.ok || (await systemctl('enable'))
   if (!isEnabled || !(await systemctl('restart'))) {
     return { ok: false, sentence: `The service did not start; \`journalctl -u ${UNIT}\` says why.` }
   }

@@ -4,9 +4,12 @@ import type { AdminSession } from '../../app/setup/cluster-survey.ts'
 import { Draft } from '../../app/setup/draft.ts'
 import type { Installation } from '../../app/setup/installation.ts'
 import type { Configuration } from '../../config/configuration.ts'
+import type { LoadResult } from '../../config/load.ts'
 import { SERVICE_CONFIG_FILE } from '../../config/locate.ts'
 import { formatProblems } from '../../config/problem.ts'
+import type { MachineFacts } from '../../config/risks/risk.ts'
 import type { Failure, Result } from '../../core/result.ts'
+import type { DiscoveryNetwork } from '../../ports/power-device.ts'
 import type { Cli } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
 import { type Dialogue, SetupStopped } from './dialogue.ts'
@@ -20,6 +23,12 @@ mode: dry-run
 http: { listen: 127.0.0.1 }
 `
 
+/** This machine, and the networks in which power devices are searched. */
+export type Surroundings = {
+  readonly machine: MachineFacts
+  readonly networks: readonly DiscoveryNetwork[]
+}
+
 export type Attempt<Value = unknown> = Result<Value, Failure<{ exit?: Exit }>>
 
 export function failed(sentence: string, exit: Exit = 'usage'): Failure<{ exit: Exit }> {
@@ -32,6 +41,7 @@ export class Session {
   readonly options: SetupOptions
   readonly dialogue: Dialogue
   readonly installation: Installation
+  readonly surroundings: Surroundings
   readonly draft: Draft
   /** The administrators who have logged in, by the name of their cluster in the configuration. */
   readonly administrators = new Map<string, AdminSession>()
@@ -43,8 +53,16 @@ export class Session {
   ownHost: string | undefined
   /** The login to create for the page. */
   login: { readonly name: string; readonly password: string } | undefined
+  #last: { readonly text: string; readonly loaded: LoadResult } | undefined
 
-  constructor(cli: Cli, options: SetupOptions, dialogue: Dialogue, installation: Installation) {
+  constructor(
+    cli: Cli,
+    options: SetupOptions,
+    dialogue: Dialogue,
+    installation: Installation,
+    surroundings: Surroundings,
+  ) {
+    this.surroundings = surroundings
     this.cli = cli
     this.options = options
     this.dialogue = dialogue
@@ -103,7 +121,11 @@ export class Session {
   }
 
   #load(): Attempt<{ configuration: Configuration }> {
-    const loaded = loadConfiguration({ file: this.installation.file, text: this.draft.text(), env: this.cli.env })
+    const text = this.draft.text()
+    if (this.#last?.text !== text) {
+      this.#last = { text, loaded: loadConfiguration({ file: this.installation.file, text, env: this.cli.env }) }
+    }
+    const { loaded } = this.#last
     if (!loaded.ok) return failed(formatProblems(loaded.problems), 'configuration')
     const { stateDirectory = loaded.configuration.stateDirectory } = this.cli.globals()
     return { ok: true, configuration: { ...loaded.configuration, stateDirectory: resolve(stateDirectory) } }

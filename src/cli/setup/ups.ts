@@ -30,7 +30,10 @@ function describeUps({ description, variables }: ListedUps): string {
 async function addUnit(session: Session): Promise<Attempt<{ name: string }>> {
   const { dialogue, draft } = session
   const message = 'Address of the NUT server (upsd) of your UPS (Enter skips this step)'
-  const typed = await dialogue.text(message, { option: 'ups', unattended: '' })
+  const isWanted = (['upsName', 'upsUser', 'upsHosts', 'upsLast', 'upsAfter'] as const).some((option) =>
+    dialogue.has(option),
+  )
+  const typed = await dialogue.text(message, { option: 'ups', unattended: isWanted ? undefined : '' })
   if (typed === '') throw new StepSkipped()
   const address = parseAddress(typed)
   if (address === undefined) return failed('That is not an address. Enter one such as 192.168.1.10.')
