@@ -50,7 +50,7 @@ export function describeMissedBackup(duty: MissedDuty, context: ClusterContext):
 
 function findingsOf(
   duties: readonly MissedDuty[],
-  subjectOf: (duty: Duty) => string,
+  subjectOf: (duty: MissedDuty) => string,
   describe: (duties: readonly MissedDuty[], first: MissedDuty) => string,
 ): Finding[] {
   return [...Map.groupBy(duties, subjectOf)].flatMap(([subject, own]) =>
@@ -61,7 +61,7 @@ function findingsOf(
 }
 
 /** Builds the test of whether every backup under a subject can be judged. */
-function isJudged(subjectOf: (duty: Duty) => string): CheckAlert['isKnown'] {
+function isJudged(subjectOf: (duty: Duty) => string): NonNullable<CheckAlert['isKnown']> {
   return (context, subject) =>
     isGuestListFresh(context) &&
     context.model.backups?.fresh === true &&
@@ -139,12 +139,18 @@ const skipped: CheckAlert = {
   failing: (context) =>
     findingsOf(
       missedIn(context).filter(({ miss }) => miss.isExcused),
-      jobSubjectOf,
+      ({ job, miss }) => `${job.id}/${miss.offNode}`,
       (duties, first) =>
         `Proxmox skipped backup job ${jobName(first.job)}.${describeDueTime(first, context)} Not backed up: ${shortList(duties.map(({ guest }) => guestName(guest)))}.`,
     ),
-  isKnown: isJudged(jobSubjectOf),
-  resolution: describeJobResolution,
+  // The guests may be on other nodes by now.
+  isKnown: (context, subject) => isJudged(({ job }) => job.id)(context, subject.split('/')[0] ?? ''),
+  resolution(subject, context) {
+    const [id] = subject.split('/')
+    return missedIn(context).some(({ job }) => job.id === id)
+      ? `Backup job ${id} is now reported as overdue.`
+      : `No backup of job ${id} is missing any more.`
+  },
 }
 
 export const backupSchedules: Check = {

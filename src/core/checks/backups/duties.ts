@@ -41,8 +41,9 @@ export type Miss = {
   readonly hasJobRun: boolean
   /** Undefined if the node's time zone is unknown. */
   readonly dueS?: number
-  /** What the watchdog had done to the node at that time. */
+  /** What the watchdog had done at that time to `offNode`, the node on which the guest was. */
   readonly ownCause?: string
+  readonly offNode: string
   /** True while the watchdog's own action is the only reason why the backup is missing. */
   readonly isExcused: boolean
   readonly suppressedBy?: string
@@ -121,13 +122,15 @@ export const dutiesOf = memoized((context: ClusterContext): readonly Duty[] => {
 
       // HA or an update may have moved the guest away from the node that was off.
       const causeOn = (name: string) => context.clues.ownOutageAt?.(name, slot.dueS * 1000)
-      const ownCause = slot.isExact ? (causeOn(node) ?? (last && causeOn(last.node))) : undefined
+      const offNode = [node, last?.node ?? node].find((name) => slot.isExact && causeOn(name) !== undefined)
+      const ownCause = offNode && causeOn(offNode)
       const earlier = ownCause === undefined ? undefined : slotAt(node, graceS + SKIP_PATIENCE_S)
       const isExcused = ownCause !== undefined && !isOpen && (isMet(earlier) || knownS > (earlier?.dueS ?? 0))
       return duty(isExcused ? 'skipped' : 'overdue', {
         hasJobRun: verdict === 'left-out',
         dueS: slot.isExact ? slot.dueS : undefined,
         ownCause,
+        offNode: offNode ?? node,
         isExcused,
         suppressedBy: busy.has(node)
           ? `A backup is running on ${node}.`
