@@ -15,6 +15,7 @@ import { DeviceQueues } from '../engine/device-queues.ts'
 import { Engine } from '../engine/engine.ts'
 import { HostHistories } from '../engine/host-histories.ts'
 import { MAX_SKIPPED_ROUNDS, RoundScheduler } from '../engine/rounds.ts'
+import { currentClusters } from '../http/views/cluster-models.ts'
 import type { ReportedHealth, WebhookAuth } from '../ports/alerting.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { ClusterWatch } from '../ports/cluster.ts'
@@ -244,6 +245,12 @@ export class RunningDaemon implements Daemon {
       health: () => ({ lostRounds: this.#probeRounds.health().lost, storeOk: this.#engine.storeOk }),
       senders,
       reminds: (incident) => this.#pairService?.reminds(incident) ?? true,
+      site: () => ({
+        state: this.state(),
+        now: clock.now(),
+        clusters: currentClusters(this).map(({ model }) => model),
+        lastReboot: (cluster, node) => this.#services.proxmox.lastReboot(cluster, node),
+      }),
       pageUrl: assembly.configuration.http.url,
       log,
     })

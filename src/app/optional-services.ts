@@ -20,7 +20,10 @@ import type { UpsService } from './ups/ups-service.ts'
 type OptionalServicesParts = Omit<ClusterServiceParts, 'configuration' | 'patchRuns' | 'clients'> &
   Pick<ClientsParts, 'nodeAccess'> &
   Pick<UpdateServiceParts, 'order' | 'firing'>
-type ProxmoxServiceApi = Pick<ClusterService, 'hostOf' | 'nodeWatchdogs' | 'guestWatchdogs' | 'reboots' | 'stop'>
+type ProxmoxServiceApi = Pick<
+  ClusterService,
+  'hostOf' | 'nodeWatchdogs' | 'guestWatchdogs' | 'reboots' | 'lastReboot' | 'stop'
+>
 type UpsServiceApi = Pick<UpsService, 'control' | 'use' | 'close'>
 
 const NO_PROXMOX: ProxmoxServiceApi = {
@@ -28,6 +31,7 @@ const NO_PROXMOX: ProxmoxServiceApi = {
   guestWatchdogs: () => undefined,
   nodeWatchdogs: () => undefined,
   reboots: async () => failure('no-such-node', 'No Proxmox cluster is configured.'),
+  lastReboot: () => undefined,
   stop: async () => {},
 }
 

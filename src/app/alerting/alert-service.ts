@@ -27,6 +27,7 @@ export type AlertServiceParts = {
   /** The base URL of the status page, which notifications link to. */
   readonly pageUrl?: string
   readonly reminds?: AlertPathParts['reminds']
+  readonly site?: AlertPathParts['site']
   /** Sends an input to the core state machine. */
   readonly feed: (input: Input) => void
   readonly state: () => State
@@ -97,6 +98,7 @@ export class AlertService {
       store,
       random: Math.random,
       reminds: parts.reminds,
+      site: parts.site,
       minuteOfDay,
       heartbeatsIn: this.#incomingHeartbeats,
       heartbeatsOut: () => this.#outgoingHeartbeats.status(),

@@ -117,6 +117,10 @@ export class ClusterService {
     void this.#monitor?.reconfigure(this.#monitoredClusters())
   }
 
+  lastReboot(cluster: string, node: string): Reboot | undefined {
+    return this.#journalFindings.of(cluster).reboots?.[node]
+  }
+
   reboots(node: string, boot?: number): Promise<RebootsAnswer> {
     const sentence = 'Monitoring of the nodes has not started yet.'
     return this.#reboots?.reboots(node, boot) ?? Promise.resolve({ ok: false, code: 'unavailable', sentence })

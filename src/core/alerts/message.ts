@@ -25,6 +25,13 @@ export type MessageAlert = {
   /** The number of alerts that this one inhibits, such as those for the guests and services of a dead host. */
   readonly folded: number
   /**
+   * Set if this stands for a whole problem. Its `lines` replace the description and the timeline, and were true at
+   * `asOfMs`.
+   */
+  readonly problem?: { readonly lines: readonly string[]; readonly asOfMs: number }
+  /** True for planned work, which is shown as in progress instead of with a severity. */
+  readonly planned?: boolean
+  /**
    * The alert's state, for channels such as Alertmanager that track it. `isMoment` is true if the alert has already
    * ended but is sent as firing, because the channel would otherwise not deliver it. `forMs` is how long the alert
    * keeps firing unless it is resent, and is negative if that time has passed.
@@ -45,6 +52,7 @@ export type Message = {
   readonly status: 'firing' | 'resolved' | 'notice'
   /** The highest severity among the firing alerts, or among all alerts if none is firing. */
   readonly severity: AlertSeverity
+  readonly planned?: boolean
   /** A short title, such as `pve3 is down`. It omits status and severity, which each channel shows in its own way. */
   readonly title: string
   readonly alerts: readonly MessageAlert[]

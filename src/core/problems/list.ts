@@ -37,6 +37,11 @@ export function isLoud({ role }: Pick<Member, 'role'>): boolean {
   return role === 'worse' || role === 'person'
 }
 
+/** Reports whether a member announces the problem itself, so that its consequences need no messages of their own. */
+export function isAnchor({ role }: Pick<Member, 'role'>): boolean {
+  return role === 'cause' || role === 'step'
+}
+
 /** Combines a cause with its alerts. Alerts that have resolved are ignored. */
 export function toProblem(cause: Cause, all: readonly Member[], nowMs: number): Problem {
   const { hosts: _, clusters: __, labels: ___, milestones: ____, effects = [], ...account } = cause
@@ -49,7 +54,12 @@ export function toProblem(cause: Cause, all: readonly Member[], nowMs: number): 
   const severities = firing.flatMap(({ alert, role }) => (role === 'step' ? [] : [alert.severity]))
   const severity = planned ? 'info' : highestSeverity([cause.severity, ...severities])
   const leading = [...loud.toReversed(), ...byRole(firing, 'cause'), ...byRole(firing, 'step')]
-  const lead = leading.find(({ acknowledgedBy, id }) => acknowledgedBy === undefined && id !== undefined) ?? leading[0]
+  // One acknowledgement covers the problem, until it gets worse.
+  const lead =
+    loud.findLast(({ acknowledgedBy, id }) => acknowledgedBy === undefined && id !== undefined) ??
+    leading.find(({ acknowledgedBy }) => acknowledgedBy !== undefined) ??
+    leading.find(({ id }) => id !== undefined) ??
+    leading[0]
   const ordered = new Set([...(lead === undefined ? [] : [lead]), ...members.map(({ alert }) => alert)])
   const action = asking?.description || cause.action
   // The watchdog cannot repair what it only knows from an alert.

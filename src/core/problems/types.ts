@@ -1,5 +1,6 @@
 import type { AlertSeverity, Incident, Labels } from '../alert-catalog/types.ts'
 import type { ClusterModel } from '../cluster/model-types.ts'
+import type { RebootVerdict } from '../reboots/types.ts'
 import type { State } from '../state/types.ts'
 import type { At } from '../time.ts'
 
@@ -14,6 +15,11 @@ export type Site = {
   readonly clusters: readonly ClusterModel[]
   /** The guests that were on a lost host, by problem ID. Proxmox does not record where HA took a guest from. */
   readonly formerGuests?: Readonly<Record<string, readonly string[]>>
+  /** Returns what `why` has found out about the last reboot of a node. */
+  readonly lastReboot?: (
+    cluster: string,
+    node: string,
+  ) => { readonly at: At; readonly verdict: RebootVerdict } | undefined
 }
 
 /** An alert, reduced to what the problems need. */

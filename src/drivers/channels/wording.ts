@@ -1,4 +1,5 @@
 import type { AlertSeverity } from '../../core/alert-catalog/types.ts'
+import { BUILT_IN_RUNBOOK_PATH } from '../../core/alerts/delivery/compose.ts'
 import { durationText } from '../../core/phrase.ts'
 import type { Message, MessageAlert } from '../../ports/notifier.ts'
 
@@ -13,14 +14,19 @@ export const COLOURS: Record<AlertSeverity | 'resolved', number> = {
 }
 
 /** Returns the prefix of a title, such as `🔥 CRITICAL`, `✅ RESOLVED` or `🧪 DRILL`. */
-export function heading(of: Pick<Message, 'kind' | 'status' | 'severity'>): string {
+export function heading(of: Pick<Message, 'kind' | 'status' | 'severity' | 'planned'>): string {
   if (of.kind === 'drill') return '🧪 DRILL'
   if (of.kind === 'test') return '🧪 TEST'
   if (of.kind === 'digest') return '🌅 DIGEST'
   return severityLabel(of)
 }
 
-export function severityLabel({ status, severity }: Pick<MessageAlert, 'status' | 'severity'>): string {
+export function severityLabel({
+  status,
+  severity,
+  planned,
+}: Pick<MessageAlert, 'status' | 'severity' | 'planned'>): string {
+  if (planned === true) return '🔧 IN PROGRESS'
   return status === 'resolved' ? '✅ RESOLVED' : `${SEVERITY_EMOJI[severity]} ${severity.toUpperCase()}`
 }
 
@@ -32,16 +38,34 @@ export function titleLine(message: Message, max = 250): string {
 /** Renders an alert's times, description, timeline and links as plain lines. Each channel escapes the lines itself. */
 export function alertLines(alert: MessageAlert, message: Pick<Message, 'timeZone' | 'createdMs'>): string[] {
   const { timeZone } = message
-  const lines = [formatAlertTimes(alert, timeZone)]
-  if (alert.description !== '' && alert.description !== alert.summary) lines.push(alert.description)
+  const { problem, description, summary } = alert
+  const lines =
+    problem === undefined
+      ? [formatAlertTimes(alert, timeZone), description === summary ? '' : description]
+      : [...problem.lines, formatProblemTimes(alert, problem.asOfMs, timeZone)]
   if (alert.acknowledgedBy !== undefined) lines.push(`Acknowledged by ${alert.acknowledgedBy}.`)
   if (alert.folded > 0)
     lines.push(`${alert.folded} more ${alert.folded === 1 ? 'alert is' : 'alerts are'} inhibited by this one.`)
   for (const { atMs, sentence } of alert.timeline) lines.push(`${formatTime(atMs, timeZone)} ${sentence}`)
   if (alert.pageUrl !== undefined) lines.push(`Open: ${alert.pageUrl}`)
-  if (alert.runbookUrl !== undefined) lines.push(`Runbook: ${alert.runbookUrl}`)
+  if (alert.runbookUrl !== undefined) lines.push(`Runbook: ${describeRunbook(alert.runbookUrl)}`)
   if (alert.link !== undefined) lines.push(`Source: ${alert.link}`)
   return lines.map(oneLine).filter((line) => line !== '')
+}
+
+/** A built-in alert has only a relative path if the address of the page is not configured. */
+function describeRunbook(url: string): string {
+  if (!url.startsWith(`${BUILT_IN_RUNBOOK_PATH}#`)) return url
+  return `/runbook${url.slice(BUILT_IN_RUNBOOK_PATH.length)} on the watchdog’s page (set http.url to get a link)`
+}
+
+/** Formats the times of a problem, for example `Since 2026-03-01 02:10, updated 02:14`. */
+function formatProblemTimes({ startsMs, endsMs }: MessageAlert, asOfMs: number, timeZone: string | undefined): string {
+  const start = formatTime(startsMs, timeZone)
+  const later = formatTime(endsMs ?? asOfMs, timeZone)
+  const short = later.replace(start.slice(0, 'YYYY-MM-DD '.length), '')
+  if (endsMs !== undefined) return `From ${start} to ${short}`
+  return later === start ? `Since ${start}` : `Since ${start}, updated ${short}`
 }
 
 /** Formats the times of an alert, for example `fired 02:10, resolved 02:25 (after 15 min)`. */

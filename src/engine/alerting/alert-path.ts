@@ -30,6 +30,7 @@ import {
 } from './ledger.ts'
 import { acknowledge, answerOrStoreFailure, endSilence, replay, silence } from './orders.ts'
 import { type AlertingSetup, type AlertPathParts, type ReloadableAlertParts, setupOf } from './parts.ts'
+import { formerGuestsOf, readRecords } from './problems/records.ts'
 import { AlertHealthReporter, UplinkMonitor } from './proof/channel-health.ts'
 import { Drills, TestMessageSender } from './proof/drills.ts'
 
@@ -218,6 +219,12 @@ export class AlertPath implements Alerting {
 
   list(query: IncidentQuery): readonly Incident[] {
     return this.#parts.store.listIncidents(query)
+  }
+
+  formerGuests(): Readonly<Record<string, readonly string[]>> {
+    // Like `silences`, this only reads, and must not be mistaken for proof that the store is writable.
+    const done = this.#parts.store.transact((rows) => formerGuestsOf(readRecords(rows)))
+    return done.ok ? done.value : {}
   }
 
   show(id: number): IncidentDetail | undefined {

@@ -11,6 +11,7 @@ import { sendDueReminders } from './intake/incidents.ts'
 import type { AlertTransaction } from './ledger.ts'
 import { STORE_RETRY_MS, type TransactionRunner } from './ledger.ts'
 import type { AlertObservation, LogLevel } from './parts.ts'
+import { ProblemFollower } from './problems/follow.ts'
 import { Sleeper } from './sleeper.ts'
 
 export type DispatcherParts = {
@@ -47,6 +48,7 @@ export class Dispatcher {
   readonly #parts: DispatcherParts
   readonly #sleeper: Sleeper
   readonly #inbox: InboxProcessor
+  readonly #problems = new ProblemFollower()
   readonly #steps: readonly (readonly [string, DispatchStep])[]
   readonly #internalErrors = new Set<string>()
   #closed = false
@@ -63,6 +65,7 @@ export class Dispatcher {
       ['expiries', expireDeliveries],
       ['reminders', sendDueReminders],
       ['muted', (work) => parts.sweep.look(work)],
+      ['problems', (work) => this.#problems.look(work)],
       ['gone-channels', (work) => parts.gone.deadLetterNextBatch(work)],
       ['first-channel', (work) => parts.firstChannel.report(work)],
     ]
@@ -142,7 +145,7 @@ export class Dispatcher {
       this.#reportInternalError('next-due', error)
     }
     const inMs = dueMs === undefined ? MAX_SLEEP_MS : dueMs - this.#parts.ledger.nowMs()
-    return Math.max(MIN_SLEEP_MS, Math.min(MAX_SLEEP_MS, inMs))
+    return Math.max(MIN_SLEEP_MS, Math.min(MAX_SLEEP_MS, inMs, this.#problems.sleepMs))
   }
 
   /** Reports an internal error only once per dispatch step, because it would recur on every iteration. */

@@ -2,6 +2,7 @@ import type { Incident } from '../../core/alert-catalog/types.ts'
 import type { SenderInfo } from '../../core/alerts/delivery/compose.ts'
 import type { AlertPolicy, ChannelPolicy, ReceiverPolicy } from '../../core/alerts/policy.ts'
 import { compileRouting, type Routing } from '../../core/alerts/routing/routing.ts'
+import type { Site } from '../../core/problems/types.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
 import type { HeartbeatReceiver, OutgoingHeartbeatStatus } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -61,6 +62,8 @@ export type AlertPathParts = {
   readonly drill?: DrillSettings
   /** Returns false if another instance is currently responsible for the incident's reminders. */
   readonly reminds?: (incident: Incident) => boolean
+  /** Returns what the watchdog knows about its site. Without it, alerts are not combined into problems. */
+  readonly site?: () => Site
   readonly onObserved: (observation: AlertObservation) => void
   readonly log: (level: LogLevel, sentence: string) => void
 }
@@ -76,6 +79,9 @@ export type AlertingSetup = {
   readonly speaker: SenderInfo
   readonly relayWaitMs: number
   readonly reminds: AlertPathParts['reminds']
+  readonly site: AlertPathParts['site']
+  /** Reports whether people read a channel, which is then sent problems instead of single alerts. */
+  readonly isForPeople: (channel: string) => boolean
   readonly receiver: (name: string) => ReceiverPolicy | undefined
   readonly channel: (name: string) => ChannelPolicy | undefined
   readonly notifier: (name: string) => Notifier | undefined
@@ -89,8 +95,13 @@ export type AlertingSetup = {
   readonly quietMinute: (nowMs: number) => number
 }
 
+const CHANNELS_FOR_PROGRAMS = ['webhook', 'command', 'alertmanager']
+
 export function setupOf(
-  parts: Pick<AlertPathParts, 'policy' | 'channels' | 'minuteOfDay' | 'sender' | 'timeZone' | 'peer' | 'reminds'>,
+  parts: Pick<
+    AlertPathParts,
+    'policy' | 'channels' | 'minuteOfDay' | 'sender' | 'timeZone' | 'peer' | 'reminds' | 'site'
+  >,
 ): AlertingSetup {
   const { policy, minuteOfDay, sender, timeZone } = parts
   const receivers = new Map(policy.receivers.map((receiver) => [receiver.name, receiver]))
@@ -102,6 +113,8 @@ export function setupOf(
     policy,
     routing: compileRouting(policy),
     reminds: parts.reminds,
+    site: parts.site,
+    isForPeople: (name) => !CHANNELS_FOR_PROGRAMS.includes(notifiers.get(name)?.type ?? ''),
     speaker: {
       sender,
       timeZone,

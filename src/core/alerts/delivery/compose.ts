@@ -37,8 +37,9 @@ export function composeAlertMessage(
   { thread, late }: { readonly thread: string; readonly late: string | undefined },
   { sender, timeZone, runbookUrl, pageUrl }: SenderInfo,
 ): Message {
+  const runbook = runbookUrl ?? (pageUrl === undefined ? undefined : `${pageUrl}/runbook`)
   const alerts = shown.map((each) => ({
-    ...toMessageAlert(each, runbookUrl),
+    ...toMessageAlert(each, runbook),
     pageUrl: alertPageUrl(each.incident, pageUrl),
   }))
   const firing = alerts.filter(({ status }) => status === 'firing')
@@ -57,6 +58,40 @@ export function composeAlertMessage(
   }
 }
 
+/** The content of a message about a problem. */
+export type ProblemContent = Pick<MessageAlert, 'status' | 'severity' | 'startsMs' | 'endsMs' | 'acknowledgedBy'> &
+  Pick<Message, 'title' | 'thread' | 'late'> & {
+    readonly lines: readonly string[]
+    readonly planned: boolean
+    readonly isReminder: boolean
+    readonly nowMs: number
+  }
+
+/** Builds the message about a problem. It has the form of one alert, and links to the page and runbook of `lead`. */
+export function composeProblemMessage(
+  delivery: Pick<Delivery, 'id' | 'createdMs'>,
+  lead: Incident,
+  { title, lines, thread, late, isReminder, nowMs, ...content }: ProblemContent,
+  sender: SenderInfo,
+): Message {
+  const { status, severity, planned, startsMs, endsMs, acknowledgedBy } = content
+  const shown = { incident: lead, event: 'firing', story: [], folded: 0 } as const
+  const message = composeAlertMessage({ ...delivery, digest: false }, [shown], { thread, late }, sender)
+  const alerts = message.alerts.map(
+    (alert): MessageAlert => ({
+      ...alert,
+      ...{ status, severity, planned, startsMs, endsMs, acknowledgedBy },
+      event: isReminder ? 'reminder' : status,
+      summary: title,
+      description: lines.join(' '),
+      problem: { lines, asOfMs: nowMs },
+      labels: { alertname: lead.labels.alertname ?? '' },
+      runbookUrl: status === 'firing' && !planned ? alert.runbookUrl : undefined,
+    }),
+  )
+  return { ...message, status, severity, planned, title, alerts }
+}
+
 /** Returns the thread ID that all messages about an incident share. */
 export function threadIdOf({ fingerprint, startsMs }: Pick<Incident, 'fingerprint' | 'startsMs'>): string {
   return `i-${fingerprint.replace(/[^0-9a-zA-Z]/g, '-')}-${Math.abs(Math.round(startsMs)).toString(36)}`
@@ -69,7 +104,7 @@ function alertPageUrl({ id }: Incident, base: string | undefined): string | unde
 }
 
 /** The relative path of the runbook for built-in alerts. */
-const BUILT_IN_RUNBOOK_PATH = 'docs/runbook.md'
+export const BUILT_IN_RUNBOOK_PATH = 'docs/runbook.md'
 
 function toMessageAlert(
   { incident, event, story, folded, state }: NotifiedIncident,

@@ -194,7 +194,11 @@ describe('a built-in alert that comes back from Alertmanager', () => {
   test('an echo from Alertmanager opens no second incident, and is offered to receivers that lack it', () => {
     const [step, ...others] = taken(back, { firing: incident() })
     expect(others).toEqual([])
-    expect(step).toMatchObject({ of: 7, events: ['firing'], lines: ['note: It came back by Alertmanager.'] })
+    expect(step).toMatchObject({
+      of: 7,
+      events: ['firing'],
+      lines: ['note: Alertmanager has received it and sent it back.'],
+    })
     expect(step?.incident).toEqual(incident())
   })
 

@@ -190,7 +190,9 @@ function isDuplicateResolution(update: AlertUpdate, endsMs: number, last: Incide
   return update.startsMs <= Math.max(last.startsMs, last.endsMs ?? 0) || endsMs <= update.startsMs
 }
 
-const LOOPED_BACK_NOTE = 'It came back by Alertmanager.'
+const LOOPED_BACK_NOTE = 'Alertmanager has received it and sent it back.'
+/** Earlier versions stored the note in these words. */
+const FORMER_LOOPED_BACK_NOTE = 'It came back by Alertmanager.'
 
 /**
  * Handles an alert that was forwarded to Alertmanager and came back through its webhook. This neither creates nor
@@ -202,7 +204,9 @@ export function applyLoopedBackAlert(
   own: Incident,
   story: readonly TimelineEntry[],
 ): IncidentChange {
-  const noted = story.some(({ kind, sentence }) => kind === 'note' && sentence === LOOPED_BACK_NOTE)
+  const noted = story.some(
+    ({ kind, sentence }) => kind === 'note' && [LOOPED_BACK_NOTE, FORMER_LOOPED_BACK_NOTE].includes(sentence),
+  )
   const agrees = update.status === own.status && update.startsMs === own.startsMs
   return {
     incident: own,

@@ -105,8 +105,8 @@ function renderHeading(message: Message, mention: readonly string[], isFirst: bo
   return { text: [first, late].filter((line) => line !== '').join('\n'), mentions: allowedMentions(pinged) }
 }
 
-function shouldMention({ kind, status }: Message): boolean {
-  return kind === 'test' || (kind === 'alerts' && status === 'firing')
+function shouldMention({ kind, status, planned }: Message): boolean {
+  return kind === 'test' || (kind === 'alerts' && status === 'firing' && planned !== true)
 }
 
 function formatMention(mention: string): string {

@@ -4,6 +4,7 @@ import { newAlertEvent } from '../../../core/alerts/incidents/incident.ts'
 import type { Notifier, SendOutcome } from '../../../ports/notifier.ts'
 import { moveToDeadLetters, queueMessageEdits, reviewNotification } from '../grouping/notifications.ts'
 import { type AlertTransaction, addTimelineEntries, type TransactionRunner } from '../ledger.ts'
+import { forgetProblemMessage, recordProblemSent } from '../problems/messages.ts'
 import { type ChannelHealth, INITIAL_CHANNEL_HEALTH, updateChannelHealth } from '../proof/channel-health.ts'
 import {
   type MergedDelivery,
@@ -193,6 +194,8 @@ function recordDeliveryAttempt(
     if (outcome.rest !== undefined) queueRemainingRecipients(work, after.delivery, sent, outcome.rest, channel.random)
   } else {
     if (outcome.advice === 'anew' && sent.edit !== undefined) rows.forgetMessage(delivery.channel, sent.edit)
+    if (outcome.advice === 'anew' && sent.problem !== undefined)
+      forgetProblemMessage(work, delivery.channel, sent.problem)
     if (after.delivery.state === 'dead') moveToDeadLetters(work, after.delivery, outcome.code, outcome.sentence)
     else {
       rows.updateDelivery(after.delivery)
@@ -216,7 +219,8 @@ function recordDelivered(
   const { channel } = delivery
   rows.updateDelivery(withoutProgress(delivery))
   const isDone = isFinalMessage(sent, setup.edits(channel))
-  storeMessageRef(work, channel, sent, isDone ? undefined : (outcome.ref ?? sent.edit))
+  if (sent.problem !== undefined) recordProblemSent(work, channel, sent.problem, outcome.ref)
+  else storeMessageRef(work, channel, sent, isDone ? undefined : (outcome.ref ?? sent.edit))
   const note = outcome.note === undefined ? '.' : `, but only partially: ${outcome.note}`
   addTimelineEntries(work, sent.incidents, [
     { kind: 'sent', sentence: `${describeDelivery(sent, setup.edits(channel))} ${channel}${note}` },

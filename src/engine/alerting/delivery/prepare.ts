@@ -1,6 +1,7 @@
 import type { AlertEvent, Delivery, Incident } from '../../../core/alert-catalog/types.ts'
 import {
   composeAlertMessage,
+  composeProblemMessage,
   describeDeliveryDelay,
   type NotifiedIncident,
   threadIdOf,
@@ -17,9 +18,14 @@ import { isPartialRetry, withoutProgress } from '../../../core/alerts/delivery/o
 import { alertmanagerStateOf, withRoutingLabels } from '../../../core/alerts/delivery/states.ts'
 import { isFromWebhook, newAlertEvent } from '../../../core/alerts/incidents/incident.ts'
 import { parseJson } from '../../../core/json.ts'
+import { NOTHING_SENT } from '../../../core/problems/notify.ts'
+import { channelRecordOf, type ProblemRecord } from '../../../core/problems/record.ts'
 import type { Message } from '../../../ports/notifier.ts'
 import { reviewNotification } from '../grouping/notifications.ts'
 import { type AlertTransaction, addTimelineEntries } from '../ledger.ts'
+import { advanceProblem } from '../problems/follow.ts'
+import { membersOf, messageFor, type SentProblem } from '../problems/messages.ts'
+import { recordOfGroup, saveChannel } from '../problems/records.ts'
 import type { AlertEventIdentity } from './direct.ts'
 import type { Relay } from './relay.ts'
 
@@ -37,6 +43,8 @@ export type OutgoingMessage = {
   readonly edit?: string
   /** True if the edit only refreshes the existing message and contains no new events. */
   readonly update?: boolean
+  /** Set if the message is about a problem rather than about single alerts. */
+  readonly problem?: SentProblem
 }
 
 export type PreparedDelivery =
@@ -71,6 +79,8 @@ export function prepareDelivery(
   if (ask.length > 0) return { kind: 'ask', keys: ask }
   if (dropSentElsewhere(work, delivery, elsewhere)) return TRY_AGAIN
   const events = rows.deliveryEvents(delivery.id)
+  const problem = problemOf(work, delivery)
+  if (problem !== undefined) return prepareProblemMessage(work, delivery, events, advanceProblem(work, problem))
   const others = rows
     .queuedAbout(channel, incidentsOf(events), delivery.id, MAX_MERGED_DELIVERIES)
     .filter((other) => !isPartialRetry(other))
@@ -86,6 +96,46 @@ export function prepareDelivery(
 export function makeFirstDeliveryDue({ rows, nowMs }: AlertTransaction, channel: string): void {
   const first = rows.nextDelivery(channel, Number.MAX_SAFE_INTEGER)
   if (first !== undefined && first.dueMs > nowMs) rows.updateDelivery({ ...first, dueMs: nowMs })
+}
+
+function problemOf(work: AlertTransaction, { channel, notification }: Delivery): ProblemRecord | undefined {
+  if (work.setup.site === undefined || !work.setup.isForPeople(channel)) return undefined
+  return recordOfGroup(work, work.rows.notification(notification)?.group)
+}
+
+/** Prepares the message about a problem, or drops the delivery if an earlier message about the problem covers it. */
+function prepareProblemMessage(
+  work: AlertTransaction,
+  delivery: Delivery,
+  all: readonly AlertEvent[],
+  record: ProblemRecord,
+): PreparedDelivery {
+  const { channel } = delivery
+  const events = all.filter(({ kind }) => kind !== 'update')
+  const members = membersOf(work, record)
+  const next = messageFor(work, record, members, channel, events)
+  const lead = members.find(({ incident }) => incident.id === next?.text.lead) ?? members[0]
+  if (next === undefined || lead === undefined) {
+    saveChannel(work, record.key, channel, { ...(channelRecordOf(record, channel) ?? NOTHING_SENT), queued: undefined })
+    const sentence = `On ${channel} it is part of the problem “${record.cause.title}”.`
+    addTimelineEntries(work, incidentsOf(events.filter(({ kind }) => kind !== 'resolved')), [
+      { kind: 'sent', sentence },
+    ])
+    dropDelivery(work, delivery)
+    reviewNotification(work, delivery.notification)
+    return TRY_AGAIN
+  }
+  const { sending, text } = next
+  const late = sending.how === 'post' ? describeDeliveryDelay(delivery, work.nowMs) : undefined
+  const times = { startsMs: record.cause.sinceMs, endsMs: record.ending?.atMs, nowMs: work.nowMs }
+  const thread = threadIdOf((members[0] ?? lead).incident)
+  return markSending(work, delivery, {
+    message: composeProblemMessage(delivery, lead.incident, { ...text, ...times, thread, late }, work.setup.speaker),
+    incidents: incidentsOf(all),
+    merged: [],
+    problem: { ...sending, key: record.key },
+    ...(sending.ref === undefined ? {} : { edit: sending.ref, update: sending.how === 'edit' }),
+  })
 }
 
 function prepareMessage(

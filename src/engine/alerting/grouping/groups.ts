@@ -17,6 +17,7 @@ import {
 } from '../../../core/alerts/routing/routing.ts'
 import type { Relay } from '../delivery/relay.ts'
 import { type AlertTransaction, addTimelineEntries } from '../ledger.ts'
+import { splitByProblem } from '../problems/records.ts'
 import { openNotifications, queueMessageEdits } from './notifications.ts'
 
 // This file groups alert events. Each event is buffered per receiver until its group is due to be sent.
@@ -165,7 +166,10 @@ function flushGroup(
   work.rows.removeHeld(done)
   const [first] = held
   if (toSend.length > 0 && first !== undefined) {
-    openNotifications(work, { receiver, group: first.group, digest: first.why === 'quiet-hours' }, toSend, incidents)
+    const isRead = receiver.chain.flat().some(work.setup.isForPeople)
+    const parts = isRead ? splitByProblem(work, first.group, toSend, incidents) : [[first.group, toSend] as const]
+    for (const [group, events] of parts)
+      openNotifications(work, { receiver, group, digest: first.why === 'quiet-hours' }, events, incidents)
   }
   return { ask, waiting }
 }

@@ -26,6 +26,7 @@ import { eventKey, highestSeverity, markNotified, newAlertEvent } from '../../..
 import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
 import { durationText, list } from '../../../core/phrase.ts'
 import { type AlertTransaction, addTimelineEntries } from '../ledger.ts'
+import { withProblemAcknowledged } from '../problems/records.ts'
 
 // A notification sends a group of alert events along a receiver's escalation chain. It queues a delivery for each
 // channel of the current step, and is re-evaluated whenever a delivery ends or the step times out.
@@ -163,7 +164,7 @@ export function reviewNotification(work: AlertTransaction, id: number): void {
   const about = rows.incidents(incidentsOf(events))
   const deliveries = rows.deliveriesOf(id)
   const nextStep = nextEscalationStep(receiver, notification.step, setup.isThere)
-  const begun = stillFiringIncidents(events, about)
+  const begun = stillFiringIncidents(events, withProblemAcknowledged(work, notification, about))
   const move = nextEscalationAction({
     notification,
     deliveries,
@@ -347,47 +348,45 @@ const NO_RECEIVER = ''
  * incidents of the message, and is skipped if a queued message will cover it. `only` limits this to one channel.
  */
 export function queueMessageEdits(work: AlertTransaction, incident: Incident, only?: string): void {
-  const { rows, setup, nowMs } = work
-  let notification: Notification | undefined
+  const { rows, setup } = work
   for (const { name } of setup.policy.channels) {
     const edits = (only ?? name) === name && setup.edits(name)
     const shown = edits === false ? undefined : rows.messageOf(name, incident.id)
     if (shown === undefined || rows.queuedAbout(name, [incident.id], 0, 1).length > 0) continue
     const all = rows.incidents(shown.incidents)
     if (edits === 'end' && all.some(needsAcknowledgement)) continue
-    const events = all.map((each) => newAlertEvent(each, 'update', nowMs))
-    notification ??= rows.insertNotification(
-      {
-        receiver: NO_RECEIVER,
-        group: 'update',
-        step: 0,
-        severity: incident.severity,
-        digest: false,
-        createdMs: nowMs,
-        state: 'confirmed',
-      },
-      events,
-    )
-    rows.insertDelivery(
-      {
-        notification: notification.id,
-        channel: name,
-        receiver: NO_RECEIVER,
-        step: 0,
-        severity: incident.severity,
-        priority: deliveryPriorityOf([{ kind: 'update', severity: incident.severity }], false),
-        state: 'queued',
-        createdMs: nowMs,
-        dueMs: nowMs + EDIT_DELAY_MS,
-        expiresMs: nowMs + setup.policy.expireAfterMs,
-        attempts: 0,
-        plain: false,
-        digest: false,
-      },
-      events,
-    )
-    work.after(() => work.effects.wakeChannel(name, false))
+    queueUpdate(work, name, all, 'update', 'update')
   }
+}
+
+/** Queues a delivery that only brings a channel up to date. It has the priority of an event of the kind `like`. */
+export function queueUpdate(
+  work: AlertTransaction,
+  channel: string,
+  about: readonly Incident[],
+  group: string,
+  like: AlertEventKind,
+): void {
+  const { rows, setup, nowMs } = work
+  const events = about.map((each) => newAlertEvent(each, 'update', nowMs))
+  const severity = highestSeverity(about.map((each) => each.severity))
+  const common = { receiver: NO_RECEIVER, step: 0, severity, digest: false, createdMs: nowMs }
+  const notification = rows.insertNotification({ ...common, group, state: 'confirmed' }, events)
+  rows.insertDelivery(
+    {
+      ...common,
+      notification: notification.id,
+      channel,
+      priority: deliveryPriorityOf([{ kind: like, severity }], false),
+      state: 'queued',
+      dueMs: nowMs + EDIT_DELAY_MS,
+      expiresMs: nowMs + setup.policy.expireAfterMs,
+      attempts: 0,
+      plain: false,
+    },
+    events,
+  )
+  work.after(() => work.effects.wakeChannel(channel, false))
 }
 
 function needsAcknowledgement({ status, acknowledged }: Incident): boolean {

@@ -11,6 +11,7 @@ import { isDeferredByQuietHours } from '../../../core/alerts/routing/routing.ts'
 import { queueEventForReceivers, quietHoursEndMs } from '../grouping/groups.ts'
 import { reviewNotificationsOf } from '../grouping/notifications.ts'
 import { type AlertTransaction, addTimelineEntries } from '../ledger.ts'
+import { joinProblem } from '../problems/records.ts'
 
 // This file writes incidents, and re-evaluates them when a reminder is due or their muting has changed.
 
@@ -37,6 +38,7 @@ export function writeIncidentChange(work: AlertTransaction, step: IncidentChange
   work.muting.note(incident)
   scheduleMutingSweep(work, incident, inhibitedOthers)
   if (off) return incident
+  if (fresh) joinProblem(work, incident)
   for (const kind of notifiableEvents(incident, step.events)) queueEventForReceivers(work, incident, kind, atMs)
   if (incident.status === 'resolved' && !fresh) reviewNotificationsOf(work, incident.id)
   return incident

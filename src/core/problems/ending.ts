@@ -1,0 +1,67 @@
+import { asClause } from '../phrase.ts'
+import { REBOOT_CAUSES, type RebootCause } from '../reboots/types.ts'
+import { isFullyRestored } from '../ups/report.ts'
+import { guestEffects } from './hosts.ts'
+import type { Ending, ProblemRecord } from './record.ts'
+import { nodeOfHost } from './subjects.ts'
+import type { Cause, Member, Site } from './types.ts'
+import { roughDuration } from './words.ts'
+
+const MAX_TITLE_LENGTH = 120
+
+/** Summarizes a problem that has ended: how long it lasted, what was done, and its cause if that is known. */
+export function endingOf(site: Site, { cause, goneMs }: ProblemRecord, members: readonly Member[]): Ending {
+  const atMs = goneMs ?? site.now.wallMs
+  const { host, cluster = '' } = cause
+  if (cause.kind === 'host' && host !== undefined && site.state.hostsNow[host]?.verdict === 'up') {
+    const title = `${host} is back after ${roughDuration(atMs - cause.sinceMs)}`
+    if (cause.planned) return { atMs, title: `${host} is up, and the work on it is over`, lines: [], isClean: true }
+    const moved = guestEffects(site, host, cluster).filter(({ severity }) => severity === 'info')
+    const lines = [
+      whatWasDone(members),
+      ...whyItFailed(site, cause, host),
+      ...moved.map(({ sentence }) => `${sentence}.`),
+    ]
+    return { atMs, title, lines, isClean: true }
+  }
+  const [, first = cause.title, rest = ''] = /^(.+?)\.(?: (.*))?$/s.exec(closingWords(members)) ?? []
+  const isShort = first.length <= MAX_TITLE_LENGTH
+  const lines = (isShort ? [rest] : [`${first}.`, rest]).filter((line) => line !== '')
+  return { atMs, title: isShort ? first : cause.title, lines, isClean: isCleanEnd(site, cause, members) }
+}
+
+/** Returns the description of the report that closes a problem, or else that of its last cause or step to end. */
+function closingWords(members: readonly Member[]): string {
+  const report = members.findLast(({ alert }) => alert.name === 'PowerFailureOver' || alert.name === 'UpdateEnded')
+  const last = (wanted: Member['role']) =>
+    members.findLast(({ alert, role }) => role === wanted && alert.status !== 'firing')
+  const resolved = members.findLast(({ alert }) => alert.status === 'resolved')
+  return (report ?? last('cause') ?? last('step') ?? resolved)?.alert.description ?? ''
+}
+
+function isCleanEnd({ state }: Site, { kind, sinceMs }: Cause, members: readonly Member[]): boolean {
+  if (kind === 'update') return !members.some(({ alert }) => alert.name === 'UpdateEnded' && alert.severity !== 'info')
+  if (kind !== 'power') return true
+  return Object.values(state.powerOutages).every(
+    (outage) => (outage.endedAt?.wallMs ?? 0) < sinceMs || isFullyRestored(outage),
+  )
+}
+
+function whatWasDone(members: readonly Member[]): string {
+  const cycles = members.filter(({ alert }) => alert.name === 'ProxmoxPowerCycle').length
+  if (cycles === 0) return 'The watchdog did not power-cycle it.'
+  return `It was power-cycled ${['once', 'twice'][cycles - 1] ?? `${cycles} times`}.`
+}
+
+/** These verdicts of `why` do not say what made the host fail. */
+const UNTELLING_CAUSES: ReadonlySet<RebootCause> = new Set(['own-cycle', 'cannot-tell', 'abrupt-undetermined'])
+
+function whyItFailed(site: Site, { cluster = '', sinceMs }: Cause, host: string): readonly string[] {
+  const node = nodeOfHost(site, cluster, host)
+  const reboot = site.lastReboot?.(cluster, node)
+  if (reboot === undefined || reboot.at.wallMs < sinceMs) return []
+  const { cause, before = cause, confidence } = reboot.verdict
+  if (UNTELLING_CAUSES.has(before)) return [`The logs do not show why it failed (proxmox-watchdog why ${node}).`]
+  const label = confidence === 'certain' && before === cause ? 'Cause' : 'Likely cause'
+  return [`${label}: ${asClause(REBOOT_CAUSES[before])} (proxmox-watchdog why ${node}).`]
+}

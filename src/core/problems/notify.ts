@@ -1,0 +1,225 @@
+import type { AlertEventKind, AlertSeverity } from '../alert-catalog/types.ts'
+import { fingerprintOf } from '../alerts/fingerprint.ts'
+import { highestSeverity, severityRank } from '../alerts/incidents/incident.ts'
+import { count } from '../phrase.ts'
+import { isAnchor, isListed, isLoud, toProblem } from './list.ts'
+import type { ChannelRecord, Ending, ProblemRecord } from './record.ts'
+import { rowOf } from './table.ts'
+import type { Member, Problem } from './types.ts'
+import { progressText, someNames } from './words.ts'
+
+// This file decides what one channel is sent about one problem: a new post, an edit, or nothing.
+
+/** An event that has been routed to the channel. `isUnmuted` marks the reminder at the end of a silence. */
+export type MemberEvent = { readonly incident: number; readonly kind: AlertEventKind; readonly isUnmuted?: boolean }
+
+export type Occasion = {
+  readonly record: ProblemRecord
+  /** The members that are routed to this channel and are not silenced. */
+  readonly members: readonly Member[]
+  /** The events of the delivery. There are none if the message is only being kept up to date. */
+  readonly events: readonly MemberEvent[]
+  readonly sent: ChannelRecord | undefined
+  readonly edits: boolean | 'end'
+  /** The number of other alerts that its alerts inhibit. */
+  readonly inhibited: number
+  readonly remindEveryMs: number
+  readonly nowMs: number
+}
+
+/** The text of a message about a problem. */
+export type ProblemText = {
+  readonly title: string
+  readonly lines: readonly string[]
+  readonly status: 'firing' | 'resolved' | 'notice'
+  readonly severity: AlertSeverity
+  readonly planned: boolean
+  readonly isReminder: boolean
+  /** The incident to open. */
+  readonly lead?: number
+  readonly acknowledgedBy?: string
+}
+
+/** How a message changes what its channel has been sent. It is plain data, because a partly sent message is stored. */
+export type Sending = {
+  /** A `post` notifies people. An `edit` does not, and withdraws the message on a channel that cannot change it. */
+  readonly how: 'post' | 'edit'
+  /** The message that is edited, or that a post replaces. */
+  readonly ref?: string
+  readonly news: readonly string[]
+  readonly severity: AlertSeverity
+  readonly shown: string
+  readonly isEnd: boolean
+}
+
+export type ProblemMessage = { readonly sending: Sending; readonly text: ProblemText }
+
+const STARTS: readonly AlertEventKind[] = ['firing', 'escalated', 'notice']
+const MAX_CONSEQUENCES = 10
+/** The figures of a battery change all the time, so they are refreshed only this often. */
+const BATTERY_REFRESH_MS = 5 * 60_000
+
+/** Returns the message that the channel needs now, or undefined if it already shows all that it should. */
+export function nextProblemMessage(occasion: Occasion): ProblemMessage | undefined {
+  const { record, events, sent, edits } = occasion
+  if (record.ending !== undefined) return finalMessage(occasion, record.ending)
+  const text = currentText(occasion)
+  const news = newsOf(occasion)
+  const ref = sent?.refs.at(-1)
+  const sending = { news, severity: text.severity, shown: digestOf(occasion, text), isEnd: false }
+  if (mustPost(occasion, text, news))
+    return { text, sending: { ...sending, how: 'post', ref: edits === 'end' ? ref : undefined } }
+  if (sent === undefined || ref === undefined || edits === false) return undefined
+  const isCalmer = text.acknowledgedBy !== undefined || severityRank(text.severity) < severityRank(sent.severity)
+  const isWorthIt = events.length === 0 ? record.goneMs === undefined : events.some(({ kind }) => kind !== 'resolved')
+  const isStale = edits === 'end' ? isCalmer : isWorthIt && sending.shown !== sent.shown
+  return isStale ? { text, sending: { ...sending, how: 'edit', ref } } : undefined
+}
+
+function mustPost(occasion: Occasion, text: ProblemText, news: readonly string[]): boolean {
+  const { record, events, sent, edits } = occasion
+  // If only an end has been routed here, the summary will follow.
+  if (sent === undefined) return events.some(({ kind }) => kind !== 'resolved' || record.goneMs === undefined)
+  if (text.isReminder) return true
+  if (!events.some(({ kind }) => STARTS.includes(kind))) return false
+  const isMessageLost = edits === true && sent.refs.length === 0
+  const isWorse = severityRank(text.severity) > severityRank(sent.severity)
+  return isMessageLost || isWorse || news.some((each) => !sent.news.includes(each))
+}
+
+/**
+ * Reports whether the channel hears only of consequences, because the cause is silenced or routed elsewhere. Each
+ * consequence then notifies, as it would without the problem.
+ */
+function isCauseHidden({ record, members }: Occasion): boolean {
+  return !members.some(isAnchor) && (record.cause.planned || record.members.some(isAnchor))
+}
+
+/** Names everything about the problem that deserves a post of its own. */
+function newsOf(occasion: Occasion): readonly string[] {
+  const { record, members } = occasion
+  const isHidden = isCauseHidden(occasion)
+  const hasReturned = ({ alert, role }: Member) =>
+    role === 'cause' && members.some((other) => other.alert.fingerprint === alert.fingerprint && other.alert !== alert)
+  const worth = members.filter(
+    (member) => member.alert.status !== 'resolved' && (isHidden || isLoud(member) || hasReturned(member)),
+  )
+  return [
+    ...(record.cause.milestones ?? []),
+    ...worth.map(({ alert }) => rowOf(alert.name)?.milestone ?? `#${alert.id}`),
+  ]
+}
+
+/** The alerts of a problem fall due for reminders at different times. Only the first of each period is sent. */
+function isReminderDue(occasion: Occasion, { acknowledgedBy }: Problem): boolean {
+  const { events, members, sent, remindEveryMs, nowMs } = occasion
+  if (acknowledgedBy !== undefined) return false
+  const isTime = Math.abs(nowMs - (sent?.postedMs ?? 0)) >= remindEveryMs / 2
+  return events.some(({ kind, incident, isUnmuted }) => {
+    const isFiring = members.some(({ alert }) => alert.id === incident && alert.status === 'firing')
+    return kind === 'reminder' && isFiring && (isTime || isUnmuted === true)
+  })
+}
+
+function currentText(occasion: Occasion): ProblemText {
+  const { record, members, inhibited, nowMs } = occasion
+  const settling = {
+    doing: 'It seems to be over, and is being watched',
+    due: undefined,
+    action: undefined,
+    effects: [],
+  }
+  const problem = toProblem({ ...record.cause, ...(record.goneMs === undefined ? {} : settling) }, members, nowMs)
+  const { detail, doing, due, action, planned, acknowledgedBy } = problem
+  const isHidden = isCauseHidden(occasion)
+  const urgent = members.filter((member) => member.alert.status !== 'resolved' && (isHidden || isLoud(member)))
+  const title =
+    urgent.findLast((member) => isLoud(member) && member.alert.status === 'firing')?.alert.summary ?? problem.title
+  const told = urgent.slice(-MAX_CONSEQUENCES).map(({ alert }) => alert)
+  const rest = problem.consequences.filter(({ alert }) => !told.some(({ id }) => id === alert))
+  const more = rest.length - MAX_CONSEQUENCES
+  const lines = [
+    ...told.toReversed().map(({ summary, description }) => description || `${summary}.`),
+    [...(title === problem.title ? [] : [`${problem.title}.`]), detail ?? ''].join(' ').trim(),
+    doing === undefined ? '' : progressText(doing, due?.what, due && due.atMs - nowMs),
+    action === undefined || told.some(({ description }) => description.includes(action)) ? '' : action,
+    ...rest.slice(0, MAX_CONSEQUENCES).map(({ sentence }) => `• ${sentence}`),
+    more > 0 ? `• and ${more} more` : '',
+    inhibited > 0 ? `• ${count(inhibited, 'more alert is', 'more alerts are')} inhibited by it` : '',
+    action === undefined ? '' : 'This needs you: the watchdog cannot end it by itself.',
+  ]
+  // A channel that is only sent warnings must not be woken by the cause behind them.
+  const loudest = highestSeverity(members.map(({ alert }) => alert.severity))
+  const isCapped = members.length > 0 && severityRank(loudest) < severityRank(problem.severity)
+  return {
+    ...{ title, status: 'firing', planned, acknowledgedBy },
+    lines: [...new Set(lines)].filter((line) => line !== ''),
+    severity: isCapped ? loudest : problem.severity,
+    isReminder: isReminderDue(occasion, problem),
+    lead: problem.alerts[0],
+  }
+}
+
+/** Returns a digest that ignores the passing of time, so that a countdown alone causes no edit. */
+function digestOf(
+  { record: { cause }, nowMs }: Occasion,
+  { title, lines, severity, acknowledgedBy }: ProblemText,
+): string {
+  const isBattery = cause.kind === 'power' && cause.detail !== undefined
+  const text = lines
+    .join('\n')
+    .replace(cause.detail ?? '', '')
+    .replace(/ in about [^.]+\./g, '')
+  const refresh = isBattery ? Math.floor((nowMs - cause.sinceMs) / BATTERY_REFRESH_MS) : 0
+  return fingerprintOf({ text: JSON.stringify([title, text, severity, acknowledgedBy, refresh]) })
+}
+
+function finalMessage(occasion: Occasion, { title, lines, isClean }: Ending): ProblemMessage | undefined {
+  const { members, events, sent, edits } = occasion
+  const ref = sent?.refs.at(-1)
+  const news = newsOf(occasion).filter((each) => each.startsWith('#'))
+  const isNews = !isClean || (sent !== undefined && news.some((each) => !sent.news.includes(each)))
+  const isAudible = sent?.ended !== true && members.length > 0 && (sent !== undefined || events.length > 0)
+  const isPost = isAudible && (edits !== true || ref === undefined || isNews)
+  if (!isPost && ref === undefined) return undefined
+  const severity = isClean ? 'info' : 'warning'
+  const text: ProblemText = {
+    ...{ title, severity, planned: false, isReminder: false, lead: members[0]?.alert.id },
+    status: isClean ? 'resolved' : 'notice',
+    lines: [...lines, ...aftermathOf(members)],
+  }
+  const how = isPost ? 'post' : 'edit'
+  const replaced = isPost && edits === true ? undefined : ref
+  return { text, sending: { how, ref: replaced, news, severity, shown: `end of ${ref}`, isEnd: true } }
+}
+
+/** Names every consequence once more, because a channel that cannot edit has not shown those that came later. */
+function aftermathOf(members: readonly Member[]): readonly string[] {
+  const listed = members.filter((member) => isListed(member) && member.role !== 'why')
+  const named = (isOpen: boolean) => {
+    const those = listed.filter(({ alert }) => (alert.status === 'firing') === isOpen)
+    const summaries = [...new Set(those.map(({ alert }) => alert.summary))]
+    return summaries.length <= MAX_CONSEQUENCES ? summaries.join('; ') : someNames(summaries)
+  }
+  const reboots = members.filter(({ role }) => role === 'why').map(({ alert }) => alert.summary)
+  const meanwhile = [named(false), ...reboots].filter((part) => part !== '').join('; ')
+  return [
+    ...(meanwhile === '' ? [] : [`Meanwhile: ${meanwhile}.`]),
+    ...(named(true) === '' ? [] : [`Still open: ${named(true)}.`]),
+  ]
+}
+
+/** The record of a channel that has had no message yet, but is owed the summary. */
+export const NOTHING_SENT: ChannelRecord = { refs: [], news: [], severity: 'info', postedMs: 0, shown: '', shownMs: 0 }
+
+/** Returns what a channel has been sent once it has accepted a message. `ref` is the reference that it returned. */
+export function afterSending(
+  sent: ChannelRecord = NOTHING_SENT,
+  { how, news, severity, shown, isEnd, ref: replaced }: Sending,
+  ref: string | undefined,
+  nowMs: number,
+): ChannelRecord {
+  const refs = [...sent.refs.filter((each) => each !== replaced), ...(ref === undefined || isEnd ? [] : [ref])]
+  const posted = how === 'post' ? { news: [...new Set([...sent.news, ...news])], severity, postedMs: nowMs } : {}
+  return { ...sent, ...posted, refs, shown, shownMs: nowMs, queued: undefined, ...(isEnd ? { ended: true } : {}) }
+}

@@ -1,0 +1,172 @@
+import type { AlertEvent, Incident } from '../../../core/alert-catalog/types.ts'
+import { receiversFor } from '../../../core/alerts/routing/routing.ts'
+import { currentAlerts, toProblemAlert } from '../../../core/problems/alerts.ts'
+import { causesOf, place } from '../../../core/problems/causes.ts'
+import { guestsOn } from '../../../core/problems/hosts.ts'
+import { isAnchor, isLoud } from '../../../core/problems/list.ts'
+import { type ChannelRecord, isProblemRecord, type ProblemRecord } from '../../../core/problems/record.ts'
+import { rowOf } from '../../../core/problems/table.ts'
+import type { Cause, Site } from '../../../core/problems/types.ts'
+import type { AlertRows } from '../../../ports/alert-store.ts'
+import type { AlertTransaction } from '../ledger.ts'
+
+// This file stores which incidents belong to which problem. Only the watchdog's own alerts do.
+
+/** Alerts beyond these limits are sent as ordinary messages, which hold fifty alerts each. */
+export const MAX_PROBLEM_RECORDS = 100
+export const MAX_PROBLEM_MEMBERS = 200
+
+const GROUP_PREFIX = 'problem/'
+
+type Situation = { readonly site: Site; readonly causes: readonly Cause[] }
+type Cache = { readonly records: Map<number, ProblemRecord>; situation?: Situation }
+
+/** The cache lasts for one transaction, so a rollback cannot leave it stale. */
+const caches = new WeakMap<AlertTransaction, Cache>()
+
+function cacheOf(work: AlertTransaction): Cache {
+  const cache = caches.get(work) ?? { records: new Map(readRecords(work.rows).map((record) => [record.key, record])) }
+  caches.set(work, cache)
+  return cache
+}
+
+export function readRecords(rows: AlertRows): readonly ProblemRecord[] {
+  return rows.kept('problem').flatMap(([, value]) => (isProblemRecord(value) ? [value] : []))
+}
+
+export function hasReadRecords(work: AlertTransaction): boolean {
+  return caches.has(work)
+}
+
+export function recordsOf(work: AlertTransaction): readonly ProblemRecord[] {
+  return [...cacheOf(work).records.values()]
+}
+
+export function recordWithKey(work: AlertTransaction, key: number): ProblemRecord | undefined {
+  return cacheOf(work).records.get(key)
+}
+
+export function saveRecord(work: AlertTransaction, record: ProblemRecord): ProblemRecord {
+  cacheOf(work).records.set(record.key, record)
+  work.rows.keep('problem', String(record.key), record)
+  return record
+}
+
+export function saveChannel(work: AlertTransaction, key: number, channel: string, sent: ChannelRecord): void {
+  const record = recordWithKey(work, key)
+  if (record !== undefined) saveRecord(work, { ...record, channels: { ...record.channels, [channel]: sent } })
+}
+
+export function forgetRecord(work: AlertTransaction, { key }: ProblemRecord): void {
+  cacheOf(work).records.delete(key)
+  work.rows.forget('problem', String(key))
+}
+
+export function formerGuestsOf(records: readonly ProblemRecord[]): NonNullable<Site['formerGuests']> {
+  return Object.fromEntries(records.filter(isOpen).map(({ cause, guests }) => [cause.id, guests]))
+}
+
+export function isOpen({ ending }: ProblemRecord): boolean {
+  return ending === undefined
+}
+
+/** Returns the site and its current causes, or undefined if this alert path knows no site. */
+export function situationOf(work: AlertTransaction): Situation | undefined {
+  if (work.setup.site === undefined) return undefined
+  const cache = cacheOf(work)
+  if (cache.situation === undefined) {
+    const site = { ...work.setup.site(), formerGuests: formerGuestsOf(recordsOf(work)) }
+    cache.situation = { site, causes: causesOf(site, currentAlerts(site, [])) }
+  }
+  return cache.situation
+}
+
+function recordOf(work: AlertTransaction, { id, source }: Incident): ProblemRecord | undefined {
+  if (source !== 'own' || work.setup.site === undefined) return undefined
+  return recordsOf(work).find(({ members }) => members.some((member) => member.id === id && member.left !== true))
+}
+
+/** Adds an incident to the problem that explains it, and starts that problem if necessary. */
+export function joinProblem(work: AlertTransaction, incident: Incident): ProblemRecord | undefined {
+  const known = recordOf(work, incident)
+  const situation = known === undefined && incident.source === 'own' ? situationOf(work) : undefined
+  if (situation === undefined) return known
+  const { site, causes } = situation
+  const alert = toProblemAlert(incident)
+  const open = recordsOf(work).filter(isOpen)
+  // A last step or an explanation comes when the cause is already gone. A consequence that comes then is news.
+  const mayBeLate = ['step', 'why'].includes(rowOf(alert.name)?.role ?? '')
+  const placed = place(site, alert, mayBeLate ? [...causes, ...open.map(({ cause }) => cause)] : causes)
+  if (placed === undefined) return undefined
+  const { cause, role } = placed
+  const record = open.find((each) => each.cause.id === cause.id)
+  const member = { id: incident.id, role }
+  if (record !== undefined) {
+    const isFull = record.members.length >= MAX_PROBLEM_MEMBERS
+    return isFull ? undefined : saveRecord(work, { ...record, members: [...record.members, member] })
+  }
+  if (recordsOf(work).length >= MAX_PROBLEM_RECORDS) return undefined
+  const { host, cluster } = cause
+  const guests = host === undefined || cluster === undefined ? [] : guestsOn(site, host, cluster).map(({ id }) => id)
+  // An incident that has outlasted its first problem may start another.
+  const key = recordsOf(work).reduce((free, each) => Math.max(free, each.key + 1), incident.id)
+  return saveRecord(work, { key, cause, members: [member], guests, channels: {} })
+}
+
+/**
+ * Splits the events of a group by problem, and returns them by the name of their group. Events that belong to no
+ * problem keep the name `group`.
+ */
+export function splitByProblem(
+  work: AlertTransaction,
+  group: string,
+  events: readonly AlertEvent[],
+  incidents: ReadonlyMap<number, Incident>,
+): ReadonlyMap<string, readonly AlertEvent[]> {
+  return Map.groupBy(events, ({ incident: id }) => {
+    const incident = incidents.get(id)
+    // The cause may have shown itself while the event waited for its group.
+    const record = incident && (incident.told ? recordOf(work, incident) : joinProblem(work, incident))
+    return record === undefined ? group : groupOfRecord(record)
+  })
+}
+
+export function groupOfRecord({ key }: ProblemRecord): string {
+  return `${GROUP_PREFIX}${key}`
+}
+
+export function recordOfGroup(work: AlertTransaction, group: string | undefined): ProblemRecord | undefined {
+  if (group?.startsWith(GROUP_PREFIX) !== true) return undefined
+  return recordWithKey(work, Number(group.slice(GROUP_PREFIX.length)))
+}
+
+/** Returns the IDs of all incidents that share a problem with this one, including its own. */
+export function relativesOf(work: AlertTransaction, incident: Incident): readonly number[] {
+  return recordOf(work, incident)?.members.map(({ id }) => id) ?? [incident.id]
+}
+
+/**
+ * Treats incidents as acknowledged if a person of the same receiver has acknowledged their problem. An alert that says
+ * that things got worse needs its own acknowledgement.
+ */
+export function withProblemAcknowledged(
+  work: AlertTransaction,
+  { group, receiver }: { readonly group: string; readonly receiver: string },
+  incidents: readonly Incident[],
+): readonly Incident[] {
+  const members = recordOfGroup(work, group)?.members.filter(({ left }) => left !== true) ?? []
+  if (members.length === 0) return incidents
+  const leading = members.filter((member) => isAnchor(member) || isLoud(member)).map(({ id }) => id)
+  const acknowledged = work.rows
+    .incidents(leading)
+    .find(
+      (each) =>
+        each.status === 'firing' &&
+        each.acknowledged !== undefined &&
+        receiversFor(work.setup.routing, each).includes(receiver),
+    )?.acknowledged
+  const isCovered = ({ id }: Incident) => members.some((member) => member.id === id && !isLoud(member))
+  return incidents.map((each) =>
+    isCovered(each) ? { ...each, acknowledged: each.acknowledged ?? acknowledged } : each,
+  )
+}
