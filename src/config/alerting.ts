@@ -51,6 +51,7 @@ const DEAD_HOST_INHIBITION: InhibitionPolicy = {
   source: ['alertname=~"ProxmoxHostDown|ProxmoxHostWedged|PveNodeOffline"'],
   target: ['alertname!~"Proxmox.*|Outlet.*|PowerDevice.*|Watchdog.*|PveNodeOffline"'],
   equal: ['host', 'host=node', 'host=instance', 'host=hostname'],
+  unlessSilenced: true,
 }
 
 /** Builds the alert policy from the configuration. `channels` describes the integration behind each channel. */

@@ -79,6 +79,8 @@ export type InhibitionPolicy = {
    * equal.
    */
   readonly equal: readonly string[]
+  /** If set, a source that is silenced inhibits nothing. */
+  readonly unlessSilenced?: true
 }
 
 /** Quiet hours in minutes since local midnight. `fromMinute` is greater than `toMinute` if they span midnight. */

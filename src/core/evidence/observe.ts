@@ -1,6 +1,7 @@
 import { count, durationText, list } from '../phrase.ts'
 import { operationOnTarget } from '../power/arbiter.ts'
 import { knownOffPredicate } from '../power/known-off.ts'
+import { isManagedElsewhere } from '../power/managed-elsewhere.ts'
 import { offOnPurpose } from '../power/outlets.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Evidence, EvidenceByHost, Verdict } from '../state/features/evidence.ts'
@@ -213,6 +214,10 @@ function reportHost(
 function reasonForNoReply(draft: Draft, host: HostPolicy): string | undefined {
   if (offOnPurpose(draft.state, host)) return 'its outlet is off, as requested'
   if (operationOnTarget(draft.state, host.name) !== undefined) return 'it is being switched'
+  if (isManagedElsewhere(draft.state, host)) return 'planned work on it is in progress'
+  const stop = feedsOf(draft.state).peers[host.cluster]?.cleanStops[host.name]
+  if (stop !== undefined && elapsedMs(stop.at, draft.now) < host.bootGraceMs)
+    return stop.kind === 'rebooting' ? 'it is being rebooted' : 'it was shut down cleanly'
   const grace = draft.state.hosts[host.name]?.bootGraceUntil
   return grace !== undefined && !reached(grace, draft.now) ? 'it was switched on a short while ago' : undefined
 }

@@ -2,7 +2,12 @@ import { LAB_API_TOKEN } from '../../../src/lab/servers/pve/options.ts'
 import type { GuestSpec, ProxmoxVersion, WorldSpec } from '../../../src/lab/world/index.ts'
 
 /** The differences between the sites. A site with three nodes has Ceph, and one with two nodes has no QDevice. */
-export type Layout = { readonly nodes: readonly string[]; readonly version: ProxmoxVersion }
+export type Layout = {
+  readonly nodes: readonly string[]
+  readonly version: ProxmoxVersion
+  /** Further sections of the configuration. */
+  readonly settings?: object
+}
 export type Mode = 'act' | 'dry-run'
 
 export const GATEWAY = '127.78.0.254'
@@ -46,8 +51,9 @@ export function worldOf(layout: Layout): WorldSpec {
 }
 
 /** Returns a configuration with every feature on. Waits are short, so that the features overlap within an hour. */
-export function configurationOf({ nodes }: Layout, mode: Mode, stateDirectory: string): object {
+export function configurationOf({ nodes, settings }: Layout, mode: Mode, stateDirectory: string): object {
   return {
+    ...settings,
     mode,
     stateDirectory,
     rounds: { interval: '20s', failureThreshold: 3 },

@@ -95,7 +95,7 @@ export function findMatchingSilence(
   return found
 }
 
-type MatchableAlert = { readonly labels: Labels; readonly severity: AlertSeverity }
+type MatchableAlert = { readonly labels: Labels; readonly severity: AlertSeverity; readonly muted?: Incident['muted'] }
 
 /** Separates the parts of a key. No label contains this character. */
 const SEPARATOR = '\u0000'
@@ -107,7 +107,9 @@ const SEPARATOR = '\u0000'
 export function inhibitionSourceKeys(routing: Routing, alert: MatchableAlert): readonly string[] {
   const labels = labelsForMatching(alert)
   return routing.inhibitions.flatMap((inhibition, rule) =>
-    matchesAll(inhibition.source, labels) ? inhibitionKeysOf(inhibition, rule, 'source', labels) : [],
+    matchesAll(inhibition.source, labels) && !(inhibition.unlessSilenced && alert.muted?.by === 'silence')
+      ? inhibitionKeysOf(inhibition, rule, 'source', labels)
+      : [],
   )
 }
 

@@ -13,6 +13,7 @@ export type Inhibition = {
   readonly source: readonly Matcher[]
   readonly target: readonly Matcher[]
   readonly equal: readonly { readonly source: string; readonly target: string }[]
+  readonly unlessSilenced?: true
 }
 
 type RoutableAlert = { readonly labels: Labels; readonly severity: AlertSeverity }
@@ -54,7 +55,7 @@ export function parseMatcherList(texts: readonly string[]): readonly Matcher[] |
   return read.every((parsed) => parsed.ok) ? read.map(({ matcher }) => matcher) : undefined
 }
 
-function parseInhibitionRule({ source, target, equal }: InhibitionPolicy): Inhibition[] {
+function parseInhibitionRule({ source, target, equal, ...rest }: InhibitionPolicy): Inhibition[] {
   const sources = parseMatcherList(source)
   const targets = parseMatcherList(target)
   if (sources === undefined || targets === undefined) return []
@@ -62,7 +63,7 @@ function parseInhibitionRule({ source, target, equal }: InhibitionPolicy): Inhib
     const [first = '', second = first] = pair.split('=').map((name) => name.trim())
     return { source: first, target: second }
   })
-  return [{ source: sources, target: targets, equal: pairs }]
+  return [{ source: sources, target: targets, equal: pairs, ...rest }]
 }
 
 /**

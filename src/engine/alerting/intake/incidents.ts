@@ -52,7 +52,7 @@ function isDisabled({ setup }: AlertTransaction, { source, labels }: Incident): 
 function scheduleMutingSweep(work: AlertTransaction, incident: Incident, inhibitedOthers: boolean): void {
   const inhibits = work.muting.inhibits(incident)
   if (inhibits && !inhibitedOthers) work.after(() => work.effects.lookAgain('firing'))
-  if (incident.status === 'resolved' && work.rows.countInhibitedBy(incident.id) > 0) {
+  if (!inhibits && (inhibitedOthers || incident.status === 'resolved') && work.rows.countInhibitedBy(incident.id) > 0) {
     work.after(() => work.effects.lookAgain('muted'))
   }
 }

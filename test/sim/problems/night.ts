@@ -1,0 +1,81 @@
+import { expect } from 'vitest'
+import type { MessageAlert } from '../../../src/core/alerts/message.ts'
+import { withShortGuestNames } from '../../../src/core/problems/words.ts'
+import { THREE_NODES } from '../together/night.ts'
+import { MINUTE_MS, Site } from '../together/site.ts'
+import { type Arrival, Audience, settingsWith } from './audience.ts'
+
+export type Night = { readonly site: Site; readonly audience: Audience; wait(minutes: number): Promise<unknown> }
+
+/** Plays a night with the real daemon, after it has watched a healthy site for a minute. */
+export async function playNight(story: (night: Night) => Promise<unknown>, alerts?: object): Promise<Night> {
+  const site = new Site({ ...THREE_NODES, settings: settingsWith(alerts) }, 1)
+  const audience = new Audience()
+  const night = { site, audience, wait: (minutes: number) => site.pass(minutes * MINUTE_MS) }
+  try {
+    audience.listen(site)
+    await night.wait(1)
+    await story(night)
+    expect(site.faults).toEqual([])
+    return night
+  } finally {
+    site.watchdog.close()
+  }
+}
+
+/** The time by which two channels may differ, because each has its own rate limit. */
+const SKEW_MS = 5_000
+
+/** These alerts say that a person is needed or that things got worse. */
+const LOUD =
+  /^(?:ProxmoxOutletNotOn|ProxmoxMaxPowerCycles|ProxmoxRecoveryHeld|PveQuorumLost|UpdateStopped|Power(?:HostNotBack|NodeNotOff|FailureTrouble))$/
+/** The message about a problem says these in its own words. */
+const REWORDED =
+  /^(?:Proxmox(?:PowerCycle|WouldPowerCycle|SwitchedO\w+|Storm)|PowerFailure(?:Stage|Host|Over)?|UpsOnBattery|UpdateEnded)$/
+
+function names({ text }: Arrival, { summary, description }: MessageAlert): boolean {
+  return [summary, description].some(
+    (words) => words !== '' && withShortGuestNames(text).includes(withShortGuestNames(words)),
+  )
+}
+
+/**
+ * Checks that grouping hides nothing and delays nothing. The webhook gets each alert by itself after `groupWait`, so it
+ * shows what people must have learnt, and by when. Returns the alerts that it checked.
+ */
+export function checkNothingHiddenOrLate(audience: Audience): readonly string[] {
+  const starts = audience
+    .on('webhook')
+    .flatMap(({ atMs, message }) => message.alerts.map((alert) => ({ alert, atMs })))
+    .filter(({ alert }) => alert.event === 'firing' || alert.event === 'notice')
+  for (const { alert, atMs } of starts) {
+    const name = alert.labels.alertname ?? ''
+    for (const channel of ['discord', 'slack', 'ntfy'] as const) {
+      const what = `${channel}, ${name} at ${Math.round(atMs / 1000)} s`
+      const posts = audience.on(channel, 'post').filter((each) => each.atMs <= atMs + SKEW_MS)
+      const isFresh = (each: Arrival) => Math.abs(each.atMs - atMs) <= SKEW_MS
+      const lastOfThreads = [...new Map(posts.map((each) => [each.message.thread, each])).values()]
+      const isCovered = lastOfThreads.some(
+        (each) => each.message.status === 'firing' && each.message.alerts[0]?.problem,
+      )
+      expect(isCovered || audience.on(channel).some(isFresh), `${what}: nobody has heard of it`).toBe(true)
+      if (REWORDED.test(name)) continue
+      expect(
+        audience.on(channel).some((each) => names(each, alert)),
+        `${what}: it is never named`,
+      ).toBe(true)
+      if (LOUD.test(name))
+        expect(
+          posts.some((each) => names(each, alert)),
+          `${what}: it did not notify`,
+        ).toBe(true)
+      if (channel !== 'discord') continue
+      const screen = audience.screen(channel, atMs + SKEW_MS)
+      expect(
+        screen.some((each) => names(each, alert)),
+        `${what}: it is shown late`,
+      ).toBe(true)
+    }
+  }
+  return starts.map(({ alert }) => alert.labels.alertname ?? '')
+}
