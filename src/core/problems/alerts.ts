@@ -8,11 +8,17 @@ import { labelsOf } from '../alerts/own/update.ts'
 import { Draft } from '../state/draft.ts'
 import { alertsIn } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
+import { elapsedMs } from '../time.ts'
+import { hostsOf } from './subjects.ts'
+import { rowOf } from './table.ts'
 import type { ProblemAlert, Site } from './types.ts'
 import { withShortGuestNames } from './words.ts'
 
 /** A finding is listed before its alert fires, unless the alert waits longer than this, as the one about a tag does. */
 const MAX_PENDING_MS = 5 * 60_000
+
+/** A host that is back needs about this long to rejoin its cluster and start its guests. */
+const REJOIN_MS = 3 * 60_000
 
 export function toProblemAlert(incident: Incident): ProblemAlert {
   const { id, fingerprint, labels, severity, status, startsMs, muted, source } = incident
@@ -36,13 +42,26 @@ export function currentAlerts(site: Site, firing: readonly Incident[]): readonly
   const alerts = new Map<string, ProblemAlert>()
   for (const record of alertsIn(site.state.alerts)) {
     const alert = alertOfRecord(context, record)
-    if (alert !== undefined) alerts.set(alert.fingerprint, alert)
+    if (alert !== undefined && !isPassing(site, alert)) alerts.set(alert.fingerprint, alert)
   }
   for (const incident of firing) {
     const startsMs = alerts.get(incident.fingerprint)?.startsMs ?? incident.startsMs
     if (!over.has(incident.fingerprint)) alerts.set(incident.fingerprint, { ...toProblemAlert(incident), startsMs })
   }
   return [...alerts.values()].sort((a, b) => a.startsMs - b.startsMs)
+}
+
+/** Reports whether a finding is what a host normally shows just after it has come back. */
+function isPassing(site: Site, { isPending, name, labels }: ProblemAlert): boolean {
+  if (isPending !== true || rowOf(name)?.by.includes('host') !== true) return false
+  return hostsOf(site, labels).some((host) => hasJustReturned(site, host))
+}
+
+export function hasJustReturned({ state, now }: Site, host: string): boolean {
+  const { outage, backAt } = state.hosts[host] ?? {}
+  const seen = state.hostsNow[host]
+  const isRecent = [outage?.recoveredAt, backAt].some((at) => at !== undefined && elapsedMs(at, now) < REJOIN_MS)
+  return isRecent && seen?.verdict === 'up' && seen.failures === 0
 }
 
 /** Returns the fingerprints of the alerts whose condition is over, and that only keep firing in case it returns. */
@@ -66,8 +85,9 @@ function alertOfRecord(context: AlertContext, record: AlertRecord): ProblemAlert
     fingerprint: shown?.fingerprint ?? fingerprintOf(labels),
     severity: labels.severity as AlertSeverity,
     status: 'firing',
+    isPending: state === 'pending',
     summary: withShortGuestNames(shown?.summary ?? condition.summary(context, subject, record)),
-    description: withShortGuestNames(raised?.sentence ?? ''),
+    description: raised === undefined ? '' : withShortGuestNames(condition.why(context, subject, record)),
     startsMs: Math.round(since.wallMs),
   }
 }

@@ -1,10 +1,13 @@
 import type { Labels } from '../alert-catalog/types.ts'
+import { count } from '../phrase.ts'
+import { hasJustReturned } from './alerts.ts'
 import { hostCauses } from './hosts.ts'
 import { powerCause } from './power.ts'
-import { hostsOf, nodesOf, storagesOf } from './subjects.ts'
+import { hostsOf, modelOf, nodesOf, storagesOf } from './subjects.ts'
 import { explainsOthers, isLinkedAlert, type Link, rowOf } from './table.ts'
 import type { Cause, ProblemAlert, Role, Site } from './types.ts'
 import { updateCause } from './update.ts'
+import { someNames } from './words.ts'
 
 /** An alert that began more than this long before a cause is not its consequence. A cause takes a while to be noticed. */
 const MAX_HEAD_START_MS = 10 * 60_000
@@ -16,27 +19,40 @@ export function causesOf(site: Site, alerts: readonly ProblemAlert[]): readonly 
   const wide = [powerCause(site), updateCause(site)].filter((cause) => cause !== undefined)
   const causes = [...wide, ...hostCauses(site, new Set(wide.flatMap(({ hosts = [] }) => hosts)))]
   const ids = new Set(causes.map(({ id }) => id))
-  // Hosts come first, because a failed host explains its storage whichever was noticed first.
-  const isOfHost = ({ name }: ProblemAlert) => Number(rowOf(name)?.opens === 'host')
-  for (const alert of alerts.toSorted((a, b) => isOfHost(b) - isOfHost(a))) {
+  const reported = alerts.flatMap((alert) => {
     const cause = causeReportedBy(site, alert)
-    if (cause === undefined || ids.has(cause.id) || findCause(site, alert, causes) !== undefined) continue
-    causes.push(cause)
-    ids.add(cause.id)
+    return cause === undefined || ids.has(cause.id) ? [] : [{ alert, cause }]
+  })
+  // Hosts come first, because a failed host explains its storage whichever was noticed first.
+  const orderOf = ({ kind, isGroup }: Cause) => (isGroup ? 3 : kind === 'host' ? 0 : kind === 'storage' ? 1 : 2)
+  const groups = Map.groupBy(
+    reported.toSorted((a, b) => orderOf(a.cause) - orderOf(b.cause)),
+    ({ cause }) => cause.id,
+  )
+  for (const group of groups.values()) {
+    const [first, ...others] = group.filter(({ alert }) => findCause(site, alert, causes) === undefined)
+    if (first === undefined) continue
+    const title = others.length > 0 ? rowOf(first.alert.name)?.together?.title(others.length + 1) : undefined
+    causes.push(title === undefined ? first.cause : { ...first.cause, title, detail: undefined, guest: undefined })
   }
   return causes
 }
 
 /** Finds the cause that explains an alert, or that the alert itself reports. */
 export function place(site: Site, alert: ProblemAlert, causes: readonly Cause[]): Placement | undefined {
-  const row = rowOf(alert.name)
   const own = causeReportedBy(site, alert)
-  const cause = causes.find(({ id }) => id === own?.id) ?? findCause(site, alert, causes) ?? own
-  if (cause === undefined) return undefined
-  if (row?.role === 'step') return { cause, role: 'step' }
-  if (row === undefined || cause.id === own?.id) return { cause, role: 'cause' }
-  const isSurprise = cause.planned && row.role === 'effect' && alert.severity === 'critical' && row.expected !== true
-  return { cause, role: isSurprise ? 'worse' : row.role }
+  const same = causes.find(({ id }) => id === own?.id)
+  const cause = (own?.isGroup ? undefined : same) ?? findCause(site, alert, causes) ?? same ?? own
+  return cause && { cause, role: roleOf(site, alert, cause, cause.id === own?.id) }
+}
+
+function roleOf({ state }: Site, { name, labels, severity }: ProblemAlert, cause: Cause, isItsOwn: boolean): Role {
+  const row = rowOf(name)
+  if (row?.role === 'step') return 'step'
+  if (row === undefined || isItsOwn) return cause.isGroup ? 'worse' : 'cause'
+  if (state.alerts[`${row.repeats}/${labels.host}`]?.state === 'firing') return 'effect'
+  const isSurprise = cause.planned && row.role === 'effect' && severity === 'critical' && row.expected !== true
+  return isSurprise ? 'worse' : row.role
 }
 
 function findCause(site: Site, { name, labels, startsMs }: ProblemAlert, causes: readonly Cause[]): Cause | undefined {
@@ -45,7 +61,10 @@ function findCause(site: Site, { name, labels, startsMs }: ProblemAlert, causes:
     const explains = matcherOf(site, link, labels)
     // A reboot is news of its own, unless the host was reported as down.
     const found = causes.filter(
-      (cause) => explains(cause) && startsMs >= cause.sinceMs - MAX_HEAD_START_MS && !(role === 'why' && cause.planned),
+      (cause) =>
+        explains(cause) &&
+        startsMs >= (cause.firstMs ?? cause.sinceMs) - MAX_HEAD_START_MS &&
+        !(role === 'why' && cause.planned),
     )
     // The latest loss of a node is the one that has changed the cluster.
     if (found.length > 0) return found.reduce((a, b) => (link === 'cluster' && b.sinceMs > a.sinceMs ? b : a))
@@ -93,23 +112,54 @@ function localNodeOf({ clusters }: Site, { cluster, storage, node }: Labels): st
 function causeReportedBy(site: Site, alert: ProblemAlert): Cause | undefined {
   const { labels } = alert
   const { cluster = '', storage } = labels
-  const kind = rowOf(alert.name)?.opens
+  const { opens: kind, together } = rowOf(alert.name) ?? {}
+  if (together !== undefined) return { ...causeOfAlert(alert), id: `alert/${alert.name}/${cluster}`, isGroup: true }
   switch (kind) {
     case undefined:
       return alert.name !== undefined && explainsOthers(labels) ? causeOfAlert(alert) : undefined
     case 'host': {
       const hosts = hostsOf(site, labels)
-      return { ...causeOfAlert(alert), kind, id: `host/${hosts[0]}`, host: hosts[0], hosts, clusters: [cluster] }
+      const [host = ''] = hosts
+      return {
+        ...causeOfAlert(alert),
+        kind,
+        id: `host/${host}`,
+        host,
+        hosts,
+        clusters: [cluster],
+        ...probing(site, host),
+      }
     }
     case 'storm':
       return { ...causeOfAlert(alert), kind, id: `storm/${cluster}`, clusters: [cluster] }
     case 'storage': {
-      const id = ['storage', cluster, localNodeOf(site, labels) ?? [], storage].flat().join('/')
-      return { ...causeOfAlert(alert), kind, id }
+      const node = localNodeOf(site, labels)
+      const id = ['storage', cluster, node ?? [], storage].flat().join('/')
+      const title = `Storage ${storage}${node === undefined ? '' : ` on ${node}`} is not active`
+      return { ...causeOfAlert(alert), kind, id, title, effects: dependents(site, labels) }
     }
     default:
       return { ...causeOfAlert(alert), kind, id: kind }
   }
+}
+
+/** Describes a host that its cluster misses although the probes do not count it as down. */
+function probing(site: Site, host: string): Partial<Cause> {
+  const seen = site.state.hostsNow[host]
+  if (seen === undefined) return {}
+  if (hasJustReturned(site, host))
+    return { title: `${host} is coming back`, detail: undefined, doing: 'Waiting for it to rejoin its cluster' }
+  return seen.failures > 0 || seen.verdict === 'unknown' ? { doing: 'Probing it to find out whether it is down' } : {}
+}
+
+/** Names the running guests that need a storage. */
+function dependents(site: Site, { cluster, storage = '', node }: Labels): Cause['effects'] {
+  const guests = (modelOf(site, cluster)?.guests ?? []).filter(
+    (guest) => guest.running === true && guest.needs?.includes(storage) === true && (node ?? guest.node) === guest.node,
+  )
+  if (guests.length === 0) return []
+  const names = someNames(guests.map(({ name, vmid }) => `${name || 'guest'} (${vmid})`))
+  return [{ severity: 'warning', sentence: `${count(guests.length, 'guest needs', 'guests need')} it: ${names}` }]
 }
 
 /** Describes an alert as a problem of its own. */

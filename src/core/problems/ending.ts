@@ -4,6 +4,7 @@ import { isFullyRestored } from '../ups/report.ts'
 import { guestEffects } from './hosts.ts'
 import type { Ending, ProblemRecord } from './record.ts'
 import { nodeOfHost } from './subjects.ts'
+import { rowOf } from './table.ts'
 import type { Cause, Member, Site } from './types.ts'
 import { roughDuration } from './words.ts'
 
@@ -24,9 +25,11 @@ export function endingOf(site: Site, { cause, goneMs }: ProblemRecord, members: 
     ]
     return { atMs, title, lines, isClean: true }
   }
+  const together = cause.isGroup && members.length > 1 ? rowOf(members[0]?.alert.name)?.together : undefined
+  if (together !== undefined) return { atMs, title: together.over, lines: [], isClean: true }
   const [, first = cause.title, rest = ''] = /^(.+?)\.(?: (.*))?$/s.exec(closingWords(members)) ?? []
   const isShort = first.length <= MAX_TITLE_LENGTH
-  const lines = (isShort ? [rest] : [`${first}.`, rest]).filter((line) => line !== '')
+  const lines = [...(isShort ? [] : [`${first}.`]), ...rest.split(/(?<=\.) /)].filter((line) => line !== '')
   return { atMs, title: isShort ? first : cause.title, lines, isClean: isCleanEnd(site, cause, members) }
 }
 

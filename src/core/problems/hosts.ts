@@ -73,6 +73,7 @@ function failure(site: Site, host: HostPolicy, seen: LiveHostState): Situation {
     title: `${host.name} is ${seen.verdict}`,
     detail: `${seen.verdict === 'down' ? 'It is not responding' : wedged} (${evidence}).`,
     sinceMs: (outage?.relapsedAt ?? outage?.startedAt ?? seen.verdictSince).wallMs,
+    firstMs: outage?.startedAt.wallMs,
     effects: guestEffects(site, host.name, host.cluster),
     ...recovery(site, host, seen),
   }
@@ -200,6 +201,9 @@ function stoppedCleanly({ state, now }: Site, { name, cluster, bootGraceMs }: Ho
   const leftMs = stop === undefined ? 0 : (isReboot ? bootGraceMs : CLEAN_SHUTDOWN_GRACE_MS) - elapsedMs(stop.at, now)
   if (stop !== undefined && leftMs > 0) {
     const common = { ...CALM, sinceMs: stop.at.wallMs }
+    const { verdict, verdictSince = now } = state.hostsNow[name] ?? {}
+    const isStarting = verdict === 'up' && verdictSince.wallMs > stop.at.wallMs
+    if (isStarting) return { ...common, title: `${name} is starting`, doing: 'Waiting for it to rejoin its cluster' }
     if (!isReboot) return { ...common, title: `${name} was shut down cleanly`, doing: 'The watchdog leaves it off' }
     const due = { what: 'back', atMs: now.wallMs + leftMs } as const
     return { ...common, title: `${name} is rebooting`, doing: 'Waiting for it to boot', due }
@@ -280,7 +284,9 @@ export function guestsOn(site: Site, host: string, cluster: string): readonly Gu
 /** Describes what has become of the guests of a failed host. */
 export function guestEffects(site: Site, host: string, cluster: string): readonly Consequence[] {
   const node = nodeOfHost(site, cluster, host)
-  const former = (site.formerGuests?.[`host/${host}`] ?? []).flatMap((guest) => guestOf(site, { cluster, guest }) ?? [])
+  const former = (site.formerGuests?.[`host/${host}`] ?? []).flatMap(
+    (id) => guestOf(site, { cluster, guest: id.slice(cluster.length + 1) }) ?? [],
+  )
   const moved = former.filter((guest) => guest.node !== node && isManagedByHa(guest))
   const stopped = guestsOn(site, host, cluster).filter(({ running }) => running !== true)
   const waiting = stopped.filter(isManagedByHa)

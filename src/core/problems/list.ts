@@ -2,7 +2,6 @@ import type { Incident } from '../alert-catalog/types.ts'
 import { highestSeverity, severityRank } from '../alerts/incidents/incident.ts'
 import { currentAlerts } from './alerts.ts'
 import { causeOfAlert, causesOf, place } from './causes.ts'
-import { rowOf } from './table.ts'
 import type { Cause, Consequence, Member, Problem, Site } from './types.ts'
 
 /** Returns the one list of problems and planned work, most important first. `firing` has the firing incidents. */
@@ -44,7 +43,7 @@ export function isAnchor({ role }: Pick<Member, 'role'>): boolean {
 
 /** Combines a cause with its alerts. Alerts that have resolved are ignored. */
 export function toProblem(cause: Cause, all: readonly Member[], nowMs: number): Problem {
-  const { hosts: _, clusters: __, labels: ___, milestones: ____, effects = [], ...account } = cause
+  const { id, kind, detail, doing, sinceMs, host, cluster, guest, storage, effects = [] } = cause
   const members = all.filter(({ alert }) => alert.status !== 'resolved')
   const firing = members.filter(({ alert }) => alert.status === 'firing')
   const loud = firing.filter(isLoud).map(({ alert }) => alert)
@@ -62,11 +61,11 @@ export function toProblem(cause: Cause, all: readonly Member[], nowMs: number): 
     leading[0]
   const ordered = new Set([...(lead === undefined ? [] : [lead]), ...members.map(({ alert }) => alert)])
   const action = asking?.description || cause.action
-  // The watchdog cannot repair what it only knows from an alert.
-  const isUnattended = cause.labels !== undefined && severity !== 'info'
+  // The watchdog cannot repair what it only knows from an alert. A finding that has not fired yet may still pass.
+  const hasFired = firing.some(({ alert }) => alert.isPending !== true)
+  const isUnattended = cause.labels !== undefined && cause.doing === undefined && severity !== 'info' && hasFired
   return {
-    ...account,
-    ...{ planned, severity, title, action },
+    ...{ id, kind, severity, planned, title, detail, doing, action, sinceMs, host, cluster, guest, storage },
     due: cause.due !== undefined && cause.due.atMs > nowMs ? cause.due : undefined,
     needsPerson: action !== undefined || isUnattended,
     consequences: distinct([...effects, ...members.filter(isListed).map(toConsequence)], title).map((consequence) =>
@@ -85,7 +84,7 @@ function byRole(members: readonly Member[], wanted: Member['role']) {
 
 /** Reports whether a member is shown as a consequence. An offline node is one, although it can also be the cause. */
 export function isListed({ alert, role }: Member): boolean {
-  return role === 'cause' ? rowOf(alert.name)?.role === 'effect' : role !== 'step'
+  return role === 'cause' ? alert.name === 'PveNodeOffline' : role !== 'step'
 }
 
 function toConsequence({ alert }: Member): Consequence {

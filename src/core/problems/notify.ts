@@ -56,6 +56,7 @@ export type ProblemMessage = { readonly sending: Sending; readonly text: Problem
 
 const STARTS: readonly AlertEventKind[] = ['firing', 'escalated', 'notice']
 const MAX_CONSEQUENCES = 10
+const POST_COMING_MS = 30_000
 /** The figures of a battery change all the time, so they are refreshed only this often. */
 const BATTERY_REFRESH_MS = 5 * 60_000
 
@@ -71,7 +72,12 @@ export function nextProblemMessage(occasion: Occasion): ProblemMessage | undefin
     return { text, sending: { ...sending, how: 'post', ref: edits === 'end' ? ref : undefined } }
   if (sent === undefined || ref === undefined || edits === false) return undefined
   const isCalmer = text.acknowledgedBy !== undefined || severityRank(text.severity) < severityRank(sent.severity)
-  const isWorthIt = events.length === 0 ? record.goneMs === undefined : events.some(({ kind }) => kind !== 'resolved')
+  // News is about to be posted, once its alert has waited for its group.
+  const isPostComing = occasion.members.some(
+    (member) => isLoud(member) && occasion.nowMs - member.alert.startsMs < POST_COMING_MS,
+  )
+  const isWorthIt =
+    events.length === 0 ? record.goneMs === undefined && !isPostComing : events.some(({ kind }) => kind !== 'resolved')
   const isStale = edits === 'end' ? isCalmer : isWorthIt && sending.shown !== sent.shown
   return isStale ? { text, sending: { ...sending, how: 'edit', ref } } : undefined
 }
@@ -99,13 +105,10 @@ function isCauseHidden({ record, members }: Occasion): boolean {
 function newsOf(occasion: Occasion): readonly string[] {
   const { record, members } = occasion
   const isHidden = isCauseHidden(occasion)
-  const hasReturned = ({ alert, role }: Member) =>
-    role === 'cause' && members.some((other) => other.alert.fingerprint === alert.fingerprint && other.alert !== alert)
-  const worth = members.filter(
-    (member) => member.alert.status !== 'resolved' && (isHidden || isLoud(member) || hasReturned(member)),
-  )
+  const worth = members.filter((member) => member.alert.status !== 'resolved' && (isHidden || isLoud(member)))
   return [
     ...(record.cause.milestones ?? []),
+    ...(record.failures === undefined ? [] : [`failure-${record.failures}`]),
     ...worth.map(({ alert }) => rowOf(alert.name)?.milestone ?? `#${alert.id}`),
   ]
 }
@@ -133,14 +136,18 @@ function currentText(occasion: Occasion): ProblemText {
   const { detail, doing, due, action, planned, acknowledgedBy } = problem
   const isHidden = isCauseHidden(occasion)
   const urgent = members.filter((member) => member.alert.status !== 'resolved' && (isHidden || isLoud(member)))
-  const title =
-    urgent.findLast((member) => isLoud(member) && member.alert.status === 'firing')?.alert.summary ?? problem.title
+  const latest = urgent.findLast((member) => isLoud(member) && member.alert.status === 'firing')?.alert
+  const isOneOfMany = record.cause.isGroup === true && urgent.length > 1
+  const title = isOneOfMany
+    ? (rowOf(latest?.name)?.together?.title(urgent.length) ?? problem.title)
+    : (latest?.summary ?? problem.title)
+  const background = [...(title === problem.title ? [] : [`${problem.title}.`]), detail ?? ''].join(' ').trim()
   const told = urgent.slice(-MAX_CONSEQUENCES).map(({ alert }) => alert)
   const rest = problem.consequences.filter(({ alert }) => !told.some(({ id }) => id === alert))
   const more = rest.length - MAX_CONSEQUENCES
   const lines = [
-    ...told.toReversed().map(({ summary, description }) => description || `${summary}.`),
-    [...(title === problem.title ? [] : [`${problem.title}.`]), detail ?? ''].join(' ').trim(),
+    ...(isOneOfMany ? told : told.toReversed()).map(({ summary, description }) => description || `${summary}.`),
+    record.cause.isGroup === true ? '' : background,
     doing === undefined ? '' : progressText(doing, due?.what, due && due.atMs - nowMs),
     action === undefined || told.some(({ description }) => description.includes(action)) ? '' : action,
     ...rest.slice(0, MAX_CONSEQUENCES).map(({ sentence }) => `• ${sentence}`),
@@ -176,6 +183,7 @@ function digestOf(
 
 function finalMessage(occasion: Occasion, { title, lines, isClean }: Ending): ProblemMessage | undefined {
   const { members, events, sent, edits } = occasion
+  const { cause } = occasion.record
   const ref = sent?.refs.at(-1)
   const news = newsOf(occasion).filter((each) => each.startsWith('#'))
   const isNews = !isClean || (sent !== undefined && news.some((each) => !sent.news.includes(each)))
@@ -184,13 +192,26 @@ function finalMessage(occasion: Occasion, { title, lines, isClean }: Ending): Pr
   if (!isPost && ref === undefined) return undefined
   const severity = isClean ? 'info' : 'warning'
   const text: ProblemText = {
-    ...{ title, severity, planned: false, isReminder: false, lead: members[0]?.alert.id },
+    ...{
+      title,
+      severity,
+      planned: isClean && cause.planned && cause.kind !== 'power',
+      isReminder: false,
+      lead: members[0]?.alert.id,
+    },
     status: isClean ? 'resolved' : 'notice',
-    lines: [...lines, ...aftermathOf(members)],
+    lines: cause.isGroup ? outcomesOf(members) : [...lines, ...aftermathOf(members)],
   }
   const how = isPost ? 'post' : 'edit'
   const replaced = isPost && edits === true ? undefined : ref
   return { text, sending: { how, ref: replaced, news, severity, shown: `end of ${ref}`, isEnd: true } }
+}
+
+/** Says how each alert of a group has ended. The only one of its group has said so in the title. */
+function outcomesOf(members: readonly Member[]): readonly string[] {
+  const outcomes = members.length > 1 ? [...new Set(members.map(({ alert }) => alert.description))] : []
+  const more = outcomes.length - MAX_CONSEQUENCES
+  return [...outcomes.slice(0, MAX_CONSEQUENCES), ...(more > 0 ? [`And ${more} more.`] : [])]
 }
 
 /** Names every consequence once more, because a channel that cannot edit has not shown those that came later. */

@@ -28,8 +28,9 @@ export function powerCause(site: Site): Cause | undefined {
   if (outage === undefined) return { ...common, planned: false, severity: 'warning' }
   const leased = requestsIn(state.claims).flatMap(({ purpose, target }) => (purpose === 'ups' ? [target] : []))
   const away = hostsIn(outage, 'stopping-guests', 'shutting-down', 'off', 'not-off', 'starting', 'on')
+  const back = hostsIn(outage, 'on').filter((host) => state.hostsNow[host]?.verdict === 'up')
   const reach = {
-    hosts: [...new Set([...leased, ...(hostsShutDownByPlan(state) ?? [])])],
+    hosts: [...new Set([...leased, ...(hostsShutDownByPlan(state) ?? []), ...back])],
     clusters: [...new Set(away.flatMap((host) => outage.hosts[host]?.cluster ?? []))],
     effects: effectsOf(site, outage, leased),
     milestones: [
@@ -42,7 +43,9 @@ export function powerCause(site: Site): Cause | undefined {
     return { ...common, ...reach, planned: true, severity: 'info', title: 'Mains is back', ...restart(site, outage) }
   }
   // The plan also runs on mains after a forced shutdown.
-  const title = batteries.length === 0 ? 'The power failure plan is running' : common.title
+  const isStopping = hostsIn(outage, 'stopping-guests', 'shutting-down').length > 0
+  const onBattery = isStopping ? 'Power failure: hosts are being shut down' : common.title
+  const title = batteries.length === 0 ? 'The power failure plan is running' : onBattery
   return { ...common, ...reach, planned: false, severity: 'critical', title, ...shutdown(site, outage) }
 }
 

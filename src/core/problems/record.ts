@@ -12,6 +12,8 @@ export type ProblemRecord = {
   readonly members: readonly { readonly id: number; readonly role: Role; readonly left?: true }[]
   /** The guests that were on the failed host. */
   readonly guests: readonly string[]
+  /** How often it has turned from planned work into a failure. */
+  readonly failures?: number
   /** The time since which the cause has been gone. The problem ends once its consequences have settled. */
   readonly goneMs?: number
   readonly ending?: Ending

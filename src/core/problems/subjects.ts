@@ -35,11 +35,15 @@ export function nodesOf(site: Site, labels: Labels): readonly string[] {
   return job === undefined ? [] : [job.source, job.target]
 }
 
+/** Returns the hosts that an alert is about. A guest that HA is moving also counts for the host that it has left. */
 export function hostsOf(site: Site, labels: Labels): readonly string[] {
   const { host, device, outlet, cluster } = labels
   if (host !== undefined) return [host]
   if (device !== undefined) return [`${OUTLET_PREFIX}${device}/${outlet}`]
-  return nodesOf(site, labels).map((node) => hostOfNode(site, cluster, node))
+  const former = Object.entries(site.formerGuests ?? {}).flatMap(([id, guests]) =>
+    guests.includes(`${cluster}/${labels.guest}`) ? [id.slice('host/'.length)] : [],
+  )
+  return [...nodesOf(site, labels).map((node) => hostOfNode(site, cluster, node)), ...former]
 }
 
 export function storagesOf(site: Site, labels: Labels): readonly string[] {

@@ -27,6 +27,10 @@ export type Row = {
   readonly expected?: true
   /** Alerts and causes that share a milestone are the same news, so only the first of them notifies. */
   readonly milestone?: string
+  /** An alert about the same host that says the same. While it fires, this one does not notify again. */
+  readonly repeats?: string
+  /** Makes the unexplained alerts of this name in a cluster one problem, with these titles while and after it lasts. */
+  readonly together?: { readonly title: (amount: number) => string; readonly over: string }
 }
 
 const FAILING_DISK: Link = { alert: 'PveDiskFailing', same: 'node' }
@@ -48,7 +52,7 @@ const ROWS: Readonly<Record<string, Row>> = {
   ProxmoxPowerCycleFailed: { role: 'worse', by: ['host'] },
   ProxmoxOutletNotOn: { role: 'person', by: ['host'] },
   ProxmoxMaxPowerCycles: { role: 'person', by: ['host'] },
-  ProxmoxRecoveryHeld: { role: 'person', by: ['host'] },
+  ProxmoxRecoveryHeld: { role: 'person', by: ['host'], repeats: 'ProxmoxMaxPowerCycles' },
 
   PveNodeOffline: { role: 'effect', by: ['host'], opens: 'host' },
   PveNodeRebooted: { role: 'why', by: ['host'] },
@@ -57,7 +61,6 @@ const ROWS: Readonly<Record<string, Row>> = {
   PveQuorumLost: { role: 'worse', by: ['host', 'cluster'] },
   PveMarginZero: { role: 'effect', by: ['cluster'] },
   PveVotesMissing: { role: 'effect', by: ['cluster'] },
-  PveViewsDisagree: { role: 'effect', by: ['cluster'] },
   PveViewStale: { role: 'effect', by: ['host'] },
 
   PveGuestDown: { role: 'effect', by: ['host', 'storage', { alert: 'PveGuestOomKilled', same: 'guest' }] },
@@ -85,7 +88,19 @@ const ROWS: Readonly<Record<string, Row>> = {
   PveCephError: { role: 'worse', by: ['cluster'] },
   PveReplicationFailed: { role: 'effect', by: ['host'] },
   PveReplicationStale: { role: 'effect', by: ['host', SCHEDULER_DOWN] },
-  PveBackupFailed: { role: 'effect', by: ['host', 'storage'] },
+  PveBackupFailed: {
+    role: 'effect',
+    by: ['host', 'storage'],
+    together: { title: (amount) => `${amount} backups have failed`, over: 'No backup is failing any more' },
+  },
+  PveGuestNotBackedUp: {
+    role: 'effect',
+    by: [],
+    together: {
+      title: (amount) => `${amount} guests are not backed up`,
+      over: 'No guest is without a backup job any more',
+    },
+  },
 
   UpsOnBattery: { role: 'step', by: ['power'], opens: 'power' },
   PowerFailure: { role: 'step', by: ['power'], opens: 'power' },

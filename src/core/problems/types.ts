@@ -13,7 +13,7 @@ export type Site = {
   readonly state: State
   readonly now: At
   readonly clusters: readonly ClusterModel[]
-  /** The guests that were on a lost host, by problem ID. Proxmox does not record where HA took a guest from. */
+  /** The guests that were on a lost host, as `main/qemu/100`, by problem ID. Proxmox does not record this. */
   readonly formerGuests?: Readonly<Record<string, readonly string[]>>
   /** Returns what `why` has found out about the last reboot of a node. */
   readonly lastReboot?: (
@@ -35,6 +35,8 @@ export type ProblemAlert = {
   readonly summary: string
   readonly description: string
   readonly startsMs: number
+  /** Set for a finding whose alert has not fired yet, and may never do so. */
+  readonly isPending?: boolean
   readonly muted?: Incident['muted']
   readonly acknowledgedBy?: string
 }
@@ -81,10 +83,14 @@ type Account = {
 export type Cause = Account & {
   /** The hosts whose alerts it explains. An outlet without a host is written as `outlet:DEVICE/OUTLET`. */
   readonly hosts?: readonly string[]
+  /** The start of the first of several failures in a row, whose consequences it explains too. */
+  readonly firstMs?: number
   /** The clusters that have lost a node to it. */
   readonly clusters?: readonly string[]
   /** The labels of the alert that it was derived from, if the state does not show it. */
   readonly labels?: Labels
+  /** Whether it is only a heading for several alerts of one kind, each of which is news. */
+  readonly isGroup?: boolean
   /** The consequences that the state shows before any alert reports them. */
   readonly effects?: readonly Consequence[]
   /** Names for the turns for the worse that it has taken. People are notified once of each. */

@@ -45,6 +45,9 @@ export function updateCause({ state, now }: Site): Cause | undefined {
     const title = `${current.host} has not come back from its reboot during the update`
     return { ...common, planned: false, severity: 'critical', title, doing: 'Power-cycling it' }
   }
+  // Until one host is done there is no estimate for the whole update, but a reboot has a deadline.
+  const backMs = (current?.since.wallMs ?? 0) + (state.policy.updates?.rebootDeadlineMs ?? 0)
+  const back = current?.step === 'booting' ? ({ what: 'back', atMs: backMs } as const) : undefined
   const leftMs = estimateRemainingMs(run, state.policy.updates?.canary?.host, now)
   const stage = current && describeProofStage(current)
   if (stage !== undefined) {
@@ -55,6 +58,6 @@ export function updateCause({ state, now }: Site): Cause | undefined {
     ...common,
     detail: run.waiting?.sentence,
     doing: current === undefined || !run.surveyed ? 'Checking all hosts first' : DOING[current.step](current.host),
-    due: leftMs === undefined ? undefined : { what: 'done', atMs: now.wallMs + leftMs },
+    due: leftMs === undefined ? back : { what: 'done', atMs: now.wallMs + leftMs },
   }
 }

@@ -26,7 +26,7 @@ export function severityLabel({
   severity,
   planned,
 }: Pick<MessageAlert, 'status' | 'severity' | 'planned'>): string {
-  if (planned === true) return '🔧 IN PROGRESS'
+  if (planned === true) return status === 'resolved' ? '✅ DONE' : '🔧 IN PROGRESS'
   return status === 'resolved' ? '✅ RESOLVED' : `${SEVERITY_EMOJI[severity]} ${severity.toUpperCase()}`
 }
 

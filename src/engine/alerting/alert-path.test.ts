@@ -134,7 +134,7 @@ describe('an alert that comes back through Alertmanager', () => {
     await bench.take(alertUpdate('HostDown', { source: 'alertmanager' }))
     expect(bench.path.list({ limit: 9 })).toHaveLength(1)
     expect(bench.channel('chat').received).toEqual(['firing HostDown'])
-    expect(bench.story('HostDown').filter((line) => line.includes('came back'))).toHaveLength(1)
+    expect(bench.story('HostDown').filter((line) => line.includes('sent it back'))).toHaveLength(1)
     await bench.stop()
   })
 

@@ -11,7 +11,7 @@ import { reviewNotificationsOf } from './grouping/notifications.ts'
 import { writeIncidentChange } from './intake/incidents.ts'
 import { type AlertTransaction, addTimelineEntries, type TransactionRunner } from './ledger.ts'
 import type { AlertingSetup, AlertObservation } from './parts.ts'
-import { relativesOf } from './problems/records.ts'
+import { relativesOf, siblingsOf } from './problems/records.ts'
 
 // This file implements the operator commands that acknowledge alerts, silence them and resend undelivered messages.
 // Each command responds after its transaction has been committed.
@@ -25,7 +25,8 @@ export function acknowledge(work: AlertTransaction, id: number, by: string, comm
   if (incident.acknowledged !== undefined) {
     return successAnswer('already-acknowledged', `${incident.acknowledged.by} has already acknowledged it: ${what}.`)
   }
-  writeIncidentChange(work, acknowledgeIncident(incident, by, comment, work.nowMs))
+  for (const each of [incident, ...siblingsOf(work, incident)])
+    writeIncidentChange(work, acknowledgeIncident(each, by, comment, work.nowMs))
   for (const relative of relativesOf(work, incident)) reviewNotificationsOf(work, relative)
   return successAnswer('acknowledged', `Acknowledged: ${what}.`)
 }

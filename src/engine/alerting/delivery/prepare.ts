@@ -18,6 +18,7 @@ import { isPartialRetry, withoutProgress } from '../../../core/alerts/delivery/o
 import { alertmanagerStateOf, withRoutingLabels } from '../../../core/alerts/delivery/states.ts'
 import { isFromWebhook, newAlertEvent } from '../../../core/alerts/incidents/incident.ts'
 import { parseJson } from '../../../core/json.ts'
+import { toProblemAlert } from '../../../core/problems/alerts.ts'
 import { NOTHING_SENT } from '../../../core/problems/notify.ts'
 import { channelRecordOf, type ProblemRecord } from '../../../core/problems/record.ts'
 import type { Message } from '../../../ports/notifier.ts'
@@ -156,7 +157,12 @@ function prepareMessage(
   if (notified.length === 0) return dropDelivery(work, delivery)
   const thread = threadIdOf(threadRootIncident(work, channel, notified))
   const late = edit === undefined && !delivery.digest ? describeDeliveryDelay(delivery, work.nowMs) : undefined
-  const message = composeAlertMessage(delivery, notified, { thread, late }, setup.speaker)
+  const message = composeAlertMessage(
+    delivery,
+    setup.isForPeople(channel) ? notified.map(forPeople) : notified,
+    { thread, late },
+    setup.speaker,
+  )
   return markSending(work, delivery, {
     message,
     incidents: notified.map(({ incident }) => incident.id),
@@ -169,6 +175,14 @@ function prepareMessage(
     ],
     ...(edit === undefined ? {} : { edit, update: hasOnlyUpdateEvents(all) }),
   })
+}
+
+/** Names the guests in a built-in alert as the problems do. */
+function forPeople(shown: NotifiedIncident): NotifiedIncident {
+  const { incident } = shown
+  if (incident.source !== 'own') return shown
+  const { summary, description } = toProblemAlert(incident)
+  return { ...shown, incident: { ...incident, annotations: { ...incident.annotations, summary, description } } }
 }
 
 /**

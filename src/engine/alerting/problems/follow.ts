@@ -101,11 +101,9 @@ export function advanceProblem(work: AlertTransaction, record: ProblemRecord): P
   // A failed host that a person takes into maintenance is no longer a failure.
   const isHandedOver = live?.kind === 'host' && live.planned && !record.cause.planned && firing.length === 0
   if (live !== undefined && !isHandedOver) {
-    const next = {
-      ...record,
-      goneMs: undefined,
-      cause: { ...live, sinceMs: Math.min(live.sinceMs, record.cause.sinceMs) },
-    }
+    const failures = record.cause.planned && !live.planned ? (record.failures ?? 0) + 1 : record.failures
+    const cause = { ...live, sinceMs: Math.min(live.sinceMs, record.cause.sinceMs) }
+    const next = { ...record, goneMs: undefined, failures, cause }
     return record.goneMs === undefined && isSameAccount(live, record.cause) ? next : saveRecord(work, next)
   }
   const goneMs = Math.min(record.goneMs ?? work.nowMs, work.nowMs)

@@ -63,7 +63,11 @@ export function forgetRecord(work: AlertTransaction, { key }: ProblemRecord): vo
 }
 
 export function formerGuestsOf(records: readonly ProblemRecord[]): NonNullable<Site['formerGuests']> {
-  return Object.fromEntries(records.filter(isOpen).map(({ cause, guests }) => [cause.id, guests]))
+  return Object.fromEntries(
+    records
+      .filter((record) => isOpen(record) && record.guests.length > 0)
+      .map(({ cause, guests }) => [cause.id, guests]),
+  )
 }
 
 export function isOpen({ ending }: ProblemRecord): boolean {
@@ -107,7 +111,8 @@ export function joinProblem(work: AlertTransaction, incident: Incident): Problem
   }
   if (recordsOf(work).length >= MAX_PROBLEM_RECORDS) return undefined
   const { host, cluster } = cause
-  const guests = host === undefined || cluster === undefined ? [] : guestsOn(site, host, cluster).map(({ id }) => id)
+  const isOfHost = cause.kind === 'host' && host !== undefined && cluster !== undefined
+  const guests = isOfHost ? guestsOn(site, host, cluster).map(({ id }) => `${cluster}/${id}`) : []
   // An incident that has outlasted its first problem may start another.
   const key = recordsOf(work).reduce((free, each) => Math.max(free, each.key + 1), incident.id)
   return saveRecord(work, { key, cause, members: [member], guests, channels: {} })
@@ -143,6 +148,13 @@ export function recordOfGroup(work: AlertTransaction, group: string | undefined)
 /** Returns the IDs of all incidents that share a problem with this one, including its own. */
 export function relativesOf(work: AlertTransaction, incident: Incident): readonly number[] {
   return recordOf(work, incident)?.members.map(({ id }) => id) ?? [incident.id]
+}
+
+/** Returns the other unacknowledged alerts of a problem that is only a heading for alerts of one kind. */
+export function siblingsOf(work: AlertTransaction, incident: Incident): readonly Incident[] {
+  if (recordOf(work, incident)?.cause.isGroup !== true) return []
+  const all = work.rows.incidents(relativesOf(work, incident))
+  return all.filter(({ id, status, acknowledged }) => id !== incident.id && status === 'firing' && !acknowledged)
 }
 
 /**

@@ -1,0 +1,286 @@
+import { afterEach, expect, test } from 'vitest'
+import { ahead, NOON } from '../../../../test/faces/clock.ts'
+import { healthySiteState, hostNow } from '../../../../test/faces/situation.ts'
+import type { AlertSeverity, AlertUpdate, Labels } from '../../../core/alert-catalog/types.ts'
+import type { AlertPolicy } from '../../../core/alerts/policy.ts'
+import type { PowerRequest } from '../../../core/state/features/power.ts'
+import { AlertBench, BenchClock, type BenchOptions } from '../../testing/alert-bench.ts'
+import { refusedWith } from '../../testing/alert-channel.ts'
+import { alertUpdate, channelPolicy, HOUR, MINUTE, receiverPolicy } from '../../testing/alert-samples.ts'
+import { SETTLE_MS } from './follow.ts'
+
+function own(name: string, summary: string, labels: Labels, severity: AlertSeverity = 'critical'): AlertUpdate {
+  const annotations = { summary, runbook_url: `docs/runbook.md#${name.toLowerCase()}` }
+  return alertUpdate(name, { labels: { cluster: 'home', ...labels }, annotations, severity, startsMs: NOON.wallMs })
+}
+const resolved = (update: AlertUpdate): AlertUpdate => ({ ...update, status: 'resolved' })
+
+const DOWN = own('ProxmoxHostDown', 'pve2 is down', { host: 'pve2' })
+const CYCLE = own('ProxmoxPowerCycle', 'Power cycle of pve2', { host: 'pve2' })
+const NOT_STARTED = own('PveGuestNotStarted', 'Guests did not start', { node: 'pve2' })
+const MARGIN = own('PveMarginZero', 'No vote to spare', {}, 'warning')
+const QUORUM = own('PveQuorumLost', 'Quorum is lost', {})
+
+let state = healthySiteState()
+const benches: AlertBench[] = []
+afterEach(async () => {
+  for (const bench of benches.splice(0)) await bench.stop()
+})
+
+function setVerdict(host: string, verdict: 'up' | 'down'): void {
+  state = { ...state, hostsNow: { ...state.hostsNow, [host]: hostNow(host, verdict, verdict === 'up' ? 0 : 3) } }
+}
+
+/** Starts an alert path whose channel `chat` can edit, while `mail` cannot. */
+async function start(policy: Partial<AlertPolicy> = {}, options: BenchOptions = {}) {
+  const clock = new BenchClock()
+  clock.wallErrorMs = NOON.wallMs - clock.now().wallMs
+  const bench = new AlertBench({
+    clock,
+    site: () => ({ state, now: NOON, clusters: [] }),
+    policy: {
+      channels: ['chat', 'mail'].map((name) => channelPolicy(name)),
+      receivers: [receiverPolicy('all', { chain: [['chat', 'mail']] })],
+      ...policy,
+    },
+    ...options,
+  })
+  bench.channel('chat').edits = true
+  benches.push(bench)
+  return bench.start()
+}
+
+/** Starts an alert path, and lets pve2 fail. */
+async function withFailedHost(policy: Partial<AlertPolicy> = {}, before?: (bench: AlertBench) => unknown) {
+  state = healthySiteState()
+  const bench = await start(policy)
+  await before?.(bench)
+  setVerdict('pve2', 'down')
+  await bench.take(DOWN)
+  return bench
+}
+
+async function recover(bench: AlertBench, ...alerts: AlertUpdate[]): Promise<void> {
+  setVerdict('pve2', 'up')
+  await bench.take(...[DOWN, ...alerts].map(resolved))
+  await bench.pass(10_000)
+}
+
+const posts = (bench: AlertBench, channel: string) =>
+  bench.channel(channel).requests.flatMap(({ message, edit }) => (edit === undefined ? [message.title] : []))
+const lastText = (bench: AlertBench, channel: string) => bench.channel(channel).alerts.at(-1)?.description
+const BACK = expect.stringMatching(/^pve2 is back after/)
+
+test('a consequence edits the message about its cause, and is named in the summary where nothing can be edited', async () => {
+  const bench = await withFailedHost()
+  await bench.take(CYCLE, MARGIN)
+  expect(lastText(bench, 'chat')).toContain('• No vote to spare')
+  await recover(bench, CYCLE, MARGIN)
+  expect(posts(bench, 'chat')).toEqual(['pve2 is down'])
+  expect(bench.channel('chat').requests.at(-1)).toMatchObject({ edit: 'chat-1', message: { status: 'resolved' } })
+  expect(posts(bench, 'mail')).toEqual(['pve2 is down', BACK])
+  expect(lastText(bench, 'mail')).toBe('It was power-cycled once. Meanwhile: No vote to spare.')
+})
+
+test.each(['webhook', 'command', 'alertmanager'])('a channel of the type %s gets every alert', async (type) => {
+  const bench = await withFailedHost({}, (each) => Object.assign(each.channel('mail'), { type }))
+  await bench.take(CYCLE)
+  await bench.take(MARGIN)
+  await recover(bench, CYCLE, MARGIN)
+  const names = ['ProxmoxHostDown', 'ProxmoxPowerCycle', 'PveMarginZero']
+  const expected = ['firing', 'resolved'].flatMap((event) => names.map((name) => `${event} ${name}`))
+  expect(bench.channel('mail').received.toSorted()).toEqual(expected)
+})
+
+test('the loss of quorum and a second dead host each notify again, and every message shows the end', async () => {
+  const bench = await withFailedHost()
+  await bench.take(QUORUM)
+  await bench.take(resolved(QUORUM))
+  setVerdict('pve3', 'down')
+  await bench.take(own('ProxmoxHostDown', 'pve3 is down', { host: 'pve3' }))
+  expect(posts(bench, 'chat')).toEqual(['pve2 is down', 'Quorum is lost', 'pve3 is down'])
+  await recover(bench)
+  await bench.pass(20_000)
+  const ended = bench.channel('chat').requests.filter(({ message }) => message.status === 'resolved')
+  expect(ended.map(({ edit }) => edit).toSorted()).toEqual(['chat-1', 'chat-2'])
+})
+
+test('a consequence that outlasts its cause becomes a problem of its own', async () => {
+  const bench = await withFailedHost()
+  await bench.take(NOT_STARTED)
+  await recover(bench)
+  expect(posts(bench, 'mail')).toEqual(['pve2 is down'])
+  await bench.pass(SETTLE_MS)
+  await bench.take(resolved(NOT_STARTED))
+  const statuses = bench.channel('mail').taken.map(({ status, title }) => `${status} ${title}`.replace(/ after.*/, ''))
+  expect(statuses.slice(1).toSorted()).toEqual([
+    'firing Guests did not start',
+    'resolved Guests did not start',
+    'resolved pve2 is back',
+  ])
+})
+
+test('a consequence that begins after its cause is gone notifies at once', async () => {
+  const bench = await withFailedHost()
+  setVerdict('pve2', 'up')
+  await bench.take(NOT_STARTED)
+  expect(posts(bench, 'mail')).toEqual(['pve2 is down', 'Guests did not start'])
+})
+
+test('a silenced cause hides no consequence, even one that it would inhibit', async () => {
+  const inhibitions = [
+    {
+      source: ['alertname=ProxmoxHostDown'],
+      target: ['alertname=~"Pve.*"'],
+      equal: ['host=node'],
+      unlessSilenced: true as const,
+    },
+  ]
+  const silence = { matchers: ['host=pve2'], forMs: HOUR, by: 'anna', comment: '' }
+  const bench = await withFailedHost({ inhibitions }, ({ path }) => path.silence(silence))
+  expect(posts(bench, 'mail')).toEqual([])
+  await bench.take(MARGIN)
+  await bench.take(NOT_STARTED)
+  expect(bench.channel('mail').taken).toMatchObject([
+    { severity: 'warning', alerts: [{ description: expect.stringContaining('No vote to spare') }] },
+    { severity: 'critical', alerts: [{ description: expect.stringContaining('Guests did not start') }] },
+  ])
+})
+
+test('a silenced consequence is not shown, and one that is routed elsewhere is shown only there', async () => {
+  const bench = await withFailedHost({
+    receivers: [receiverPolicy('ops', { chain: [['chat']] }), receiverPolicy('apps', { chain: [['mail']] })],
+    routes: [
+      { matchers: ['alertname=PveGuestNotStarted'], severities: [], receivers: ['apps'], goOn: false },
+      { matchers: [], severities: [], receivers: ['ops'], goOn: false },
+    ],
+  })
+  bench.path.silence({ matchers: ['alertname=PveMarginZero'], forMs: HOUR, by: 'anna', comment: '' })
+  await bench.take(MARGIN, NOT_STARTED)
+  await bench.pass(70_000)
+  expect(
+    bench
+      .channel('chat')
+      .alerts.map(({ description }) => description)
+      .join(),
+  ).not.toMatch(/vote|Guests/)
+  expect(bench.channel('mail').alerts).toMatchObject([{ description: expect.stringContaining('Guests did not start') }])
+})
+
+test('the message about a problem is continued after a restart', async () => {
+  const first = await withFailedHost()
+  await first.stop()
+  const bench = await start({}, { store: first.store, clock: first.clock })
+  await bench.take(MARGIN)
+  await recover(bench, MARGIN)
+  expect(new Set(bench.channel('chat').requests.map(({ edit }) => edit))).toEqual(new Set(['chat-1']))
+  expect(posts(bench, 'mail')).toEqual([BACK])
+})
+
+test('an instance that takes over announces the inherited alerts as one problem, and ends it', async () => {
+  state = healthySiteState()
+  setVerdict('pve2', 'down')
+  const bench = await start()
+  await bench.take(MARGIN, CYCLE, DOWN)
+  await recover(bench, CYCLE, MARGIN)
+  expect(posts(bench, 'mail')).toEqual(['pve2 is down', BACK])
+})
+
+const chain = (until: 'delivered' | 'acknowledged') => ({
+  receivers: [receiverPolicy('all', { chain: [['chat'], ['mail']], escalateAfterMs: MINUTE, until })],
+})
+
+test('a problem is escalated once if its first channel fails, and its end follows', async () => {
+  const bench = await withFailedHost(chain('delivered'), (each) => {
+    each.channel('chat').answer = () => refusedWith('not-found', { advice: 'never' })
+  })
+  await bench.take(MARGIN)
+  await recover(bench, MARGIN)
+  expect(posts(bench, 'mail')).toEqual(['pve2 is down', BACK])
+})
+
+test('a consequence that an earlier message covers is not escalated', async () => {
+  const bench = await withFailedHost(chain('delivered'))
+  await bench.take(CYCLE)
+  await bench.pass(70_000)
+  expect(posts(bench, 'mail')).toEqual([])
+})
+
+test('acknowledging a problem stops the escalation of its consequences, but not of a turn for the worse', async () => {
+  const bench = await withFailedHost(chain('acknowledged'))
+  await bench.take(MARGIN)
+  bench.path.acknowledge(bench.incident('ProxmoxHostDown').id, 'anna', '')
+  await bench.take(NOT_STARTED)
+  await bench.pass(70_000)
+  expect(posts(bench, 'mail')).toEqual([])
+  expect(bench.channel('chat').alerts.at(-1)?.acknowledgedBy).toBe('anna')
+  await bench.take(QUORUM)
+  await bench.pass(70_000)
+  expect(posts(bench, 'mail')).toEqual(['Quorum is lost'])
+})
+
+test('a channel that can only withdraw does so when the problem is acknowledged', async () => {
+  const bench = await withFailedHost({}, (each) => Object.assign(each.channel('mail'), { edits: 'end' }))
+  await bench.take(MARGIN)
+  bench.path.acknowledge(bench.incident('ProxmoxHostDown').id, 'anna', '')
+  await bench.pass(20_000)
+  expect(bench.channel('mail').requests).toMatchObject([{ edit: undefined }, { edit: 'mail-1', update: true }])
+})
+
+test('a problem has one reminder in each period, and none once it is acknowledged', async () => {
+  const bench = await withFailedHost({ remindEveryMs: MINUTE })
+  await bench.take(MARGIN, NOT_STARTED)
+  await bench.pass(95_000)
+  expect(bench.channel('mail').alerts.map(({ event }) => event)).toEqual(['firing', 'reminder'])
+  bench.path.acknowledge(bench.incident('ProxmoxHostDown').id, 'anna', '')
+  await bench.pass(2 * MINUTE)
+  expect(posts(bench, 'mail')).toHaveLength(2)
+})
+
+test('what quiet hours have held back is not sent in the morning if the summary has named it', async () => {
+  const minute = Math.floor(NOON.wallMs / MINUTE) % 1_440
+  const bench = await withFailedHost({ quietHours: { fromMinute: minute, toMinute: (minute + 5) % 1_440 } })
+  await bench.take(MARGIN)
+  await recover(bench, MARGIN)
+  expect(lastText(bench, 'mail')).toContain('No vote to spare')
+  await bench.pass(10 * MINUTE)
+  expect(posts(bench, 'mail')).toEqual(['pve2 is down', BACK])
+})
+
+test('a message that can no longer be edited is posted again when there is more to say', async () => {
+  const bench = await withFailedHost()
+  bench.channel('chat').answer = ({ edit }) =>
+    edit === 'chat-1' ? refusedWith('not-found', { advice: 'anew' }) : undefined
+  await bench.take(MARGIN)
+  await bench.pass(10_000)
+  expect(posts(bench, 'chat')).toEqual(['pve2 is down', 'pve2 is down'])
+})
+
+const MAINTENANCE: PowerRequest = {
+  ...{ id: 'claim-1', revision: 1, target: 'pve2', purpose: 'maintenance', by: 'anna', reason: 'new disks' },
+  ...{ goal: 'hands-off', blocks: [], until: { at: ahead(HOUR) }, madeAt: NOON },
+}
+
+test('planned work is calm, and notifies as a failure when it overruns', async () => {
+  state = healthySiteState({ claims: { 'claim-1': MAINTENANCE } })
+  setVerdict('pve2', 'down')
+  const bench = await start()
+  await bench.take(CYCLE)
+  state = { ...state, claims: {} }
+  await bench.take(DOWN)
+  expect(bench.channel('mail').taken).toMatchObject([
+    { title: 'pve2 is in maintenance', severity: 'info', planned: true },
+    { title: 'pve2 is down', severity: 'critical', planned: false },
+  ])
+})
+
+test.each([
+  [{ pageUrl: 'https://watchdog.example' }, 'https://watchdog.example/runbook#proxmoxhostdown'],
+  [
+    { pageUrl: 'https://watchdog.example', runbookUrl: 'https://wiki.example/r' },
+    'https://wiki.example/r#proxmoxhostdown',
+  ],
+])('with %o the runbook is at %s', async (policy, url) => {
+  const bench = await withFailedHost(policy)
+  expect(bench.channel('mail').alerts[0]?.runbookUrl).toBe(url)
+})

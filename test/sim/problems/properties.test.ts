@@ -1,0 +1,15 @@
+import { expect, test } from 'vitest'
+import { play, randomNight } from '../together/night.ts'
+import { Audience, settingsWith } from './audience.ts'
+import { checkNothingHiddenOrLate } from './night.ts'
+
+const NIGHTS = Number(process.env.PROBLEM_NIGHTS ?? 0)
+const SEEDS = NIGHTS > 0 ? Array.from({ length: NIGHTS }, (_, index) => index + 1) : [18]
+
+test.each(SEEDS)('in random night %i, grouping hides no alert and delays none', { timeout: 300_000 }, async (seed) => {
+  const night = randomNight(seed)
+  const audience = new Audience()
+  await play({ ...night, layout: { ...night.layout, settings: settingsWith() } }, (site) => audience.listen(site))
+  const checked = checkNothingHiddenOrLate(audience)
+  if (NIGHTS === 0) expect(checked).not.toEqual([])
+})
