@@ -281,6 +281,12 @@ export const ROWS: Readonly<Record<string, Row>> = {
     constants: ['src/core/alerts/delivery/events.ts MAX_ALERTS_PER_MESSAGE'],
     tests: ['src/engine/alerting/alert-path.test.ts > all alerts of a large payload are sent, at most 50 per message'],
   },
+  'alerts in the message about one problem': {
+    constants: ['src/engine/alerting/problems/records.ts MAX_PROBLEM_MEMBERS'],
+    tests: [
+      'src/engine/alerting/problems/problems.test.ts > alerts beyond the limit of a problem are sent as ordinary messages',
+    ],
+  },
   'time a message waits for a channel': {
     tests: [
       'src/engine/alerting/delivery/channels.test.ts > a message that is undelivered for three days becomes a dead letter and can be replayed',

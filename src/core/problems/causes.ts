@@ -1,5 +1,6 @@
 import type { Labels } from '../alert-catalog/types.ts'
 import { count } from '../phrase.ts'
+import { memoized } from '../state/derived.ts'
 import { hasJustReturned } from './alerts.ts'
 import { hostCauses } from './hosts.ts'
 import { powerCause } from './power.ts'
@@ -23,10 +24,13 @@ export function causesOf(site: Site, alerts: readonly ProblemAlert[]): readonly 
     const cause = causeReportedBy(site, alert)
     return cause === undefined || ids.has(cause.id) ? [] : [{ alert, cause }]
   })
-  // Hosts come first, because a failed host explains its storage whichever was noticed first.
-  const orderOf = ({ kind, isGroup }: Cause) => (isGroup ? 3 : kind === 'host' ? 0 : kind === 'storage' ? 1 : 2)
+  // Causes come before what they may explain, whichever was noticed first: a host explains its storage.
+  const orderOf = ({ alert, cause }: (typeof reported)[number]) =>
+    ['host', 'storm', 'storage', 'alert'].indexOf(cause.kind) +
+    (rowOf(alert.name) === undefined ? 0 : 0.5) +
+    (cause.isGroup ? 1 : 0)
   const groups = Map.groupBy(
-    reported.toSorted((a, b) => orderOf(a.cause) - orderOf(b.cause)),
+    reported.toSorted((a, b) => orderOf(a) - orderOf(b)),
     ({ cause }) => cause.id,
   )
   for (const group of groups.values()) {
@@ -72,11 +76,14 @@ function findCause(site: Site, { name, labels, startsMs }: ProblemAlert, causes:
   return undefined
 }
 
+/** A storm can have thousands of hosts, each with its own alerts. */
+const hostSetOf = memoized(({ hosts }: Cause) => new Set(hosts))
+
 function matcherOf(site: Site, link: Link, labels: Labels): (cause: Cause) => boolean {
   switch (link) {
     case 'host': {
       const hosts = hostsOf(site, labels)
-      return (cause) => cause.kind !== 'unknown' && hosts.some((host) => cause.hosts?.includes(host))
+      return (cause) => cause.kind !== 'unknown' && hosts.some((host) => hostSetOf(cause).has(host))
     }
     case 'cluster':
       return ({ clusters }) => clusters?.includes(labels.cluster ?? '') === true
@@ -149,7 +156,9 @@ function probing(site: Site, host: string): Partial<Cause> {
   if (seen === undefined) return {}
   if (hasJustReturned(site, host))
     return { title: `${host} is coming back`, detail: undefined, doing: 'Waiting for it to rejoin its cluster' }
-  return seen.failures > 0 || seen.verdict === 'unknown' ? { doing: 'Probing it to find out whether it is down' } : {}
+  return seen.failures > 0 || seen.verdict === 'unknown'
+    ? { doing: 'Checking whether it is down and needs a power cycle' }
+    : {}
 }
 
 /** Names the running guests that need a storage. */

@@ -108,6 +108,7 @@ function newsOf(occasion: Occasion): readonly string[] {
   const worth = members.filter((member) => member.alert.status !== 'resolved' && (isHidden || isLoud(member)))
   return [
     ...(record.cause.milestones ?? []),
+    ...(record.cause.action === undefined ? [] : ['person']),
     ...(record.failures === undefined ? [] : [`failure-${record.failures}`]),
     ...worth.map(({ alert }) => rowOf(alert.name)?.milestone ?? `#${alert.id}`),
   ]

@@ -35,8 +35,6 @@ export function settingsWith(alerts: object = {}): object {
 /** Stands in for the notification services, and records what their readers see. */
 export class Audience {
   readonly arrivals: Arrival[] = []
-  /** The channels that refuse everything for now. */
-  readonly down = new Set<ChannelName>()
 
   listen(site: Site): void {
     for (const type of Object.keys(EDITS) as ChannelName[]) {
@@ -65,8 +63,6 @@ export class Audience {
     { message, edit, update }: SendRequest,
     atMs: number,
   ): Awaited<ReturnType<Notifier['send']>> {
-    if (this.down.has(channel))
-      return { ok: false, code: 'server-error', advice: 'later', mayHaveArrived: false, sentence: 'HTTP 503' }
     const inUtc = { ...message, timeZone: undefined }
     const common = { channel, atMs, message, text: `${titleLine(inUtc)}\n${plainText(inUtc)}` }
     const edits = EDITS[channel]

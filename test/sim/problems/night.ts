@@ -5,13 +5,24 @@ import { THREE_NODES } from '../together/night.ts'
 import { MINUTE_MS, Site } from '../together/site.ts'
 import { type Arrival, Audience, settingsWith } from './audience.ts'
 
-export type Night = { readonly site: Site; readonly audience: Audience; wait(minutes: number): Promise<unknown> }
+export type Night = {
+  readonly site: Site
+  readonly audience: Audience
+  wait(minutes: number): Promise<unknown>
+  /** Waits until the channel that cannot edit has this many posts, and then for the edits that follow. */
+  posts(amount: number): Promise<unknown>
+}
 
 /** Plays a night with the real daemon, after it has watched a healthy site for a minute. */
 export async function playNight(story: (night: Night) => Promise<unknown>, alerts?: object): Promise<Night> {
   const site = new Site({ ...THREE_NODES, settings: settingsWith(alerts) }, 1)
   const audience = new Audience()
-  const night = { site, audience, wait: (minutes: number) => site.pass(minutes * MINUTE_MS) }
+  const wait = (minutes: number) => site.pass(minutes * MINUTE_MS)
+  const posts = async (amount: number) => {
+    await site.pass(30 * MINUTE_MS, () => audience.on('slack').length >= amount)
+    await wait(0.5)
+  }
+  const night = { site, audience, wait, posts }
   try {
     audience.listen(site)
     await night.wait(1)

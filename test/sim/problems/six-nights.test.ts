@@ -43,12 +43,12 @@ function listed({ watchdog: { daemon } }: Night['site']) {
 }
 
 test('a hang that recovers is one message, or a start and an end', async () => {
-  const { discord, slack, audience, alerts } = await record('hang', async ({ site, wait }) => {
+  const { discord, slack, audience, alerts } = await record('hang', async ({ site, wait, posts }) => {
     site.act({ kind: 'set-boot-time', host: 'pve1', bootMs: 150_000 })
     hang(site, 'pve1')
     await wait(1.5)
     expect(listed(site)).toMatchObject([{ title: 'pve1 is down', needsPerson: false, due: { what: 'back' } }])
-    await wait(5.5)
+    await posts(2)
     expect(listed(site)).toEqual([])
   })
   expect(alerts).toEqual(expect.arrayContaining(['ProxmoxHostDown', 'ProxmoxPowerCycle', 'PveNodeOffline']))
@@ -58,10 +58,10 @@ test('a hang that recovers is one message, or a start and an end', async () => {
 })
 
 test('a hang that does not recover notifies again when the last cycle has failed', async () => {
-  const { discord, slack } = await record('hang-for-good', async ({ site, wait }) => {
+  const { discord, slack } = await record('hang-for-good', async ({ site, posts }) => {
     site.act({ kind: 'break-boot', host: 'pve3', boots: 99 })
     hang(site, 'pve3')
-    await wait(15)
+    await posts(2)
     expect(listed(site)).toMatchObject([{ title: 'pve3 is down', needsPerson: true }])
   })
   const titles = ['pve3 is down', 'Power cycles did not recover pve3, so the watchdog has stopped trying']
@@ -70,14 +70,14 @@ test('a hang that does not recover notifies again when the last cycle has failed
 })
 
 test('a power failure with a clean return is at most four posts, and its good news is calm', async () => {
-  const { slack, audience } = await record('power-failure', async ({ site, wait }) => {
+  const { slack, audience } = await record('power-failure', async ({ site, wait, posts }) => {
     site.act({ kind: 'mains-off' })
     await wait(4)
     expect(listed(site)).toMatchObject([{ kind: 'power', severity: 'critical', due: { what: 'starting' } }])
     site.act({ kind: 'mains-on' })
     await wait(1.5)
     expect(listed(site)).toMatchObject([{ title: 'Mains is back', planned: true }])
-    await wait(7)
+    await posts(3)
   })
   expect(slack.length).toBeLessThanOrEqual(4)
   expect(slack.at(-1)?.status).toBe('resolved')
@@ -86,40 +86,44 @@ test('a power failure with a clean return is at most four posts, and its good ne
 })
 
 test('a rolling update is work in progress, and only its report is sent', async () => {
-  const { slack, site } = await record('rolling-update', async ({ site, wait }) => {
+  const { slack, site } = await record('rolling-update', async ({ site, wait, posts }) => {
     site.act({ kind: 'set-boot-time', host: 'pve1', bootMs: 100_000 })
     void update(site, ['pve1'])
     await wait(3.5)
     expect(listed(site)).toMatchObject([{ planned: true, doing: 'Rebooting pve1', due: { what: 'back' } }])
-    await wait(4.5)
+    await posts(1)
   })
   expect(slack.map(({ severity }) => severity)).toEqual(['info'])
   expect(site.diary.join('\n')).toContain('host-down: pve1 is not responding: planned work on it is in progress.')
 })
 
 test('an outage of the NAS explains the guests that it freezes', async () => {
-  const { slack } = await record('nas-outage', async ({ site, wait }) => {
+  const { slack } = await record('nas-outage', async ({ site, wait, posts }) => {
     const nas = site.cluster.storages.find(({ name }) => name === 'shared')
     if (nas === undefined) throw new TypeError('the site has no shared storage')
     nas.unmountedOn = Object.fromEntries(site.layout.nodes.map((node) => [node, site.time.nowMs]))
-    await wait(3.5)
+    await posts(1)
     for (const guest of ['100', '103']) site.act({ kind: 'guest-freeze', guest })
     await wait(3)
     expect(listed(site)).toMatchObject([{ title: 'Storage shared is not active' }])
     nas.unmountedOn = {}
     site.act({ kind: 'guest-resume', guest: '100' })
-    await wait(4.5)
+    await posts(3)
   })
-  expect(slack[0]?.title).toBe('Storage shared is not active')
+  expect(slack.map(({ title }) => title)).toEqual([
+    'Storage shared is not active',
+    'Storage shared is active again',
+    expect.stringMatching(/^wiki \(103\)/),
+  ])
 })
 
 test('a failed backup is a start and an end, however many guests it has', async () => {
-  const { slack } = await record('failed-backup', async ({ site, wait }) => {
+  const { slack } = await record('failed-backup', async ({ site, posts }) => {
     site.act({ kind: 'backup-fail' })
-    await wait(2)
+    await posts(1)
     expect(listed(site)).toMatchObject([{ title: '7 backups have failed', needsPerson: true }])
     site.act({ kind: 'backup-ok' })
-    await wait(2)
+    await posts(2)
   })
   expect(slack.map(({ status }) => status)).toEqual(['firing', 'resolved'])
 })

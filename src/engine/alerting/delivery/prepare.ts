@@ -104,7 +104,7 @@ function problemOf(work: AlertTransaction, { channel, notification }: Delivery):
   return recordOfGroup(work, work.rows.notification(notification)?.group)
 }
 
-/** Prepares the message about a problem, or drops the delivery if an earlier message about the problem covers it. */
+/** Prepares the message about a problem, or settles the delivery if an earlier message about the problem covers it. */
 function prepareProblemMessage(
   work: AlertTransaction,
   delivery: Delivery,
@@ -122,7 +122,8 @@ function prepareProblemMessage(
     addTimelineEntries(work, incidentsOf(events.filter(({ kind }) => kind !== 'resolved')), [
       { kind: 'sent', sentence },
     ])
-    dropDelivery(work, delivery)
+    const covered = { state: 'merged', deliveredMs: work.nowMs } as const
+    work.rows.updateDelivery({ ...delivery, ...(events.length > 0 ? covered : { state: 'dropped' }) })
     reviewNotification(work, delivery.notification)
     return TRY_AGAIN
   }

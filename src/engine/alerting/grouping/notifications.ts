@@ -139,7 +139,7 @@ function recordMissingChannel(
   )
 }
 
-const COMPLETED_STATES: readonly (DeliveryState | undefined)[] = ['delivered', 'dropped']
+const COMPLETED_STATES: readonly (DeliveryState | undefined)[] = ['delivered', 'merged', 'dropped']
 const FIRING_EVENT_KINDS: readonly AlertEventKind[] = ['firing', 'escalated', 'reminder']
 const ESCALATION_BATCH_SIZE = 50
 

@@ -8,6 +8,7 @@ import { AlertBench, BenchClock, type BenchOptions } from '../../testing/alert-b
 import { refusedWith } from '../../testing/alert-channel.ts'
 import { alertUpdate, channelPolicy, HOUR, MINUTE, receiverPolicy } from '../../testing/alert-samples.ts'
 import { SETTLE_MS } from './follow.ts'
+import { MAX_PROBLEM_MEMBERS } from './records.ts'
 
 function own(name: string, summary: string, labels: Labels, severity: AlertSeverity = 'critical'): AlertUpdate {
   const annotations = { summary, runbook_url: `docs/runbook.md#${name.toLowerCase()}` }
@@ -103,6 +104,17 @@ test('the loss of quorum and a second dead host each notify again, and every mes
   await bench.pass(20_000)
   const ended = bench.channel('chat').requests.filter(({ message }) => message.status === 'resolved')
   expect(ended.map(({ edit }) => edit).toSorted()).toEqual(['chat-1', 'chat-2'])
+})
+
+test('a host that turns out to need a person notifies again', async () => {
+  state = healthySiteState()
+  const bench = await start()
+  await bench.take(own('PveNodeOffline', 'pve2 is offline', { node: 'pve2' }))
+  const refusals = [{ code: 'dry-run' as const, sentence: '' }]
+  state = { ...state, hostsNow: { ...state.hostsNow, pve2: { ...hostNow('pve2', 'down', 3), refusals } } }
+  await bench.take(DOWN)
+  expect(posts(bench, 'mail')).toEqual(['pve2 is offline', 'pve2 is down'])
+  expect(lastText(bench, 'mail')).toContain('It will not be power-cycled, because the watchdog is in dry-run mode.')
 })
 
 test('a consequence that outlasts its cause becomes a problem of its own', async () => {
@@ -254,6 +266,13 @@ test('a message that can no longer be edited is posted again when there is more 
   await bench.take(MARGIN)
   await bench.pass(10_000)
   expect(posts(bench, 'chat')).toEqual(['pve2 is down', 'pve2 is down'])
+})
+
+test('alerts beyond the limit of a problem are sent as ordinary messages', async () => {
+  const bench = await withFailedHost()
+  const storages = Array.from({ length: MAX_PROBLEM_MEMBERS }, (_, index) => `s${index}`)
+  await bench.take(...storages.map((storage) => own('PveStorageInactive', storage, { node: 'pve2', storage })))
+  expect(posts(bench, 'mail')).toEqual(['pve2 is down', storages.at(-1)])
 })
 
 const MAINTENANCE: PowerRequest = {

@@ -5,7 +5,7 @@ import { causesOf, place } from '../../../core/problems/causes.ts'
 import { guestsOn } from '../../../core/problems/hosts.ts'
 import { isAnchor, isLoud } from '../../../core/problems/list.ts'
 import { type ChannelRecord, isProblemRecord, type ProblemRecord } from '../../../core/problems/record.ts'
-import { rowOf } from '../../../core/problems/table.ts'
+import { explainsOthers, rowOf } from '../../../core/problems/table.ts'
 import type { Cause, Site } from '../../../core/problems/types.ts'
 import type { AlertRows } from '../../../ports/alert-store.ts'
 import type { AlertTransaction } from '../ledger.ts'
@@ -19,13 +19,16 @@ export const MAX_PROBLEM_MEMBERS = 200
 const GROUP_PREFIX = 'problem/'
 
 type Situation = { readonly site: Site; readonly causes: readonly Cause[] }
-type Cache = { readonly records: Map<number, ProblemRecord>; situation?: Situation }
 
-/** The cache lasts for one transaction, so a rollback cannot leave it stale. */
-const caches = new WeakMap<AlertTransaction, Cache>()
+/** The records are cached for one transaction, so a rollback cannot leave them stale. */
+const caches = new WeakMap<AlertTransaction, Map<number, ProblemRecord>>()
 
-function cacheOf(work: AlertTransaction): Cache {
-  const cache = caches.get(work) ?? { records: new Map(readRecords(work.rows).map((record) => [record.key, record])) }
+/** The alerts of one decision take many transactions, which share its causes for this long. */
+const SITUATION_CACHE_MS = 1_000
+const situations = new WeakMap<Site['state'], Situation>()
+
+function cacheOf(work: AlertTransaction): Map<number, ProblemRecord> {
+  const cache = caches.get(work) ?? new Map(readRecords(work.rows).map((record) => [record.key, record]))
   caches.set(work, cache)
   return cache
 }
@@ -39,15 +42,15 @@ export function hasReadRecords(work: AlertTransaction): boolean {
 }
 
 export function recordsOf(work: AlertTransaction): readonly ProblemRecord[] {
-  return [...cacheOf(work).records.values()]
+  return [...cacheOf(work).values()]
 }
 
 export function recordWithKey(work: AlertTransaction, key: number): ProblemRecord | undefined {
-  return cacheOf(work).records.get(key)
+  return cacheOf(work).get(key)
 }
 
 export function saveRecord(work: AlertTransaction, record: ProblemRecord): ProblemRecord {
-  cacheOf(work).records.set(record.key, record)
+  cacheOf(work).set(record.key, record)
   work.rows.keep('problem', String(record.key), record)
   return record
 }
@@ -58,7 +61,7 @@ export function saveChannel(work: AlertTransaction, key: number, channel: string
 }
 
 export function forgetRecord(work: AlertTransaction, { key }: ProblemRecord): void {
-  cacheOf(work).records.delete(key)
+  cacheOf(work).delete(key)
   work.rows.forget('problem', String(key))
 }
 
@@ -77,12 +80,13 @@ export function isOpen({ ending }: ProblemRecord): boolean {
 /** Returns the site and its current causes, or undefined if this alert path knows no site. */
 export function situationOf(work: AlertTransaction): Situation | undefined {
   if (work.setup.site === undefined) return undefined
-  const cache = cacheOf(work)
-  if (cache.situation === undefined) {
-    const site = { ...work.setup.site(), formerGuests: formerGuestsOf(recordsOf(work)) }
-    cache.situation = { site, causes: causesOf(site, currentAlerts(site, [])) }
-  }
-  return cache.situation
+  const site = work.setup.site()
+  const known = situations.get(site.state)
+  if (known !== undefined && Math.abs(site.now.wallMs - known.site.now.wallMs) < SITUATION_CACHE_MS) return known
+  const whole = { ...site, formerGuests: formerGuestsOf(recordsOf(work)) }
+  const situation = { site: whole, causes: causesOf(whole, currentAlerts(whole, [])) }
+  situations.set(site.state, situation)
+  return situation
 }
 
 function recordOf(work: AlertTransaction, { id, source }: Incident): ProblemRecord | undefined {
@@ -92,6 +96,7 @@ function recordOf(work: AlertTransaction, { id, source }: Incident): ProblemReco
 
 /** Adds an incident to the problem that explains it, and starts that problem if necessary. */
 export function joinProblem(work: AlertTransaction, incident: Incident): ProblemRecord | undefined {
+  if (rowOf(incident.labels.alertname) === undefined && !explainsOthers(incident.labels)) return undefined
   const known = recordOf(work, incident)
   const situation = known === undefined && incident.source === 'own' ? situationOf(work) : undefined
   if (situation === undefined) return known

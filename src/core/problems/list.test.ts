@@ -1,0 +1,133 @@
+import { expect, test } from 'vitest'
+import { ago, ahead, HOUR, MINUTE, NOON } from '../../../test/faces/clock.ts'
+import { healthySiteState, hostNow, powerCyclingState } from '../../../test/faces/situation.ts'
+import type { AlertSeverity, Incident, Labels } from '../alert-catalog/types.ts'
+import { fingerprintOf } from '../alerts/fingerprint.ts'
+import type { RebootVerdict } from '../reboots/types.ts'
+import type { PowerRequest } from '../state/features/power.ts'
+import type { State } from '../state/types.ts'
+import { endingOf } from './ending.ts'
+import { listProblems } from './list.ts'
+
+let lastId = 0
+function firing(
+  alertname: string,
+  about: Labels,
+  more: Partial<Incident> = {},
+  severity: AlertSeverity = 'critical',
+): Incident {
+  const labels = { alertname, cluster: 'home', ...about }
+  lastId += 1
+  return {
+    ...{ id: lastId, fingerprint: fingerprintOf(labels), source: 'own', status: 'firing', severity, labels },
+    ...{ annotations: { summary: alertname }, startsMs: NOON.wallMs, updatedMs: NOON.wallMs, told: true, ...more },
+  }
+}
+
+const list = (state: State, ...alerts: Incident[]) => listProblems({ state, now: NOON, clusters: [] }, alerts)
+const outline = (state: State, ...alerts: Incident[]) =>
+  list(state, ...alerts).map(({ title, consequences }) => [title, ...consequences.map(({ sentence }) => sentence)])
+
+function withDown(hosts: readonly string[], over: Partial<State> = {}): State {
+  const state = healthySiteState(over)
+  const down = hosts.map((host) => [host, hostNow(host, 'down', 3)])
+  return { ...state, hostsNow: { ...state.hostsNow, ...Object.fromEntries(down) } }
+}
+
+test('a healthy site has no problems', () => {
+  expect(list(healthySiteState())).toEqual([])
+})
+
+test('a dead host explains its power cycle, its offline node, its storage and what it inhibits', () => {
+  const down = firing('ProxmoxHostDown', { host: 'pve2' })
+  const muted = { by: 'inhibition', id: down.id, sinceMs: 0 } as const
+  const alerts = [
+    firing('PveStorageInactive', { node: 'pve2', storage: 'local' }),
+    firing('ExporterDown', { instance: 'pve2:9100' }, { source: 'alertmanager', muted }),
+    firing('PveNodeOffline', { node: 'pve2' }),
+    firing('ProxmoxPowerCycle', { host: 'pve2' }),
+    down,
+  ]
+  expect(outline(powerCyclingState(), ...alerts)).toEqual([
+    ['pve2 is down', 'PveStorageInactive', 'PveNodeOffline', 'ExporterDown'],
+  ])
+  expect(list(powerCyclingState(), ...alerts)).toMatchObject([
+    { doing: 'Power-cycling it (2 of 5)', due: { what: 'back', atMs: ahead(17 * MINUTE).wallMs }, needsPerson: false },
+  ])
+})
+
+test('an alert without a row, about another host, from elsewhere or much older is a problem of its own', () => {
+  const alerts = [
+    firing('PveTimeSkew', { node: 'pve2' }),
+    firing('PveViewStale', { node: 'pve1' }),
+    firing('PveHaFence', { node: 'pve2' }, { source: 'alertmanager' }),
+    firing('PveGuestNotStarted', { node: 'pve2' }, { startsMs: ago(HOUR).wallMs }),
+  ]
+  expect(list(powerCyclingState(), ...alerts).filter(({ kind }) => kind === 'alert')).toHaveLength(4)
+})
+
+test('an alert explains another about the same node, whichever began first', () => {
+  const degraded = firing('PveZfsPoolDegraded', { node: 'pve1', pool: 'tank' }, { startsMs: ago(MINUTE).wallMs })
+  const elsewhere = firing('PveZfsErrors', { node: 'pve2', pool: 'tank' }, {}, 'warning')
+  expect(
+    outline(healthySiteState(), degraded, elsewhere, firing('PveDiskFailing', { node: 'pve1', disk: 'sda' })),
+  ).toEqual([['PveDiskFailing', 'PveZfsPoolDegraded'], ['PveZfsErrors']])
+})
+
+test('hosts that fail together in a storm are one problem', () => {
+  const state = withDown(['pve1', 'pve2', 'pve3'])
+  const now = { ...state.roundNow.now, storms: { home: ago(3 * MINUTE) } } as NonNullable<State['roundNow']['now']>
+  expect(list({ ...state, roundNow: { now } })).toMatchObject([
+    { title: 'pve1, pve2 and pve3 are down', needsPerson: true },
+  ])
+})
+
+const MAINTENANCE: PowerRequest = {
+  ...{ id: 'claim-1', revision: 1, target: 'pve4', purpose: 'maintenance', by: 'anna', reason: 'new disks' },
+  ...{ goal: 'hands-off', blocks: [], until: { at: ahead(HOUR) }, madeAt: ago(MINUTE) },
+}
+
+test('a host in maintenance is planned work with an expected end, until something unexpected happens', () => {
+  const state = withDown(['pve4'], { claims: { 'claim-1': MAINTENANCE } })
+  expect(list(state, firing('PveVotesMissing', {}, {}, 'warning'))).toMatchObject([
+    { title: 'pve4 is in maintenance', planned: true, severity: 'info', needsPerson: false, due: { what: 'ends' } },
+  ])
+  expect(list(state, firing('PveQuorumLost', {}))).toMatchObject([
+    { title: 'PveQuorumLost', planned: false, severity: 'critical' },
+  ])
+})
+
+test('a clean reboot is planned work until the host should be back', () => {
+  const rebooted = (agoMs: number) => {
+    const peers = { home: { cleanStops: { pve1: { kind: 'rebooting', at: ago(agoMs) } }, inMaintenance: [] } }
+    return withDown(['pve1'], {
+      feeds: { feeds: { key: 'feeds', peers, peersConfigured: [] } } as unknown as State['feeds'],
+    })
+  }
+  expect(list(rebooted(3 * MINUTE))).toMatchObject([{ title: 'pve1 is rebooting', planned: true }])
+  expect(list(rebooted(HOUR))).toMatchObject([{ title: 'pve1 is down', severity: 'critical' }])
+})
+
+test('the summary of an outage gives the cause that why has found for its reboot, and not for an earlier one', () => {
+  const cause = {
+    id: 'host/pve1',
+    kind: 'host',
+    host: 'pve1',
+    severity: 'critical',
+    planned: false,
+    title: '',
+  } as const
+  const record = {
+    key: 1,
+    cause: { ...cause, sinceMs: ago(14 * MINUTE).wallMs },
+    members: [],
+    guests: [],
+    channels: {},
+  }
+  const verdict = { cause: 'own-cycle', before: 'panic', confidence: 'certain' } as RebootVerdict
+  const ending = (at = ago(MINUTE)) =>
+    endingOf({ state: healthySiteState(), now: NOON, clusters: [], lastReboot: () => ({ at, verdict }) }, record, [])
+  expect(ending().title).toBe('pve1 is back after 14 min')
+  expect(ending().lines).toContain('Likely cause: Its kernel panicked (proxmox-watchdog why pve1).')
+  expect(ending(ago(HOUR)).lines.join()).not.toContain('panicked')
+})
