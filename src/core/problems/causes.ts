@@ -36,10 +36,30 @@ export function causesOf(site: Site, alerts: readonly ProblemAlert[]): readonly 
   for (const group of groups.values()) {
     const [first, ...others] = group.filter(({ alert }) => findCause(site, alert, causes) === undefined)
     if (first === undefined) continue
-    const title = others.length > 0 ? rowOf(first.alert.name)?.together?.title(others.length + 1) : undefined
-    causes.push(title === undefined ? first.cause : { ...first.cause, title, detail: undefined, guest: undefined })
+    causes.push(
+      others.length === 0
+        ? first.cause
+        : combined(
+            first.cause,
+            [first, ...others].map(({ alert }) => alert),
+          ),
+    )
   }
   return causes
+}
+
+/** Describes a cause that several alerts report, such as a storage that is inactive on two nodes. */
+function combined(cause: Cause, alerts: readonly ProblemAlert[]): Cause {
+  const together = rowOf(alerts[0]?.name)?.together
+  if (together !== undefined)
+    return { ...cause, title: together.title(alerts.length), detail: undefined, guest: undefined }
+  if (cause.kind !== 'storage') return cause
+  const everywhere = alerts.find(({ labels }) => labels.node === undefined)
+  if (everywhere !== undefined) return { ...cause, detail: everywhere.description }
+  // Each description ends with the same advice, which is kept once, at the end.
+  const sentences = alerts.flatMap(({ description }) => description.split(/(?<=\.) /))
+  const detail = sentences.filter((sentence, index) => sentences.lastIndexOf(sentence) === index).join(' ')
+  return { ...cause, detail }
 }
 
 /** Finds the cause that explains an alert, or that the alert itself reports. */
@@ -143,7 +163,13 @@ function causeReportedBy(site: Site, alert: ProblemAlert): Cause | undefined {
       const node = localNodeOf(site, labels)
       const id = ['storage', cluster, node ?? [], storage].flat().join('/')
       const title = `Storage ${storage}${node === undefined ? '' : ` on ${node}`} is not active`
-      return { ...causeOfAlert(alert), kind, id, title, effects: dependents(site, labels) }
+      return {
+        ...causeOfAlert(alert),
+        kind,
+        id,
+        title,
+        effects: dependents(site, { cluster, storage: storage ?? '', ...(node && { node }) }),
+      }
     }
     default:
       return { ...causeOfAlert(alert), kind, id: kind }

@@ -176,7 +176,7 @@ function digestOf(
   const isBattery = cause.kind === 'power' && cause.detail !== undefined
   const text = lines
     .join('\n')
-    .replace(cause.detail ?? '', '')
+    .replace(cause.kind === 'storage' ? '' : (cause.detail ?? ''), '')
     .replace(/ in about [^.]+\./g, '')
   const refresh = isBattery ? Math.floor((nowMs - cause.sinceMs) / BATTERY_REFRESH_MS) : 0
   return fingerprintOf({ text: JSON.stringify([title, text, severity, acknowledgedBy, refresh]) })

@@ -44,8 +44,9 @@ const LOUD =
 const REWORDED =
   /^(?:Proxmox(?:PowerCycle|WouldPowerCycle|SwitchedO\w+|Storm)|PowerFailure(?:Stage|Host|Over)?|UpsOnBattery|UpdateEnded)$/
 
-function names({ text }: Arrival, { summary, description }: MessageAlert): boolean {
-  return [summary, description].some(
+function names({ text }: Arrival, { summary, description, labels }: MessageAlert): boolean {
+  if (text.includes(`storage ${labels.storage} is inactive on every`)) return true
+  return [summary, description.split('. ')[0] ?? ''].some(
     (words) => words !== '' && withShortGuestNames(text).includes(withShortGuestNames(words)),
   )
 }
