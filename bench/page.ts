@@ -241,7 +241,13 @@ async function measureScrolling(
     return ends.slice(1).map((end, index) => end - ends[index]!)
   })
   // This verifies that the rows were rendered, because empty frames would be fast too.
-  await phone.getByRole('region').filter({ hasText: first }).first().locator('ul').last().scrollIntoViewIfNeeded()
+  await phone
+    .getByRole('region')
+    .filter({ hasText: first })
+    .first()
+    .locator('ul, tbody')
+    .last()
+    .scrollIntoViewIfNeeded()
   await phone.getByText(last, { exact: true }).waitFor()
   const p95 = frames.sort((a, b) => a - b)[Math.floor(frames.length * 0.95)]!
   const name = `scrolling ${what} on a slow phone, 95th percentile of ${frames.length} frames`

@@ -1691,6 +1691,102 @@ paths:
                   sentence: { type: string }
                 required: [ ok, code, sentence ]
         default: { $ref: "#/components/responses/Error" }
+  /api/v1/guests/start:
+    post:
+      tags: [ guests ]
+      operationId: startGuest
+      description: |-
+        Starts a stopped guest that is set to start at boot and is not managed by HA. Responds once it runs.
+
+        On the HTTP port, the caller must have the operator role.
+      security:
+        - token: [ operator ]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                by: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: "the caller, who is named in the event history" }
+                cluster: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: the name of the cluster in the configuration }
+                guest: { type: string, pattern: "^(?:qemu|lxc)\\/\\d{3,9}$", description: an ID such as `qemu/100` or `lxc/101` }
+              required: [ by, cluster, guest ]
+              additionalProperties: false
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  ok: { type: boolean }
+                  code: { type: string }
+                  sentence: { type: string }
+                  operation: { description: "the ID of the power operation that carries out the order, if it has started", type: string }
+                required: [ ok, code, sentence ]
+        "409":
+          description: The request was refused, and `ok` is false.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  ok: { type: boolean }
+                  code: { type: string }
+                  sentence: { type: string }
+                  operation: { description: "the ID of the power operation that carries out the order, if it has started", type: string }
+                required: [ ok, code, sentence ]
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/guests/resume:
+    post:
+      tags: [ guests ]
+      operationId: resumeGuest
+      description: |-
+        Resumes a VM that is paused or frozen by an I/O error, if its storage has recovered.
+
+        On the HTTP port, the caller must have the operator role.
+      security:
+        - token: [ operator ]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                by: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: "the caller, who is named in the event history" }
+                cluster: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: the name of the cluster in the configuration }
+                guest: { type: string, pattern: "^(?:qemu|lxc)\\/\\d{3,9}$", description: an ID such as `qemu/100` or `lxc/101` }
+              required: [ by, cluster, guest ]
+              additionalProperties: false
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  ok: { type: boolean }
+                  code: { type: string }
+                  sentence: { type: string }
+                  operation: { description: "the ID of the power operation that carries out the order, if it has started", type: string }
+                required: [ ok, code, sentence ]
+        "409":
+          description: The request was refused, and `ok` is false.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  ok: { type: boolean }
+                  code: { type: string }
+                  sentence: { type: string }
+                  operation: { description: "the ID of the power operation that carries out the order, if it has started", type: string }
+                required: [ ok, code, sentence ]
+        default: { $ref: "#/components/responses/Error" }
   /api/v1/guest-watchdog:
     get:
       tags: [ guest-watchdog ]

@@ -56,10 +56,10 @@ const GUESTS = ['guest-recovery', 'missed-start'] as const
 const STEPS = ['update', 'update-take-out'] as const
 const CYCLES = ['switch-recovery', 'switch-update'] as const
 const PAUSED = all('paused', ...CYCLES, ...STEPS, 'proof-order', ...GUESTS, 'patching')
-const DRY_RUN = allBut('dry-run', 'switch-operator', 'disarm', 'arm-ha', 'order')
+const DRY_RUN = allBut('dry-run', 'switch-operator', 'guest-order', 'disarm', 'arm-ha', 'order')
 const POWER_FAILURE = {
   ...all('ups-on-battery', ...STEPS, 'update-undo'),
-  ...all('power-failure', ...GUESTS, 'patching', 'proof-order'),
+  ...all('power-failure', ...GUESTS, 'guest-order', 'patching', 'proof-order'),
 }
 const ON_BATTERY = { ...POWER_FAILURE, ...all('ups-on-battery', ...CYCLES, 'switch-ups') }
 const diskFull = () => edited((draft) => draft.putRound({ storeOk: false }))
@@ -71,7 +71,7 @@ const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
   [
     'the disk is full',
     diskFull,
-    allBut('store-unavailable', 'power-stage', 'missed-start', 'patching', 'arm-ha', 'order'),
+    allBut('store-unavailable', 'power-stage', 'missed-start', 'guest-order', 'patching', 'arm-ha', 'order'),
   ],
   ['the disk has filled up since the action was stored', diskFull, {}, { ...PVE2, stored: true }],
   ['all hosts are paused', () => paused('*'), PAUSED],
@@ -100,7 +100,7 @@ const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
   [
     'the host is being updated',
     () => updated('pve2'),
-    { ...all('updating', 'switch-recovery', 'patching'), ...all('paused', ...GUESTS) },
+    { ...all('updating', 'switch-recovery', 'guest-order', 'patching'), ...all('paused', ...GUESTS) },
   ],
   ['another host is being updated', () => updated('pve3'), { patching: 'updating' }],
   ['the host installs packages', installing, all('updating', 'switch-recovery', 'switch-operator')],
@@ -122,7 +122,7 @@ const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
   [
     'guests are being patched',
     healthySiteState,
-    all('guest-patching', 'guest-recovery', 'update-take-out'),
+    all('guest-patching', 'guest-recovery', 'guest-order', 'update-take-out'),
     { ...PVE2, patching: true },
   ],
   ['mains has only just failed', () => ({ ...onBattery(healthySiteState()), powerOutages: {} }), ON_BATTERY],

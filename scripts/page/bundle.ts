@@ -6,8 +6,10 @@ import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { brotliCompressSync, constants, gzipSync } from 'node:zlib'
 import { build, type OutputChunk } from 'rolldown'
+import { renderRunbook } from './runbook.ts'
 
 const WEB_SOURCE_DIR = join(import.meta.dirname, '../../src/web')
+const RUNBOOK_FILE = join(import.meta.dirname, '../../docs/runbook.md')
 /**
  * This Brotli level is ten times as fast as the maximum, and its output is 10% larger. Speed matters in a git checkout,
  * where the user waits for the bundler.
@@ -46,6 +48,7 @@ export async function bundlePage(brotliQuality: number = constants.BROTLI_MAX_QU
   const stylePath = `assets/style-${hash('sha256', style).slice(0, 8)}.css`
   const plain: (readonly [string, string | Buffer])[] = [
     ['index.html', indexHtml(entry, stylePath)],
+    ['runbook.html', runbookHtml(stylePath)],
     [stylePath, style],
     ...chunks.map(({ fileName, code }) => [fileName, code] as const),
     ...readdirSync(join(WEB_SOURCE_DIR, 'static')).map(
@@ -78,6 +81,12 @@ function indexHtml(entry: OutputChunk, stylePath: string): string {
     .replace(/"(?:\.\/)?main\.tsx"/, `"${entry.fileName}"`)
     .replace(/"(?:\.\/)?style\.css"/, `"${stylePath}"`)
     .replace('</head>', `${preloads}</head>`)
+}
+
+function runbookHtml(stylePath: string): string {
+  return readFileSync(join(WEB_SOURCE_DIR, 'runbook.html'), 'utf8')
+    .replace('"style.css"', `"${stylePath}"`)
+    .replace('</main>', () => `${renderRunbook(readFileSync(RUNBOOK_FILE, 'utf8'))}</main>`)
 }
 
 if (import.meta.main) {

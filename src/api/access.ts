@@ -45,6 +45,8 @@ export const HTTP_ACCESS_RULES: Readonly<Record<SocketRoute, HttpAccessRule>> = 
   silence: { needs: 'operator' },
   endSilence: { needs: 'operator' },
   replay: { needs: 'operator' },
+  startGuest: { needs: 'operator' },
+  resumeGuest: { needs: 'operator' },
   enableGuestWatchdog: { needs: 'operator' },
   disableGuestWatchdog: { needs: 'operator' },
   testGuestWatchdog: { needs: 'operator' },

@@ -3,6 +3,7 @@ import type { Cluster } from './cluster.ts'
 import type { Event } from './events.ts'
 import type { PatchRunResponse } from './patching.ts'
 import type { OrderRequest, Outlet } from './power.ts'
+import type { Problem } from './problems.ts'
 import type { Host } from './status.ts'
 import type { UpdateRunResponse } from './updates.ts'
 import type { UpsUnit } from './ups.ts'
@@ -22,8 +23,12 @@ export const PAGE_PATHS = {
    * accepts `?after=VERSION`.
    */
   stream: '/api/v1/page/stream',
-  /** Returns the recent measurements of a host as a `HostHistory`. */
+  /** Returns the measurements of a host as a `HostHistory`. `?range=` is a key of `GRAPH_RANGES`. */
   history: '/api/v1/page/hosts/:host/history',
+  /** Returns the guests of all clusters as a `GuestList`. */
+  guests: '/api/v1/page/guests',
+  /** Returns the `GuestDetails` of the guest `?id=CLUSTER/qemu/100`. */
+  guest: '/api/v1/page/guest',
   /** Returns the power failure forecast as a `PowerPlan`. This may take seconds on a large site. */
   plan: '/api/v1/page/plan',
   /** Accepts an `Action` by POST and returns its `Preview`. It changes nothing, but requires the operator role. */
@@ -39,8 +44,17 @@ export const HEARTBEAT_MS = 2_000
 /** Unix milliseconds on the watchdog's clock. Compare it with `OverviewUpdate.now`, never with the browser's clock. */
 export type ServerTimeMs = number
 
-/** The status level that selects a display colour. `unknown` is used for states that are neutral or not known yet. */
-export type Tone = 'ok' | 'unknown' | 'warning' | 'critical'
+/**
+ * The status level that selects a display colour. `info` is used for planned work, and `unknown` for states that are
+ * neutral or not known yet.
+ */
+export type Tone = 'ok' | 'info' | 'unknown' | 'warning' | 'critical'
+
+const TONES_BY_SEVERITY: readonly Tone[] = ['critical', 'warning', 'info', 'unknown', 'ok']
+
+/** Sorts the most severe tone first. */
+export const compareTones = (one: Tone, other: Tone) =>
+  TONES_BY_SEVERITY.indexOf(one) - TONES_BY_SEVERITY.indexOf(other)
 
 /** A sentence for display. If `due` is set, the page appends a countdown to that time. */
 export type TimedSentence = { readonly sentence: string; readonly due?: ServerTimeMs }
@@ -53,12 +67,10 @@ export type OverviewSections = {
    * if this instance is not the leader.
    */
   readonly pair: { readonly instances: readonly StatusMessage[]; readonly leaderUrl?: string } | null
-  /**
-   * The summary at the top of the page. `doing` describes the watchdog's response, and `host` names the affected host.
-   */
-  readonly headline: StatusMessage & { readonly doing?: TimedSentence; readonly host?: string }
-  /** The problems other than the headline, with the most severe first. */
-  readonly troubles: readonly StatusMessage[]
+  /** The summary at the top of the page. `problem` is the ID of the problem that it names, if any. */
+  readonly headline: StatusMessage & { readonly problem?: string }
+  /** The steps of the setup that are still missing. */
+  readonly unprotected: readonly { readonly sentence: string; readonly command: string }[]
   /** The reasons why notifications are not being delivered, if any. The page shows them above everything else. */
   readonly undelivered: readonly StatusMessage[]
   readonly mode: {
@@ -77,8 +89,8 @@ export type OverviewSections = {
     /** The names of the notification channels through which a test alert can be sent. */
     readonly channels: readonly string[]
   }
-  /** The power failure banner, which counts down to `next.due`. It is null if there is no power failure. */
-  readonly powerFailure: (StatusMessage & { readonly since: ServerTimeMs; readonly next?: TimedSentence }) | null
+  /** The running power failure plan, or null. `next` describes the stage that is due first. */
+  readonly powerFailure: { readonly next?: TimedSentence } | null
   /**
    * The UPS status, or null if no UPS is configured. `plan` describes each stage of the shutdown plan in one sentence.
    */
@@ -91,6 +103,12 @@ export type OverviewSections = {
     readonly windowClosed: boolean
     readonly run?: UpdateRunRow
   } | null
+  /** The nodes whose pending updates are known. `packages` is missing if the token may not list them. */
+  readonly pendingUpdates: readonly {
+    readonly node: string
+    readonly packages?: number
+    readonly needsReboot: boolean
+  }[]
   /** The latest guest patching run, or null until Ansible has reported one. */
   readonly patching: {
     readonly state: PatchRunResponse['state']
@@ -98,8 +116,8 @@ export type OverviewSections = {
     readonly sentences: readonly string[]
   } | null
   /**
-   * The active pauses, maintenance periods, power-off requests and disarmed node watchdogs. `end` is the action that
-   * ends each one.
+   * The disarmed node watchdogs, and the operators' requests that no problem describes. `end` is the action that ends
+   * each one.
    */
   readonly requests: readonly { readonly id: string; readonly sentence: string; readonly end?: Action }[]
   readonly silences: readonly SilenceRow[]
@@ -111,44 +129,83 @@ export type OverviewSections = {
 
 /** The parts of the overview that are sent row by row. Each table is in display order, with problems first. */
 export type OverviewTables = {
+  readonly problems: readonly ProblemRow[]
   readonly hosts: readonly HostRow[]
   readonly devices: readonly DeviceRow[]
   readonly clusters: readonly ClusterRow[]
-  /** The guests that should be running but are not. */
-  readonly guestsDown: readonly GuestRow[]
   /** The firing alerts. */
   readonly alerts: readonly AlertRow[]
 }
 
 export type Overview = OverviewSections & OverviewTables
 
+/** A problem or a piece of planned work. */
+export type ProblemRow = Pick<
+  Problem,
+  'id' | 'kind' | 'planned' | 'title' | 'detail' | 'doing' | 'action' | 'acknowledgedBy' | 'silenced' | 'runbook'
+> & {
+  readonly tone: Tone
+  readonly due?: { readonly what: string; readonly at: ServerTimeMs }
+  readonly since: ServerTimeMs
+  /** The consequences, most severe first. */
+  readonly consequences: readonly (StatusMessage & { readonly alert?: number })[]
+  /** The screen that has the details. */
+  readonly link?: { readonly screen: string; readonly id?: string }
+  /** The alert through which the problem is acknowledged or silenced. */
+  readonly alert?: Pick<AlertRow, 'id' | 'matchers'>
+  /** The action that may end the problem. */
+  readonly remedy?: Action
+}
+
 /** The characters that encode the result of each round in `HostRow.answers`. */
 export const ROUND_SYMBOLS = { all: '+', some: '~', none: '-', unknown: '?' } as const
 export const HISTORY_BAR_ROUNDS = 30
+/** The characters that encode each day in `HostRow.availability`. A `brief` outage lasted less than an hour. */
+export const DAY_SYMBOLS = { up: '+', planned: 'p', brief: '~', down: '-', unknown: '?' } as const
+export const AVAILABILITY_DAYS = 30
 
-export type HostRow = Pick<Host, 'address' | 'cluster' | 'verdict' | 'maxCycles' | 'watchedOnly'> & {
+/** The time ranges of graphs, in milliseconds. */
+export const GRAPH_RANGES = { hour: 3_600_000, day: 86_400_000, week: 604_800_000, month: 2_592_000_000 } as const
+export type GraphRange = keyof typeof GRAPH_RANGES
+
+export type HostRow = Pick<Host, 'address' | 'cluster' | 'verdict' | 'watchedOnly'> & {
   /** The name of the host. */
   readonly id: string
+  /** The verdict in words for a badge, which also tells a missed round and planned downtime apart. */
+  readonly state: string
   readonly tone: Tone
+  /** The start of the host's uptime if it is up, and of its present state otherwise. */
   readonly since?: ServerTimeMs
   /**
    * The probe results of the last `HISTORY_BAR_ROUNDS` probe rounds at most, oldest first, with one character per
    * round.
    */
   readonly answers: string
+  /** The last 30 days in UTC, with one character per day. `ratio` is missing if nothing has been recorded. */
+  readonly availability: { readonly ratio?: number; readonly downMs: number; readonly days: string }
   readonly watts?: number
-  /** The number of power cycles in the current outage. */
-  readonly cycles: number
+  /** The time at which a test or a real recovery last proved that the host can be recovered. */
+  readonly proved?: ServerTimeMs
   readonly lockedOut: boolean
   /** True if this host is paused individually. A pause of all hosts does not count. */
   readonly paused: boolean
   readonly inMaintenance: boolean
-  /** The warnings about this host, in the same wording as the `status` command. */
+  /** The warnings about this host's setup, such as a doubtful outlet. */
   readonly remarks: readonly string[]
   /** The watchdog's next step for this host. It is missing if the host is healthy. */
   readonly next?: TimedSentence
-  /** The host's Proxmox node name, which is used to look up graphs, reboots and the node watchdog. */
-  readonly node?: string
+  readonly node?: NodeSummary
+}
+
+/** The Proxmox node of a host. Values that are not currently known are missing. */
+export type NodeSummary = {
+  readonly name: string
+  readonly cpuRatio?: number
+  readonly memoryRatio?: number
+  /** The number of running guests. */
+  readonly guests?: number
+  /** The state of the node's own watchdog. It is `idle` if HA is armed but does not use it on this node. */
+  readonly fencing: 'armed' | 'idle' | 'disarmed' | 'unknown'
 }
 
 export type DeviceRow = StatusMessage & {
@@ -184,13 +241,21 @@ export type ClusterRow = Pick<Cluster, 'trusted'> & {
   readonly ha?: StatusMessage
   readonly ceph?: StatusMessage
   readonly guests: string
-  readonly nodes: readonly { readonly name: string; readonly online: boolean | null }[]
+  readonly nodes: readonly { readonly name: string; readonly online: boolean | null; readonly tone: Tone }[]
   /**
    * The storages of the cluster. A shared storage is listed once, and `sentence` gives the usage, such as `2.1 of 7.5
    * GiB`.
    */
   readonly storages: readonly (StatusMessage & { readonly name: string; readonly usedRatio?: number })[]
-  readonly troubles: readonly StatusMessage[]
+}
+
+export type GuestAction = {
+  readonly order: 'start-guest' | 'resume-guest'
+  readonly cluster: string
+  /** An ID such as `qemu/100`. */
+  readonly guest: string
+  /** The guest's name, for the title of the dialog. */
+  readonly name: string
 }
 
 export type GuestRow = {
@@ -200,9 +265,29 @@ export type GuestRow = {
   readonly vmid: number
   readonly name: string
   readonly node: string
+  readonly tags: readonly string[]
+  readonly state: string
+  readonly tone: Tone
+  readonly cpuRatio?: number
+  readonly memoryRatio?: number
+  /** The guest's HA state. It is missing if HA does not manage the guest. */
+  readonly ha?: string
+  readonly lastBackup?: ServerTimeMs
+  readonly action?: GuestAction
+}
+
+/** `outdated` names the clusters of which only the last known state is shown. */
+export type GuestList = { readonly guests: readonly GuestRow[]; readonly outdated: readonly string[] }
+
+export type GuestDetails = GuestRow & {
+  readonly facts: readonly (readonly [name: string, value: string])[]
+  /** The watchdog's events and Proxmox's tasks that concern the guest, newest first. */
+  readonly events: readonly (StatusMessage & { readonly at: string })[]
 }
 
 export type UpdateRunRow = {
+  /** True if the run is a test of one host's recovery, which uses the steps of an update. */
+  readonly isTest: boolean
   readonly state: UpdateRunResponse['state']
   /** The time at which the rolling update started or, if it is over, the time at which it ended. */
   readonly since: ServerTimeMs
@@ -289,7 +374,7 @@ export function applyUpdate(before: Overview | undefined, { sections, tables }: 
 
 /**
  * The recent measurements of a host as columns of equal length, oldest first, in the format of uPlot. Null marks a
- * missing measurement. The history does not survive a restart.
+ * missing measurement.
  */
 export type HostHistory = {
   /** The sample times in Unix seconds. */
@@ -343,6 +428,7 @@ export type UpdateAction =
 export type Action =
   | WithoutCaller<OrderRequest>
   | UpdateAction
+  | GuestAction
   | { readonly order: 'acknowledge'; readonly id: number; readonly comment?: string }
   | {
       readonly order: 'silence'

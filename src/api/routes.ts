@@ -5,6 +5,7 @@ import { BACKUP_ROUTES } from './backups.ts'
 import { CHECK_ROUTES } from './checks.ts'
 import { CLUSTER_ROUTES } from './cluster.ts'
 import { event, events, eventsQuery, streamQuery } from './events.ts'
+import { GUEST_ORDER_ROUTES } from './guest-orders.ts'
 import { GUEST_WATCHDOG_ROUTES } from './guest-watchdog.ts'
 import { PATCHING_ROUTES } from './patching.ts'
 import { orderRequestSchema, orderResponse, outlets } from './power.ts'
@@ -125,6 +126,7 @@ export const ROUTES = {
   ...BACKUP_ROUTES,
   ...REBOOT_ROUTES,
   ...AUDIT_ROUTES,
+  ...GUEST_ORDER_ROUTES,
   ...GUEST_WATCHDOG_ROUTES,
   ...UPDATE_ROUTES,
   ...PATCHING_ROUTES,

@@ -13,6 +13,7 @@ import type { AlertPath } from '../engine/alerting/alert-path.ts'
 import { DeviceChecks } from '../engine/device-checks.ts'
 import { DeviceQueues } from '../engine/device-queues.ts'
 import { Engine } from '../engine/engine.ts'
+import { HostArchive } from '../engine/host-archive.ts'
 import { HostHistories } from '../engine/host-histories.ts'
 import { MAX_SKIPPED_ROUNDS, RoundScheduler } from '../engine/rounds.ts'
 import { currentClusters } from '../http/views/cluster-models.ts'
@@ -30,6 +31,7 @@ import type {
   ReloadAnswer,
   StoredEvent,
 } from '../ports/daemon.ts'
+import type { GuestOrders } from '../ports/guest-orders.ts'
 import type { GuestWatchdogs } from '../ports/guest-watchdog.ts'
 import type { NodeWatchdogs } from '../ports/node-watchdog.ts'
 import type { PairControl } from '../ports/pair.ts'
@@ -85,6 +87,7 @@ const MAX_FIRING_ALERTS = 10_000
 export class RunningDaemon implements Daemon {
   readonly about: DaemonInfo
   readonly histories = new HostHistories()
+  readonly archive: HostArchive
   readonly #parts: DaemonParts
   readonly #engine: Engine
   readonly #probeRounds: RoundScheduler
@@ -113,6 +116,7 @@ export class RunningDaemon implements Daemon {
   constructor(parts: DaemonParts) {
     const { clock, store, breadcrumbs, assembly } = parts
     this.about = parts.about
+    this.archive = new HostArchive(store.hostDays)
     this.#parts = parts
     this.#probing = assembly.probing
     this.#wakeOnLan = assembly.wakeOnLan
@@ -160,7 +164,10 @@ export class RunningDaemon implements Daemon {
       clock,
       assembly.probing,
       (sentence, fatal) => this.#reportLateRound(sentence, fatal),
-      () => this.histories.record(this.#engine.state, this.probeStats()),
+      () => {
+        this.histories.record(this.#engine.state, this.probeStats())
+        this.archive.record(this.#engine.state, (host) => this.histories.samples(host, 1)[0])
+      },
     )
     this.#breadcrumbRecovery = new BreadcrumbRecovery({
       breadcrumbs,
@@ -210,7 +217,10 @@ export class RunningDaemon implements Daemon {
     // Reloading and stopping both wait on this promise, so neither can run before the services have started.
     this.#currentReload = this.#startServices(storeLost)
     this.#backgroundLoops = this.#breadcrumbRecovery.run()
-    this.#pruneTimer = setInterval(() => this.#parts.store.prune(), PRUNE_EVERY_MS)
+    this.#pruneTimer = setInterval(() => {
+      this.#parts.store.prune()
+      this.archive.saveIfDue()
+    }, PRUNE_EVERY_MS)
   }
 
   /**
@@ -281,6 +291,7 @@ export class RunningDaemon implements Daemon {
     await this.#services.stop()
     await this.#backgroundLoops
     await this.#probing.close()
+    this.archive.save()
     // Alerting stops last, so that events from the shutdown itself can still be delivered.
     await this.#alerts.stop(signal)
   }
@@ -328,6 +339,10 @@ export class RunningDaemon implements Daemon {
 
   guestWatchdogs(): GuestWatchdogs | undefined {
     return this.#services.proxmox.guestWatchdogs()
+  }
+
+  guestOrders(): GuestOrders | undefined {
+    return this.#services.proxmox.guestOrders()
   }
 
   async patching(): Promise<Patching> {

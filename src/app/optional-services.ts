@@ -22,13 +22,14 @@ type OptionalServicesParts = Omit<ClusterServiceParts, 'configuration' | 'patchR
   Pick<UpdateServiceParts, 'order' | 'firing'>
 type ProxmoxServiceApi = Pick<
   ClusterService,
-  'hostOf' | 'nodeWatchdogs' | 'guestWatchdogs' | 'reboots' | 'lastReboot' | 'stop'
+  'hostOf' | 'nodeWatchdogs' | 'guestWatchdogs' | 'guestOrders' | 'reboots' | 'lastReboot' | 'stop'
 >
 type UpsServiceApi = Pick<UpsService, 'control' | 'use' | 'close'>
 
 const NO_PROXMOX: ProxmoxServiceApi = {
   hostOf: () => undefined,
   guestWatchdogs: () => undefined,
+  guestOrders: () => undefined,
   nodeWatchdogs: () => undefined,
   reboots: async () => failure('no-such-node', 'No Proxmox cluster is configured.'),
   lastReboot: () => undefined,

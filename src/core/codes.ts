@@ -279,6 +279,8 @@ export const EVENT_CODES = {
   'guest-hung': ['warning', 'A VM hangs and is not being reset; the message says why.'],
   'guest-recovering': ['warning', 'A hung VM is being reset.'],
   'guest-recovery-failed': ['warning', 'The reset of a hung VM failed or was not confirmed.'],
+  'guest-order': ['info', 'An operator asked to start or resume a guest.'],
+  'guest-order-failed': ['warning', 'A guest could not be started or resumed at an operator’s request.'],
   'guest-started': ['info', 'The watchdog started a guest that had not started with its node.'],
   'guest-not-started': [
     'warning',

@@ -3,6 +3,7 @@ import type { HostPolicy } from '../core/state/policy.ts'
 import type { State } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 import type { HostHistorySource, HostSample, ProbeStat, ReplyStatus } from '../ports/daemon.ts'
+import { roundedMeasurement } from './host-archive.ts'
 
 export const MAX_HISTORY_ROUNDS = 720
 /**
@@ -57,10 +58,12 @@ export class HostHistories implements HostHistorySource {
     return all.filter((replies) => replies !== undefined)
   }
 
-  samples(host: string): HostSample[] {
+  /** Returns the measurements of a host in the last `rounds` rounds, oldest first. */
+  samples(host: string, rounds = MAX_HISTORY_ROUNDS): HostSample[] {
     const offset = this.#offsets.get(host)
     if (offset === undefined) return []
     return this.#rounds
+      .slice(-rounds)
       .filter(({ values }) => values[offset] !== 0)
       .map(({ at, values }) => ({
         at,
@@ -112,9 +115,4 @@ function fastestReplies(stats: readonly ProbeStat[]): Map<string, number> {
     fastest.set(target, Math.min(last.durationMs, fastest.get(target) ?? last.durationMs))
   }
   return fastest
-}
-
-/** Rounds a stored value, because a 32-bit float turns 0.3 into 0.30000001. */
-function roundedMeasurement(value = Number.NaN): number | undefined {
-  return Number.isFinite(value) ? Math.round(value * 100) / 100 : undefined
 }

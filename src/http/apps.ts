@@ -10,6 +10,7 @@ import { baseApp, lazyApp, limitBody, readablePaths } from './base-app.ts'
 import type { Metrics } from './metrics/metrics.ts'
 import { addAlertReadRoutes, addAlertWriteRoutes } from './routes/alerts.ts'
 import { addClusterRoutes, addPveExporterRoute, addRebootRoutes } from './routes/clusters.ts'
+import { addGuestOrderRoutes } from './routes/guest-orders.ts'
 import { addGuestWatchdogRoutes } from './routes/guest-watchdogs.ts'
 import { addNodeWatchdogRoutes } from './routes/node-watchdogs.ts'
 import { addPatchingControlRoutes, addPatchingReadRoutes } from './routes/patching.ts'
@@ -126,6 +127,7 @@ export function socketApp(parts: AppOptions & { readonly closing: AbortSignal })
   addWriteRoutes(app, daemon)
   addAlertWriteRoutes(app, daemon)
   addRebootRoutes(app, daemon)
+  addGuestOrderRoutes(app, daemon)
   addGuestWatchdogRoutes(app, daemon)
   addNodeWatchdogRoutes(app, daemon)
   addUpdateControlRoutes(app, daemon)

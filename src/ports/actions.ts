@@ -10,6 +10,8 @@ import type { Vm } from './vms.ts'
 
 export type VmActionRequest =
   | { readonly do: 'reset-vm' }
+  /** Lets a paused or frozen VM continue, and completes once it is seen running. */
+  | { readonly do: 'resume-vm' }
   /** Sets the VM's watchdog device, or removes it if `device` is undefined. */
   | { readonly do: 'set-watchdog'; readonly device: WatchdogDevice | undefined }
   /** Configures systemd in the guest to send keep-alives to the VM's watchdog device. */

@@ -8,7 +8,9 @@ import type { At } from '../core/time.ts'
 import type { Alerting, ReportedHealth } from './alerting.ts'
 import type { CheckData } from './check-source.ts'
 import type { ClusterWatch } from './cluster.ts'
+import type { GuestOrders } from './guest-orders.ts'
 import type { GuestWatchdogs } from './guest-watchdog.ts'
+import type { HostArchiveSource } from './host-archive.ts'
 import type { NodeWatchdogs } from './node-watchdog.ts'
 import type { PairControl } from './pair.ts'
 import type { Patching, PatchRuns } from './patching.ts'
@@ -23,6 +25,8 @@ export interface Daemon {
   readonly alerting?: Alerting
   /** The recent probe results of each host. Undefined if no history is kept. */
   readonly histories?: HostHistorySource
+  /** The last 30 days of each host. Undefined if no history is kept. */
+  readonly archive?: HostArchiveSource
   /** The leader election. Undefined on a standalone instance. */
   readonly pair?: PairControl
   /** Returns an immutable snapshot of the whole state as of the last commit. */
@@ -66,6 +70,8 @@ export interface Daemon {
   /** Returns the service that disarms and arms node watchdogs, or undefined if no cluster is configured. */
   nodeWatchdogs?(): NodeWatchdogs | undefined
   guestWatchdogs?(): GuestWatchdogs | undefined
+  /** Returns the service that starts and resumes guests, or undefined if no cluster is configured. */
+  guestOrders?(): GuestOrders | undefined
   /** Returns the UPS controls, or undefined if no UPS is configured. */
   upsControl?(): UpsControl | undefined
   /** Returns the controls for rolling updates, or undefined if those are not configured. */

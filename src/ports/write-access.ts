@@ -31,6 +31,8 @@ export interface WritableVms extends VmApi {
   setWatchdog(vm: Vm, device: WatchdogDevice | undefined): Promise<VmOutcome>
   /** Resets the VM, and succeeds once the Proxmox task has succeeded. */
   reset(vm: Vm): Promise<VmOutcome>
+  /** Resumes the VM, and succeeds once the Proxmox task has succeeded. */
+  resume(vm: Vm): Promise<VmOutcome>
   setUpFeeding(vm: Vm): Promise<VmOutcome>
   hang(vm: Vm, fallbackS: number): Promise<VmOutcome>
 }

@@ -4,6 +4,7 @@ import { failure } from '../core/result.ts'
 import type { Change, Event, Snapshot } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 import type { AlertStore } from '../ports/alert-store.ts'
+import type { HostDayStore } from '../ports/host-archive.ts'
 import type { CommitOutcome, Journal } from '../ports/journal.ts'
 import type { JournalTails } from '../ports/journal-tails.ts'
 import { SqliteAlertStore } from './alerts/alert-store.ts'
@@ -14,6 +15,7 @@ import { type BackupOutcome, backupTo } from './backup.ts'
 import { EntityWriter, type RowWrite, readSnapshot, rowsOf, type UnreadableRow } from './entities.ts'
 import { type EventQuery, EventWriter, readEvents, type StoredEvent } from './event-history.ts'
 import { failureOf, type StoreFailure, type StoreResult } from './failure.ts'
+import { SqliteHostDays } from './host-days.ts'
 import { Retention } from './retention.ts'
 import { SqliteJournalTails } from './tails/journal-tails.ts'
 import { Writer } from './writer.ts'
@@ -27,6 +29,7 @@ export type Store = Journal & {
   readonly alerts: AlertStore
   /** The most recent lines of each node's system journal, which are stored in the same database. */
   readonly tails: JournalTails
+  readonly hostDays: HostDayStore
   /** Returns the matching events, newest first. */
   events(query: EventQuery): EventsOutcome
   /** Removes a bounded number of events and alerts that exceed the retention limits. Call it about once a minute. */
@@ -60,6 +63,7 @@ export class SqliteStore implements Store {
   readonly file: string
   readonly alerts: SqliteAlertStore
   readonly tails: SqliteJournalTails
+  readonly hostDays: HostDayStore
   readonly #database: DatabaseSync
   readonly #writer: Writer
   readonly #now: () => At
@@ -85,6 +89,7 @@ export class SqliteStore implements Store {
     this.#retention = new Retention(database, settings)
     this.#alertRetention = new AlertRetention(this.#writer, { retentionMs, maxAlerts })
     this.tails = new SqliteJournalTails(this.#writer)
+    this.hostDays = new SqliteHostDays(this.#writer)
     const wallMs = () => this.#now().wallMs
     this.alerts = new SqliteAlertStore(this.#writer, { wallMs, onUnreadable: onUnreadableAlert })
     // If this fails because the disk is full, the next commit retries it.

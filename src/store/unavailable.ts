@@ -14,6 +14,7 @@ export function unavailableStore(file: string, why: StoreFailure): Store {
     file,
     alerts: unavailableAlerts(why),
     tails: new MemoryJournalTails(why),
+    hostDays: { days: () => [], save: () => false },
     load: () => EMPTY_SNAPSHOT,
     commit: () => why,
     events: () => why,

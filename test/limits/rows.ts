@@ -245,6 +245,10 @@ export const ROWS: Readonly<Record<string, Row>> = {
       'src/http/page/overview.test.ts > alerts beyond the limit are counted, and keep the headline from being green',
     ],
   },
+  'availability, response times and watts of a host': {
+    constants: ['src/engine/host-archive.ts ARCHIVE_DAYS'],
+    tests: ['src/http/page/hosts.test.ts > a host keeps 30 days of history'],
+  },
   'rounds in the graphs of a host': {
     constants: ['src/engine/host-histories.ts MAX_HISTORY_ROUNDS', 'src/engine/host-histories.ts MAX_HISTORY_SAMPLES'],
     tests: ['src/engine/host-histories.test.ts > %i hosts keep their last %i rounds'],

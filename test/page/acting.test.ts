@@ -49,7 +49,7 @@ test('an action without a login asks for one, and runs only after the right pass
   await logIn(dialog(page), 'admin', 'a wrong password')
   await shows(dialog(page), 'The name or the password is wrong.')
   await logIn(dialog(page), 'admin')
-  await shows(dialog(page), /What it will do/i)
+  await shows(dialog(page), /What will happen/i)
   expect(reported()).not.toContain('admin')
   await confirm(page, 'Pause')
   await shows(topBar(page), 'Paused')
@@ -138,7 +138,7 @@ test('the page reports an unreachable identity provider, and the local login sti
 test('the watchdog of a node is disarmed after its name is typed, and armed again', async () => {
   const page = await visit('#/hosts/pve2', { as: 'admin' })
   const watchdog = card(page, 'Node watchdog')
-  expect(await act(watchdog, 'Disarm', 'pve2')).not.toContain('Refused')
+  expect(await act(watchdog, 'Disarm', 'pve2')).not.toContain('Not done')
   await link(page, 'Overview').click()
   await shows(card(page, 'Cluster main'), /HA disarmed/)
   await act(card(page, 'Recovery'), 'Arm')
@@ -167,7 +167,7 @@ test('a protected outlet is refused until that is overridden, and Cancel during 
   page.on('request', (request) => request.method() === 'POST' && posted.push(new URL(request.url()).pathname))
   await button(page, /NAS on/).click()
   await button(dialog(page), 'Check again').waitFor()
-  await page.getByLabel('Switch it even though it is protected').check()
+  await page.getByLabel('Switch this outlet even though it is protected').check()
   const name = await dialog(page)
     .getByText(/^Type .* to confirm/)
     .locator('b')
@@ -227,7 +227,7 @@ test('two people who cycle one host at once cut its power once, and one of them 
   }
   const outcomes = await Promise.all(pages.map((page) => confirm(page, 'Power-cycle', 'pve3')))
   expect(
-    outcomes.filter((outcome) => /already|Refused/.test(outcome)),
+    outcomes.filter((outcome) => /already|Not done/.test(outcome)),
     outcomes.join('\n'),
   ).toHaveLength(1)
   await site().reports('cycle-done', 'pve3')
@@ -238,6 +238,6 @@ test('two people who cycle one host at once cut its power once, and one of them 
 test('the power plan is rehearsed, and starts after the name of the UPS is typed', async () => {
   const page = await visit('#/ups', { as: 'admin' })
   expect(await act(card(page, 'UPS'), 'Rehearse')).toMatch(/pve1.*: ok/)
-  expect(await act(card(page, 'UPS'), 'Shut down ups', 'ups')).not.toContain('Refused')
+  expect(await act(card(page, 'UPS'), 'Shut down ups', 'ups')).not.toContain('Not done')
   await card(page, 'Power failure').waitFor()
 })

@@ -33,6 +33,7 @@ test('the built program serves the same page with neither sources nor node_modul
   symlinkSync(process.execPath, join(home, 'bin/node-here'))
   const daemon = await site.startWatching({ program: join(home, 'bin/proxmox-watchdog') })
   expect((await daemon.get('/')).text).toBe(String(files.get('index.html')))
+  expect((await daemon.get('/runbook')).text).toContain('id="proxmoxhostdown"')
   for (const { fileName, code } of chunks) expect((await daemon.get(`/${fileName}`)).text === code, fileName).toBe(true)
   expect((await daemon.get('/api/v1/page/overview')).text).toContain('pve1')
   expect(readFileSync(join(home, 'dist/LICENSES.txt'), 'utf8')).toMatch(/^preact \d.*^uplot \d/ms)

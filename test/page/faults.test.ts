@@ -4,7 +4,7 @@ import { homeLab } from '../../src/lab/world/index.ts'
 import { accessibilityProblems } from './accessibility.ts'
 import { SCREENS } from './browser.ts'
 import { ReverseProxy } from './reverse-proxy.ts'
-import { act, button, card, confirm, dialog, headline, link, row, shows, textOf, topBar, useSite } from './visits.ts'
+import { act, button, card, confirm, dialog, headline, link, shows, textOf, topBar, useSite } from './visits.ts'
 
 const MARKUP = `<img src=x onerror="alert(1)"></p><script>alert(2)</script>&amp;`
 const DAY_MS = 86_400_000
@@ -45,10 +45,10 @@ test('labels, alert texts and reasons full of markup stay text, and a long word 
   await page.getByLabel('Reason').fill(MARKUP)
   await confirm(page, 'Pause')
   await shows(headline(page), MARKUP.slice(0, -1))
-  for (const name of ['Firing alerts', 'Power device strip', 'Recovery']) await shows(card(page, name), MARKUP)
+  for (const name of ['Status', 'Power device strip', 'In progress']) await shows(card(page, name), MARKUP)
   expect(await madeOfMarkup.count()).toBe(0)
   await act(card(page, 'Recovery'), 'Resume')
-  await link(card(page, 'Firing alerts'), MARKUP).tap()
+  await link(card(page, 'Status'), 'Details').tap()
   await shows(card(page, 'Labels'), MARKUP)
   expect(await madeOfMarkup.count()).toBe(0)
   expect(await accessibilityProblems(page)).toEqual([])
@@ -111,7 +111,7 @@ test.each([-3, 3])('a phone whose clock is off by %i days shows ages by the cloc
   await page.reload()
   const title = `Off by ${days}`
   await site().fire({ title, startsAt: new Date(Date.now() - 2 * DAY_MS).toISOString() })
-  await shows(row(card(page, 'Firing alerts'), title), /for 2 d/)
+  await shows(page.getByRole('main'), new RegExp(`${title}\\.? for 2 d`))
   await shows(headline(page), /^(?!Last known)./)
   await site().fire({ title, status: 'resolved' })
 })

@@ -2,7 +2,7 @@ import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { accessibilityProblems } from './accessibility.ts'
 import { SCREENS } from './browser.ts'
-import { button, card, dialog, link, shows, topBar, useSite } from './visits.ts'
+import { button, card, dialog, link, shows, textOf, topBar, useSite } from './visits.ts'
 
 const { site, visit } = useSite({
   pace: 10,
@@ -21,21 +21,34 @@ test('every screen has a heading, fits 320 px and passes axe-core in both themes
     await shows(main(page), says)
     expect.soft(await accessibilityProblems(page), page.url()).toEqual([])
   }
-  await check(/Pool tank is degraded critical · for \d.*Acknowledge Silence/)
-  await link(page, 'Pool tank is degraded').tap()
+  await check(/Pool tank is degraded\. for \d.*Acknowledge Silence.*Not protected yet.*setup act/)
+  await link(card(page, 'Status'), 'Details').tap()
   await check(/Timeline.*Who was notified discord (?:delivered|sent).*\d/)
   for (const [tab, says] of [
     ['Alerts', /Channels.*discord/],
     ['Guests', /web1.*db1/],
-    ['UPS', /How long each host runs.*pve1/],
-    ['Events', /The watchdog started/],
-    ['Audit', /Only one channel is configured/],
+    ['Backups', /\d of \d guests backed up.*web1 \(100\).*Jobs backup-nightly/],
+    ['Storage', /Storage and disks.*local on pve1.*Used \d+ %/],
   ] as const) {
     await link(page.getByRole('navigation'), tab).tap()
     await check(says)
   }
+  for (const [screen, says] of [
+    ['UPS', /How long each host runs.*pve1/],
+    ['Events', /The watchdog started/],
+    ['Audit', /Notifications have no fallback.*Only one channel is configured/],
+  ] as const) {
+    await link(page.getByRole('navigation'), 'More').tap()
+    await link(main(page), screen).tap()
+    await check(says)
+  }
+  await page.goto(`${site().url}#/guest/main%2Fqemu%2F100`)
+  await check(/web1 \(100\) running.*Node pve1/)
   await page.goto(`${site().url}#/hosts/pve2`)
-  await check(/pve2 has been up.*The other nodes still see pve2.*Why it last rebooted/)
+  await check(/pve2 up for \d+ d.*All \d+ guards.*Last 30 days.*Why it last rebooted.*armed Disarm/)
+  expect(await textOf(main(page))).not.toContain('peers-see-it')
+  await page.getByText(/All \d+ guards/).tap()
+  await shows(card(page, 'Guards'), /The other nodes still see pve2.*peers-see-it/)
   await button(page, 'Power-cycle').tap()
   await shows(dialog(page), 'strip/1')
   expect(await accessibilityProblems(page)).toEqual([])
@@ -60,6 +73,26 @@ test('the script for graphs is fetched when a host is opened, and draws all four
   for (const name of ['Response time', 'Power drawn', 'CPU', 'Memory']) {
     await card(page, 'Graphs').getByRole('img', { name }).locator('canvas').waitFor()
   }
+  await Promise.all([page.waitForRequest(/history\?range=week$/), page.getByRole('radio', { name: 'week' }).check()])
+  await shows(card(page, 'Graphs'), /CPU \S+ % at \d{4}-/)
+})
+
+test('the table of guests is sorted by a column, in both directions', async () => {
+  const page = await visit('#/guests')
+  const names = page.getByRole('row').getByRole('link')
+  await shows(names, /^web1.*template/)
+  await button(page, 'Guest').click()
+  await shows(names, /^app3.*web1 \(100\)$/)
+  await button(page, 'Guest').click()
+  await shows(names, /^web1.*app3 \(102\)$/)
+})
+
+test('a runbook link opens at its alert on a phone', async () => {
+  const page = await visit('runbook#proxmoxoutletnoton', SCREENS.narrow)
+  const top = async () => (await page.getByRole('heading', { name: 'ProxmoxOutletNotOn' }).boundingBox())?.y
+  await expect.poll(top).toBeLessThan(SCREENS.narrow.viewport.height / 2)
+  expect(await top()).toBeGreaterThan((await topBar(page).boundingBox())!.height)
+  expect(await accessibilityProblems(page)).toEqual([])
 })
 
 test('the event log is filtered by host and by words', async () => {
@@ -109,8 +142,9 @@ test('Chromium would install the page as an app', async () => {
 })
 
 test.each([
-  ['#/hosts/gone', 'No host called gone'],
-  ['#/hosts/%E0%A4%A', 'No host called'],
+  ['#/hosts/gone', 'no host called gone'],
+  ['#/hosts/%E0%A4%A', 'no host called'],
+  ['#/guest/main%2Fqemu%2F999', 'There is no guest'],
   ['#/alerts/99999', /no alert/i],
   ['#/nowhere', 'no such page'],
 ])('an old or broken link such as %s shows an explanation', async (where, says) => {

@@ -100,6 +100,6 @@ export async function confirm(page: Page, verb: string, typed?: string): Promise
 /** Performs an action from start to finish: it clicks the button, waits for the preview and confirms. */
 export async function act(part: Locator, verb: string, typed?: string): Promise<string> {
   await button(part, verb).click()
-  await shows(dialog(part.page()), /What it will do \S/i)
+  await shows(dialog(part.page()), /What will happen \S/i)
   return confirm(part.page(), verb, typed)
 }

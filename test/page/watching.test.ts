@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { accessibilityProblems } from './accessibility.ts'
 import { SCREENS } from './browser.ts'
-import { act, button, card, HEALTHY, headline, link, row, shows, topBar, useSite } from './visits.ts'
+import { act, button, card, dialog, HEALTHY, headline, link, row, shows, topBar, useSite } from './visits.ts'
 
 const { site, visit } = useSite({
   pace: 20,
@@ -17,31 +17,32 @@ test('a healthy site shows its hosts, strip, cluster and UPS without a click or 
   const page = await visit()
   await shows(headline(page), HEALTHY)
   await shows(topBar(page), 'Armed')
-  await shows(row(card(page, 'Hosts'), 'pve2'), /up for \d.*60\.0 W.*0\/1 cycles/)
+  await shows(row(card(page, 'Hosts'), 'pve2'), /up for \d+ d.*2 guests · 60\.0 W.*CPU \d+ %.*Memory \d+ %.*100 %/)
   await row(card(page, 'Hosts'), 'pve2')
-    .getByRole('img', { name: /^Replied in [1-9]/ })
+    .getByRole('img', { name: 'No unplanned downtime in the last 30 days' })
     .waitFor()
   await shows(card(page, 'Power device strip'), /0 pve1 on · 60\.0 W.*3 unused on · 0\.0 W.*5 pve4/)
   await shows(card(page, 'Cluster main'), /survives 2 more failures.*QDevice connected.*HA armed.*\d GiB/i)
-  await shows(card(page, 'UPS'), /on mains.*100 %.*Time left.*pve1 shuts down/i)
+  await shows(card(page, 'UPS'), /on mains.*100 %.*Runtime.*pve1 shuts down/i)
 })
 
 test('a phone follows the tour without a reload: healthy, a hang, the power cycle, the recovery', async () => {
   const page = await visit('', SCREENS.phone)
   const pve3 = row(card(page, 'Hosts'), /^pve3/)
-  const colour = () => page.locator('.headline').evaluate((element) => getComputedStyle(element).backgroundColor)
+  const colour = () => page.locator('.lead').evaluate((element) => getComputedStyle(element).backgroundColor)
   await shows(headline(page), HEALTHY)
   const calm = await colour()
 
   await site().lab.act({ kind: 'hang', host: 'pve3' })
   await shows(
     page.getByRole('main'),
-    /^pve3 is down.*being power-cycled: it is off.*Hosts 4 of 5 up pve3 down.*Next:.*2 pve3 off/,
+    /^pve3 is down.*Power-cycling it \(1 of 1\), back in about \d.*c3 \(103\) is down.*Hosts 4 of 5 up pve3 down.*2 pve3 off/,
   )
   expect(await colour()).not.toBe(calm)
 
   await shows(headline(page), HEALTHY)
-  await shows(pve3, /up for.*1\/1 cycles/)
+  await shows(pve3, /up for \d+ (?:s|min)/)
+  await pve3.getByRole('img', { name: /^Down for \d/ }).waitFor()
   await shows(card(page, 'Power device strip'), '2 pve3 on')
   expect(
     site()
@@ -63,15 +64,31 @@ test('a host that hangs again with no cycle left is shown as locked out, until a
   await link(pve3, 'pve3').click()
   await act(card(page, 'State'), 'Clear lockout')
   await page.goBack()
-  await shows(pve3, /^(?!.*locked out).*0\/1 cycles/)
+  await shows(pve3, /^(?!.*locked out)pve3 up/)
 })
 
-test('a stopped guest that should be running is named on the overview', async () => {
-  const page = await visit()
+test('a stopped guest that should be running is named once on the overview, and is started from there', async () => {
+  const page = await visit('', { as: 'admin' })
   await site().lab.act({ kind: 'guest-stop', guest: 'app3' })
-  await shows(card(page, 'Guests that should be running'), /app3.*on pve2/)
-  await site().lab.act({ kind: 'guest-start', guest: 'app3' })
-  await card(page, 'Guests that should be running').waitFor({ state: 'detached' })
+  await shows(headline(page), /^app3 \(102\).* is down/)
+  expect(await act(card(page, 'Status'), 'Start')).toContain('app3 (102) on pve2 has been started')
+  await shows(headline(page), HEALTHY)
+  await page.goto(`${site().url}#/guest/main%2Fqemu%2F102`)
+  await shows(card(page, 'Events'), 'web:admin asked to start app3 (102)')
+})
+
+test('a frozen guest cannot be resumed while its storage is full, and is resumed afterwards', async () => {
+  const page = await visit('#/guests', { as: 'admin' })
+  const web1 = page.getByRole('row', { name: 'web1' })
+  await site().lab.act({ kind: 'storage-full', storage: 'nas' })
+  await site().lab.act({ kind: 'guest-freeze', guest: 'web1', state: 'io-error' })
+  await shows(page.getByRole('main'), /web1 \(100\) frozen/)
+  await button(web1, 'Resume').click()
+  await shows(dialog(page), /Storage nas on pve1 is \d+ % full/)
+  await button(dialog(page), 'Cancel').click()
+  await site().lab.act({ kind: 'storage-freed', storage: 'nas' })
+  expect(await act(web1, 'Resume')).toContain('has been resumed')
+  await shows(web1, 'running')
 })
 
 test('a power failure counts down to each stage, and notification failures are shown above it', async () => {
@@ -84,10 +101,10 @@ test('a power failure counts down to each stage, and notification failures are s
   await button(page, 'Pause').waitFor()
   site().channel.order('discord-down')
   await site().lab.act({ kind: 'mains-off' })
-  await shows(banner, /^\d+:\d\d .*stage is “secondaries”: pve2, pve3 and pve4 shut down/)
+  await shows(banner, /\d+:\d\d .*stage is “secondaries”: pve2, pve3 and pve4 shut down.*Battery \d+ %/)
   const atFirst = await secondsLeft()
   await expect.poll(secondsLeft).toBeLessThan(atFirst)
-  await shows(headline(page), 'On battery')
+  await shows(headline(page), 'running on battery')
   expect(await button(banner, 'Postpone').isVisible()).toBe(true)
 
   await shows(undelivered, 'discord')
@@ -95,6 +112,6 @@ test('a power failure counts down to each stage, and notification failures are s
   expect(await accessibilityProblems(page)).toEqual([])
 
   await link(banner, 'See the plan').tap()
-  await shows(card(page, 'So far'), /Stage secondaries:? (?!not started)/)
+  await shows(card(page, 'What has happened so far'), /Stage secondaries:? (?!not started)/)
   await shows(banner, 'stage is “last”: pve1')
 })

@@ -82,6 +82,8 @@ function describePowerRequest({ goal, purpose, by, ends, reason }: PowerRequest)
   // The end time is omitted, because the power failure plan keeps renewing its requests.
   if (purpose === 'ups') return `${goal === 'hands-off' ? 'controlled' : goal} by the power failure plan${reasonSuffix}`
   const what = goal === 'hands-off' ? (PAUSE_LABELS_BY_PURPOSE[purpose] ?? purpose) : goal
+  // An update also keeps renewing its request, so the end of that lease says nothing about the time left.
+  if (purpose === 'update') return `${what} (requested by ${by}${reasonSuffix})`
   const duration = ends === undefined ? 'until further notice' : `for another ${durationText(ends.inMs)}`
   return `${what} ${duration} (requested by ${by}${reasonSuffix})`
 }

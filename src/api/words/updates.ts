@@ -1,7 +1,9 @@
 import { count, list } from '../../core/phrase.ts'
-import type { StatusMessage, Tone } from '../page.ts'
+import type { Tone as PageTone } from '../page.ts'
 import type { HostUpdateResponse, UpdatePlan, UpdateRunResponse, Updates } from '../updates.ts'
 import { durationText } from './format.ts'
+
+type Tone = Exclude<PageTone, 'info'>
 
 export const NOT_CONFIGURED = 'Host updates are not configured: add `updates: {}` to the configuration.'
 
@@ -105,7 +107,7 @@ export function objectionCount({ objections, hosts }: UpdatePlan): number {
   return hosts.reduce((sum, host) => sum + host.objections.length, objections.length)
 }
 
-export function planVerdict(plan: UpdatePlan): StatusMessage {
+export function planVerdict(plan: UpdatePlan): { readonly tone: Tone; readonly sentence: string } {
   const { hosts, startsInMs, takesMs, securityOnly } = plan
   const against = objectionCount(plan)
   if (against > 0)

@@ -20,6 +20,7 @@ import type { RebootReporting } from '../../engine/reboots/parts.ts'
 import { RebootWatch } from '../../engine/reboots/reboot-watch.ts'
 import type { CheckData } from '../../ports/check-source.ts'
 import type { Clock } from '../../ports/clock.ts'
+import type { GuestOrders } from '../../ports/guest-orders.ts'
 import type { GuestWatchdogs } from '../../ports/guest-watchdog.ts'
 import type { NodeKey } from '../../ports/journal-tails.ts'
 import type { NodeWatchdogs } from '../../ports/node-watchdog.ts'
@@ -132,6 +133,10 @@ export class ClusterService {
 
   nodeWatchdogs(): NodeWatchdogs | undefined {
     return this.#clusters.length === 0 ? undefined : this.#nodeWatchdogs.disarms
+  }
+
+  guestOrders(): GuestOrders | undefined {
+    return this.#clusters.length === 0 ? undefined : this.#guests.orders
   }
 
   guestWatchdogs(): GuestWatchdogs | undefined {

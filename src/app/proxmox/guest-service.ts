@@ -8,6 +8,7 @@ import { isPossiblyBeingPatched } from '../../core/patching/inventory.ts'
 import { icmp } from '../../drivers/probes/icmp.ts'
 import { GuestCommands } from '../../engine/guests/commands.ts'
 import { GuestMonitor } from '../../engine/guests/monitor.ts'
+import { GuestOrderService } from '../../engine/guests/orders.ts'
 import { GuestProbes, hostOfGuest } from '../../engine/guests/probes.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
@@ -28,12 +29,23 @@ type RunningMonitor = { readonly monitor: GuestMonitor; readonly stop: () => Pro
  */
 export class GuestService {
   readonly commands = new GuestCommands(() => this.#monitors())
+  readonly orders: GuestOrderService
   readonly #parts: GuestServiceParts
   readonly #runningMonitors = new Map<ClusterWatch, RunningMonitor>()
   readonly #probes: GuestProbes
 
   constructor(parts: GuestServiceParts) {
     this.#parts = parts
+    this.orders = new GuestOrderService({
+      ...parts,
+      watches: () => [...this.#runningMonitors.keys()],
+      perform: (action) => parts.clients.actions.perform(action),
+      targetOf: (guest, model) => ({
+        node: guest.node,
+        host: parts.hostOf(model.cluster, guest.node),
+        patching: isPossiblyBeingPatched(parts.patchRuns(), guest, model),
+      }),
+    })
     this.#probes = new GuestProbes({ icmp, ownAddresses, state: parts.state, hosts: () => parts.configuration().hosts })
   }
 

@@ -103,13 +103,11 @@ export const hostRequestRule = <Code extends string>(
       ({ purpose, goal, blocks }) => purpose === owner && goal === 'hands-off' && blocks.includes(blocked),
     )
     if (found === undefined) return undefined
+    // An update keeps renewing its request, so the end of that lease says nothing about the time left.
+    if (owner === 'update') return `The host is being updated (${startedBy(found)}).`
     const end = requestExpiryOf(found.until)
     const left = end === undefined ? 'until further notice' : `for another ${durationText(elapsedMs(now, end))}`
-    const what = {
-      operator: 'Recovery is paused',
-      maintenance: 'The host is in maintenance',
-      update: 'The host is being updated',
-    }[owner]
+    const what = owner === 'operator' ? 'Recovery is paused' : 'The host is in maintenance'
     return `${what} ${left} (${startedBy(found)}).`
   },
 })

@@ -153,6 +153,15 @@ export const HOLDS = {
     store: [],
     'dry-run': [dryRun('The mode is dry-run; otherwise the guest would be started now.')],
   },
+  'guest-order': {
+    what: 'Start or resume a guest at an operator’s request',
+    ...OPERATOR_HOLDS,
+    work: [
+      hostRequestRule('updating', 'update', 'recovery'),
+      guestPatchingRule('The guest may be the one that is being patched.'),
+    ],
+    battery: GUEST_HOLDS.battery,
+  },
   patching: {
     what: 'Take, roll back or remove a snapshot for guest patching',
     ...UPDATE_HOLDS,

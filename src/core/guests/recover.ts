@@ -71,7 +71,11 @@ export function externalHold(guest: GuestModel, model: ClusterModel, lock = gues
   return trouble === undefined ? undefined : { code: 'storage', sentence: trouble }
 }
 
-function guestStorageProblem({ node, needs = [] }: GuestModel, { storages, ceph }: ClusterModel): string | undefined {
+/** Returns the reason why a guest cannot rely on its storage, if there is one. */
+export function guestStorageProblem(
+  { node, needs = [] }: GuestModel,
+  { storages, ceph }: ClusterModel,
+): string | undefined {
   const here = storages.filter((each) => each.node === node)
   const needed = needs.length > 0 ? needs : here.filter(storesGuestDisks).map(({ storage }) => storage)
   if (needed.length === 0) return `The storages of ${node} are unknown.`

@@ -115,6 +115,7 @@ export class ActionRunner implements Actions {
         return resultOfShell(await updater.act(target.host, work, signal))
       }
       case 'reset-vm':
+      case 'resume-vm':
       case 'set-watchdog':
       case 'set-up-feeding':
       case 'hang-vm': {
@@ -198,6 +199,8 @@ function changeVm(vms: WritableVms, work: VmActionRequest & Vm): Promise<VmOutco
   switch (work.do) {
     case 'reset-vm':
       return vms.reset(work)
+    case 'resume-vm':
+      return resumeAndVerify(vms, work)
     case 'set-watchdog':
       return vms.setWatchdog(work, work.device)
     case 'set-up-feeding':
@@ -205,6 +208,14 @@ function changeVm(vms: WritableVms, work: VmActionRequest & Vm): Promise<VmOutco
     case 'hang-vm':
       return vms.hang(work, work.fallbackS)
   }
+}
+
+/** The task also succeeds if the VM freezes again at its first write, so the state is read back. */
+async function resumeAndVerify(vms: WritableVms, vm: Vm): Promise<VmOutcome> {
+  const resumed = await vms.resume(vm)
+  const sample = resumed.ok ? await vms.sample(vm) : resumed
+  if (!sample.ok || sample.value.state === 'running') return sample
+  return { ok: false, code: 'rejected', sentence: `Its state is still ${sample.value.state}. Check its storage.` }
 }
 
 function changeSnapshots(points: WritableRestorePoints, work: SnapshotActionRequest): Promise<ApiOutcome<TaskOutcome>> {

@@ -1,6 +1,8 @@
 import { brotliDecompressSync, gunzipSync } from 'node:zlib'
 import { Hono } from 'hono'
 import { expect, test, vi } from 'vitest'
+import { renderRunbook } from '../../../scripts/page/runbook.ts'
+import { BUILT_IN_ALERTS } from '../../core/checks/catalog.ts'
 import { addPageAssets } from './assets.ts'
 import { loadPageFiles } from './files.ts'
 
@@ -56,4 +58,22 @@ test('the page is loaded once at the first request, and is loaded again only aft
   const answers = await Promise.all([app.request('/'), app.request('/icon.svg'), app.request('/')])
   expect(answers.map(({ status }) => status)).toEqual([200, 200, 200])
   expect(load).toHaveBeenCalledTimes(2)
+})
+
+test('the runbook is served as a page without scripts, with a section for every alert', async () => {
+  const html = await (await get('/runbook')).text()
+  for (const name of Object.keys(BUILT_IN_ALERTS)) expect(html, name).toContain(`id="${name.toLowerCase()}"`)
+  for (const [, anchor] of html.matchAll(/href="#([^"]+)"/g)) expect(html, anchor).toContain(`id="${anchor}"`)
+  expect(html.replace(/<(code|pre)>.*?<\/\1>/gs, '')).not.toMatch(/<script|`|\*\*|\]\(/)
+  expect((await get(`/${/href="(assets[^"]+)"/.exec(html)?.[1]}`)).status).toBe(200)
+})
+
+test('the runbook’s lists, code and links become HTML, and its text stays text', () => {
+  const html = renderRunbook(
+    '# Title\n\n## Down\n\nDo this:\n1. Run `a <b>`\n   **now**.\n2. See [up](#up) and [guards](codes.md#guards).',
+  )
+  expect(html).toContain(
+    '<section class="card" id="down"><h2>Down</h2><p>Do this:</p><ol start="1"><li>Run <code>a &lt;b&gt;</code> <b>now</b>.</li>' +
+      '<li>See <a href="#up">up</a> and guards <span class="dim">(docs/codes.md)</span>.</li></ol></section>',
+  )
 })

@@ -20,9 +20,13 @@ const CONTENT_SECURITY_POLICY = [
 
 /** Each file under this path has the hash of its content in its name. */
 const HASHED_PREFIX = '/assets/'
-const FIXED_PATHS = ['/', '/manifest.webmanifest', '/icon.svg', '/icon-192.png', '/icon-512.png']
+const DOCUMENTS: Readonly<Record<string, string>> = { '/': 'index.html', '/runbook': 'runbook.html' }
+const FIXED_PATHS = [...Object.keys(DOCUMENTS), '/manifest.webmanifest', '/icon.svg', '/icon-192.png', '/icon-512.png']
 
-/** Serves the page at `/`. The files are loaded at the first request, and a failed load is retried at the next one. */
+/**
+ * Serves the page at `/` and the runbook at `/runbook`. The files are loaded at the first request, and a failed load is
+ * retried at the next one.
+ */
 export function addPageAssets(app: Hono, load: () => Promise<PageFiles> = loadFiles): void {
   let files: Promise<PageFiles> | undefined
   app.on('GET', [...FIXED_PATHS, `${HASHED_PREFIX}:name`], async (context) => {
@@ -40,7 +44,7 @@ async function loadFiles(): Promise<PageFiles> {
 
 function serveFile(context: Context, files: PageFiles): Response | Promise<Response> {
   const { path } = context.req
-  const file = files.get(path === '/' ? 'index.html' : path.slice(1))
+  const file = files.get(DOCUMENTS[path] ?? path.slice(1))
   if (file === undefined) return context.notFound()
   const headers = {
     'content-type': file.type,

@@ -10,10 +10,10 @@ type Table = {
 }
 
 const TABLES: Record<keyof OverviewTables, true> = {
+  problems: true,
   hosts: true,
   devices: true,
   clusters: true,
-  guestsDown: true,
   alerts: true,
 }
 

@@ -10,12 +10,10 @@ import { night } from '../../../test/sim/power/story.ts'
 import { silenceRequest } from '../../api/alerts.ts'
 import type { Incident } from '../../core/alert-catalog/types.ts'
 import { matches, parseMatcher } from '../../core/alerts/routing/matchers.ts'
-import { buildClusterModel } from '../../core/cluster/model.ts'
 import { decide } from '../../core/decide.ts'
 import type { LiveHostState } from '../../core/state/types.ts'
 import { later } from '../../core/time.ts'
 import { createOverviewBuilder, MAX_PAGE_ALERTS } from './overview.ts'
-import { guestRows } from './rows.ts'
 
 const look = (over: Partial<FakeDaemon> = {}) => createOverviewBuilder(Object.assign(new FakeDaemon(), over))()
 const firing = (...incidents: Incident[]) => ({
@@ -25,27 +23,22 @@ const pve2 = (now: LiveHostState) => ({
   current: healthySiteState({ hostsNow: { ...healthySiteState().hostsNow, pve2: now } }),
 })
 
+function inMaintenance() {
+  const order = { order: 'maintenance', host: 'pve2', forMs: HOUR, by: 'web:admin', reason: 'fan' } as const
+  const { claims } = decide(healthySiteState(), { kind: 'operator', order }, NOON).state
+  return { ...pve2(hostNow('pve2', 'down', 5)).current, claims }
+}
+
 test.each<[string, Partial<FakeDaemon>, string, string]>([
-  [
-    'a host that is back before its alert resolves',
-    firing(incident(1, { labels: { alertname: 'ProxmoxHostDown' } })),
-    'warning',
-    'The alert “pve2 is down” has not resolved yet.',
-  ],
   ['a healthy site', {}, 'ok', 'All 5 hosts are up.'],
-  ['a missed round', pve2(hostNow('pve2', 'up', 1)), 'warning', 'pve2 is not responding.'],
+  ['a missed round', pve2(hostNow('pve2', 'up', 1)), 'ok', 'All 5 hosts are up.'],
   [
     'a dead host',
     { current: powerCyclingState(), ...firing(incident(1, { annotations: { summary: 'x' } })) },
     'critical',
     'pve2 is down.',
   ],
-  [
-    'a strip that is away',
-    { current: healthySiteState({ devicesNow: { strip: stripNow({ reachable: false }) } }) },
-    'warning',
-    'Power device strip is not responding.',
-  ],
+  ['a host in maintenance that is down', { current: inMaintenance() }, 'info', 'pve2 is in maintenance.'],
   ['an alert from outside', firing(incident(1, { annotations: { summary: 'Disk full' } })), 'critical', 'Disk full.'],
   [
     'a silenced alert',
@@ -69,35 +62,61 @@ test.each<[string, Partial<FakeDaemon>, string, string]>([
   expect((await look(situation)).headline).toMatchObject({ tone, sentence })
 })
 
-test('a host in a power cycle comes first, and the headline says when it is turned on', async () => {
+test('a host in a power cycle comes first, and its problem says when it will be back', async () => {
   const at = later(NOON, MINUTE)
-  const { headline, hosts, devices } = await look({
+  const { headline, problems, hosts, devices } = await look({
     current: powerCyclingState(),
     nextSteps: { pve2: { sentence: 'On.', at } },
   })
-  expect(headline.doing).toEqual({ sentence: expect.stringContaining('pve2 is being power-cycled'), due: at.wallMs })
-  expect(hosts[0]).toMatchObject({ id: 'pve2', tone: 'critical', cycles: 2, watts: 0, next: { due: at.wallMs } })
+  expect(problems).toMatchObject([{ id: headline.problem, doing: 'Power-cycling it (2 of 5)', due: { what: 'back' } }])
+  expect(hosts[0]).toMatchObject({ id: 'pve2', tone: 'critical', watts: 0, next: { due: at.wallMs } })
   expect(devices[0]?.outlets.map(({ host }) => host)).toEqual(['pve1', 'pve2', 'pve3', undefined, undefined, 'pve4'])
   expect(devices[0]?.outlets[1]).toMatchObject({ target: 'strip/1', state: 'off' })
 })
 
-test('the headline for a dead host prefers a guard that does not clear on its own', async () => {
-  const refusals = [
-    { code: 'boot-grace', sentence: 'Booting.' },
-    { code: 'paused', sentence: 'Paused.' },
-  ] as const
-  expect((await look(pve2({ ...hostNow('pve2', 'down', 5), refusals }))).headline.doing?.sentence).toBe(
-    'No power cycle for now. Paused.',
-  )
+test('a host that is down for maintenance is shown calmly, with the action that ends the maintenance', async () => {
+  const { hosts, problems } = await look({ current: inMaintenance() })
+  expect(hosts[0]).toMatchObject({ id: 'pve2', state: 'offline', tone: 'info' })
+  expect(problems).toMatchObject([{ tone: 'info', remedy: { order: 'maintenance-end', host: 'pve2' } }])
 })
 
-test('the headline says that the power failure plan controls the hosts that it shut down', async () => {
+test('a missed round and an unreachable strip are shown in their rows before they are problems', async () => {
+  expect((await look(pve2(hostNow('pve2', 'up', 1)))).hosts[0]).toMatchObject({ state: 'no reply', tone: 'warning' })
+  const current = healthySiteState({ devicesNow: { strip: stripNow({ reachable: false }) } })
+  expect((await look({ current })).devices[0]).toMatchObject({ tone: 'warning', stale: true })
+})
+
+test('a power failure leads, and the hosts that its plan shut down are not shown as failed', async () => {
   const site = night()
   site.world.mains(false)
   site.run(30 * 60)
-  expect((await look({ current: site.state, clock: site.now() })).headline.doing?.sentence).toMatch(
-    /^The power failure plan/,
-  )
+  const { headline, hosts } = await look({ current: site.state, clock: site.now() })
+  expect(headline).toMatchObject({ problem: 'power', sentence: 'Power failure: running on battery.' })
+  expect(new Set(hosts.filter(({ verdict }) => verdict === 'down').map(({ tone }) => tone))).toEqual(new Set(['info']))
+})
+
+test('acknowledging an alert changes its problem at once, although the state is cached', async () => {
+  const { alerting } = firing(incident(1, { annotations: { summary: 'Disk full' } }))
+  const overview = createOverviewBuilder(Object.assign(new FakeDaemon(), { alerting }))
+  expect((await overview()).problems[0]?.acknowledgedBy).toBeUndefined()
+  alerting.incidents = alerting.incidents.map((each) => ({ ...each, acknowledged: { by: 'anna', atMs: 0 } }))
+  expect((await overview()).problems[0]?.acknowledgedBy).toBe('anna')
+})
+
+test('a node shows its own uptime, its load and its pending updates', async () => {
+  const views = healthyViews()
+  const own = views.views.pve1?.own
+  const { hosts, pendingUpdates } = await look({ watched: [new FakeCluster(views)] })
+  expect(hosts.find(({ id }) => id === 'pve1')).toMatchObject({
+    since: own!.at.wallMs - own!.value.uptimeS * 1000,
+    node: { cpuRatio: 0.1 },
+  })
+  expect(['pve2', 'pve3'].map((name) => hosts.find(({ id }) => id === name)?.node?.fencing)).toEqual(['armed', 'idle'])
+  // The token may not list the updates of pve3, which must not be shown as up to date.
+  expect(pendingUpdates).toEqual([
+    { node: 'pve1', packages: 1, needsReboot: false },
+    { node: 'pve2', packages: 1, needsReboot: true },
+  ])
 })
 
 test('the mode is armed, paused or dry-run, and a pause includes the action that ends it', async () => {
@@ -106,7 +125,9 @@ test('the mode is armed, paused or dry-run, and a pause includes the action that
   expect((await look()).mode).toMatchObject({ state: 'armed', resumable: false })
   expect(await look({ current: paused })).toMatchObject({
     mode: { state: 'paused', resumable: true },
-    requests: [{ end: { order: 'resume', target: '*' } }],
+    headline: { tone: 'ok' },
+    problems: [{ planned: true, remedy: { order: 'resume', target: '*' } }],
+    requests: [],
   })
   expect((await look({ current: { ...paused, policy: { ...POLICY, mode: 'dry-run' } } })).mode.state).toBe('dry-run')
 })
@@ -129,26 +150,14 @@ test('a cluster shows its quorum margin, and its hosts name their nodes', async 
     tone: 'ok',
     sentence: expect.stringContaining('survives 2 more failures'),
   })
-  expect(healthy.hosts.find(({ id }) => id === 'pve1')?.node).toBe('pve1')
+  expect(healthy.hosts.find(({ id }) => id === 'pve1')?.node?.name).toBe('pve1')
   const hurt = await look({ watched: [new FakeCluster(nodeDownViews())] })
   expect(hurt.clusters[0]).toMatchObject({
     qdevice: { sentence: 'connected' },
     ha: { sentence: expect.stringContaining('vm:100 on pve1 is error') },
-    storages: [{ name: 'local on pve3', tone: 'unknown' }, { sentence: '34 of 252 GiB' }, { usedRatio: 0.13 }],
+    storages: [{ sentence: '34 of 252 GiB' }, { usedRatio: 0.13 }, { name: 'local on pve3', tone: 'unknown' }],
   })
   expect(hurt.clusters[0]).toMatchObject({ tone: 'critical', quorum: { tone: 'warning' } })
-})
-
-test('only stopped guests that should be running are listed as down', () => {
-  const model = buildClusterModel(healthyViews(), NOON)
-  const guests = model.guests.map((guest) => ({
-    ...guest,
-    row: { ...guest.row, haState: undefined },
-    running: false,
-    ha: undefined,
-    onboot: guest.vmid === 100,
-  }))
-  expect(guestRows({ ...model, guests })).toMatchObject([{ id: 'home/qemu/100', node: 'pve1' }])
 })
 
 test('ages stay true when the wall clock is set, and rounds that have stopped are marked stale', async () => {

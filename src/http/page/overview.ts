@@ -1,5 +1,4 @@
-import type { Action, Overview, OverviewSections } from '../../api/page.ts'
-import type { PowerRequest } from '../../api/power.ts'
+import type { Overview, OverviewSections } from '../../api/page.ts'
 import type { Status } from '../../api/status.ts'
 import { durationText } from '../../api/words/format.ts'
 import { instanceLines } from '../../api/words/pair.ts'
@@ -15,10 +14,11 @@ import { eventsOf } from '../views/events.ts'
 import { mapDefined, msUntilDue } from '../views/moments.ts'
 import { outletsOf } from '../views/power.ts'
 import { STATUS_EVENT_COUNT, statusOf } from '../views/status.ts'
-import { deliveryWarnings, headlineOf, siteHeadlines } from './headline.ts'
+import { hostRows } from './hosts.ts'
 import { powerFailureOf, upsSection } from './power-failure.ts'
-import { alertRows, clusterRow, compareByTone, deviceRows, guestRows, hostRows, toStableTimestamp } from './rows.ts'
-import { patchingSection, updatesSection } from './updates.ts'
+import { actionToEndRequest, headlineOf, problemRows, requestShownBy } from './problems.ts'
+import { alertRows, clusterRow, compareByTone, deliveryWarnings, deviceRows, toStableTimestamp } from './rows.ts'
+import { patchingSection, pendingUpdatesOf, updatesSection } from './updates.ts'
 
 /** The page lists at most this many of the newest alerts. The others are only counted. */
 export const MAX_PAGE_ALERTS = 200
@@ -39,19 +39,23 @@ export function createOverviewBuilder(daemon: Daemon): () => Promise<Overview> {
   return async () => {
     const { events } = eventsOf(await daemon.events({ limit: STATUS_EVENT_COUNT }))
     const now = daemon.now()
-    const sources = [daemon.state(), daemon.health().live, ...(daemon.clusters?.() ?? []).map((watch) => watch.views())]
+    const { channels, ...alerting } = alertingOf(daemon, now)
+    const sources = [
+      daemon.state(),
+      daemon.health().live,
+      JSON.stringify([alerting.firing, alerting.alerts]),
+      ...(daemon.clusters?.() ?? []).map((watch) => watch.views()),
+    ]
     const isSame = sources.every((source, index) => source === last?.sources[index])
     if (last === undefined || !isSame || Math.abs(now.wallMs - last.at.wallMs) >= SITE_CACHE_MS) {
-      last = { sources, at: now, site: buildSiteOverview(daemon, now) }
+      last = { sources, at: now, site: buildSiteOverview(daemon, alerting, now) }
     }
-    const { headlines, watchdog, requests, ...site } = last.site
-    const { channels, ...alerting } = alertingOf(daemon, now)
+    const { watchdog, requests, ...site } = last.site
     const disarmed = daemon.nodeWatchdogs?.()?.rows() ?? []
     return {
       ...site,
       ...alerting,
       patching: patchingSection(daemon, now),
-      ...headlineOf(headlines, alerting.alerts, alerting.firing),
       watchdog: { ...watchdog, channels },
       requests: [...requests, ...disarmed.map((row) => disarmRequestRow(row, now))],
       events: events.toReversed(),
@@ -59,15 +63,18 @@ export function createOverviewBuilder(daemon: Daemon): () => Promise<Overview> {
   }
 }
 
-function buildSiteOverview(daemon: Daemon, now: At) {
+function buildSiteOverview(daemon: Daemon, { alerts, firing }: Pick<Overview, 'alerts' | 'firing'>, now: At) {
   const state = daemon.state()
   const status = statusOf(daemon, [])
   const { version, started, round, health } = status
   const models = currentClusters(daemon).map(({ model }) => model)
-  const devices = deviceRows(status, outletsOf(state, now))
-  const powerFailure = powerFailureOf(state, now)
+  const problems = problemRows(status, models, alerts, now)
+  const hosts = hostRows(daemon, status, models, now)
+  const shownRequests = new Set(problems.map((problem) => requestShownBy(problem, status.requests)))
   return {
-    headlines: siteHeadlines(status, devices, powerFailure, now),
+    headline: headlineOf(status, problems, firing - alerts.length),
+    problems,
+    unprotected: (status.unprotected ?? []).map(({ sentence, command }) => ({ sentence, command })),
     mode: modeOf(status),
     watchdog: {
       version,
@@ -76,20 +83,20 @@ function buildSiteOverview(daemon: Daemon, now: At) {
       lastRound: mapDefined(health.lastRound, (at) => toStableTimestamp(at, now)),
       stale: (health.lastRound ?? started).agoMs > STALE_AFTER_INTERVALS * round.intervalMs,
     },
-    powerFailure,
+    powerFailure: powerFailureOf(state, now),
     ups: upsSection(state, now),
     updates: updatesSection(daemon, now),
+    pendingUpdates: pendingUpdatesOf(models),
     pair: pairSection(status),
     // Requests made by the power failure plan or by an update are omitted, because the page shows those separately.
     requests: status.requests
-      .filter(({ purpose }) => purpose !== 'ups' && purpose !== 'update')
+      .filter((request) => request.purpose !== 'ups' && request.purpose !== 'update' && !shownRequests.has(request))
       .flatMap((request) =>
         requestLines([request]).map((sentence) => ({ id: request.id, sentence, end: actionToEndRequest(request) })),
       ),
-    hosts: hostRows(daemon, status, models, now),
-    devices,
-    clusters: models.map(clusterRow).sort(compareByTone),
-    guestsDown: models.flatMap(guestRows),
+    hosts,
+    devices: deviceRows(status, outletsOf(state, now)),
+    clusters: models.map((model) => clusterRow(model, hosts)).sort(compareByTone),
   }
 }
 
@@ -107,17 +114,13 @@ function modeOf(status: Status): OverviewSections['mode'] {
   const holds = status.requests.filter(({ target, goal }) => target === '*' && goal === 'hands-off')
   const resumable = holds.some(({ purpose }) => purpose === 'operator') || status.dryRunForced !== undefined
   const [dry] = dryRunNotice(status)
-  if (dry !== undefined) return { state: 'dry-run', sentence: dry, resumable }
+  if (dry !== undefined) return { state: 'dry-run', sentence: dry.replace('DRY RUN', 'Dry-run'), resumable }
   if (holds.length > 0) return { state: 'paused', sentence: 'Recovery of all hosts is paused.', resumable }
-  return { state: 'armed', sentence: 'A host that goes down is power-cycled, unless a guard blocks it.', resumable }
-}
-
-function actionToEndRequest({ purpose, goal, target }: PowerRequest): Action | undefined {
-  if (purpose === 'maintenance') return { order: 'maintenance-end', host: target }
-  if (purpose !== 'operator') return undefined
-  if (goal === 'hands-off') return { order: 'resume', target }
-  if (goal !== 'off') return undefined
-  return { order: 'switch', target: target.replace(/^outlet:/, ''), goal: 'on', reason: 'released' }
+  return {
+    state: 'armed',
+    sentence: 'A host that stops responding is power-cycled automatically, if that is safe.',
+    resumable,
+  }
 }
 
 function disarmRequestRow(
@@ -125,11 +128,11 @@ function disarmRequestRow(
   now: At,
 ): OverviewSections['requests'][number] {
   const id = `node-watchdog ${cluster}/${node}`
-  if (goal === 'armed') return { id, sentence: `Watchdog of ${node}: ${note}` }
+  if (goal === 'armed') return { id, sentence: `The watchdog of ${node} is being armed again. ${note}` }
   const long = rearmAt === undefined ? 'permanently' : `for another ${durationText(msUntilDue(rearmAt, now))}`
   return {
     id,
-    sentence: `Watchdog of ${node}: disarmed by ${by} ${long}. ${note}`,
+    sentence: `The watchdog of ${node} is disarmed ${long} (requested by ${by}). ${note}`,
     end: { order: 'arm', cluster, node },
   }
 }

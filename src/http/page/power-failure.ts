@@ -1,11 +1,11 @@
 import type { OverviewSections, TimedSentence } from '../../api/page.ts'
 import { describeStageShutdowns, stageSentence } from '../../api/words/ups-plan.ts'
-import { activePowerOutage, anyOnBattery } from '../../core/queries/supply.ts'
+import { activePowerOutage } from '../../core/queries/supply.ts'
 import type { PowerOutage } from '../../core/state/features/ups.ts'
 import type { State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
 import { upcomingStages } from '../../core/ups/timing/due.ts'
-import { mapDefined, toPastTime } from '../views/moments.ts'
+import { mapDefined } from '../views/moments.ts'
 import { upsOf } from '../views/ups.ts'
 import { toStableTimestamp } from './rows.ts'
 
@@ -24,19 +24,7 @@ export function upsSection(state: State, now: At): OverviewSections['ups'] {
 
 export function powerFailureOf(state: State, now: At): OverviewSections['powerFailure'] {
   const outage = activePowerOutage(state)
-  if (outage === undefined) return null
-  const since = toStableTimestamp(toPastTime(outage.startedAt, now), now)
-  const dry = outage.dryRun ? ' Dry-run: nothing is done.' : ''
-  const latest = mapDefined(outage.story.at(-1), ({ sentence }) => ({ sentence }))
-  if (outage.phase === 'returning') return { tone: 'warning', sentence: `Mains is back.${dry}`, since, next: latest }
-  const running = outage.stages.findLast(({ begunAt, finishedAt }) => begunAt !== undefined && finishedAt === undefined)
-  const stage =
-    running === undefined || outage.dryRun
-      ? ''
-      : ` Stage “${running.name}” is in progress: ${describeStageShutdowns(running.plan)}.`
-  // The plan can also run on mains: after a forced shutdown, or if a stage was committed before mains came back.
-  const what = anyOnBattery(state, now) ? 'Power failure: on battery.' : 'The power failure plan is running.'
-  return { tone: 'critical', sentence: `${what}${stage}${dry}`, since, next: nextStage(state, outage, now) ?? latest }
+  return outage === undefined ? null : { next: nextStage(state, outage, now) }
 }
 
 /** Describes the stage that is due first, which need not be the first one in the plan. */

@@ -53,14 +53,16 @@ export function previewOrder(daemon: Daemon, order: OperatorRequest): PreviewDet
   return {
     will: [
       describeEffect(order) ?? answer.sentence,
-      ...requestLines(ended.map((each) => requestOf(each, look.now))).map((line) => `This ends: ${line}`),
+      ...requestLines(ended.map((each) => requestOf(each, look.now))).map(
+        (line) => `This cancels the request for ${line}.`,
+      ),
     ],
     against: [
       ...liftedSafeguards(order, look.state),
       ...(order.order === 'pause' ? pauseDuringOutageWarning(look.state) : []),
       ...(freed.length === 0
         ? []
-        : [`This removes the last guard for ${abbreviateNames(freed)}, so a power cycle will start immediately.`]),
+        : [`Nothing else blocks the recovery of ${abbreviateNames(freed)}, so a power cycle will start immediately.`]),
     ],
     typeToConfirm: freed[0],
     facts: [freed, ended.map(({ id }) => id)],
@@ -139,7 +141,7 @@ function previewSwitch(order: SwitchOrderRequest, look: ViewContext, refusal: st
   const will = [
     ...describeSwitchedOutlets(outlets, undefined, wanted),
     ...hosts.flatMap((host) => describePoweredHost(host, wanted)),
-    switchSentence(wanted, { untilMs: order.untilMs, holdMs }, 'it is turned on by hand'),
+    switchSentence(wanted, { untilMs: order.untilMs, holdMs }, 'you turn it on again'),
   ]
   const subject = [keys, holdMs, fed.map(({ name, mappingHash }) => [name, mappingHash])]
   if (order.goal === 'on') {
@@ -158,9 +160,11 @@ function previewSwitch(order: SwitchOrderRequest, look: ViewContext, refusal: st
   const isAlive = guards.some(({ code }) => code === 'host-alive')
   const objections = guards.filter(({ code }) => !isAlive || code !== 'evidence-missing')
   const notes = [
-    ...(modeOf(state) === 'dry-run' ? ['Dry-run does not apply to this order: the power really will be cut.'] : []),
+    ...(modeOf(state) === 'dry-run'
+      ? ['Dry-run only stops automatic actions. If you confirm, the power will really be cut.']
+      : []),
     ...(order.protected && outlets.some((outlet) => outlet.protected)
-      ? ['It is protected, but will be switched anyway.']
+      ? ['This outlet is protected, but will be switched anyway.']
       : []),
   ]
   return {

@@ -48,9 +48,9 @@ test.each(['pve2', 'strip/1'])(
   },
 )
 
-test('in dry-run the preview warns that an order really cuts power', async () => {
+test('in dry-run the preview warns that a manual power cycle really cuts power', async () => {
   const { against } = await preview(cycle('pve2'), { ...dead(), policy: { ...POLICY, mode: 'dry-run' } })
-  expect(against).toEqual(['Dry-run does not apply to this order: the power really will be cut.'])
+  expect(against).toEqual(['Dry-run only stops automatic actions. If you confirm, the power will really be cut.'])
 })
 
 test.each<[string, Action, State?]>([
@@ -123,7 +123,7 @@ const ups = onBattery(healthySiteState()).policy.ups?.units[0]?.name ?? ''
 
 test.each<[RouteName, Action, string]>([
   ['orders', { order: 'maintenance', host: 'pve1', forMs: HOUR, reason: 'fan' }, 'in maintenance for 1 h'],
-  ['acknowledge', { order: 'acknowledge', id: 3 }, 'stop for: pve2 is down'],
+  ['acknowledge', { order: 'acknowledge', id: 3 }, 'escalations for “pve2 is down”'],
   ['silence', { order: 'silence', matchers: ['host=pve2'], forMs: HOUR }, '1 firing alert: pve2 is down'],
   ['endSilence', { order: 'end-silence', id: 3 }, 'a=b by cli:root'],
   ['drill', { order: 'drill' }, 'test alert'],

@@ -8,6 +8,7 @@ import {
   silenceRequest,
 } from '../../api/alerts.ts'
 import { armRequest, disarmRequest } from '../../api/audit.ts'
+import { guestOrderRequest } from '../../api/guest-orders.ts'
 import type { Preview } from '../../api/page.ts'
 import { orderRequestSchema } from '../../api/power.ts'
 import { ROUTES, type RouteName } from '../../api/routes.ts'
@@ -25,6 +26,7 @@ import type { Daemon } from '../../ports/daemon.ts'
 import type { DisarmRequest, NodeName } from '../../ports/node-watchdog.ts'
 import { type Parsed, parse } from '../answers.ts'
 import { abbreviateNames } from '../views/cluster.ts'
+import { previewGuestAction } from './guests.ts'
 import { type PreviewDetails, previewOrder } from './preview-order.ts'
 import { previewUpdate } from './updates.ts'
 
@@ -43,6 +45,7 @@ const actionSchema = z.discriminatedUnion('order', [
   UPDATE_REQUESTS.pause.extend({ order: z.literal('pause-update') }),
   UPDATE_REQUESTS.resume.extend({ order: z.literal('resume-update') }),
   UPDATE_REQUESTS.abort.extend({ order: z.literal('abort-update') }),
+  guestOrderRequest.extend({ order: z.enum(['start-guest', 'resume-guest']), name: z.string().optional() }),
   acknowledgeRequest.extend({ order: z.literal('acknowledge'), id: rowIdSchema }),
   silenceRequest.extend({ order: z.literal('silence') }),
   endSilenceRequest.extend({ order: z.literal('end-silence'), id: rowIdSchema }),
@@ -67,7 +70,7 @@ export async function previewOf(daemon: Daemon, given: object): Promise<Parsed<P
 
 function apiRequestFor(route: RouteName, asked: Readonly<Record<string, unknown>>): Preview['call'] {
   const path = ROUTES[route].path.replace(/:(\w+)/, (_, name: string) => encodeURIComponent(String(asked[name])))
-  const elsewhere = route === 'orders' ? ['by'] : ['by', 'order', 'id', 'node']
+  const elsewhere = route === 'orders' ? ['by'] : ['by', 'order', 'id', 'node', 'name']
   return { path, body: Object.fromEntries(Object.entries(asked).filter(([name]) => !elsewhere.includes(name))) }
 }
 
@@ -95,6 +98,10 @@ async function previewAction(daemon: Daemon, asked: ParsedAction): Promise<[Rout
       return ['resumeUpdate', previewUpdate(daemon, asked)]
     case 'abort-update':
       return ['abortUpdate', previewUpdate(daemon, asked)]
+    case 'start-guest':
+      return ['startGuest', await previewGuestAction(daemon, asked)]
+    case 'resume-guest':
+      return ['resumeGuest', await previewGuestAction(daemon, asked)]
     case 'rehearse':
       return ['rehearseUps', previewRehearsal(daemon)]
     case 'force-shutdown':
@@ -112,11 +119,16 @@ function previewAcknowledge({ alerting }: Daemon, alert: number): PreviewDetails
   const incident = alerting?.show(alert)?.incident
   if (incident === undefined) return refusedPreview('unknown-alert', `There is no alert ${alert}.`)
   const what = asClause(summaryOf(incident))
-  if (incident.status !== 'firing') return refusedPreview('not-firing', `The alert is not firing: ${what}.`)
+  if (incident.status !== 'firing') return refusedPreview('not-firing', `“${what}” has already been resolved.`)
   if (incident.acknowledged !== undefined) {
-    return refusedPreview('already-acknowledged', `${incident.acknowledged.by} has already acknowledged it: ${what}.`)
+    return refusedPreview('already-acknowledged', `${incident.acknowledged.by} has already acknowledged “${what}”.`)
   }
-  return { will: [`Reminders and escalation will stop for: ${what}.`, 'It keeps firing until it is resolved.'] }
+  return {
+    will: [
+      `There will be no more reminders or escalations for “${what}”.`,
+      'It stays on this page until it is resolved.',
+    ],
+  }
 }
 
 function previewSilence({ alerting }: Daemon, texts: readonly string[], forMs: number): PreviewDetails {
@@ -131,7 +143,7 @@ function previewSilence({ alerting }: Daemon, texts: readonly string[], forMs: n
   return {
     will: [
       `For ${durationText(forMs)}, nobody will be notified of alerts that match ${texts.join(' and ')}.`,
-      `That mutes ${atLeast}${count(muted.length, 'firing alert')}${which}.`,
+      `This silences ${atLeast}${count(muted.length, 'firing alert')}${which}.`,
       'A silence does not prevent power cycles.',
     ],
     facts: muted.map((incident) => incident.id),
@@ -142,7 +154,7 @@ function previewEndSilence({ alerting }: Daemon, number: number): PreviewDetails
   const found = alerting?.silences().find((each) => each.id === number)
   if (found === undefined) return refusedPreview('unknown-silence', `There is no silence ${number}, or it has expired.`)
   const which = `The silence of ${found.matchers.join(' and ')} by ${found.by}`
-  return { will: [`${which} will end: muted alerts that are still firing will be sent.`] }
+  return { will: [`${which} will end. You will be notified of matching alerts that are still firing.`] }
 }
 
 function previewDrill({ alerting }: Daemon, only: string | undefined): PreviewDetails {
@@ -153,9 +165,9 @@ function previewDrill({ alerting }: Daemon, only: string | undefined): PreviewDe
   }
   return {
     will: [
-      `A test alert will be sent ${only === undefined ? 'along each delivery path' : `through ${only}`}, and checked for arrival.`,
+      `A test alert will be sent through ${only ?? 'every channel'}, and the watchdog will check that it arrives.`,
+      'Everyone who reads these notifications will see it, marked as a test.',
     ],
-    against: ['People may be notified of it.'],
   }
 }
 
@@ -193,7 +205,7 @@ function previewRehearsal(daemon: Daemon): PreviewDetails {
   if (daemon.state().policy.ups === undefined) return refusedPreview('not-found', 'No UPS is configured.')
   return {
     will: [
-      'Access to every UPS, API, shell and power device that the plan needs will be checked. Nothing will be shut down.',
+      'The watchdog will check that it can reach every UPS, node and power device in the plan. Nothing will be shut down.',
     ],
   }
 }
@@ -206,12 +218,12 @@ function previewForcedShutdown(daemon: Daemon, unit: string): PreviewDetails {
   const hosts = ups.hosts.filter(({ units }) => units.includes(unit)).map(({ host }) => host)
   const mode = modeOf(state)
   return {
-    will: [forcedShutdownWarning(unit), ...(hosts.length === 0 ? [] : [`It powers ${abbreviateNames(hosts)}.`])],
+    will: [forcedShutdownWarning(unit), ...(hosts.length === 0 ? [] : [`This UPS powers ${abbreviateNames(hosts)}.`])],
     against: [
-      'It cannot be stopped once it has begun.',
+      'The shutdown cannot be stopped once it has begun.',
       ...(mode === 'act'
         ? []
-        : ['Dry-run shuts nothing down, but the forced shutdown flag is still set: running hosts may lose power.']),
+        : ['In dry-run the watchdog shuts nothing down, but the UPS is still told to. Running hosts may lose power.']),
       ...planRisks(state, ups).flatMap(({ grave, sentence }) => (grave ? [sentence] : [])),
     ],
     typeToConfirm: unit,

@@ -2,14 +2,15 @@ import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
 import type { Context, Hono } from 'hono'
 import { z } from 'zod'
-import { type HostHistory, PAGE_PATHS } from '../../api/page.ts'
+import { GRAPH_RANGES, PAGE_PATHS } from '../../api/page.ts'
 import { hostOf } from '../../core/power/arbiter.ts'
-import { elapsedMs } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { visitorOf } from '../access/visitor.ts'
 import { bodyOf, errorResponse } from '../answers.ts'
 import { streamEvents } from '../server-sent-events.ts'
 import { MAX_PAGE_STREAMS, OverviewFeed } from './feed.ts'
+import { guestDetailsOf, guestListOf } from './guests.ts'
+import { historyOf } from './hosts.ts'
 import { createOverviewBuilder } from './overview.ts'
 import { createForecaster } from './plan.ts'
 
@@ -49,7 +50,21 @@ export function addPageApi(app: Hono, { daemon, onFault, closing }: PageApiOptio
     const host = context.req.param('host')
     if (hostOf(daemon.state(), host) === undefined)
       return errorResponse(context, 'no-such-host', `There is no host ${host}.`)
-    return compressedJsonResponse(context, historyOf(daemon, host))
+    const { range = 'hour' } = context.req.query()
+    const spanMs = new Map(Object.entries(GRAPH_RANGES)).get(range)
+    if (spanMs === undefined)
+      return errorResponse(context, 'bad-request', 'The range must be hour, day, week or month.')
+    return compressedJsonResponse(context, historyOf(daemon, host, spanMs))
+  })
+
+  app.get(PAGE_PATHS.guests, (context) => compressedJsonResponse(context, guestListOf(daemon)))
+
+  app.get(PAGE_PATHS.guest, async (context) => {
+    const { id = '' } = context.req.query()
+    const details = await guestDetailsOf(daemon, id)
+    return details === undefined
+      ? errorResponse(context, 'no-such-target', `There is no guest ${id}. It may have been removed.`)
+      : compressedJsonResponse(context, details)
   })
 
   app.get(PAGE_PATHS.plan, async (context) => {
@@ -74,20 +89,6 @@ export function addPageApi(app: Hono, { daemon, onFault, closing }: PageApiOptio
     const preview = body.ok ? await previewOf(daemon, body.value) : body
     return preview.ok ? context.json(preview.value) : errorResponse(context, 'bad-request', preview.sentence)
   })
-}
-
-/**
- * Returns the history of a host. Times are computed backwards from now, so that they stay in order if the wall clock
- * was changed.
- */
-function historyOf(daemon: Daemon, host: string): HostHistory {
-  const now = daemon.now()
-  const samples = daemon.histories?.samples(host) ?? []
-  return {
-    timesS: samples.map(({ at }) => Math.round(now.wallMs - elapsedMs(at, now)) / 1000),
-    answerMs: samples.map(({ answerMs }) => answerMs ?? null),
-    watts: samples.map(({ watts }) => watts ?? null),
-  }
 }
 
 /**

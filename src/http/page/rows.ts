@@ -1,21 +1,19 @@
+import type { AlertingSummary } from '../../api/alerts.ts'
 import type { Cluster, ClusterStorage } from '../../api/cluster.ts'
 import {
   type AlertRow,
   type ClusterRow,
+  compareTones,
   type DeviceRow,
-  type GuestRow,
-  HISTORY_BAR_ROUNDS,
   type HostRow,
   matchersOf,
   type OutletRow,
-  ROUND_SYMBOLS,
   type ServerTimeMs,
   type StatusMessage,
-  type TimedSentence,
   type Tone,
 } from '../../api/page.ts'
 import type { Outlet } from '../../api/power.ts'
-import type { Host, Status } from '../../api/status.ts'
+import type { Status } from '../../api/status.ts'
 import type { FutureTime, PastTime } from '../../api/values.ts'
 import {
   type Colorizer,
@@ -28,17 +26,12 @@ import {
 } from '../../api/words/cluster.ts'
 import { formatUsage } from '../../api/words/format.ts'
 import { deviceState, outletRemarks } from '../../api/words/power.ts'
-import { hostRemarks, hostSortRank } from '../../api/words/status.ts'
+import { deliveryProblems } from '../../api/words/status.ts'
 import { ALERT_SEVERITIES, type Incident } from '../../core/alert-catalog/types.ts'
 import { summaryOf } from '../../core/alerts/incidents/incident.ts'
-import { hostsByNode, matchedHosts } from '../../core/cluster/matching.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
-import { hostOf } from '../../core/power/arbiter.ts'
-import { hostWatts } from '../../core/queries/host-watts.ts'
-import type { State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
-import type { Daemon } from '../../ports/daemon.ts'
-import { clusterOf, guestCountSummaryOf } from '../views/cluster.ts'
+import { clusterOf } from '../views/cluster.ts'
 import { mapDefined } from '../views/moments.ts'
 
 const CLOCK_STEP_MS = 2_000
@@ -53,58 +46,13 @@ export function toStableTimestamp(time: PastTime | FutureTime, now: At): ServerT
   return recorded + Math.round((measured - recorded) / CLOCK_STEP_MS) * CLOCK_STEP_MS
 }
 
-const TONES_BY_SEVERITY: readonly Tone[] = ['critical', 'warning', 'unknown', 'ok']
-
 export function compareByTone(one: { readonly tone: Tone }, other: { readonly tone: Tone }): number {
-  return TONES_BY_SEVERITY.indexOf(one.tone) - TONES_BY_SEVERITY.indexOf(other.tone)
+  return compareTones(one.tone, other.tone)
 }
 
-export function hostRows(daemon: Daemon, status: Status, models: readonly ClusterModel[], now: At): HostRow[] {
-  const state = daemon.state()
-  const nodes = nodesByHost(state, models)
-  const handsOff = status.requests.filter(({ goal }) => goal === 'hands-off')
-  const held = new Set(handsOff.map(({ purpose, target }) => `${purpose} ${target}`))
-  return status.hosts
-    .map((host) => ({ host, remarks: hostRemarks(host) }))
-    .sort((one, other) => hostSortRank(one.host, one.remarks) - hostSortRank(other.host, other.remarks))
-    .map(({ host, remarks }) => ({
-      id: host.name,
-      address: host.address,
-      cluster: host.cluster,
-      verdict: host.verdict,
-      tone: toneOf(host),
-      since: mapDefined(host.since, (since) => toStableTimestamp(since, now)),
-      answers: (daemon.histories?.replies(host.name, HISTORY_BAR_ROUNDS) ?? [])
-        .map((replies) => ROUND_SYMBOLS[replies])
-        .join(''),
-      watts: mapDefined(hostOf(state, host.name), (policy) => hostWatts(state, policy)),
-      cycles: host.outage?.cycles ?? 0,
-      maxCycles: host.maxCycles,
-      watchedOnly: host.watchedOnly,
-      lockedOut: host.lockout !== undefined,
-      paused: held.has(`operator ${host.name}`),
-      inMaintenance: held.has(`maintenance ${host.name}`),
-      remarks,
-      next: nextStepOf(host, now),
-      node: nodes.get(host.name),
-    }))
-}
-
-export function nextStepOf({ next }: Host, now: At): TimedSentence | undefined {
-  return mapDefined(next, ({ sentence, due }) => ({
-    sentence,
-    due: mapDefined(due, (at) => toStableTimestamp(at, now)),
-  }))
-}
-
-function toneOf({ verdict, failures, lockout, mapping }: Host): Tone {
-  if (verdict !== 'up') return verdict === 'unknown' ? 'unknown' : 'critical'
-  return failures > 0 || lockout !== undefined || mapping.suspect !== undefined ? 'warning' : 'ok'
-}
-
-function nodesByHost(state: State, models: readonly ClusterModel[]): Map<string, string> {
-  const pairs = models.flatMap(({ cluster, nodes }) => [...hostsByNode(nodes, matchedHosts(state, cluster))])
-  return new Map(pairs.map(([node, host]) => [host, node]))
+/** Returns a ratio in steps of one per cent, so that a row does not change with every poll. */
+export function roundedRatio(part: number, whole: number): number | undefined {
+  return whole > 0 ? Math.round((100 * part) / whole) / 100 : undefined
 }
 
 export function deviceRows({ devices }: Status, outlets: readonly Outlet[]): DeviceRow[] {
@@ -118,7 +66,7 @@ export function deviceRows({ devices }: Status, outlets: readonly Outlet[]): Dev
       model: device.pinned?.model,
       tone: replaced || stale || device.faults !== undefined ? 'warning' : device.reachable === null ? 'unknown' : 'ok',
       sentence: replaced
-        ? 'not the pinned device'
+        ? 'This is not the device that was at this address before.'
         : [deviceState(device), ...(device.faults ?? []).map(({ sentence }) => sentence)].join(' · '),
       replaced,
       stale,
@@ -131,25 +79,32 @@ export function deviceRows({ devices }: Status, outlets: readonly Outlet[]): Dev
 function outletRow(of: Outlet): OutletRow {
   const { device, outlet, host, state, watts, overLimit } = of
   const names = { outlet, target: `${device}/${outlet}`, label: of.label ?? of.alias, host }
-  return { ...names, state, watts, overLimit, protected: of.protected, remarks: outletRemarks(of) }
+  // The device's own timer is only a fallback, and would be a second countdown for the same power cycle.
+  const remarks = outletRemarks({ ...of, deviceTimer: undefined })
+  return { ...names, state, watts, overLimit, protected: of.protected, remarks }
 }
 
-export function clusterRow(model: ClusterModel): ClusterRow {
+export function clusterRow(model: ClusterModel, hosts: readonly HostRow[]): ClusterRow {
   const cluster = clusterOf(model)
   const { name, trusted, nodes, ha, ceph } = cluster
-  const troubles = (cluster.troubles ?? []).map(({ severity, sentence }) => ({ tone: severity, sentence }))
+  const planned = new Set(
+    hosts.flatMap((host) => (host.cluster === name && host.tone === 'info' ? [host.node?.name] : [])),
+  )
   return {
     id: name,
     trusted,
-    tone: troubles[0]?.tone ?? 'ok',
-    quorum: quorumOf(cluster),
+    tone: cluster.troubles?.[0]?.severity ?? 'ok',
+    // The power failure plan gives up quorum on purpose.
+    quorum: planned.size > 0 && !trusted ? { ...quorumOf(cluster), tone: 'unknown' } : quorumOf(cluster),
     qdevice: qdeviceOf(cluster),
     ha: ha === undefined || isHaUnused(ha) ? undefined : renderWithTone((paint) => describeHa(ha, false, paint)),
     ceph: mapDefined(ceph, (health) => renderWithTone((paint) => describeCeph(health, paint))),
     guests: renderWithTone((paint) => guestsLine(cluster.guests, paint)).sentence,
-    nodes: nodes.map((node) => ({ name: node.name, online: trusted ? node.online : null })),
+    nodes: nodes.map(({ name, online }) => {
+      if (!trusted || online === null) return { name, online: null, tone: 'unknown' }
+      return { name, online, tone: online ? 'ok' : planned.has(name) ? 'info' : 'critical' }
+    }),
     storages: storagesOf(cluster.storages),
-    troubles,
   }
 }
 
@@ -167,7 +122,9 @@ function quorumOf(cluster: Cluster): StatusMessage {
   if (cluster.nodes.length === 0) return { tone: 'unknown', sentence: 'has not responded yet' }
   // A single-node cluster can never survive a failure, so its quorum margin would always be shown as critical.
   if (cluster.nodes.length === 1 && cluster.trusted) return { tone: 'ok', sentence: 'is a single node' }
-  return renderWithTone((paint) => describeClusterState(cluster, paint))
+  // The command line uses capitals for emphasis. The page has colours and icons for that.
+  const { tone, sentence } = renderWithTone((paint) => describeClusterState(cluster, paint))
+  return { tone, sentence: sentence.replace(/\b[A-Z]{2,}\b/g, (word) => word.toLowerCase()) }
 }
 
 function qdeviceOf({ quorum }: Cluster): StatusMessage | undefined {
@@ -192,15 +149,11 @@ function storagesOf(all: readonly ClusterStorage[]): ClusterRow['storages'] {
       usedRatio: Math.floor(ratio * 100) / 100,
     }
   })
-  return rows.sort(compareByTone)
-}
-
-export function guestRows(model: ClusterModel): GuestRow[] {
-  const { cluster, guests } = model
-  const down = new Set(guestCountSummaryOf(model).down)
-  return guests
-    .filter(({ id }) => down.has(id))
-    .map(({ id, vmid, name, node }) => ({ id: `${cluster}/${id}`, cluster, vmid, name, node }))
+  // The card shows only the first few, so storages with trouble come first, and then the fullest.
+  const hasTrouble = ({ tone }: StatusMessage) => Number(tone === 'critical' || tone === 'warning')
+  return rows.sort(
+    (one, other) => hasTrouble(other) - hasTrouble(one) || (other.usedRatio ?? -1) - (one.usedRatio ?? -1),
+  )
 }
 
 /** Returns the alert rows. Alerts that are neither acknowledged nor muted come first, ordered by severity. */
@@ -220,4 +173,13 @@ export function alertRows(firing: readonly Incident[]): AlertRow[] {
       muted: incident.muted?.by,
       matchers: matchersOf(incident.labels),
     }))
+}
+
+/** Lists the problems with delivering notifications. They are critical if all configured channels are failing. */
+export function deliveryWarnings(brief: AlertingSummary): StatusMessage[] {
+  const tone = brief.channels > 0 && brief.failing.length >= brief.channels ? 'critical' : 'warning'
+  // Only known first words are capitalized, so that a server name keeps its spelling.
+  const capital = (words: string) =>
+    words.replace(/^(?:nobody|channel|the) /, (word) => word.charAt(0).toUpperCase() + word.slice(1))
+  return deliveryProblems(brief).map((words) => ({ tone, sentence: `${capital(words)}.` }))
 }

@@ -13,6 +13,7 @@ import {
   scheduleSentence,
 } from '../../api/words/updates.ts'
 import { holdsOn } from '../../core/actions/holds.ts'
+import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { summaryOf } from '../../core/patching/run.ts'
 import type { At } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
@@ -32,9 +33,11 @@ export function updatesSection(daemon: Daemon, now: At): OverviewSections['updat
     securityOnly: daemon.state().policy.updates?.securityOnly === true,
     windowClosed: schedule?.opens !== undefined,
     run: run && {
+      isTest: run.kind !== undefined && run.kind !== 'update',
       state: run.state,
       since: toStableTimestamp(run.ended ?? run.started, now),
-      progress: progressOf(run),
+      // The list of problems has the only estimate of the time left.
+      progress: progressOf({ ...run, leftMs: undefined }),
       doneRatio: run.hosts.filter(isDone).length / run.hosts.length,
       sentences: [
         run.sentence,
@@ -43,11 +46,25 @@ export function updatesSection(daemon: Daemon, now: At): OverviewSections['updat
       hosts: (isLive ? run.hosts : []).map((host) => ({
         name: host.host,
         ...hostState(host, run),
+        // The step of a running update is planned work, so it is shown calmly.
+        ...(run.state === 'running' && isBeingUpdated(host, run) && { tone: 'info' as const }),
         since: isBeingUpdated(host, run) ? toStableTimestamp(host.since, now) : undefined,
         details: hostDetails(host),
       })),
     },
   }
+}
+
+export function pendingUpdatesOf(models: readonly ClusterModel[]): OverviewSections['pendingUpdates'] {
+  return models
+    .flatMap(({ cluster, nodes }) =>
+      nodes.map((node) => ({
+        node: models.length > 1 ? `${cluster}/${node.name}` : node.name,
+        packages: node.updates?.value.pendingUnknown === true ? undefined : node.updates?.value.pending.length,
+        needsReboot: node.rebootRequired === true,
+      })),
+    )
+    .filter(({ packages, needsReboot }) => packages !== undefined || needsReboot)
 }
 
 export function patchingSection(daemon: Daemon, now: At): OverviewSections['patching'] {

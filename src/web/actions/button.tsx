@@ -19,13 +19,13 @@ export function showsActionButtons(): boolean {
   return !isKiosk && session.value !== undefined && (session.value.mayAct || session.value.user === undefined)
 }
 
-/** A button that opens the confirmation dialog. No action on the page runs on a single tap. */
-export function ActionButton({ action }: { action: Action }) {
+/** A button that opens the confirmation dialog. No action on the page runs on a single tap. A `quiet` one looks like a link. */
+export function ActionButton({ action, quiet }: { action: Action; quiet?: boolean }) {
   if (!showsActionButtons()) return null
   return (
     <button
       type="button"
-      class={isDangerous(action) ? 'danger' : undefined}
+      class={quiet ? 'quiet' : isDangerous(action) ? 'danger' : undefined}
       aria-haspopup="dialog"
       onClick={() => proposeAction(action)}
     >

@@ -39,12 +39,16 @@ export function actionLabels(action: Action): readonly [verb: string, title: str
       return ['Clear lockout', `Clear the lockout of ${action.host}`]
     case 'accept-device':
       return ['Accept device', `Accept the replacement of ${action.device}`]
+    case 'start-guest':
+      return ['Start', `Start ${action.name}`]
+    case 'resume-guest':
+      return ['Resume', `Resume ${action.name}`]
     case 'acknowledge':
-      return ['Acknowledge', `Acknowledge alert ${action.id}`]
+      return ['Acknowledge', 'Acknowledge this alert']
     case 'silence':
       return ['Silence', 'Silence matching alerts']
     case 'end-silence':
-      return ['End silence', `End silence ${action.id}`]
+      return ['End silence', 'End this silence']
     case 'drill':
       return ['Run a drill', 'Run a notification drill']
     case 'disarm':
@@ -52,7 +56,7 @@ export function actionLabels(action: Action): readonly [verb: string, title: str
     case 'arm':
       return ['Arm', `Arm the watchdog of ${action.node}`]
     case 'plan-update':
-      return ['Plan', 'Plan an update of the hosts']
+      return ['Plan', 'Check what an update would do']
     case 'run-update':
       return ['Start update', 'Update the hosts']
     case 'pause-update':
@@ -70,7 +74,7 @@ export function actionLabels(action: Action): readonly [verb: string, title: str
   }
 }
 
-const describeTarget = (target: string) => (target === '*' ? 'every host' : target)
+const describeTarget = (target: string) => (target === '*' ? 'all hosts' : target)
 
 export function isDangerous(action: Action): boolean {
   if (action.order === 'abort-update') return action.force === true

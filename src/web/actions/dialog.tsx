@@ -89,7 +89,8 @@ function Confirmation({ action, send }: { action: Action; send: (call: Preview['
   const ask = async (about: Action) => {
     const mine = ++turn.current
     setChecking(true)
-    const reply = await post<Preview>(PAGE_PATHS.preview, about)
+    // The preview for a guest polls its storage, which is slow while that storage is unreachable.
+    const reply = await post<Preview>(PAGE_PATHS.preview, about, 'guest' in about ? SLOW_TIMEOUT_MS : undefined)
     if (mine !== turn.current) return undefined
     setChecking(false)
     return reply
@@ -130,13 +131,13 @@ function Confirmation({ action, send }: { action: Action; send: (call: Preview['
     <form class="stack" onSubmit={confirm}>
       <ActionOptions action={action} set={proposeAction} refusal={preview?.refused?.code} />
       <div class="stack" aria-live="polite" aria-busy={checking}>
-        {shown === undefined && <p class="dim">Checking what this would do…</p>}
+        {shown === undefined && <p class="dim">Checking what would happen…</p>}
         {shown?.changed && (
           <Note tone="info">Something changed while this was open, so nothing was done. Please review it again.</Note>
         )}
         {preview && preview.will.length > 0 && (
           <div class="tight">
-            <h3>What it {obstacle ? 'would' : 'will'} do</h3>
+            <h3>What {obstacle ? 'would' : 'will'} happen</h3>
             <SentenceList of={preview.will} />
           </div>
         )}

@@ -67,7 +67,7 @@ export function ActionOptions({ action, set, refusal }: Props) {
           )}
           {(action.protected || refusal === 'protected-outlet') && (
             <Checkbox
-              label="Switch it even though it is protected"
+              label="Switch this outlet even though it is protected"
               value={action.protected === true}
               set={(yes) => set({ ...action, protected: yes })}
             />
@@ -105,7 +105,7 @@ export function ActionOptions({ action, set, refusal }: Props) {
           <SelectField
             label="Hosts"
             value={action.only?.[0] ?? ''}
-            options={[['', 'every host'], ...hosts]}
+            options={[['', 'all hosts'], ...hosts]}
             set={(name) => set({ ...action, only: name ? [name] : undefined })}
           />
           <Checkbox
@@ -133,7 +133,7 @@ export function ActionOptions({ action, set, refusal }: Props) {
         <SelectField
           label="Channel"
           value={action.channel ?? ''}
-          options={[['', 'every channel'], ...channels]}
+          options={[['', 'all channels'], ...channels]}
           set={(name) => set({ ...action, channel: name || undefined })}
         />
       )
@@ -153,8 +153,8 @@ export function ActionOptions({ action, set, refusal }: Props) {
                 label="HA services"
                 value={action.mode ?? 'freeze'}
                 options={[
-                  ['freeze', 'freeze'],
-                  ['ignore', 'ignore'],
+                  ['freeze', 'keep as they are'],
+                  ['ignore', 'release from HA'],
                 ]}
                 set={(mode) => set({ ...action, mode })}
               />

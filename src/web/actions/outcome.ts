@@ -17,14 +17,15 @@ const REHEARSAL_TONES = { ok: 'ok', hint: 'warning', failed: 'critical' } as con
 export function outcomeOf(reply: Reply<ActionResponse>): readonly StatusMessage[] {
   if (!reply.ok) {
     // An unknown outcome is not shown as a failure, because the user might then cut the power a second time.
+    if (reply.code === 'unclear') return [{ tone: 'warning', sentence: reply.sentence }]
     return reply.code === 'no-reply' || reply.code === 'internal'
       ? [
           {
             tone: 'warning',
-            sentence: `${reply.sentence} The order may have been carried out. Check the events before you try again.`,
+            sentence: `${reply.sentence} The action may have been carried out anyway. Check the events before you try again.`,
           },
         ]
-      : [{ tone: 'critical', sentence: `Refused: ${reply.sentence}` }]
+      : [{ tone: 'critical', sentence: `Not done: ${reply.sentence}` }]
   }
   const answer = reply.value
   if ('objections' in answer) return updatePlanMessages(answer)

@@ -12,6 +12,7 @@ import { callApi, toRelativeUrl } from './call.ts'
 import { isDenied, refreshSession, session } from './session.ts'
 import { Observable } from './shared.ts'
 
+const DAY_MS = 86_400_000
 const POLL_MS = 1_000
 /** A stream that lags by this much is either being buffered or dead. */
 const MAX_LAG_MS = 1_500
@@ -43,8 +44,22 @@ export const serverNow = (): ServerTimeMs => (lastUpdate?.now ?? 0) + dataAgeMs(
 
 export const ageOf = (moment: ServerTimeMs) => durationText(serverNow() - moment)
 
+/** Formats an age like `ageOf`, but without seconds after the first minute, so that a list does not keep flickering. */
+export function roughAgeOf(moment: ServerTimeMs): string {
+  const ms = serverNow() - moment
+  if (ms >= 7 * DAY_MS) return `${Math.floor(ms / DAY_MS)} d`
+  return durationText(ms < 60_000 ? Math.round(ms / 1000) * 1000 : Math.floor(ms / 60_000) * 60_000)
+}
+
+/** Returns the time left until `due`, or undefined if it has passed or the data is too old to count down. */
+export function msLeftUntil(due: ServerTimeMs | undefined): number | undefined {
+  const leftMs = (due ?? 0) - serverNow()
+  return leftMs < 500 || isStale() ? undefined : leftMs
+}
+
 export function withCountdown({ sentence, due }: TimedSentence): string {
-  return appendDeadline(sentence, due === undefined ? undefined : { inMs: due - serverNow() })
+  const inMs = msLeftUntil(due)
+  return appendDeadline(sentence, inMs === undefined ? undefined : { inMs })
 }
 
 /**

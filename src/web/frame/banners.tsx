@@ -1,9 +1,6 @@
-import type { Overview, StatusMessage } from '../../api/page.ts'
+import type { StatusMessage } from '../../api/page.ts'
 import { durationText } from '../../api/words/format.ts'
-import { formatElapsed } from '../../api/words/ups-plan.ts'
-import { ActionButton } from '../actions/button.tsx'
-import { POSTPONE_ACTION } from '../actions/catalog.ts'
-import { ageOf, dataAgeMs, isStale, liveOverview, serverNow } from '../data/live.ts'
+import { ageOf, dataAgeMs, isStale, liveOverview } from '../data/live.ts'
 import { Icon } from '../parts/icon.tsx'
 import { InlineText } from '../parts/words.tsx'
 
@@ -47,23 +44,5 @@ export function ConnectionBanner() {
         {age && `This data is ${age} old.`}
       </p>
     </div>
-  )
-}
-
-export function PowerFailureBanner({ tone, sentence, since, next }: NonNullable<Overview['powerFailure']>) {
-  const isPaused = liveOverview.value.overview?.mode.state === 'paused'
-  return (
-    <section class={`countdown ${tone}`} aria-label="Power failure">
-      {next?.due !== undefined && <b role="timer">{formatElapsed(Math.max(0, next.due - serverNow()))}</b>}
-      <div>
-        <b>{sentence}</b> {next && <p>{next.sentence}</p>}
-        {next?.due !== undefined && isPaused && <p>Recovery is paused, but that does not stop this shutdown.</p>}
-        <p class="dim">
-          {' '}
-          Mains failed {ageOf(since)} ago. <a href="#/ups">See the plan</a>
-        </p>
-      </div>
-      {next?.due !== undefined && <ActionButton action={POSTPONE_ACTION} />}
-    </section>
   )
 }

@@ -1,37 +1,77 @@
 import { useMemo } from 'preact/hooks'
 import type { Overview } from '../../api/page.ts'
-import { withCountdown } from '../data/live.ts'
-import { linkTo } from '../data/route.ts'
+import { count } from '../../core/phrase.ts'
+import { describeAge, ProblemBody } from '../overview/problems.tsx'
 import { Icon } from '../parts/icon.tsx'
 import { InlineText } from '../parts/words.tsx'
+import { Battery, StageCountdown } from './power-failure.tsx'
 
-/**
- * Shows the overall state as one sentence with a colour and an icon. `brief` selects the compact form for screens that
- * have their own heading.
- */
-export function Headline({
-  tone,
-  sentence,
-  doing,
-  host,
-  stale,
-  brief,
-}: Overview['headline'] & { stale: boolean; brief: boolean }) {
-  const shown = stale ? 'unknown' : tone
-  const words = <InlineText text={stale ? `Last known: ${sentence}` : sentence} />
+type Props = { overview: Overview; stale: boolean }
+
+/** Shows the overall state at the top of the overview. If that is a problem, this is the only place that shows it. */
+export function Headline({ overview, stale }: Props) {
+  const { headline, problems, powerFailure, ups } = overview
+  const problem = problems.find(({ id }) => id === headline.problem)
+  const tone = stale ? 'unknown' : headline.tone
+  const isPower = problem?.kind === 'power'
+  const next = isPower ? powerFailure?.next : undefined
   return (
-    <div class={`headline ${shown} ${brief ? 'brief' : ''}`}>
-      <Icon name={shown} />
-      <div>
-        {brief ? words : <h1>{words}</h1>}
-        {doing && !stale && (
-          <p>
-            <InlineText text={withCountdown(doing)} />{' '}
-            {host && location.hash !== linkTo('hosts', host) && <a href={linkTo('hosts', host)}>Details</a>}
-          </p>
-        )}
+    <section class={`lead ${tone}`} aria-label={isPower ? 'Power failure' : 'Status'}>
+      <div class="headline">
+        <Icon name={tone} />
+        <div class="row heading">
+          <h1 class="summary">
+            <InlineText text={stale ? `Last known: ${headline.sentence}` : headline.sentence} />
+          </h1>{' '}
+          {problem && <span class="age">{describeAge(problem)}</span>}
+        </div>
       </div>
-    </div>
+      {problem && (
+        <div class="lead-body">
+          {isPower && (
+            <div class="power">
+              <StageCountdown overview={overview} />
+              {ups?.units.map((unit) => (
+                <Battery key={unit.name} unit={unit} isNamed={ups.units.length > 1} />
+              ))}
+            </div>
+          )}
+          <ProblemBody
+            problem={{
+              ...problem,
+              // The figures above already show the battery and the next stage.
+              ...(isPower && { detail: undefined }),
+              ...(next !== undefined && problem.due?.what === 'starting' && { doing: undefined }),
+            }}
+          />
+        </div>
+      )}
+    </section>
+  )
+}
+
+/** Shows the overall state in one line, on the screens that have their own heading. */
+export function BriefHeadline({ overview, stale }: Props) {
+  const { headline, problems, powerFailure } = overview
+  const tone = stale ? 'unknown' : headline.tone
+  const others = problems.filter(
+    (each) => each.id !== headline.problem && (each.tone === 'critical' || each.tone === 'warning'),
+  ).length
+  return (
+    <section class={`lead ${tone}`} aria-label={powerFailure ? 'Power failure' : 'Status'}>
+      <a class="headline brief" href="#/">
+        <Icon name={tone} />
+        <span class="summary">
+          <InlineText text={stale ? `Last known: ${headline.sentence}` : headline.sentence} />{' '}
+          {others > 0 && <small>{count(others, 'other problem')}</small>}
+        </span>
+      </a>
+      {powerFailure?.next && (
+        <div class="lead-body">
+          <StageCountdown overview={overview} />
+        </div>
+      )}
+    </section>
   )
 }
 

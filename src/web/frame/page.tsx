@@ -1,6 +1,7 @@
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Overview } from '../../api/page.ts'
 import { ActionDialog } from '../actions/dialog.tsx'
+import { toRelativeUrl } from '../data/call.ts'
 import { ageOf, isStale, liveOverview } from '../data/live.ts'
 import { type Route, route } from '../data/route.ts'
 import { session } from '../data/session.ts'
@@ -11,13 +12,17 @@ import { joinWithDots } from '../parts/words.tsx'
 import { AlertScreen } from '../screens/alert.tsx'
 import { AlertsScreen } from '../screens/alerts.tsx'
 import { AuditScreen } from '../screens/audit.tsx'
+import { BackupsScreen } from '../screens/backups.tsx'
 import { EventsScreen } from '../screens/events.tsx'
+import { GuestScreen } from '../screens/guest.tsx'
 import { GuestsScreen } from '../screens/guests.tsx'
 import { HostScreen } from '../screens/host/host.tsx'
 import { LoginScreen } from '../screens/login.tsx'
+import { MoreScreen } from '../screens/more.tsx'
 import { PowerPlanScreen } from '../screens/power-plan.tsx'
-import { ConnectionBanner, PowerFailureBanner, UndeliveredBanner } from './banners.tsx'
-import { Announcement, Headline } from './headline.tsx'
+import { StorageScreen } from '../screens/storage.tsx'
+import { ConnectionBanner, UndeliveredBanner } from './banners.tsx'
+import { Announcement, BriefHeadline, Headline } from './headline.tsx'
 import { TopBar } from './top-bar.tsx'
 
 /**
@@ -72,8 +77,11 @@ export function Page() {
           <p class="dim">Connecting…</p>
         ) : (
           <>
-            <Headline {...overview.headline} stale={stale} brief={where.screen !== ''} />
-            {overview.powerFailure && <PowerFailureBanner {...overview.powerFailure} />}
+            {where.screen === '' ? (
+              <Headline overview={overview} stale={stale} />
+            ) : (
+              <BriefHeadline overview={overview} stale={stale} />
+            )}
             {painted && <Screen key={`${where.screen}/${where.id}`} {...where} overview={overview} />}
           </>
         )}
@@ -83,9 +91,10 @@ export function Page() {
           {joinWithDots(
             `proxmox-watchdog ${overview.watchdog.version}`,
             `started ${ageOf(overview.watchdog.started)} ago`,
-            overview.watchdog.lastRound !== undefined && `last round ${ageOf(overview.watchdog.lastRound)} ago`,
+            overview.watchdog.lastRound !== undefined && `last probed ${ageOf(overview.watchdog.lastRound)} ago`,
             who?.user && `logged in as ${who.user.name} (${who.user.role})`,
-          )}
+          )}{' '}
+          · <a href={toRelativeUrl('/runbook')}>Runbook</a>
           <Announcement {...overview.headline} />
         </footer>
       )}
@@ -110,6 +119,14 @@ function Screen({ screen, id, overview }: Route & { overview: Overview }) {
       return id === '' ? <AlertsScreen overview={overview} /> : <AlertScreen id={id} overview={overview} />
     case 'guests':
       return <GuestsScreen cluster={id} overview={overview} />
+    case 'guest':
+      return <GuestScreen id={id} overview={overview} />
+    case 'backups':
+      return <BackupsScreen />
+    case 'storage':
+      return <StorageScreen />
+    case 'more':
+      return <MoreScreen overview={overview} />
     case 'ups':
       return <PowerPlanScreen overview={overview} />
     case 'events':

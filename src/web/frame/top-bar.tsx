@@ -10,6 +10,26 @@ const MODES = {
   'dry-run': { label: 'Dry-run', tone: 'warning', icon: 'eye' },
 } as const
 
+/** On a phone, a secondary screen is listed under More instead of having a tab. */
+type ScreenLink = { screen: string; icon: IconName; label: string; isSecondary?: boolean }
+
+const PARENT_SCREENS: Readonly<Record<string, string>> = { hosts: '', guest: 'guests' }
+
+export function screensOf({ clusters, ups }: Overview): ScreenLink[] {
+  const hasCluster = clusters.length > 0
+  const screens: (ScreenLink | false)[] = [
+    { screen: '', icon: 'hosts', label: 'Overview' },
+    hasCluster && { screen: 'guests', icon: 'box', label: 'Guests' },
+    hasCluster && { screen: 'backups', icon: 'archive', label: 'Backups' },
+    hasCluster && { screen: 'storage', icon: 'disks', label: 'Storage' },
+    ups !== null && { screen: 'ups', icon: 'bolt', label: 'UPS', isSecondary: hasCluster },
+    { screen: 'alerts', icon: 'bell', label: 'Alerts' },
+    { screen: 'events', icon: 'list', label: 'Events', isSecondary: hasCluster },
+    { screen: 'audit', icon: 'shield', label: 'Audit', isSecondary: true },
+  ]
+  return screens.filter((each) => each !== false)
+}
+
 /** The navigation bar. It stays visible while scrolling, so the user can always see whether the watchdog is armed. */
 export function TopBar({ overview }: { overview?: Overview }) {
   const mode = overview && MODES[overview.mode.state]
@@ -21,12 +41,10 @@ export function TopBar({ overview }: { overview?: Overview }) {
       </a>
       {overview && !isKiosk && (
         <nav class="tabs" aria-label="Screens">
-          <Tab screen="" icon="hosts" label="Overview" />
-          <Tab screen="alerts" icon="bell" label="Alerts" />
-          {overview.clusters.length > 0 && <Tab screen="guests" icon="box" label="Guests" />}
-          {overview.ups && <Tab screen="ups" icon="bolt" label="UPS" />}
-          <Tab screen="events" icon="list" label="Events" />
-          <Tab screen="audit" icon="shield" label="Audit" />
+          {screensOf(overview).map((each) => (
+            <Tab key={each.screen} {...each} />
+          ))}
+          <Tab screen="more" icon="more" label="More" />
         </nav>
       )}
       {mode && (
@@ -40,9 +58,11 @@ export function TopBar({ overview }: { overview?: Overview }) {
   )
 }
 
-function Tab({ screen, icon, label }: { screen: string; icon: IconName; label: string }) {
+function Tab({ screen, icon, label, isSecondary }: ScreenLink) {
+  const current = PARENT_SCREENS[route.value.screen] ?? route.value.screen
+  const visibility = isSecondary ? 'secondary' : screen === 'more' ? 'overflow' : ''
   return (
-    <a class="tab" href={linkTo(screen)} aria-current={route.value.screen === screen ? 'page' : undefined}>
+    <a class={`tab ${visibility}`} href={linkTo(screen)} aria-current={current === screen ? 'page' : undefined}>
       <Icon name={icon} />
       {label}
     </a>

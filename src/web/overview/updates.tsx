@@ -1,8 +1,9 @@
 import type { Overview } from '../../api/page.ts'
 import { RUN_TONES } from '../../api/words/updates.ts'
+import { count, list } from '../../core/phrase.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { ageOf } from '../data/live.ts'
-import { Card } from '../parts/card.tsx'
+import { Card, DefinitionList } from '../parts/card.tsx'
 import { LongList } from '../parts/long-list.tsx'
 import { Badge, Meter } from '../parts/tone.tsx'
 import { InlineText, joinWithDots, SentenceList } from '../parts/words.tsx'
@@ -11,11 +12,14 @@ export function isUpdating(run: NonNullable<Overview['updates']>['run']): boolea
   return run !== undefined && run.state !== 'finished' && run.state !== 'aborted'
 }
 
-export function UpdatesCard({ schedule, run }: NonNullable<Overview['updates']>) {
+export function UpdatesCard({ updates, pendingUpdates }: Pick<Overview, 'updates' | 'pendingUpdates'>) {
+  if (updates === null && pendingUpdates.length === 0) return null
+  // A test that has ended is shown as a proof in the recovery card.
+  const run = updates?.run?.isTest && !isUpdating(updates.run) ? undefined : updates?.run
   const live = isUpdating(run)
   const held = run?.state === 'paused' || run?.state === 'stopped'
   return (
-    <Card title="Host updates">
+    <Card title={run?.isTest ? 'Recovery test' : 'Host updates'}>
       {run && (
         <div class="tight">
           <p class="row">
@@ -39,15 +43,34 @@ export function UpdatesCard({ schedule, run }: NonNullable<Overview['updates']>)
           )}
         />
       ) : (
-        <p class="dim">
-          <InlineText text={schedule} />
-        </p>
+        <>
+          <PendingUpdates nodes={pendingUpdates} />
+          {updates && (
+            <p class="dim">
+              <InlineText text={updates.schedule} />
+            </p>
+          )}
+        </>
       )}
-      <div class="row">
-        <ActionButton action={{ order: !live ? 'plan-update' : held ? 'resume-update' : 'pause-update' }} />
-        <ActionButton action={{ order: live ? 'abort-update' : 'run-update' }} />
-      </div>
+      {updates && (
+        <div class="row">
+          <ActionButton action={{ order: !live ? 'plan-update' : held ? 'resume-update' : 'pause-update' }} />
+          <ActionButton action={{ order: live ? 'abort-update' : 'run-update' }} />
+        </div>
+      )}
     </Card>
+  )
+}
+
+function PendingUpdates({ nodes }: { nodes: Overview['pendingUpdates'] }) {
+  if (nodes.length === 0) return <p class="sentences">The pending updates are not known. Plan lists them.</p>
+  const byWork = Map.groupBy(nodes, ({ packages, needsReboot }) =>
+    joinWithDots(!!packages && `${count(packages, 'update')} pending`, needsReboot && 'reboot needed'),
+  )
+  return (
+    <DefinitionList
+      rows={[...byWork].map(([work, those]) => [list(those.map(({ node }) => node)), work || 'up to date'])}
+    />
   )
 }
 

@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact'
 import type { Overview, UpsUnitRow } from '../../api/page.ts'
 import { durationText } from '../../api/words/format.ts'
 import { formatUpsCharge, formatUpsFlags, formatUpsLoad } from '../../api/words/ups.ts'
-import { ageOf } from '../data/live.ts'
+import { roughAgeOf } from '../data/live.ts'
 import { Card } from '../parts/card.tsx'
 import { Badge, Meter, Note } from '../parts/tone.tsx'
 import { joinWithDots, SentenceList } from '../parts/words.tsx'
@@ -27,19 +27,32 @@ export function UpsCard({
 }
 
 function UpsUnitStatus({ unit }: { unit: UpsUnitRow }) {
-  const { name, tone, supply, since, chargePercent, runtimeMs } = unit
-  const figures = [
-    ['Charge', formatUpsCharge(unit)],
-    ['Time left', runtimeMs === undefined ? '' : durationText(runtimeMs)],
-    ['Load', formatUpsLoad(unit)],
-  ]
+  const { name, tone, supply, since } = unit
   return (
     <div class="tight">
       <p class="row">
         <b>{name}</b> <Badge tone={tone}>{supply === 'unknown' ? supply : `on ${supply}`}</Badge>{' '}
-        <span class="dim">{joinWithDots(since !== undefined && `for ${ageOf(since)}`, formatUpsFlags(unit))}</span>
+        <span class="dim">{joinWithDots(since !== undefined && `for ${roughAgeOf(since)}`, formatUpsFlags(unit))}</span>
       </p>
-      {!unit.heard && <Note tone="warning">{unit.why ?? 'No reply.'}</Note>}
+      {!unit.heard && <Note tone="warning">{unit.why ?? 'The UPS is not responding.'}</Note>}
+      <BatteryFigures unit={unit} />
+    </div>
+  )
+}
+
+export function BatteryFigures({ unit }: { unit: UpsUnitRow }) {
+  const { tone, chargePercent, runtimeMs } = unit
+  // The runtime is the UPS's estimate and not a countdown, so it is shown without seconds.
+  const figures = [
+    ['Battery', formatUpsCharge(unit)],
+    [
+      'Runtime',
+      runtimeMs === undefined ? '' : durationText(runtimeMs < 60_000 ? runtimeMs : runtimeMs - (runtimeMs % 60_000)),
+    ],
+    ['Load', formatUpsLoad(unit)],
+  ]
+  return (
+    <>
       <dl class="figures">
         {figures.map(
           ([title, value]) =>
@@ -52,6 +65,6 @@ function UpsUnitStatus({ unit }: { unit: UpsUnitRow }) {
         )}
       </dl>
       {chargePercent !== undefined && <Meter tone={tone} ratio={chargePercent / 100} />}
-    </div>
+    </>
   )
 }

@@ -24,12 +24,16 @@ type Options = {
   readonly on?: unknown
   /** Selects the long timeout, for routes in which the watchdog queries other systems. */
   readonly slow?: boolean
+  /** Returns a suffix for the path that is computed anew for each request, such as a start time. */
+  readonly query?: () => string
 }
 
 /** Fetches details that are not in the overview. It sends one request at a time, and none while the tab is hidden. */
-export function useFetch<Value>(path: string, { everyMs, on, slow }: Options = {}): FetchState<Value> {
+export function useFetch<Value>(path: string, { everyMs, on, slow, query }: Options = {}): FetchState<Value> {
   const [state, setState] = useState<Omit<FetchState<Value>, 'again'> & { path: string }>({ path })
   const again = useRef(() => {})
+  const suffix = useRef(query)
+  suffix.current = query
   const visible = !document.hidden
   useEffect(() => again.current(), [on, session.value?.user?.name])
   useEffect(() => {
@@ -44,7 +48,10 @@ export function useFetch<Value>(path: string, { everyMs, on, slow }: Options = {
       if (wanted > 1 || gone.signal.aborted) return
       clearTimeout(timer)
       merge({ busy: true })
-      const reply = await callApi<Value>(path, { signal: gone.signal, timeoutMs: slow ? SLOW_TIMEOUT_MS : undefined })
+      const reply = await callApi<Value>(path + (suffix.current?.() ?? ''), {
+        signal: gone.signal,
+        timeoutMs: slow ? SLOW_TIMEOUT_MS : undefined,
+      })
       if (gone.signal.aborted) return
       merge({
         busy: false,
@@ -72,9 +79,11 @@ export function useFetch<Value>(path: string, { everyMs, on, slow }: Options = {
  */
 export function FetchedContent<Value>({
   from: { value, at, problem, needsLogin },
+  waiting = 'Loading…',
   children,
 }: {
   from: FetchState<Value>
+  waiting?: string
   children: (value: Value) => ComponentChildren
 }) {
   if (needsLogin)
@@ -87,10 +96,10 @@ export function FetchedContent<Value>({
     <>
       {problem && (
         <Note tone="unknown">
-          {problem} {at !== undefined && `This is from ${ageOf(at)} ago.`}
+          {problem} {at !== undefined && `The data below is ${ageOf(at)} old.`}
         </Note>
       )}
-      {value === undefined ? !problem && <p class="dim">Loading…</p> : children(value)}
+      {value === undefined ? !problem && <p class="dim">{waiting}</p> : children(value)}
     </>
   )
 }

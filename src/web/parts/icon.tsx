@@ -15,6 +15,10 @@ const ICON_PATHS = {
   bell: 'M4 17h16l-2-3V9A6 6 0 0 0 6 9v5zM10 21h4',
   box: 'M12 2 3 7v10l9 5 9-5V7zM3 7l9 5 9-5M12 12v10',
   bolt: 'M13 2 4 14h7l-1 8 10-12h-8z',
+  archive: 'M3 4h18v5H3zM5 9v11h14V9M10 13h4',
+  disks: 'M4 6c0-4 16-4 16 0v12c0 4-16 4-16 0zM4 6c0 4 16 4 16 0M4 12c0 4 16 4 16 0',
+  book: 'M12 6C10 4 6 4 3 4v14c3 0 7 0 9 2 2-2 6-2 9-2V4c-3 0-7 0-9 2v14',
+  more: 'M4 7h16M4 12h16M4 17h16',
   list: 'M9 6h12M9 12h12M9 18h12M4 6h.1M4 12h.1M4 18h.1',
 } as const
 

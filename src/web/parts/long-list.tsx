@@ -13,16 +13,30 @@ type Props<Item> = { items: readonly Item[]; row: (item: Item) => ComponentChild
  * return an `li`.
  */
 export function LongList<Item>({ items, row }: Props<Item>) {
-  const blocks = []
-  for (let start = ALWAYS_RENDERED_ROWS; start < items.length; start += ROWS_IN_BLOCK) {
-    blocks.push(<RowBlock key={start} items={items.slice(start, start + ROWS_IN_BLOCK)} row={row} />)
-  }
   return (
     <div>
       <ul>{items.slice(0, ALWAYS_RENDERED_ROWS).map(row)}</ul>
-      {blocks}
+      {laterBlocks({ items, row }, 'ul')}
     </div>
   )
+}
+
+/** The body of a table, which is rendered like a `LongList`. `row` must return a `tr`. */
+export function LongTableBody<Item>({ items, row }: Props<Item>) {
+  return (
+    <>
+      <tbody>{items.slice(0, ALWAYS_RENDERED_ROWS).map(row)}</tbody>
+      {laterBlocks({ items, row }, 'tbody')}
+    </>
+  )
+}
+
+function laterBlocks<Item>({ items, row }: Props<Item>, tag: 'ul' | 'tbody') {
+  const blocks = []
+  for (let start = ALWAYS_RENDERED_ROWS; start < items.length; start += ROWS_IN_BLOCK) {
+    blocks.push(<RowBlock key={start} items={items.slice(start, start + ROWS_IN_BLOCK)} row={row} tag={tag} />)
+  }
+  return blocks
 }
 
 const placeholderHeightSetters = new WeakMap<Element, (emptyPx: number | undefined) => void>()
@@ -37,8 +51,8 @@ const observer = new IntersectionObserver(
   { rootMargin: '100% 0px' },
 )
 
-function RowBlock<Item>({ items, row }: Props<Item>) {
-  const list = useRef<HTMLUListElement>(null)
+function RowBlock<Item>({ items, row, tag }: Props<Item> & { tag: 'ul' | 'tbody' }) {
+  const list = useRef<HTMLUListElement & HTMLTableSectionElement>(null)
   /** The height that the block reserves while its rows are not rendered. */
   const [emptyPx, setEmptyPx] = useState<number | undefined>(items.length * ESTIMATED_ROW_PX)
   useEffect(() => {
@@ -51,6 +65,8 @@ function RowBlock<Item>({ items, row }: Props<Item>) {
   useLayoutEffect(() => {
     if (list.current) list.current.style.height = emptyPx === undefined ? '' : `${emptyPx}px`
   }, [emptyPx])
+  // A table body without a row has no height.
+  if (tag === 'tbody') return <tbody ref={list}>{emptyPx === undefined ? items.map(row) : <tr />}</tbody>
   return (
     <ul ref={list} class="block">
       {emptyPx === undefined && items.map(row)}

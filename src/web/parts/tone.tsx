@@ -1,8 +1,9 @@
 import type { ComponentChildren } from 'preact'
+import type { Tone } from '../../api/page.ts'
 import { Icon } from './icon.tsx'
 
-/** The severity of a displayed item. It selects both a colour in styles/colours.css and an icon. */
-export type Tone = 'ok' | 'info' | 'warning' | 'critical' | 'unknown'
+/** A tone selects both a colour in styles/colours.css and an icon. */
+export { compareTones, type Tone } from '../../api/page.ts'
 
 export const SEVERITY_TONE = {
   debug: 'unknown',
@@ -45,5 +46,21 @@ export function Meter({ tone, ratio }: { tone: Tone; ratio: number }) {
     <svg class={`meter ${tone}`} aria-hidden="true">
       <rect width={`${Math.max(0, ratio) * 100}%`} height="100%" />
     </svg>
+  )
+}
+
+/** Shows a ratio as a percentage above a bar. It keeps its place empty if the ratio is not known. */
+export function Gauge({ label, ratio }: { label?: string; ratio: number | undefined }) {
+  return (
+    <div class="gauge">
+      {ratio !== undefined && (
+        <>
+          <p>
+            {label && <span class="dim">{label}</span>} {Math.round(ratio * 100)} %
+          </p>
+          <Meter tone="info" ratio={ratio} />
+        </>
+      )}
+    </div>
   )
 }

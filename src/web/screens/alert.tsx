@@ -5,12 +5,12 @@ import { localTime } from '../../api/words/format.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { encodedPath } from '../data/call.ts'
 import { linkTo } from '../data/route.ts'
-import { AlertButtons } from '../overview/firing.tsx'
 import { Card, DefinitionList } from '../parts/card.tsx'
 import { FetchedContent, useFetch } from '../parts/fetched.tsx'
 import { DatedTimeline } from '../parts/timeline.tsx'
 import { Badge, SEVERITY_TONE, type Tone } from '../parts/tone.tsx'
 import { joinWithDots } from '../parts/words.tsx'
+import { AlertButtons } from './firing.tsx'
 
 const TIMELINE_KIND_TONES: Partial<Record<AlertReport['timeline'][number]['kind'], Tone>> = {
   fired: 'critical',
@@ -126,7 +126,7 @@ function DeliveriesCard({ deliveries }: { deliveries: readonly Delivery[] }) {
   return (
     <Card title="Who was notified">
       {deliveries.length === 0 ? (
-        <p class="dim">Nobody.</p>
+        <p class="dim">No notification has been sent.</p>
       ) : (
         <ul class="items">
           {deliveries.map((delivery) => (

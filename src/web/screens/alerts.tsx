@@ -6,12 +6,12 @@ import { ActionButton } from '../actions/button.tsx'
 import { drillMessages } from '../actions/outcome.ts'
 import { serverNow } from '../data/live.ts'
 import { linkTo } from '../data/route.ts'
-import { FiringAlerts } from '../overview/firing.tsx'
 import { Card } from '../parts/card.tsx'
 import { FetchedContent, useFetch } from '../parts/fetched.tsx'
 import { DatedTimeline } from '../parts/timeline.tsx'
 import { Badge } from '../parts/tone.tsx'
 import { joinWithDots, StatusList } from '../parts/words.tsx'
+import { FiringAlerts } from './firing.tsx'
 
 export function AlertsScreen({ overview }: { overview: Overview }) {
   return (
@@ -39,7 +39,9 @@ function Silences({ silences }: Pick<Overview, 'silences'>) {
           <li key={id} class="with-buttons">
             <div>
               <code>{matchers.join(', ')}</code>
-              <p class="dim">{joinWithDots(`ends ${formatTimeUntil(ends - serverNow())}`, `by ${by}`, comment)}</p>
+              <p class="dim">
+                {joinWithDots(`ends ${formatTimeUntil(Math.max(0, ends - serverNow()))}`, `by ${by}`, comment)}
+              </p>
             </div>
             <ActionButton action={{ order: 'end-silence', id }} />
           </li>
@@ -57,7 +59,9 @@ function Channels() {
         {({ channels, drill }) => (
           <>
             {channels.length === 0 ? (
-              <p>No channel is configured. See docs/alerting.md.</p>
+              <p>
+                No channel is configured. Add one with <code>proxmox-watchdog setup notifications</code>.
+              </p>
             ) : (
               <ul class="items">
                 {channels.map((channel) => (

@@ -1,5 +1,6 @@
 import type { AuditFinding } from '../../api/audit.ts'
 import { findingCounts, findingGroups, findingLocation } from '../../api/words/audit.ts'
+import { auditTitleOf } from '../../api/words/audit-titles.ts'
 import { ageOf } from '../data/live.ts'
 import { DefinitionList } from '../parts/card.tsx'
 import { FetchedContent, useFetch } from '../parts/fetched.tsx'
@@ -17,11 +18,11 @@ export function AuditScreen() {
           Run again
         </button>
       </div>
-      <FetchedContent from={audit}>
+      <FetchedContent from={audit} waiting="Checking every node. This can take a minute…">
         {({ findings }) => (
           <>
             <p class="dim">
-              Run {ageOf(audit.at ?? 0)} ago: {findingCounts(findings)}.
+              Checked {ageOf(audit.at ?? 0)} ago: {findingCounts(findings)}.
             </p>
             {findingGroups(findings).map((group, index) => (
               <Finding key={index} group={group} />
@@ -44,7 +45,7 @@ function Finding({ group }: { group: readonly AuditFinding[] }) {
   return (
     <article class="card">
       <h2 class="row">
-        <Badge tone={first.severity}>{first.severity}</Badge> {first.code}
+        <Badge tone={first.severity}>{first.severity}</Badge> {auditTitleOf(first.code)}
       </h2>
       <ul class="tight">
         {group.map((finding, index) => (
@@ -56,8 +57,8 @@ function Finding({ group }: { group: readonly AuditFinding[] }) {
       </ul>
       <DefinitionList
         rows={[
-          ['Why', <InlineText key="why" text={first.why} />],
-          ['Fix', remedies],
+          ['Why it matters', <InlineText key="why" text={first.why} />],
+          ['What to do', remedies],
         ]}
       />
     </article>

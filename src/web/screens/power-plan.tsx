@@ -120,9 +120,12 @@ function HostRuntimesCard({ hosts }: Pick<PowerPlan, 'hosts'>) {
 
 function Outage({ outage }: { outage: UpsOutage }) {
   return (
-    <Card title="So far">
+    <Card title="What has happened so far">
       <SentenceList
-        of={[outageSentence(outage), ...outage.stages.map((stage) => `Stage ${describeStageProgress(stage)}`)]}
+        of={[
+          outageSentence(outage),
+          ...outage.stages.map((stage) => `Stage ${describeStageProgress({ ...stage, postponedTo: undefined })}`),
+        ]}
       />
       {/* Hosts in the `running` step are hidden, because that step only means that the plan has not started to shut the host down. The host may in fact be down already. */}
       <DefinitionList

@@ -10,9 +10,9 @@ import { readVmSample, readWatchdogSettings } from '../reading/vms.ts'
 import { GuestAgent } from './agent.ts'
 import { INSPECT_SCRIPT, kernelPanicScript, readGuestBootInfo, readInspection } from './linux.ts'
 
-const RESET_TIMEOUT_MS = 60_000
+const TASK_TIMEOUT_MS = 60_000
 
-/** Wraps the watchdog and reset calls of PVE/API2/Qemu.pm (qemu-server 9.2.6). `signal` aborts all of them. */
+/** Wraps the watchdog, reset and resume calls of PVE/API2/Qemu.pm (qemu-server 9.2.6). `signal` aborts all of them. */
 export function createVmApi(cluster: ClusterClient, signal: AbortSignal): WritableVms {
   // Calls are sent as writes so that they are not retried, because every endpoint would forward them to the same node.
   const send = async (node: string, request: ApiRequest): Promise<VmOutcome> => {
@@ -21,6 +21,12 @@ export function createVmApi(cluster: ClusterClient, signal: AbortSignal): Writab
   }
   const call = (method: ApiRequest['method'], { node, vmid }: Vm, path: string, more?: ApiRequest['params']) =>
     send(node, { method, path: `/nodes/{node}/qemu/{vmid}/${path}`, params: { node, vmid, ...more } })
+  const runTask = async (vm: Vm, path: string): Promise<VmOutcome> => {
+    const task = await call('POST', vm, path)
+    if (!task.ok) return task
+    const end = await waitForTask(cluster, text(task.value), TASK_TIMEOUT_MS, signal)
+    return end.ok && !end.value.ok ? failure('rejected', `The task failed: ${end.value.exitStatus}.`) : end
+  }
   const agent = (vm: Vm) => new GuestAgent(cluster, vm, signal)
   return {
     samples: (node) =>
@@ -33,12 +39,8 @@ export function createVmApi(cluster: ClusterClient, signal: AbortSignal): Writab
       const watchdog = device && `model=${device.model},action=${device.action}`
       return call('PUT', vm, 'config', watchdog === undefined ? { delete: 'watchdog' } : { watchdog })
     },
-    async reset(vm) {
-      const task = await call('POST', vm, 'status/reset')
-      if (!task.ok) return task
-      const end = await waitForTask(cluster, text(task.value), RESET_TIMEOUT_MS, signal)
-      return end.ok && !end.value.ok ? failure('rejected', `The task failed: ${end.value.exitStatus}.`) : end
-    },
+    reset: (vm) => runTask(vm, 'status/reset'),
+    resume: (vm) => runTask(vm, 'status/resume'),
     ping: (vm) => agent(vm).call('POST', 'ping'),
     systemId: (vm) => parseOutcome(agent(vm).call('GET', 'get-osinfo'), ({ result }) => text(row(result)?.id)),
     boot: (vm, known) => readGuestBootInfo(agent(vm), known),

@@ -8,13 +8,14 @@ import { DEFAULT_DURATION_MS, pauseAction, switchAction } from '../../actions/ca
 import { encodedPath } from '../../data/call.ts'
 import { withCountdown } from '../../data/live.ts'
 import { linkTo } from '../../data/route.ts'
-import { HistoryBar, HostState } from '../../overview/hosts.tsx'
+import { HostState } from '../../overview/hosts.tsx'
 import { Card } from '../../parts/card.tsx'
 import { FetchedContent, useFetch } from '../../parts/fetched.tsx'
+import { Graphs } from '../../parts/graphs.tsx'
+import { DaysBar, describeDowntime, formatAvailability, RoundsBar } from '../../parts/history-bar.tsx'
 import { Badge, Note } from '../../parts/tone.tsx'
 import { InlineText, joinWithDots, SentenceList } from '../../parts/words.tsx'
 import { EventList } from '../events.tsx'
-import { Graphs } from './graphs.tsx'
 import { Guards } from './guards.tsx'
 import { LastReboot } from './last-reboot.tsx'
 import { NodeWatchdog } from './node-watchdog.tsx'
@@ -23,11 +24,11 @@ const PROBE_TONE = { life: 'ok', silence: 'critical', 'probe-broken': 'warning' 
 
 export function HostScreen({ name, overview }: { name: string; overview: Overview }) {
   const host = overview.hosts.find(({ id }) => id === name)
-  return host === undefined ? <h1>No host called {name} is watched.</h1> : <Host host={host} overview={overview} />
+  return host === undefined ? <h1>There is no host called {name}.</h1> : <Host host={host} overview={overview} />
 }
 
 function Host({ host, overview }: { host: HostRow; overview: Overview }) {
-  const { id, cluster, node } = host
+  const { id, cluster, node, availability } = host
   const report = useFetch<HostReport>(encodedPath`/api/v1/hosts/${id}`, { everyMs: 2_000, on: host })
   const log = useFetch<Events>(encodedPath`/api/v1/events?host=${id}&limit=10`, { on: overview.events })
   return (
@@ -45,17 +46,21 @@ function Host({ host, overview }: { host: HostRow; overview: Overview }) {
               <>
                 <HostStateCard host={host} report={value} />
                 <HostPowerCard report={value} />
-                <Guards report={value} />
               </>
             )}
           </FetchedContent>
-          <Graphs host={host} />
+          <Graphs host={id} subject={node && { cluster, target: `node/${node.name}` }} />
+          {report.value && <Guards report={report.value} />}
         </div>
         <div class="stack">
+          <Card title="Last 30 days" aside={<b>{formatAvailability(availability.ratio)}</b>}>
+            <DaysBar {...availability} />
+            <p class="dim">{describeDowntime(availability.downMs)}. Maintenance and other planned work do not count.</p>
+          </Card>
           {node !== undefined && (
             <>
-              <LastReboot cluster={cluster} node={node} verdict={host.verdict} />
-              <NodeWatchdog cluster={cluster} node={node} />
+              <LastReboot cluster={cluster} node={node.name} verdict={host.verdict} />
+              <NodeWatchdog cluster={cluster} node={node.name} fencing={node.fencing} />
             </>
           )}
           <Card
@@ -78,17 +83,12 @@ function HostStateCard({ host, report }: { host: HostRow; report: HostReport }) 
   const { id, next } = host
   return (
     <Card title="State">
-      {report.sentence && (
-        <p>
-          <InlineText text={report.sentence} />
-        </p>
-      )}
       {next && (
         <Note tone="info">
           <b>Next:</b> <InlineText text={withCountdown(next)} />
         </Note>
       )}
-      <HistoryBar answers={host.answers} />
+      <RoundsBar answers={host.answers} />
       <ul class="tight sentences" aria-label="Probes">
         {report.host.probes.map(({ name, says, detail }) => (
           <li key={name} class="row">
@@ -98,7 +98,9 @@ function HostStateCard({ host, report }: { host: HostRow; report: HostReport }) 
           </li>
         ))}
       </ul>
-      <SentenceList of={[...describeFailedRounds(report.host), ...requestLines(report.requests)]} />
+      <SentenceList
+        of={[...describeFailedRounds(report.host).map(capitalizeProse), ...requestLines(report.requests)]}
+      />
       <div class="row">
         {(host.lockedOut || report.host.mapping.suspect) && (
           <ActionButton action={{ order: 'clear-lockout', host: id }} />
@@ -118,12 +120,15 @@ function HostStateCard({ host, report }: { host: HostRow; report: HostReport }) 
 
 function HostPowerCard({ report }: { report: HostReport }) {
   const { name, watchedOnly } = report.host
+  // The state card has the only countdown, so the timer of the device and the boot grace period are left out here.
+  const outlets = report.host.outlets.map((outlet) => ({ ...outlet, deviceTimer: undefined }))
+  const withoutTimers = { ...report, host: { ...report.host, outlets, bootGraceUntil: undefined } }
   return (
     <Card title="Power">
       {report.operations.map((operation) => (
         <Note key={operation.id} tone={operation.barrier === 'stuck' ? 'critical' : 'info'}>
           <p>{operationTitle(operation)}</p>
-          <b>Now: {describeOperationStep(operation)}</b>
+          <b>Now: {describeOperationStep({ ...operation, holdEnds: undefined })}</b>
           <SentenceList
             of={[operation.aborted, ...operation.legs.map(({ lastError }) => lastError)].flatMap(
               (problem) => problem?.sentence ?? [],
@@ -131,7 +136,7 @@ function HostPowerCard({ report }: { report: HostReport }) {
           />
         </Note>
       ))}
-      <SentenceList of={powerSentences(report, ' · ')} />
+      <SentenceList of={powerSentences(withoutTimers, ' · ').map(capitalizeProse)} />
       {!watchedOnly && (
         <div class="row">
           {(['on', 'off', 'cycle'] as const).map((goal) => (
@@ -141,4 +146,9 @@ function HostPowerCard({ report }: { report: HostReport }) {
       )}
     </Card>
   )
+}
+
+/** The lines of the command line start in lower case. A line that starts with an outlet's name keeps its spelling. */
+function capitalizeProse(line: string): string {
+  return line.includes(' · ') ? line : line.charAt(0).toUpperCase() + line.slice(1)
 }

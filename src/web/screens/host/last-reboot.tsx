@@ -24,7 +24,11 @@ export function LastReboot({ cluster, node, verdict }: { cluster: string; node: 
     <Card title="Why it last rebooted">
       <FetchedContent from={known}>
         {({ reboots: [last] }) =>
-          last === undefined ? <p class="dim">No reboot is on record.</p> : <RebootCauseDetails reboot={last} />
+          last === undefined ? (
+            <p class="dim">No reboot has been recorded yet.</p>
+          ) : (
+            <RebootCauseDetails reboot={last} />
+          )
         }
       </FetchedContent>
     </Card>
@@ -54,9 +58,9 @@ function RebootCauseDetails({ reboot }: { reboot: Reboot }) {
           )}
           <DefinitionList
             rows={[
-              ['Could be', describeAlternativeCauses(reboot).join(' ')],
-              ['Missing', missing.join('; ')],
-              ['To do', adviceFor(reboot).text],
+              ['Other causes', describeAlternativeCauses(reboot).join(' ')],
+              ['Not available', missing.join('; ')],
+              ['What to do', adviceFor(reboot).text],
             ]}
           />
         </div>

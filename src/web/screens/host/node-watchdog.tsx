@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { NodeWatchdogProgressResponse, NodeWatchdogStatusResponse } from '../../../api/audit.ts'
+import type { NodeSummary } from '../../../api/page.ts'
 import { describeDisarmRequest, nodeWatchdogFacts } from '../../../api/words/node-watchdog.ts'
 import { ActionButton } from '../../actions/button.tsx'
 import { DEFAULT_DURATION_MS } from '../../actions/catalog.ts'
@@ -8,13 +9,21 @@ import { ageOf } from '../../data/live.ts'
 import { Card, DefinitionList } from '../../parts/card.tsx'
 import { FetchedContent, useFetch } from '../../parts/fetched.tsx'
 import { DatedTimeline } from '../../parts/timeline.tsx'
-import { Note } from '../../parts/tone.tsx'
+import { Badge, Note } from '../../parts/tone.tsx'
 
 const MAX_STEPS = 6
 
 type Node = { cluster: string; node: string }
 
-export function NodeWatchdog({ cluster, node }: Node) {
+const FENCING_STATES = {
+  armed: ['ok', 'HA uses the node’s own watchdog, so the node resets itself if it loses quorum.'],
+  idle: ['unknown', 'HA runs no services on this node, so the node does not reset itself if it loses quorum.'],
+  disarmed: ['warning', 'HA is disarmed. The node does not reset itself, and HA recovers no guests.'],
+  unknown: ['unknown', 'The cluster has not recently reported the HA state of this node.'],
+} as const
+
+export function NodeWatchdog({ cluster, node, fencing }: Node & Pick<NodeSummary, 'fencing'>) {
+  const [tone, explanation] = FENCING_STATES[fencing]
   const work = useFetch<NodeWatchdogProgressResponse>(
     encodedPath`/api/v1/nodes/${node}/watchdog/work?cluster=${cluster}`,
     {
@@ -25,7 +34,7 @@ export function NodeWatchdog({ cluster, node }: Node) {
   const [inspecting, setInspecting] = useState(false)
   return (
     <Card title="Node watchdog">
-      <p class="dim">While HA uses it, the node’s own watchdog resets the node if it loses quorum.</p>
+      <p class="dim">{explanation}</p>
       <FetchedContent from={work}>
         {({ request, steps }) => (
           <>
@@ -41,11 +50,12 @@ export function NodeWatchdog({ cluster, node }: Node) {
         )}
       </FetchedContent>
       <div class="row">
-        <ActionButton action={{ order: 'arm', cluster, node }} />
+        <Badge tone={tone}>{fencing}</Badge>
+        {(fencing !== 'armed' || work.value?.request) && <ActionButton action={{ order: 'arm', cluster, node }} />}
         <ActionButton action={{ order: 'disarm', cluster, node, forMs: DEFAULT_DURATION_MS }} />
       </div>
       <details onToggle={({ currentTarget }) => setInspecting(currentTarget.open)}>
-        <summary>Inspect it now</summary>
+        <summary>Inspect it on the node</summary>
         {inspecting && <WatchdogInspection cluster={cluster} node={node} working={work.value?.working} />}
       </details>
     </Card>

@@ -3,20 +3,26 @@ import uPlot from 'uplot'
 /** A time series as columns of equal length, oldest first. Null marks a gap. */
 export type Series = { readonly timesS: readonly number[]; readonly values: readonly (number | null)[] }
 
-export type Plot = { show(series: Series): void; destroy(): void }
+export type Plot = { show(series: Series, endS: number, spanS: number): void; destroy(): void }
+
+const DAY_S = 86_400
 
 /** Creates a graph with uPlot. Import this file lazily, because uPlot is about as large as the rest of the page. */
 export function createPlot(box: HTMLElement, onPoint: (index?: number) => void): Plot {
   const colour = (name: string) => () => getComputedStyle(box).getPropertyValue(name)
   const size = () => ({ width: box.clientWidth, height: box.clientHeight })
   const axis = { stroke: colour('--dim'), font: '11px system-ui, sans-serif', ticks: { show: false } }
-  const clock = (timeS: number, stepS: number) => new Date(timeS * 1000).toTimeString().slice(0, stepS < 60 ? 8 : 5)
+  const clock = (timeS: number, stepS: number) => {
+    const date = new Date(timeS * 1000)
+    return stepS < DAY_S ? date.toTimeString().slice(0, 5) : date.toDateString().slice(4, 10)
+  }
+  let shown: uPlot.Range.MinMax = [0, 1]
   const plot = new uPlot(
     {
       ...size(),
       legend: { show: false },
       cursor: { y: false, points: { show: false }, drag: { x: false, y: false } },
-      scales: { y: { range: (_plot, _min, max) => [0, max * 1.15 || 1] } },
+      scales: { x: { range: () => shown }, y: { range: (_plot, _min, max) => [0, max * 1.15 || 1] } },
       axes: [
         {
           ...axis,
@@ -41,7 +47,10 @@ export function createPlot(box: HTMLElement, onPoint: (index?: number) => void):
   const theme = matchMedia('(prefers-color-scheme: dark)')
   theme.onchange = () => plot.redraw()
   return {
-    show: ({ timesS, values }) => plot.setData([[...timesS], [...values]]),
+    show({ timesS, values }, endS, spanS) {
+      shown = [endS - spanS, endS]
+      plot.setData([[...timesS], [...values]])
+    },
     destroy() {
       theme.onchange = null
       resizing.disconnect()

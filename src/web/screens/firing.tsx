@@ -1,4 +1,3 @@
-import type { ComponentChildren } from 'preact'
 import type { AlertRow } from '../../api/page.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { DEFAULT_DURATION_MS } from '../actions/catalog.ts'
@@ -11,17 +10,9 @@ import { joinWithDots } from '../parts/words.tsx'
 
 const MUTED_LABELS = { silence: 'silenced', inhibition: 'inhibited' } as const
 
-export function FiringAlerts({
-  alerts,
-  total,
-  aside,
-}: {
-  alerts: readonly AlertRow[]
-  total: number
-  aside?: ComponentChildren
-}) {
+export function FiringAlerts({ alerts, total }: { alerts: readonly AlertRow[]; total: number }) {
   return (
-    <Card title="Firing alerts" aside={aside}>
+    <Card title="Firing alerts">
       {alerts.length === 0 ? (
         <p class="dim">Nothing is firing.</p>
       ) : (

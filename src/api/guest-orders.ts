@@ -1,0 +1,28 @@
+import { z } from 'zod'
+import { orderResponse } from './power.ts'
+import type { Route } from './route.ts'
+import { singleLineString } from './values.ts'
+
+export const guestOrderRequest = z.strictObject({
+  by: singleLineString(255).describe('the caller, who is named in the event history'),
+  cluster: singleLineString(255).describe('the name of the cluster in the configuration'),
+  guest: z
+    .string()
+    .regex(/^(?:qemu|lxc)\/\d{3,9}$/, 'an ID such as qemu/100 or lxc/101 is expected')
+    .describe('an ID such as `qemu/100` or `lxc/101`'),
+})
+
+const common = { method: 'POST', on: 'socket', body: guestOrderRequest, answer: orderResponse, noWith: 409 } as const
+
+export const GUEST_ORDER_ROUTES = {
+  startGuest: {
+    ...common,
+    path: '/api/v1/guests/start',
+    says: 'Starts a stopped guest that is set to start at boot and is not managed by HA. Responds once it runs.',
+  },
+  resumeGuest: {
+    ...common,
+    path: '/api/v1/guests/resume',
+    says: 'Resumes a VM that is paused or frozen by an I/O error, if its storage has recovered.',
+  },
+} as const satisfies Record<string, Route>

@@ -1,0 +1,180 @@
+import type { GuestAction, GuestDetails, GuestList, GuestRow, StatusMessage } from '../../api/page.ts'
+import { formatUsage } from '../../api/words/format.ts'
+import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
+import type { Task } from '../../core/cluster/types.ts'
+import { orderFor, shortGuestName } from '../../core/guests/orders.ts'
+import { asClause, count, durationText } from '../../core/phrase.ts'
+import type { Daemon } from '../../ports/daemon.ts'
+import { checkResultsOf } from '../views/checks.ts'
+import { clusterNamed, currentClusters } from '../views/cluster-models.ts'
+import { mapDefined, toIsoTimestamp } from '../views/moments.ts'
+import type { PreviewDetails } from './preview-order.ts'
+import { roundedRatio } from './rows.ts'
+
+/** Stored events have no field for their guest, so this many of the newest are searched for its name. */
+const SEARCHED_EVENTS = 2_000
+const SHOWN_EVENTS = 30
+
+export function guestListOf(daemon: Daemon): GuestList {
+  const models = currentClusters(daemon).map(({ model }) => model)
+  const findings = guestFindingsOf(daemon)
+  return {
+    guests: models.flatMap((model) => guestRows(model, model.guests, findings)),
+    outdated: models.filter(({ trusted }) => !trusted).map(({ cluster }) => cluster),
+  }
+}
+
+/** Returns the guests that the checks have found down or frozen, as `CLUSTER/qemu/100`. */
+function guestFindingsOf(daemon: Daemon): ReadonlySet<string> {
+  return new Set(
+    checkResultsOf(daemon).flatMap(({ source, findings }) =>
+      findings
+        .filter(
+          ({ alert, suppressedBy }) => ['PveGuestDown', 'PveGuestFrozen'].includes(alert) && suppressedBy === undefined,
+        )
+        .map(({ subject }) => `${source}/${subject}`),
+    ),
+  )
+}
+
+function guestRows(
+  { cluster }: ClusterModel,
+  guests: readonly GuestModel[],
+  findings: ReadonlySet<string>,
+): GuestRow[] {
+  return guests.map((guest) => {
+    const { id, vmid, name, node, row } = guest
+    return {
+      id: `${cluster}/${id}`,
+      cluster,
+      vmid,
+      name: name || id,
+      node,
+      tags: guest.tags,
+      ...stateOf(guest, findings.has(`${cluster}/${id}`)),
+      cpuRatio: guest.running ? roundedRatio(row.cpuRatio, 1) : undefined,
+      memoryRatio: guest.running ? roundedRatio(row.memoryBytes, row.memoryMaxBytes) : undefined,
+      ha: guest.ha?.state,
+      lastBackup: mapDefined(guest.lastGoodBackupS, (endS) => endS * 1000),
+      action: guestActionOf(guest, cluster),
+    }
+  })
+}
+
+/** Returns the action that the page offers for a guest, if any. */
+export function guestActionOf(guest: GuestModel, cluster: string): GuestAction | undefined {
+  return mapDefined(orderFor(guest), (order) => ({
+    order: `${order}-guest`,
+    cluster,
+    guest: guest.id,
+    name: shortGuestName(guest),
+  }))
+}
+
+function stateOf(
+  { template, running, frozen, lock }: GuestModel,
+  isFailing: boolean,
+): Pick<GuestRow, 'state' | 'tone'> {
+  if (template) return { state: 'template', tone: 'unknown' }
+  if (running === undefined) return { state: 'unknown', tone: 'warning' }
+  if (isFailing) return { state: running ? 'frozen' : 'down', tone: 'critical' }
+  if (!running || frozen !== undefined) return { state: frozen ?? 'stopped', tone: 'unknown' }
+  return lock === undefined ? { state: 'running', tone: 'ok' } : { state: lock, tone: 'info' }
+}
+
+/** Returns the details of a guest by an ID such as `main/qemu/100`, or undefined if there is no such guest. */
+export async function guestDetailsOf(daemon: Daemon, id: string): Promise<GuestDetails | undefined> {
+  const [, cluster = '', local] = /^(.*)\/(\w+\/\d+)$/.exec(id) ?? []
+  const model = clusterNamed(daemon, cluster)?.model
+  const guest = model?.guests.find((each) => each.id === local)
+  const [row] = model && guest ? guestRows(model, [guest], guestFindingsOf(daemon)) : []
+  if (model === undefined || guest === undefined || row === undefined) return undefined
+  const isNamedIn = mentionTest(guest, currentClusters(daemon).length === 1)
+  const events = (await daemon.events({ limit: SEARCHED_EVENTS }))
+    .filter(({ sentence }) => isNamedIn(sentence))
+    .map(({ at, severity, sentence }) => ({
+      wallMs: at.wallMs,
+      tone: severity === 'warning' || severity === 'critical' ? severity : ('unknown' as const),
+      sentence,
+    }))
+  const tasks = model.tasks.filter((task) => task.id === String(guest.vmid)).map(describeTask)
+  return {
+    ...row,
+    facts: factsOf(guest),
+    events: [...events, ...tasks]
+      .sort((one, other) => other.wallMs - one.wallMs)
+      .slice(0, SHOWN_EVENTS)
+      .map(({ wallMs, ...event }) => ({ ...event, at: toIsoTimestamp(wallMs) })),
+  }
+}
+
+/** An ID without a name identifies a guest only if there is a single cluster. */
+function mentionTest({ id, vmid, name }: GuestModel, isIdUnique: boolean): (sentence: string) => boolean {
+  const bare = new RegExp(`\\b(?:qemu/|lxc/|vm:|ct:)${vmid}\\b`)
+  return (sentence) =>
+    sentence.includes(`${name} (${vmid})`) ||
+    sentence.includes(`${name} (${id})`) ||
+    (isIdUnique && bare.test(sentence))
+}
+
+function factsOf(guest: GuestModel): GuestDetails['facts'] {
+  const { type, running, row, onboot, backedUp, needs = [] } = guest
+  const yesOrNo = (value: boolean | undefined) => mapDefined(value, (yes) => (yes ? 'yes' : 'no'))
+  const facts = {
+    Type: type === 'qemu' ? 'virtual machine' : 'container',
+    'QEMU state': guest.frozen,
+    Uptime: running ? durationText(Math.floor(row.uptimeS / 60) * 60_000) : undefined,
+    CPU: count(row.cpus, 'core'),
+    Memory: formatUsage(running ? row.memoryBytes : 0, row.memoryMaxBytes),
+    Disk: row.diskBytes > 0 ? formatUsage(row.diskBytes, row.diskMaxBytes) : undefined,
+    Storage: needs.join(', '),
+    Addresses: guest.addresses.join(', '),
+    'Starts at boot': yesOrNo(onboot),
+    'In a backup job': yesOrNo(backedUp),
+    Tags: guest.tags.join(', '),
+  }
+  return Object.entries(facts).flatMap(([name, value]) => (value ? [[name, value] as const] : []))
+}
+
+/** The names of Proxmox's tasks, without the prefix that tells VMs, containers and HA apart. */
+const TASK_NAMES: Readonly<Record<string, string>> = {
+  start: 'Start',
+  stop: 'Stop',
+  shutdown: 'Shutdown',
+  reboot: 'Reboot',
+  reset: 'Reset',
+  pause: 'Pause',
+  resume: 'Resume',
+  suspend: 'Hibernation',
+  dump: 'Backup',
+  igrate: 'Migration',
+  migrate: 'Migration',
+  snapshot: 'Snapshot',
+  rollback: 'Rollback',
+}
+
+function describeTask({ type, node, user, startS, status }: Task): StatusMessage & { readonly wallMs: number } {
+  const what = `${TASK_NAMES[type.replace(/^(?:qm|vz|ha)/, '')] ?? `Task ${type}`} on ${node} by ${user}`
+  const hasFailed = status !== undefined && status !== 'OK' && !status.startsWith('WARNINGS')
+  const sentence =
+    status === undefined ? `${what} is running.` : hasFailed ? `${what} failed: ${asClause(status)}.` : `${what}.`
+  return { wallMs: startS * 1000, tone: hasFailed ? 'warning' : 'unknown', sentence }
+}
+
+export async function previewGuestAction(daemon: Daemon, action: Omit<GuestAction, 'name'>): Promise<PreviewDetails> {
+  const orders = daemon.guestOrders?.()
+  if (orders === undefined)
+    return { will: [], refused: { code: 'no-such-cluster', sentence: 'No Proxmox cluster is configured.' } }
+  const isStart = action.order === 'start-guest'
+  const refusal = await orders.refusal(isStart ? 'start' : 'resume', action)
+  const guest = clusterNamed(daemon, action.cluster)?.model.guests.find(({ id }) => id === action.guest)
+  const refused = refusal && { code: refusal.code, sentence: refusal.sentence }
+  if (guest === undefined) return { will: [], refused }
+  const effect = isStart ? 'will be started' : 'will continue from where it stopped'
+  return {
+    will: [`${shortGuestName(guest)} ${effect} on ${guest.node}.`],
+    against: !isStart && guest.row.status === 'paused' ? ['Someone may have paused this VM on purpose.'] : [],
+    refused,
+    facts: [guest.name, guest.node, guest.row.status],
+  }
+}

@@ -1,0 +1,110 @@
+import { DatabaseSync } from 'node:sqlite'
+import { expect, test } from 'vitest'
+import { HOUR, MINUTE, NOON } from '../../../test/faces/clock.ts'
+import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
+import { healthySiteState, hostNow } from '../../../test/faces/situation.ts'
+import { GRAPH_RANGES } from '../../api/page.ts'
+import { decide } from '../../core/decide.ts'
+import type { OperatorRequest, State } from '../../core/state/types.ts'
+import { later } from '../../core/time.ts'
+import { ARCHIVE_DAYS, HostArchive } from '../../engine/host-archive.ts'
+import { SqliteHostDays } from '../../store/host-days.ts'
+import { migrate, shippedMigrations } from '../../store/migrate.ts'
+import { Writer } from '../../store/writer.ts'
+import { availabilityOf, historyOf } from './hosts.ts'
+
+const DAY = 24 * HOUR
+const INTERVAL = 30 * MINUTE
+
+/** Plays probe rounds into an archive on a real database. Only pve2 is configured. */
+class Site {
+  readonly database = new DatabaseSync(':memory:')
+  readonly store = new SqliteHostDays(new Writer(this.database, ':memory:'))
+  archive = new HostArchive(this.store)
+  now = NOON
+  claims: State['claims'] = {}
+  readonly #base = healthySiteState()
+
+  constructor() {
+    migrate(this.database, shippedMigrations())
+  }
+
+  run(forMs: number, verdict: 'up' | 'down' | 'unknown' = 'up'): this {
+    const { policy, roundNow } = this.#base
+    const hosts = policy.hosts.filter(({ name }) => name === 'pve2')
+    for (let passed = 0; passed < forMs; passed += INTERVAL) {
+      this.now = later(this.now, INTERVAL)
+      const state = {
+        ...this.#base,
+        claims: this.claims,
+        policy: { ...policy, hosts, intervalMs: INTERVAL },
+        roundNow: { now: { ...roundNow.now!, at: this.now } },
+        hostsNow: { pve2: hostNow('pve2', verdict, 0) },
+      }
+      this.archive.record(state, () => ({ at: this.now, answerMs: 0.3, watts: 60 }))
+      this.archive.saveIfDue()
+    }
+    return this
+  }
+
+  order(order: OperatorRequest): this {
+    this.claims = decide(this.#base, { kind: 'operator', order }, NOON).state.claims
+    return this
+  }
+
+  restart(afterMs = 0): this {
+    this.archive = new HostArchive(this.store)
+    this.now = later(this.now, afterMs)
+    return this
+  }
+
+  get availability() {
+    return availabilityOf(this.archive.days('pve2'), this.now)
+  }
+}
+
+test('the availability, the uptime and the graphs of a host survive a crash of the watchdog', () => {
+  const site = new Site().run(2 * DAY).run(2 * HOUR, 'down')
+  const backMs = site.now.wallMs + INTERVAL
+  site
+    .run(2 * DAY)
+    .restart()
+    .run(HOUR)
+  expect(site.archive.upSinceMs('pve2')).toBe(backMs)
+  expect(site.availability).toEqual({ ratio: 0.9795, downMs: 2 * HOUR, days: `${'?'.repeat(25)}++-++` })
+  const daemon = Object.assign(new FakeDaemon(), { archive: site.archive, clock: site.now })
+  const { timesS, answerMs, watts } = historyOf(daemon, 'pve2', GRAPH_RANGES.day)
+  expect([timesS.length, new Set(answerMs), new Set(watts)]).toEqual([48, new Set([0.3]), new Set([60])])
+})
+
+test('time in which a host was not observed counts as neither up nor down, and its uptime begins anew', () => {
+  const site = new Site()
+    .run(DAY)
+    .restart(3 * DAY)
+    .run(HOUR, 'unknown')
+    .run(INTERVAL)
+  expect(site.archive.upSinceMs('pve2')).toBe(site.now.wallMs)
+  expect(site.availability).toMatchObject({ ratio: 1, days: expect.stringMatching(/\?\+\+\?\?\+$/) })
+  site.now = later(site.now, 5 * HOUR)
+  expect(site.run(INTERVAL, 'down').availability.downMs).toBe(0)
+})
+
+test('downtime in maintenance does not count, but downtime while recovery is paused does', () => {
+  const site = new Site().run(HOUR)
+  site.order({ order: 'maintenance', host: 'pve2', forMs: DAY, by: 'anna', reason: 'fan' }).run(HOUR, 'down')
+  expect(site.availability).toMatchObject({ ratio: 1, days: expect.stringMatching(/p$/) })
+  site.order({ order: 'pause', target: '*', by: 'anna', reason: 'cables' }).run(INTERVAL, 'down')
+  expect(site.availability).toMatchObject({ ratio: 0.5, days: expect.stringMatching(/~$/) })
+})
+
+test('a host keeps 30 days of history', () => {
+  const site = new Site().run(HOUR, 'down').run(33 * DAY)
+  expect(site.availability).toEqual({ ratio: 1, downMs: 0, days: '+'.repeat(ARCHIVE_DAYS) })
+  expect(site.store.days('pve2', 0)).toHaveLength(ARCHIVE_DAYS + 1)
+})
+
+test('a history that cannot be stored is kept in memory', () => {
+  const site = new Site().run(HOUR)
+  site.database.exec('drop table host_day')
+  expect(site.run(DAY).availability).toMatchObject({ ratio: 1, days: expect.stringMatching(/\+\+$/) })
+})

@@ -1,0 +1,112 @@
+import type { Action, AlertRow, OverviewSections, ProblemRow, Tone } from '../../api/page.ts'
+import type { PowerRequest } from '../../api/power.ts'
+import type { Problem } from '../../api/problems.ts'
+import type { Status } from '../../api/status.ts'
+import { healthySentence, isolationNotice } from '../../api/words/status.ts'
+import type { ClusterModel } from '../../core/cluster/model-types.ts'
+import { asClause, count } from '../../core/phrase.ts'
+import type { At } from '../../core/time.ts'
+import { guestActionOf } from './guests.ts'
+import { compareByTone, toStableTimestamp } from './rows.ts'
+
+const SEVERITY_TONES: Readonly<Record<Problem['severity'], Tone>> = {
+  info: 'info',
+  warning: 'warning',
+  critical: 'critical',
+  emergency: 'critical',
+}
+
+/** Converts the list of problems for the page, and adds the action that ends each one. It judges nothing itself. */
+export function problemRows(
+  status: Status,
+  models: readonly ClusterModel[],
+  alerts: readonly AlertRow[],
+  now: At,
+): ProblemRow[] {
+  return (status.problems ?? []).map((problem) => {
+    const { id, kind, planned, title, detail, doing, due, action, acknowledgedBy, silenced, runbook } = problem
+    const alert = alerts.find((each) => each.id === problem.alerts[0])
+    return {
+      ...{ id, kind, planned, title: asClause(title), doing, action, acknowledgedBy, silenced, runbook },
+      // The probe results of a failed host are on its own screen.
+      detail: kind === 'host' && !planned ? undefined : detail,
+      tone: silenced ? 'unknown' : SEVERITY_TONES[problem.severity],
+      due: due && { what: due.what, at: toStableTimestamp(due.at, now) },
+      since: toStableTimestamp(problem.since, now),
+      consequences: problem.consequences
+        .map(({ sentence, severity, alert }) => ({ sentence, tone: SEVERITY_TONES[severity], alert }))
+        .sort(compareByTone),
+      link: linkOf(problem),
+      alert: alert && { id: alert.id, matchers: alert.matchers },
+      remedy: remedyOf(problem, status, models),
+    }
+  })
+}
+
+function linkOf({ kind, host, cluster, guest, runbook, alerts: [alert] }: Problem): ProblemRow['link'] {
+  if (kind === 'power') return { screen: 'ups' }
+  if (kind === 'storage') return { screen: 'storage' }
+  if (runbook?.match(/^pbs|backup/)) return { screen: 'backups' }
+  if (guest !== undefined && cluster !== undefined) return { screen: 'guest', id: `${cluster}/${guest}` }
+  if (host !== undefined && kind !== 'alert') return { screen: 'hosts', id: host }
+  return alert === undefined ? undefined : { screen: 'alerts', id: String(alert) }
+}
+
+function remedyOf(problem: Problem, status: Status, models: readonly ClusterModel[]): Action | undefined {
+  const { cluster = '', host } = problem
+  const request = requestShownBy(problem, status.requests)
+  if (request !== undefined) return actionToEndRequest(request)
+  const guest =
+    problem.guest && models.find((each) => each.cluster === cluster)?.guests.find(({ id }) => id === problem.guest)
+  if (guest) return guestActionOf(guest, cluster)
+  const isLockedOut = problem.kind === 'host' && status.hosts.some(({ name, lockout }) => name === host && lockout)
+  return isLockedOut && host !== undefined ? { order: 'clear-lockout', host } : undefined
+}
+
+/** Returns the pause, maintenance or power-off that a problem describes. Maintenance takes precedence, as in the list. */
+export function requestShownBy(
+  { id }: Pick<Problem, 'id'>,
+  requests: readonly PowerRequest[],
+): PowerRequest | undefined {
+  const ofHost = requests.filter(({ target }) => id === `host/${target}`)
+  return (
+    ofHost.find(({ purpose }) => purpose === 'maintenance') ??
+    ofHost.find(({ goal }) => goal === 'off') ??
+    requests.findLast(
+      ({ target, purpose, goal }) => id === `pause/${target}` && purpose === 'operator' && goal === 'hands-off',
+    )
+  )
+}
+
+export function actionToEndRequest({ purpose, goal, target }: PowerRequest): Action | undefined {
+  if (purpose === 'maintenance') return { order: 'maintenance-end', host: target }
+  if (purpose !== 'operator') return undefined
+  if (goal === 'hands-off') return { order: 'resume', target }
+  if (goal !== 'off') return undefined
+  return { order: 'switch', target: target.replace(/^outlet:/, ''), goal: 'on', reason: 'released' }
+}
+
+/** Chooses the headline: the first problem, or else the work in progress, or else the state of the hosts. */
+export function headlineOf(
+  status: Status,
+  problems: readonly ProblemRow[],
+  unlistedAlerts: number,
+): OverviewSections['headline'] {
+  const { health, hosts } = status
+  // An unhealthy or isolated watchdog comes first, because it makes everything else on the page unreliable.
+  const [doubt] = health.live ? isolationNotice(status) : [`The watchdog is unhealthy. ${health.reasons.join(' ')}`]
+  if (doubt !== undefined) return { tone: 'critical', sentence: doubt }
+  const lead =
+    problems.find(({ kind, tone }) => kind === 'power' || tone === 'critical' || tone === 'warning') ??
+    problems.find(({ kind, planned }) => planned && kind !== 'pause')
+  if (lead !== undefined) return { tone: lead.tone, sentence: `${lead.title}.`, problem: lead.id }
+  if (unlistedAlerts > 0)
+    return {
+      tone: 'warning',
+      sentence: `${count(unlistedAlerts, 'older alert is', 'older alerts are')} firing and not listed.`,
+    }
+  const up = hosts.filter(({ verdict }) => verdict === 'up').length
+  if (health.ready && up < hosts.length)
+    return { tone: 'unknown', sentence: `${up} of ${count(hosts.length, 'host is', 'hosts are')} up.` }
+  return { tone: health.ready && up > 0 ? 'ok' : 'unknown', sentence: healthySentence(hosts, health.ready) }
+}

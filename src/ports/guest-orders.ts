@@ -1,0 +1,14 @@
+import type { Hold } from '../core/codes.ts'
+import type { GuestOrder } from '../core/guests/orders.ts'
+import type { OrderAnswer } from './updates.ts'
+
+/** `guest` is an ID such as `qemu/100`, and `cluster` is the name of its cluster in the configuration. */
+export type GuestOrderRequest = { readonly cluster: string; readonly guest: string }
+
+/** Starts a guest that should be running, or resumes a frozen VM, at an operator's request. No method throws. */
+export interface GuestOrders {
+  /** Reads the guest's state again, and returns the reason why the order would be refused now, if any. */
+  refusal(order: GuestOrder, request: GuestOrderRequest): Promise<Hold | undefined>
+  /** Carries out the order unless it is refused, and resolves once the result is known. */
+  run(order: GuestOrder, request: GuestOrderRequest & { readonly by: string }): Promise<OrderAnswer>
+}

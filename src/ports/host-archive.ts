@@ -1,0 +1,37 @@
+/** The history of one host on one day. It is kept for display, and never affects a decision. */
+export type HostDay = {
+  readonly host: string
+  /** The number of days since 1970-01-01 in UTC. */
+  readonly day: number
+  readonly upMs: number
+  readonly downMs: number
+  /** The time for which the host was down on purpose, such as for maintenance or an update. */
+  readonly plannedMs: number
+  /** The wall clock time of the last round in which the host's state was known. */
+  readonly seenMs: number
+  /** The wall clock time since which the host had been up at `seenMs`. It is undefined if the host was not up. */
+  readonly upSinceMs?: number
+  /** The mean response time and the mean watts of each half hour, alternating. NaN means not measured. */
+  readonly samples: Float32Array
+}
+
+/** Stores the daily history of hosts. No method throws. */
+export interface HostDayStore {
+  /** Returns the days of a host from `fromDay` on, oldest first. The list is empty if they cannot be read. */
+  days(host: string, fromDay: number): readonly HostDay[]
+  /** Writes these days and removes all before `keepFromDay`. Returns false if the state cannot be written. */
+  save(days: readonly HostDay[], keepFromDay: number): boolean
+}
+
+/** The mean measurements of a host in the half hour that starts at `wallMs`. */
+export type ArchivedSample = { readonly wallMs: number; readonly answerMs?: number; readonly watts?: number }
+
+/** The history of hosts that survives a restart. */
+export interface HostArchiveSource {
+  /** Returns the recorded days among the last 30, oldest first. */
+  days(host: string): readonly HostDay[]
+  /** Returns the wall clock time since which a host has been up, or undefined if it is not up. */
+  upSinceMs(host: string): number | undefined
+  /** Returns the half-hourly measurements of the last 30 days, oldest first. */
+  samples(host: string): readonly ArchivedSample[]
+}

@@ -1,0 +1,142 @@
+import { useEffect, useId, useMemo, useRef, useState } from 'preact/hooks'
+import type { History } from '../../api/cluster.ts'
+import { GRAPH_RANGES, type GraphRange, type HostHistory, PAGE_PATHS } from '../../api/page.ts'
+import { clockTime, localTime } from '../../api/words/format.ts'
+import { encodedPath } from '../data/call.ts'
+import { serverNow } from '../data/live.ts'
+import { Card } from './card.tsx'
+import { FetchedContent, useFetch } from './fetched.tsx'
+import type { Plot, Series } from './plot.ts'
+
+/** The subject of Proxmox's own graphs. `target` is an ID such as `node/pve1` or `qemu/100`. */
+type ProxmoxSubject = { readonly cluster: string; readonly target: string }
+
+/** Shows the watchdog's measurements of `host`, and what Proxmox has recorded about `subject`. */
+export function Graphs({ host, subject }: { host?: string; subject?: ProxmoxSubject }) {
+  const [range, setRange] = useState<GraphRange>('hour')
+  return (
+    <Card title="Graphs" aside={<RangeChoice range={range} set={setRange} />}>
+      <div class="graphs">
+        {subject && (
+          <>
+            <ProxmoxGraph title="CPU" metric="cpu" range={range} {...subject} />
+            <ProxmoxGraph title="Memory" metric="mem" range={range} {...subject} />
+          </>
+        )}
+        {host !== undefined && <HostGraphs host={host} range={range} />}
+      </div>
+    </Card>
+  )
+}
+
+function RangeChoice({ range, set }: { range: GraphRange; set: (range: GraphRange) => void }) {
+  const name = useId()
+  return (
+    <div class="segments" role="radiogroup" aria-label="Time range">
+      {(Object.keys(GRAPH_RANGES) as GraphRange[]).map((each) => (
+        <label key={each}>
+          <input type="radio" name={name} checked={each === range} onChange={() => set(each)} />
+          {each}
+        </label>
+      ))}
+    </div>
+  )
+}
+
+function HostGraphs({ host, range }: { host: string; range: GraphRange }) {
+  const path = `${PAGE_PATHS.history.replace(':host', encodeURIComponent(host))}?range=${range}`
+  const measured = useFetch<HostHistory>(path, { everyMs: range === 'hour' ? 5_000 : 60_000 })
+  return (
+    <FetchedContent from={measured}>
+      {({ timesS, answerMs, watts }) => (
+        <>
+          <Graph title="Response time" unit="ms" range={range} timesS={timesS} values={answerMs} />
+          {watts.some((value) => value !== null) && (
+            <Graph title="Power drawn" unit="W" range={range} timesS={timesS} values={watts} />
+          )}
+        </>
+      )}
+    </FetchedContent>
+  )
+}
+
+function ProxmoxGraph({
+  title,
+  metric,
+  cluster,
+  target,
+  range,
+}: ProxmoxSubject & { title: string; metric: History['metric']; range: GraphRange }) {
+  const path = encodedPath`/api/v1/history?cluster=${cluster}&target=${target}&metric=${metric}`
+  const { value, problem } = useFetch<History>(path, {
+    everyMs: 60_000,
+    on: range,
+    query: () => `&from=${new Date(serverNow() - GRAPH_RANGES[range]).toISOString()}`,
+  })
+  const series = useMemo(() => {
+    const points = value?.lines[0]?.points ?? []
+    return {
+      timesS: points.map(({ timeS }) => timeS),
+      values: points.map((point) => (point.value === null ? null : point.value * 100)),
+    }
+  }, [value])
+  const remark = problem ?? (value === undefined ? 'Loading…' : value.missing[0])
+  return <Graph title={title} unit="%" range={range} {...series} remark={remark} />
+}
+
+type GraphProps = Series & { title: string; unit: string; range: GraphRange; remark?: string }
+
+function Graph({ title, unit, range, timesS, values, remark }: GraphProps) {
+  const [pointedAt, setPointedAt] = useState<number>()
+  const known = values.filter((value) => value !== null)
+  const words = (value: number | null | undefined) =>
+    typeof value === 'number' ? `${Number(value.toPrecision(3))} ${unit}` : 'no data'
+  const index = pointedAt ?? values.findLastIndex((value) => value !== null)
+  const timeS = timesS[index]
+  const formatTime = range === 'hour' ? clockTime : localTime
+  return (
+    <figure>
+      <figcaption class="row spread sentences">
+        {title}{' '}
+        {timeS !== undefined && (
+          <span class="dim">
+            <b>{words(values[index])}</b> at {formatTime(new Date(timeS * 1000).toISOString()).slice(0, -3)}
+          </span>
+        )}
+      </figcaption>
+      {known.length > 1 && (
+        <Canvas
+          timesS={timesS}
+          values={values}
+          spanS={GRAPH_RANGES[range] / 1000}
+          onPoint={setPointedAt}
+          label={`${title}: between ${words(Math.min(...known))} and ${words(Math.max(...known))}`}
+        />
+      )}
+      <p class="dim">{remark ?? (known.length <= 1 && 'Not enough data yet.')}</p>
+    </figure>
+  )
+}
+
+type CanvasProps = Series & { spanS: number; label: string; onPoint: (index?: number) => void }
+
+function Canvas({ timesS, values, spanS, label, onPoint }: CanvasProps) {
+  const box = useRef<HTMLDivElement>(null)
+  const [plot, setPlot] = useState<Plot | 'failed'>()
+  useEffect(() => {
+    const made = import('./plot.ts').then(({ createPlot }) =>
+      box.current ? createPlot(box.current, onPoint) : undefined,
+    )
+    made.then(setPlot, () => setPlot('failed'))
+    return () =>
+      void made.then(
+        (each) => each?.destroy(),
+        () => {},
+      )
+  }, [onPoint])
+  useEffect(() => {
+    if (plot !== 'failed') plot?.show({ timesS, values }, serverNow() / 1000, spanS)
+  }, [plot, timesS, values, spanS])
+  if (plot === 'failed') return <p class="dim">{label}. The graph could not be loaded; reload the page.</p>
+  return <div ref={box} class="plot" role="img" aria-label={label} />
+}

@@ -1,0 +1,57 @@
+import { useMemo } from 'preact/hooks'
+import { DAY_SYMBOLS, HISTORY_BAR_ROUNDS, type HostRow, ROUND_SYMBOLS } from '../../api/page.ts'
+import { count, durationText } from '../../core/phrase.ts'
+import type { Tone } from './tone.tsx'
+
+/** Worse results are drawn as taller marks, so that a bar can be read without relying on colour. */
+const MARK_HEIGHTS: Readonly<Record<Tone, number>> = { unknown: 6, ok: 6, info: 7, warning: 8, critical: 10 }
+
+const ROUND_TONES: Readonly<Record<string, Tone>> = {
+  [ROUND_SYMBOLS.all]: 'ok',
+  [ROUND_SYMBOLS.some]: 'warning',
+  [ROUND_SYMBOLS.none]: 'critical',
+}
+const DAY_TONES: Readonly<Record<string, Tone>> = {
+  [DAY_SYMBOLS.up]: 'ok',
+  [DAY_SYMBOLS.planned]: 'info',
+  [DAY_SYMBOLS.brief]: 'warning',
+  [DAY_SYMBOLS.down]: 'critical',
+}
+
+/** Draws one mark for each probe round, with the newest on the right. */
+export function RoundsBar({ answers }: Pick<HostRow, 'answers'>) {
+  const replies = [...answers].filter((round) => round === ROUND_SYMBOLS.all || round === ROUND_SYMBOLS.some).length
+  const label = `Replied in ${replies} of the last ${count(answers.length, 'round')}`
+  return <Marks symbols={answers.padStart(HISTORY_BAR_ROUNDS)} tones={ROUND_TONES} label={label} />
+}
+
+/** Draws one mark for each of the last 30 days, with today on the right. */
+export function DaysBar({ days, downMs }: HostRow['availability']) {
+  return (
+    <Marks symbols={days} tones={DAY_TONES} label={`${describeDowntime(downMs)} in the last ${days.length} days`} />
+  )
+}
+
+export const describeDowntime = (downMs: number) =>
+  downMs === 0 ? 'No unplanned downtime' : `Down for ${durationText(downMs)}`
+
+export const formatAvailability = (ratio: number | undefined) =>
+  ratio === undefined ? 'no data yet' : `${Number((ratio * 100).toFixed(2))} %`
+
+function Marks({ symbols, tones, label }: { symbols: string; tones: Readonly<Record<string, Tone>>; label: string }) {
+  const paths = useMemo(
+    () =>
+      [...Map.groupBy([...symbols].keys(), (index) => tones[symbols.charAt(index)] ?? 'unknown')].map(([tone, at]) => {
+        const height = MARK_HEIGHTS[tone]
+        const marks = at.map((index) => `M${index * 4} ${5 - height / 2}h3v${height}h-3z`)
+        return <path key={tone} class={tone} d={marks.join('')} />
+      }),
+    [symbols, tones],
+  )
+  return (
+    <svg class="history" viewBox={`0 0 ${symbols.length * 4 - 1} 10`} preserveAspectRatio="none" role="img">
+      <title>{label}</title>
+      {paths}
+    </svg>
+  )
+}

@@ -1,0 +1,69 @@
+import { type GuestDetails, type Overview, PAGE_PATHS } from '../../api/page.ts'
+import { ActionButton } from '../actions/button.tsx'
+import { encodedPath } from '../data/call.ts'
+import { roughAgeOf } from '../data/live.ts'
+import { linkTo } from '../data/route.ts'
+import { Card, DefinitionList } from '../parts/card.tsx'
+import { FetchedContent, useFetch } from '../parts/fetched.tsx'
+import { Graphs } from '../parts/graphs.tsx'
+import { DatedTimeline } from '../parts/timeline.tsx'
+import { Badge } from '../parts/tone.tsx'
+import { InlineText } from '../parts/words.tsx'
+
+/** The screen of one guest. `id` has the form `CLUSTER/qemu/100`. */
+export function GuestScreen({ id, overview }: { id: string; overview: Overview }) {
+  const details = useFetch<GuestDetails>(PAGE_PATHS.guest + encodedPath`?id=${id}`, {
+    everyMs: 5_000,
+    on: overview.events,
+  })
+  return (
+    <>
+      {details.value === undefined && <h1>Guest</h1>}
+      <FetchedContent from={details}>{(guest) => <Guest guest={guest} overview={overview} />}</FetchedContent>
+    </>
+  )
+}
+
+function Guest({ guest, overview }: { guest: GuestDetails; overview: Overview }) {
+  const { id, cluster, name, vmid, node, lastBackup, action, events } = guest
+  const host = overview.hosts.find((each) => each.cluster === cluster && each.node?.name === node)
+  return (
+    <>
+      <div class="row spread">
+        <div class="row">
+          <h1>
+            {name} ({vmid})
+          </h1>{' '}
+          <Badge tone={guest.tone}>{guest.state}</Badge>
+        </div>
+        {action && <ActionButton action={action} />}
+      </div>
+      <div class="columns">
+        <div class="stack">
+          <Graphs subject={{ cluster, target: id.slice(cluster.length + 1) }} />
+          <Card title="Events">
+            {events.length === 0 ? (
+              <p class="dim">Nothing has happened to this guest recently.</p>
+            ) : (
+              <DatedTimeline
+                entries={events.map(({ at, tone, sentence }) => ({ at, tone, text: <InlineText text={sentence} /> }))}
+              />
+            )}
+          </Card>
+        </div>
+        <div class="first">
+          <Card title="Details">
+            <DefinitionList
+              rows={[
+                ['Node', host ? <a href={linkTo('hosts', host.id)}>{node}</a> : node],
+                ['HA', guest.ha ?? 'not managed'],
+                ['Last backup', lastBackup === undefined ? 'none known' : `${roughAgeOf(lastBackup)} ago`],
+                ...guest.facts,
+              ]}
+            />
+          </Card>
+        </div>
+      </div>
+    </>
+  )
+}

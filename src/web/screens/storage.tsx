@@ -1,0 +1,19 @@
+import { CheckCards, useChecks } from '../parts/checks.tsx'
+import { FetchedContent } from '../parts/fetched.tsx'
+
+export function StorageScreen() {
+  return (
+    <>
+      <h1>Storage and disks</h1>
+      <FetchedContent from={useChecks()}>
+        {({ checks }) =>
+          checks.length === 0 ? (
+            <p>No Proxmox cluster is configured.</p>
+          ) : (
+            <CheckCards checks={checks.filter(({ area }) => area === 'storage')} />
+          )
+        }
+      </FetchedContent>
+    </>
+  )
+}
