@@ -70,9 +70,9 @@ own_gauges() {
   for result in restored failed; do
     echo "${PREFIX}_network_rescues_total{result=\"$result\"} $(read_counter "$STATE/rescues-$result")"
   done
-  metric card_resets_total counter 'Resets of hung network cards, by result.'
+  metric hung_cards_total counter 'Resets of hung network cards, by result.'
   for result in restored failed; do
-    echo "${PREFIX}_card_resets_total{result=\"$result\"} $(read_counter "$STATE/card-resets-$result")"
+    echo "${PREFIX}_hung_cards_total{result=\"$result\"} $(read_counter "$STATE/card-resets-$result")"
   done
   guest_counter guest_watchdog_expiries_total 3 'Times that the watchdog of a VM expired, whatever its action.'
   guest_counter guest_watchdog_resets_total 4 'Times that a VM was reset by its watchdog.'

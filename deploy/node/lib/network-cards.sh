@@ -224,7 +224,7 @@ bring_port_back() {
 problem_after_reset() {
   deadline=$(($(now) + RESET_PATIENCE))
   while
-    bring_port_back 2>/dev/null
+    bring_port_back >&2 2>/dev/null
     if [ "$(master_of "$1")" != "$master" ]; then
       problem="it is not back in $master"
     elif ! grep -qsx 1 "$NET/$1/carrier"; then

@@ -105,6 +105,18 @@ describe.skipIf(noHost)('the package, installed by hand', () => {
     )
   })
 
+  test('network cards are watched only while the settings ask for it', async () => {
+    const timerAfterApply = () =>
+      node.must(`${NAME} apply >/dev/null; systemctl is-enabled ${NAME}-cards.timer || true`)
+    node.configure({ CARD_RESET: 'yes' })
+    expect(await timerAfterApply()).toBe('enabled')
+    await node.must(`systemctl start ${NAME}-cards.service`)
+    expect(await node.must(`${NAME} cards; journalctl --quiet --dmesg --output cat --since -30s >/dev/null`)).toBe('')
+    node.configure({})
+    expect(await timerAfterApply()).toBe('disabled')
+    await node.must(`systemctl stop '${NAME}-*.timer'`)
+  })
+
   test('after a crash the boot counts as unclean, and the panic in pstore makes `why` certain', async () => {
     await node.must(`mkdir -p /var/lib/systemd/pstore; cd /var/lib/systemd/pstore
       echo '<2>[ 9.1] softdog: Initiating system reboot' | tee dmesg-efi-0 >dmesg-efi-2; touch -d yesterday *

@@ -5,8 +5,7 @@ import { durationText } from '../../phrase.ts'
 import { type Check, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
 import { nodeResolutionMessage, samplesOf } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
-import { timeText } from './calendar.ts'
-import { historyOf, ledgerOf } from './runs.ts'
+import { ledgerOf, localTime } from './runs.ts'
 
 const BACKUP_DURATION: Threshold = {
   key: 'backupDuration',
@@ -30,7 +29,7 @@ function findLongBackup(context: ClusterContext, node: string): Finding[] {
   if (context.now.wallMs - task.startS * 1000 <= limitMs) return []
   const locked = context.model.guests.find((guest) => guest.node === node && guest.lock === 'backup')
   const sentences = [
-    `A backup on ${node} has been running since ${timeText(task.startS, historyOf(context, node)?.offsetS)}.`,
+    `A backup on ${node} has been running since ${localTime(context, node, task.startS)}.`,
     good.length > 0 && `The longest recent one took ${durationText(longestMs)}.`,
     locked && `It is working on ${guestName(locked)}.`,
     'No other backup can run on this node until it ends.',

@@ -11,7 +11,7 @@ import type { BackupRun } from '../../cluster/types.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR } from '../frame/check.ts'
 import { findGuestById, guestResolutionMessage, nodeResolutionMessage } from '../frame/subjects.ts'
 import { enabledJobsOf } from './jobs.ts'
-import { backupHistory, ledgerOf, maybeSameStorage } from './runs.ts'
+import { backupHistory, ledgerOf, localTime, maybeSameStorage } from './runs.ts'
 
 /** How long a failed backup is reported if no job will repeat it, as with a manual backup. */
 const MANUAL_BACKUP_ALERT_S = 86_400
@@ -38,8 +38,9 @@ export function unresolvedFailuresOf(guest: GuestModel, context: ClusterContext)
   )
 }
 
-export function describeFailedBackup(guest: GuestModel, { node, storage, status }: GuestBackup): string {
-  const target = storage === undefined ? '' : ` to ${storage}`
+export function describeFailedBackup(guest: GuestModel, backup: GuestBackup, context: ClusterContext): string {
+  const { node, storage, startS, status } = backup
+  const target = storage === undefined ? '' : ` (to ${storage}, ${localTime(context, node, startS)})`
   return `The last backup of ${guestName(guest)} on ${node}${target} failed: ${status || 'no reason was logged'}`
 }
 
@@ -101,7 +102,7 @@ const backupFailed: CheckAlert = {
       const failures = unresolvedFailuresOf(guest, context)
       return failures.slice(0, 1).map(({ node, endS }) => ({
         subject: guest.id,
-        sentence: failures.map((failure) => describeFailedBackup(guest, failure)).join('; '),
+        sentence: failures.map((failure) => describeFailedBackup(guest, failure, context)).join('; '),
         labels: { node },
         suppressedBy: hasUnreadBackupLog(model.tasks, endS) ? UNREAD : undefined,
       }))

@@ -240,7 +240,7 @@ describe('failures with several storages', () => {
   test('a failure stays while only another storage succeeds, even if it has left the task list', () => {
     const { failing, observations } = results({ runs: [toFar(night(2), 'no space')], tasks: [run(night(0))] })
     expect(failing).toContain(FAILED)
-    expect(observations[0]?.sentence).toContain('on pve1 to far failed: no space')
+    expect(observations[0]?.sentence).toContain('on pve1 (to far, 2027-01-13 01:00) failed: no space')
   })
 
   test('a failure does not end after a restart before the archive is read', () => {

@@ -3,10 +3,9 @@ import { guestName } from '../../cluster/guest-duty.ts'
 import { memoized } from '../../state/derived.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE } from '../frame/check.ts'
 import { guestResolutionMessage, isGuestListFresh, samplesOf } from '../frame/subjects.ts'
-import { timeText } from './calendar.ts'
 import { BACKUP_OVERDUE, type Duty, dutiesOf, type Miss, mayBeRunOf } from './duties.ts'
 import { enabledJobsOf, jobMembers, jobName, shortList } from './jobs.ts'
-import { backupHistory, historyOf, ledgerOf } from './runs.ts'
+import { backupHistory, ledgerOf, localTime } from './runs.ts'
 
 type MissedDuty = Duty & { readonly miss: Miss }
 
@@ -15,10 +14,6 @@ const missedIn = memoized((context: ClusterContext) =>
 )
 
 const jobSubjectOf = ({ job, guest }: Duty) => `${job.id}/${guest.node}`
-
-function localTime(context: ClusterContext, node: string, atS: number): string {
-  return timeText(atS, historyOf(context, node)?.offsetS)
-}
 
 /** Says when the missed run was due, and why the node could not start it if that is known. */
 function describeDueTime({ guest: { node }, miss: { dueS, ownCause } }: MissedDuty, context: ClusterContext): string {

@@ -23,7 +23,7 @@ export function backupReportOf(context: ClusterContext) {
         const duties = byGuest.get(guest) ?? []
         const failures = unresolvedFailuresOf(guest, context)
         const sentences = [
-          ...failures.map((failure) => describeFailedBackup(guest, failure)),
+          ...failures.map((failure) => describeFailedBackup(guest, failure, context)),
           ...duties.flatMap((duty) => explain(duty, failures.length > 0, context) ?? []),
         ]
         const state = failures.length > 0 ? 'failed' : (worstOf(duties) ?? stateWithoutJob(guest))

@@ -6,6 +6,7 @@ import { maybeNumber, row } from '../../loose.ts'
 import { memoized } from '../../state/derived.ts'
 import { type ClusterContext, MINUTE } from '../frame/check.ts'
 import { get, type Reading, type ReadSteps, tryGet } from '../frame/reading.ts'
+import { timeText } from './calendar.ts'
 import { longestGapOf } from './jobs.ts'
 
 export type BackupHistory = {
@@ -103,6 +104,11 @@ export function historyOf(context: ClusterContext, node: string): BackupHistory 
   const result = context.read(backupHistory, node)
   if (result.state === 'not-applicable') return undefined
   return result.state === 'known' ? result.value : result.last?.value
+}
+
+/** Formats a time in the zone of a node, in which its schedules are written. */
+export function localTime(context: ClusterContext, node: string, atS: number): string {
+  return timeText(atS, historyOf(context, node)?.offsetS)
 }
 
 /** Reports whether no backup on an online node can have gone unseen. */
