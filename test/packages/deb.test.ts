@@ -224,6 +224,13 @@ describe.skipIf(reason)('the Debian package', () => {
       output: expect.stringMatching(/^enabled\n640 root:proxmox-watchdog\nNAME.*\nadmin /),
     })
 
+    const ups = await debian.root(`echo ${LAB_ROOT.password} |
+      proxmox-watchdog setup ups --ups 127.77.1.251:34930 --password-file - --yes`)
+    expect(ups).toMatchObject({
+      code: 0,
+      output: expect.stringMatching(/Granted.*has loaded the changes.*If mains failed now/s),
+    })
+
     // The default timing would take a quarter of an hour.
     const quicker =
       'rounds: { interval: 6s, failureThreshold: 2 }\nrecovery: { offHold: 2s, bootGrace: 5m, startupGrace: 0s }'

@@ -214,7 +214,7 @@ describe('setup page', () => {
       ['Who can reach', 'network'],
       WRITE,
     ])
-    expect(output).toMatch(/must have 8 to.*The page is at http:/s)
+    expect(output).toMatch(/must have 8 to.*The page will be at http:/s)
     expect(site.written().http).toMatchObject({ listen: '0.0.0.0', read: 'login' })
     expect(listAccounts(join(site.folder, 'state'), 'user')).toMatchObject({
       value: [{ name: 'admin', role: 'operator' }],

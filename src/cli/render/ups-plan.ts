@@ -12,11 +12,16 @@ import { sanitizeLine } from '../text/paint.ts'
 import { table, wrap } from '../text/table.ts'
 import type { Canvas } from './status.ts'
 
-/** Renders the power failure plan with its risks, timeline and assumptions. */
-export function renderUpsPlan(forecast: Forecast, risks: readonly PlanRisk[], canvas: Canvas): string {
+/** Renders the power failure plan with its risks. A summary leaves out the timeline and the assumptions. */
+export function renderUpsPlan(
+  forecast: Forecast,
+  risks: readonly PlanRisk[],
+  canvas: Canvas,
+  isSummary = false,
+): string {
   const { paint, columns } = canvas
   const grave = risks.filter((risk) => risk.grave)
-  return [
+  const summary = [
     paint('bold', planTitle(forecast)),
     ...(risks.length === 0 ? [] : ['', paint(grave.length > 0 ? 'red' : 'bold', 'Risks')]),
     ...risks.map(({ sentence, grave: isGrave }) =>
@@ -28,6 +33,10 @@ export function renderUpsPlan(forecast: Forecast, risks: readonly PlanRisk[], ca
     ...hostLines(forecast, canvas),
     '',
     ...forecast.clusters.flatMap((cluster) => clusterLines(cluster, canvas)),
+  ]
+  if (isSummary) return [...summary, '`proxmox-watchdog ups plan` shows the timeline.'].join('\n')
+  return [
+    ...summary,
     paint('bold', 'Timeline'),
     ...timelineLines(forecast, canvas),
     '',

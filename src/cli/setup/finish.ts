@@ -62,7 +62,12 @@ export async function finish(session: Session, ending: Ending): Promise<Exit> {
   const configuration = session.configuration()
   const next = [...session.nextCommands].map(([words, purpose]) => `${session.command(words)}\n    ${purpose}`)
   if (next.length > 0) dialogue.say('plain', ['Next:', ...next].join('\n'))
-  dialogue.say('end', ending.showsPage ? `Done. The page is at ${pageAddress(configuration)}` : 'Done.')
+  dialogue.say(
+    'end',
+    ending.showsPage
+      ? `Done. The page ${written.isRunning ? 'is' : 'will be'} at ${pageAddress(configuration)}`
+      : 'Done.',
+  )
   const hasNewUps = JSON.stringify(configuration.ups?.policy) !== JSON.stringify(ending.before.ups?.policy)
   if (ending.showsStatus && written.isRunning && options.start !== false) await showFirstStatus(session, hasNewUps)
   return 'ok'
@@ -93,8 +98,12 @@ function showChanges(session: Session, before: Configuration): void {
   if (more.length > 0) dialogue.say('plain', more.join('\n'))
   const machine = session.surroundings.machine
   const known = new Set(risks(before, machine).map(({ sentence }) => sentence))
-  for (const { code, sentence, remedy } of risks(session.configuration(), machine)) {
-    if (!known.has(sentence) && !EXPLAINED_RISKS.includes(code)) dialogue.say('warning', `${sentence} ${remedy}`)
+  const added = risks(session.configuration(), machine).filter(
+    ({ code, sentence }) => !known.has(sentence) && !EXPLAINED_RISKS.includes(code),
+  )
+  for (const [first, ...alike] of Map.groupBy(added, ({ code }) => code).values()) {
+    const more = alike.length === 0 ? '' : ` \`config check\` lists ${alike.length} more like this.`
+    dialogue.say('warning', `${first?.sentence} ${first?.remedy}${more}`)
   }
 }
 

@@ -34,7 +34,7 @@ export async function setUpNotifications(session: Session): Promise<void> {
 
 async function addChannel(session: Session, isOptional: boolean): Promise<Attempt> {
   const { dialogue } = session
-  const message = 'Address of a Discord or Slack webhook or an ntfy topic (Enter for other channels, or to skip)'
+  const message = 'Address of a Discord or Slack webhook, or of an ntfy topic (Enter for more)'
   const pasted = await dialogue.secret(message, { option: 'channelFile', unattended: isOptional ? '' : undefined })
   const address = pasted.trim() || (dialogue.canAsk ? await askForOtherChannel(dialogue) : '')
   if (address === '') return { ok: true }

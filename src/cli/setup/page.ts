@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { createServer, isIP } from 'node:net'
-import { accountProblem, listAccounts, MIN_PASSWORD_LENGTH } from '../../app/access/manage.ts'
+import { accountProblem, listAccounts } from '../../app/access/manage.ts'
 import { ownAddresses } from '../../app/configuration/surroundings.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import { list } from '../../core/phrase.ts'
@@ -58,7 +58,7 @@ async function askForLogin(session: Session, users: readonly string[]): Promise<
     options.pageUser ??
     (asksName ? await dialogue.text('Name of a login to add or change (Enter for none)') : DEFAULT_USER)
   if (name === '') return { ok: true }
-  const message = `Choose a password for the login "${name}" (at least ${MIN_PASSWORD_LENGTH} characters; Enter to skip)`
+  const message = `Choose a password for the login ${name} (Enter to skip)`
   const password = await dialogue.secret(message, {
     option: 'pagePasswordFile',
     unattended: isOptional ? '' : undefined,

@@ -52,10 +52,8 @@ async function addDevice(session: Session, isAnother: boolean): Promise<Attempt<
   return hosts === 0 ? failed('No host was assigned an outlet, so the device was not added.') : { ok: true, hosts }
 }
 
-async function chooseDevice(
-  { dialogue, surroundings }: Session,
-  isAnother: boolean,
-): Promise<Attempt<{ target?: Target }>> {
+async function chooseDevice(session: Session, isAnother: boolean): Promise<Attempt<{ target?: Target }>> {
+  const { dialogue } = session
   const choices = [
     { value: 'search', label: 'Yes, search the network for it' },
     { value: 'address', label: 'Yes, I know its address' },
@@ -69,22 +67,11 @@ async function chooseDevice(
     ? 'address'
     : await dialogue.select(message, choices, question)
   if (way === 'none') return { ok: true }
-  if (way === 'search') {
-    dialogue.say('plain', 'Searching...')
-    const found = await discoverNetwork(surroundings.networks)
-    const devices = found.ok ? found.devices.filter(({ unusable }) => unusable === undefined) : []
-    if (devices.length === 0) return failed('No device was found. Some do not announce themselves: enter its address.')
-    const listed = devices.map(({ address, model, alias }, index) => ({
-      value: `${index}`,
-      label: `${alias ?? model} at ${address}`,
-      hint: model,
-    }))
-    const target =
-      devices[Number(await dialogue.select('Which one?', [...listed, { value: 'none', label: 'None of these' }]))]
-    return target === undefined ? failed('Enter the address of the device instead.') : { ok: true, target }
-  }
+  const found = way === 'search' ? await searchForDevice(session) : undefined
+  if (found !== undefined) return { ok: true, target: found }
   const isScripted = dialogue.has('device')
-  const typed = await dialogue.text('Address of the device', { option: 'device' })
+  const typed = await dialogue.text('Address of the device (Enter to skip)', { option: 'device' })
+  if (typed === '') return { ok: true }
   const drivers = Object.values(REGISTRIES.drivers)
     .filter(({ setup }) => setup !== undefined)
     .map(({ driver }) => ({ value: driver, label: DRIVER_LABELS[driver] ?? driver }))
@@ -96,6 +83,26 @@ async function chooseDevice(
   const address = parseAddress(typed)
   if (address === undefined) return failed('That is not an address. Enter one such as 192.168.1.205.')
   return { ok: true, target: { address: address.host, port: address.port, driver } }
+}
+
+async function searchForDevice({ dialogue, surroundings }: Session): Promise<Target | undefined> {
+  dialogue.say('plain', 'Searching...')
+  const found = await discoverNetwork(surroundings.networks)
+  const all = found.ok ? found.devices : []
+  for (const { address, model, unusable } of all) {
+    if (unusable !== undefined) dialogue.say('warning', `${address} (${model}) cannot be used: ${unusable}`)
+  }
+  const devices = all.filter(({ unusable }) => unusable === undefined)
+  if (devices.length === 0) {
+    dialogue.say('warning', 'No device was found. Some do not announce themselves.')
+    return undefined
+  }
+  const listed = devices.map(({ address, model, alias }, index) => ({
+    value: `${index}`,
+    label: `${alias ?? model} at ${address}`,
+    hint: model,
+  }))
+  return devices[Number(await dialogue.select('Which one?', [...listed, { value: 'none', label: 'Another one' }]))]
 }
 
 /** Reads a device as `discover` does, and asks for a login if it needs one. */

@@ -97,7 +97,7 @@ export function markOwnHost(session: Session, host: string): void {
 /** Asks for the machines to watch if there is no cluster to read them from. */
 export async function askForHosts(session: Session): Promise<void> {
   await session.attempt(async () => {
-    const message = 'Machines to watch without Proxmox (such as pve1=192.168.1.105, nas=192.168.1.10)'
+    const message = 'Machines to watch instead (such as pve1=192.168.1.105, nas=192.168.1.10)'
     const pairs = splitList(await session.dialogue.text(message, { option: 'hosts' })).map((pair) => pair.split('='))
     if (pairs.length === 0) throw new SetupStopped('no', 'There is nothing to watch.')
     for (const [name = '', address = ''] of pairs) {

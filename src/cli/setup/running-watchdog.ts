@@ -61,7 +61,7 @@ export async function showFirstStatus(session: Session, withUpsPlan: boolean): P
     const { planPowerFailure } = await import('../ups/plan.ts')
     const { stateDirectory } = session.configuration()
     cli.terminal.out('')
-    await planPowerFailure({ ...cli, globals: () => ({ stateDirectory }) }, undefined, {})
+    await planPowerFailure({ ...cli, globals: () => ({ stateDirectory }) }, undefined, { summary: true })
   }
   cli.terminal.out(`\n${reply.ok ? renderStatus(reply.value, canvasOf(cli.terminal)) : reply.sentence}`)
 }

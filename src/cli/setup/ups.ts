@@ -55,8 +55,8 @@ async function addUnit(session: Session): Promise<Attempt<{ name: string }>> {
   }
   dialogue.say('good', `Found ${upsName}: ${describeUps(unit)}.`)
 
-  const question = 'A user of upsd, so that it waits for the hosts before the UPS turns off (Enter for none)'
-  const username = await dialogue.text(question, { option: 'upsUser', unattended: '' })
+  if (dialogue.canAsk) dialogue.say('plain', 'With a login, upsd waits for the hosts before the UPS turns off.')
+  const username = await dialogue.text('A user of upsd (Enter for none)', { option: 'upsUser', unattended: '' })
   const password =
     username === '' ? '' : await dialogue.secret(`Password of ${username}`, { option: 'upsPasswordFile' })
   if (username !== '') {
@@ -150,7 +150,7 @@ async function chooseStages(session: Session): Promise<Attempt> {
     )
       return { ok: true }
   }
-  const question = 'Time on battery until the other hosts shut down, and until the last one does'
+  const question = 'Time on battery until the others shut down, and until the last one does'
   const times = splitList(await dialogue.text(question, { option: 'upsAfter', initial: '5m, 15m' }))
   const [firstMs, lastMs] = times.map(parseDuration)
   if (times.length !== 2 || firstMs === undefined || lastMs === undefined || lastMs < firstMs) {

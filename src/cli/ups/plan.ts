@@ -10,7 +10,7 @@ import type { Client, CliFailure } from '../client.ts'
 import type { Exit } from '../exit-codes.ts'
 import { canvasOf } from '../text/canvas.ts'
 
-export type PlanOptions = AssumptionOptions & { readonly json?: boolean }
+export type PlanOptions = AssumptionOptions & { readonly json?: boolean; readonly summary?: boolean }
 
 /**
  * Implements `ups plan`, which simulates a power failure from the current or an exported state and prints the timeline.
@@ -25,7 +25,7 @@ export async function planPowerFailure(cli: Cli, given: string | undefined, supp
   if (options.json === true) cli.terminal.out(JSON.stringify({ ...forecast, risks }, null, 2))
   else {
     const { renderUpsPlan } = await import('../render/ups-plan.ts')
-    cli.terminal.out(renderUpsPlan(forecast, risks, canvasOf(cli.terminal)))
+    cli.terminal.out(renderUpsPlan(forecast, risks, canvasOf(cli.terminal), options.summary))
   }
   return plan.exit
 }
