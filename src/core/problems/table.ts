@@ -93,6 +93,27 @@ const ROWS: Readonly<Record<string, Row>> = {
     by: ['host', 'storage'],
     together: { title: (amount) => `${amount} backups have failed`, over: 'No backup is failing any more' },
   },
+  PveBackupOverdue: {
+    role: 'effect',
+    by: ['host', 'storage', SCHEDULER_DOWN],
+    together: { title: (amount) => `${amount} backups are overdue`, over: 'No backup is overdue any more' },
+  },
+  PbsSnapshotOverdue: {
+    role: 'effect',
+    by: ['storage'],
+    together: {
+      title: (amount) => `${amount} guests have no recent snapshot`,
+      over: 'No snapshot is overdue any more',
+    },
+  },
+  PbsVerificationFailed: {
+    role: 'effect',
+    by: [],
+    together: {
+      title: (amount) => `The backups of ${amount} guests are damaged`,
+      over: 'No damaged backup is reported any more',
+    },
+  },
   PveGuestNotBackedUp: {
     role: 'effect',
     by: [],
