@@ -36,6 +36,7 @@ export async function playNight(story: (night: Night) => Promise<unknown>, alert
 
 /** The time by which two channels may differ, because each has its own rate limit. */
 const SKEW_MS = 5_000
+const GROUP_WAIT_MS = 10_000
 
 /** These alerts say that a person is needed or that things got worse. */
 const LOUD =
@@ -65,7 +66,8 @@ export function checkNothingHiddenOrLate(audience: Audience): readonly string[] 
     for (const channel of ['discord', 'slack', 'ntfy'] as const) {
       const what = `${channel}, ${name} at ${Math.round(atMs / 1000)} s`
       const posts = audience.on(channel, 'post').filter((each) => each.atMs <= atMs + SKEW_MS)
-      const isFresh = (each: Arrival) => Math.abs(each.atMs - atMs) <= SKEW_MS
+      // A summary does not wait for a group, so it can be earlier than the alerts that it covers.
+      const isFresh = (each: Arrival) => each.atMs >= atMs - GROUP_WAIT_MS - SKEW_MS && each.atMs <= atMs + SKEW_MS
       const lastOfThreads = [...new Map(posts.map((each) => [each.message.thread, each])).values()]
       const isCovered = lastOfThreads.some(
         (each) => each.message.status === 'firing' && each.message.alerts[0]?.problem,
