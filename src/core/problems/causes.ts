@@ -8,7 +8,7 @@ import { hostsOf, modelOf, nodesOf, storagesOf } from './subjects.ts'
 import { explainsOthers, isLinkedAlert, type Link, rowOf } from './table.ts'
 import type { Cause, ProblemAlert, Role, Site } from './types.ts'
 import { updateCause } from './update.ts'
-import { someNames } from './words.ts'
+import { shortGuestName, someNames } from './words.ts'
 
 /** An alert that began more than this long before a cause is not its consequence. A cause takes a while to be noticed. */
 const MAX_HEAD_START_MS = 10 * 60_000
@@ -74,6 +74,7 @@ function roleOf({ state }: Site, { name, labels, severity }: ProblemAlert, cause
   const row = rowOf(name)
   if (row?.role === 'step') return 'step'
   if (row === undefined || isItsOwn) return cause.isGroup ? 'worse' : 'cause'
+  if (cause.expects?.includes(name ?? '') === true) return 'effect'
   if (state.alerts[`${row.repeats}/${labels.host}`]?.state === 'firing') return 'effect'
   const isSurprise = cause.planned && row.role === 'effect' && severity === 'critical' && row.expected !== true
   return isSurprise ? 'worse' : row.role
@@ -88,12 +89,16 @@ function findCause(site: Site, { name, labels, startsMs }: ProblemAlert, causes:
       (cause) =>
         explains(cause) &&
         startsMs >= (cause.firstMs ?? cause.sinceMs) - MAX_HEAD_START_MS &&
-        !(role === 'why' && cause.planned),
+        (role !== 'why' || isFailedHost(cause)),
     )
     // The latest loss of a node is the one that has changed the cluster.
     if (found.length > 0) return found.reduce((a, b) => (link === 'cluster' && b.sinceMs > a.sinceMs ? b : a))
   }
   return undefined
+}
+
+function isFailedHost({ kind, planned }: Cause): boolean {
+  return (kind === 'host' || kind === 'storm') && !planned
 }
 
 /** A storm can have thousands of hosts, each with its own alerts. */
@@ -193,7 +198,7 @@ function dependents(site: Site, { cluster, storage = '', node }: Labels): Cause[
     (guest) => guest.running === true && guest.needs?.includes(storage) === true && (node ?? guest.node) === guest.node,
   )
   if (guests.length === 0) return []
-  const names = someNames(guests.map(({ name, vmid }) => `${name || 'guest'} (${vmid})`))
+  const names = someNames(guests.map(shortGuestName))
   return [{ severity: 'warning', sentence: `${count(guests.length, 'guest needs', 'guests need')} it: ${names}` }]
 }
 

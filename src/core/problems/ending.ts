@@ -1,4 +1,4 @@
-import { asClause } from '../phrase.ts'
+import { activePowerOutage } from '../queries/supply.ts'
 import { REBOOT_CAUSES, type RebootCause } from '../reboots/types.ts'
 import { isFullyRestored } from '../ups/report.ts'
 import { guestEffects } from './hosts.ts'
@@ -42,8 +42,10 @@ function closingWords(members: readonly Member[]): string {
   return (report ?? last('cause') ?? last('step') ?? resolved)?.alert.description ?? ''
 }
 
-function isCleanEnd({ state }: Site, { kind, sinceMs }: Cause, members: readonly Member[]): boolean {
+function isCleanEnd({ state }: Site, { kind, planned, sinceMs }: Cause, members: readonly Member[]): boolean {
   if (kind === 'update') return !members.some(({ alert }) => alert.name === 'UpdateEnded' && alert.severity !== 'info')
+  // A host that is still down has only been handed over to the power failure plan.
+  if (kind === 'host') return planned || activePowerOutage(state) === undefined
   if (kind !== 'power') return true
   return Object.values(state.powerOutages).every(
     (outage) => (outage.endedAt?.wallMs ?? 0) < sinceMs || isFullyRestored(outage),
@@ -66,5 +68,5 @@ function whyItFailed(site: Site, { cluster = '', sinceMs }: Cause, host: string)
   const { cause, before = cause, confidence } = reboot.verdict
   if (UNTELLING_CAUSES.has(before)) return [`The logs do not show why it failed (proxmox-watchdog why ${node}).`]
   const label = confidence === 'certain' && before === cause ? 'Cause' : 'Likely cause'
-  return [`${label}: ${asClause(REBOOT_CAUSES[before])} (proxmox-watchdog why ${node}).`]
+  return [`${label}: ${REBOOT_CAUSES[before]} For the evidence, run proxmox-watchdog why ${node}.`]
 }

@@ -128,6 +128,8 @@ test('the summary of an outage gives the cause that why has found for its reboot
   const ending = (at = ago(MINUTE)) =>
     endingOf({ state: healthySiteState(), now: NOON, clusters: [], lastReboot: () => ({ at, verdict }) }, record, [])
   expect(ending().title).toBe('pve1 is back after 14 min')
-  expect(ending().lines).toContain('Likely cause: Its kernel panicked (proxmox-watchdog why pve1).')
+  expect(ending().lines).toContain(
+    'Likely cause: Its kernel panicked. For the evidence, run proxmox-watchdog why pve1.',
+  )
   expect(ending(ago(HOUR)).lines.join()).not.toContain('panicked')
 })

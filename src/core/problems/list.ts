@@ -36,6 +36,15 @@ export function isLoud({ role }: Pick<Member, 'role'>): boolean {
   return role === 'worse' || role === 'person'
 }
 
+/** A failed step is reported once and never resolves, so it counts as the current news for this long. */
+const NOTICE_MS = 10 * 60_000
+
+/** Reports whether a member is a turn for the worse that still applies. */
+export function isPressing(member: Member, nowMs: number): boolean {
+  const { status, startsMs } = member.alert
+  return isLoud(member) && (status === 'firing' || (status === 'notice' && nowMs - startsMs < NOTICE_MS))
+}
+
 /** Reports whether a member announces the problem itself, so that its consequences need no messages of their own. */
 export function isAnchor({ role }: Pick<Member, 'role'>): boolean {
   return role === 'cause' || role === 'step'
@@ -43,27 +52,37 @@ export function isAnchor({ role }: Pick<Member, 'role'>): boolean {
 
 /** Combines a cause with its alerts. Alerts that have resolved are ignored. */
 export function toProblem(cause: Cause, all: readonly Member[], nowMs: number): Problem {
-  const { id, kind, detail, doing, sinceMs, host, cluster, guest, storage, effects = [] } = cause
+  const { id, kind, doing, sinceMs, host, cluster, guest, storage, effects = [] } = cause
   const members = all.filter(({ alert }) => alert.status !== 'resolved')
   const firing = members.filter(({ alert }) => alert.status === 'firing')
-  const loud = firing.filter(isLoud).map(({ alert }) => alert)
+  const loud = members.filter((member) => isPressing(member, nowMs)).map(({ alert }) => alert)
   const asking = firing.findLast(({ role }) => role === 'person')?.alert
   const planned = cause.planned && loud.length === 0
   const title = (cause.planned ? loud.at(-1)?.summary : undefined) ?? cause.title
   const severities = firing.flatMap(({ alert, role }) => (role === 'step' ? [] : [alert.severity]))
-  const severity = planned ? 'info' : highestSeverity([cause.severity, ...severities])
-  const leading = [...loud.toReversed(), ...byRole(firing, 'cause'), ...byRole(firing, 'step')]
+  const severity = planned
+    ? 'info'
+    : highestSeverity([cause.severity, ...severities, ...loud.map((alert) => alert.severity)])
+  const leading = [
+    ...loud.filter(({ status }) => status === 'firing').toReversed(),
+    ...byRole(firing, 'cause'),
+    ...byRole(firing, 'step'),
+  ]
   // One acknowledgement covers the problem, until it gets worse.
   const lead =
-    loud.findLast(({ acknowledgedBy, id }) => acknowledgedBy === undefined && id !== undefined) ??
+    loud.findLast(({ acknowledgedBy, id, status }) => !acknowledgedBy && id !== undefined && status === 'firing') ??
     leading.find(({ acknowledgedBy }) => acknowledgedBy !== undefined) ??
     leading.find(({ id }) => id !== undefined) ??
     leading[0]
   const ordered = new Set([...(lead === undefined ? [] : [lead]), ...members.map(({ alert }) => alert)])
+  // The state does not keep the description of every alert.
+  const isBare = cause.labels !== undefined && doing === undefined
+  const described = isBare ? byRole(firing, 'cause').find(({ description }) => description !== title) : undefined
+  const detail = cause.detail ?? (described?.description || undefined)
   const action = asking?.description || cause.action
   // The watchdog cannot repair what it only knows from an alert. A finding that has not fired yet may still pass.
   const hasFired = firing.some(({ alert }) => alert.isPending !== true)
-  const isUnattended = cause.labels !== undefined && cause.doing === undefined && severity !== 'info' && hasFired
+  const isUnattended = isBare && severity !== 'info' && hasFired
   return {
     ...{ id, kind, severity, planned, title, detail, doing, action, sinceMs, host, cluster, guest, storage },
     due: cause.due !== undefined && cause.due.atMs > nowMs ? cause.due : undefined,

@@ -2,7 +2,7 @@ import type { AlertEventKind, AlertSeverity } from '../alert-catalog/types.ts'
 import { fingerprintOf } from '../alerts/fingerprint.ts'
 import { highestSeverity, severityRank } from '../alerts/incidents/incident.ts'
 import { count } from '../phrase.ts'
-import { isAnchor, isListed, isLoud, toProblem } from './list.ts'
+import { isAnchor, isListed, isLoud, isPressing, toProblem } from './list.ts'
 import type { ChannelRecord, Ending, ProblemRecord } from './record.ts'
 import { rowOf } from './table.ts'
 import type { Member, Problem } from './types.ts'
@@ -128,7 +128,7 @@ function isReminderDue(occasion: Occasion, { acknowledgedBy }: Problem): boolean
 function currentText(occasion: Occasion): ProblemText {
   const { record, members, inhibited, nowMs } = occasion
   const settling = {
-    doing: 'It seems to be over, and is being watched',
+    doing: record.cause.planned ? undefined : 'It seems to be over, and is being watched',
     due: undefined,
     action: undefined,
     effects: [],
@@ -136,8 +136,8 @@ function currentText(occasion: Occasion): ProblemText {
   const problem = toProblem({ ...record.cause, ...(record.goneMs === undefined ? {} : settling) }, members, nowMs)
   const { detail, doing, due, action, planned, acknowledgedBy } = problem
   const isHidden = isCauseHidden(occasion)
-  const urgent = members.filter((member) => member.alert.status !== 'resolved' && (isHidden || isLoud(member)))
-  const latest = urgent.findLast((member) => isLoud(member) && member.alert.status === 'firing')?.alert
+  const urgent = members.filter((member) => isPressing(member, nowMs) || (isHidden && member.alert.status === 'firing'))
+  const latest = urgent.findLast(isLoud)?.alert
   const isOneOfMany = record.cause.isGroup === true && urgent.length > 1
   const title = isOneOfMany
     ? (rowOf(latest?.name)?.together?.title(urgent.length) ?? problem.title)

@@ -8,7 +8,7 @@ import { elapsedMs } from '../time.ts'
 import { upcomingStages } from '../ups/timing/due.ts'
 import { bootDurationKey, measuredMs } from '../ups/timing/learned.ts'
 import type { Cause, Consequence, Site } from './types.ts'
-import { namesAre, roughDuration, someNames } from './words.ts'
+import { namesAre, roughDuration, someNames, withShortGuestNames } from './words.ts'
 
 type Progress = Pick<Cause, 'doing' | 'due' | 'action'>
 
@@ -102,8 +102,11 @@ function effectsOf({ state }: Site, outage: PowerOutage, leased: readonly string
     (host) => leased.includes(host) && state.hostsNow[host]?.verdict === 'down',
   )
   const stopped = Object.values(outage.guests).filter(({ step }) => step === 'stopped' || step === 'to-start').length
+  const held = Object.values(outage.guests).filter(({ heldUp, step }) => heldUp === 'start' && step !== 'running')
+  const names = held.map(({ name, guest }) => withShortGuestNames(`${name} (${guest})`))
   const effects: readonly (readonly [number, Consequence])[] = [
     [lost.length, { severity: 'critical', sentence: namesAre(lost, 'not responding') }],
+    [held.length, { severity: 'warning', sentence: `${someNames(names)} cannot be started yet` }],
     [off.length, { severity: 'info', sentence: namesAre(off, 'shut down') }],
     [stopped, { severity: 'info', sentence: `${count(stopped, 'guest is', 'guests are')} shut down` }],
   ]

@@ -85,6 +85,8 @@ export type Cause = Account & {
   readonly hosts?: readonly string[]
   /** The start of the first of several failures in a row, whose consequences it explains too. */
   readonly firstMs?: number
+  /** The alerts that are normal at this point of planned work, although they usually mean that things got worse. */
+  readonly expects?: readonly string[]
   /** The clusters that have lost a node to it. */
   readonly clusters?: readonly string[]
   /** The labels of the alert that it was derived from, if the state does not show it. */

@@ -34,6 +34,8 @@ export function updateCause({ state, now }: Site): Cause | undefined {
     title: run.isProof
       ? `Planned ${runNameOf(run)} of ${current?.host}`
       : `Rolling update: ${done} of ${count(run.hosts.length, 'host')} done`,
+    // Of two nodes, the one that stays has no quorum during the reboot, and HA has been disarmed for that.
+    expects: isAway && current.reboot?.survivor !== undefined ? ['PveQuorumLost'] : [],
     sinceMs: run.startedAt.wallMs,
   }
   if (hasStopped(run)) {
@@ -56,7 +58,7 @@ export function updateCause({ state, now }: Site): Cause | undefined {
   }
   return {
     ...common,
-    detail: run.waiting?.sentence,
+    detail: back === undefined ? run.waiting?.sentence : undefined,
     doing: current === undefined || !run.surveyed ? 'Checking all hosts first' : DOING[current.step](current.host),
     due: leftMs === undefined ? back : { what: 'done', atMs: now.wallMs + leftMs },
   }

@@ -293,6 +293,18 @@ test('planned work is calm, and notifies as a failure when it overruns', async (
   ])
 })
 
+test('a failed step of planned work is not calm', async () => {
+  state = healthySiteState({ claims: { 'claim-1': MAINTENANCE } })
+  const bench = await start()
+  await bench.take(CYCLE)
+  await bench.take({ ...own('ProxmoxPowerCycleFailed', 'A step failed', { host: 'pve2' }), status: 'notice' })
+  expect(bench.channel('mail').taken.at(-1)).toMatchObject({
+    title: 'A step failed',
+    severity: 'critical',
+    planned: false,
+  })
+})
+
 test.each([
   [{ pageUrl: 'https://watchdog.example' }, 'https://watchdog.example/runbook#proxmoxhostdown'],
   [
