@@ -124,14 +124,14 @@ paths:
                         detail: { type: string }
                         doing: { description: what the watchdog is doing about it, type: string }
                         due:
-                          description: the expected end of what is being done
+                          description: when the current action is expected to end
                           type: object
                           properties:
                             what: { type: string, description: "what happens then, such as `back` or `ends`" }
                             at: { $ref: "#/components/schemas/Future" }
                           required: [ what, at ]
                         needsPerson: { type: boolean }
-                        action: { description: what a person has to know or do, type: string }
+                        action: { description: what the operator needs to know or do, type: string }
                         consequences:
                           type: array
                           items:
@@ -635,14 +635,14 @@ paths:
                         detail: { type: string }
                         doing: { description: what the watchdog is doing about it, type: string }
                         due:
-                          description: the expected end of what is being done
+                          description: when the current action is expected to end
                           type: object
                           properties:
                             what: { type: string, description: "what happens then, such as `back` or `ends`" }
                             at: { $ref: "#/components/schemas/Future" }
                           required: [ what, at ]
                         needsPerson: { type: boolean }
-                        action: { description: what a person has to know or do, type: string }
+                        action: { description: what the operator needs to know or do, type: string }
                         consequences:
                           type: array
                           items:
@@ -3800,13 +3800,13 @@ components:
         | `unauthorized` | 401 | The token or the password is missing or wrong. |
         | `forbidden` | 403 | The login is read-only, the CSRF token is wrong, or the request came from another site. |
         | `not-found` | 404 | The route does not exist, or is not served on this port or socket. |
-        | `no-such-host` | 404 | No host of this name is watched. |
+        | `no-such-host` | 404 | No host with this name is monitored. |
         | `no-such-alert` | 404 | There is no alert with this number. |
-        | `no-such-cluster` | 404 | No Proxmox cluster of this name is configured. |
-        | `no-such-target` | 404 | The cluster has no node, guest or storage of this name. |
+        | `no-such-cluster` | 404 | No Proxmox cluster with this name is configured. |
+        | `no-such-target` | 404 | The cluster has no node, guest or storage with this name. |
         | `no-such-node` | 404 | The name matches no Proxmox node, or more than one. |
-        | `no-such-boot` | 404 | The requested reboot of this node is not on record. |
-        | `method-not-allowed` | 405 | The method is not allowed; see the Allow header. A backup is accepted only on the socket. |
+        | `no-such-boot` | 404 | There is no record of the requested reboot of this node. |
+        | `method-not-allowed` | 405 | The method is not allowed; see the Allow header. State backups can be requested only over the Unix socket. |
         | `too-large` | 413 | The request body is too large; the message gives its size and the limit. |
         | `too-many-streams` | 429 | Too many event streams are open. |
         | `too-many-logins` | 429 | Too many logins have failed or are waiting; see the Retry-After header. |
@@ -4417,7 +4417,7 @@ components:
               firstStep: { type: string, description: what to do first }
               suppressedBy: { description: why it is expected now and raises no alert, type: string }
             required: [ alert, severity, subject, sentence, firstStep ]
-          description: what is not fine
+          description: the problems that the check found
         unwatched:
           type: array
           items:
@@ -4551,7 +4551,7 @@ components:
         down:
           type: array
           items: { type: string }
-          description: IDs (such as `qemu/100`) of stopped guests that should be running, unless a tag or planned work excuses them
+          description: IDs (such as `qemu/100`) of stopped guests that should be running, except those exempted by a tag or by planned work
         locked:
           type: array
           items: { type: string }
@@ -4574,7 +4574,7 @@ components:
         shouldRun:
           description: whether onboot or HA requires the guest to run; null if its settings are unknown
           type: [ boolean, "null" ]
-        down: { description: "true if it should be running but is not, and no tag or planned work excuses that", type: boolean }
+        down: { description: "true if it should be running but is not, unless it is exempted by a tag or by planned work", type: boolean }
         template: { type: boolean }
         tags:
           type: array

@@ -9,13 +9,13 @@ path-exclude /usr/share/locale/*
 path-exclude /usr/share/man/*
 `
 
-/** These namespaces cut off the network and ensure that no process or mount outlives the installation. */
+/** The installation runs in its own namespaces, so that it has no network and leaves no process or mount behind. */
 const UNSHARE_FLAGS = ['--mount', '--pid', '--fork', '--kill-child', '--net', '--uts', '--ipc']
 
 /**
  * Installs Debian with its dpkg database into `root`, using the packages in `work`, which include debootstrap itself.
- * The packages are passed as a `--make-tarball` archive, because debootstrap would otherwise spend longer resolving and
- * verifying them than installing them.
+ * They are passed as a tarball, so that debootstrap skips resolving and verifying them, which takes longer than the
+ * installation itself.
  */
 export async function debootstrap(
   work: string,
@@ -44,7 +44,7 @@ export async function debootstrap(
     { signal, timeout: 0, env: { ...process.env, DEBOOTSTRAP_DIR: share, LC_ALL: 'C.UTF-8' } },
   )
   if (!ran.ok) return { reason: `debootstrap: ${(ran.stderr || ran.stdout).trim().split('\n').at(-1)}` }
-  // These files are specific to this machine or no longer needed.
+  // Remove the files that are specific to the build machine or were needed only during the installation.
   for (const path of ['etc/dpkg/dpkg.cfg.d/making', 'etc/resolv.conf', 'etc/machine-id', 'var/cache/apt', 'dev']) {
     rmSync(join(root, path), { recursive: true, force: true })
   }

@@ -33,7 +33,7 @@ export const checkResult = z.object({
         suppressedBy: z.string().optional().describe('why it is expected now and raises no alert'),
       }),
     )
-    .describe('what is not fine'),
+    .describe('the problems that the check found'),
   unwatched: z
     .array(z.object({ node: z.string().optional(), what: z.string(), why: z.string() }))
     .describe('what the check cannot see'),

@@ -14,7 +14,7 @@ export const guestSummarySchema = z.object({
   down: z
     .array(z.string())
     .describe(
-      'IDs (such as `qemu/100`) of stopped guests that should be running, unless a tag or planned work excuses them',
+      'IDs (such as `qemu/100`) of stopped guests that should be running, except those exempted by a tag or by planned work',
     ),
   locked: z.array(z.string()),
   notBackedUp: z
@@ -42,7 +42,7 @@ export const guest = z.object({
   down: z
     .boolean()
     .optional()
-    .describe('true if it should be running but is not, and no tag or planned work excuses that'),
+    .describe('true if it should be running but is not, unless it is exempted by a tag or by planned work'),
   template: z.boolean(),
   tags: z.array(z.string()),
   lock: z.string().optional(),

@@ -17,9 +17,9 @@ export const problemSchema = z.object({
   due: z
     .object({ what: z.string().describe('what happens then, such as `back` or `ends`'), at: futureTimeSchema })
     .optional()
-    .describe('the expected end of what is being done'),
+    .describe('when the current action is expected to end'),
   needsPerson: z.boolean(),
-  action: z.string().optional().describe('what a person has to know or do'),
+  action: z.string().optional().describe('what the operator needs to know or do'),
   consequences: z.array(z.object({ sentence: z.string(), severity, alert: z.int().optional() })),
   since: pastTimeSchema,
   host: z.string().optional(),

@@ -19,7 +19,7 @@ it.each([
   [{ overrides: [{ storage: 'local' }] }, 'an override needs a threshold to change, such as `storageFull: 95`'],
   [
     { overrides: [{ guest: 100, storageFull: 95 }] },
-    '`storageFull` cannot be set by guest, only by cluster, storage or node',
+    '`storageFull` cannot be overridden per guest, only per cluster, storage or node',
   ],
 ])('the thresholds %j are refused with the reason', (given, message) => {
   expect(thresholds.safeParse(given).error?.issues.map((issue) => issue.message)).toEqual([message])

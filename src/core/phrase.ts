@@ -19,6 +19,18 @@ export function list(words: readonly string[]): string {
   return `${words.slice(0, -1).join(', ')} and ${words[words.length - 1]}`
 }
 
+/** Names a guest as Proxmox does, such as `web1 (100)` for the ID `qemu/100`. */
+export function guestTitle(name: string, id: string): string {
+  return name === '' || name === id ? id : `${name} (${id.slice(id.indexOf('/') + 1)})`
+}
+
+/** Replaces guest IDs such as `qemu/100` in a text with names such as `web1 (100)`. Unknown IDs are kept. */
+export function withGuestTitles(text: string, guests: readonly { guest: string; name: string }[]): string {
+  return text.replace(/\b(?:qemu|lxc)\/\d+/g, (id) =>
+    guestTitle(guests.find(({ guest }) => guest === id)?.name ?? '', id),
+  )
+}
+
 /** Removes the final full stop, so that a sentence can be embedded in another. */
 export function asClause(sentence: string): string {
   return sentence.replace(/\.+$/, '')

@@ -20,18 +20,18 @@ export type ProtectionGap = {
   readonly command: string
 }
 
-/** The facts about the installation that the state does not contain. */
+/** The details of the installation that are not part of the state. */
 export type Installation = {
   readonly hasProxmox: boolean
   readonly channelCount: number
   readonly heartbeatCount: number
-  /** The changed settings that only a restart applies. */
+  /** The changed settings that take effect only after a restart. */
   readonly needsRestart: readonly string[]
 }
 
 const MAX_NAMED_HOSTS = 5
 
-/** Lists what is not protected yet, in the order in which an owner should work through it. */
+/** Lists the gaps in the set-up, in the order in which they should be fixed. */
 export function protectionGaps(state: State, installation: Installation): ProtectionGap[] {
   const { hasProxmox, channelCount, heartbeatCount, needsRestart } = installation
   const { mode, hosts, updates } = state.policy
@@ -44,7 +44,7 @@ export function protectionGaps(state: State, installation: Installation): Protec
     const sentence = `Changes to ${list(needsRestart)} take effect only after a restart.`
     add('restart-needed', sentence, 'systemctl restart proxmox-watchdog')
   }
-  if (!hasProxmox) add('no-proxmox', 'Guests, storage, quorum and backups are not watched.', setup('proxmox'))
+  if (!hasProxmox) add('no-proxmox', 'Guests, storage, quorum and backups are not monitored.', setup('proxmox'))
   if (channelCount === 0) add('no-channel', 'Nobody is notified when something fails.', setup('notifications'))
   if (heartbeatCount === 0) {
     add('no-heartbeat', 'There is no heartbeat, so nobody notices if the watchdog stops.', setup('notifications'))
@@ -52,7 +52,7 @@ export function protectionGaps(state: State, installation: Installation): Protec
   // The watchdog never cycles the host that it runs on, so that host needs no outlet.
   const others = hosts.filter(({ runsHere }) => !runsHere)
   const switched = others.filter(({ levels }) => levels.length > 0)
-  // An owner who has configured some outlets has left the other hosts without one on purpose.
+  // If some hosts have an outlet, the others are assumed to have none on purpose.
   if (others.length > 0 && switched.length === 0) {
     add('no-power-device', 'No host has a power device, so a hung host is reported but not restarted.', setup('power'))
   }

@@ -206,7 +206,7 @@ function restoreFromBreadcrumb(draft: Draft, crumb: FoundBreadcrumb): void {
     claim: { id: `breadcrumb:${crumb.intent}`, revision: 0 },
     mappingHash: '',
     legs: [...(known?.legs ?? []), leg],
-    basis: ['a breadcrumb outside the state file'],
+    basis: ['a file outside the database records that the outlet was turned off'],
     barrier: 'all-on',
     createdAt: crumb.offAt,
     holdMs: 0,

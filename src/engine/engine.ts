@@ -299,10 +299,7 @@ export class Engine {
       holdMs: operation.holdMs,
     })
     if (put.ok) return undefined
-    return notSentResult(
-      'breadcrumb-failed',
-      `The breadcrumb for ${outletKey(command.ref)} could not be written: ${put.sentence}`,
-    )
+    return notSentResult('breadcrumb-failed', `Outlet ${outletKey(command.ref)} was not turned off. ${put.sentence}`)
   }
 
   /**

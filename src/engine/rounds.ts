@@ -82,7 +82,7 @@ export class RoundScheduler {
       this.#lateRounds += 1
       const fatal = this.#skippedInARow >= MAX_SKIPPED_ROUNDS
       this.#onLate(
-        `A round of checks was skipped because the previous one had not finished (${this.#skippedInARow} in a row).`,
+        `A probe round was skipped because the previous one had not finished (${this.#skippedInARow} in a row).`,
         fatal,
       )
       return

@@ -13,7 +13,7 @@ export type ReadOptions = {
   readonly signal: AbortSignal
 }
 
-/** A system from which checks read. */
+/** A system that the checks query, such as a cluster or a Backup Server. */
 export interface CheckSource {
   /** Sends one request, without retrying it, and returns the `data` of the response. It never throws. */
   get(request: ReadRequest, options: ReadOptions): Promise<ReadResponse>
@@ -24,12 +24,14 @@ export interface CheckSource {
 /** A Proxmox Backup Server. Its creator is responsible for closing it. */
 export interface BackupServer extends CheckSource {
   readonly name: string
-  /** True if the server is switched off at times on purpose, so that it is no problem if it cannot be reached. */
+  /** True if the server is sometimes switched off on purpose, so that being unreachable is not a problem. */
   readonly mayBeOff: boolean
   readonly identity?: ServerIdentity
 }
 
-/** What the daemon has collected for the checks, so that views and metrics can show the same results as the alerts. */
+/**
+ * The data that the daemon has collected for the checks. Views and metrics use it, so that they agree with the alerts.
+ */
 export interface CheckData {
   inputsOf(cluster: string): ClusterInputs | undefined
   backupServers(): readonly CheckedSource[]

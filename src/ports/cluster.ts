@@ -78,7 +78,7 @@ export interface ClusterWatch {
   /** Polls these sections immediately, for example after an action or to answer a request. */
   refresh(sections: readonly Section[]): Promise<void>
 
-  /** Serves the readings of the checks. */
+  /** Sends the additional API requests that the health checks need. */
   readonly checkSource?: CheckSource
 
   journal(node: string, query: JournalQuery, signal?: AbortSignal): Promise<ApiOutcome<JournalExcerpt>>

@@ -52,7 +52,7 @@ export interface Daemon {
   images?(): ImageCheck | undefined
   /** Returns the monitored Proxmox clusters. Undefined if none is configured. */
   clusters?(): readonly ClusterWatch[]
-  /** Returns what has been collected for the health checks, or undefined if no cluster is monitored. */
+  /** Returns the data collected for the health checks, or undefined if no cluster is monitored. */
   checkData?(): CheckData | undefined
   /**
    * Explains why a Proxmox node rebooted, for all known reboots or for one (-1 is the newest). `node` is a node name,

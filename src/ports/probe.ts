@@ -53,7 +53,7 @@ export interface ProbeDriver<Settings = unknown, Deps = unknown> {
    * banner can only prove that the kernel is running.
    */
   provesWith(settings: Settings): Proof
-  /** Returns the longest time that one probe waits, in milliseconds. The check interval must be longer. */
+  /** Returns the longest time that one probe waits, in milliseconds. The probe interval must be longer. */
   maxMs(settings: Settings): number
   /** Loads the implementation and creates the probe, without sending anything. */
   create(deps?: Deps): Promise<Probe<Settings>>

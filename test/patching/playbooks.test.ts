@@ -251,11 +251,11 @@ describe.skipIf(reason)('the playbooks, run by Ansible against Debian guests', {
 
   test('guests that cannot be patched are skipped, based on their OS or after inspection, and the run continues', async () => {
     await apps.must('mv /usr/bin/apt-get /usr/bin/apt-get.away')
-    const known = { all: { hosts: { dns: { proxmox_unpatchable: 'its system is alpine' } } } }
+    const known = { all: { hosts: { dns: { proxmox_unpatchable: 'its operating system is alpine' } } } }
     writeFileSync(file('alpine.yml'), stringify(known))
     const inventories = ['inventory/watchdog.sh', file('patching.yml'), file('alpine.yml')]
     const { code, output, summary } = await patch({}, ...inventories.flatMap((each) => ['-i', each]))
-    expect(summary, output).toContain('Skipped: dns (its system is alpine), apps (it has no apt).')
+    expect(summary, output).toContain('Skipped: dns (its operating system is alpine), apps (it has no apt).')
     expect(code).toBe(0)
   })
 })

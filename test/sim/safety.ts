@@ -202,7 +202,7 @@ export class Safety implements Watch {
   #operation(operation: PowerOperation, before: PowerOperation | undefined, now: At): void {
     let tracked = this.#operations.get(operation.id)
     if (tracked === undefined) {
-      const honoured = operation.basis[0] === 'a breadcrumb outside the state file'
+      const honoured = operation.basis[0] === 'a file outside the database records that the outlet was turned off'
       tracked = {
         target: operation.target,
         refs: operation.legs.map(({ ref }) => outletKey(ref)),

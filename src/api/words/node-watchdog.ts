@@ -54,7 +54,7 @@ function describeClients({ inside, journal }: NodeWatchdogStatusResponse): strin
     return inside.marker ? 'connected: HA feeds the watchdog, and the node is reset if HA stops' : 'none'
   if (journal === undefined) return 'not known'
   const active = journal.lrm === 'active' || journal.crm === 'active'
-  return active ? 'HA opened the watchdog (from its journal)' : 'none in its journal'
+  return active ? 'HA opened the watchdog (from its journal)' : 'none, according to its journal'
 }
 
 function describeSystemdUnits({ inside }: NodeWatchdogStatusResponse): string[] {

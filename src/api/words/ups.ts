@@ -26,7 +26,7 @@ export function formatUpsCharge({ chargePercent }: UpsUnitReading): string {
 
 export function outageSentence({ stage, started, dryRun }: UpsOutage): string {
   const state = stage === 'returning' ? 'mains is back, hosts are starting' : 'on battery'
-  return `Power failure since ${localTime(started)}: ${state}${dryRun ? ' (dry-run: nothing is done)' : ''}`
+  return `Power failure since ${localTime(started)}: ${state}${dryRun ? ' (dry-run: nothing is shut down)' : ''}`
 }
 
 export function describeStageProgress({

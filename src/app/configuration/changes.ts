@@ -7,7 +7,7 @@ import { environmentFileVersion } from './service.ts'
 
 type Digests = Readonly<Record<string, string>>
 
-/** Compares each reloaded configuration with what the watchdog runs, so that a reload can say what it changed. */
+/** Compares each reloaded configuration with the active one, so that a reload can report what changed. */
 export class ConfigurationChanges {
   readonly #started: Configuration
   readonly #fixed: Digests
@@ -20,15 +20,15 @@ export class ConfigurationChanges {
   }
 
   /**
-   * Returns the configuration to run after a reload. The listener and the pair keep their settings until a restart, so
-   * that the audit checks what is really in use.
+   * Returns the configuration to run after a reload. The HTTP listener and `pair` keep their old settings until a
+   * restart, so that the audit checks the settings that are in effect.
    */
   effective(loaded: Configuration): Configuration {
     const { listen, port, tls } = this.#started.http
     return { ...loaded, pair: this.#started.pair, http: { ...loaded.http, listen, port, tls } }
   }
 
-  /** Records that `loaded` has been applied, and returns the answer to the reload. */
+  /** Records that `loaded` has been applied, and returns the result of the reload. */
   record(loaded: Configuration): ReloadAnswer {
     const reloadable = reloadableSettings(loaded)
     const applied = changedKeys(this.#reloadable, reloadable)
@@ -42,7 +42,7 @@ export class ConfigurationChanges {
   }
 }
 
-/** Returns the settings that are read only at a start. */
+/** Returns the settings that are read only at startup. */
 function fixedSettings({ file, stateDirectory, history, log, pair, http }: Configuration): Digests {
   return digests({
     stateDirectory,

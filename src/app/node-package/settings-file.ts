@@ -19,7 +19,7 @@ export function renderSettingsFile(
     NETWORK_RESCUE: networkRescue.enabled && mode === 'dry-run' ? mode : yesOrNo(networkRescue.enabled),
     RESCUE_IGNORE: networkRescue.ignore.join(' '),
     RESCUE_INTERVAL: formatSeconds(networkRescue.intervalMs),
-    // An older package refuses settings that it does not know, so these are written only if they are used.
+    // An older package rejects unknown settings, so these are written only if they are used.
     ...(networkCards.reset && {
       CARD_RESET: mode === 'dry-run' ? mode : 'yes',
       CARD_RESET_LIMIT: String(networkCards.maxResets),

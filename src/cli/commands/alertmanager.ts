@@ -45,8 +45,7 @@ async function runAlertmanagerCheck(cli: Cli, file: string, options: Options): P
   const report = checkAlertmanager(source, { deadMan: options.deadMan, relays })
   const probed = options.probe === true ? await runWebhookProbes(report.model.webhooks) : []
   const findings = locateFindings([...report.findings, ...probed], source)
-  // Print the sample Alertmanager receiver only if it is needed. If the check found no problems, the file already sends
-  // its alerts to both relay instances of the watchdog.
+  // A file without findings is already set up correctly, so the sample receiver is printed only on request.
   const wanted = relays.length > 0 || findings.length > 0 || options.json === true
   const receiver = wanted ? relayReceiverSnippet({ a: options.relayA, b: options.relayB }, options.deadMan) : undefined
   const { renderCheck, checkAsJson } = await import('../render/alertmanager.ts')

@@ -29,11 +29,7 @@ export function imagesCommand(cli: Cli): Command {
       'files and folders to search; by default the current folder, or the paths under `images:` if --config is given',
     )
     .option('--updates', 'also look for newer versions and digests')
-    .option(
-      '--ignore <pattern>',
-      'leave out these images or files; * matches any text (repeatable)',
-      collectRepeatedOption,
-    )
+    .option('--ignore <pattern>', 'skip these images or files; * matches any text (repeatable)', collectRepeatedOption)
     .option('--plain-http <registry>', 'connect to this registry without TLS (repeatable)', collectHost)
     .option('--all', 'also list the images that exist, and the references that were skipped')
     .option('--json', 'print JSON')

@@ -5,7 +5,7 @@ import { type SetupOptions, STEPS, type Step } from '../setup/options.ts'
 import { addDeviceOptions } from './discover.ts'
 
 const EPILOGUE = `
-Run it without options: it asks what it needs. The options answer its questions, for scripts. A secret comes from a file, or from standard input if the file is -.
+Without options, setup asks for everything it needs. In a script, use the options to answer its questions. Secrets are read from files, or from standard input if the file is -.
 
 Examples:
   sudo proxmox-watchdog setup
@@ -29,11 +29,11 @@ export function setupCommand(cli: Cli): Command {
     .option('--token-file <file>', 'an existing token: its secret, or what `pveum user token add` printed')
     .option('--token-id <user@realm!name>', 'the token to create or use; watchdog@pve!watchdog by default')
     .option('--replace-token', 'if a token of that name exists and its secret is unknown, create it anew')
-    .option('--revoke-privileges', 'allow taking away privileges that no feature needs')
-    .option('--grant-later', 'go on if the token lacks privileges; `proxmox role` prints the commands that grant them')
+    .option('--revoke-privileges', 'allow revoking privileges that no feature needs')
+    .option('--grant-later', 'continue even if the token lacks privileges; `proxmox role` prints the commands that grant them')
     .option('--cluster <name>', 'the name of a new cluster in the configuration; its own name by default')
-    .option('--match-by-name', 'a configured host is the node of the same name, although their addresses differ')
-    .option('--no-match-by-name', 'such a host is another machine')
+    .option('--match-by-name', 'match hosts to nodes by name, even if their addresses differ')
+    .option('--no-match-by-name', 'treat a host and a node with different addresses as different machines')
     .option('--remove-nodes', 'remove the nodes that have left the cluster')
     .option('--runs-on <host>', 'the host on which this machine runs, which must never be power-cycled')
     .option('--hosts <name=address,...>', 'the machines to watch if Proxmox is skipped')

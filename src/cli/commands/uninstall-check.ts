@@ -29,7 +29,7 @@ async function uninstallCheck(cli: Cli): Promise<Exit> {
     cli.terminal.out('The watchdog has not left any outlet off or any timer running, so it can be removed.')
     return 'ok'
   }
-  cli.terminal.out('Do not remove the watchdog yet. The following is still unfinished:')
+  cli.terminal.out('Do not remove the watchdog yet. It has unfinished work:')
   for (const thing of left.things) cli.terminal.out(`  ${thing}`)
   return 'no'
 }

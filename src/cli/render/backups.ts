@@ -41,7 +41,7 @@ const roughly = (ms: number) => durationText(ms < MINUTE_MS ? ms : Math.floor(ms
 const agoText = (time?: PastTime) => (time === undefined ? '-' : `${roughly(time.agoMs)} ago`)
 const inText = (time?: FutureTime) => (time === undefined ? '' : `in ${roughly(time.inMs)}`)
 
-/** Renders the guests, those that need attention first, then the jobs, and then each Backup Server. */
+/** Renders the guests, the jobs and each Backup Server. Guests that need attention are listed first. */
 export function renderBackups({ guests, jobs, checks }: Backups & { checks: CheckResult[] }, canvas: Canvas): string {
   const isSeveral = new Set([...guests, ...jobs].map(({ cluster }) => cluster)).size > 1
   const rank = ({ state }: Backups['guests'][number]) => Number(BACKUP_STATE_WORDS[state].tone !== 'warning')

@@ -94,10 +94,10 @@ describe('history charts', () => {
 
   it('a history without data says so and draws no chart', () => {
     const text = draw(
-      history({ lines: [line('cpu', 'ratio', () => null)], missing: ['pve1 recorded nothing in that time.'] }),
+      history({ lines: [line('cpu', 'ratio', () => null)], missing: ['pve1 has no data for that period.'] }),
     )
     expect(text).toContain('Nothing was recorded.')
-    expect(text).toContain('! pve1 recorded nothing in that time.')
+    expect(text).toContain('! pve1 has no data for that period.')
     expect(text).not.toContain('┤')
   })
 

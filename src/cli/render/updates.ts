@@ -14,6 +14,7 @@ import {
   runTitle,
   scheduleSentence,
 } from '../../api/words/updates.ts'
+import { withGuestTitles } from '../../core/phrase.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Style, sanitizeLine } from '../text/paint.ts'
 import { table, wrap } from '../text/table.ts'
@@ -91,7 +92,9 @@ export function renderUpdatePlan(plan: UpdatePlan, allPackages: boolean, { paint
     ...host.warnings.map((sentence) => line(`Warning: ${sentence}`, 'yellow')),
     ...packageLines(host.packages ?? [], allPackages).map((text) => line(text, 'dim')),
     ...describePlannedGuests(host).map((sentence) => line(sentence)),
-    ...host.steps.map(({ atMs, what }) => line(`${`+${durationText(atMs)}`.padEnd(12)} ${what}`)),
+    ...host.steps.map(({ atMs, what }) =>
+      line(`${`+${durationText(atMs)}`.padEnd(12)} ${withGuestTitles(what, host.guests)}`),
+    ),
     ...(host.ifRebootHangs === undefined ? [] : [line(host.ifRebootHangs)]),
   ])
   return [paint(STYLES[verdict.tone], verdict.sentence), ...against(plan.objections), ...hosts].join('\n')

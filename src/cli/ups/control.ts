@@ -26,7 +26,7 @@ export async function testBattery(cli: Cli, ups: string | undefined, options: Te
   const command = chooseTestCommand(listed.value.commands, options)
   if (command === undefined) {
     const tests = listed.value.commands.filter((name) => name.startsWith('test.'))
-    const knows = tests.length === 0 ? 'it supports no tests' : `it supports ${tests.join(', ')}`
+    const knows = tests.length === 0 ? 'it has no battery tests' : `it supports ${tests.join(', ')}`
     return fail(cli, { exit: 'no', sentence: `UPS ${which.name} does not support this test: ${knows}.` })
   }
   const isDeep = options.deep === true && options.stop !== true

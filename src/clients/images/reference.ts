@@ -74,7 +74,10 @@ const NUMBER_OR_ARCHITECTURE =
   /(?<![a-z])(?:arm(?:32|64)?(?:v\d+)?|amd64(?:v\d)?|aarch64|x86(?:[-_]64)?|x64|i[36]86|ppc64|s390|riscv64|mips64)|(\d+)/gi
 const PRERELEASE =
   /(?<![a-z])(?:rc|alpha|beta|dev|pre|preview|nightly|snapshot|test|unstable|canary)(?![a-z])|\d[ab]\d/i
-/** Projects may skip a major version or two. A larger jump usually comes from an older numbering scheme. */
+/**
+ * The largest jump in the major version that counts as an update, since projects may skip one or two. A larger jump
+ * usually comes from an older numbering scheme.
+ */
 const MAX_MAJOR_STEP = 3
 
 const tagPatternOf = (tag: string) => tag.replace(NUMBER_OR_ARCHITECTURE, (word, digits) => (digits ? '#' : word))

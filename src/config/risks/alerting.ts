@@ -7,8 +7,7 @@ export const noChannelRisk: RiskRule = ({ mode, alerting }) => {
   return [
     {
       code: 'acting-untold',
-      sentence:
-        'The mode is act, but no channel is configured: when power is cut, only the log and the metrics show it.',
+      sentence: 'The mode is act, but no channel is configured: nobody is notified when a host is power-cycled.',
       remedy: 'Add `channels:` (docs/alerting.md), or stay in `mode: dry-run`.',
     },
   ]

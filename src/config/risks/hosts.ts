@@ -42,8 +42,8 @@ export const runsOnProtectedHostRisk: RiskRule = ({ hosts }, { ownAddresses = []
         ? `${host.address} of ${host.name} is an address of this machine: the watchdog runs on a host that it protects. That host is never power-cycled, and if it fails, the others are unprotected.`
         : `This machine is called ${hostName}, like the host ${host.name}: the watchdog may be running on a host that it protects.`
     const remedy = host.runsHere
-      ? 'Run the watchdog on a machine of its own, such as a small single-board computer.'
-      : 'Run the watchdog on a machine of its own, or set `runsHere: true` for the host.'
+      ? 'Run the watchdog on a separate machine, such as a small single-board computer.'
+      : 'Run the watchdog on a separate machine, or set `runsHere: true` for the host.'
     return [{ code: 'runs-here', sentence, remedy }]
   })
 }

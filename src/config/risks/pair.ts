@@ -15,7 +15,7 @@ export const unprotectedEtcdRisk: RiskRule = ({ pair }) => {
     {
       code: 'etcd-open',
       sentence: `etcd at ${open} is used without ${isKnown ? 'encryption' : 'a login or a client certificate'}: anyone who can write to it can make the watchdog switch outlets.`,
-      remedy: 'Use https with `pair.tls` or `pair.login`, as docs/pair.md shows.',
+      remedy: 'Use https with `pair.tls` or `pair.login`, as described in docs/pair.md.',
     },
   ]
 }

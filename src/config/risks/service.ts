@@ -25,7 +25,10 @@ export const unwritableStateRisk: RiskRule = ({ file, stateDirectory }) => {
   ]
 }
 
-/** Warns about files that the service cannot read. A manual check as root or as the owner would not notice this. */
+/**
+ * Warns about files that the service cannot read. The problem is easy to miss, because root and the file's owner can
+ * read them.
+ */
 export const unreadableFileRisk: RiskRule = (configuration, { serviceMayRead }) => {
   const { file } = configuration
   if (file === undefined || resolve(file) !== SERVICE_CONFIG_FILE || serviceMayRead === undefined) return []

@@ -68,7 +68,7 @@ export const http = section({
     .enum(['local', 'everybody', 'login'])
     .default('local')
     .describe(
-      'Who may read without a login. `local`: the read-only API, /metrics and /pve are open to everybody, but the web page only to this machine, and only if `url` does not name another host. `everybody`: the web page is open to everybody as well. `login`: all of them need a login or a token.',
+      'Controls read access without a login. With `local`, anyone can use the read-only API, /metrics and /pve. The web page needs a login unless it is opened on this machine and `url` is unset or a loopback address. With `everybody`, anyone can also view the web page. With `login`, all of these need a login or a token.',
     ),
   tls: tls
     .optional()

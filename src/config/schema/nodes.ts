@@ -81,7 +81,7 @@ const networkCards = section({
     .describe(
       'Lets a node reset a physical port if the kernel reports a hang on it and no peer responds through it. With `mode: dry-run` the nodes only log what they would do. Not tested on hardware.',
     ),
-  maxResets: z.int().min(1).max(20).default(3).describe('The most resets of one port in 24 hours.'),
+  maxResets: z.int().min(1).max(20).default(3).describe('Maximum number of resets of one port in 24 hours.'),
   peers: z
     .array(ipAddress())
     .max(16)
@@ -103,7 +103,9 @@ export const nodes = section({
   networkRescue: networkRescue
     .prefault({})
     .describe('Restores the IP address of a network bridge that has lost its address.'),
-  networkCards: networkCards.prefault({}).describe('Prevents and ends hangs of network cards such as the e1000e.'),
+  networkCards: networkCards
+    .prefault({})
+    .describe('Prevents network cards such as the e1000e from hanging, and resets them if they do.'),
   pinInterfaces: z
     .boolean()
     .default(false)

@@ -34,7 +34,7 @@ const override = z
     ...shapeOf((each) =>
       valueSchema(each)
         .optional()
-        .describe(`Can be set by ${selectorNames(each.per)}.`),
+        .describe(`Can be overridden per ${selectorNames(each.per)}.`),
     ),
   })
   .superRefine((given: Readonly<Record<string, unknown>>, context) => {
@@ -47,7 +47,8 @@ const override = z
     }
     for (const { key, per } of changed) {
       const wrong = selectors.find((selector) => !per.includes(selector))
-      if (wrong !== undefined) report(`\`${key}\` cannot be set by ${wrong}, only by ${selectorNames(per)}`, key)
+      if (wrong !== undefined)
+        report(`\`${key}\` cannot be overridden per ${wrong}, only per ${selectorNames(per)}`, key)
     }
   })
 

@@ -202,7 +202,7 @@ function reportHost(
   } else if (after.verdict === 'wedged') {
     const why =
       after.contradictedSince === undefined
-        ? 'its kernel answers, its userland does not'
+        ? 'its kernel responds, but its services do not'
         : 'it is not responding to probes, but the other nodes still see it as a member of the cluster'
     draft.report('host-wedged', `${host.name} is wedged: ${why} (${describeEvidence(answers)}).`, about)
   } else if (after.verdict === 'up' && draft.state.hosts[host.name]?.outage === undefined) {
@@ -250,8 +250,8 @@ function observeReferences(draft: Draft, number: number, byHost: EvidenceByHost)
     draft.report(
       'self-isolated',
       configured
-        ? 'No reference target answers. The problem may be the watchdog’s own network: no host is power-cycled meanwhile.'
-        : 'No host is responding. The problem may be the watchdog’s own network: no host is power-cycled meanwhile.',
+        ? 'No reference target answers. The problem may be the watchdog’s own network, so power cycles are on hold.'
+        : 'No host is responding. The problem may be the watchdog’s own network, so power cycles are on hold.',
     )
   } else if (round.isolatedSince !== undefined && referencesAnswer === true) {
     const ms = elapsedMs(round.isolatedSince, draft.now)

@@ -13,8 +13,8 @@ import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
 export const MAX_CLUSTER_VIEW_AGE_MS = 60_000
 
 /**
- * The purposes whose power cuts can disturb a running cluster. The power failure plan is excluded: it only switches
- * hosts that are verified off, and the cluster is degraded precisely because they are down.
+ * The kinds of request whose power cuts can disturb a running cluster. The power failure plan is excluded: it only
+ * switches hosts that are verified off, and the cluster is degraded precisely because they are down.
  */
 const DISRUPTIVE_PURPOSES: readonly Purpose[] = ['recovery', 'update']
 

@@ -24,8 +24,7 @@ export type GuardContext = {
 
 /**
  * One reason not to cut power. `check` returns a message if the guard blocks, and `purposes` lists the kinds of request
- * that the guard applies to. An operator knows more than the watchdog, so only the guards that protect a safety
- * guarantee apply to operators.
+ * that the guard applies to. Operator requests bypass most guards, except those that enforce a safety guarantee.
  */
 export type Guard = {
   readonly code: GuardCode

@@ -41,7 +41,7 @@ function checkSeenByOtherInstance({ state, host, purpose }: GuardContext): strin
   const names = Object.entries(roundOf(state).pair?.vantages ?? {}).flatMap(([name, hosts]) =>
     lives(hosts[host.name]) ? [name] : [],
   )
-  return names.length === 0 ? undefined : `${host.name} is still alive as seen from ${list(names)}.`
+  return names.length === 0 ? undefined : `${host.name} still responds to ${list(names)}.`
 }
 
 /** Returns the number of other watchdog instances that have recently probed a host. */

@@ -11,7 +11,7 @@ import { elapsedMs } from '../time.ts'
 import type { UnresponsiveHosts, UnresponsiveSummary } from './guard.ts'
 import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
 
-export const stormGuards: readonly Guard[] = [{ code: 'storm', purposes: RECOVERY_ONLY, check: checkStorm }]
+export const stormGuards: readonly Guard[] = [{ code: 'storm', purposes: RECOVERY_ONLY, check: checkMassFailure }]
 
 /**
  * Returns the hosts of a cluster that are down, hung or in an unknown state, or that missed the last probe round. It
@@ -61,7 +61,7 @@ export function stormLimit(state: State, cluster: string): number {
   return Math.max(1, Math.floor((count - 1) / 2))
 }
 
-function checkStorm(situation: GuardContext): string | undefined {
+function checkMassFailure(situation: GuardContext): string | undefined {
   const counted = situation.unresponsive(situation.host.cluster)
   return counted.names.length <= counted.limit || isCanary(situation) ? undefined : stormRefusal(counted).sentence
 }

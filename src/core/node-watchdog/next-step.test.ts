@@ -141,7 +141,7 @@ const TABLE: readonly [string, DisarmRow, DisarmObservation, DisarmStep['do'] | 
     'act unload-softdog',
   ],
   [
-    'for good: closed and gone',
+    'for good: closed and removed',
     good({ haAsked: true, muxTouched: true }),
     disarmObservationFixture({ ...released, ...looked(nodeFactsFixture(closed)) }),
     'settle',

@@ -53,7 +53,7 @@ function nextDisarmingStep(row: DisarmRow, observation: DisarmObservation): Disa
   const waiting = row.haAsked || isPersons ? awaitRelease(row, observation) : undefined
   if (waiting !== undefined) return waiting
   if (row.forGood) return stepPermanentDisarm(row, observation)
-  const until = 'Until it is armed again, no node fences itself, and HA starts and moves no guests.'
+  const until = 'Until it is armed again, no node fences itself, and HA does not start or move guests.'
   const mode = observation.owners.find(({ undoes }) => undoes)?.mode
   const before = isPersons
     ? ' It was disarmed by hand before, so the watchdog will not arm it at the deadline.'

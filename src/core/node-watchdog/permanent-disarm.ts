@@ -59,7 +59,7 @@ function verifyDeviceClosed({ node }: DisarmRow, facts: NodeWatchdogFacts): Disa
   if (facts.modules.some(({ name }) => name === 'softdog')) {
     return muxActionStep('unload-softdog', `Unloading softdog on ${node}: the device is closed.`)
   }
-  const kept = facts.deviceNode ? 'closed and inactive; its driver stays loaded' : 'closed and gone'
+  const kept = facts.deviceNode ? 'closed and inactive; its driver stays loaded' : 'closed and removed'
   return { do: 'settle', sentence: `watchdog-mux on ${node} is stopped and masked, and the device is ${kept}.` }
 }
 

@@ -46,7 +46,7 @@ export type DisarmStep =
 export type MuxAction = 'mask-mux' | 'stop-mux' | 'unload-softdog' | 'unmask-mux' | 'start-mux'
 
 export const DISARM_REFUSALS = {
-  'no-such-node': 'The cluster has no node of this name.',
+  'no-such-node': 'The cluster has no node with this name.',
   'not-trusted': 'No node with quorum has recently reported the status of the cluster.',
   'ha-transition': 'HA is fencing, recovering or moving a service.',
   'too-old': 'This version of HA cannot be disarmed through the API; the refusal lists the commands to use instead.',

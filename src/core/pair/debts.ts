@@ -15,8 +15,8 @@ export type LeaderKnowledge = {
 }
 
 /**
- * Decides what a non-leader does about an outlet that it turned off earlier, as recorded in a breadcrumb file. `pay`
- * means turning the outlet on if it is off.
+ * Decides what a non-leader does about an outlet that it turned off earlier, as recorded in a breadcrumb file. The
+ * result `pay` means that the instance turns the outlet on if it is off.
  */
 export function decideOwnBreadcrumb(
   state: State,

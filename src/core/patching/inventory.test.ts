@@ -4,8 +4,8 @@ import { inventoryOf, isPossiblyBeingPatched } from './inventory.ts'
 import type { PatchRun } from './run.ts'
 
 test.each([
-  ['alpine', 'its system is alpine'],
-  ['win11', 'its system is win11'],
+  ['alpine', 'its operating system is alpine'],
+  ['win11', 'its operating system is win11'],
   ['debian', undefined],
   ['unmanaged', undefined],
   [undefined, undefined],

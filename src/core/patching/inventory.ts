@@ -51,7 +51,7 @@ export function inventoryOf(
           proxmox_kind: guest.type,
           proxmox_tags: guest.tags.map(sanitizeName),
           ...(UNPATCHABLE_OS_TYPE.test(guest.ostype ?? '')
-            ? { proxmox_unpatchable: `its system is ${guest.ostype}` }
+            ? { proxmox_unpatchable: `its operating system is ${guest.ostype}` }
             : {}),
         },
       }

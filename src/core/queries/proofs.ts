@@ -10,7 +10,7 @@ export function primaryOutletsOf({ levels }: HostPolicy): readonly string[] {
   return (levels[0] ?? []).map(outletKey)
 }
 
-/** Reports whether a test or a recovery has shown that the outlets which recovery tries first power the host. */
+/** Reports whether a test or a recovery has confirmed that the host's primary outlets power it. */
 export function arePrimaryOutletsProven(state: State, host: HostPolicy): boolean {
   return areProven(state, host, primaryOutletsOf(host))
 }
@@ -21,8 +21,8 @@ function areProven(state: State, { name }: HostPolicy, outlets: readonly string[
 }
 
 /**
- * Returns the newest proof of a host's recovery that still applies. A proof no longer applies once the host is
- * configured on other outlets, its mapping is suspected, or its power device was replaced.
+ * Returns the newest proof of a host's recovery that still applies. A proof no longer applies once the host is moved to
+ * other outlets, its outlet mapping is in doubt, or its power device was replaced.
  */
 export function lastProofOf(state: State, host: HostPolicy): RecoveryProof | undefined {
   const { proofs, mappingVerifiedAt } = state.hosts[host.name] ?? {}

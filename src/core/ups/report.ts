@@ -1,4 +1,4 @@
-import { durationText, list } from '../phrase.ts'
+import { durationText, guestTitle, list } from '../phrase.ts'
 import type { PowerOutage } from '../state/features/ups.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
@@ -42,7 +42,7 @@ export function listNotRestored({ hosts, guests, clusters }: PowerOutage): reado
       .map(({ host }) => host),
     ...Object.values(guests)
       .filter(({ step }) => step !== 'running')
-      .map(({ name, guest }) => `${name} (${guest})`),
+      .map(({ name, guest }) => guestTitle(name, guest)),
   ]
 }
 

@@ -1,5 +1,5 @@
 import { isInFlight, NO_ATTEMPT, sendPlanAction } from '../actions/attempt.ts'
-import { asClause, durationText, list } from '../phrase.ts'
+import { asClause, durationText, guestTitle, list } from '../phrase.ts'
 import { isShutdownOver } from '../queries/plan-progress.ts'
 import { mainsConfirmation, onBattery } from '../queries/supply.ts'
 import type { HostProgress, UpsOutageUsage } from '../state/features/ups.ts'
@@ -211,7 +211,7 @@ function reportStuck(edit: OutageEditor, missing: readonly HostProgress[]): void
     ]),
     ...Object.values(edit.outage.guests)
       .filter(({ step }) => step !== 'running')
-      .map(({ name, guest, ask }) => `${name} (${guest}) is not running${errorSuffix(ask.lastError)}`),
+      .map(({ name, guest, ask }) => `${guestTitle(name, guest)} is not running${errorSuffix(ask.lastError)}`),
   ]
   edit.report(
     'power-return-stuck',

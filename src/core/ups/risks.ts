@@ -60,7 +60,7 @@ function haRisks(site: PowerPlanCluster, policy: UpsPolicy): readonly PlanRisk[]
     const left = site.nodes.filter(({ node }) => !gone.includes(node))
     const votes = votesWithout(site, gone)
     if (own.length === 0 || left.length === 0 || votes === undefined || votes.left >= votes.needed) continue
-    const sentence = `Cluster ${cluster} would lose quorum without ${list(own)} in stage ${name} (${votes.left} of ${votes.needed} required votes), and HA cannot be disarmed: ${asClause(ha.why ?? 'there is no way to do it')}. That stage waits for the last one, and all nodes shut down together.`
+    const sentence = `Cluster ${cluster} would lose quorum without ${list(own)} in stage ${name} (${votes.left} of ${votes.needed} required votes), and HA cannot be disarmed: ${asClause(ha.why ?? 'no method is available')}. That stage waits for the last one, and all nodes shut down together.`
     return [{ code: 'ha-stays-armed', subject: cluster, sentence, grave: true }]
   }
   return []
@@ -176,14 +176,16 @@ function wakeByPeerMethod(
   const site = sites.find(({ nodes }) => nodes.some((node) => node.host === host))
   const own = site?.nodes.find((node) => node.host === host)
   if (site === undefined || own === undefined) {
-    return nothing(`${host} would not be woken: it is not a node of any known Proxmox cluster.`)
+    return nothing(`${host} cannot be started by Wake-on-LAN: it is not a node of any known Proxmox cluster.`)
   }
   if (own.wakeable === false) {
     return nothing(
-      `${host} would not be woken: Proxmox does not know its MAC address (\`pvenode config set --wakeonlan ADDRESS\` on ${own.node} sets it).`,
+      `${host} cannot be started by Wake-on-LAN: Proxmox does not know its MAC address (\`pvenode config set --wakeonlan ADDRESS\` on ${own.node} sets it).`,
     )
   }
   const isAnyLiving = site.nodes.some((node) => node !== own && living.has(node.host ?? `node ${node.node}`))
   if (isAnyLiving) return { by: 'node' }
-  return nothing(`${host} would not be woken: no other node of its cluster would be running to do it.`)
+  return nothing(
+    `${host} cannot be started by Wake-on-LAN: no other node of its cluster would be running to send the packet.`,
+  )
 }

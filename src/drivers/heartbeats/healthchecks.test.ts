@@ -158,7 +158,7 @@ describe('rejected pings', () => {
       expect(await (await bySlug('nobody')).beat(HEALTHY, never)).toEqual({
         ok: false,
         code: 'not-found',
-        sentence: `Healthchecks has no check with this ping key and slug (${status}): make one, or set \`create: true\``,
+        sentence: `Healthchecks has no check with this ping key and slug (${status}): create the check, or set \`create: true\``,
       })
       const outside = await byUuid()
       for (let ping = 0; ping < 5; ping += 1) expect(await outside.beat(HEALTHY, never)).toEqual({ ok: true })

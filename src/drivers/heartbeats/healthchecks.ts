@@ -167,7 +167,7 @@ export class Healthchecks implements HeartbeatSender {
     const remedy =
       this.#settings.slug === undefined || this.#settings.create
         ? 'copy its ping URL again'
-        : 'make one, or set `create: true`'
+        : 'create the check, or set `create: true`'
     return `Healthchecks has ${what} (${status}): ${remedy}`
   }
 }

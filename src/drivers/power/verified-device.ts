@@ -14,8 +14,8 @@ import {
 import { callBudgetMs, type Timing } from './timing.ts'
 
 /**
- * The context of one call. `mayLeave` is set for switch commands and must be checked just before the first byte is
- * written.
+ * The context of one call to a device. For a switch command, the driver must call `mayLeave` just before it writes the
+ * first byte, and send nothing if that returns false.
  */
 export type DeviceCall = { readonly signal: AbortSignal; readonly mayLeave?: () => boolean }
 
@@ -29,7 +29,7 @@ export type SwitchCommand = {
 }
 
 /**
- * The protocol of one kind of device. A failure's message is a clause, such as `it refuses the password`. Methods may
+ * The protocol of one kind of device. Its error messages are clauses, such as `it refuses the password`. Methods may
  * throw `SecretMissing`.
  */
 export interface DeviceProtocol {
@@ -89,7 +89,9 @@ export class VerifiedDevice implements PowerDevice {
   readonly #options: DeviceOptions
   readonly #protocol: DeviceProtocol
   readonly #activeCalls = new Set<AbortController>()
-  /** The device ID from the last `identify`, which the caller has compared with the expected ID. */
+  /**
+   * The ID that the device reported in the last `identify` call. The caller has verified that it is the expected one.
+   */
   #deviceId: string | undefined
 
   constructor(facts: DeviceOptions, protocol: DeviceProtocol) {
@@ -123,7 +125,7 @@ export class VerifiedDevice implements PowerDevice {
     onAfterSeconds?: number,
   ): Promise<DeviceOutcome<OutletReading>> {
     const command = { outlet, state: 'off', onAfterSeconds } as const
-    // The clock is checked too, because a process that was suspended can resume before its timers fire.
+    // The deadline is also compared with the clock, because a suspended process can resume before its timers fire.
     const endMs = performance.now() + withinMs
     const mayLeave = () => performance.now() < endMs
     return this.#call(`turning ${outletName(outlet)} off`, signal, async (call) => {
@@ -250,7 +252,7 @@ export class VerifiedDevice implements PowerDevice {
       return failed('timeout', `no result within ${durationText(ms)}`, outcome.error.mayHaveLanded)
     } catch (error) {
       if (!(error instanceof SecretMissing)) throw error
-      // The secret may have disappeared between a command and its read-back, so the command may have taken effect.
+      // The secret may have become unreadable only after the command was sent, so the command may have taken effect.
       return failed('credentials-refused', error.message, true)
     } finally {
       clearTimeout(timer)

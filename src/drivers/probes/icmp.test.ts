@@ -255,7 +255,7 @@ describe('an fping that fails', () => {
     const answers = await round(addresses, { env: onlyTools(), deadlineMs: 2000 })
     const says = [...answers.values()].map((answer) => answer.says)
     expect(says.indexOf('probe-broken')).toBeGreaterThan(1000)
-    expect(answers.get(addresses.at(-1) as string)?.detail).toMatch(/raise the check interval/)
+    expect(answers.get(addresses.at(-1) as string)?.detail).toMatch(/raise the probe interval/)
   })
 
   test('the probe is broken if the deadline is too short for a meaningful wait', async () => {

@@ -112,7 +112,7 @@ export class GuestRecovery {
       })
     }
     const today = `That makes ${count(charged.record.resets.length, 'reset')} in 24 hours.`
-    const sentence = `${guestOnNode(guest)} hangs and is being reset: ${signs}, and it no longer answers probes. ${today}`
+    const sentence = `${guestOnNode(guest)} is hung and is being reset: ${signs}, and it no longer answers probes. ${today}`
     this.#tracks.report(guest, { code: 'guest-recovering', sentence })
     const result = await this.#parts.act('guest-recovery', guest, { do: 'reset-vm' })
     if (result.outcome === 'done') {
@@ -143,7 +143,7 @@ export class GuestRecovery {
     this.#raiseHungAlert(
       guest,
       code,
-      `${guestOnNode(guest)} hangs: ${this.#describeHang(guest)}. It will not be reset. ${sentence} (Reason code: ${code})`,
+      `${guestOnNode(guest)} is hung: ${this.#describeHang(guest)}. It will not be reset. ${sentence} (Reason code: ${code})`,
     )
   }
 

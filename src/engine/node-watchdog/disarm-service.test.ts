@@ -283,7 +283,7 @@ describe('a permanent disarm', () => {
     await pass(clock, 30_000)
     expect(ha).toMatchObject({ armed: 'disarmed', asked: ['disarm ignore'] })
     expect(shell.commandsRun).toEqual(['mask-mux', 'stop-mux', 'unload-softdog'])
-    expect(service.work({ node: 'pve1' })?.steps.at(-1)?.sentence).toContain('closed and gone')
+    expect(service.work({ node: 'pve1' })?.steps.at(-1)?.sentence).toContain('closed and removed')
     await service.arm({ node: 'pve1', by: 'cli:anna' })
     await pass(clock, 10_000)
     expect(shell.commandsRun.slice(3)).toEqual(['unmask-mux', 'start-mux'])

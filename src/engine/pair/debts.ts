@@ -194,7 +194,7 @@ export class PendingPowerOns {
   #readBreadcrumbs(): FoundBreadcrumb[] {
     const { marks, unreadable } = this.#parts.breadcrumbs.list()
     if (unreadable.length > 0) {
-      const sentence = `The breadcrumb ${unreadable[0]} cannot be read (${count(unreadable.length, 'unreadable file')} in total). Check that no outlet was left off, then remove the file.`
+      const sentence = `The file ${unreadable[0]}, which records an outlet that was turned off, cannot be read (${count(unreadable.length, 'unreadable file')} in total). Check that no outlet was left off, then remove the file from breadcrumbs/ in the state directory.`
       this.#parts.feed({ kind: 'noted', code: 'breadcrumb-orphaned', sentence })
     }
     return marks.map(({ offAtWallMs, bootId, offAtMonoMs, ...rest }) => ({

@@ -47,7 +47,7 @@ export class Election {
   #stateLossReason: string | undefined
   /** The last time at which etcd showed a leader to follow, or confirmed this instance as leader. */
   #leaderSeenMs: number
-  /** The last time at which this instance found no other instance that was healthier than itself. */
+  /** The last time at which no other instance was healthier than this one. */
   #lastHealthiestMs: number
   #isSyncedWithLeader = false
   #tickWaiters: (() => void)[] = []
@@ -77,7 +77,7 @@ export class Election {
     if (this.term !== undefined) return undefined
     if (leader === undefined || leader.name === name)
       return 'There is no leader at the moment. Try again in a few seconds.'
-    return `${name} is not the leader. Ask ${leader.name}${leader.url === undefined ? '' : ` (${leader.url})`}.`
+    return `${name} is not the leader. Send the request to ${leader.name}${leader.url === undefined ? '' : ` (${leader.url})`}.`
   }
 
   begin(storeLost: string | undefined): void {

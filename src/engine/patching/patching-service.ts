@@ -11,7 +11,7 @@ import {
   usableBackup,
 } from '../../core/patching/restore-point.ts'
 import type { PatchReport } from '../../core/patching/run.ts'
-import { count } from '../../core/phrase.ts'
+import { count, guestTitle } from '../../core/phrase.ts'
 import type { Failure, Result } from '../../core/result.ts'
 import type { ActionResult } from '../../core/state/features/cluster-actions.ts'
 import type { State } from '../../core/state/types.ts'
@@ -170,7 +170,7 @@ export class PatchingService implements Patching {
     if (!hasTag(guest, 'auto-rollback')) return refuse(`${name} does not have the tag auto-rollback.`)
     if (runsWatchdog(guest, this.#parts.ownAddresses())) return refuse(`${name} runs the watchdog itself.`)
     if (own.at(-1) !== snapshot) return refuse(`${snapshot} is not the last snapshot taken before patching ${name}.`)
-    const sentence = `${name} (${guest.id}) is being rolled back to snapshot ${snapshot}, because patching it failed.`
+    const sentence = `${guestTitle(name, guest.id)} is being rolled back to snapshot ${snapshot}, because patching it failed.`
     this.#parts.feed({ kind: 'noted', code: 'patching-rollback', sentence })
     const result = await this.#runSnapshotAction(found, { do: 'roll-back', snapshot })
     return result.outcome === 'done' ? { ok: true, sentence: `${name} was rolled back.` } : refuse(result.sentence)

@@ -1,4 +1,4 @@
-import { durationText, list } from '../../core/phrase.ts'
+import { durationText, guestTitle, list } from '../../core/phrase.ts'
 import { hasFreshStatus, statusReadingOf, upsPolicyOf } from '../../core/queries/supply.ts'
 import type { PowerPlanCluster } from '../../core/state/features/ups-site.ts'
 import type { State } from '../../core/state/types.ts'
@@ -80,7 +80,7 @@ function checkCluster(state: State, policy: UpsPolicy, watch: ClusterWatch): Reh
     return [failed(cluster, 'No node with quorum has recently reported which guests are running.')]
   }
   const guests = fed.flatMap(({ host }) => runningGuestsOfHost(state, host))
-  const locked = guests.filter(({ guest }) => guest.locked).map(({ guest }) => `${guest.name} (${guest.guest})`)
+  const locked = guests.filter(({ guest }) => guest.locked).map(({ guest }) => guestTitle(guest.name, guest.guest))
   return [
     ok(
       cluster,

@@ -143,7 +143,7 @@ describe('GET /api/v1/history', () => {
         : { ok: true, value: minutes(() => (target === 'node/pve2' ? NOTHING : { cpu: 0.5, maxcpu: 2 })) }
     const shown = historySchema.parse(await get('/api/v1/history?metric=cpu'))
     expect(shown.lines[0]?.avg).toBe(0.5)
-    expect(shown.missing).toEqual(['pve2 recorded nothing in that time.', 'pve3: It did not answer within 10 s.'])
+    expect(shown.missing).toEqual(['pve2 has no data for that period.', 'pve3: It did not answer within 10 s.'])
   })
 
   it('identical history requests query Proxmox only once', async () => {

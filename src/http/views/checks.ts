@@ -4,7 +4,7 @@ import { resultOf } from '../../core/checks/frame/results.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { checkedClusterOf, currentClusters } from './cluster-models.ts'
 
-/** Returns what the checks have concluded about each cluster and Backup Server. It sends no requests. */
+/** Returns the check results of each cluster and Backup Server. It sends no requests. */
 export function checkedSourcesOf(daemon: Daemon): readonly CheckedSource[] {
   const clusters = currentClusters(daemon).map(({ model }) => checkedClusterOf(model))
   return [...clusters, ...(daemon.checkData?.()?.backupServers() ?? [])]

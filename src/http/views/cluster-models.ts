@@ -25,7 +25,7 @@ export function currentClusters(daemon: Daemon): readonly WatchedClusterModel[] 
   return (daemon.clusters?.() ?? []).map((watch) => ({ watch, model: modelOf(watch, now, daemon) }))
 }
 
-/** Returns what the checks conclude from a model, with the same inputs from which they raise the alerts. */
+/** Runs the checks on a cluster model, with the same inputs that are used to raise alerts. */
 export const checkedClusterOf = memoized(
   (model: ClusterModel): CheckedSource =>
     runChecks('cluster', CHECKS.cluster, clusterContext(model, checkInputs.get(model))),

@@ -223,10 +223,10 @@ export function guestCountSummaryOf(model: ClusterModel): GuestCountSummary {
 
 /** The maximum number of names listed in a message. The rest are only counted. */
 const MAX_LISTED_NAMES = 4
-/** A finding whose alert waits longer than this may well be harmless, so it is listed only once the alert fires. */
+/** If an alert's delay is longer than this, its finding is often harmless and is listed only once the alert fires. */
 const MAX_WAIT_OF_LISTED_MS = 300_000
 
-/** Returns the subjects about which an alert's check has a finding that nothing excuses. */
+/** Returns the subjects for which an alert's check has a finding that is not suppressed. */
 function subjectsFailing(model: ClusterModel, alert: string): ReadonlySet<string> {
   const { alerts, context } = checkedClusterOf(model)
   const findings = alerts.flatMap((judged) => (judged.name === alert ? standingFindings(judged, context) : []))

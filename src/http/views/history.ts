@@ -97,7 +97,7 @@ function historyOf({ target, query, members, fromS, toS, timeframe, reaches, mod
       const some = recipes.some(
         (recipe) => summaryOf(combineSeries(recipe, [inside[index] ?? []]).samples) !== undefined,
       )
-      return some || points.length === 0 ? [] : [`${name} recorded nothing in that time.`]
+      return some || points.length === 0 ? [] : [`${name} has no data for that period.`]
     }),
   }
 }

@@ -4,7 +4,10 @@ import type { Daemon } from '../../ports/daemon.ts'
 import { currentClusters } from './cluster-models.ts'
 import { futureTimeFromWallMs, mapDefined, pastTimeFromWallMs } from './moments.ts'
 
-/** The number of firing alerts that are read, newest first. The watchdog's own alerts are also known from the state. */
+/**
+ * The maximum number of firing alerts to read, newest first. The watchdog's own alerts are also available from the
+ * state.
+ */
 const MAX_ALERTS = 200
 
 export function problemsOf(daemon: Daemon): Problem[] {
@@ -21,7 +24,7 @@ export function problemsOf(daemon: Daemon): Problem[] {
   }))
 }
 
-/** If the alerts cannot be read, the list still shows what the state knows. */
+/** If the alerts cannot be read, the list still shows the problems that are derived from the state. */
 function readAlerts({ alerting }: Daemon) {
   try {
     const firing = alerting?.list({ status: 'firing', limit: MAX_ALERTS }) ?? []

@@ -1,4 +1,5 @@
 import type { HostUpdateResponse, UpdateRunResponse, Updates } from '../../api/updates.ts'
+import { asClause, withGuestTitles } from '../../core/phrase.ts'
 import {
   changesToUndo,
   currentHost,
@@ -57,7 +58,7 @@ export function updateRunOf({ policy }: State, run: UpdateRun, now: At): UpdateR
     ended: mapDefined(ended, ({ at }) => toPastTime(at, now)),
     leftMs: state === 'running' ? estimateRemainingMs(run, policy.updates?.canary?.host, now) : undefined,
     leftovers: ended === undefined ? changesToUndo(run) : [],
-    // The work of a test exists only for older instances, and is not an update to show.
+    // A test stores `work` only for compatibility with older instances, so it is not shown as an update.
     hosts: run.hosts.map((host) => hostUpdateOf(run.isProof ? { ...host, work: undefined } : host, now)),
   }
 }
@@ -67,7 +68,8 @@ function describeActivity(run: UpdateRun): string {
   if (!surveyed) return 'Checking all hosts before changing any.'
   const host = currentHost(run)
   if (lastAction === undefined || host?.startedAt === undefined) return `Checking ${host?.host ?? 'the cluster'}.`
-  return `${lastAction.result === undefined ? 'Current' : 'Last'} action: ${lastAction.what.replace(/\.$/, '')}.`
+  const what = withGuestTitles(asClause(lastAction.what), host.guests)
+  return `${lastAction.result === undefined ? 'Current' : 'Last'} action: ${what}.`
 }
 
 function hostUpdateOf(update: HostUpdate, now: At): HostUpdateResponse {

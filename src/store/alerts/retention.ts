@@ -128,8 +128,8 @@ export class AlertRetention {
   }
 
   /**
-   * Removes old silences by age alone. There are few, and an expired one is no loss even if it was created while the
-   * clock was wrong.
+   * Removes old silences by age alone. There are few, and removing an expired one is harmless even if the clock was
+   * wrong when it was created.
    */
   #pruneSilences(now: At, even: boolean): WriteResult<PruneResult> {
     if (!even) return { ok: true, value: { removed: 0, more: false } }

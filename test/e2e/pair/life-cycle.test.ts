@@ -77,7 +77,7 @@ describe.skipIf(reason).concurrent('several real watchdogs on a real etcd', () =
     await expect.poll(() => targets(two)).toEqual(['pve1'])
     expect(await two.order(PAUSE)).toMatchObject({
       code: 'not-leader',
-      sentence: expect.stringMatching(/Ask wd1 \(http/),
+      sentence: expect.stringMatching(/Send the request to wd1 \(http/),
     })
     const shown = async () => renderStatus(await two.status(), { paint: (_, text) => text, columns: 200 })
     await expect

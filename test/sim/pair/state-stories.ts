@@ -19,7 +19,7 @@ export const STATE_STORIES = {
     assert.deepEqual(await site.b.order(PAUSE), {
       ok: false,
       code: 'not-leader',
-      sentence: 'b is not the leader. Ask a.',
+      sentence: 'b is not the leader. Send the request to a.',
       intent: undefined,
     })
     assert((await site.a.order(MAINTENANCE)).ok)

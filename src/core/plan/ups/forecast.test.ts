@@ -130,7 +130,7 @@ describe('the forecast of a power failure', () => {
     expect(found.units[0]?.emptyAfterMs).toBe(150 * MS)
     expect(found.hosts.map(({ lostPowerAfterMs }) => lostPowerAfterMs)).toEqual([150 * MS, 150 * MS, 150 * MS])
     expect(found.timeline.filter(({ code }) => code === 'supposed').map(({ sentence }) => sentence)).toContain(
-      'The battery is empty and pve2 loses its power.',
+      'The battery is empty and pve2 loses power.',
     )
     expect(found.ends).toBe('over')
   })

@@ -161,7 +161,7 @@ function timelineOf(run: ForecastRun, { backAtMs, empty }: SimulationResult): re
       return { afterMs, code, sentence, host }
     })
   const lost = run.site.lost.map(({ host, atMs }): ForecastTimelineEntry => {
-    return { afterMs: atMs, code: 'supposed', sentence: `The battery is empty and ${host} loses its power.`, host }
+    return { afterMs: atMs, code: 'supposed', sentence: `The battery is empty and ${host} loses power.`, host }
   })
   const emptied = Object.entries(empty).map(([unit, afterMs]): ForecastTimelineEntry => {
     return { afterMs, code: 'supposed', sentence: `The battery of UPS ${unit} is empty.` }
@@ -199,13 +199,13 @@ function describeAssumptions(
     ...(unmeasured.length === 0
       ? []
       : [
-          `shutdown takes the full time allowed where it has not been measured yet: ${list([...unmeasured, ...(guests.length === 0 ? [] : [guests.length === 1 ? '1 guest' : `${guests.length} guests`])])}`,
+          `shutdowns that have not been measured yet take the full time allowed: ${list([...unmeasured, ...(guests.length === 0 ? [] : [guests.length === 1 ? '1 guest' : `${guests.length} guests`])])}`,
         ]),
     ...(unbooted.length === 0
       ? []
       : [`booting takes ${durationText(ASSUMED_BOOT_MS)} for ${list(unbooted.map(({ host }) => host))}`]),
     ...(run.own === undefined ? [] : [`${run.own}, which runs the watchdog, starts by itself once mains is back`]),
-    'Wake-on-LAN and outlets work, and a host that lost power boots when it returns',
+    'Wake-on-LAN and outlets work, and a host that lost power boots when power returns',
   ]
 }
 

@@ -17,7 +17,10 @@ export type Evidence = {
   readonly vantage: string
   /** The probe's name within the host, such as `icmp` or `https:8006`. */
   readonly channel: string
-  /** The round in which the probe was sent, or 0 for one outside the rounds, such as the final probe before an OFF. */
+  /**
+   * The round in which the probe was sent, or 0 for a probe outside the regular rounds, such as the final probe before
+   * an OFF.
+   */
   readonly round: number
   readonly says: ProbeOutcome
   readonly proves: Proof

@@ -2,20 +2,22 @@ import type { At } from '../../time.ts'
 
 /** The measured durations of a recovery or of its test, in milliseconds. Each is undefined if it was not measured. */
 export type RecoveryTimes = {
-  /** From the host's last reply until it counted as down. Only a real recovery measures this. */
+  /** The time from the host's last reply until it counted as down. Only a real recovery measures this. */
   readonly noticeMs?: number
-  /** From the moment the outlet was turned on until the host responded. */
+  /** The time from power-on until the host responded. */
   readonly bootMs?: number
-  /** From the moment the outlet was turned on until the node had quorum and its storages. */
+  /** The time from power-on until the node had quorum and its storages were active. */
   readonly readyMs?: number
-  /** The whole time for which the host was out of reach. A test keeps the outlet off for less time than a recovery. */
+  /** The total time for which the host was unreachable. A test keeps the outlet off for less time than a recovery. */
   readonly downMs?: number
   /** The time that it took to move the guests away, and to move them back. */
   readonly drainMs?: number
   readonly returnMs?: number
 }
 
-/** Records that a host went down with its outlets and came back, in a test or in a real recovery. */
+/**
+ * Records that a host went down when its outlets were cycled and came back afterwards, in a test or in a real recovery.
+ */
 export type RecoveryProof = RecoveryTimes & {
   readonly at: At
   readonly by: 'test' | 'recovery'

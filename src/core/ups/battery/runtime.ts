@@ -140,7 +140,7 @@ export function urgencyOf(
     const unit = fed.units.find((name) => state.upsUnits[name]?.fsd === 'ordered') ?? ''
     return {
       because: 'forced-shutdown',
-      sentence: `UPS ${unit} orders a forced shutdown and will cut the power`,
+      sentence: `UPS ${unit} has signalled a forced shutdown and will cut the power`,
     }
   }
   if (batteryOf(state, policy, outage, fed, now)?.low !== true) return undefined

@@ -78,8 +78,8 @@ function recordStatus(
 }
 
 /**
- * Reports whether the hosts may have lost power. A worn battery drops its load at once, possibly before upsd reports
- * anything.
+ * Reports whether the hosts may have lost power. A UPS with a worn battery cuts its output immediately, possibly before
+ * upsd reports anything.
  */
 function wasInterrupted({ state }: Draft, before: StoredUpsState | undefined): boolean {
   if (before === undefined) return false
@@ -141,7 +141,7 @@ function reportUpsChanges(
   }
   if (row.fsd === before?.fsd || row.fsd === 'none') return
   if (row.fsd === 'ordered') {
-    draft.report('ups-forced-shutdown', `UPS ${unit} orders a forced shutdown (FSD): its power will be cut.`)
+    draft.report('ups-forced-shutdown', `UPS ${unit} has signalled a forced shutdown (FSD): its power will be cut.`)
   } else {
     draft.report(
       'ups-fsd-latched',

@@ -1,4 +1,4 @@
-import { asClause } from '../../phrase.ts'
+import { asClause, guestTitle } from '../../phrase.ts'
 import { cachedPerCollection } from '../../state/derived.ts'
 import type { GuestProgress } from '../../state/features/ups.ts'
 import type { PowerPlanCluster, PowerPlanGuest } from '../../state/features/ups-site.ts'
@@ -71,7 +71,7 @@ export function recordGuestBlocked(edit: OutageEditor, key: string, why: string)
   const heldUp = isStop ? 'stop' : 'start'
   if (guest.heldUp === heldUp) return
   edit.setGuest(key, { ...guest, heldUp })
-  const what = `${guest.name} (${guest.guest}) on ${guest.node} cannot be ${isStop ? 'shut down' : 'started'} now`
+  const what = `${guestTitle(guest.name, guest.guest)} on ${guest.node} cannot be ${isStop ? 'shut down' : 'started'} now`
   edit.report(
     'power-guest-held-up',
     `${what}: ${asClause(why)}. The watchdog retries, and continues with the other guests.`,

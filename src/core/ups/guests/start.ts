@@ -1,5 +1,5 @@
 import { isInFlight, mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
-import { asClause, durationText } from '../../phrase.ts'
+import { asClause, durationText, guestTitle } from '../../phrase.ts'
 import { memoized } from '../../state/derived.ts'
 import type { GuestProgress } from '../../state/features/ups.ts'
 import type { PowerPlanGuest } from '../../state/features/ups-site.ts'
@@ -106,6 +106,6 @@ function giveUpStartingGuest(edit: OutageEditor, key: string, guest: GuestProgre
   const why = error === undefined ? '' : `: ${asClause(error)}`
   edit.report(
     'power-guest-not-back',
-    `${guest.name} (${guest.guest}) ran before the power failure but is still not running ${durationText(GUEST_START_DEADLINE_MS)} after its node came back${why}.`,
+    `${guestTitle(guest.name, guest.guest)} ran before the power failure but is still not running ${durationText(GUEST_START_DEADLINE_MS)} after its node came back${why}.`,
   )
 }

@@ -1,5 +1,5 @@
 import { mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
-import { asClause, durationText } from '../../phrase.ts'
+import { asClause, durationText, guestTitle } from '../../phrase.ts'
 import type { GuestProgress, HostProgress } from '../../state/features/ups.ts'
 import type { PowerPlanGuest } from '../../state/features/ups-site.ts'
 import { elapsedMs, later } from '../../time.ts'
@@ -201,7 +201,7 @@ export function recordGuestStopped(edit: OutageEditor, guest: GuestProgress): vo
   if (stopAskedAt !== undefined && ask.attempts === 1) {
     recordDuration(edit.draft, guestDurationKey(guest.cluster, guest.guest), elapsedMs(stopAskedAt, edit.now))
   }
-  edit.report('power-guest-stopped', `${guest.name} (${guest.guest}) on ${guest.node} is shut down.`)
+  edit.report('power-guest-stopped', `${guestTitle(guest.name, guest.guest)} on ${guest.node} is shut down.`)
 }
 
 /**
@@ -239,7 +239,7 @@ function runtimeForGuestsMs(edit: OutageEditor, host: HostProgress): number {
 function leaveGuestToNode(edit: OutageEditor, guest: GuestProgress): void {
   if (!isBeingStopped(guest)) return
   edit.setGuest(guestKey(guest), { ...guest, step: 'left' })
-  const who = `${guest.name} (${guest.guest}) on ${guest.node}`
+  const who = `${guestTitle(guest.name, guest.guest)} on ${guest.node}`
   if (guest.stopAskedAt === undefined) {
     const sentence = `${who} will stop with its node: there was no time left to shut it down first.`
     return edit.report('power-guest-left', sentence)

@@ -67,8 +67,8 @@ function isHaActiveAgain({ ha, haSince }: ClusterProgress, site: PowerPlanCluste
 }
 
 /**
- * Reports whether the wait for HA is over. An urgent shutdown waits less, because nodes that shut down together do not
- * need HA disarmed.
+ * Reports whether the wait for HA is over. The wait is shorter in an urgent shutdown, because HA need not be disarmed
+ * if all nodes shut down together.
  */
 function isHaReleaseOverdue(edit: OutageEditor, since: At): boolean {
   const { state, policy, outage, now } = edit
@@ -106,7 +106,7 @@ function describeWatchdogHolders(edit: OutageEditor, cluster: string): string {
 function requestHaRelease(edit: OutageEditor, cluster: ClusterProgress, site: PowerPlanCluster): HaReleaseState {
   const { ha } = site
   const name = cluster.cluster
-  if (ha.way === 'none') return recordReleaseFailed(edit, name, ha.why ?? 'there is no way to do it')
+  if (ha.way === 'none') return recordReleaseFailed(edit, name, ha.why ?? 'no method is available')
   const isBusy = ha.busy !== undefined && cluster.ha === 'armed'
   if (isBusy || !mayRetry(edit.draft, cluster.haAsk)) return waitForHaRelease(edit, cluster)
   // The HA resources are recorded before they are changed, so that they can be restored.
@@ -156,7 +156,7 @@ export function recordServicesIgnored(edit: OutageEditor, name: string): void {
   if (edit.site(name)?.ha.disarmed === true) return
   edit.report(
     'power-ha-letting-go',
-    `HA in cluster ${name} ignores its resources for now, but ${describeWatchdogHolders(edit, name)} for up to ${durationText(LRM_IDLE_MS)} more. Until then, nodes will shut down all at once, unless the remaining nodes keep quorum.`,
+    `HA in cluster ${name} has stopped managing its resources, but ${describeWatchdogHolders(edit, name)} for up to ${durationText(LRM_IDLE_MS)} more. Until then, nodes will shut down all at once, unless the remaining nodes keep quorum.`,
   )
 }
 

@@ -305,7 +305,7 @@ function recordHostOff(edit: OutageEditor, host: HostProgress): void {
 function recordShutdownOverdue(edit: OutageEditor, host: HostProgress, from: At): void {
   edit.setHost(host.host, { step: 'not-off', since: edit.now })
   const why = host.ask.lastError === undefined ? '' : ` The command failed: ${asClause(host.ask.lastError)}.`
-  const way = host.fed.shutdownBy.length === 0 ? ' No way to shut it down is configured.' : why
+  const way = host.fed.shutdownBy.length === 0 ? ' No shutdown method is configured for it.' : why
   edit.report(
     'power-node-not-off',
     `${host.host} has still not powered off ${durationText(elapsedMs(from, edit.now))} after the shutdown command. The plan continues without it; the command is repeated while the battery lasts.${way}`,
@@ -342,7 +342,7 @@ function shutDownAgainIfRestarted(edit: OutageEditor, host: HostProgress): void 
   const { offAt } = host
   const { state, policy, outage, now } = edit
   if (offAt === undefined || batteryOf(state, policy, outage, host.fed, now) === undefined) return
-  // If the UPS is not responding, a host that starts is more likely a sign that mains is back.
+  // If the UPS is not responding, a host that boots probably means that mains is back.
   if (!isBatteryReported(edit, host)) return
   const life = lastLifeAt(edit.state, host.host)
   if (life === undefined || elapsedMs(offAt, life) < LATE_REPLY_MARGIN_MS) return

@@ -34,8 +34,8 @@ const EMPTY_PERCENT = 5
 
 /**
  * Returns how long to wait until the host's UPSes can carry another booting host, or 0 if they can now. The reported
- * load includes hosts that are already booting. Every attempt waits, because any Wake-on-LAN packet may be the one that
- * starts the host.
+ * load includes hosts that are already booting. The wait applies to every attempt, because any Wake-on-LAN packet may
+ * be the one that starts the host.
  */
 export function msUntilUpsesHaveCapacity(edit: OutageEditor, host: HostProgress): number {
   return Math.max(0, ...host.fed.units.map((unit) => msUntilUpsHasCapacity(edit, host, unit)))

@@ -51,8 +51,8 @@ function lrmWaitsByStage(site: PowerPlanCluster, { stages }: UpsPolicy): readonl
 }
 
 /**
- * Returns how long a stage waits for the LRMs if HA can only ignore its services. Only a stage that leaves nodes
- * without quorum waits; nodes that shut down together do not.
+ * Returns how long a stage waits for the LRMs if HA can only ignore its services. The wait is needed only if the stage
+ * leaves the remaining nodes without quorum.
  */
 export function lrmWaitMs(site: PowerPlanCluster | undefined, stages: readonly StagePolicy[], upTo: number): number {
   if (site === undefined || site.ha.quiet || site.ha.way !== 'ignore') return 0

@@ -236,7 +236,7 @@ export class KasaDevice implements PowerDevice {
   async #switchOff(outlet: string, withinMs: number, signal: AbortSignal): Promise<Result<unknown>> {
     const endMonoMs = this.#runtime.monoMs() + withinMs
     const deadline = startDeadline(withinMs, [signal])
-    // The clock is checked too, because a process that was suspended can resume before its timers fire.
+    // The deadline is also compared with the clock, because a suspended process can resume before its timers fire.
     const mayLeave = () => this.#runtime.monoMs() < endMonoMs
     const seen = this.#recentSnapshot()
     const switched = await this.#switch(outlet, 'off', deadline.signal, mayLeave, seen).finally(() => deadline.end())

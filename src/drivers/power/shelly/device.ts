@@ -39,9 +39,9 @@ const deviceInfoSchema = z.object({
 const PROTECTION_DESCRIPTIONS = new Map([
   ['overtemp', 'overheating'],
   ['overpower', 'an overload'],
-  ['overcurrent', 'too much current'],
-  ['overvoltage', 'too high a voltage'],
-  ['undervoltage', 'too low a voltage'],
+  ['overcurrent', 'overcurrent'],
+  ['overvoltage', 'overvoltage'],
+  ['undervoltage', 'undervoltage'],
 ])
 
 function faultsOf(errors: readonly string[], settings: RelaySettings | undefined): OutletReading['faults'] {
@@ -51,7 +51,8 @@ function faultsOf(errors: readonly string[], settings: RelaySettings | undefined
   return reportedFaults({
     tripped: trip && `it reports ${trip}`,
     'auto-off': settings?.hasAutoOff && '"auto off" is enabled',
-    'stays-off': initial === 'off' ? 'it is set to start off' : followsInput && 'it is set to follow its input',
+    'stays-off':
+      initial === 'off' ? 'it is set to stay off at power-up' : followsInput && 'it is set to follow its input',
   })
 }
 

@@ -14,7 +14,7 @@ export type FpingRound = {
   readonly env: Readonly<Record<string, string>>
 }
 
-const INTERVAL_TOO_SHORT_MESSAGE = 'the check interval is too short to wait for ping replies'
+const INTERVAL_TOO_SHORT_MESSAGE = 'the probe interval is too short to wait for ping replies'
 
 /**
  * Pings all addresses once, then pings those that did not reply in a second run, together with the loopback addresses.

@@ -24,7 +24,7 @@ export async function runPings(
   const fitting = Math.min(seconds, Math.floor((budgetMs - PROCESS_OVERHEAD_MS) / 1000))
   const report: PingResults = { answeredMs: new Map(), unanswered: new Set(), unsent: new Map(), missing: false }
   if (fitting < seconds / 2) {
-    return { ...report, distrust: 'the check interval is too short for ping; install fping', waitedMs: 0 }
+    return { ...report, distrust: 'the probe interval is too short for ping; install fping', waitedMs: 0 }
   }
   const eachMs = fitting * 1000 + PROCESS_OVERHEAD_MS
   let next = 0

@@ -44,7 +44,7 @@ export function interpretEchoReport(report: EchoReport): (address: string) => Ec
     if (unsentBecause !== undefined && !isUnreachable(unsentBecause)) {
       return broken(`could not be sent from here (${unsentBecause})`)
     }
-    if (leftOut?.has(address)) return broken('too many ICMP targets for one round; raise the check interval')
+    if (leftOut?.has(address)) return broken('too many ICMP targets for one round; raise the probe interval')
     if (distrust !== undefined) return broken(distrust)
     if (!unanswered.has(address)) return broken('the ping program printed no result for this address')
     const canary = LOOPBACK_ADDRESSES[isIPv6(address) ? 1 : 0]

@@ -110,11 +110,11 @@ async function probeOne<Settings extends { readonly timeout: number }>(
     address = resolved.address
   }
   const timeoutMs = giveUpMs - performance.now()
-  if (timeoutMs <= 0) return broken('the check interval ended before this probe could run')
+  if (timeoutMs <= 0) return broken('the probe interval ended before this probe could run')
   const answer = await ask(target, address, timeoutMs, signal)
   // A missing reply proves nothing if the host was given less than half of its timeout.
   const fair = timeoutMs >= target.settings.timeout / 2
   return answer.says === 'silence' && !fair
-    ? broken(`the check interval left too little time (${answer.detail})`)
+    ? broken(`the probe interval left too little time (${answer.detail})`)
     : answer
 }
