@@ -1787,6 +1787,202 @@ paths:
                   operation: { description: "the ID of the power operation that carries out the order, if it has started", type: string }
                 required: [ ok, code, sentence ]
         default: { $ref: "#/components/responses/Error" }
+  /api/v1/what-if:
+    get:
+      tags: [ what-if ]
+      operationId: whatIfAll
+      description: |-
+        Predicts what would happen if each host failed now, the worst first. Nothing is changed.
+
+        On the HTTP port, the caller must be logged in or connect from this machine.
+      parameters:
+        - name: fresh
+          in: query
+          required: false
+          description: read the HA rules, bridges and guest configurations again, instead of using the last poll
+          schema:
+            type: string
+            enum: [ "true", "false" ]
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  hosts:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        host: { type: string }
+                        severity:
+                          type: string
+                          enum: [ ok, info, warning, critical ]
+                          description: that of the worst line
+                        summary: { type: string, description: one line for a list of hosts }
+                        lines:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              topic:
+                                type: string
+                                enum: [ power, quorum, ceph, storage, guests, watchdog ]
+                              severity:
+                                type: string
+                                enum: [ ok, info, warning, critical ]
+                              sentence: { type: string }
+                            required: [ topic, severity, sentence ]
+                        unseen:
+                          type: array
+                          items: { type: string }
+                          description: what the prediction could not see
+                        recovery:
+                          type: object
+                          properties:
+                            outcome:
+                              type: string
+                              enum: [ power-cycle, delayed, blocked, already-down ]
+                            noticeMs: { type: number, description: from the failure until the host counts as down }
+                            backMs: { description: "from the failure until the host is back, if nothing holds up its power cycle", type: number }
+                            isMeasured: { type: boolean, description: whether the time to boot was measured; otherwise it is the configured limit }
+                            outlets:
+                              type: array
+                              items: { type: string }
+                            holds:
+                              type: array
+                              items:
+                                type: object
+                                properties:
+                                  code: { type: string }
+                                  sentence: { type: string }
+                                required: [ code, sentence ]
+                              description: the guards that would object
+                          required: [ outcome, noticeMs, isMeasured, outlets, holds ]
+                        quorum:
+                          description: absent unless the host is one of several nodes
+                          type: string
+                          enum: [ holds, lost, unknown ]
+                        ceph:
+                          type: string
+                          enum: [ writable, blocked, unknown ]
+                        guests:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              id: { type: string }
+                              name: { type: string }
+                              outcome:
+                                type: string
+                                enum: [ restarts, uncertain, not-restarted, waits, stays-off ]
+                                description: without HA, a guest `waits` for its node, or `stays-off` because it does not start at boot
+                              target: { description: "the node on which HA starts it, if that can be predicted", type: string }
+                              reason: { type: string }
+                              replicaAgeMs: { description: the age of the replica from which it starts, type: number }
+                            required: [ id, name, outcome ]
+                      required: [ host, severity, summary, lines, unseen, recovery, guests ]
+                required: [ hosts ]
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/what-if/{host}:
+    get:
+      tags: [ what-if ]
+      operationId: whatIf
+      description: |-
+        Predicts what would happen to a host, its cluster and its guests if it failed now. Nothing is changed.
+
+        On the HTTP port, the caller must be logged in or connect from this machine.
+      parameters:
+        - name: host
+          in: path
+          required: true
+          schema: { type: string }
+        - name: fresh
+          in: query
+          required: false
+          description: read the HA rules, bridges and guest configurations again, instead of using the last poll
+          schema:
+            type: string
+            enum: [ "true", "false" ]
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  host: { type: string }
+                  severity:
+                    type: string
+                    enum: [ ok, info, warning, critical ]
+                    description: that of the worst line
+                  summary: { type: string, description: one line for a list of hosts }
+                  lines:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        topic:
+                          type: string
+                          enum: [ power, quorum, ceph, storage, guests, watchdog ]
+                        severity:
+                          type: string
+                          enum: [ ok, info, warning, critical ]
+                        sentence: { type: string }
+                      required: [ topic, severity, sentence ]
+                  unseen:
+                    type: array
+                    items: { type: string }
+                    description: what the prediction could not see
+                  recovery:
+                    type: object
+                    properties:
+                      outcome:
+                        type: string
+                        enum: [ power-cycle, delayed, blocked, already-down ]
+                      noticeMs: { type: number, description: from the failure until the host counts as down }
+                      backMs: { description: "from the failure until the host is back, if nothing holds up its power cycle", type: number }
+                      isMeasured: { type: boolean, description: whether the time to boot was measured; otherwise it is the configured limit }
+                      outlets:
+                        type: array
+                        items: { type: string }
+                      holds:
+                        type: array
+                        items:
+                          type: object
+                          properties:
+                            code: { type: string }
+                            sentence: { type: string }
+                          required: [ code, sentence ]
+                        description: the guards that would object
+                    required: [ outcome, noticeMs, isMeasured, outlets, holds ]
+                  quorum:
+                    description: absent unless the host is one of several nodes
+                    type: string
+                    enum: [ holds, lost, unknown ]
+                  ceph:
+                    type: string
+                    enum: [ writable, blocked, unknown ]
+                  guests:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        id: { type: string }
+                        name: { type: string }
+                        outcome:
+                          type: string
+                          enum: [ restarts, uncertain, not-restarted, waits, stays-off ]
+                          description: without HA, a guest `waits` for its node, or `stays-off` because it does not start at boot
+                        target: { description: "the node on which HA starts it, if that can be predicted", type: string }
+                        reason: { type: string }
+                        replicaAgeMs: { description: the age of the replica from which it starts, type: number }
+                      required: [ id, name, outcome ]
+                required: [ host, severity, summary, lines, unseen, recovery, guests ]
+        default: { $ref: "#/components/responses/Error" }
   /api/v1/guest-watchdog:
     get:
       tags: [ guest-watchdog ]
@@ -4464,6 +4660,10 @@ components:
         votesNeeded: { type: integer }
         votesExpected: { type: integer }
         survivesFailures: { type: integer, description: how many more nodes can fail in the worst case; at 0 the next failure can cost quorum }
+        unrecoverableGuests:
+          description: the guests that HA could not restart if their node failed, although the quorum may hold
+          type: array
+          items: { type: string }
         qdevice:
           type: string
           enum: [ none, connected, failed, unknown ]

@@ -34,6 +34,8 @@ export const HTTP_ACCESS_RULES: Readonly<Record<SocketRoute, HttpAccessRule>> = 
   // These routes require the viewer role, because they contact nodes or return journal lines. A status display that
   // runs without a login does not need them.
   audit: { needs: 'viewer' },
+  whatIfAll: { needs: 'viewer' },
+  whatIf: { needs: 'viewer' },
   reboots: { needs: 'viewer' },
   nodeWatchdog: { needs: 'viewer' },
   nodeWatchdogWork: { needs: 'viewer' },

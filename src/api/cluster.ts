@@ -123,6 +123,10 @@ export const quorum = z.object({
   survivesFailures: z
     .int()
     .describe('how many more nodes can fail in the worst case; at 0 the next failure can cost quorum'),
+  unrecoverableGuests: z
+    .array(z.string())
+    .optional()
+    .describe('the guests that HA could not restart if their node failed, although the quorum may hold'),
   qdevice: z.enum(['none', 'connected', 'failed', 'unknown']),
   qdeviceVotes: z.int(),
   qdeviceWords: z.string().optional().describe('the QDevice status as the node reports it'),

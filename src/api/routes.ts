@@ -15,6 +15,7 @@ import type { Route } from './route.ts'
 import { health, hostReport, status } from './status.ts'
 import { UPDATE_ROUTES } from './updates.ts'
 import { UPS_ROUTES } from './ups.ts'
+import { WHAT_IF_ROUTES } from './what-if.ts'
 
 const reloadResponse = z.object({
   ok: z.boolean(),
@@ -127,6 +128,7 @@ export const ROUTES = {
   ...REBOOT_ROUTES,
   ...AUDIT_ROUTES,
   ...GUEST_ORDER_ROUTES,
+  ...WHAT_IF_ROUTES,
   ...GUEST_WATCHDOG_ROUTES,
   ...UPDATE_ROUTES,
   ...PATCHING_ROUTES,

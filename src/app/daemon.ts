@@ -30,6 +30,7 @@ import type {
   ProbeStat,
   ReloadAnswer,
   StoredEvent,
+  WhatIfRequest,
 } from '../ports/daemon.ts'
 import type { GuestOrders } from '../ports/guest-orders.ts'
 import type { GuestWatchdogs } from '../ports/guest-watchdog.ts'
@@ -335,6 +336,11 @@ export class RunningDaemon implements Daemon {
   async audit(): Promise<readonly AuditFinding[]> {
     await this.loaded
     return this.#services.audit()
+  }
+
+  async whatIf(request: WhatIfRequest) {
+    await this.loaded
+    return (await import('./what-if.ts')).predictFailures(this, this.#configuration, request)
   }
 
   guestWatchdogs(): GuestWatchdogs | undefined {

@@ -39,6 +39,7 @@ import { statusCommand } from './commands/status.ts'
 import { uninstallCheckCommand } from './commands/uninstall-check.ts'
 import { updatesCommand } from './commands/updates.ts'
 import { upsCommand } from './commands/ups.ts'
+import { whatIfCommand } from './commands/what-if.ts'
 import { whyCommand } from './commands/why.ts'
 
 /** The commands grouped by task, in the order of `--help`. Each command loads its dependencies only when it runs. */
@@ -77,7 +78,7 @@ const COMMAND_GROUPS: Readonly<Record<string, readonly ((cli: Cli) => Command)[]
   ],
   'Manage alerts': [alertsCommand, alertmanagerCommand],
   'Update hosts and guests': [updatesCommand, patchingCommand, inventoryCommand, imagesCommand],
-  'Check and troubleshoot': [auditCommand, planCommand, stateCommand, uninstallCheckCommand],
+  'Check and troubleshoot': [auditCommand, whatIfCommand, planCommand, stateCommand, uninstallCheckCommand],
 }
 
 const EPILOGUE = `

@@ -9,9 +9,9 @@ const golden = (name: string) => new URL(`../../test/golden/cli/${name}.txt`, im
 const PVEUM = new URL('../../test/fixtures/pve/', import.meta.url).pathname
 /** The node, guest and storage privileges that pve-access-control knows (PVE/AccessControl.pm, 7.4, 8.4 and 9.2). */
 const ALWAYS =
-  'VM.Audit VM.PowerMgmt VM.Migrate VM.Config.HWType VM.Console VM.Backup Sys.Audit Sys.Syslog Sys.Console Sys.Modify Sys.PowerMgmt Datastore.Audit Datastore.Allocate Datastore.AllocateSpace'
+  'VM.Audit VM.PowerMgmt VM.Migrate VM.Config.HWType VM.Console VM.Backup Sys.Audit Sys.Syslog Sys.Console Sys.Modify Sys.PowerMgmt Datastore.Audit Datastore.Allocate Datastore.AllocateSpace SDN.Audit'
 const BEFORE_9 = `${ALWAYS} VM.Monitor`
-const FROM_9 = `${ALWAYS} VM.GuestAgent.Audit VM.GuestAgent.FileRead VM.GuestAgent.Unrestricted VM.Replicate`
+const FROM_9 = `${ALWAYS} Mapping.Audit VM.GuestAgent.Audit VM.GuestAgent.FileRead VM.GuestAgent.Unrestricted VM.Replicate`
 let directory: string
 let file: string
 beforeAll(() => {
@@ -37,7 +37,7 @@ describe('proxmox role', () => {
 
   it.each([
     ['7', BEFORE_9],
-    ['8', BEFORE_9],
+    ['8', `${BEFORE_9} Mapping.Audit`],
     ['9', FROM_9],
   ])(
     'proxmox role for Proxmox VE %s creates everything, and extends a setup with fewer privileges',

@@ -16,6 +16,7 @@ import { addNodeWatchdogRoutes } from './routes/node-watchdogs.ts'
 import { addPatchingControlRoutes, addPatchingReadRoutes } from './routes/patching.ts'
 import { addUpdateControlRoutes, addUpdateReadRoutes } from './routes/updates.ts'
 import { addUpsControlRoutes, addUpsReadRoutes } from './routes/ups.ts'
+import { addWhatIfRoutes } from './routes/what-if.ts'
 import { eventsOf, queryOf } from './views/events.ts'
 import { hostReportOf } from './views/hosts.ts'
 import { devicesOf, outletsOf } from './views/power.ts'
@@ -130,6 +131,7 @@ export function socketApp(parts: AppOptions & { readonly closing: AbortSignal })
   addGuestOrderRoutes(app, daemon)
   addGuestWatchdogRoutes(app, daemon)
   addNodeWatchdogRoutes(app, daemon)
+  addWhatIfRoutes(app, daemon)
   addUpdateControlRoutes(app, daemon)
   addPatchingControlRoutes(app, daemon)
   addUpsControlRoutes(app, daemon)

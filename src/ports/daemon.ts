@@ -5,6 +5,7 @@ import type { CodedFailure, Result } from '../core/result.ts'
 import type { ProbeOutcome, Verdict } from '../core/state/features/evidence.ts'
 import type { Event, OperatorRequest, State } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
+import type { WhatIf } from '../core/what-if/types.ts'
 import type { Alerting, ReportedHealth } from './alerting.ts'
 import type { CheckData } from './check-source.ts'
 import type { ClusterWatch } from './cluster.ts'
@@ -64,6 +65,8 @@ export interface Daemon {
    * alerting. The audit fetches fresh data and never rejects.
    */
   audit?(): Promise<readonly AuditFinding[]>
+  /** Predicts the failure of one host, or of each with the worst first. The list is empty for an unknown host. */
+  whatIf?(request: WhatIfRequest): Promise<readonly WhatIf[]>
   /** Returns the service that Ansible uses while it patches guests. It is loaded on the first call. */
   patching?(): Promise<Patching>
   patchRuns?(): PatchRuns
@@ -90,6 +93,9 @@ export interface Daemon {
    */
   subscribe(listener: (event: Event) => void): () => void
 }
+
+/** With `fresh`, the data that rarely changes is read from Proxmox again. */
+export type WhatIfRequest = { readonly host?: string; readonly fresh: boolean }
 
 export type DaemonInfo = {
   readonly version: string

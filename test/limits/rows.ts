@@ -488,6 +488,12 @@ export const ROWS: Readonly<Record<string, Row>> = {
       'test/guests/cost.test.ts > with 500 guests a poll queries 8 agents on each node, and a hung VM does not wait for its turn',
     ],
   },
+  'Guest configurations that one `what-if` or `audit` reads again': {
+    constants: ['src/app/proxmox/failover-facts.ts MAX_REREAD_GUESTS'],
+    tests: [
+      'test/sim/what-if/stories.test.ts > a request reads 50 guests again, beginning with those that have a problem',
+    ],
+  },
   'VMs that one `audit` looks into': {
     constants: ['src/engine/guests/facts.ts MAX_AUDITED_VMS_PER_NODE'],
     tests: [

@@ -142,6 +142,15 @@ spec:
             summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is about to be reset by its watchdog"
             description: According to its journal, a node is about to be reset by its watchdog. Check the cluster network at once.
             runbook_url: docs/runbook.md#pvefencecountdown
+        - alert: PveHaUnrecoverable
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveHaUnrecoverable"})
+          for: 30m
+          labels:
+            severity: warning
+          annotations:
+            summary: HA could not restart {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} after a node failure
+            description: HA could not restart a guest on another node if its node failed, for example because its disk is local. Run proxmox-watchdog what-if to see what else a failure would affect.
+            runbook_url: docs/runbook.md#pvehaunrecoverable
         - alert: PveNodeJoined
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeJoined"})
           for: 15m

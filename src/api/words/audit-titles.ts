@@ -12,6 +12,8 @@ const TITLES: Readonly<Partial<Record<AuditCode, string>>> = {
   'watchdog-unseen': 'The watchdog of a node could not be checked',
   'guest-watchdog-unfed': 'The watchdog of a VM is not in use',
   'guest-watchdog-unseen': 'The watchdog of a VM could not be checked',
+  'ha-unrecoverable': 'HA could not restart a guest',
+  'ha-recovery-uncertain': 'HA may fail to restart a guest',
   'ha-disarmed': 'HA is disarmed',
   'rearm-overdue': 'HA should have been armed again',
   'quorum-lost': 'The cluster has no quorum',

@@ -1,6 +1,7 @@
 import { sanitizeLine } from '../../core/visible.ts'
 import type { Cluster, GuestCountSummary, Ha, Quorum } from '../cluster.ts'
 import { count } from './format.ts'
+import { describeUnrecoverable } from './what-if.ts'
 
 /**
  * Highlights part of a sentence. The command line prints it in the given colour, and the web page derives a status
@@ -29,7 +30,9 @@ export function describeQuorum(quorum: Quorum, paint: Colorizer): string {
     survivesFailures === 0
       ? paint('red', 'CANNOT survive another failure')
       : paint(votesPresent < votesExpected ? 'yellow' : 'green', `survives ${count(survivesFailures, 'more failure')}`)
-  return `${votes}; ${margin}`
+  const caveat = describeUnrecoverable(quorum)
+  if (caveat === undefined) return `${votes}; ${margin}`
+  return `${votes}; ${margin}, ${survivesFailures === 0 ? 'and' : 'but'} ${paint('yellow', caveat)}`
 }
 
 export function describeQdeviceFailure(

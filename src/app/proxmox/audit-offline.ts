@@ -32,7 +32,7 @@ export async function auditOffline(configuration: Configuration): Promise<readon
       await clock.sleep(RECHECK_INTERVAL_MS)
     // The guest configurations can be read only after the guests have been listed. The audit needs them to check the
     // guest that runs the watchdog.
-    await Promise.all(watches.map((watch) => watch.refresh(['guests'])))
+    await Promise.all(watches.map((watch) => watch.refresh(['guests', 'replication', 'storage', 'ceph'])))
     return audit(await collectAuditInput({ configuration, clock, watches, shells, matching, disarmed: [] }))
   } finally {
     await Promise.all(watches.map((watch) => watch.close()))

@@ -154,6 +154,7 @@ export class ClusterService {
         shells: this.#clients.shells(),
         matching: this.#hostMatcher,
         disarmed: disarms.rows(),
+        readings: (cluster) => this.#monitor?.inputsOf(cluster)?.readings,
         guestTracks: (cluster) => this.#guests.monitorOf(cluster)?.tracks.all,
         alerting: this.#parts.alerting(),
       }),

@@ -1,5 +1,7 @@
 import type { Configuration } from '../../config/configuration.ts'
 import type { AuditedCluster, AuditInput, UpsStage } from '../../core/audit/types.ts'
+import type { CheckInputs } from '../../core/checks/frame/context.ts'
+import { isManagedByHa } from '../../core/cluster/guest-duty.ts'
 import { hostsByNode } from '../../core/cluster/matching.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { DisarmRow } from '../../core/state/features/disarm.ts'
@@ -15,6 +17,7 @@ import type { NodeShell } from '../../ports/node-shell.ts'
 import { gatherAlertDependencies } from './alert-dependencies.ts'
 import { tlsVerificationMethod } from './check-endpoint.ts'
 import { type ConfiguredCluster, configuredClusters } from './configured.ts'
+import { readFailoverFacts } from './failover-facts.ts'
 import type { HostNodeMatcher } from './host-matching.ts'
 
 export type AuditSources = {
@@ -26,6 +29,7 @@ export type AuditSources = {
   readonly disarmed: readonly DisarmRow[]
   /** The alerting status, which is available only in a running watchdog. */
   readonly alerting?: AlertingStatus
+  readonly readings?: (cluster: string) => CheckInputs['readings']
   readonly guestTracks?: (cluster: string) => ReadonlyMap<string, GuestMonitorState> | undefined
 }
 
@@ -65,10 +69,12 @@ async function collectClusterFacts(configured: ConfiguredCluster, parts: AuditSo
   const model = buildClusterModel(watch.views(), now, settings.pollMs)
   const looks = { watch, model, nowS: now.wallMs / 1000, shell }
   const vms = watch.vms?.(AbortSignal.timeout(GUEST_AUDIT_TIMEOUT_MS))
-  const [permissions, nodes, guestWatchdogs] = await Promise.all([
+  const usesHa = model.nodes.length > 1 && model.guests.some(isManagedByHa)
+  const [permissions, nodes, guestWatchdogs, failover] = await Promise.all([
     watch.permissions(),
     Promise.all(model.nodes.map(({ name }) => nodeFacts(name, looks))),
     vms && auditGuests(vms, model.guests, parts.guestTracks?.(cluster)),
+    usesHa ? readFailoverFacts(watch.checkSource, model, { polled: parts.readings?.(cluster) }) : undefined,
   ])
   const had = permissions.ok ? permissions.value : undefined
   const hosts = hostsByNode(model.nodes, parts.matching.hostsOf(cluster))
@@ -76,7 +82,7 @@ async function collectClusterFacts(configured: ConfiguredCluster, parts: AuditSo
     parts.configuration,
     powerPlanClusterOf(model, (node) => hosts.get(node), had),
   )
-  return { ...base, model, nodes, permissions: had, upsStages, guestWatchdogs }
+  return { ...base, model, nodes, permissions: had, upsStages, guestWatchdogs, failover }
 }
 
 /** Lists the nodes of this cluster that are shut down by the end of each stage of the power failure plan. */

@@ -1,6 +1,7 @@
 import { accessFindings } from './access-findings.ts'
 import type { FindingSeverity } from './codes.ts'
 import { disarmFindings } from './disarm-findings.ts'
+import { failoverFindings } from './failover-findings.ts'
 import { guestFindings } from './guest-findings.ts'
 import { nodeFindings, softdogFindings } from './node-findings.ts'
 import { notificationFindings } from './notification-findings.ts'
@@ -22,6 +23,7 @@ export function audit(input: AuditInput): readonly AuditFinding[] {
       ...softdogFindings(cluster),
       ...disarmFindings(cluster),
       ...guestFindings(cluster),
+      ...failoverFindings(cluster),
     ]),
     ...alertingPathFindings(input),
     ...notificationFindings(path),

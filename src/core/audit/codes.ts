@@ -46,6 +46,14 @@ export const AUDIT_CODES = {
     severity: 'info',
     why: 'Only the guest agent can show whether the watchdog of a VM is fed.',
   },
+  'ha-unrecoverable': {
+    severity: 'warning',
+    why: 'HA chooses a node without checking its storage, bridges or devices, so the guest stays down after a node failure.',
+  },
+  'ha-recovery-uncertain': {
+    severity: 'info',
+    why: 'Whether the guest starts depends on the node that HA chooses, or on something that the watchdog cannot see.',
+  },
   'ha-disarmed': { severity: 'warning', why: 'While HA is disarmed, it recovers no guests when a node fails.' },
   'rearm-overdue': { severity: 'critical', why: 'Until HA is armed again, it recovers no guests when a node fails.' },
   'quorum-lost': {

@@ -2,6 +2,7 @@ import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import type { Lrm } from '../cluster/types.ts'
 import type { Diagnosis } from '../guests/diagnosis.ts'
 import type { NodeWatchdogFacts } from '../node-watchdog/inspection.ts'
+import type { FailoverFacts } from '../placement/site.ts'
 import type { DisarmRow } from '../state/features/disarm.ts'
 import type { ProxmoxFeature } from './access/features.ts'
 import type { Permissions } from './access/missing.ts'
@@ -60,6 +61,7 @@ export type AuditedCluster = {
   readonly permissions?: Permissions
   readonly disarmed: readonly DisarmRow[]
   readonly guestWatchdogs?: readonly AuditedGuest[]
+  readonly failover?: FailoverFacts
   readonly upsStages?: readonly UpsStage[]
 }
 

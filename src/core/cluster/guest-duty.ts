@@ -43,6 +43,11 @@ export function whyNotReplicated(
   return away === undefined ? undefined : `${away.name} is in maintenance.`
 }
 
+/** Returns the name by which people know a guest, such as `web1 (100)`. */
+export function guestTitle({ name, vmid }: Pick<GuestModel, 'name' | 'vmid'>): string {
+  return `${name || 'guest'} (${vmid})`
+}
+
 /** Returns a display name such as `web1 (qemu/100)`. */
 export function guestName({ id, name }: Pick<GuestModel, 'id' | 'name'>): string {
   return name === '' || name === id ? id : `${name} (${id})`

@@ -58,6 +58,7 @@ export function buildGuestModels(sources: GuestSources): readonly GuestModel[] {
         watchdog: known?.config.watchdog,
         addresses: known?.config.addresses ?? [],
         needs: known?.config.storages,
+        startNeeds: known?.config.startNeeds,
         configAgeMs: known?.ageMs,
         createdS: known?.config.createdS,
         task: running.length === 0 ? undefined : taskOnGuest(running, vmid, node),

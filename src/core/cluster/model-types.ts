@@ -6,6 +6,7 @@ import type {
   Backups,
   Ceph,
   Certificate,
+  GuestNeeds,
   GuestRow,
   HaStatus,
   Lrm,
@@ -139,6 +140,7 @@ export type GuestModel = {
   readonly addresses: readonly string[]
   /** The storages that the guest needs. Undefined if they are unknown. */
   readonly needs?: readonly string[]
+  readonly startNeeds?: GuestNeeds
   readonly configAgeMs?: number
   /** The creation time in seconds, on the clock of the guest's node. */
   readonly createdS?: number

@@ -354,10 +354,29 @@ export type GuestConfig = {
   readonly watchdog?: string
   /** The storages that hold the guest's disks, if they were read. */
   readonly storages?: readonly string[]
+  readonly startNeeds?: GuestNeeds
   /** The addresses from the guest's configuration or agent. */
   readonly addresses: readonly string[]
   /** The creation time in seconds. Proxmox does not record it for containers. */
   readonly createdS?: number
+}
+
+export type MappingKind = 'pci' | 'usb' | 'dir'
+
+/** What a guest needs from a node in order to start there. */
+export type GuestNeeds = {
+  readonly disks: readonly {
+    readonly storage: string
+    readonly kind: 'disk' | 'iso' | 'cloud-init'
+    /** False if the volume has `replicate=0`. */
+    readonly replicates: boolean
+  }[]
+  readonly bridges: readonly string[]
+  /** The devices and folders that only its own node has, such as `local device hostpci0`. */
+  readonly ties: readonly string[]
+  /** The keys of USB devices that are passed through without a mapping. */
+  readonly usbDevices: readonly string[]
+  readonly mappings: readonly { readonly kind: MappingKind; readonly id: string }[]
 }
 
 export type Ceph = {

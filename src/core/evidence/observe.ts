@@ -232,7 +232,7 @@ export function describeEvidence(answers: readonly Evidence[]): string {
  * and without data the result is unknown. If all hosts but one are known to be off, the default gateway serves as the
  * reference. With more hosts the gateway is not used, because the network between it and those hosts may have failed.
  */
-function observeReferences(draft: Draft, number: number, byHost: EvidenceByHost): void {
+export function observeReferences(draft: Draft, number: number, byHost: EvidenceByHost): void {
   const round = roundOf(draft.state)
   const configured = draft.state.policy.references.some(({ standsIn }) => standsIn !== true)
   const standsIn = !configured && hostsNotKnownOff(draft.state).length <= 1

@@ -1,11 +1,7 @@
 import type { Hold } from '../codes.ts'
 import { asClause, list } from '../phrase.ts'
-import type {
-  MigrationConstraints,
-  UpdateClusterState,
-  UpdateGuest,
-  UpdateNode,
-} from '../state/features/update-observation.ts'
+import { acceptsGuests, availableMemoryBytes, memoryShortage, storageShortage } from '../placement/fit.ts'
+import type { MigrationConstraints, UpdateGuest, UpdateNode } from '../state/features/update-observation.ts'
 import type { GuestHandling, Placement, UpdatesPolicy } from '../state/features/updates.ts'
 import { groupByShutdownOrder } from '../ups/guests/progress.ts'
 import type { HostContext } from './host-context.ts'
@@ -21,7 +17,9 @@ export type Placements = { readonly placements: readonly Placement[]; readonly o
 export function placeGuests(policy: UpdatesPolicy, context: HostContext, reboots: boolean): Placements {
   const { site, node } = context
   const guests = runningGuestsOnNode(site, node.node)
-  const freeBytes = new Map(site.nodes.map((each) => [each, availableMemoryBytes(policy, site, each)]))
+  const available = (each: UpdateNode) =>
+    availableMemoryBytes(each, totalMemoryBytes(runningGuestsOnNode(site, each.node)), policy.maxMemoryPercent)
+  const freeBytes = new Map(site.nodes.map((each) => [each, available(each)]))
   const free = (target: UpdateNode) => freeBytes.get(target) ?? 0
   const haBytes = totalMemoryBytes(guests.filter(({ ha }) => ha))
   const budgets = new Map(freeBytes)
@@ -67,24 +65,8 @@ export function placeGuests(policy: UpdatesPolicy, context: HostContext, reboots
   return { placements: inOrder.flatMap((guest) => placed.get(guest) ?? []), objections }
 }
 
-/**
- * Returns the memory that a node can give to more guests, based on the configured memory of its guests rather than
- * their current use.
- */
-function availableMemoryBytes(policy: UpdatesPolicy, site: UpdateClusterState, node: UpdateNode): number {
-  return (
-    (node.memoryBytes * policy.maxMemoryPercent) / 100 -
-    node.ownMemoryBytes -
-    totalMemoryBytes(runningGuestsOnNode(site, node.node))
-  )
-}
-
 function totalMemoryBytes(guests: readonly UpdateGuest[]): number {
   return guests.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0)
-}
-
-function acceptsGuests({ online, inMaintenance, stopping }: UpdateNode): boolean {
-  return online && !inMaintenance && !stopping
 }
 
 function localStorages({ storages }: MigrationConstraints, { node }: HostContext): readonly string[] {
@@ -129,10 +111,11 @@ function whyNotMigrationTarget(
   const job = jobs.find((each) => each.target === target.node)
   if (job === undefined && jobs.length > 0) return 'is not a target of its replication'
   if (job?.isRemoved) return 'is the target of a replication job that is marked for removal'
-  const missing = mobility.storages.filter((name) => !target.storages.some(({ storage }) => storage === name))
-  if (missing.length > 0) return `lacks storage ${list(missing)}`
-  if (freeBytes < memoryBytes) return `lacks ${Math.ceil((memoryBytes - freeBytes) / 1024 ** 2)} MiB of memory`
-  return mobility.refusedBy[target.node]
+  return (
+    storageShortage(mobility.storages, target) ??
+    memoryShortage(memoryBytes, freeBytes) ??
+    mobility.refusedBy[target.node]
+  )
 }
 
 function placement({ guest, name }: UpdateGuest, way: GuestHandling, words: string): Placement {

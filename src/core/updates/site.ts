@@ -1,10 +1,11 @@
 import { oldestMajorVersion } from '../audit/access/features.ts'
 import { missingPrivilegesFor, type Permissions } from '../audit/access/missing.ts'
 import { isWatchdogGuest } from '../cluster/feeds.ts'
-import type { ClusterModel, GuestModel, ReplicationModel } from '../cluster/model-types.ts'
+import type { ClusterModel, GuestModel, NodeModel, ReplicationModel } from '../cluster/model-types.ts'
 import { endedOk, isRunning } from '../cluster/tasks.ts'
 import type { Section, StorageStatus, Task } from '../cluster/types.ts'
 import { uninterruptibleTasks } from '../cluster/uncut-tasks.ts'
+import { placementNodesOf } from '../placement/fit.ts'
 import { memoized } from '../state/derived.ts'
 import type { UpdateClusterState, UpdateGuest, UpdateNode } from '../state/features/update-observation.ts'
 import { type At, elapsedMs } from '../time.ts'
@@ -102,30 +103,19 @@ export function failedHaTasks({ tasks, ha, at }: ClusterModel): ReadonlyMap<numb
   return new Map([...last].filter(([, task]) => !endedOk(task) && (task.endS ?? 0) >= sinceS))
 }
 
-function nodesOf(
-  { nodes, guests, storages, tasks }: ClusterModel,
-  { hostOf, ownStorages }: UpdateClusterSources,
-): UpdateNode[] {
-  const guestsByNode = Map.groupBy(guests, ({ node }) => node)
-  return nodes.map(({ name, online, standing, inMaintenance, stopping, row }) => {
-    const running = (guestsByNode.get(name) ?? []).filter((guest) => guest.running === true)
-    const guestBytes = running.reduce((sum, guest) => sum + guest.row.memoryBytes, 0)
+function nodesOf(model: ClusterModel, { hostOf, ownStorages }: UpdateClusterSources): UpdateNode[] {
+  return placementNodesOf(model).map((offer, index) => {
+    const { name, standing, row } = model.nodes[index] as NodeModel
     return {
-      node: name,
+      ...offer,
       host: hostOf(name),
-      online: online === true,
       uptimeS: row?.uptimeS ?? 0,
       answers: standing === 'fresh',
-      inMaintenance,
-      stopping: stopping !== undefined,
-      startsGuests: tasks.some((task) => task.node === name && task.type === 'startall' && isRunning(task)),
-      memoryBytes: row?.memoryMaxBytes ?? 0,
-      ownMemoryBytes: Math.max(0, (row?.memoryBytes ?? 0) - guestBytes),
+      startsGuests: model.tasks.some((task) => task.node === name && task.type === 'startall' && isRunning(task)),
       storages:
         ownStorages?.[name]
           ?.filter(({ enabled, active }) => enabled && active)
-          .map((own) => ({ ...own, confirmed: true })) ??
-        storages.filter(({ node, active }) => node === name && active === true),
+          .map((own) => ({ ...own, confirmed: true })) ?? offer.storages,
     }
   })
 }

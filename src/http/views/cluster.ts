@@ -12,7 +12,7 @@ import { declaredBy } from '../../core/checks/catalog.ts'
 import { standingFindings } from '../../core/checks/frame/judge.ts'
 import { storageSubjectOf } from '../../core/checks/storage/storages.ts'
 import { viewsAgree } from '../../core/cluster/agreement.ts'
-import { shouldRun } from '../../core/cluster/guest-duty.ts'
+import { guestTitle, shouldRun } from '../../core/cluster/guest-duty.ts'
 import { clusterWideMargin } from '../../core/cluster/margin.ts'
 import type { ClusterModel, GuestModel, NodeModel } from '../../core/cluster/model-types.ts'
 import type { ReadError, Section } from '../../core/cluster/types.ts'
@@ -70,12 +70,15 @@ function quorumOf(model: ClusterModel): Quorum | undefined {
   const { qdevice } = model
   const margin = clusterWideMargin(model)
   if (margin === undefined) return undefined
+  const failing = subjectsFailing(model, 'PveHaUnrecoverable')
+  const unrecoverable = failing.size === 0 ? [] : model.guests.filter(({ id }) => failing.has(id))
   return {
     quorate: margin.quorate,
     votesPresent: margin.presentVotes,
     votesNeeded: margin.neededVotes,
     votesExpected: margin.expectedVotes,
     survivesFailures: margin.survivesFailures,
+    unrecoverableGuests: unrecoverable.length === 0 ? undefined : unrecoverable.map(guestTitle),
     qdevice: margin.qdevice,
     qdeviceVotes: margin.qdeviceVotes,
     qdeviceWords: qdevice?.value.state === 'none' ? undefined : qdevice?.value.words,

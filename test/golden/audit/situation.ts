@@ -10,8 +10,10 @@ import {
   type TestClusterSpec,
 } from '../../../src/core/cluster/testing/lab.ts'
 import type { HaStatus } from '../../../src/core/cluster/types.ts'
+import type { Row } from '../../../src/core/loose.ts'
 import type { NodeWatchdogFacts } from '../../../src/core/node-watchdog/inspection.ts'
 import { nodeFactsFixture } from '../../../src/core/node-watchdog/testing/observations.ts'
+import { readGuestNeeds } from '../../../src/core/placement/guest-needs.ts'
 import type { DisarmRow } from '../../../src/core/state/features/disarm.ts'
 
 /** One test case. It lists the differences from a freshly installed home lab that does not use HA. */
@@ -25,7 +27,7 @@ export type Situation = {
   /** The nodes with active HA. */
   readonly active?: readonly string[]
   /** The guests that have an address. */
-  readonly guests?: Readonly<Record<string, { readonly node: string; readonly address: string }>>
+  readonly guests?: Readonly<Record<string, { readonly node: string; readonly address: string; readonly config?: Row }>>
   /** The differences from a fresh node, or null if the node was not inspected over SSH. */
   readonly inside?: Readonly<Record<string, Partial<NodeWatchdogFacts> | null>>
   /** The journal lines, or null if the journal cannot be read. */
@@ -46,9 +48,9 @@ const START = (node: string) =>
 export function inputOf(situation: Situation): AuditInput {
   const { nodes = ['pve1', 'pve2', 'pve3'], specs = {}, guests = {}, active = [], ha = {} } = situation
   const rows = Object.entries(guests).map(([vmid, { node }]) => guest(Number(vmid), node))
-  const configs = Object.entries(guests).map(([vmid, { address }]) => [
+  const configs = Object.entries(guests).map(([vmid, { address, config: given = {} }]) => [
     `qemu/${vmid}`,
-    config({ addresses: [address] }),
+    config({ addresses: [address], startNeeds: readGuestNeeds(given) }),
   ])
   const lrms = nodes.map((node) =>
     active.includes(node) ? { ...lrm(node, 'active'), watchdog: 'active' as const } : lrm(node),
@@ -74,6 +76,11 @@ export function inputOf(situation: Situation): AuditInput {
         features: situation.features ?? ['views'],
         permissions: situation.permissions ?? { '/': ['Datastore.Audit', 'Sys.Audit', 'VM.Audit'] },
         disarmed: situation.disarmed ?? [],
+        failover: {
+          model,
+          bridges: new Map(),
+          settings: { constraints: new Map(), scheduler: 'basic', storages: new Map() },
+        },
         guestWatchdogs: model.guests.flatMap((each) => {
           const diagnosis = situation.guestWatchdogs?.[each.vmid]
           return diagnosis === undefined ? [] : [{ ...diagnosis, guest: each }]

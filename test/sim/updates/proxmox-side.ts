@@ -1,10 +1,6 @@
 import { readCeph } from '../../../src/clients/proxmox/reading/ceph.ts'
 import { readGuestConfig } from '../../../src/clients/proxmox/reading/guest-config.ts'
-import {
-  readAllowedNodes,
-  readMigrationConstraints,
-  readVolumes,
-} from '../../../src/clients/proxmox/reading/mobility.ts'
+import { readMigrationConstraints, readVolumes } from '../../../src/clients/proxmox/reading/mobility.ts'
 import { readReplication } from '../../../src/clients/proxmox/reading/replication.ts'
 import { readResources } from '../../../src/clients/proxmox/reading/resources.ts'
 import { readStorage } from '../../../src/clients/proxmox/reading/storage.ts'
@@ -12,6 +8,7 @@ import { buildClusterModel } from '../../../src/core/cluster/model.ts'
 import type { ClusterModel } from '../../../src/core/cluster/model-types.ts'
 import { extractFailureReason } from '../../../src/core/cluster/task-log.ts'
 import type { GuestConfig, NodeView } from '../../../src/core/cluster/types.ts'
+import { compileHaRules, confinedNodesOf } from '../../../src/core/placement/ha-rules.ts'
 import { failure } from '../../../src/core/result.ts'
 import type { ActionResult, ClusterAction } from '../../../src/core/state/features/cluster-actions.ts'
 import type { HostObservation, MigrationConstraints } from '../../../src/core/state/features/update-observation.ts'
@@ -100,7 +97,9 @@ export class ProxmoxSide {
       const [config, precheck] = [get(`/nodes/${node}/${id}/config`), get(`/nodes/${node}/${id}/migrate`)]
       const mobility = readMigrationConstraints(config, precheck) as MigrationConstraints
       const volumes = readVolumes(type, [config], type === 'lxc' ? snapshots.map(() => config) : [], precheck)
-      const confinedTo = readAllowedNodes(`${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`, get('/cluster/ha/rules'))
+      const confinedTo = confinedNodesOf(
+        compileHaRules({ rules: get('/cluster/ha/rules') }).get(`${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`),
+      )
       return { ok: true, value: { ...mobility, volumes, confinedTo } }
     } catch (error) {
       return failure('rejected', messageOf(error))

@@ -1,9 +1,10 @@
 import { row, rows, text } from '../../../core/loose.ts'
+import { compileHaRules, confinedNodesOf, type HaConfiguration } from '../../../core/placement/ha-rules.ts'
 import { failure } from '../../../core/result.ts'
 import type { MigrationConstraints } from '../../../core/state/features/update-observation.ts'
 import type { ApiOutcome } from '../../../ports/cluster.ts'
 import type { ApiRequest } from '../api/request.ts'
-import { readAllowedNodes, readGroupAllowedNodes, readMigrationConstraints, readVolumes } from '../reading/mobility.ts'
+import { readMigrationConstraints, readVolumes } from '../reading/mobility.ts'
 import type { ClusterClient } from './cluster-client.ts'
 
 type ApiGetter = (path: string, params?: ApiRequest['params']) => Promise<ApiOutcome<{ readonly data: unknown }>>
@@ -84,10 +85,12 @@ function cachedForBatch(batch: object, get: ApiGetter): ApiGetter {
 }
 
 async function fetchAllowedNodes(get: ApiGetter, sid: string): Promise<ApiOutcome<readonly string[] | undefined>> {
+  const allowedBy = (configuration: HaConfiguration) =>
+    ({ ok: true, value: confinedNodesOf(compileHaRules(configuration).get(sid)) }) as const
   const rules = await get('/cluster/ha/rules')
-  if (rules.ok) return { ok: true, value: readAllowedNodes(sid, rules.value.data) }
+  if (rules.ok) return allowedBy({ rules: rules.value.data })
   if (rules.code !== 'not-supported') return rules
   const [resources, groups] = await Promise.all([get('/cluster/ha/resources'), get('/cluster/ha/groups')])
   if (!resources.ok) return resources
-  return groups.ok ? { ok: true, value: readGroupAllowedNodes(sid, resources.value.data, groups.value.data) } : groups
+  return groups.ok ? allowedBy({ resources: resources.value.data, groups: groups.value.data }) : groups
 }

@@ -12,6 +12,7 @@ import {
   rows,
   text,
 } from '../../../core/loose.ts'
+import { readGuestNeeds } from '../../../core/placement/guest-needs.ts'
 
 /** Parses `GET /nodes/{node}/qemu/{vmid}/config` and its `lxc` equivalent. */
 export function readGuestConfig(data: unknown): GuestConfig | undefined {
@@ -25,6 +26,7 @@ export function readGuestConfig(data: unknown): GuestConfig | undefined {
     agent: flag(parsePropertyString(text(given.agent), 'enabled').enabled),
     addresses: addressesOfConfig(given),
     storages: storagesOfConfig(given),
+    startNeeds: readGuestNeeds(given),
     ...optional('order', maybeNumber(startup.order)),
     ...optional('upS', maybeNonNegative(startup.up)),
     ...optional('downS', maybeNonNegative(startup.down)),

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { readAllowedNodes, readMigrationConstraints } from './mobility.ts'
+import { compileHaRules, confinedNodesOf } from '../../../core/placement/ha-rules.ts'
+import { readMigrationConstraints } from './mobility.ts'
 
 test('a local CD, a host disk and a mapped device prevent a VM from migrating, but cloud-init and a migratable device do not', () => {
   const mobility = readMigrationConstraints(
@@ -40,6 +41,7 @@ test('devices and bind mounts prevent a container from migrating, unless every n
 test('only an active strict HA rule restricts a guest, and rules of unknown types are ignored', () => {
   const rule = { type: 'node-affinity', resources: 'vm:100,vm:1000', nodes: 'pve1:2,pve2', strict: 1 }
   const others = [{ type: 'new' }, { ...rule, strict: 0 }, { ...rule, disable: 1 }, { ...rule, errors: {} }]
-  expect(readAllowedNodes('vm:100', others)).toBeUndefined()
-  expect(readAllowedNodes('vm:100', [...others, rule])).toEqual(['pve1', 'pve2'])
+  const allowedBy = (rules: unknown) => confinedNodesOf(compileHaRules({ rules }).get('vm:100'))
+  expect(allowedBy(others)).toBeUndefined()
+  expect(allowedBy([...others, rule])).toEqual(['pve1', 'pve2'])
 })

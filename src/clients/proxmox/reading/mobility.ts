@@ -1,4 +1,5 @@
 import { flag, parsePropertyString, type Row, row, rows, text } from '../../../core/loose.ts'
+import { containerTies } from '../../../core/placement/guest-needs.ts'
 import type { MigrationConstraints, Volume } from '../../../core/state/features/update-observation.ts'
 import { readGuestConfig } from './guest-config.ts'
 
@@ -16,7 +17,7 @@ export function readMigrationConstraints(config: unknown, precheck: unknown): Mi
   // `not_allowed_nodes` also contains the allowed nodes, each with an empty object as its value.
   const refused = Object.entries(row(check.not_allowed_nodes ?? check['not-allowed-nodes']) ?? {})
   return {
-    ties: [...deviceBlockers(check), ...disks.flatMap(diskBlockers), ...containerBlockers(given)],
+    ties: [...deviceBlockers(check), ...disks.flatMap(diskBlockers), ...containerTies(given)],
     storages: [...new Set([...(read.storages ?? []), ...storages])],
     refusedBy: Object.fromEntries(
       refused.flatMap(([node, why]) => targetNodeBlockers(row(why) ?? {}).map((each) => [node, each])),
@@ -87,29 +88,6 @@ function diskBlockers(disk: Row): readonly string[] {
 }
 
 /**
- * Lists the settings that prevent a container from migrating. Proxmox refuses to migrate bind mounts
- * (PVE/LXC/Migrate.pm). It does not check for passed-through devices, so such a container migrates and then fails to
- * start.
- */
-function containerBlockers(config: Row): readonly string[] {
-  const hasRawMount = Array.isArray(config.lxc) && config.lxc.some((entry) => isHostMount(toStringList(entry)))
-  const ties = Object.entries(config).flatMap(([key, value]) => {
-    const { volume = '', path = volume, shared } = parsePropertyString(text(value), 'volume')
-    if (/^dev\d+$/.test(key)) return isOnEveryNode(path) ? [] : [`local device ${key}`]
-    return /^(?:mp\d+|rootfs)$/.test(key) && volume.startsWith('/') && !flag(shared) ? [`bind mount ${key}`] : []
-  })
-  return hasRawMount ? [...ties, 'a mount from its host (lxc.mount.entry)'] : ties
-}
-
-function isHostMount([key, value = '']: readonly string[]): boolean {
-  return key === 'lxc.mount.entry' && value.startsWith('/') && !isOnEveryNode(value)
-}
-
-function isOnEveryNode(path: string): boolean {
-  return /^\/dev\/(?:net|fuse)\b/.test(path)
-}
-
-/**
  * Lists the reasons why a guest cannot migrate to a node. Node affinity is evaluated separately, because the precheck
  * also rejects lower-priority nodes that HA does use during maintenance.
  */
@@ -120,27 +98,4 @@ function targetNodeBlockers(why: Row): readonly string[] {
     ...toStringList(why['unavailable-resources']).map((device) => `lacks mapped device ${device}`),
     ...apart.map(({ sid }) => `runs ${text(sid)}, which an HA rule keeps on a separate node`),
   ]
-}
-
-/**
- * Returns the nodes to which a strict rule in `GET /cluster/ha/rules` restricts a service (PVE/API2/HA/Rules.pm,
- * pve-ha-manager 5.2.0). HA ignores a rule that has errors.
- */
-export function readAllowedNodes(sid: string, rules: unknown): readonly string[] | undefined {
-  const inForce = (rows(rules) ?? []).filter(({ disable, errors }) => !flag(disable) && errors === undefined)
-  return nodesOf(inForce.find(({ strict, resources }) => flag(strict) && text(resources).split(',').includes(sid)))
-}
-
-/**
- * Returns the nodes of a service's restricted HA group before Proxmox VE 9, from `GET /cluster/ha/resources` and
- * `/cluster/ha/groups`.
- */
-export function readGroupAllowedNodes(sid: string, resources: unknown, groups: unknown): readonly string[] | undefined {
-  const name = rows(resources)?.find((resource) => resource.sid === sid)?.group
-  return nodesOf(rows(groups)?.find(({ group, restricted }) => group === name && flag(restricted)))
-}
-
-/** Parses a node list such as `pve1:2,pve2`, and drops the priorities. */
-function nodesOf(rule: Row | undefined): readonly string[] | undefined {
-  return rule && text(rule.nodes).replace(/:\d+/g, '').split(',')
 }

@@ -282,6 +282,7 @@ describe('a guest’s settings', () => {
       lock: 'backup',
     }
     expect(readGuestConfig(config)).toEqual({
+      startNeeds: expect.objectContaining({ bridges: ['vmbr0'] }),
       onboot: false,
       agent: true,
       order: 3,

@@ -202,6 +202,7 @@ describe('recorded responses of a healthy cluster', () => {
       watchdog: 'model=i6300esb,action=reset',
       addresses: [],
       storages: [],
+      startNeeds: { disks: [], bridges: [], ties: [], usbDevices: [], mappings: [] },
       createdS: 1_795_199_216,
     })
   })

@@ -83,7 +83,7 @@ export function rolesFor({ features, major }: Pick<RoleRequest, 'features' | 'ma
     const all = [...new Set(privileges)].sort()
     if (all.length > 0) roles.push({ name: `ProxmoxWatchdog${name}`, path, privileges: all, propagate, why })
   }
-  add('View', '/', audits, true, 'Read-only access to everything.')
+  add('View', '/', [...audits, ...optionalPrivileges(major)], true, 'Read-only access to everything.')
   for (const [name, path, why] of SUBTREE_ROLES) {
     const more = at(path).filter((each) => !isAuditPrivilege(each))
     if (more.length > 0) add(name, path, [...at(path), ...more], true, why)
@@ -91,6 +91,14 @@ export function rolesFor({ features, major }: Pick<RoleRequest, 'features' | 'ma
   const above = at('/').filter((each) => !isAuditPrivilege(each))
   add('Ha', '/', above, false, 'For HA only. Not propagated, so it gives no access to the consoles of the nodes.')
   return roles
+}
+
+/**
+ * Returns the privileges that show bridges and mapped resources to `what-if`. The role includes them, but a token that
+ * lacks them is not reported as incomplete. Resource mappings exist since Proxmox VE 8.
+ */
+export function optionalPrivileges(major: number): readonly string[] {
+  return major < 8 ? ['SDN.Audit'] : ['Mapping.Audit', 'SDN.Audit']
 }
 
 const SUBTREE_ROLES = [

@@ -173,6 +173,7 @@ export const guestConfig = (type: 'qemu' | 'lxc'): RouteHandler => {
       digest: configDigest(guest),
       [type === 'lxc' ? 'rootfs' : 'scsi0']: `${diskVolumeId(guest)},size=8G`,
       ...(guest.passthrough ? PASSTHROUGH_CONFIG[type] : {}),
+      ...(guest.mapping === undefined ? {} : { hostpci1: `mapping=${guest.mapping}` }),
       ...(guest.onboot ? { onboot: 1 } : {}),
       ...(guest.startup === undefined ? {} : { startup: guest.startup }),
       ...tagsField(guest),
@@ -181,7 +182,7 @@ export const guestConfig = (type: 'qemu' | 'lxc'): RouteHandler => {
     }
     if (type === 'lxc') {
       const ip = guest.addresses[0]
-      const net0 = `name=eth0,bridge=vmbr0,hwaddr=${guestMacAddress(guest)},ip=${ip === undefined ? 'dhcp' : `${ip}/24`},type=veth`
+      const net0 = `name=eth0,bridge=${guest.bridge},hwaddr=${guestMacAddress(guest)},ip=${ip === undefined ? 'dhcp' : `${ip}/24`},type=veth`
       return { ...common, hostname: guest.name, arch: 'amd64', ostype: 'debian', memory: memoryMiB, net0, swap: 512 }
     }
     const { pending, os } = systemOf(guest)
@@ -197,7 +198,7 @@ export const guestConfig = (type: 'qemu' | 'lxc'): RouteHandler => {
       meta: `creation-qemu=7.2.22,ctime=${call.wall.s(guest.createdMs)}`,
       smbios1: `uuid=${deterministicUuid(guest, 'smbios')}`,
       vmgenid: deterministicUuid(guest, 'vmgenid'),
-      net0: `virtio=${guestMacAddress(guest)},bridge=vmbr0`,
+      net0: `virtio=${guestMacAddress(guest)},bridge=${guest.bridge}`,
       ...(guest.agent ? { agent: '1' } : {}),
       ...(watchdog === undefined ? {} : { watchdog }),
       ...(os === 'mswindows' ? { ostype: 'win11' } : {}),

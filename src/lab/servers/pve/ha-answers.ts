@@ -154,10 +154,12 @@ export const getHaManagerStatus: RouteHandler = (call) => {
 }
 
 export const haResources: RouteHandler = (call) => {
-  return call.cluster.ha.services.map(({ sid, requested }) => {
+  const groups = isVersion9(call) ? [] : rulesOf(call)
+  return call.cluster.ha.services.map(({ sid, requested, guest }) => {
     const digest = 'afe27bda764ace826e8f8789c1dfcd616b4558e9'
-    const group = isVersion9(call) ? undefined : nodeRestrictedServices(call).find((one) => one.sid === sid)?.name
-    return { sid, type: sid.split(':')[0], state: requested, digest, group }
+    const group = groups.find(({ sids }) => sids.includes(sid))?.name
+    const { maxRelocate } = call.cluster.guests.find(({ id }) => id === guest) ?? {}
+    return { sid, type: sid.split(':')[0], state: requested, digest, group, max_relocate: maxRelocate }
   })
 }
 
@@ -182,24 +184,32 @@ const REQUESTED_STATE_ALIASES = {
   ignored: 'ignored',
 } as const
 
-function nodeRestrictedServices({ cluster }: ApiCall) {
-  return cluster.ha.services.flatMap(({ sid, guest }) => {
-    const { name, haNodes } = cluster.guests.find(({ id }) => id === guest) ?? {}
-    return haNodes === undefined ? [] : [{ name, sid, nodes: haNodes.map((node) => `${node}:1`).join() }]
-  })
+/** Returns the rules in the form that rules and groups share. */
+function rulesOf({ cluster }: ApiCall) {
+  return cluster.haRules.map(({ vmids, nodes, strict, affinity }, index) => ({
+    name: `rule${index + 1}`,
+    sids: cluster.ha.services.map(({ sid }) => sid).filter((sid) => vmids.includes(Number(sid.split(':')[1]))),
+    nodes:
+      nodes &&
+      Object.entries(nodes)
+        .map((entry) => entry.join(':'))
+        .join(),
+    strict: toFlag(strict === true),
+    affinity,
+  }))
 }
 
 /** Proxmox VE 9 replaced HA groups with rules, so each version supports only one of the two routes. */
 export const haRules: RouteHandler = (call) => {
-  const rule = { type: 'node-affinity', strict: 1 }
-  if (isVersion9(call))
-    return nodeRestrictedServices(call).map(({ name, sid, nodes }) => ({ ...rule, rule: name, resources: sid, nodes }))
-  throw new PveHttpError(501, "Method 'GET /cluster/ha/rules' not implemented")
+  if (!isVersion9(call)) throw new PveHttpError(501, "Method 'GET /cluster/ha/rules' not implemented")
+  return rulesOf(call).map(({ name, sids, nodes, strict, affinity }) => ({
+    ...{ rule: name, resources: sids.join() },
+    ...(nodes === undefined ? { type: 'resource-affinity', affinity } : { type: 'node-affinity', nodes, strict }),
+  }))
 }
 export const haGroups: RouteHandler = (call) => {
-  if (!isVersion9(call))
-    return nodeRestrictedServices(call).map(({ name, nodes }) => ({ type: 'group', group: name, restricted: 1, nodes }))
-  throw new PveHttpError(500, 'cannot index groups: ha groups have been migrated to rules')
+  if (isVersion9(call)) throw new PveHttpError(500, 'cannot index groups: ha groups have been migrated to rules')
+  return rulesOf(call).map(({ name, nodes, strict }) => ({ type: 'group', group: name, restricted: strict, nodes }))
 }
 
 export const handleDisarmHa: RouteHandler = (call) => {

@@ -1,6 +1,6 @@
 import { SERVICES } from '../../world/cluster/node-health.ts'
 import { replicationRunStatus } from '../../world/cluster/replications.ts'
-import { isStorageActive, usedBytes } from '../../world/cluster/storage.ts'
+import { isStorageActive, isStorageEnabled, usedBytes } from '../../world/cluster/storage.ts'
 import type { Cluster, ClusterNode } from '../../world/index.ts'
 import { hasPrivilege } from './access.ts'
 import { nextDueMs } from './backup-jobs.ts'
@@ -72,8 +72,9 @@ function localStorageStatus({ world, cluster, node }: ApiCall, name: string) {
   const sizes = active
     ? { total: storage.totalBytes, used, avail: storage.totalBytes - used, used_fraction: used / storage.totalBytes }
     : { total: 0, used: 0, avail: 0 }
-  const { type, content, shared, disabled } = storage
-  return { type, content, shared: toFlag(shared), enabled: toFlag(!disabled), active: toFlag(active), ...sizes }
+  const { type, content, shared } = storage
+  const enabled = toFlag(isStorageEnabled(storage, node.name))
+  return { type, content, shared: toFlag(shared), enabled, active: toFlag(active), ...sizes }
 }
 
 /** These services are masked or not installed on a typical node. */

@@ -9,6 +9,8 @@ export type ApiToken = { readonly secret: string; readonly grants: Grants }
 export const ALL_PRIVILEGES = [
   'Datastore.Allocate',
   'Datastore.Audit',
+  'Mapping.Audit',
+  'SDN.Audit',
   'Sys.Audit',
   'Sys.Console',
   'Sys.Modify',

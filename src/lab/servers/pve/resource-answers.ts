@@ -1,4 +1,4 @@
-import { isStillListedAsAvailable, isStorageActive, usedBytes } from '../../world/cluster/storage.ts'
+import { isStillListedAsAvailable, isStorageActive, isStorageEnabled, usedBytes } from '../../world/cluster/storage.ts'
 import { clusterSeenBy, guestSeenBy, haSeenBy } from '../../world/cluster/view.ts'
 import { hasPrivilege } from './access.ts'
 import type { ApiCall, RouteHandler } from './call.ts'
@@ -40,7 +40,8 @@ function storageResources(call: ApiCall): object[] {
   return cluster.storages.flatMap((storage) => {
     if (storage.disabled) return []
     if (!hasPrivilege(caller, `/storage/${storage.name}`, 'Datastore.Audit', 'Datastore.AllocateSpace')) return []
-    return cluster.nodes.map((node) => {
+    const nodes = cluster.nodes.filter(({ name }) => isStorageEnabled(storage, name))
+    return nodes.map((node) => {
       const known = members.includes(node.name)
       const active = isStorageActive(world, storage, node) || isStillListedAsAvailable(world, storage, node)
       const row = {

@@ -38,6 +38,7 @@ import {
   storageStatus,
 } from './node-answers.ts'
 import { API_SCHEMA, type ApiMethodSchema } from './parameters.ts'
+import { cephOsdTree, listCephMonitors, listCephPools, listInterfaces, listPciMappings } from './placement-answers.ts'
 import { bulkGuestAction, nodeConfig, rebootOrShutDownNode, startGuest, stopGuest, wakeOnLan } from './power-answers.ts'
 import { listResources } from './resource-answers.ts'
 import { deleteSnapshot, listSnapshots, rollBackSnapshot, storageContent, takeSnapshot } from './snapshot-answers.ts'
@@ -70,6 +71,11 @@ const GET_ROUTES: Readonly<Record<string, RouteHandler>> = {
   '/nodes/{node}/version': getVersion,
   '/nodes/{node}/status': nodeStatus,
   '/nodes/{node}/storage': nodeStorage,
+  '/nodes/{node}/network': listInterfaces,
+  '/nodes/{node}/ceph/mon': listCephMonitors,
+  '/nodes/{node}/ceph/osd': cephOsdTree,
+  '/nodes/{node}/ceph/pool': listCephPools,
+  '/cluster/mapping/pci': listPciMappings,
   '/nodes/{node}/storage/{storage}/status': storageStatus,
   '/nodes/{node}/storage/{storage}/rrddata': storageHistory,
   '/nodes/{node}/qemu': listNodeGuests('qemu'),

@@ -126,7 +126,8 @@ describe('high availability', () => {
     expect(world.nowMs).toBe(130 * S)
     // The LRM on the new node was idle, so it has to acquire its lock first.
     pass(world, 10 * S)
-    expect(guest(world, 'qemu/101')).toMatchObject({ node: 'pve3', running: true })
+    // HA counts the container on pve3, although it does not manage it.
+    expect(guest(world, 'qemu/101')).toMatchObject({ node: 'pve4', running: true })
     const logged = words(world, 'pve2')
     for (const said of [
       'corosync[70]:   [QUORUM] This node is within the non-primary component and will NOT provide any services.',

@@ -27,6 +27,7 @@ export function createCluster(world: World, spec: ClusterSpec): Cluster {
     content: storage.content ?? 'vztmpl,iso,images,rootdir,backup',
     shared: storage.shared ?? false,
     servedBy: storage.servedBy,
+    nodes: storage.nodes,
     totalBytes: storage.totalBytes ?? 252 * GIB,
     usedBytes: storage.usedBytes ?? 34 * GIB,
     disabled: storage.disabled ?? false,
@@ -42,6 +43,14 @@ export function createCluster(world: World, spec: ClusterSpec): Cluster {
     cephFlags: spec.ceph === true ? new Set() : undefined,
     disarmsHa: spec.disarmsHa ?? (spec.version ?? '9.2') === '9.2',
     nodes,
+    haRules: [
+      ...guests.flatMap(({ vmid, haNodes }) =>
+        haNodes ? { vmids: [vmid], nodes: Object.fromEntries(haNodes.map((node) => [node, 1])), strict: true } : [],
+      ),
+      ...(spec.haRules ?? []),
+    ],
+    mappings: spec.mappings ?? {},
+    cephPool: spec.cephPool ?? { size: 3, minSize: 2 },
     qdevice: spec.qdevice === undefined ? undefined : { ...spec.qdevice, up: true },
     shutdownPolicy: spec.shutdownPolicy ?? 'conditional',
     guests,
@@ -115,6 +124,7 @@ function createNode(world: World, spec: NodeSpec, index: number, bornMs: number)
     votes: spec.votes ?? 1,
     address: spec.address ?? `10.99.0.${index + 1}`,
     cpus: spec.cpus ?? 8,
+    bridges: spec.bridges ?? ['vmbr0'],
     memoryBytes: spec.memoryBytes ?? 32 * GIB,
     host,
     health: createNodeHealth(),
@@ -184,6 +194,9 @@ function createGuest(world: World, spec: GuestSpec, disk: string, bornMs: number
     storage: spec.storage ?? disk,
     passthrough: spec.passthrough,
     haNodes: spec.haNodes,
+    maxRelocate: spec.maxRelocate,
+    bridge: spec.bridge ?? 'vmbr0',
+    mapping: spec.mapping,
   }
 }
 

@@ -1,5 +1,6 @@
 import type { World } from '../types.ts'
 import { canRunGuests } from './guests.ts'
+import { selectRecoveryNode, stealGuest } from './ha-recovery.ts'
 import { appendJournal } from './journal.ts'
 import { AGENT_LOCK_TIMEOUT_MS } from './lrm.ts'
 import { migrationErrorOf, moveGuest } from './migration.ts'
@@ -18,8 +19,14 @@ export function stepCrm(world: World, cluster: Cluster): void {
   const master = electMaster(world, cluster)
   if (master === undefined) return
   for (const node of cluster.nodes) updateNodeState(world, cluster, master, node)
-  for (const service of cluster.ha.services) updateService(world, cluster, master, service)
+  for (const service of inRecoveryOrder(cluster.ha.services)) updateService(world, cluster, master, service)
   completeDisarming(world, cluster, master)
+}
+
+/** HA recovers services in the order of their IDs as text, and each choice depends on the earlier ones. */
+function inRecoveryOrder(services: readonly Service[]): readonly Service[] {
+  if (!services.some(({ state }) => state === 'recovery')) return services
+  return services.toSorted((a, b) => (a.sid < b.sid ? -1 : 1))
 }
 
 function electMaster(world: World, cluster: Cluster): Node | undefined {
@@ -98,7 +105,7 @@ function updateService(world: World, cluster: Cluster, master: Node, service: Se
   if (service.state === 'recovery' || service.state === 'migrate') {
     const doneMs = service.sinceMs + CRM_ROUND_MS
     if (world.nowMs < doneMs) return scheduleStepAt(world, cluster, doneMs)
-    const target = service.state === 'migrate' ? migrationTarget(cluster, service) : leastLoadedNode(cluster)
+    const target = service.state === 'migrate' ? migrationTarget(cluster, service) : selectRecoveryNode(cluster, guest)
     if (target === undefined) {
       // If no target node is available, a migration is abandoned, whereas a recovery keeps waiting for one.
       if (service.state === 'migrate') endMigration(world, cluster, master, service, guest)
@@ -107,11 +114,8 @@ function updateService(world: World, cluster: Cluster, master: Node, service: Se
     if (service.state === 'recovery') {
       const moves = `from fenced node '${service.node}' to node '${target.name}'`
       appendJournal(world, cluster, master, 'pve-ha-crm', `recover service '${service.sid}' ${moves}`)
-      const shared = cluster.storages.find(({ name }) => name === guest.storage)?.shared === true
-      guest.running = false
-      guest.startsAtMs = undefined
-      reassignService(service, guest, target)
-      return setServiceState(world, cluster, master, service, shared ? 'started' : 'error')
+      stealGuest(cluster, service, guest, target)
+      return setServiceState(world, cluster, master, service, 'started')
     }
     if (migrationErrorOf(world, cluster, guest, target) === undefined) {
       moveGuest(world, cluster, guest, target)
@@ -183,18 +187,12 @@ function endMigration(world: World, cluster: Cluster, master: Node, service: Ser
   setServiceState(world, cluster, master, service, 'started')
 }
 
-function reassignService(service: Service, guest: { node: string }, target: Node): void {
-  service.node = target.name
-  service.target = undefined
-  guest.node = target.name
-}
-
 function migrationTarget(cluster: Cluster, service: Service): Node | undefined {
   return cluster.nodes.find((node) => node.name === service.target && canRunGuests(node))
 }
 
 /** Returns the online node with the fewest services, or the first such node if there is a tie. */
-function leastLoadedNode(cluster: Cluster, isAllowed = (_node: string) => true): Node | undefined {
+function leastLoadedNode(cluster: Cluster, isAllowed: (node: string) => boolean): Node | undefined {
   let best: Node | undefined
   const count = (node: Node) => cluster.ha.services.filter((service) => service.node === node.name).length
   for (const node of cluster.nodes) {

@@ -1,4 +1,5 @@
 import type { World } from '../types.ts'
+import { handleFailedStart, missingOnNode } from './ha-recovery.ts'
 import { appendJournal } from './journal.ts'
 import { isStorageActive } from './storage.ts'
 import { addTask } from './tasks.ts'
@@ -87,11 +88,12 @@ function completeGuestStart(world: World, cluster: Cluster, guest: Guest): void 
   }
   guest.startsWithNode = false
   cluster.changed = true
+  const service = cluster.ha.services.find((one) => one.guest === guest.id)
   if (trouble !== undefined) {
-    const service = cluster.ha.services.find((one) => one.guest === guest.id)
-    if (service?.state === 'started') service.state = 'error'
+    if (service?.state === 'started') handleFailedStart(world, cluster, service, guest, node)
     return
   }
+  if (service !== undefined) service.failedNodes = undefined
   guest.running = true
   guest.sinceMs = world.nowMs
 }
@@ -108,5 +110,5 @@ export function startErrorOf(world: World, cluster: Cluster, node: Node, guest: 
     return lockedMessage(guest)
   const storage = cluster.storages.find(({ name }) => name === guest.storage)
   if (storage !== undefined && !isStorageActive(world, storage, node)) return `storage '${storage.name}' is not online`
-  return undefined
+  return missingOnNode(cluster, node, guest)
 }

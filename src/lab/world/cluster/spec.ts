@@ -32,8 +32,22 @@ export type GuestSpec = {
    * restricted group before Proxmox VE 9.
    */
   readonly haNodes?: readonly string[]
+  /** The number of other nodes that HA tries after a failed start, by default 1. */
+  readonly maxRelocate?: number
+  /** The bridge of its network card, by default `vmbr0`. */
+  readonly bridge?: string
+  /** The ID of the mapped PCI device that the VM uses. */
+  readonly mapping?: string
   /** The requested HA state, or undefined if HA does not manage the guest. */
   readonly ha?: 'started' | 'stopped' | 'ignored' | 'disabled'
+}
+
+/** A node affinity rule with the priority of each node, or a resource affinity rule, which needs Proxmox VE 9. */
+export type HaRuleSpec = {
+  readonly vmids: readonly number[]
+  readonly nodes?: Readonly<Record<string, number>>
+  readonly strict?: boolean
+  readonly affinity?: 'positive' | 'negative'
 }
 
 /** A backup on a Proxmox Backup Server. `ageMs` is its age when the lab starts. */
@@ -48,6 +62,8 @@ export type StorageSpec = {
   readonly shared?: boolean
   /** The lab host that serves the storage. The storage is inactive while that host is down. */
   readonly servedBy?: string
+  /** The only nodes that have the storage. */
+  readonly nodes?: readonly string[]
   readonly totalBytes?: number
   readonly usedBytes?: number
   /** Whether the storage is disabled on all nodes. */
@@ -83,6 +99,8 @@ export type NodeSpec = {
    */
   readonly address?: string
   readonly cpus?: number
+  /** The node's bridges, by default `vmbr0`. */
+  readonly bridges?: readonly string[]
   readonly memoryBytes?: number
   /**
    * The MAC address for Wake-on-LAN (`pvenode config set --wakeonlan`). Proxmox cannot wake a node that has no such
@@ -119,6 +137,11 @@ export type ClusterSpec = {
   /** How HA treats the services of a node that shuts down. The default is `conditional`. */
   readonly shutdownPolicy?: 'conditional' | 'migrate'
   readonly guests?: readonly GuestSpec[]
+  readonly haRules?: readonly HaRuleSpec[]
+  /** The nodes that have each mapped PCI device. */
+  readonly mappings?: Readonly<Record<string, readonly string[]>>
+  /** The copies that Ceph keeps and needs, by default 3 and 2. */
+  readonly cephPool?: { readonly size: number; readonly minSize: number }
   /** Whether the nodes also run Ceph. The default is false. */
   readonly ceph?: boolean
   /** The storages. By default, each node has one named `local`. */

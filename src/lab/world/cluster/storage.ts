@@ -6,10 +6,15 @@ import type { Cluster, Node, Storage } from './types.ts'
  * reachable.
  */
 export function isStorageActive(world: World, storage: Storage, node: Node): boolean {
-  if (!node.running || storage.disabled || storage.unmountedOn?.[node.name] !== undefined) return false
+  if (!node.running || !isStorageEnabled(storage, node.name) || storage.unmountedOn?.[node.name] !== undefined)
+    return false
   if (storage.servedBy === undefined) return true
   const server = world.hosts.find(({ name }) => name === storage.servedBy)
   return server?.state === 'up' && !server.netCut && !node.host.netCut
+}
+
+export function isStorageEnabled({ disabled, nodes }: Storage, node: string): boolean {
+  return !disabled && nodes?.includes(node) !== false
 }
 
 /**

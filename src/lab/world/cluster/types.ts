@@ -1,5 +1,5 @@
 import type { Host, HostState } from '../machines.ts'
-import type { BackupJobSpec, BackupSpec, ProxmoxVersion, ReplicationSpec } from './spec.ts'
+import type { BackupJobSpec, BackupSpec, HaRuleSpec, ProxmoxVersion, ReplicationSpec } from './spec.ts'
 
 /** What one cluster node knows about another node. */
 export type Peer = {
@@ -115,6 +115,7 @@ export type Node = {
   /** The node's address in the cluster network. */
   address: string
   readonly cpus: number
+  readonly bridges: readonly string[]
   readonly memoryBytes: number
   readonly host: Host
   readonly health: NodeHealth
@@ -193,6 +194,12 @@ export type Guest = {
   readonly storage: string
   readonly passthrough?: boolean
   readonly haNodes?: readonly string[]
+  readonly maxRelocate?: number
+  readonly bridge: string
+  readonly mapping?: string
+  /** The nodes on which its local disk and its passed-through device stayed when HA recovered it. */
+  diskNode?: string
+  deviceNode?: string
   /** Whether the root disk of a container is nearly full. */
   diskFull?: boolean
   migrationFails?: boolean
@@ -222,6 +229,8 @@ export type Service = { -readonly [K in keyof ServiceView]: ServiceView[K] } & {
   target: string | undefined
   /** The target node of a migration that is waiting in the HA manager's command queue. */
   askedTo?: string
+  /** The nodes on which the service has failed to start, from its recovery until it runs. */
+  failedNodes?: string[]
   /**
    * The node that the service was moved away from when that node entered maintenance mode. The service returns to that
    * node when the maintenance ends.
@@ -253,6 +262,7 @@ export type Storage = {
   readonly content: string
   readonly shared: boolean
   readonly servedBy: string | undefined
+  readonly nodes?: readonly string[]
   readonly totalBytes: number
   readonly usedBytes: number
   readonly disabled: boolean
@@ -299,6 +309,9 @@ export type Cluster = {
   readonly qdevice: QDevice | undefined
   readonly shutdownPolicy: 'conditional' | 'migrate'
   readonly guests: Guest[]
+  readonly haRules: readonly HaRuleSpec[]
+  readonly mappings: Readonly<Record<string, readonly string[]>>
+  readonly cephPool: { readonly size: number; readonly minSize: number }
   /** The cluster-wide OSD flags, such as `noout`, or undefined if there is no Ceph. */
   cephFlags: Set<string> | undefined
   cephFault?: { readonly level: 'warn' | 'error'; readonly muted: boolean }

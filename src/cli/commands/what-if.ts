@@ -1,0 +1,42 @@
+import { Command } from 'commander'
+import { type Cli, fail } from '../cli.ts'
+import type { Exit } from '../exit-codes.ts'
+
+type Options = { readonly json?: boolean }
+
+/** The timeout is long because the watchdog reads the HA rules and the configurations of guests again. */
+const TIMEOUT_MS = 60_000
+
+const EPILOGUE = `
+Nothing is changed. The prediction cannot know whether a host boots when its power returns: outlets verify proves that.
+
+Examples:
+  proxmox-watchdog what-if
+  proxmox-watchdog what-if pve2`
+
+export function whatIfCommand(cli: Cli): Command {
+  return new Command('what-if')
+    .description('predict what would happen to the cluster and its guests if a host failed now')
+    .argument('[host]', 'without a host: one line for each, the worst first')
+    .option('--json', 'print JSON')
+    .addHelpText('after', EPILOGUE)
+    .action(async (host: string | undefined, options: Options) => cli.end(await predict(cli, host, options)))
+}
+
+async function predict(cli: Cli, given: string | undefined, { json }: Options): Promise<Exit> {
+  const { clientOf } = await import('../client.ts')
+  const found = await clientOf(cli)
+  if (!found.ok) return fail(cli, found)
+  const { canonicalName } = await import('../names.ts')
+  const host = await canonicalName(found.client, 'host', given)
+  const options = { host, query: { fresh: 'true' }, timeoutMs: TIMEOUT_MS }
+  const reply = await found.client.call(host === undefined ? 'whatIfAll' : 'whatIf', options)
+  if (!reply.ok) return fail(cli, reply)
+  const { value } = reply
+  const { renderWhatIf, renderWhatIfList } = await import('../render/what-if.ts')
+  const { canvasOf } = await import('../text/canvas.ts')
+  const canvas = canvasOf(cli.terminal)
+  if (json === true) cli.terminal.out(JSON.stringify(value, null, 2))
+  else cli.terminal.out('hosts' in value ? renderWhatIfList(value.hosts, canvas) : renderWhatIf(value, canvas))
+  return 'ok'
+}

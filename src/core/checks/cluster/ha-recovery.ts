@@ -1,0 +1,65 @@
+import { guestTitle, isManagedByHa, isSilenced } from '../../cluster/guest-duty.ts'
+import { type Failover, predictAllFailovers, whyNotRestarted } from '../../placement/failover.ts'
+import { memoized } from '../../state/derived.ts'
+import { type Check, type ClusterContext, MINUTE } from '../frame/check.ts'
+import { guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
+import { FAILOVER_READINGS, failoverFactsOf } from './failover-readings.ts'
+
+const failoversIn = memoized((context: ClusterContext): readonly Failover[] =>
+  hasHaStatus(context) ? predictAllFailovers(failoverFactsOf(context)) : [],
+)
+
+function hasHaStatus(context: ClusterContext): boolean {
+  return isGuestListFresh(context) && context.model.ha?.fresh === true
+}
+
+/** Returns the guests that HA could not restart if their node failed now. */
+function unrecoverableGuests(context: ClusterContext): readonly Failover[] {
+  return failoversIn(context).filter(
+    ({ guest, outcome }) => (outcome === 'fails' || outcome === 'no-node') && !isSilenced(guest),
+  )
+}
+
+/** While a node is away, guests are not where they belong and HA has fewer choices. Its absence is reported anyway. */
+function absence({ model, clues }: ClusterContext): string | undefined {
+  const away = model.nodes.find(
+    ({ name, online, inMaintenance }) => online !== true || inMaintenance || clues.inHands?.includes(name) === true,
+  )
+  return away && `${away.name} is offline or in maintenance.`
+}
+
+export const haRecovery: Check = {
+  name: 'ha-recovery',
+  title: 'Recovery of HA guests',
+  area: 'cluster',
+  sections: ['ha', 'resources'],
+  readings: FAILOVER_READINGS,
+  applies: ({ model }) => model.nodes.length > 1 && model.ha?.value.services.length !== 0,
+  alerts: {
+    PveHaUnrecoverable: {
+      severity: 'warning',
+      about: 'guest',
+      means: 'HA could not restart a guest on another node if its node failed, for example because its disk is local.',
+      firstStep: 'Run proxmox-watchdog what-if to see what else a failure would affect.',
+      forMs: 30 * MINUTE,
+      keepFiringMs: 10 * MINUTE,
+      expectedInPowerFailure: true,
+      summary: (what) => `HA could not restart ${what} after a node failure`,
+      failing: (context) =>
+        unrecoverableGuests(context).map((failover) => ({
+          subject: failover.guest.id,
+          sentence: `If ${failover.guest.node} fails, HA cannot restart ${guestTitle(failover.guest)}: ${whyNotRestarted(failover)}.`,
+          suppressedBy: absence(context),
+        })),
+      isKnown: (context, id) =>
+        hasHaStatus(context) &&
+        !context.model.guests.some((guest) => guest.id === id && guest.running === undefined) &&
+        !failoversIn(context).some(({ guest, outcome }) => guest.id === id && outcome === 'unread'),
+      resolution: guestResolutionMessage((_, guest) =>
+        isManagedByHa(guest) && guest.ha?.requestState === 'started'
+          ? `No known obstacle keeps HA from restarting ${guestTitle(guest)} on another node any more.`
+          : `HA is no longer asked to keep ${guestTitle(guest)} running.`,
+      ),
+    },
+  },
+}

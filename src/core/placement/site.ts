@@ -1,0 +1,92 @@
+import { isManagedByHa } from '../cluster/guest-duty.ts'
+import { haServiceIdOf } from '../cluster/judge-guests.ts'
+import type { ClusterModel, GuestModel, ReplicationModel, StorageModel } from '../cluster/model-types.ts'
+import type { CephLayout } from './ceph.ts'
+import { type PlacementNode, placementNodesOf } from './fit.ts'
+import type { HaConstraints } from './ha-rules.ts'
+
+export type ClusterSettings = {
+  readonly constraints: ReadonlyMap<string, HaConstraints>
+  /** HA's scheduler: `basic`, `static` or `dynamic`. */
+  readonly scheduler: string
+  /** The fewest corosync links that any node has, or undefined if that is unknown. */
+  readonly corosyncLinks?: number
+  /** Where each storage gets its data from: a server, or a pool of the cluster's own Ceph. */
+  readonly storages: ReadonlyMap<string, { readonly server?: string; readonly cephPool?: string }>
+}
+
+/** What a prediction needs besides the cluster model. Whatever could not be read is left out. */
+export type FailoverFacts = {
+  readonly model: ClusterModel
+  readonly settings?: ClusterSettings
+  /** The bridges and virtual networks of each node. Proxmox omits those that the token may not see. */
+  readonly bridges: ReadonlyMap<string, readonly string[]>
+  /** The nodes that have each resource mapping, by `KIND/ID`. Proxmox omits mappings that the token may not see. */
+  readonly mappings?: ReadonlyMap<string, readonly string[]>
+  readonly ceph?: CephLayout
+}
+
+/** The facts with the indexes that keep a prediction for every node linear in the number of guests. */
+export type FailoverSite = FailoverFacts & {
+  readonly nodes: ReadonlyMap<string, PlacementNode>
+  readonly guestsByNode: ReadonlyMap<string, readonly GuestModel[]>
+  readonly guestsBySid: ReadonlyMap<string, GuestModel>
+  readonly jobsByGuest: ReadonlyMap<number, readonly ReplicationModel[]>
+  /** The enabled storages, by `NODE/STORAGE`. */
+  readonly storages: ReadonlyMap<string, StorageModel>
+  /** The bridges that running guests use, as `NODE/BRIDGE`. They exist, even if the token may not list them. */
+  readonly bridgesInUse: ReadonlySet<string>
+  /** The number of guests that HA's basic scheduler counts on each node. */
+  readonly loads: ReadonlyMap<string, number>
+  /** The configured memory of the running guests of each node. */
+  readonly guestBytes: ReadonlyMap<string, number>
+}
+
+export function failoverSiteOf(facts: FailoverFacts): FailoverSite {
+  const { model } = facts
+  const guestsByNode = Map.groupBy(model.guests, ({ node }) => node)
+  const sumByNode = (amountOf: (guest: GuestModel) => number) =>
+    new Map([...guestsByNode].map(([node, guests]) => [node, guests.reduce((sum, each) => sum + amountOf(each), 0)]))
+  const bridgesInUse = new Set<string>()
+  for (const { node, running, startNeeds } of model.guests) {
+    if (running === true) for (const bridge of startNeeds?.bridges ?? []) bridgesInUse.add(`${node}/${bridge}`)
+  }
+  return {
+    ...facts,
+    guestsByNode,
+    bridgesInUse,
+    nodes: new Map(placementNodesOf(model).map((node) => [node.node, node])),
+    guestsBySid: new Map(model.guests.map((guest) => [haServiceIdOf(guest), guest])),
+    jobsByGuest: Map.groupBy(model.replication, ({ guest }) => guest),
+    storages: new Map(model.storages.map((storage) => [`${storage.node}/${storage.storage}`, storage])),
+    loads: sumByNode((guest) => Number(countsAsLoad(guest, model))),
+    guestBytes: sumByNode(({ running, row }) => (running === false ? 0 : row.memoryMaxBytes)),
+  }
+}
+
+/** Reports whether HA regards a resource as using its node (`get_used_service_nodes` in PVE/HA/Usage.pm). */
+export function occupiesNode(guest: GuestModel): boolean {
+  return isManagedByHa(guest) && !['stopped', 'request_start', 'disabled'].includes(guest.ha?.state ?? '')
+}
+
+/**
+ * Since pve-ha-manager 5.1.2, running guests count even if HA does not manage them. The API does not show that version,
+ * but 5.1.3, which followed within days, reports whether HA is armed.
+ */
+function countsAsLoad(guest: GuestModel, { ha }: ClusterModel): boolean {
+  if (isManagedByHa(guest)) return occupiesNode(guest)
+  return ha?.value.armed !== 'unknown' && guest.row.status === 'running'
+}
+
+/** A machine or a guest, as the configuration of a storage could refer to it. */
+export type Server = { readonly name: string; readonly addresses: readonly string[] }
+
+/** Lists the storages whose server has one of the addresses, or a host name that begins with the name. */
+export function storagesServedBy({ settings }: FailoverFacts, { name, addresses }: Server): readonly string[] {
+  const served: string[] = []
+  for (const [storage, { server }] of settings?.storages ?? []) {
+    if (server === undefined) continue
+    if (addresses.includes(server) || `${server}.`.startsWith(`${name.toLowerCase()}.`)) served.push(storage)
+  }
+  return served
+}

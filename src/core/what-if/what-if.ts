@@ -1,0 +1,185 @@
+import type { ClusterModel } from '../cluster/model-types.ts'
+import { list } from '../phrase.ts'
+import { type CephOutlook, cephWithout } from '../placement/ceph.ts'
+import { failoverSiteOf } from '../placement/site.ts'
+import { memoized } from '../state/derived.ts'
+import { feedsOf } from '../state/initial.ts'
+import type { HostPolicy } from '../state/policy.ts'
+import { type Casualty, describeDependencies, describeServedStorages } from './dependencies.ts'
+import { describeGuests, type GuestPrediction, predictGuests } from './guests.ts'
+import { describeRecovery, type Failure, predictRecovery } from './power.ts'
+import { type Statement, WHAT_IF_SEVERITIES, type WhatIf, type WhatIfCluster, type WhatIfInput } from './types.ts'
+
+const siteOf = memoized((cluster: WhatIfCluster) => failoverSiteOf(cluster))
+const rankOf = ({ severity }: Pick<Statement, 'severity'>) => WHAT_IF_SEVERITIES.indexOf(severity)
+
+/** Predicts the failure of each host by itself. The worst comes first. */
+export function whatIfEachFails(input: WhatIfInput): readonly WhatIf[] {
+  const lostCount = ({ guests }: WhatIf) => guests.filter(({ outcome }) => outcome !== 'restarts').length
+  const all = input.state.policy.hosts.map((host) => whatIf(input, host))
+  return all.sort((a, b) => rankOf(b) - rankOf(a) || lostCount(b) - lostCount(a))
+}
+
+/** Predicts what would happen if a host hung or died now. It changes nothing. */
+export function whatIf(input: WhatIfInput, host: HostPolicy): WhatIf {
+  const cluster = input.clusters.find(({ model }) => model.cluster === host.cluster)
+  const node = nodeOf(input, host)
+  const isDown = ['down', 'wedged'].includes(input.state.hostsNow[host.name]?.verdict ?? '')
+  const outlook = cluster && node !== undefined && !isDown ? predictCluster(cluster, node, host.name) : undefined
+  const ip = cluster?.model.nodes.find(({ name }) => name === node)?.ip
+  const machine = { name: node ?? host.name, title: host.name, addresses: [host.address, ip ?? ''], comesBack: false }
+  const guests = outlook?.guests ?? []
+  const casualties: Casualty[] = isDown ? [] : [machine, ...guests.map(casualtyOf)]
+  const home = host.runsHere ? undefined : casualties.slice(1).find(({ addresses }) => isOwn(input, addresses))
+  const lost = new Set(casualties.flatMap(({ addresses, comesBack }) => (comesBack ? [] : addresses)))
+  const failure: Failure = {
+    host,
+    place: cluster && node !== undefined ? { cluster, node, keepsQuorum: outlook?.quorum !== 'lost' } : undefined,
+    isLost: (address) => lost.has(address),
+    movesWatchdog: home?.comesBack === true,
+  }
+  const recovery = predictRecovery(input, failure)
+  const statements = [
+    describeRecovery(input, failure, recovery),
+    ...(outlook?.statements ?? []),
+    ...input.clusters.flatMap((each) => describeServedStorages(each, casualties)),
+    ...describeDependencies(input, casualties, host.runsHere ? machine : home),
+  ]
+  const unseen = isDown ? [] : [...unseenOfHost(input, host, cluster, node), ...(outlook?.unseen ?? [])]
+  const worstFirst = statements.toSorted((a, b) => rankOf(b) - rankOf(a))
+  const summary = [...new Set(worstFirst.flatMap(({ brief }) => brief ?? []))].join('; ')
+  const severity = worstFirst[0]?.severity ?? 'ok'
+  return {
+    host: host.name,
+    severity: severity === 'ok' && unseen.length > 0 ? 'info' : severity,
+    summary: `${summary}.`,
+    lines: statements.map(({ brief: _, ...line }) => line),
+    ...{ unseen, recovery, quorum: outlook?.quorum, ceph: outlook?.ceph },
+    guests: guests.map(({ guest: _, failover: __, ...outcome }) => outcome),
+  }
+}
+
+/** Returns the Proxmox node of a host, as the guards know it. */
+export function nodeOf({ state }: Pick<WhatIfInput, 'state'>, { name, cluster }: HostPolicy): string | undefined {
+  const view = feedsOf(state).peers[cluster]
+  return view?.nodes.includes(name) === true ? (view.nodeNames?.[name] ?? name) : undefined
+}
+
+function casualtyOf({ guest, id, name, outcome }: GuestPrediction): Casualty {
+  return { id, name: guest.name, title: name, addresses: guest.addresses, comesBack: outcome === 'restarts' }
+}
+
+function isOwn({ path }: WhatIfInput, addresses: readonly string[]): boolean {
+  return addresses.some((address) => path.ownAddresses.includes(address))
+}
+
+function unseenOfHost(input: WhatIfInput, host: HostPolicy, cluster?: WhatIfCluster, node?: string): string[] {
+  if (node !== undefined || host.node === 'none') return []
+  const view = feedsOf(input.state).peers[host.cluster]
+  const start = `Quorum and guests were not checked, because`
+  if (cluster === undefined) return [`${start} no Proxmox cluster is configured for ${host.name}.`]
+  if (view === undefined) return [`${start} no node of cluster ${host.cluster} has responded yet.`]
+  const unmatched = view.unmatched?.[host.name]
+  return unmatched === undefined ? [] : [`${start} ${host.name} is not matched to a node. ${unmatched}`]
+}
+
+type ClusterOutlook = Pick<WhatIf, 'quorum' | 'ceph' | 'unseen'> & {
+  readonly guests: readonly GuestPrediction[]
+  readonly statements: readonly Statement[]
+}
+
+function predictCluster(cluster: WhatIfCluster, node: string, host: string): ClusterOutlook {
+  const { model } = cluster
+  const costsQuorum = model.margin?.losingCosts[node]
+  if (costsQuorum === undefined || model.sections.resources?.fresh !== true) {
+    const why =
+      model.trusted && costsQuorum === undefined
+        ? `${node} is not a member now`
+        : 'no node with quorum has reported recently'
+    const sentence = `The effect on the cluster is unknown, because ${why}.`
+    const statements = [
+      { topic: 'quorum', severity: 'warning', sentence, brief: 'effect on the cluster unknown' },
+    ] as const
+    return { quorum: 'unknown', guests: [], statements, unseen: [] }
+  }
+  const isAlone = model.nodes.length === 1
+  const isDisarmed = ['disarmed', 'disarming'].includes(model.ha?.value.armed ?? '')
+  const whyNoHa = isAlone
+    ? 'there is no other node'
+    : costsQuorum
+      ? 'the cluster has no quorum'
+      : isDisarmed
+        ? 'HA is disarmed'
+        : undefined
+  const guests = predictGuests(siteOf(cluster), node, whyNoHa)
+  const ceph = isAlone ? undefined : cephWithout(model, cluster.ceph, node)
+  return {
+    guests,
+    quorum: isAlone ? undefined : costsQuorum ? 'lost' : 'holds',
+    ceph: ceph?.outcome,
+    statements: [
+      ...(isAlone ? [] : describeQuorum(cluster, node, costsQuorum)),
+      ...(ceph === undefined ? [] : [describeCeph(ceph)]),
+      ...describeGuests(guests, host),
+    ],
+    unseen: unseenOfCluster(cluster, guests),
+  }
+}
+
+/** Lists the nodes that reset themselves without quorum. The HA manager's role does not count: it closes its watchdog. */
+function selfFencingNodes({ nodes }: ClusterModel): readonly string[] {
+  return nodes.filter(({ online, lrm }) => online === true && lrm?.watchdog === 'active').map(({ name }) => name)
+}
+
+function describeQuorum({ model, settings }: WhatIfCluster, node: string, costsQuorum: boolean): Statement[] {
+  const fencing = selfFencingNodes(model)
+  if (costsQuorum) {
+    const rest = fencing.filter((name) => name !== node)
+    const resets = `${list(rest)} ${rest.length === 1 ? 'resets itself' : 'reset themselves'}`
+    const sentence =
+      rest.length === 0
+        ? 'Quorum is lost. The guests of the other nodes keep running, but none can be started or changed.'
+        : `Quorum is lost. ${resets} after about a minute, which stops the guests there too.`
+    return [
+      {
+        topic: 'quorum',
+        severity: 'critical',
+        sentence,
+        brief: rest.length === 0 ? 'quorum is lost' : `quorum is lost and ${resets}`,
+      },
+    ]
+  }
+  const holds: Statement = { topic: 'quorum', severity: 'ok', sentence: 'Quorum holds.' }
+  if (settings?.corosyncLinks !== 1 || fencing.length === 0) return [holds]
+  const sentence = `Corosync has only one link. If that network fails instead, ${list(fencing)} ${fencing.length === 1 ? 'resets itself' : 'reset themselves'}.`
+  return [holds, { topic: 'quorum', severity: 'info', sentence }]
+}
+
+function describeCeph({ outcome, reason }: CephOutlook): Statement {
+  if (outcome === 'writable') return { topic: 'ceph', severity: 'ok', sentence: 'Ceph stays writable.' }
+  if (outcome === 'unknown')
+    return { topic: 'ceph', severity: 'warning', sentence: `Ceph may block: ${reason}.`, brief: 'Ceph may block' }
+  const sentence = `Ceph blocks, and the guests that use it hang on every node: ${reason}.`
+  return { topic: 'ceph', severity: 'critical', sentence, brief: 'Ceph blocks' }
+}
+
+function unseenOfCluster(cluster: WhatIfCluster, guests: readonly GuestPrediction[]): string[] {
+  const { settings, model, ceph, grantCommand = '' } = cluster
+  const moved = guests.filter(({ outcome }) => outcome === 'restarts' || outcome === 'uncertain')
+  const unread = guests.filter(({ guest }) => guest.startNeeds === undefined)
+  const isHidden = guests.some(({ reason }) => reason?.includes('the watchdog cannot see') === true)
+  const custom = model.ceph === undefined ? [] : (ceph?.pools.filter(({ hasCustomRule }) => hasCustomRule) ?? [])
+  const sentences = [
+    settings === undefined && 'The HA rules, the corosync links and the servers of storages have not been read.',
+    unread.length > 0 && `The configuration of ${unread.length} of its guests has not been read.`,
+    isHidden &&
+      `Bridges and mapped resources are visible only with SDN.Audit and Mapping.Audit. ${grantCommand}`.trim(),
+    moved.length > 0 &&
+      settings !== undefined &&
+      settings.scheduler !== 'basic' &&
+      `HA uses the ${settings.scheduler} scheduler, whose choice of a node cannot be predicted, so every allowed node was checked.`,
+    custom.length > 0 &&
+      `Ceph’s placement rule for ${list(custom.map(({ name }) => name))} is not the default. One copy on each host was assumed.`,
+  ]
+  return sentences.filter((sentence) => sentence !== false)
+}

@@ -1,0 +1,19 @@
+import type { Context, Hono } from 'hono'
+import { ROUTES } from '../../api/routes.ts'
+import { whatIfQuery } from '../../api/what-if.ts'
+import type { Daemon } from '../../ports/daemon.ts'
+import { errorResponse, parse } from '../answers.ts'
+
+export function addWhatIfRoutes(app: Hono, daemon: Daemon): void {
+  const respond = async (context: Context, host: string | undefined) => {
+    const query = parse(whatIfQuery, context.req.query())
+    if (!query.ok) return errorResponse(context, 'bad-request', query.sentence)
+    const hosts = await daemon.whatIf?.({ host, fresh: query.value.fresh === 'true' })
+    if (hosts === undefined) return errorResponse(context, 'unavailable', 'This watchdog cannot predict failures.')
+    if (host === undefined) return context.json({ hosts })
+    const [found] = hosts
+    return found ? context.json(found) : errorResponse(context, 'no-such-host', `No host called ${host} is watched.`)
+  }
+  app.get(ROUTES.whatIfAll.path, (context) => respond(context, undefined))
+  app.get(ROUTES.whatIf.path, (context) => respond(context, context.req.param('host')))
+}

@@ -1,0 +1,144 @@
+import type { World } from '../types.ts'
+import { appendJournal } from './journal.ts'
+import { isStorageEnabled } from './storage.ts'
+import type { Cluster, Guest, Node, Service } from './types.ts'
+
+// This file follows PVE/HA/Manager.pm and PVE/HA/Rules of pve-ha-manager 5.2.0, with the basic scheduler. HA looks at
+// rules and counts guests. Whether a guest can start on the chosen node shows only when it tries.
+
+/** Returns the guest and those that positive affinity rules keep with it, directly or through others. */
+function companionsOf({ haRules }: Cluster, vmid: number): Set<number> {
+  const found = new Set([vmid])
+  for (const member of found) {
+    for (const { affinity, vmids } of haRules) {
+      if (affinity === 'positive' && vmids.includes(member)) for (const other of vmids) found.add(other)
+    }
+  }
+  return found
+}
+
+/** Returns the priority of a node for these guests, or undefined if a strict rule excludes it. */
+function priorityOf(cluster: Cluster, vmids: ReadonlySet<number>, node: string): number | undefined {
+  const rule = cluster.haRules.find((each) => each.nodes !== undefined && each.vmids.some((vmid) => vmids.has(vmid)))
+  if (rule === undefined) return 0
+  return rule.nodes?.[node] ?? (rule.strict === true ? undefined : -1)
+}
+
+function nodeUsedBy({ ha }: Cluster, guest: Guest): string | undefined {
+  const service = ha.services.find((each) => each.guest === guest.id)
+  return service === undefined || ['stopped', 'disabled', 'ignored'].includes(service.state) ? undefined : service.node
+}
+
+function scoreOf(cluster: Cluster, { name }: Node): number {
+  const isManaged = ({ id }: Guest) => cluster.ha.services.some((each) => each.guest === id && each.state !== 'ignored')
+  // Running guests without HA count since pve-ha-manager 5.1.2.
+  const counts = (guest: Guest) =>
+    isManaged(guest) ? nodeUsedBy(cluster, guest) === name : cluster.disarmsHa && guest.running && guest.node === name
+  return cluster.guests.filter(counts).length
+}
+
+/** Chooses the node for a guest that is recovered, or that has failed to start on the nodes in `tried`. */
+export function selectRecoveryNode(cluster: Cluster, guest: Guest, tried: readonly string[] = []): Node | undefined {
+  const companions = companionsOf(cluster, guest.vmid)
+  let best = Number.NEGATIVE_INFINITY
+  let nodes: Node[] = []
+  for (const node of cluster.nodes) {
+    const isOnline = node.running && node.quorate && cluster.ha.nodeStates[node.name] === 'online'
+    const priority = priorityOf(cluster, companions, node.name)
+    if (!isOnline || node.muxStopped || node.stopping !== undefined || priority === undefined || priority < best)
+      continue
+    nodes = priority > best ? [node] : [...nodes, node]
+    best = priority
+  }
+  const avoided = cluster.haRules
+    .filter(({ affinity, vmids }) => affinity === 'negative' && vmids.some((vmid) => companions.has(vmid)))
+    .flatMap(({ vmids }) => vmids.filter((vmid) => !companions.has(vmid)))
+    .flatMap((vmid) => [...companionsOf(cluster, vmid)])
+  const countOn = (node: Node, isMeant: (vmid: number) => boolean) =>
+    cluster.guests.filter((other) => other !== guest && isMeant(other.vmid) && nodeUsedBy(cluster, other) === node.name)
+      .length
+  const companionsOn = (node: Node) => countOn(node, (vmid) => companions.has(vmid))
+  return nodes
+    .filter((node) => !tried.includes(node.name) && countOn(node, (vmid) => avoided.includes(vmid)) === 0)
+    .sort(
+      (a, b) =>
+        companionsOn(b) - companionsOn(a) || scoreOf(cluster, a) - scoreOf(cluster, b) || (a.name < b.name ? -1 : 1),
+    )[0]
+}
+
+/** Moves the configuration of a guest away from its fenced node. A local disk stays behind, unless it has a replica. */
+export function stealGuest(cluster: Cluster, service: Service, guest: Guest, target: Node): void {
+  const storage = cluster.storages.find(({ name }) => name === guest.storage)
+  const job = cluster.replications.find((each) => each.guest === guest.id && each.target === target.name)
+  if (job !== undefined && storage?.type === 'zfspool') Object.assign(job, { target: guest.node })
+  else if (storage?.shared !== true) guest.diskNode ??= guest.node
+  guest.deviceNode ??= guest.node
+  Object.assign(guest, { node: target.name, running: false, startsAtMs: undefined })
+  Object.assign(service, { node: target.name, target: undefined, failedNodes: [] })
+}
+
+/** Returns the error with which a start fails because the node lacks something that the guest needs. */
+export function missingOnNode(cluster: Cluster, node: Node, guest: Guest): string | undefined {
+  const storage = cluster.storages.find(({ name }) => name === guest.storage)
+  if ((guest.diskNode ?? node.name) !== node.name)
+    return `volume '${guest.storage}:vm-${guest.vmid}-disk-0' does not exist`
+  if (storage?.type === 'rbd' && cluster.cephFlags !== undefined && !isCephWritable(cluster))
+    return 'start failed: got timeout'
+  if (guest.passthrough && (guest.deviceNode ?? node.name) !== node.name) {
+    return guest.type === 'qemu' ? `no PCI device found for '0000:01:00'` : `directory '/srv/media' does not exist`
+  }
+  if (!hasMapping(cluster, node, guest)) return `PCI device mapping not found for '${guest.mapping}'`
+  if (guest.type === 'qemu' && guest.memoryBytes > node.memoryBytes) return 'QEMU exited with code 1'
+  return node.bridges.includes(guest.bridge) ? undefined : `bridge '${guest.bridge}' does not exist`
+}
+
+function hasMapping({ mappings }: Cluster, node: Node, { mapping }: Guest): boolean {
+  return mapping === undefined || mappings[mapping]?.includes(node.name) === true
+}
+
+/** Reports whether a stopped guest can be migrated. Its disk must be where its configuration is. */
+function canRelocate(cluster: Cluster, guest: Guest, source: Node, target: Node): boolean {
+  const storage = cluster.storages.find(({ name }) => name === guest.storage)
+  if (guest.diskNode !== undefined || !hasMapping(cluster, target, guest)) return false
+  if (guest.passthrough && guest.type === 'lxc') return false
+  const isUsable = ({ name }: Node) =>
+    storage === undefined ||
+    (isStorageEnabled(storage, name) && (storage.shared || storage.unmountedOn?.[name] === undefined))
+  return isUsable(source) && isUsable(target)
+}
+
+/**
+ * Handles a failed start. After a recovery, HA tries other nodes up to `max_relocate` times, and starts the guest where
+ * it is if it cannot be migrated. Any other failed start is simplified to its usual end, the error state.
+ */
+export function handleFailedStart(world: World, cluster: Cluster, service: Service, guest: Guest, node: Node): void {
+  service.failedNodes?.push(node.name)
+  const { failedNodes } = service
+  if (failedNodes === undefined || failedNodes.length > (guest.maxRelocate ?? 1)) {
+    Object.assign(service, { state: 'error', failedNodes: undefined })
+    return
+  }
+  const target = selectRecoveryNode(cluster, guest, failedNodes)
+  if (target === undefined || !canRelocate(cluster, guest, node, target)) return
+  appendJournal(world, cluster, node, 'pve-ha-lrm', `relocate service '${service.sid}' to node '${target.name}'`)
+  guest.node = target.name
+  service.node = target.name
+}
+
+/** The first three nodes are Ceph's monitors, and every node has an OSD. */
+export const cephMonitorsOf = ({ nodes }: Cluster) => nodes.slice(0, 3)
+
+/** Reports whether Ceph has a quorum, and every placement group has enough copies. */
+export function isCephWritable(cluster: Cluster): boolean {
+  const { nodes, cephPool } = cluster
+  const runningOf = (those: readonly Node[]) => those.filter(({ running }) => running).length
+  const monitors = cephMonitorsOf(cluster)
+  // There are enough placement groups to use every combination of hosts.
+  const groups = combinationsOf(nodes, Math.min(cephPool.size, nodes.length))
+  return runningOf(monitors) > monitors.length / 2 && groups.every((group) => runningOf(group) >= cephPool.minSize)
+}
+
+function combinationsOf(nodes: readonly Node[], size: number): Node[][] {
+  if (size === 0) return [[]]
+  return nodes.flatMap((node, at) => combinationsOf(nodes.slice(at + 1), size - 1).map((rest) => [node, ...rest]))
+}

@@ -1,0 +1,287 @@
+import { describe, expect, test } from 'vitest'
+import { whatIf as whatIfSchema } from '../../../src/api/what-if.ts'
+import { readFailoverFacts } from '../../../src/app/proxmox/failover-facts.ts'
+import { failoverFindings } from '../../../src/core/audit/failover-findings.ts'
+import type { AlertingDependency } from '../../../src/core/audit/types.ts'
+import { haRecovery } from '../../../src/core/checks/cluster/ha-recovery.ts'
+import { clusterContext } from '../../../src/core/checks/frame/context.ts'
+import type { State } from '../../../src/core/state/types.ts'
+import { later } from '../../../src/core/time.ts'
+import type { WhatIf } from '../../../src/core/what-if/types.ts'
+import { whatIf, whatIfEachFails } from '../../../src/core/what-if/what-if.ts'
+import type { ClusterSpec, GuestSpec } from '../../../src/lab/world/index.ts'
+import type { CheckSource } from '../../../src/ports/check-source.ts'
+import { HOUR, MINUTE } from '../setup.ts'
+import { LabSite } from './lab-site.ts'
+import type { Scenario } from './random-cluster.ts'
+
+const NODES = ['pve1', 'pve2', 'pve3'].map((host) => ({ host }))
+const STORAGES = [
+  { name: 'nas', type: 'nfs', shared: true },
+  { name: 'local-lvm', type: 'lvmthin' },
+  { name: 'tank', type: 'zfspool' },
+]
+const WEB: GuestSpec = { vmid: 100, name: 'web1', node: 'pve2', ha: 'started' }
+const DB: GuestSpec = { vmid: 101, name: 'db1', node: 'pve2', ha: 'started', storage: 'local-lvm' }
+const DNS: GuestSpec = { vmid: 104, name: 'c4', type: 'lxc', node: 'pve2', onboot: true, addresses: ['192.0.2.53'] }
+
+function siteWith(guests: readonly GuestSpec[], more: Partial<ClusterSpec> = {}, before?: Scenario['before']): LabSite {
+  return new LabSite({
+    cluster: { name: 'main', nodes: NODES, storages: STORAGES, journals: false, guests, ...more },
+    before,
+  })
+}
+
+const textOf = ({ lines }: WhatIf) => lines.map(({ sentence }) => sentence).join('\n')
+const relying = (what: AlertingDependency['what'], name: string, address = '192.0.2.53') => ({
+  what,
+  name,
+  addresses: [address],
+})
+/** Adds to the configuration of every guest, for settings that the lab does not model. */
+const withConfig = (more: object) => (path: string, data: unknown) =>
+  /\d\/config$/.test(path) ? { ...(data as object), ...more } : data
+
+function predictIn(site: LabSite, change: (state: State) => Partial<State>): WhatIf {
+  const input = site.input()
+  const state = { ...input.state, ...change(input.state) }
+  return whatIf({ ...input, state }, state.policy.hosts[1] as State['policy']['hosts'][number])
+}
+
+describe('what-if', () => {
+  test('a prediction names the power cycle, quorum, Ceph, each guest and what the watchdog depends on', () => {
+    const site = siteWith([WEB, DB, { vmid: 103, name: 'app3', node: 'pve2', onboot: true }, DNS], { ceph: true })
+    const input = site.input({ relied: [relying('name-server', '192.0.2.53')] })
+    const outlets = ['strip/1']
+    const proofs = [{ at: later(input.now, -12.2 * 24 * HOUR), by: 'test', outlets, readyMs: 100_000 }] as const
+    const state = { ...input.state, hosts: { pve2: { host: 'pve2', cycleTimes: [], provenOutlets: outlets, proofs } } }
+    const before = JSON.stringify(state)
+    const all = whatIfEachFails({ ...input, state })
+    expect(JSON.stringify(state)).toBe(before)
+    expect(textOf(all[0] as WhatIf).split('\n')).toEqual([
+      'Noticed after 1 min 30 s and power-cycled by strip/1 (proved 12 days ago); back after about 13 min.',
+      'Quorum holds.',
+      'Corosync has only one link. If that network fails instead, pve2 resets itself.',
+      'Ceph stays writable.',
+      'HA restarts web1 (100) on pve1.',
+      'HA cannot restart db1 (101): its disk is on local-lvm and is not replicated.',
+      'app3 (103) and c4 (104) stay down until pve2 is back.',
+      'c4 (104) is this watchdog’s name server.',
+    ])
+    expect(all.map(({ host, severity }) => `${host} ${severity}`)).toEqual(['pve2 critical', 'pve1 info', 'pve3 info'])
+    expect(all[0]?.summary).toMatch(/^HA cannot restart db1 \(101\); the watchdog depends on it; 2 guests stay down/)
+    expect(all.map((each) => whatIfSchema.parse(each))).toEqual(all)
+  })
+
+  test('HA sends a replicated guest to a node without a replica if that node has fewer guests', () => {
+    const replicated = { ...DB, storage: 'tank' }
+    const replications = [{ id: '101-0', target: 'pve3' }]
+    expect(textOf(siteWith([replicated], { replications }).predict('pve2'))).toContain(
+      'HA cannot restart db1 (101): pve1 has no replica of its disks. pve3 could run it, but HA does not check that.',
+    )
+    const lucky = siteWith([replicated, { ...WEB, node: 'pve1' }], { replications }).predict('pve2')
+    expect([lucky.severity, lucky.guests[0]?.target]).toEqual(['warning', 'pve3'])
+    expect(textOf(lucky)).toContain('may choose a node on which db1 (101) cannot start: pve1 has no replica')
+    expect(siteWith([{ ...replicated, haNodes: ['pve2', 'pve3'] }], { replications }).predict('pve2').severity).toBe(
+      'info',
+    )
+  })
+
+  test('a replica whose job fails is reported with its age', () => {
+    const replications = [{ id: '101-0', target: 'pve1' }]
+    const site = siteWith([{ ...DB, storage: 'tank', haNodes: ['pve1', 'pve2'] }], { replications }, [
+      { kind: 'replication-fail', job: '101-0' },
+    ])
+    site.pass(174 * MINUTE)
+    expect(textOf(site.predict('pve2'))).toContain(
+      'loses the changes of the last 3 h, because replication job 101-0 is failing.',
+    )
+  })
+
+  test('guests that together need more memory than their new node has may not survive', () => {
+    const big = { ...WEB, memoryMiB: 12 * 1024, haNodes: ['pve1', 'pve2'] }
+    const { guests } = siteWith([big, { ...big, vmid: 101 }]).predict('pve2')
+    expect(guests).toMatchObject([
+      { outcome: 'restarts' },
+      { outcome: 'uncertain', reason: expect.stringMatching(/^pve1 lacks \d+ MiB/) },
+    ])
+  })
+
+  test.each([
+    [{ ide2: 'local-lvm:iso/debian.iso,media=cdrom' }, 'uncertain', 'same CD image'],
+    [
+      { ide2: 'none,media=cdrom', usb0: 'spice', serial0: 'socket', unused0: 'local-lvm:vm-100-disk-1' },
+      'restarts',
+      '',
+    ],
+    [{ ide2: 'local-lvm:vm-100-cloudinit,media=cdrom' }, 'restarts', ''],
+    [{ usb0: 'host=1a86:7523' }, 'uncertain', 'without its USB device'],
+    [{ scsi1: '/dev/disk/by-id/ata-1,size=1T' }, 'not-restarted', 'host disk /dev/disk/by-id/ata-1'],
+    [{ scsi1: '/dev/mapper/san,shared=1' }, 'restarts', ''],
+    [{ efidisk0: 'local-lvm:vm-100-disk-1,efitype=4m' }, 'not-restarted', 'is on local-lvm'],
+    [{ scsi1: 'tank:vm-100-disk-1,replicate=0' }, 'not-restarted', 'excluded from replication'],
+    [{ serial0: '/dev/ttyS0' }, 'not-restarted', 'local device serial0'],
+  ])('a VM with %o has the outcome %s', (config, outcome, reason) => {
+    const site = siteWith([WEB])
+    site.edit = withConfig(config)
+    const [guest] = site.predict('pve2').guests
+    expect([guest?.outcome, guest?.reason ?? '']).toEqual([outcome, expect.stringContaining(reason)])
+  })
+
+  test('with another scheduler, every node that HA may choose has to be able to run the guest', () => {
+    const site = siteWith([WEB, { ...DB, storage: 'tank' }], { replications: [{ id: '101-0', target: 'pve3' }] })
+    site.edit = (path, data) => (path === '/cluster/options' ? { crs: { ha: 'static' } } : data)
+    const { guests, unseen } = site.predict('pve2')
+    expect(guests.map(({ outcome, target }) => [outcome, target])).toEqual([
+      ['restarts', undefined],
+      ['uncertain', undefined],
+    ])
+    expect(unseen.join()).toContain('static scheduler')
+  })
+
+  test('bridges and mappings that the token may not see are unknown, unless a running guest uses the bridge', () => {
+    const predict = (guests: readonly GuestSpec[]) => {
+      const site = siteWith(guests, { mappings: { gpu: ['pve2'] } })
+      site.privileges = ['Sys.Audit', 'VM.Audit', 'Datastore.Audit']
+      return site.predict('pve2')
+    }
+    const neighbours = ['pve1', 'pve3'].map((node, index) => ({ vmid: 200 + index, name: 'other', node }))
+    expect(predict([WEB]).guests[0]).toMatchObject({
+      outcome: 'uncertain',
+      reason: expect.stringContaining('bridge vmbr0'),
+    })
+    expect(predict([WEB]).unseen.join()).toContain('SDN.Audit')
+    expect(predict([WEB, ...neighbours]).guests[0]?.outcome).toBe('restarts')
+    expect(predict([{ ...WEB, mapping: 'gpu' }, ...neighbours]).guests[0]?.outcome).toBe('uncertain')
+  })
+
+  test.each([
+    ['/cluster/ha/resources', 'HA rules have not been read'],
+    ['/nodes/pve2/qemu/100/config', 'configuration has not been read'],
+    ['/cluster/ha/status/current', 'status of HA has not been read'],
+    ['/nodes/pve1/ceph/pool', 'is on Ceph'],
+  ])('a restart is not promised if %s cannot be read', (unreadable, reason) => {
+    const site = siteWith([WEB], { ceph: true, storages: [{ name: 'ceph', type: 'rbd', shared: true }] })
+    expect(site.predict('pve2').guests[0]?.outcome).toBe('restarts')
+    site.edit = (path, data) => (path === unreadable ? null : data)
+    expect(site.predict('pve2').guests[0]).toMatchObject({
+      outcome: 'uncertain',
+      reason: expect.stringContaining(reason),
+    })
+  })
+
+  test('guests on every node hang if the host serves their storage', () => {
+    const storages = [{ name: 'nas', type: 'nfs', shared: true, servedBy: 'pve2' }]
+    const text = textOf(siteWith([WEB, { vmid: 102, name: 'wiki', node: 'pve1' }], { storages }).predict('pve2'))
+    expect(text).toContain('HA cannot restart web1 (100): its storage nas is served by pve2 itself.')
+    expect(text).toContain('pve2 serves the storage nas, so wiki (102) hangs until it is back.')
+  })
+})
+
+describe('the predicted power cycle', () => {
+  const codesOf = ({ recovery }: WhatIf) => [recovery.outcome, ...recovery.holds.map(({ code }) => code)]
+
+  test('a host is not power-cycled if its own guest runs the power device, unless HA restarts that guest', () => {
+    const path = { relied: [relying('power-device', 'strip')] }
+    expect(codesOf(siteWith([DNS]).predict('pve2', path))).toEqual(['blocked', 'power-device-unreachable'])
+    expect(codesOf(siteWith([{ ...DNS, ha: 'started' }]).predict('pve2', path))).toEqual(['power-cycle'])
+  })
+
+  test('a host is not power-cycled if its guest is the only reference target', () => {
+    expect(codesOf(siteWith([{ ...DNS, addresses: ['192.0.2.254'] }]).predict('pve2'))).toEqual([
+      'blocked',
+      'self-isolated',
+    ])
+  })
+
+  test('a host that runs the watchdog is power-cycled only after HA has restarted the watchdog elsewhere', () => {
+    const path = { ownAddresses: ['192.0.2.53'] }
+    const alone = siteWith([DNS]).predict('pve2', path)
+    expect([alone.severity, ...codesOf(alone)]).toEqual(['critical', 'blocked', 'runs-here'])
+    expect(textOf(alone)).toContain('This watchdog runs on c4 (104) and stops, so nobody is notified.')
+    expect(codesOf(siteWith([{ ...DNS, ha: 'started' }]).predict('pve2', path))).toEqual(['delayed'])
+  })
+
+  test('a second failure counts as a storm, and a host that is down is not predicted', () => {
+    const site = siteWith([DNS], {}, [{ kind: 'hang', host: 'pve3' }])
+    expect(codesOf(site.predict('pve2'))).toContain('storm')
+    expect(site.predict('pve3').recovery.outcome).toBe('already-down')
+  })
+
+  test('a host is not power-cycled if no other node has an API endpoint', () => {
+    const input = siteWith([DNS]).input()
+    const clusters = input.clusters.map((each) => ({
+      ...each,
+      views: { ...each.views, views: { pve2: each.views.views.pve2! } },
+    }))
+    expect(codesOf(whatIf({ ...input, clusters }, input.state.policy.hosts[1]!))).toEqual(['blocked', 'peers-unknown'])
+  })
+
+  test('dry-run blocks the power cycle, and a start-up grace period only delays it', () => {
+    const site = siteWith([DNS])
+    expect(textOf(predictIn(site, ({ policy }) => ({ policy: { ...policy, mode: 'dry-run' } })))).toContain(
+      'but not power-cycled, because the watchdog is in dry-run mode.',
+    )
+    expect(codesOf(predictIn(site, ({ policy }) => ({ policy: { ...policy, startupGraceMs: HOUR } })))).toEqual([
+      'delayed',
+      'startup-grace',
+    ])
+  })
+
+  test('nobody is notified if the only channel runs on the host', () => {
+    const { summary } = siteWith([DNS]).predict('pve2', { channels: ['ntfy'], relied: [relying('channel', 'ntfy')] })
+    expect(summary).toMatch(/^nobody is notified/)
+  })
+})
+
+describe('a guest that HA could not restart', () => {
+  const alert = haRecovery.alerts.PveHaUnrecoverable!
+  const contextOf = (site: LabSite) => {
+    const { facts, readings } = site.read()
+    return clusterContext(facts.model, { readings })
+  }
+
+  test('a guest that HA could not restart is a warning and an audit finding', () => {
+    const site = siteWith([WEB, DB, { ...DB, vmid: 102, ha: 'stopped', running: false }])
+    const sentence = 'If pve2 fails, HA cannot restart db1 (101): its disk is on local-lvm and is not replicated.'
+    expect(alert.failing(contextOf(site))).toEqual([{ subject: 'qemu/101', sentence }])
+    const audited = {
+      cluster: 'main',
+      nodes: [],
+      endpoints: [],
+      features: [],
+      disarmed: [],
+      failover: site.read().facts,
+    }
+    expect(failoverFindings(audited)).toMatchObject([
+      { code: 'ha-unrecoverable', severity: 'warning', node: 'pve2', sentence },
+    ])
+  })
+
+  test('a request reads 50 guests again, beginning with those that have a problem', async () => {
+    const healthy = Array.from({ length: 60 }, (_, index) => ({ ...WEB, vmid: 200 + index, memoryMiB: 64 }))
+    const site = siteWith([...healthy, { ...DB, vmid: 900 }])
+    const { facts, readings } = site.read()
+    const asked: unknown[] = []
+    const get: CheckSource['get'] = async (request) => {
+      if (request.path.endsWith('/config')) asked.push(request.params?.vmid)
+      return site.get(site.cluster.nodes[1]!, request)
+    }
+    await readFailoverFacts({ get, grantCommand: () => '' }, facts.model, { polled: readings })
+    expect([asked.length, asked[0]]).toEqual([50, 900])
+  })
+
+  test('the warning is not raised while a node is in maintenance, or for a silenced guest', () => {
+    const pinned = { ...WEB, haNodes: ['pve2', 'pve3'] }
+    const [finding] = alert.failing(contextOf(siteWith([pinned], {}, [{ kind: 'node-maintenance', host: 'pve3' }])))
+    expect(finding?.suppressedBy).toBe('pve3 is offline or in maintenance.')
+    expect(alert.failing(contextOf(siteWith([{ ...DB, tags: ['no-alert'] }])))).toEqual([])
+  })
+
+  test('the warning does not resolve while the HA rules cannot be read', () => {
+    const site = siteWith([WEB])
+    expect(alert.isKnown?.(contextOf(site), 'qemu/100')).toBe(true)
+    site.edit = (path, data) => (path === '/cluster/ha/resources' ? null : data)
+    expect(alert.isKnown?.(contextOf(site), 'qemu/100')).toBe(false)
+  })
+})
