@@ -416,7 +416,7 @@ create_token() {
   rm "$scratch/token"
 }
 
-token_file=/root/proxmox-token
+token_file=/etc/proxmox-watchdog/new-token
 create_token || die "The API token was not created, for the reason above. The container is ready, so you can continue with:
   pct enter $id
   proxmox-watchdog setup"

@@ -227,11 +227,11 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     const { status, out } = await converse([], Array(9).fill('\n'))
     expect(status, out).toBe(0)
     expect(read('root-100/configured')).toBe(
-      'proxmox-watchdog setup --address 192.168.1.11 --token-file /root/proxmox-token --fingerprint 2B:FF --grant-later\n',
+      'proxmox-watchdog setup --address 192.168.1.11 --token-file /etc/proxmox-watchdog/new-token --fingerprint 2B:FF --grant-later\n',
     )
     expect(read('access')).toContain('role ProxmoxWatchdogNodes Sys.Syslog\n')
     expect(read('access')).toContain('acl /nodes ProxmoxWatchdogNodes watchdog@pve!watchdog 1\n')
-    expect(existsSync(join(node, 'root-100/proxmox-token'))).toBe(false)
+    expect(existsSync(join(node, 'root-100/new-token'))).toBe(false)
     expect(out + read('log')).not.toContain('5ec2e7')
   })
 
@@ -240,7 +240,7 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     have({ access: before })
     expect(install(['--yes', '--package', file]).status).toBe(0)
     expect(read('access').split('\n')).toEqual(expect.arrayContaining([...before, 'token watchdog@pve!watchdog-2']))
-    expect(read('root-100/proxmox-token')).toContain('watchdog@pve!watchdog-2')
+    expect(read('root-100/new-token')).toContain('watchdog@pve!watchdog-2')
   })
 
   test.each([
