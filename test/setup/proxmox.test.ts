@@ -252,6 +252,15 @@ describe('a second run', () => {
     expect((await site.check()).ok).toBe(true)
   })
 
+  test('a node that is reached at another address gets it for both its endpoint and its probes', async () => {
+    const site = await SetupSite.open()
+    await site.setup('proxmox', site.asRoot())
+    const before = site.written()
+    writeFileSync(site.file, site.text().replaceAll(site.address(), `${site.network}.99`))
+    await site.setup('proxmox', site.asRoot())
+    expect(site.written()).toEqual(before)
+  })
+
   test('configured hosts join the cluster, but a namesake at another address only if the owner says so', async () => {
     const site = await SetupSite.open()
     const before = `# Mine.\nhosts:\n  - { name: first, address: ${site.address()} }   # the old one\n  - { name: pve2, address: 127.0.0.2 }\n`

@@ -33,7 +33,8 @@ export type ConnectedCluster = {
   readonly token?: object
 }
 
-type ConfiguredEndpoint = { readonly url: string; readonly node?: string; readonly isUntrusted: boolean }
+/** `isOutdated` means that the node is there, but no longer has this certificate or this address. */
+type ConfiguredEndpoint = { readonly url: string; readonly node?: string; readonly isOutdated: boolean }
 
 /**
  * Gives every node an endpoint and a host, and offers to remove those of nodes that have left. Returns the name of each
@@ -45,7 +46,7 @@ export async function synchronizeNodes(session: Session, cluster: ConnectedClust
   const before = session.configuration()
   const settings = configuredClusters(before).find((each) => each.settings.cluster === name)?.settings
   const configured = settings === undefined ? [] : await identifyEndpoints(settings, survey)
-  const lacking = survey.nodes.filter(({ name }) => !configured.some((each) => each.node === name && !each.isUntrusted))
+  const lacking = survey.nodes.filter(({ name }) => !configured.some((each) => each.node === name && !each.isOutdated))
   const { found, ca } = await findEndpoints(cluster, lacking)
   const hosts = await matchHosts(session, cluster, found)
 
@@ -60,7 +61,14 @@ export async function synchronizeNodes(session: Session, cluster: ConnectedClust
     const index = draft.entries(['hosts']).findIndex((host) => host.name === hosts.get(node.name))
     const endpoint = found.get(node.name)
     if (index >= 0 && before.hosts[index]?.cluster !== name) draft.set(['hosts', index, 'cluster'], name)
-    const url = endpoint?.url ?? configured.find((each) => each.node === node.name)?.url
+    const former = configured.find((each) => each.node === node.name)?.url
+    const url = endpoint?.url ?? former
+    // A host that was probed at the address of its endpoint follows the endpoint to another IP address.
+    const [from, to = ''] = [former, endpoint?.trouble === undefined ? url : former].map(
+      (each) => each && hostAndPortOf(each).host,
+    )
+    if (index >= 0 && before.hosts[index]?.address === from && isIP(to) !== 0)
+      draft.set(['hosts', index, 'address'], to)
     if (index < 0 && url !== undefined) {
       hosts.set(node.name, addHost(draft, name, node, url))
       added.push(node.name)
@@ -87,8 +95,10 @@ function identifyEndpoints(settings: ProxmoxSettings, survey: ClusterSurvey): Pr
       const { host } = hostAndPortOf(url)
       const answering = read.ok ? read.survey.nodes.find(({ local }) => local) : undefined
       const atAddress = survey.nodes.find(({ name, ip }) => ip === host || name === host.split('.')[0])
+      const name = node ?? (answering ?? atAddress)?.name
       const isUntrusted = !read.ok && (read.code === 'tls' || read.code === 'fingerprint-mismatch')
-      return { url, node: node ?? (answering ?? atAddress)?.name, isUntrusted }
+      const hasMoved = !read.ok && survey.nodes.some((each) => each.local && each.name === name)
+      return { url, node: name, isOutdated: isUntrusted || hasMoved }
     }),
   )
 }
@@ -206,15 +216,23 @@ function addHost(draft: Draft, cluster: string, node: SurveyedNode, url: string)
   return name
 }
 
-function reportEndpoint({ dialogue }: Session, { name }: SurveyedNode, endpoint: NodeEndpoint | undefined): void {
+function reportEndpoint(
+  { dialogue }: Session,
+  { name, online }: SurveyedNode,
+  endpoint: NodeEndpoint | undefined,
+): void {
   const again = 'run `setup proxmox` again'
+  const elsewhere = ' If this machine reaches it at another address, run `setup proxmox --address ADDRESS` afterwards.'
   if (endpoint === undefined) {
     dialogue.say(
       'warning',
       `${name} was left out, because the cluster does not know its address. When it is online, ${again}.`,
     )
   } else if (endpoint.trouble !== undefined) {
-    dialogue.say('warning', `${name}: ${endpoint.trouble} It is watched anyway, and counts as down until it responds.`)
+    dialogue.say(
+      'warning',
+      `${name}: ${endpoint.trouble} It is watched anyway, and counts as down until it responds.${online ? elsewhere : ''}`,
+    )
   } else if (typeof endpoint.trust === 'object') {
     const why = 'Its certificate is pinned, because no known authority vouches for it at this address.'
     dialogue.say('warning', `${name} responds at ${endpoint.url}. ${why} After the certificate is renewed, ${again}.`)

@@ -60,6 +60,9 @@ export async function finish(session: Session, ending: Ending): Promise<Exit> {
   for (const revoke of revocations) await revoke()
 
   const configuration = session.configuration()
+  if (isChanged && configuration.pair !== undefined) {
+    dialogue.say('warning', 'The other instances of the pair need the same changes and secrets.')
+  }
   const next = [...session.nextCommands].map(([words, purpose]) => `${session.command(words)}\n    ${purpose}`)
   if (next.length > 0) dialogue.say('plain', ['Next:', ...next].join('\n'))
   dialogue.say(
