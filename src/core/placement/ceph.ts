@@ -22,8 +22,10 @@ export type CephOutlook = {
   readonly pools?: readonly string[]
 }
 
-const DAEMON_DOWN = /^(?:OSD_DOWN|OSD_HOST_DOWN|MON_DOWN)\b/
-const COPIES_MISSING = /^(?:PG_DEGRADED|PG_AVAILABILITY)\b/
+/** Reports whether one of Ceph's health checks means that a daemon is down or that copies are missing. */
+export function isCephDegradedBy(check: string): boolean {
+  return /^(?:OSD_DOWN|OSD_HOST_DOWN|MON_DOWN|PG_DEGRADED|PG_AVAILABILITY)\b/.test(check)
+}
 
 /**
  * Predicts whether Ceph accepts writes without a node. It needs a majority of its monitors, and each pool needs
@@ -59,7 +61,7 @@ export function cephWithout(
   }
   // The health is read more often than the layout, and also shows copies that are still being rebuilt.
   const isAllUp = osds.every(({ up }) => up) && monitors.every(({ inQuorum }) => inQuorum)
-  const news = model.ceph.value.checks.filter((check) => COPIES_MISSING.test(check) || DAEMON_DOWN.test(check))
+  const news = model.ceph.value.checks.filter(isCephDegradedBy)
   if (isAllUp && news.length > 0) return { outcome: 'unknown', reason: `it is degraded already (${news[0]})` }
   return { outcome: 'writable' }
 }

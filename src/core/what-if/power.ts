@@ -185,9 +185,11 @@ export function describeRecovery({ state, now }: WhatIfInput, failure: Failure, 
     if (lasting.some(({ code }) => code === 'runs-here')) {
       return say('warning', 'Not power-cycled by this watchdog, which runs on it.', 'not power-cycled')
     }
+    if (lasting.some(({ code }) => code === 'unmapped')) {
+      return say('info', `${noticed}, but not power-cycled, because it has no power device.`, 'not power-cycled')
+    }
     const why = list([...new Set(lasting.map(({ code }) => BLOCKED_BECAUSE[code]))])
-    const isChosen = lasting.every(({ code }) => code === 'unmapped')
-    return say(isChosen ? 'info' : 'warning', `${noticed}, but not power-cycled, because ${why}.`, 'not power-cycled')
+    return say('warning', `${noticed}, but not power-cycled, because ${why}.`, 'not power-cycled')
   }
   const proof = lastProofOf(state, host)
   const isProved = proof !== undefined && outlets.every((outlet) => proof.outlets.includes(outlet))

@@ -6,7 +6,7 @@ import { memoized } from '../state/derived.ts'
 import { feedsOf } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import { type Casualty, describeDependencies, describeServedStorages } from './dependencies.ts'
-import { describeGuests, type GuestPrediction, predictGuests } from './guests.ts'
+import { describeGuests, type GuestPrediction, namesOf, predictGuests } from './guests.ts'
 import { describeRecovery, type Failure, predictRecovery } from './power.ts'
 import { type Statement, WHAT_IF_SEVERITIES, type WhatIf, type WhatIfCluster, type WhatIfInput } from './types.ts'
 
@@ -151,7 +151,7 @@ function describeQuorum({ model, settings }: WhatIfCluster, node: string, costsQ
   }
   const holds: Statement = { topic: 'quorum', severity: 'ok', sentence: 'Quorum holds.' }
   if (settings?.corosyncLinks !== 1 || fencing.length === 0) return [holds]
-  const sentence = `Corosync has only one link. If that network fails instead, ${list(fencing)} ${fencing.length === 1 ? 'resets itself' : 'reset themselves'}.`
+  const sentence = `Corosync has only one link. If that network fails instead, ${namesOf(fencing.map((name) => ({ name })))} ${fencing.length === 1 ? 'resets itself' : 'reset themselves'}.`
   return [holds, { topic: 'quorum', severity: 'info', sentence }]
 }
 

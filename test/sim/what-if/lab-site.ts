@@ -61,7 +61,8 @@ export class LabSite {
     })
     this.cluster = this.world.clusters[0] as Cluster
     for (const [node, name] of unmounted) {
-      Object.assign(this.cluster.storages.find((each) => each.name === name) ?? {}, { unmountedOn: { [node]: 0 } })
+      const storage = this.cluster.storages.find((each) => each.name === name)
+      if (storage !== undefined) storage.unmountedOn = { ...storage.unmountedOn, [node]: 0 }
     }
     for (const action of before) assert(act(this.world, action).ok)
     this.pass(6 * MINUTE)

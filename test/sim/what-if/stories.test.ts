@@ -170,6 +170,13 @@ describe('what-if', () => {
     })
   })
 
+  test('Ceph is not called writable while it is still rebuilding copies', () => {
+    const site = siteWith([WEB], { ceph: true })
+    const health = { status: 'HEALTH_WARN', checks: { PG_DEGRADED: {} } }
+    site.edit = (path, data) => (path === '/cluster/ceph/status' ? { health } : data)
+    expect(site.predict('pve2').ceph).toBe('unknown')
+  })
+
   test('guests on every node hang if the host serves their storage', () => {
     const storages = [{ name: 'nas', type: 'nfs', shared: true, servedBy: 'pve2' }]
     const text = textOf(siteWith([WEB, { vmid: 102, name: 'wiki', node: 'pve1' }], { storages }).predict('pve2'))
@@ -276,6 +283,12 @@ describe('a guest that HA could not restart', () => {
     const [finding] = alert.failing(contextOf(siteWith([pinned], {}, [{ kind: 'node-maintenance', host: 'pve3' }])))
     expect(finding?.suppressedBy).toBe('pve3 is offline or in maintenance.')
     expect(alert.failing(contextOf(siteWith([{ ...DB, tags: ['no-alert'] }])))).toEqual([])
+  })
+
+  test('the warning does not repeat the alert about a storage that is down', () => {
+    const cluster = { name: 'main', nodes: NODES, storages: STORAGES, guests: [WEB] }
+    const site = new LabSite({ cluster, unmounted: ['pve1', 'pve3'].map((node) => [node, 'nas']) })
+    expect(alert.failing(contextOf(site))).toMatchObject([{ suppressedBy: 'Storage nas is not active on pve1.' }])
   })
 
   test('the warning does not resolve while the HA rules cannot be read', () => {

@@ -1,4 +1,6 @@
 import { guestTitle, isManagedByHa, isSilenced } from '../../cluster/guest-duty.ts'
+import type { GuestModel } from '../../cluster/model-types.ts'
+import { isCephDegradedBy } from '../../placement/ceph.ts'
 import { type Failover, predictAllFailovers, whyNotRestarted } from '../../placement/failover.ts'
 import { memoized } from '../../state/derived.ts'
 import { type Check, type ClusterContext, MINUTE } from '../frame/check.ts'
@@ -28,6 +30,15 @@ function absence({ model, clues }: ClusterContext): string | undefined {
   return away && `${away.name} is offline or in maintenance.`
 }
 
+/** A storage that is down has its own alert, which should not be repeated for every guest that uses it. */
+function storageOutage({ model }: ClusterContext, { needs = [] }: GuestModel): string | undefined {
+  const used = model.storages.filter(({ storage }) => needs.includes(storage))
+  const inactive = used.find(({ active }) => active === false)
+  if (inactive !== undefined) return `Storage ${inactive.storage} is not active on ${inactive.node}.`
+  const isOnCeph = used.some(({ type }) => type === 'rbd' || type === 'cephfs')
+  return isOnCeph && model.ceph?.value.checks.some(isCephDegradedBy) === true ? 'Ceph is degraded.' : undefined
+}
+
 export const haRecovery: Check = {
   name: 'ha-recovery',
   title: 'Recovery of HA guests',
@@ -49,7 +60,7 @@ export const haRecovery: Check = {
         unrecoverableGuests(context).map((failover) => ({
           subject: failover.guest.id,
           sentence: `If ${failover.guest.node} fails, HA cannot restart ${guestTitle(failover.guest)}: ${whyNotRestarted(failover)}.`,
-          suppressedBy: absence(context),
+          suppressedBy: absence(context) ?? storageOutage(context, failover.guest),
         })),
       isKnown: (context, id) =>
         hasHaStatus(context) &&
