@@ -246,6 +246,7 @@ const SUGGESTED_COMMANDS = [
   ['lab disk fail', 'let a disk of a ZFS mirror die; also try lab guest web1 freeze'],
   ['lab mains off', 'start a power failure; see ups status and ups plan; end it with lab mains on'],
   ['updates run', 'update the nodes one by one; try updates plan or lab hang-reboot pve2 first'],
+  ['outlets verify pve2 --drain', 'test the recovery of a host; try lab swap-plug pve2 first'],
   ['lab discord down', 'break Discord; alerts are queued until lab discord up'],
   ['alerts list', 'show alerts and who was notified'],
 ] as const

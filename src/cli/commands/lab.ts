@@ -20,6 +20,9 @@ const HOST_FAULTS = {
   rejoin: 'restore the cluster network of a node',
   heal: 'make a host healthy again',
   shutdown: 'shut a host down cleanly',
+  'stay-off': 'set a host’s firmware to stay off when power returns; repeat to undo',
+  'swap-plug': 'swap a host’s power cable with its neighbour’s; repeat to undo',
+  'press-power-button': 'start a host that is off',
 } as const
 
 /** Converts an argument to lowercase, because all names in the simulated cluster are lowercase. */

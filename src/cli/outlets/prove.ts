@@ -32,6 +32,7 @@ export async function proveHost(cli: Cli, name: string, flags: ProveOptions): Pr
   cli.terminal.out(renderProofPlan(plan.value, canvasOf(cli.terminal)))
   if (plan.value.objections.length > 0) return 'no'
   if (flags.plan) return 'ok'
+  cli.terminal.out('')
   const agreed = await askToBegin(cli, plan.value, flags.yes === true)
   if (!agreed.ok) return fail(cli, agreed)
   const before = await client.call('events', { query: { limit: 1 } })

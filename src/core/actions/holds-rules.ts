@@ -1,6 +1,6 @@
 import { durationText, list } from '../phrase.ts'
 import { describeRequest, requestExpiryOf, requestsForTarget, startedBy } from '../power/requests.ts'
-import { updateInstallingOnHost } from '../queries/live-update.ts'
+import { activeUpdateRun, updateInstallingOnHost } from '../queries/live-update.ts'
 import { isIdle, planNeedsHaDisarmed } from '../queries/plan-progress.ts'
 import { activePowerOutage, anyOnBattery, onBattery, upsesInUnknownState, upsHostOf } from '../queries/supply.ts'
 import type { PowerRequest, Purpose } from '../state/features/power.ts'
@@ -103,6 +103,7 @@ export const hostRequestRule = <Code extends string>(
       ({ purpose, goal, blocks }) => purpose === owner && goal === 'hands-off' && blocks.includes(blocked),
     )
     if (found === undefined) return undefined
+    if (owner === 'update' && activeUpdateRun(state)?.isProof) return `The host is being tested (${startedBy(found)}).`
     // An update keeps renewing its request, so the end of that lease says nothing about the time left.
     if (owner === 'update') return `The host is being updated (${startedBy(found)}).`
     const end = requestExpiryOf(found.until)
@@ -170,7 +171,7 @@ export const anyHostUpdateRule: HoldRule = {
   when: 'A rolling update is in progress on any host.',
   check(state) {
     const update = Object.values(state.claims).find(({ purpose }) => purpose === 'update')
-    return update && `Host ${update.target} is being updated.`
+    return update && `Host ${update.target} is being ${activeUpdateRun(state)?.isProof ? 'tested' : 'updated'}.`
   },
 }
 

@@ -54,7 +54,12 @@ export function updateCause({ state, now }: Site): Cause | undefined {
   const stage = current && describeProofStage(current)
   if (stage !== undefined) {
     const due = { what: 'done', atMs: current?.proof?.expectedEndAt.wallMs ?? 0 } as const
-    return { ...common, detail: run.waiting?.sentence, doing: `Testing ${current?.host}: ${stage}`, due }
+    return {
+      ...common,
+      detail: run.waiting?.sentence,
+      doing: run.isProof ? `Now ${stage}` : `Testing the recovery of ${current?.host}: ${stage}`,
+      due,
+    }
   }
   return {
     ...common,

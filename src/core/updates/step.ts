@@ -24,6 +24,7 @@ import { handleUpdateOrder } from './orders.ts'
 import { watchOtherNodes } from './other-nodes.ts'
 import { awaitProofBoot } from './proof/boot.ts'
 import { prepareCut } from './proof/cut.ts'
+import { collectMeterSample } from './proof/load.ts'
 import { stopRun, UpdateRunEditor, withResult } from './run-edit.ts'
 import { awaitWindow, checkAllHosts, checkHost, isWindowOpen } from './steps/check.ts'
 import { drain, enterMaintenance } from './steps/drain.ts'
@@ -53,8 +54,8 @@ export function stepUpdates(draft: Draft, input: Input): void {
 }
 
 /**
- * Gives a test up when a power failure begins. Ending its request cancels a cut that has not begun, and turns an outlet
- * that is off on at once. It also ends a load test that has its result and nothing to undo.
+ * Does the work of a test that cannot wait for an observation. A power failure ends the test and its request, which
+ * cancels a cut that has not begun, and turns an outlet that is off on at once.
  */
 function superviseProof(draft: Draft): void {
   const run = activeUpdateRun(draft.state)
@@ -65,7 +66,10 @@ function superviseProof(draft: Draft): void {
     edit.endProof(false, 'ups-on-battery', 'It gave way to a power failure.')
     for (const { id } of Object.values(draft.state.claims).filter(isProofCut)) endRequest(draft, id)
   }
-  if (run.isProof && edit.host.step === 'observing' && !edit.isProving) finishHost(edit)
+  const { step } = edit.host
+  const { load } = edit.proof
+  if (load !== undefined && (step === 'rebooting' || step === 'observing')) collectMeterSample(edit, load)
+  if (run.isProof && step === 'observing' && !edit.isProving) finishHost(edit)
 }
 
 function stepRun(draft: Draft, run: UpdateRun, input: Input): void {

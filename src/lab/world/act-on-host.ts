@@ -34,8 +34,14 @@ export function actOnHost(world: World, host: Host, action: HostAction): LabActi
       return actionDone(`${host.name} boots in ${action.bootMs / 1000} s from its next boot on`)
     case 'set-load':
       host.loadWatts = action.watts
+      if (action.forMs !== undefined) enqueue(world, world.nowMs + action.forMs, { kind: 'load-ends', host })
       updateHostMeters(world, host)
       return actionDone(`${host.name} draws ${action.watts} W more while it runs`)
+    case 'stay-off':
+      host.afterPowerLoss = host.afterPowerLoss === 'stay-off' ? 'on' : 'stay-off'
+      return actionDone(`${host.name} ${host.afterPowerLoss === 'on' ? 'starts' : 'stays off'} when its power returns`)
+    case 'swap-plug':
+      return swapPlugs(world, host)
     case 'replug':
       return moveToOutlets(world, host, action.supplies)
   }
@@ -80,6 +86,17 @@ function holdPowerButton(world: World, host: Host): LabActionResult {
   if (host.state === 'off' || host.state === 'standby') return refuseInCurrentState(host)
   setHostState(world, host, 'standby')
   return actionDone(`${host.name} is off, in standby`)
+}
+
+function swapPlugs(world: World, host: Host): LabActionResult {
+  const at = world.hosts.indexOf(host)
+  const other = world.hosts[at === 0 ? 1 : at - 1]
+  if (other === undefined) return actionRefused('no-such-host', `${host.name} has no neighbour`)
+  const outletsOf = ({ supplies }: Host) => supplies.map(({ strip, index }) => ({ strip: strip.name, outlet: index }))
+  const [own, others] = [outletsOf(host), outletsOf(other)]
+  moveToOutlets(world, host, others)
+  moveToOutlets(world, other, own)
+  return actionDone(`${host.name} and ${other.name} have swapped their outlets`)
 }
 
 function moveToOutlets(world: World, host: Host, supplies: readonly OutletAddress[]): LabActionResult {

@@ -1,6 +1,7 @@
 import { stepCluster } from './cluster/step.ts'
 import { bootHost, finishBoot, finishShutdown } from './hosts.ts'
 import type { Host } from './machines.ts'
+import { updateHostMeters } from './meter.ts'
 import { fireTimer, setRelay } from './strips.ts'
 import type { ScheduledEvent, World } from './types.ts'
 import { emptyBattery } from './ups/supply.ts'
@@ -31,6 +32,10 @@ function runEvent(world: World, due: ScheduledEvent): void {
       break
     case 'timer-fires':
       fireTimer(world, due.outlet, due.timer)
+      break
+    case 'load-ends':
+      due.host.loadWatts = 0
+      updateHostMeters(world, due.host)
       break
     case 'strip-started':
       if (due.strip.boots === due.boots) due.strip.rebooting = false

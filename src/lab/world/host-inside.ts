@@ -54,7 +54,6 @@ export class SimulatedPackageSystem {
   readonly #node: ClusterNode
   #oneShotKernel?: string
   #bootEpoch = -1
-  #loadEndsMs?: number
   #bootCount: number
 
   constructor(around: LabHandle, node: ClusterNode) {
@@ -75,10 +74,6 @@ export class SimulatedPackageSystem {
       this.runningKernel = this.#oneShotKernel ?? this.fallbackKernel ?? this.installedKernel
       this.#oneShotKernel = undefined
       if (this.newKernelHangs && this.runningKernel === this.offeredKernel) this.#lab.act({ kind: 'hang', host: name })
-    }
-    if (this.#loadEndsMs !== undefined && this.#lab.nowMs >= this.#loadEndsMs) {
-      this.#loadEndsMs = undefined
-      this.#lab.act({ kind: 'set-load', host: name, watts: Math.max(0, host.loadWatts - BUSY_WATTS) })
     }
     if (this.dpkg === undefined || host.state === 'hung') return
     if (host.state === 'up' && this.#lab.nowMs < this.dpkg.endsMs) return
@@ -132,10 +127,7 @@ export class SimulatedPackageSystem {
       this.#oneShotKernel = action.kernel
       this.fallbackKernel = action.fallback
     } else if (action.do === 'load') {
-      const { name, host } = this.#node
-      const watts = host.loadWatts + (this.#loadEndsMs === undefined ? BUSY_WATTS : 0)
-      this.#loadEndsMs = nowMs + action.seconds * 1000
-      this.#lab.act({ kind: 'set-load', host: name, watts })
+      this.#lab.act({ kind: 'set-load', host: this.#node.name, watts: BUSY_WATTS, forMs: action.seconds * 1000 })
     } else if (action.do === 'end-trial') {
       this.#oneShotKernel = undefined
       this.fallbackKernel = undefined

@@ -56,7 +56,7 @@ export type Host = {
   readonly cluster: string
   readonly shutdownMs: number
   readonly watts: HostWatts
-  readonly afterPowerLoss: PowerRestorePolicy
+  afterPowerLoss: PowerRestorePolicy
   bootMs: number
   kernelMs: number
   supplies: Outlet[]

@@ -28,6 +28,7 @@ export type RelayChange = {
 
 export type ScheduledEvent =
   | { readonly kind: 'boot-done' | 'shutdown-done' | 'panic-reboot'; readonly host: Host; readonly epoch: number }
+  | { readonly kind: 'load-ends'; readonly host: Host }
   | { readonly kind: 'strip-started'; readonly strip: Strip; readonly boots: number }
   | { readonly kind: 'timer-fires'; readonly outlet: Outlet; readonly timer: OutletTimer }
   | { readonly kind: 'relay-lands'; readonly outlet: Outlet; readonly on: boolean; readonly by: PowerChangeCause }

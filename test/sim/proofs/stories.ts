@@ -2,6 +2,7 @@ import { expect } from 'vitest'
 import { isProofCut, type PowerRequest } from '../../../src/core/state/features/power.ts'
 import { later } from '../../../src/core/time.ts'
 import { NEW_KERNEL } from '../../../src/lab/world/host-inside.ts'
+import { realCore } from '../core.ts'
 import { host, MINUTE, ref, SECOND } from '../setup.ts'
 import { GUESTS, OWN_ADDRESS } from '../updates/site.ts'
 import type { ProofNight, ProofStories } from './proof-night.ts'
@@ -202,6 +203,22 @@ const mappingStories: ProofStories = {
     expect(night.actions.filter((what) => !/busy/.test(what))).toEqual([])
     expect([night.sim.world.switchings, night.lastProof()]).toEqual([[], undefined])
     night.swapPlugs('pve1', 'pve2').prove({ byLoad: true }).ends('wrong-outlet')
+  },
+
+  'a load test reads the meters in time, even if the cluster is slow to respond'(open) {
+    const night = open().prove({ byLoad: true })
+    night.handOverTo((state, input, now, step) => {
+      const isLost = input.kind === 'update-observation' && night.sim.nowMs % (90 * SECOND) >= 10 * SECOND
+      return realCore.decide(state, isLost ? { kind: 'wake' } : input, now, step)
+    })
+    expect(night.ends('load-confirms').actions).toHaveLength(3)
+  },
+
+  'a round of the load test is repeated if the watchdog was down during it'(open) {
+    const night = open().prove({ byLoad: true })
+    night.until('the load', () => night.actions.length === 1).sim.crash({ downMs: 2 * MINUTE })
+    night.sim.runFor(2 * MINUTE)
+    expect(night.ends('load-confirms').actions).toHaveLength(4)
   },
 
   'a load test with a drain shuts no guest down and cuts nothing'(open) {

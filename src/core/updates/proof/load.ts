@@ -30,32 +30,45 @@ export function hasMeters({ devicesNow }: State, { levels: [primary = []] }: Hos
 }
 
 /**
- * Takes the next step of the load test: it samples all meters while the host is idle, loads its CPUs, samples again,
+ * Takes the next step of the load test, which samples all meters while the host is idle, loads its CPUs, samples again,
  * and so on. Returns the verdict once there is one.
  */
-export function stepLoadTest(edit: UpdateRunEditor, { pulses, samples }: LoadProgress): LoadVerdict | undefined {
+export function stepLoadTest(edit: UpdateRunEditor, load: LoadProgress): LoadVerdict | undefined {
   const { state, now } = edit.draft
-  const { host, since } = edit.host
-  const pulse = { do: 'load', seconds: LOAD_MS / 1_000, pulse: pulses } as const
-  const isLoaded = samples.length % 2 === 1
-  if (isLoaded && !edit.wasActionAccepted(pulse)) return void edit.send(pulse)
+  const { host } = edit.host
+  if (isComplete(load)) {
+    const subject = hostOf(state, host)
+    return judgeLoad(host, load.samples, edit.proof.outlets, subject ? allOutlets(subject).map(outletKey) : [])
+  }
+  const window = samplingWindowOf(edit, load)
+  if (window === undefined) return void edit.send(pulseOf(load))
+  const isMissed = window.until !== undefined && reached(window.until, now)
+  if (isMissed && load.pulses < MAX_PULSES) return void advance(edit, { ...load, pulses: load.pulses + 1 })
+  const isOverdue = edit.isDeadlineExceeded(window.from, state.policy.deviceCheckMs + METER_WAIT_MS)
+  return isMissed || isOverdue ? { says: 'unclear', sentence: 'The meters could not be read in time.' } : undefined
+}
+
+/** Takes the sample that is due. It runs in every decision, because observations may be too rare to catch a load. */
+export function collectMeterSample(edit: UpdateRunEditor, load: LoadProgress): void {
+  const window = isComplete(load) ? undefined : samplingWindowOf(edit, load)
+  const sample = window && sampleMeters(edit.draft.state, edit.proof.outlets, window.from, window.until)
+  if (sample === undefined) return
+  advance(edit, { pulses: load.pulses + (isLoadDue(load) ? 0 : 1), samples: [...load.samples, sample] })
+}
+
+const isComplete = ({ samples }: LoadProgress) => samples.length > 2 * LOAD_ROUNDS
+const isLoadDue = ({ samples }: LoadProgress) => samples.length % 2 === 1
+const pulseOf = ({ pulses }: LoadProgress) => ({ do: 'load', seconds: LOAD_MS / 1_000, pulse: pulses }) as const
+
+/** Returns when the readings of the next sample must be taken, or undefined if its load has yet to be started. */
+function samplingWindowOf(edit: UpdateRunEditor, load: LoadProgress): { from: At; until?: At } | undefined {
+  const { since } = edit.host
+  if (load.pulses === 0) return { from: later(since, METER_SETTLE_MS) }
   // The load began at some time between the request and its result.
   const { askedAt = since, at = since } = edit.run.lastAction ?? {}
-  const from = later(pulses === 0 ? since : at, METER_SETTLE_MS + (isLoaded || pulses === 0 ? 0 : LOAD_MS))
-  const until = isLoaded ? later(askedAt, LOAD_MS) : undefined
-  const sample = sampleMeters(state, edit.proof.outlets, from, until)
-  if (sample === undefined) {
-    const isMissed = until !== undefined && reached(until, now)
-    const isOverdue = edit.isDeadlineExceeded(from, state.policy.deviceCheckMs + METER_WAIT_MS)
-    if (isMissed && pulses < MAX_PULSES) advance(edit, { pulses: pulses + 1, samples })
-    else if (isMissed || isOverdue) return { says: 'unclear', sentence: 'The meters could not be read in time.' }
-    else edit.rest('load', `The meters are being read while ${host} is ${isLoaded ? 'busy' : 'idle'}.`)
-    return undefined
-  }
-  const all = [...samples, sample]
-  if (all.length <= 2 * LOAD_ROUNDS) return void advance(edit, { pulses: pulses + (isLoaded ? 0 : 1), samples: all })
-  const subject = hostOf(state, host)
-  return judgeLoad(host, all, edit.proof.outlets, subject === undefined ? [] : allOutlets(subject).map(outletKey))
+  if (!isLoadDue(load)) return { from: later(at, LOAD_MS + METER_SETTLE_MS) }
+  if (!edit.wasActionAccepted(pulseOf(load))) return undefined
+  return { from: later(at, METER_SETTLE_MS), until: later(askedAt, LOAD_MS) }
 }
 
 function advance(edit: UpdateRunEditor, load: LoadProgress): void {
