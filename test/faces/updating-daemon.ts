@@ -1,8 +1,7 @@
 import { applyPatchReport, type PatchRun } from '../../src/core/patching/run.ts'
 import type { UpdatesControl } from '../../src/ports/updates.ts'
 import { realCore } from '../sim/core.ts'
-import type { SiteOptions } from '../sim/updates/site.ts'
-import { UpdateNight } from '../sim/updates/update-night.ts'
+import { ProofNight, type ProofSiteOptions } from '../sim/proofs/proof-night.ts'
 import { FakeDaemon } from './fake-daemon.ts'
 
 /**
@@ -10,12 +9,12 @@ import { FakeDaemon } from './fake-daemon.ts'
  * the test advances `night`.
  */
 export class UpdatingDaemon extends FakeDaemon {
-  readonly night: UpdateNight
+  readonly night: ProofNight
   opensInMs = 0
 
-  constructor(options?: SiteOptions) {
+  constructor(options?: ProofSiteOptions) {
     super()
-    this.night = new UpdateNight(realCore, options)
+    this.night = new ProofNight(realCore, { ...options, hasJustStarted: true })
   }
 
   override state() {
@@ -39,6 +38,8 @@ export class UpdatingDaemon extends FakeDaemon {
         return sim.answers.at(-1)!
       },
       plan: async (options) => ({ ok: true, forecast: this.night.plan(options) }),
+      planProof: async (options) => ({ ok: true, plan: this.night.planProof(options) }),
+      prove: async (options) => this.night.ask(options)!,
       windowOpensInMs: () => this.opensInMs,
     }
   }

@@ -44,7 +44,9 @@ const OPERATION_ORIGIN_TEXTS: Readonly<Record<string, string>> = {
 }
 
 export function operationTitle(operation: Operation): string {
-  return `${OPERATION_TITLES[operation.kind]} ${operation.target.replace(/^outlet:/, '')}${OPERATION_ORIGIN_TEXTS[operation.purpose] ?? ''}: ${operation.reason}`
+  const isTest = operation.purpose === 'update' && operation.reason.endsWith(' test')
+  const origin = isTest ? '' : (OPERATION_ORIGIN_TEXTS[operation.purpose] ?? '')
+  return `${OPERATION_TITLES[operation.kind]} ${operation.target.replace(/^outlet:/, '')}${origin}: ${operation.reason}`
 }
 
 /** Describes the current step of a power operation in a few words, for a progress line that is redrawn often. */

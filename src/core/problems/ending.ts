@@ -9,6 +9,8 @@ import type { Cause, Member, Site } from './types.ts'
 import { roughDuration } from './words.ts'
 
 const MAX_TITLE_LENGTH = 120
+/** The notices that end a rolling update or a test. */
+const RUN_REPORTS: readonly unknown[] = ['UpdateEnded', 'ProxmoxRecoveryTestEnded']
 
 /** Summarizes a problem that has ended: how long it lasted, what was done, and its cause if that is known. */
 export function endingOf(site: Site, { cause, goneMs }: ProblemRecord, members: readonly Member[]): Ending {
@@ -35,7 +37,7 @@ export function endingOf(site: Site, { cause, goneMs }: ProblemRecord, members: 
 
 /** Returns the description of the report that closes a problem, or else that of its last cause or step to end. */
 function closingWords(members: readonly Member[]): string {
-  const report = members.findLast(({ alert }) => alert.name === 'PowerFailureOver' || alert.name === 'UpdateEnded')
+  const report = members.findLast(({ alert }) => alert.name === 'PowerFailureOver' || RUN_REPORTS.includes(alert.name))
   const last = (wanted: Member['role']) =>
     members.findLast(({ alert, role }) => role === wanted && alert.status !== 'firing')
   const resolved = members.findLast(({ alert }) => alert.status === 'resolved')
@@ -43,7 +45,8 @@ function closingWords(members: readonly Member[]): string {
 }
 
 function isCleanEnd({ state }: Site, { kind, planned, sinceMs }: Cause, members: readonly Member[]): boolean {
-  if (kind === 'update') return !members.some(({ alert }) => alert.name === 'UpdateEnded' && alert.severity !== 'info')
+  if (kind === 'update')
+    return !members.some(({ alert }) => RUN_REPORTS.includes(alert.name) && alert.severity !== 'info')
   // A host that is still down has only been handed over to the power failure plan.
   if (kind === 'host') return planned || activePowerOutage(state) === undefined
   if (kind !== 'power') return true

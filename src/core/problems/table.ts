@@ -138,6 +138,7 @@ const ROWS: Readonly<Record<string, Row>> = {
   UpdateStopped: { role: 'person', by: ['update'] },
   UpdateLeftPaused: { role: 'person', by: ['update'] },
   UpdateEnded: { role: 'step', by: ['update'] },
+  ProxmoxRecoveryTestEnded: { role: 'step', by: ['update'] },
 }
 
 export function rowOf(name: string | undefined): Row | undefined {

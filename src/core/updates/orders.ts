@@ -98,10 +98,21 @@ function startUpdate(draft: Draft, order: UpdateOrder & RunOptions): OrderRespon
   return { ok: true, code: 'started', sentence }
 }
 
+/** Creates the run for a test of one host. `planProof` turns it into a test. */
+export function newProofRun(state: State, host: string, by: string, now: At): ReturnType<typeof newRun> {
+  const made = newRun(state, { only: [host], now: true }, by, now)
+  if (made.ok || made.code !== 'unknown-host') return made
+  const why =
+    hostOf(state, host) === undefined
+      ? `There is no host ${host}.`
+      : `${host} is not a Proxmox node with SSH access that updates.hosts includes.`
+  return failure('unknown-host', `${why} These hosts can be tested: ${list(state.policy.updates?.hosts ?? [])}.`)
+}
+
 function startProof(draft: Draft, order: Extract<UpdateOrder, { order: 'prove' }>): OrderResponse {
   const { state, now } = draft
   const { by, host, observation } = order
-  const made = newRun(state, { only: [host], now: true }, by, now)
+  const made = newProofRun(state, host, by, now)
   if (!made.ok) return made
   if (elapsedMs(observation.at, now) >= MAX_OBSERVATION_AGE_MS)
     return failure('cluster-unknown', 'The cluster took too long to respond. Try again.')

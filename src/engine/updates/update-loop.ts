@@ -5,7 +5,7 @@ import type { RunOptions, UpdateOrder } from '../../core/state/features/updates.
 import { sinceStartMs } from '../../core/state/since.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import { forecastUpdate, type UpdateForecastInput } from '../../core/updates/forecast/forecast.ts'
-import { newRun } from '../../core/updates/orders.ts'
+import { newProofRun, newRun } from '../../core/updates/orders.ts'
 import { observationForProof, planProof } from '../../core/updates/proof/plan.ts'
 import { nextObservationRequest, stepUpdates } from '../../core/updates/step.ts'
 import { isRunDue, msUntilNextWindow } from '../../core/updates/windows.ts'
@@ -108,7 +108,7 @@ export class UpdateLoop implements UpdatesModule, UpdatesControl {
 
   async #observeForProof(options: ProofOptions) {
     const { state, clock } = this.#parts
-    const made = newRun(state(), { only: [options.host], now: true }, 'plan', clock.now())
+    const made = newProofRun(state(), options.host, 'plan', clock.now())
     if (!made.ok) return made
     this.#observer.forget()
     return {

@@ -20,6 +20,7 @@ describe.skipIf(cannotBootProxmox)('a real Debian whose recovery is tested', () 
     const all = Array(Number(await sh('nproc'))).fill('19')
     expect(await pve.act({ do: 'load', seconds: 600, pulse: 1 })).toBe('done')
     await expect.poll(niceness).toEqual(all)
+    expect(await sh('systemctl show -P Slice proxmox-watchdog-load')).toMatch(/^-\.slice/)
     expect(await pve.act({ do: 'load', seconds: 1, pulse: 2 })).toBe('done')
     await expect.poll(niceness).toEqual([])
     await expect.poll(() => sh('systemctl list-units --all --no-legend "proxmox-watchdog-load*"')).toBe('')
@@ -41,7 +42,7 @@ describe.skipIf(cannotBootProxmox)('a real Debian whose recovery is tested', () 
         'nfs: each-its-own' 'server 127.0.0.1' >/etc/pve/storage.cfg
       printf 'nfs: off\\n\\tserver ${address}\\n\\tdisable\\n' >>/etc/pve/storage.cfg`)
     expect(await pve.facts()).toMatchObject({
-      serves: ['by-address', 'by-name', 'by-portal'],
+      serves: ['by-address', 'by-portal', 'by-name'],
       storageServers: { other: ['192.0.2.9'] },
     })
   })

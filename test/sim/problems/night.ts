@@ -43,7 +43,7 @@ const LOUD =
   /^(?:ProxmoxOutletNotOn|ProxmoxMaxPowerCycles|ProxmoxRecoveryHeld|PveQuorumLost|UpdateStopped|Power(?:HostNotBack|NodeNotOff|FailureTrouble))$/
 /** The message about a problem says these in its own words. */
 const REWORDED =
-  /^(?:Proxmox(?:PowerCycle|WouldPowerCycle|SwitchedO\w+|Storm)|PowerFailure(?:Stage|Host|Over)?|UpsOnBattery|UpdateEnded)$/
+  /^(?:Proxmox(?:PowerCycle|WouldPowerCycle|SwitchedO\w+|Storm)|PowerFailure(?:Stage|Host|Over)?|UpsOnBattery|UpdateEnded|ProxmoxRecoveryTestEnded)$/
 
 function names({ text }: Arrival, { summary, description, labels }: MessageAlert): boolean {
   if (text.includes(`storage ${labels.storage} is inactive on every`)) return true

@@ -6,7 +6,7 @@ import { hostRecordOf } from '../../../src/core/state/initial.ts'
 import type { HostPolicy } from '../../../src/core/state/policy.ts'
 import type { Effect, Input, State } from '../../../src/core/state/types.ts'
 import { later } from '../../../src/core/time.ts'
-import { newRun } from '../../../src/core/updates/orders.ts'
+import { newProofRun } from '../../../src/core/updates/orders.ts'
 import { planProof } from '../../../src/core/updates/proof/plan.ts'
 import { findHost } from '../../../src/lab/world/index.ts'
 import { readUps } from '../../../src/lab/world/ups/read.ts'
@@ -15,7 +15,11 @@ import { HOUR, MINUTE } from '../setup.ts'
 import type { SiteOptions } from '../updates/site.ts'
 import { UpdateNight } from '../updates/update-night.ts'
 
-export type ProofSiteOptions = SiteOptions & { readonly meters?: false }
+export type ProofSiteOptions = SiteOptions & {
+  readonly meters?: false
+  /** Whether the watchdog is still in its start-up grace period, in which it refuses a test. */
+  readonly hasJustStarted?: true
+}
 export type ProofStories = Readonly<Record<string, (open: (options?: ProofSiteOptions) => ProofNight) => void>>
 type Options = Partial<ProofOptions>
 
@@ -37,7 +41,7 @@ export class ProofNight extends UpdateNight {
     super({ ...core, decide }, options)
     running.night = this
     this.#running = running
-    this.sim.runFor(this.sim.policy.startupGraceMs + this.sim.policy.intervalMs)
+    if (!options.hasJustStarted) this.sim.runFor(this.sim.policy.startupGraceMs + this.sim.policy.intervalMs)
   }
 
   /** Lets another version of the program make all further decisions. */
@@ -80,7 +84,7 @@ export class ProofNight extends UpdateNight {
 
   planProof({ host = 'pve1', ...options }: Options = {}) {
     const { state } = this.sim
-    const made = newRun(state, { only: [host] }, 'plan', this.sim.now())
+    const made = newProofRun(state, host, 'plan', this.sim.now())
     assert(made.ok)
     const observation = this.look([{ host, cluster: 'main', mobility: true }])
     return planProof({ ...made, state, options: { host, ...options }, observation, now: this.sim.now() }).plan

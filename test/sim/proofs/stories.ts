@@ -47,7 +47,15 @@ const passingStories: ProofStories = {
     const night = open()
     night.sim.order({ order: 'accept-device', device: 'strip', by: 'anna' })
     night.sim.runFor(MINUTE)
+    night.alerts = ['OutletMappingSuspect']
     expect(night.prove().ends('proved').sim.state.hosts.pve1?.mappingSuspect).toBeUndefined()
+  },
+
+  'the measured boot time does not include the wait until a slow device is verified on'(open) {
+    const night = open().proved(1, 'pve1')
+    const { policy } = night.sim
+    night.sim.reload({ ...policy, devices: policy.devices.map((each) => ({ ...each, slowestCommandMs: 3 * MINUTE })) })
+    expect(night.prove().ends('proved').lastProof()?.readyMs).toBeLessThan(90 * SECOND)
   },
 
   'two nodes with a QDevice are tested'(open) {
@@ -384,7 +392,10 @@ const monthlyStories: ProofStories = {
     night.proxmox.node('pve1').wakeAddress = '02:00:00:00:00:01'
     expect(night.order('run').finishes().cuts).toEqual(['pve1'])
     expect(night.results).toBe('pve1 updated, pve2 updated, pve3 updated')
-    expect(firing(night, 'ProxmoxRecoveryTestEnded')).toHaveLength(1)
+    expect(night.sim.events.find(({ code }) => code === 'update-ended')).toMatchObject({
+      severity: 'warning',
+      sentence: expect.stringMatching(/test of pve1 did not pass.*firmware/),
+    })
   },
 
   'an update stops if its test has cut another node'(open) {

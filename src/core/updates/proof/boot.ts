@@ -12,7 +12,7 @@ import type { UpdateObservation } from '../../state/features/update-observation.
 import type { HostPolicy } from '../../state/policy.ts'
 import { reached } from '../../time.ts'
 import { MAX_ATTEMPTS, type UpdateRunEditor } from '../run-edit.ts'
-import { hasRejoined } from '../steps/reboot.ts'
+import { hasRejoined, whatIsNotBack } from '../steps/reboot.ts'
 
 /** A server's management controller draws up to this much while the server is off. */
 const MAX_STANDBY_WATTS = 20
@@ -24,6 +24,7 @@ export function awaitProofBoot(edit: UpdateRunEditor, observation: UpdateObserva
   const { draft } = edit
   const { host, reboot } = edit.host
   const cut = edit.proof.cut as ProofCut
+  if (edit.isProving) measureBoot(edit, observation, cut)
   if (operationOnTarget(draft.state, host) !== undefined || requestsForTarget(draft.state, host).some(isProofCut))
     return edit.rest('power-cycle', `${host} is being power-cycled.`)
   if (cut.hasBegun !== true) return handleCutNotBegun(edit, cut)
@@ -39,14 +40,28 @@ export function awaitProofBoot(edit: UpdateRunEditor, observation: UpdateObserva
     markMappingSuspect(draft, host, sentence)
     return edit.endProof(false, 'mapping-suspect', sentence)
   }
-  const { times } = edit.proof
-  if (edit.isProving && times.downMs === undefined && measuredSince(draft, cut.offAt) !== undefined) {
-    const [bootMs, downMs] = [measuredSince(draft, cut.onAt), measuredSince(draft, cut.offAt)]
-    edit.setProof({ times: { ...times, bootMs, downMs } })
-  }
   if (!hasRejoined(edit, observation)) return
-  if (edit.isProving) concludeProof(edit, cut, inspected.facts)
+  if (edit.isProving) concludeProof(edit, inspected.facts)
   if (areOthersBack(edit, observation)) edit.goToStep('starting-guests', hasBooted ? {} : { keptStopped: undefined })
+}
+
+/** Records when the host has booted and when it is ready. Both may happen before its outlet is verified on. */
+function measureBoot(edit: UpdateRunEditor, observation: UpdateObservation, cut: ProofCut): void {
+  const { draft } = edit
+  const { host, reboot } = edit.host
+  const { times } = edit.proof
+  const operation = operationOnTarget(draft.state, host)
+  const sinceOnMs = measuredSince(draft, cut.onAt ?? operation?.legs[0]?.onSentAt)
+  const inspected = observation.hosts[host]?.inspected
+  if (sinceOnMs === undefined || inspected?.ok !== true || inspected.facts.bootId === reboot?.bootId) return
+  if (times.bootMs === undefined) {
+    const downMs = measuredSince(draft, cut.offAt ?? operation?.allOffAt)
+    // Without the time of the OFF, the watchdog was away, and the device's timer may have turned the outlet on.
+    if (downMs === undefined) return
+    edit.setProof({ times: { ...times, bootMs: sinceOnMs, downMs } })
+  }
+  if (times.readyMs === undefined && whatIsNotBack(edit, observation) === undefined)
+    edit.setProof({ times: { ...edit.proof.times, readyMs: sinceOnMs } })
 }
 
 /** No OFF was sent, so the host is checked again and the cut is requested anew, a few times at most. */
@@ -107,7 +122,7 @@ function describeMissingHost(edit: UpdateRunEditor, host: HostPolicy, sshError: 
   return `${name} did not boot when its power returned${tried}. ${FIRMWARE_ADVICE} Press its power button. ${safe}`
 }
 
-function concludeProof(edit: UpdateRunEditor, { onAt }: ProofCut, { boot }: HostFacts): void {
+function concludeProof(edit: UpdateRunEditor, { boot }: HostFacts): void {
   const { draft } = edit
   const { host, reboot } = edit.host
   if (boot.runningKernel !== reboot?.kernel) {
@@ -116,18 +131,17 @@ function concludeProof(edit: UpdateRunEditor, { onAt }: ProofCut, { boot }: Host
   }
   const { trouble } = edit.host
   if (trouble !== undefined) return edit.endProof(false, trouble.code, trouble.sentence)
-  const { outlets, wokenAt } = edit.proof
+  const { outlets, wokenAt, times } = edit.proof
   if (wokenAt !== undefined) {
     const sentence = `${host} did not boot within its bootGrace, and came back only after Wake-on-LAN was tried. ${FIRMWARE_ADVICE} If it is just slow, raise its bootGrace.`
     return edit.endProof(false, 'no-boot', sentence)
   }
-  const times = { ...edit.proof.times, readyMs: measuredSince(draft, onAt) }
   recordProof(draft, host, { at: draft.now, by: 'test', outlets, ...times })
   const { bootMs, readyMs } = times
   const took =
     bootMs === undefined || readyMs === undefined
       ? ''
       : ` It booted in ${durationText(bootMs)}, and had quorum and its storages after ${durationText(readyMs)}.`
-  const sentence = `The recovery of ${host} is proved: it went down and came back with outlet ${list(outlets)}, and no other host stopped.${took}`
+  const sentence = `The recovery of ${host} is proved. It went down and came back with outlet ${list(outlets)}, and no other host stopped.${took}`
   edit.endProof(true, 'proved', sentence)
 }

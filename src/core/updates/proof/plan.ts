@@ -40,6 +40,9 @@ export type ProofQuestion = {
   readonly now: At
 }
 
+/** These alerts ask for a test, so they must not block it. */
+const ALERTS_THAT_A_TEST_SETTLES = ['OutletMappingSuspect', 'OutletNameMismatch']
+
 const drains = ({ drain, byLoad }: ProofOptions) => drain === true || byLoad !== true
 
 export function observationForProof(run: UpdateRun, options: ProofOptions): ObservationRequest {
@@ -105,9 +108,10 @@ function firstStepOf({ run, options, now }: ProofQuestion, context: InspectedHos
 }
 
 function drainBlockers({ state, policy, now }: ProofQuestion, context: InspectedHostContext): Hold[] {
+  const alerts = context.alerts.filter((name) => !ALERTS_THAT_A_TEST_SETTLES.includes(name))
   return [
     ...clusterBlockers(state, context, now),
-    ...updateStartBlockers(state, policy, context, now),
+    ...updateStartBlockers(state, policy, { ...context, alerts }, now),
     ...serviceBlockers(context),
   ]
 }

@@ -57,7 +57,7 @@ export function finishHost(edit: UpdateRunEditor): void {
   if (edit.run.abortedBy !== undefined || currentHost(edit.run) === undefined) endRun(draft, edit.run)
 }
 
-/** Adds the time that the guests took to return to a new proof, and reports the test of an update. */
+/** Adds the time that the guests took to return to a new proof, and the result of a test to the report of its update. */
 function finishProof(edit: UpdateRunEditor): void {
   const { draft } = edit
   const { host } = edit.host
@@ -66,9 +66,7 @@ function finishProof(edit: UpdateRunEditor): void {
   const last = proofs.at(-1)
   if (outcome?.ok && kind === 'recovery-test' && last?.by === 'test')
     draft.putRecord(host, { proofs: proofs.with(-1, { ...last, returnMs: measuredSince(draft, outcome.at) }) })
-  if (outcome === undefined || edit.run.isProof) return
-  edit.note(outcome.sentence)
-  if (!outcome.ok) draft.report('proof-ended', outcome.sentence, { host, severity: 'warning' })
+  if (outcome !== undefined && !edit.run.isProof) edit.note(outcome.sentence)
 }
 
 /** Ends the run and returns its report. */
@@ -101,7 +99,7 @@ export function endRun(draft: Draft, run: UpdateRun): string {
     .sort((a, b) => b.startedAt.wallMs - a.startedAt.wallMs)
   for (const { id } of older.slice(MAX_KEPT_RUNS - 1)) draft.put('updateRuns', id, undefined)
   draft.put('updateRuns', run.id, { ...run, waiting: undefined, paused: undefined, ended: { at: draft.now, sentence } })
-  const hasFailed = tested !== undefined && (outcome?.ok === false || tested.trouble !== undefined)
+  const hasFailed = tested?.trouble !== undefined || run.hosts.some(({ proof }) => proof?.outcome?.ok === false)
   const severity = isUndone || hasFailed ? 'warning' : 'info'
   if (tested === undefined) draft.report('update-ended', sentence, { severity })
   else draft.report('proof-ended', sentence, { severity, host: tested.host })

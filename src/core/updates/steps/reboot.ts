@@ -106,13 +106,16 @@ export function awaitBoot(edit: UpdateRunEditor, observation: UpdateObservation)
 
 /** Reports whether a host that has booted is a member again, with its services and storages. Otherwise the run waits. */
 export function hasRejoined(edit: UpdateRunEditor, observation: UpdateObservation): boolean {
-  const seen = inspectedHostContextOf(edit.draft.state, observation, edit.host)
-  const missing = seen.ok ? whatIsNotBack(edit.host, seen.context) : seen
+  const missing = whatIsNotBack(edit, observation)
   if (missing !== undefined) edit.wait(missing.code, missing.sentence)
   return missing === undefined
 }
 
-function whatIsNotBack({ host, storages, reboot }: HostUpdate, context: InspectedHostContext): Hold | undefined {
+export function whatIsNotBack(edit: UpdateRunEditor, observation: UpdateObservation): Hold | undefined {
+  const { host, storages, reboot } = edit.host
+  const seen = inspectedHostContextOf(edit.draft.state, observation, edit.host)
+  if (!seen.ok) return seen
+  const { context } = seen
   const { site, node } = context
   // Without corosync a node describes itself as a single node with quorum.
   const missesSurvivor = reboot?.survivor !== undefined && !site.nodes.some((each) => each.node === reboot.survivor)

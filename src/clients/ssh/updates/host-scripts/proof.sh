@@ -5,7 +5,9 @@
 load_cpus() {
   systemctl stop proxmox-watchdog-load 2>/dev/null
   systemctl reset-failed proxmox-watchdog-load 2>/dev/null
-  must systemd-run --unit proxmox-watchdog-load --collect -p Nice=19 -p CPUWeight=1 -p "RuntimeMaxSec=$(($1 + 5))" \
+  # A CPU weight only counts among siblings, and the guests are not in system.slice.
+  must systemd-run --unit proxmox-watchdog-load --collect --slice=-.slice -p CPUWeight=1 -p Nice=19 \
+    -p "RuntimeMaxSec=$(($1 + 5))" \
     sh -c "seq $(nproc) | timeout $1 xargs -P 0 -I N sha256sum /dev/zero || true"
 }
 
@@ -30,14 +32,18 @@ report_storage_roles() {
     /^[a-z]+:/ { flush(); id = $2; type = $1 }
     ($1 == "server" || $1 == "portal") && type != "pbs:" { server = $2 }
     $1 == "disable" && $2 != "0" { disabled = 1 }
-    END { flush() }' | head -n 20 | while read -r id server; do
+    END { flush() }' | sort -s -k 2,2 | while read -r id server; do
     # A portal may have a port, and an IPv6 address then has brackets.
     case $server in
       \[*) server=${server#\[} server=${server%%]*} ;;
       *:*:*) ;;
       *) server=${server%%:*} ;;
     esac
-    echo "storage-server $id $server $(timeout 1 getent ahosts "$server" | awk '!seen[$1]++ { printf "%s ", $1 }')"
+    if [ "$server" != "${last:-}" ]; then
+      last=$server
+      addresses=$(timeout 1 getent ahosts "$server" | awk '!seen[$1]++ { printf "%s ", $1 }')
+    fi
+    echo "storage-server $id $server $addresses"
   done
   ss -Htn state established '( sport = :2049 or sport = :445 or sport = :3260 or sport = :4420 )' 2>/dev/null |
     awk '{ print "storage-client", $3, $4 }' | head -n 200
