@@ -50,9 +50,9 @@ export function refusalsFor(
   self?: PowerOperation,
   unresponsive = unresponsiveHosts(state),
 ): Hold<GuardCode>[] {
-  const found = evaluateBlockingGuards(guardContextOf(state, host, purpose, now, self, unresponsive))
-  const distinct = found.filter((hold, index) => found.findIndex(({ code }) => code === hold.code) === index)
-  return self !== undefined && isProofCut(self) ? distinct.filter(appliesToProof) : distinct
+  const all = evaluateBlockingGuards(guardContextOf(state, host, purpose, now, self, unresponsive))
+  const found = self !== undefined && isProofCut(self) ? all.filter(appliesToProof) : all
+  return found.filter((hold, index) => found.findIndex(({ code }) => code === hold.code) === index)
 }
 
 /**
