@@ -45,7 +45,7 @@ export function whyNotReplicated(
 
 /** Returns the name by which people know a guest, such as `web1 (100)`. */
 export function guestTitle({ name, vmid }: Pick<GuestModel, 'name' | 'vmid'>): string {
-  return `${name || 'guest'} (${vmid})`
+  return `${name === '' || name === String(vmid) ? 'guest' : name} (${vmid})`
 }
 
 /** Returns a display name such as `web1 (qemu/100)`. */

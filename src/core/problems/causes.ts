@@ -1,4 +1,5 @@
 import type { Labels } from '../alert-catalog/types.ts'
+import { guestTitle } from '../cluster/guest-duty.ts'
 import { count } from '../phrase.ts'
 import { memoized } from '../state/derived.ts'
 import { hasJustReturned } from './alerts.ts'
@@ -8,7 +9,7 @@ import { hostsOf, modelOf, nodesOf, storagesOf } from './subjects.ts'
 import { explainsOthers, isLinkedAlert, type Link, rowOf } from './table.ts'
 import type { Cause, ProblemAlert, Role, Site } from './types.ts'
 import { updateCause } from './update.ts'
-import { shortGuestName, someNames } from './words.ts'
+import { someNames } from './words.ts'
 
 /** An alert that began more than this long before a cause is not its consequence. A cause takes a while to be noticed. */
 const MAX_HEAD_START_MS = 10 * 60_000
@@ -198,7 +199,7 @@ function dependents(site: Site, { cluster, storage = '', node }: Labels): Cause[
     (guest) => guest.running === true && guest.needs?.includes(storage) === true && (node ?? guest.node) === guest.node,
   )
   if (guests.length === 0) return []
-  const names = someNames(guests.map(shortGuestName))
+  const names = someNames(guests.map(guestTitle))
   return [{ severity: 'warning', sentence: `${count(guests.length, 'guest needs', 'guests need')} it: ${names}` }]
 }
 

@@ -1,6 +1,6 @@
 import { targetDisplayName } from '../alerts/own/condition.ts'
 import { CLEAN_SHUTDOWN_GRACE_MS } from '../cluster/clean-stops.ts'
-import { isManagedByHa, shouldRun } from '../cluster/guest-duty.ts'
+import { guestTitle, isManagedByHa, shouldRun } from '../cluster/guest-duty.ts'
 import type { GuestModel } from '../cluster/model-types.ts'
 import type { GuardCode } from '../codes.ts'
 import { describeEvidence } from '../evidence/observe.ts'
@@ -16,7 +16,7 @@ import type { LiveHostState } from '../state/types.ts'
 import { type At, elapsedMs, reached } from '../time.ts'
 import { guestOf, modelOf, nodeOfHost } from './subjects.ts'
 import type { Cause, Consequence, Due, Site } from './types.ts'
-import { namesAre, shortGuestName, someNames } from './words.ts'
+import { namesAre, someNames } from './words.ts'
 
 /** What has happened to one host or outlet, before it is given an ID. */
 type Situation = Omit<Cause, 'id' | 'kind'>
@@ -291,7 +291,7 @@ export function guestEffects(site: Site, host: string, cluster: string): readonl
   const stopped = guestsOn(site, host, cluster).filter(({ running }) => running !== true)
   const waiting = stopped.filter(isManagedByHa)
   const down = stopped.filter((guest) => !isManagedByHa(guest))
-  const names = (guests: readonly GuestModel[]) => guests.map(shortGuestName)
+  const names = (guests: readonly GuestModel[]) => guests.map(guestTitle)
   const effects: readonly (readonly [readonly GuestModel[], Consequence])[] = [
     [moved, { severity: 'info', sentence: `HA moved ${someNames(names(moved))}` }],
     [waiting, { severity: 'warning', sentence: namesAre(names(waiting), 'waiting for HA') }],

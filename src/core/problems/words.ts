@@ -25,11 +25,6 @@ export function namesAre(names: readonly string[], what: string): string {
   return `${someNames(names)} ${names.length === 1 ? 'is' : 'are'} ${what}`
 }
 
-/** Returns a name such as `web1 (100)`, or `guest 100` if Proxmox does not know the name. */
-export function shortGuestName({ name, vmid }: { readonly name: string; readonly vmid: number }): string {
-  return name === '' || name === String(vmid) ? `guest ${vmid}` : `${name} (${vmid})`
-}
-
 /** Rewrites `web1 (qemu/100)` as `web1 (100)`, which is how Proxmox shows a guest. */
 export function withShortGuestNames(text: string): string {
   return text.replace(/ \((?:qemu|lxc)\/(\d+)\)/g, ' ($1)')

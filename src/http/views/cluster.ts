@@ -255,7 +255,7 @@ function findClusterProblems(model: ClusterModel): SiteProblem[] {
   return [{ severity: 'warning', sentence: `Cluster ${model.cluster} has not responded yet.` }]
 }
 
-export function sortMostSevereFirst(all: readonly SiteProblem[]): SiteProblem[] {
+function sortMostSevereFirst(all: readonly SiteProblem[]): SiteProblem[] {
   return [
     ...all.filter(({ severity }) => severity === 'critical'),
     ...all.filter(({ severity }) => severity === 'warning'),

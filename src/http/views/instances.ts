@@ -1,5 +1,4 @@
 import type { Pair } from '../../api/pair.ts'
-import type { SiteProblem } from '../../api/values.ts'
 import type { At } from '../../core/time.ts'
 import type { PairStatus } from '../../ports/pair.ts'
 import { mapDefined, toPastTime } from './moments.ts'
@@ -21,18 +20,4 @@ export function pairOf({ name, role, leader, trouble, instances }: PairStatus, n
       }
     }),
   }
-}
-
-export function instancePairProblems({ trouble, leader, degradation, mismatch }: PairStatus): SiteProblem[] {
-  if (trouble !== undefined) {
-    return [
-      {
-        severity: 'critical',
-        sentence: `etcd cannot be used, so this instance will not turn anything off. ${trouble}`,
-      },
-    ]
-  }
-  return [leader === undefined ? 'There is currently no leader.' : undefined, degradation, mismatch]
-    .filter((sentence) => sentence !== undefined)
-    .map((sentence) => ({ severity: 'warning', sentence }))
 }

@@ -1,18 +1,15 @@
-import type { Health, Host, Status } from '../../api/status.ts'
+import type { Problem } from '../../api/problems.ts'
+import type { Health, Status } from '../../api/status.ts'
 import type { SiteProblem } from '../../api/values.ts'
-import { durationText } from '../../core/phrase.ts'
 import { modeOf } from '../../core/state/initial.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
 import { alertingSummaryOf } from './alerts.ts'
-import { abbreviateNames, clusterOf, sortMostSevereFirst } from './cluster.ts'
-import { currentClusters } from './cluster-models.ts'
 import { eventsOf } from './events.ts'
 import { createViewContext, hostOf, isHealthy, type ViewContext } from './hosts.ts'
-import { instancePairProblems, pairOf } from './instances.ts'
+import { pairOf } from './instances.ts'
 import { mapDefined, toIsoTimestamp, toPastTime } from './moments.ts'
 import { devicesOf, operationsOf, requestOf } from './power.ts'
 import { problemsOf } from './problems.ts'
-import { upsOf } from './ups.ts'
 
 /** The number of recent events that the status includes. */
 export const STATUS_EVENT_COUNT = 10
@@ -24,6 +21,7 @@ export function statusOf(daemon: Daemon, recent: readonly StoredEvent[]): Status
   const hosts = state.policy.hosts.map((host) =>
     hostOf(host, isHealthy(host.name, look) ? undefined : daemon.explain(host.name), look),
   )
+  const problems = problemsOf(daemon)
   return {
     version: daemon.about.version,
     at: toIsoTimestamp(now.wallMs),
@@ -42,8 +40,8 @@ export function statusOf(daemon: Daemon, recent: readonly StoredEvent[]): Status
     selfIsolated: mapDefined(round?.isolatedSince, (at) => toPastTime(at, now)),
     storms: Object.entries(round?.storms ?? {}).map(([cluster, at]) => ({ cluster, since: toPastTime(at, now) })),
     brokenProbes: [...(round?.brokenChannels ?? [])],
-    problems: problemsOf(daemon),
-    troubles: siteProblems(daemon, hosts, look),
+    problems,
+    troubles: troublesOf(problems),
     unprotected: daemon.protectionGaps?.().slice(),
     hosts,
     references: referencesOf(look),
@@ -108,82 +106,9 @@ export function storeWritable(daemon: Daemon): boolean {
   return daemon.state().roundNow.now?.storeOk !== false
 }
 
-/**
- * Lists the problems with hosts, power and clusters. The most severe comes first, so that it can serve as a headline.
- */
-function siteProblems(daemon: Daemon, hosts: readonly Host[], look: ViewContext): SiteProblem[] {
-  const down = hosts.filter(({ verdict }) => verdict === 'down').map(({ name }) => name)
-  return sortMostSevereFirst([
-    ...hostStateProblems(hosts, down, look),
-    ...upsSupplyProblems(look),
-    ...clusterProblems(daemon, down),
-    ...(mapDefined(daemon.pair?.status(), instancePairProblems) ?? []),
-  ])
-}
-
-function hostStateProblems(hosts: readonly Host[], down: readonly string[], { state }: ViewContext): SiteProblem[] {
-  const wedged = hosts.filter(({ verdict }) => verdict === 'wedged').map(({ name }) => name)
-  const unknown = hosts.filter(({ verdict }) => verdict === 'unknown').map(({ name }) => name)
-  const is = (names: readonly string[]) => (names.length === 1 ? 'is' : 'are')
-  const hasLooked = (state.roundNow.now?.round ?? 0) > 0
-  return [
-    ...(down.length === 0
-      ? []
-      : [{ severity: 'critical' as const, sentence: `${abbreviateNames(down)} ${is(down)} down.` }]),
-    ...(wedged.length === 0
-      ? []
-      : [
-          {
-            severity: 'critical' as const,
-            sentence: `${abbreviateNames(wedged)} ${is(wedged)} wedged: only the kernel responds.`,
-          },
-        ]),
-    ...(unknown.length === 0 || !hasLooked
-      ? []
-      : [{ severity: 'warning' as const, sentence: `The state of ${abbreviateNames(unknown)} is unknown.` }]),
-  ]
-}
-
-function upsSupplyProblems({ state, now }: ViewContext): SiteProblem[] {
-  const { configured, units, outage } = upsOf(state, now)
-  if (!configured) return []
-  const onBattery = units.flatMap(({ name, supply, chargePercent, runtimeMs }): SiteProblem[] => {
-    if (supply !== 'battery') return []
-    const facts = [
-      ...(chargePercent === undefined ? [] : [`${Math.round(chargePercent)} %`]),
-      ...(runtimeMs === undefined ? [] : [`${durationText(runtimeMs)} left`]),
-    ]
-    return [
-      { severity: 'critical', sentence: `On battery: ${name}${facts.length === 0 ? '' : `, ${facts.join(', ')}`}.` },
-    ]
-  })
-  const unheard = units.filter(({ supply }) => supply === 'unknown').map(({ name }) => name)
-  const isBack = outage?.stage === 'returning'
-  return [
-    ...onBattery,
-    ...(isBack ? [{ severity: 'warning' as const, sentence: 'Mains is back, and the hosts are being started.' }] : []),
-    ...(unheard.length === 0
-      ? []
-      : [
-          {
-            severity: 'warning' as const,
-            sentence: `It is unknown whether UPS ${abbreviateNames(unheard)} is on mains or on battery.`,
-          },
-        ]),
-  ]
-}
-
-/** Lists the problems of all clusters. A host that is already reported as down is not reported again as offline. */
-function clusterProblems(daemon: Daemon, down: readonly string[]): SiteProblem[] {
-  const all = currentClusters(daemon)
-  return all.flatMap(({ model }) => {
-    const known = down.map((name) => `${name} is offline in cluster ${model.cluster},`)
-    const news = (clusterOf(model).troubles ?? []).filter(
-      ({ sentence }) => !known.some((start) => sentence.startsWith(start)),
-    )
-    return news.map(({ severity, sentence }) => {
-      const isNamed = all.length === 1 || sentence.includes(`cluster ${model.cluster}`)
-      return { severity, sentence: isNamed ? sentence : `${model.cluster}: ${sentence}` }
-    })
-  })
+/** Reduces the problems to the sentences that older clients expect. */
+function troublesOf(problems: readonly Problem[]): SiteProblem[] {
+  return problems.flatMap(({ severity, title }): SiteProblem[] =>
+    severity === 'info' ? [] : [{ severity: severity === 'warning' ? severity : 'critical', sentence: `${title}.` }],
+  )
 }
