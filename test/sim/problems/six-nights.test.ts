@@ -11,9 +11,13 @@ function transcript({ atMs, how, post, text }: Arrival): string {
   return `[${clock(atMs)}] ${how === 'post' ? 'post' : 'last edit of post'} ${post}\n${text.replace(/^(?=.)/gm, '    ')}\n`
 }
 
-/** Times and figures shift with every change to the polling, so only the words have to match. */
+/**
+ * Times, figures and the consequences that are known at the moment of a post shift with every change to the polling, so
+ * they need not match. `checkNothingHiddenOrLate` checks the consequences.
+ */
 function wordsOf(text: string): string {
   return text
+    .replace(/^ +• .*\n/gm, '')
     .replace(/\d+ (?:h|min|s)\b(?: \d+ (?:min|s)\b)?/g, 'A WHILE')
     .replace(/, updated [^\n]*/g, '')
     .replace(/\b[\d.]*\d\b/g, '0')
@@ -23,7 +27,7 @@ function wordsOf(text: string): string {
 async function record(name: string, story: (night: Night) => Promise<unknown>) {
   const night = await playNight(story)
   const { audience } = night
-  const edited = audience.screen('discord').filter(({ how }) => how === 'edit')
+  const edited = audience.screen('discord').filter(({ how, message }) => how === 'edit' && message.status !== 'firing')
   const text = [
     '=== A channel that can edit, such as Discord ===\n',
     ...[...audience.on('discord', 'post'), ...edited].map(transcript),
@@ -53,6 +57,7 @@ test('a hang that recovers is one message, or a start and an end', async () => {
   })
   expect(alerts).toEqual(expect.arrayContaining(['ProxmoxHostDown', 'ProxmoxPowerCycle', 'PveNodeOffline']))
   expect(discord).toHaveLength(1)
+  expect(audience.on('slack')[0]?.text).toContain('• app (102) is down')
   expect(slack.map(({ status }) => status)).toEqual(['firing', 'resolved'])
   expect(audience.screen('discord')[0]?.message.title).toMatch(/^pve1 is back after/)
 })
