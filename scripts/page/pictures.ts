@@ -1,6 +1,9 @@
 // `npm run pictures` takes the three screenshots in docs/pictures/, using the lab.
 import { join } from 'node:path'
+import { DatabaseSync } from 'node:sqlite'
 import type { Page } from 'playwright-core'
+import { SqliteHostDays } from '../../src/store/host-days.ts'
+import { Writer } from '../../src/store/writer.ts'
 import { launchBrowser, openTab, SCREENS } from '../../test/page/browser.ts'
 import { PASSWORD, PageSite } from '../../test/page/page-site.ts'
 import { missingPeers } from '../../test/peers/find-peer.ts'
@@ -12,25 +15,48 @@ async function takeScreenshot(page: Page, name: string): Promise<void> {
   console.log(`${path} written.`)
 }
 
+/** Gives the simulated hosts a simulated month, with one short outage and one night of updates. */
+async function addHistory(site: PageSite): Promise<void> {
+  const DAY_MS = 86_400_000
+  const { about } = site.daemon
+  const today = Math.floor(site.daemon.now().wallMs / DAY_MS)
+  const days = site.daemon.state().policy.hosts.flatMap(({ name: host }) =>
+    Array.from({ length: 29 }, (_, index) => {
+      const downMs = host === 'pve3' && index === 17 ? 780_000 : 0
+      const plannedMs = host !== 'nas' && index === 8 ? 300_000 : 0
+      const upMs = DAY_MS - downMs - plannedMs
+      return { host, day: today - 29 + index, upMs, downMs, plannedMs, seenMs: 0, samples: new Float32Array() }
+    }),
+  )
+  await site.stop()
+  const file = join(about.stateDirectory, 'state.sqlite')
+  const writer = new Writer(new DatabaseSync(file), file)
+  new SqliteHostDays(writer).save(days, 0)
+  writer.close()
+  await site.start()
+  await site.seesAllUp()
+}
+
 if (missingPeers('chromium') !== undefined) await installPeers((line) => console.error(line))
 await using browser = await launchBrowser()
 await using site = await PageSite.open()
 const { page: desktop } = await openTab(browser, { colorScheme: 'light', viewport: { width: 1280, height: 1090 } })
 const { page: phone } = await openTab(browser, { ...SCREENS.phone, colorScheme: 'dark', deviceScaleFactor: 1.5 })
+await addHistory(site)
 await site.addUser('admin')
 await phone.request.post(`${site.url}api/v1/session/login`, { data: { name: 'admin', password: PASSWORD } })
 await desktop.goto(site.url)
 await phone.goto(site.url)
 
-console.error('Waiting a minute for the history bars to fill ...')
-await desktop.getByRole('img', { name: 'of the last 30 rounds' }).first().waitFor()
+await desktop.getByText('CPU').first().waitFor()
 await phone.getByRole('button', { name: /pve2 on/ }).click()
 await phone.getByText('Warnings').waitFor()
 await takeScreenshot(phone, 'action')
 await phone.getByRole('button', { name: 'Cancel' }).click()
 
-await site.lab.act({ kind: 'hang', host: 'pve3' })
-await desktop.getByText('it is off, and will be turned on again').waitFor()
+await site.lab.act({ kind: 'hang', host: 'pve2' })
+await desktop.getByText('Power-cycling it').waitFor()
+await desktop.getByText('HA moved').waitFor()
 await takeScreenshot(desktop, 'overview')
 
 await desktop.getByRole('heading', { name: 'All 5 hosts are up.' }).waitFor()

@@ -68,9 +68,10 @@ test('changes reach a page by server-sent events', async () => {
   await expect.poll(() => staysCurrent(page, 'Streamed').then(() => streamed)).toContain('Streamed')
 })
 
-test('a restart of the watchdog is shown, and the page reconnects without losing the login', async () => {
+test('a restart of the watchdog is shown, and the page reconnects without losing the login or the uptime of a host', async () => {
   const page = await visit('', { as: 'admin' })
   await card(page, 'Hosts').waitFor()
+  const upSinceMs = site().daemon.archive.upSinceMs('nas')
   await site().stop()
   try {
     await shows(topBar(page), /Connection lost.*This data is \d.* old/)
@@ -80,6 +81,9 @@ test('a restart of the watchdog is shown, and the page reconnects without losing
     await site().start()
   }
   await staysCurrent(page, 'After the restart')
+  await site().seesAllUp()
+  expect(upSinceMs).toBeTypeOf('number')
+  await expect.poll(() => site().daemon.archive.upSinceMs('nas')).toBe(upSinceMs)
   await act(card(page, 'Recovery'), 'Pause')
   await act(card(page, 'Recovery'), 'Resume')
 })

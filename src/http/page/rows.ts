@@ -124,7 +124,7 @@ function quorumOf(cluster: Cluster): StatusMessage {
   if (cluster.nodes.length === 1 && cluster.trusted) return { tone: 'ok', sentence: 'is a single node' }
   // The command line uses capitals for emphasis. The page has colours and icons for that.
   const { tone, sentence } = renderWithTone((paint) => describeClusterState(cluster, paint))
-  return { tone, sentence: sentence.replace(/\b[A-Z]{2,}\b/g, (word) => word.toLowerCase()) }
+  return { tone, sentence: sentence.replace(/NO QUORUM|NOT RESPONDING|CANNOT/g, (word) => word.toLowerCase()) }
 }
 
 function qdeviceOf({ quorum }: Cluster): StatusMessage | undefined {
