@@ -237,6 +237,8 @@ export type ClusterRow = Pick<Cluster, 'trusted'> & {
   readonly tone: Tone
   /** The quorum status, including its margin, such as `survives 1 more failure`. */
   readonly quorum: StatusMessage
+  /** A host with a guest that HA could not restart elsewhere. */
+  readonly weakHost?: string
   readonly qdevice?: StatusMessage
   readonly ha?: StatusMessage
   readonly ceph?: StatusMessage

@@ -26,7 +26,7 @@ test('every screen has a heading, fits 320 px and passes axe-core in both themes
   await check(/Timeline.*Who was notified discord (?:delivered|sent).*\d/)
   for (const [tab, says] of [
     ['Alerts', /Channels.*discord/],
-    ['Guests', /web1.*db1/],
+    ['Guests', /web1 \(100\) pve1 · HA · backup \d.* ago running.*db1/],
     ['Backups', /\d of \d guests backed up.*web1 \(100\).*Jobs backup-nightly/],
     ['Storage', /Storage and disks.*local on pve1.*Used \d+ %/],
   ] as const) {
@@ -45,7 +45,9 @@ test('every screen has a heading, fits 320 px and passes axe-core in both themes
   await page.goto(`${site().url}#/guest/main%2Fqemu%2F100`)
   await check(/web1 \(100\) running.*Node pve1/)
   await page.goto(`${site().url}#/hosts/pve2`)
-  await check(/pve2 up for \d+ d.*All \d+ guards.*Last 30 days.*Why it last rebooted.*armed Disarm/)
+  await check(
+    /pve2 up for \d+ d.*If pve2 fails now.*db1.*Last 30 days.*Why it last rebooted.*armed Disarm.*All \d+ guards/,
+  )
   expect(await textOf(main(page))).not.toContain('peers-see-it')
   await page.getByText(/All \d+ guards/).tap()
   await shows(card(page, 'Guards'), /The other nodes still see pve2.*peers-see-it/)

@@ -44,6 +44,7 @@ test('a phone follows the tour without a reload: healthy, a hang, the power cycl
   await shows(pve3, /up for \d+ (?:s|min)/)
   await pve3.getByRole('img', { name: /^Down for \d/ }).waitFor()
   await shows(card(page, 'Power device strip'), '2 pve3 on')
+  await shows(card(page, 'Recovery'), /Last proved pve3 \d.*Never proved pve1, pve2 and pve4/)
   expect(
     site()
       .lab.state()
@@ -104,7 +105,7 @@ test('a power failure counts down to each stage, and notification failures are s
   await shows(banner, /\d+:\d\d .*stage is “secondaries”: pve2, pve3 and pve4 shut down.*Battery \d+ %/)
   const atFirst = await secondsLeft()
   await expect.poll(secondsLeft).toBeLessThan(atFirst)
-  await shows(headline(page), 'running on battery')
+  await shows(headline(page), 'Power failure')
   expect(await button(banner, 'Postpone').isVisible()).toBe(true)
 
   await shows(undelivered, 'discord')

@@ -1,6 +1,6 @@
 import type { AuditCode } from '../../core/audit/codes.ts'
 
-const TITLES: Readonly<Partial<Record<AuditCode, string>>> = {
+const TITLES: Readonly<Record<AuditCode, string>> = {
   'fence-near': 'A node is about to reset itself',
   'stale-marker': 'watchdog-mux exited while it was in use',
   'device-unfed': 'A watchdog device is running and nothing feeds it',

@@ -5,6 +5,7 @@ import type { Task } from '../../core/cluster/types.ts'
 import { orderFor, shortGuestName } from '../../core/guests/orders.ts'
 import { asClause, count, durationText } from '../../core/phrase.ts'
 import type { Daemon } from '../../ports/daemon.ts'
+import { backupsOf } from '../views/backups.ts'
 import { checkResultsOf } from '../views/checks.ts'
 import { clusterNamed, currentClusters } from '../views/cluster-models.ts'
 import { mapDefined, toIsoTimestamp } from '../views/moments.ts'
@@ -24,24 +25,27 @@ export function guestListOf(daemon: Daemon): GuestList {
   }
 }
 
-/** Returns the guests that the checks have found down or frozen, as `CLUSTER/qemu/100`. */
-function guestFindingsOf(daemon: Daemon): ReadonlySet<string> {
-  return new Set(
-    checkResultsOf(daemon).flatMap(({ source, findings }) =>
-      findings
-        .filter(
-          ({ alert, suppressedBy }) => ['PveGuestDown', 'PveGuestFrozen'].includes(alert) && suppressedBy === undefined,
-        )
-        .map(({ subject }) => `${source}/${subject}`),
-    ),
-  )
+/** The guests that the checks have found down or frozen, and their last good backups, by `CLUSTER/qemu/100`. */
+type GuestFindings = {
+  readonly failing: ReadonlySet<string>
+  readonly lastBackups: ReadonlyMap<string, number | undefined>
 }
 
-function guestRows(
-  { cluster }: ClusterModel,
-  guests: readonly GuestModel[],
-  findings: ReadonlySet<string>,
-): GuestRow[] {
+const STATE_ALERTS = ['PveGuestDown', 'PveGuestFrozen']
+
+function guestFindingsOf(daemon: Daemon): GuestFindings {
+  const failing = checkResultsOf(daemon).flatMap(({ source, findings }) =>
+    findings
+      .filter(({ alert, suppressedBy }) => STATE_ALERTS.includes(alert) && suppressedBy === undefined)
+      .map(({ subject }) => `${source}/${subject}`),
+  )
+  const lastBackups = backupsOf(daemon).guests.map(
+    ({ cluster, id, lastGood }) => [`${cluster}/${id}`, lastGood && Date.parse(lastGood.at)] as const,
+  )
+  return { failing: new Set(failing), lastBackups: new Map(lastBackups) }
+}
+
+function guestRows({ cluster }: ClusterModel, guests: readonly GuestModel[], findings: GuestFindings): GuestRow[] {
   return guests.map((guest) => {
     const { id, vmid, name, node, row } = guest
     return {
@@ -51,11 +55,11 @@ function guestRows(
       name: name || id,
       node,
       tags: guest.tags,
-      ...stateOf(guest, findings.has(`${cluster}/${id}`)),
+      ...stateOf(guest, findings.failing.has(`${cluster}/${id}`)),
       cpuRatio: guest.running ? roundedRatio(row.cpuRatio, 1) : undefined,
       memoryRatio: guest.running ? roundedRatio(row.memoryBytes, row.memoryMaxBytes) : undefined,
       ha: guest.ha?.state,
-      lastBackup: mapDefined(guest.lastGoodBackupS, (endS) => endS * 1000),
+      lastBackup: findings.lastBackups.get(`${cluster}/${id}`),
       action: guestActionOf(guest, cluster),
     }
   })

@@ -61,7 +61,11 @@ export function hostRows(daemon: Daemon, status: Status, models: readonly Cluste
           due: host.holds.length > 0 && host.verdict !== 'up' ? undefined : due && toStableTimestamp(due, now),
         })),
         // Proxmox keeps reporting the load of a dead node for a while.
-        node: node && (host.verdict === 'up' ? node.summary : { name: node.summary.name, fencing: 'unknown' }),
+        node:
+          node &&
+          (host.verdict === 'up' && host.failures === 0
+            ? node.summary
+            : { name: node.summary.name, fencing: 'unknown' }),
       }
     })
 }

@@ -90,12 +90,15 @@ export function clusterRow(model: ClusterModel, hosts: readonly HostRow[]): Clus
   const planned = new Set(
     hosts.flatMap((host) => (host.cluster === name && host.tone === 'info' ? [host.node?.name] : [])),
   )
+  const [weakGuest] = cluster.quorum?.unrecoverableGuests ?? []
+  const weakNode = model.guests.find(({ vmid }) => weakGuest?.endsWith(`(${vmid})`))?.node
   return {
     id: name,
     trusted,
     tone: cluster.troubles?.[0]?.severity ?? 'ok',
     // The power failure plan gives up quorum on purpose.
     quorum: planned.size > 0 && !trusted ? { ...quorumOf(cluster), tone: 'unknown' } : quorumOf(cluster),
+    weakHost: weakNode && hosts.find((host) => host.cluster === name && host.node?.name === weakNode)?.id,
     qdevice: qdeviceOf(cluster),
     ha: ha === undefined || isHaUnused(ha) ? undefined : renderWithTone((paint) => describeHa(ha, false, paint)),
     ceph: mapDefined(ceph, (health) => renderWithTone((paint) => describeCeph(health, paint))),

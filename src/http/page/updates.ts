@@ -40,7 +40,8 @@ export function updatesSection(daemon: Daemon, now: At): OverviewSections['updat
       progress: progressOf({ ...run, leftMs: undefined }),
       doneRatio: run.hosts.filter(isDone).length / run.hosts.length,
       sentences: [
-        run.sentence,
+        // While the update lasts, its problem says what it is doing or why it has stopped.
+        ...(isLive ? [] : [run.sentence]),
         ...(run.state === 'paused' || run.state === 'stopped' ? describeChangesToUndo(run) : []),
       ],
       hosts: (isLive ? run.hosts : []).map((host) => ({

@@ -16,6 +16,11 @@ export function ClusterCard({ cluster }: { cluster: ClusterRow }) {
     <Card title={`Cluster ${id}`} aside={!trusted && <Badge tone="unknown">last known state</Badge>}>
       <Note tone={quorum.tone}>
         <b class="margin">{margin ?? votes}</b> {margin && <span class="dim">{votes}</span>}
+        {cluster.weakHost !== undefined && (
+          <p>
+            <a href={linkTo('hosts', cluster.weakHost)}>If {cluster.weakHost} fails now</a>
+          </p>
+        )}
       </Note>
       <ul class="row" aria-label="Nodes">
         {nodes.map(({ name, online, tone }) => (

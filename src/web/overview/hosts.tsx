@@ -19,7 +19,7 @@ export function Hosts({ hosts }: { hosts: readonly HostRow[] }) {
     search === ''
       ? hosts
       : hosts.filter(({ id, address, cluster, verdict }) => matchesSearch(search, id, address, cluster, verdict))
-  const up = hosts.filter(({ verdict }) => verdict === 'up').length
+  const up = hosts.filter(({ state }) => state === 'up').length
   return (
     <Card
       title="Hosts"

@@ -69,9 +69,12 @@ function ProblemList({ title, problems }: { title: string; problems: readonly Pr
   )
 }
 
-export function describeAge({ since, silenced, acknowledgedBy }: ProblemRow): string {
+export function describeAge({ kind, since, silenced, acknowledgedBy }: ProblemRow): string {
   return joinWithDots(
-    `for ${roughAgeOf(since)}`,
+    // The title of a power failure or an update names its present stage, which is younger than the whole.
+    kind === 'power' || kind === 'update'
+      ? `${kind === 'power' ? 'mains failed' : 'started'} ${roughAgeOf(since)} ago`
+      : `for ${roughAgeOf(since)}`,
     silenced && 'silenced',
     acknowledgedBy && `acknowledged by ${acknowledgedBy}`,
   )
@@ -85,7 +88,7 @@ export function ProblemBody({ problem }: { problem: ProblemRow }) {
     <div class="problem">
       {doing && <p class="doing">{progressText(doing, due?.what, msLeftUntil(due?.at))}</p>}
       {action && (
-        <p class="doing">
+        <p>
           <b>Needs you:</b> <InlineText text={action} />
         </p>
       )}

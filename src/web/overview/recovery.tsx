@@ -1,18 +1,21 @@
 import type { Overview } from '../../api/page.ts'
+import { someNames } from '../../core/problems/words.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { pauseAction } from '../actions/catalog.ts'
 import { roughAgeOf } from '../data/live.ts'
-import { Card } from '../parts/card.tsx'
+import { Card, DefinitionList } from '../parts/card.tsx'
 import { LongList } from '../parts/long-list.tsx'
-import { Badge } from '../parts/tone.tsx'
-import { InlineText } from '../parts/words.tsx'
+import { InlineText, joinWithDots } from '../parts/words.tsx'
 
 const MAX_PROOFS = 12
 
 /** Shows whether automatic recovery is armed, and when it was last proved to work for each host. */
 export function RecoveryCard({ mode, requests, hosts }: Pick<Overview, 'mode' | 'requests' | 'hosts'>) {
   const switched = hosts.filter(({ watchedOnly }) => !watchedOnly)
-  const oldestFirst = switched.toSorted((one, other) => (one.proved ?? 0) - (other.proved ?? 0))
+  const proofs = switched
+    .flatMap(({ id, proved }) => (proved === undefined ? [] : [{ id, proved }]))
+    .sort((one, other) => one.proved - other.proved)
+    .map(({ id, proved }) => `${id} ${roughAgeOf(proved)} ago`)
   return (
     <Card
       title="Recovery"
@@ -21,17 +24,26 @@ export function RecoveryCard({ mode, requests, hosts }: Pick<Overview, 'mode' | 
       <p class="dim">
         <InlineText text={mode.sentence} />
       </p>
-      {switched.length > 0 && (
-        <p class="row dim">
-          Last proved:{' '}
-          {oldestFirst.slice(0, MAX_PROOFS).map(({ id, proved }) => (
-            <Badge key={id} tone={proved === undefined ? 'unknown' : 'ok'}>
-              {id} {proved === undefined ? 'never' : `${roughAgeOf(proved)} ago`}
-            </Badge>
-          ))}
-          {switched.length > MAX_PROOFS && `and ${switched.length - MAX_PROOFS} more`}
-        </p>
-      )}
+      <DefinitionList
+        rows={[
+          [
+            'Last proved',
+            joinWithDots(
+              ...proofs.slice(0, MAX_PROOFS),
+              proofs.length > MAX_PROOFS && `${proofs.length - MAX_PROOFS} more`,
+            ),
+          ],
+          [
+            'Never proved',
+            someNames(
+              switched
+                .filter(({ proved }) => proved === undefined)
+                .map(({ id }) => id)
+                .sort(),
+            ),
+          ],
+        ]}
+      />
       {requests.length > 0 && (
         <LongList
           items={requests}

@@ -1,7 +1,7 @@
 import type { BackupState, Backups } from '../../api/backups.ts'
 import { localTime } from '../../api/words/format.ts'
 import { count } from '../../core/phrase.ts'
-import { roughDuration } from '../../core/problems/words.ts'
+import { roughDuration, withShortGuestNames } from '../../core/problems/words.ts'
 import { linkTo } from '../data/route.ts'
 import { Card } from '../parts/card.tsx'
 import { CheckCards, useChecks } from '../parts/checks.tsx'
@@ -22,7 +22,7 @@ const STATES: Readonly<Record<BackupState, readonly [Tone, string]>> = {
   overdue: ['warning', 'overdue'],
   skipped: ['warning', 'skipped'],
   unknown: ['warning', 'unknown'],
-  'no-job': ['warning', 'in no job'],
+  'no-job': ['warning', 'without a job'],
   exempt: ['unknown', 'not expected'],
 }
 
@@ -61,7 +61,9 @@ const rankOf = ({ state }: GuestBackups) => Number(state === 'exempt')
 
 function LastNight({ guests }: Pick<Backups, 'guests'>) {
   const expected = guests.filter(({ state }) => state !== 'exempt')
-  const saved = expected.filter(({ lastGood }) => lastGood !== undefined && lastGood.agoMs < DAY_MS).length
+  const saved = expected.filter(
+    ({ state, lastGood }) => state !== 'failed' && lastGood !== undefined && lastGood.agoMs < DAY_MS,
+  ).length
   const others = Map.groupBy(
     expected.filter(({ state }) => state !== 'ok'),
     ({ state }) => state,
@@ -110,7 +112,7 @@ function GuestLine({ guest }: { guest: GuestBackups }) {
       </div>
       {sentence && (
         <p class="dim">
-          <InlineText text={sentence} />
+          <InlineText text={withShortGuestNames(sentence)} />
         </p>
       )}
     </li>

@@ -19,6 +19,7 @@ import { EventList } from '../events.tsx'
 import { Guards } from './guards.tsx'
 import { LastReboot } from './last-reboot.tsx'
 import { NodeWatchdog } from './node-watchdog.tsx'
+import { WhatIfCard } from './what-if.tsx'
 
 const PROBE_TONE = { life: 'ok', silence: 'critical', 'probe-broken': 'warning' } as const
 
@@ -49,8 +50,8 @@ function Host({ host, overview }: { host: HostRow; overview: Overview }) {
               </>
             )}
           </FetchedContent>
+          {host.verdict === 'up' && <WhatIfCard host={id} />}
           <Graphs host={id} subject={node && { cluster, target: `node/${node.name}` }} />
-          {report.value && <Guards report={report.value} />}
         </div>
         <div class="stack">
           <Card title="Last 30 days" aside={<b>{formatAvailability(availability.ratio)}</b>}>
@@ -63,6 +64,7 @@ function Host({ host, overview }: { host: HostRow; overview: Overview }) {
               <NodeWatchdog cluster={cluster} node={node.name} fencing={node.fencing} />
             </>
           )}
+          {report.value && <Guards report={report.value} />}
           <Card
             title="Events"
             aside={

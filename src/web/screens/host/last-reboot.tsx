@@ -41,7 +41,7 @@ function RebootCauseDetails({ reboot }: { reboot: Reboot }) {
     <>
       <p class="row">
         <Badge tone={isExpectedReboot(reboot) ? 'ok' : SEVERITY_TONE[severityOf(reboot)]}>
-          {cause}
+          {cause === 'cannot-tell' ? 'unknown cause' : cause.replaceAll('-', ' ')}
           {confidenceSuffix(reboot)}
         </Badge>{' '}
         <span class="dim">

@@ -1,0 +1,27 @@
+import type { WhatIf } from '../../../api/what-if.ts'
+import { encodedPath } from '../../data/call.ts'
+import { Card } from '../../parts/card.tsx'
+import { FetchedContent, useFetch } from '../../parts/fetched.tsx'
+import { SentenceList, StatusList } from '../../parts/words.tsx'
+
+/** Shows what would happen to a host, its cluster and its guests if it failed now. */
+export function WhatIfCard({ host }: { host: string }) {
+  const prediction = useFetch<WhatIf>(encodedPath`/api/v1/what-if/${host}`, { everyMs: 15_000 })
+  return (
+    <Card title={`If ${host} fails now`}>
+      <FetchedContent from={prediction}>
+        {({ lines, unseen }) => (
+          <>
+            <StatusList remarks={lines.map(({ severity, sentence }) => ({ tone: severity, sentence }))} />
+            {unseen.length > 0 && (
+              <div class="tight dim">
+                <b>Not checked</b>
+                <SentenceList of={unseen} />
+              </div>
+            )}
+          </>
+        )}
+      </FetchedContent>
+    </Card>
+  )
+}
