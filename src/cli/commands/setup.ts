@@ -30,7 +30,10 @@ export function setupCommand(cli: Cli): Command {
     .option('--token-id <user@realm!name>', 'the token to create or use; watchdog@pve!watchdog by default')
     .option('--replace-token', 'if a token of that name exists and its secret is unknown, create it anew')
     .option('--revoke-privileges', 'allow revoking privileges that no feature needs')
-    .option('--grant-later', 'continue even if the token lacks privileges; `proxmox role` prints the commands that grant them')
+    .option(
+      '--grant-later',
+      'continue even if the token lacks privileges; `proxmox role` prints the commands that grant them',
+    )
     .option('--cluster <name>', 'the name of a new cluster in the configuration; its own name by default')
     .option('--match-by-name', 'match hosts to nodes by name, even if their addresses differ')
     .option('--no-match-by-name', 'treat a host and a node with different addresses as different machines')
