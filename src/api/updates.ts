@@ -40,7 +40,10 @@ const hostUpdate = z.object({
   guests: z.array(guestPlacementSchema.extend({ step: z.enum(['leaving', 'away', 'back', 'left']) })),
   test: z
     .object({
-      stage: z.string().optional().describe('what the test is doing; missing while guests are moved, and at its end'),
+      stage: z
+        .string()
+        .optional()
+        .describe('the current step of the test; missing while guests are being moved and after the test has ended'),
       passed: z.boolean().optional().describe('missing while the test has no result, and if it was aborted'),
       code: z.string().optional(),
     })
@@ -131,19 +134,22 @@ export const UPDATE_REQUESTS = {
 
 export const proofOptions = z.strictObject({
   host: singleLineString(255),
-  byLoad: z.boolean().optional().describe('only check that the outlet’s watts follow a CPU load, and cut nothing'),
+  byLoad: z
+    .boolean()
+    .optional()
+    .describe('only check that the outlet’s power draw rises with a CPU load, without cutting power'),
   drain: z.boolean().optional().describe('with `byLoad`: move the guests away first, as a recovery test always does'),
   acceptRisk: z
     .boolean()
     .optional()
-    .describe('cut an outlet that nothing shows to be the right one, although another machine may lose power'),
+    .describe('turn off an unverified outlet, accepting that another machine may lose power'),
 })
 export const proofRequest = proofOptions.extend({ by: callerNameSchema })
 
 const proofPlan = z.object({
   kind: z.enum(['recovery-test', 'load-test']),
   host: z.string(),
-  objections: updateBlockersSchema.describe('a test begins only if there are none'),
+  objections: updateBlockersSchema.describe('the problems that block the test; it begins only if there are none'),
   warnings: messageListSchema,
   guests: z.array(guestPlacementSchema).readonly(),
   steps: messageListSchema,
@@ -199,7 +205,7 @@ export const UPDATE_ROUTES = {
     method: 'POST',
     path: '/api/v1/recovery-tests/run',
     on: 'socket',
-    says: 'Empties a host, cuts its power and brings it back. The test is shown, paused and aborted like an update.',
+    says: 'Moves the guests off a host, power-cycles it and moves them back. The test is shown, paused and aborted like an update.',
     body: proofRequest,
     answer: updateOrderResponse,
     noWith: 409,

@@ -38,10 +38,10 @@ export function outletsCommand(cli: Cli): Command {
   )
   addSwitchCommand(cli, outlets, 'verify', 'run a supervised power cycle to confirm that the outlet powers the host')
     .option('--drain', 'move the guests away first, and back afterwards (docs/proving-recovery.md)')
-    .option('--by-load', 'cut nothing, and check that the outlet’s watts follow a CPU load on the host')
+    .option('--by-load', 'check that the outlet’s power draw rises with a CPU load on the host, without cutting power')
     .option(
       '--accept-risk',
-      'with --drain: cut an unproved outlet without evidence, although another machine may lose power',
+      'with --drain: turn off an unverified outlet, accepting that another machine may lose power',
     )
     .option('--plan', 'with --drain or --by-load: only show the plan')
     .option('--no-wait', 'with --drain or --by-load: return once the test has started')

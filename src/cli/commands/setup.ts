@@ -28,7 +28,7 @@ export function setupCommand(cli: Cli): Command {
     .option('--otp-file <file>', 'the administrator’s one-time code or recovery key')
     .option('--token-file <file>', 'an existing token: its secret, or what `pveum user token add` printed')
     .option('--token-id <user@realm!name>', 'the token to create or use; watchdog@pve!watchdog by default')
-    .option('--replace-token', 'if a token of that name exists and its secret is unknown, create it anew')
+    .option('--replace-token', 'recreate the token if it already exists and its secret is unknown')
     .option('--revoke-privileges', 'allow revoking privileges that no feature needs')
     .option(
       '--grant-later',

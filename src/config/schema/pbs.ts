@@ -22,7 +22,9 @@ const server = section({
   mayBeOff: z
     .boolean()
     .default(false)
-    .describe('The server is switched off at times on purpose, so no alert fires while it cannot be reached.'),
+    .describe(
+      'Set this if the server is sometimes switched off on purpose. No alert then fires while it is unreachable.',
+    ),
   storages: z
     .array(entryName())
     .optional()

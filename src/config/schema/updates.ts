@@ -98,7 +98,7 @@ export const updates = section({
   proveRecoveryAfterMs: duration(DAY_MS, 3_650 * DAY_MS)
     .optional()
     .describe(
-      'After rebooting a host whose recovery was last proved longer ago than this, such as `180d`, cut its power once while it is empty (docs/proving-recovery.md). Default: never.',
+      'How often to test the recovery of each host, such as `180d`. If a test is due, an update that reboots the host also power-cycles it once before its guests return (docs/proving-recovery.md). Default: never.',
     ),
   waitDeadlineMs: deadlineSchema('45m').describe(
     'How long an update may be blocked by a backup, a lock, Ceph or an alert before it stops.',
