@@ -66,7 +66,7 @@ export async function surveyCluster(call: ApiCaller): Promise<Result<{ survey: C
   if (!about.ok) return about
   const [status, version] = [readClusterStatus(answer.data), readVersion(about.data)?.version]
   if (status === undefined || version === undefined) {
-    return failure('malformed-answer', 'The server does not answer like Proxmox VE.')
+    return failure('malformed-answer', 'The server does not appear to be Proxmox VE.')
   }
   // The status has no address for a node that has been offline since the answering node started.
   const corosync = status.members.every(({ ip }) => ip)

@@ -7,7 +7,10 @@ export async function setUpAct(session: Session): Promise<{ readonly isProven: b
   const { dialogue, draft } = session
   const status = await clientFor(session).call('status')
   if (!status.ok) {
-    throw new SetupStopped(status.exit, `Only a running watchdog knows what it has proven. ${status.sentence}`)
+    throw new SetupStopped(
+      status.exit,
+      `The watchdog must be running to report what has been verified. ${status.sentence}`,
+    )
   }
   const gaps = (status.value.unprotected ?? []).filter(({ code }) => code !== 'dry-run')
   const typed = (command: string) => {

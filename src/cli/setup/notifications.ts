@@ -59,7 +59,9 @@ async function addChannel(session: Session, isOptional: boolean): Promise<Attemp
   }
   if (!dialogue.canAsk) dialogue.say('good', `${name} accepted a test message.`)
   const hasArrived = await dialogue.confirm('A test message was sent. Did it arrive?', true, { unattended: true })
-  return hasArrived ? { ok: true } : failed('Then the address leads somewhere else. Check it, or try another channel.')
+  return hasArrived
+    ? { ok: true }
+    : failed('The message may have gone to a different channel. Check it, or try another channel.')
 }
 
 const withoutStop = (sentence: string) => sentence.replace(/\.$/, '')

@@ -259,7 +259,7 @@ export const WATCHDOG_ALERTS = {
     about: 'host',
     kind: 'condition',
     means:
-      'A host may be a Proxmox node but is not matched to one. It is not power-cycled automatically until `hosts[].node` is set.',
+      'The watchdog cannot tell which Proxmox node a host is. The host is not power-cycled automatically until `hosts[].node` is set.',
     forMs: 10_000,
     keepFiringMs: 0,
   },

@@ -118,12 +118,12 @@ function stopKindFromLrm(
 }
 
 /** An LRM needs about 20 s to notice that maintenance was withdrawn (`update_service_status` in PVE/HA/LRM.pm). */
-const LEAVING_MAINTENANCE_MS = 60_000
+const MAINTENANCE_EXIT_DELAY_MS = 60_000
 
 function isLeavingMaintenance(name: string, { views, now }: ViewContext): boolean {
   return Object.values(views.views).some(({ ha }) => {
     const changedAt = ha?.since?.[maintenanceFactKey(name)]
-    return changedAt !== undefined && elapsedMs(changedAt, now) < LEAVING_MAINTENANCE_MS
+    return changedAt !== undefined && elapsedMs(changedAt, now) < MAINTENANCE_EXIT_DELAY_MS
   })
 }
 

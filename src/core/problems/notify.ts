@@ -128,7 +128,7 @@ function isReminderDue(occasion: Occasion, { acknowledgedBy }: Problem): boolean
 function currentText(occasion: Occasion): ProblemText {
   const { record, members, inhibited, nowMs } = occasion
   const settling = {
-    doing: record.cause.planned ? undefined : 'It seems to be over, and is being watched',
+    doing: record.cause.planned ? undefined : 'It seems to be resolved, and the watchdog is waiting to be sure',
     due: undefined,
     action: undefined,
     effects: [],
@@ -154,7 +154,7 @@ function currentText(occasion: Occasion): ProblemText {
     ...rest.slice(0, MAX_CONSEQUENCES).map(({ sentence }) => `• ${sentence}`),
     more > 0 ? `• and ${more} more` : '',
     inhibited > 0 ? `• ${count(inhibited, 'more alert is', 'more alerts are')} inhibited by it` : '',
-    action === undefined ? '' : 'This needs you: the watchdog cannot end it by itself.',
+    action === undefined ? '' : 'This needs you: the watchdog cannot fix it by itself.',
   ]
   // A channel that is only sent warnings must not be woken by the cause behind them.
   const loudest = highestSeverity(members.map(({ alert }) => alert.severity))

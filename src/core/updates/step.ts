@@ -63,7 +63,7 @@ function superviseProof(draft: Draft): void {
   if (run === undefined || policy === undefined || currentHost(run)?.proof === undefined) return
   const edit = new UpdateRunEditor(draft, policy, run.id)
   if (edit.isProving && powerFailureBlocker(draft.state, draft.now) !== undefined) {
-    edit.endProof(false, 'ups-on-battery', 'It gave way to a power failure.')
+    edit.endProof(false, 'ups-on-battery', 'It was cancelled because of a power failure.')
     for (const { id } of Object.values(draft.state.claims).filter(isProofCut)) endRequest(draft, id)
   }
   const { step } = edit.host

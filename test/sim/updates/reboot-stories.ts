@@ -93,7 +93,7 @@ export const rebootStories: Stories = {
   'without a one-shot boot entry the plan says so, and the host is cycled only once'(open) {
     const night = open(CYCLES)
     Object.assign(night.inside('pve1'), { noOneShot: 'GRUB cannot write to LVM', newKernelHangs: true })
-    expect(night.plan().hosts[0]?.ifRebootHangs).toMatch(/Only a person at the console can go back .* LVM/)
+    expect(night.plan().hosts[0]?.ifRebootHangs).toMatch(/You would need the console to go back .* LVM/)
     expect(night.order('run').stops('reboot-hung').sim.count('cycle-done')).toBe(1)
   },
 

@@ -66,7 +66,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => rig.host('pve2', { verdict: 'wedged' }),
     why: 'Its kernel responds, but its services do not',
     end: (rig) => rig.host('pve2', { verdict: 'down', failures: 3 }),
-    over: 'pve2 is down now: its kernel has stopped responding too.',
+    over: 'pve2 is now down: its kernel has stopped responding too.',
   },
   {
     name: 'ProxmoxHostUnknown',

@@ -12,7 +12,7 @@ test('the alert of a wedged host that only its peers see does not say that its k
     begin: seenOnlyByPeers,
     why: 'It is not responding to probes, but the other nodes still see it as a member of the cluster',
     end: (rig) => rig.host('pve2', { verdict: 'down', contradictedSince: undefined }),
-    over: 'pve2 is down now: its kernel has stopped responding too.',
+    over: 'pve2 is now down: its kernel has stopped responding too.',
   })
 })
 
@@ -23,6 +23,6 @@ test('a host that was down and is still seen by its peers is not said to answer 
     begin: (rig) => rig.host('pve2', { verdict: 'down', failures: 3 }),
     why: 'No reply in 3 rounds',
     end: seenOnlyByPeers,
-    over: 'pve2 is wedged now: it is not responding to probes, but the other nodes still see it as a member of the cluster.',
+    over: 'pve2 now counts as wedged: it is not responding to probes, but the other nodes still see it as a member of the cluster.',
   })
 })

@@ -60,8 +60,8 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     end(context, host, record) {
       const { now } = hostStateOf(context, host)
       if (now?.verdict === 'wedged') {
-        if (now.contradictedSince !== undefined) return `${host} is wedged now: it ${SEEN_ONLY_BY_PEERS_TEXT}.`
-        return `${host} is wedged now: its kernel responds again, but its services do not.`
+        if (now.contradictedSince !== undefined) return `${host} now counts as wedged: it ${SEEN_ONLY_BY_PEERS_TEXT}.`
+        return `${host} is now partly up: its kernel is responding again, but its services are not.`
       }
       return `${host} answers again after ${formatDowntime(context, record)}${cycleCountSuffix(context.state, host)}.`
     },
@@ -84,7 +84,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     },
     end(context, host, record) {
       if (hostStateOf(context, host).now?.verdict === 'down')
-        return `${host} is down now: its kernel has stopped responding too.`
+        return `${host} is now down: its kernel has stopped responding too.`
       return `${host} is healthy again after ${formatDowntime(context, record)}${cycleCountSuffix(context.state, host)}.`
     },
   },

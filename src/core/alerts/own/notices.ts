@@ -199,7 +199,7 @@ const SUMMARIES: Record<NoticeName, (subject: string, sentence: string, code: Ev
     `${targetDisplayName(target)} was left off after the state was lost: it is being turned on`,
   ProxmoxBootGateTimedOut: (host) => `${host} started its guests before their storage was ready`,
   ProxmoxNetworkCardReset: (host) => `${host} reset a hung network card`,
-  ProxmoxNetworkCardResetFailed: (host) => `${host} could not revive a hung network card`,
+  ProxmoxNetworkCardResetFailed: (host) => `${host} could not recover a hung network card`,
   ProxmoxNetworkRescued: (host) => `${host} lost a network address and restored it`,
   ProxmoxNetworkRescueFailed: (host) => `${host} lost a network address and could not restore it`,
   OutletSwitchedByPerson: (outlet, _sentence, code) =>

@@ -77,7 +77,7 @@ const EXPECTED_STATES = new Set([...SERVICE_STATES.filter((state) => state !== '
 
 /** Explains why HA does not act on a service, or returns undefined if it does. */
 function whyStuck({ state, node }: HaService, { model }: ClusterContext): string | undefined {
-  if (state === 'recovery') return 'HA finds no node on which to recover it.'
+  if (state === 'recovery') return 'No node is available to recover it on.'
   if (!EXPECTED_STATES.has(state)) return `Its HA state is ${state}, which the watchdog does not know.`
   const owner = findNodeByName(model, node)
   const isUnattended = state === 'started' && owner?.online === true && owner.lrm?.dead === true
@@ -88,12 +88,12 @@ const haStuck: CheckAlert = {
   severity: 'warning',
   about: 'guest',
   means:
-    'HA does not look after a guest: it finds no node for it, the state is unknown, or the resource manager of its node has stopped reporting.',
+    'HA cannot manage a guest: no node is available for it, its state is unknown, or the resource manager of its node has stopped reporting.',
   firstStep: 'Run ha-manager status on a node.',
   forMs: 10 * MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
-  summary: (what) => `HA does not look after ${what}`,
+  summary: (what) => `HA cannot manage ${what}`,
   failing: (context) =>
     (context.model.ha?.fresh === true ? context.model.ha.value.services : []).flatMap((service) => {
       const why = whyStuck(service, context)
@@ -102,7 +102,7 @@ const haStuck: CheckAlert = {
       const name = guestName(findGuestById(context.model, subject) ?? { id: subject, name: '' })
       const suppressedBy =
         context.clues.inHands?.includes(service.node) === true ? `${service.node} is in maintenance.` : undefined
-      return [{ subject, sentence: `HA does not look after ${name}. ${why}`, suppressedBy }]
+      return [{ subject, sentence: `HA cannot manage ${name}. ${why}`, suppressedBy }]
     }),
   resolution: guestResolutionMessage((name) => `The HA state of ${name} has changed.`),
 }

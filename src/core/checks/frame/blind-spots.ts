@@ -149,7 +149,7 @@ export function blindSpotCheck(kind: SourceKind, checks: readonly AnyCheck[]): A
     severity: 'info',
     about: 'cluster',
     means: `The token of a ${noun} lacks a privilege that a check needs. The alert has the command that grants it.`,
-    firstStep: 'The checks start by themselves once it is granted.',
+    firstStep: 'The checks start automatically once it is granted.',
     forMs: 5 * MINUTE,
     keepFiringMs: 0,
     summary: (what) => `The token of ${what} lacks a privilege`,

@@ -58,7 +58,7 @@ const serviceDown: CheckAlert = {
   severity: 'warning',
   about: ['node', 'service'],
   means: 'An essential service of a node, such as pvescheduler or pvestatd, is enabled but not running.',
-  firstStep: 'Read why with systemctl status on the node, then start the service.',
+  firstStep: 'Run systemctl status on the node to see why, then start the service.',
   // The services are read every five minutes, so a restart during an update is seen only once.
   forMs: 7 * MINUTE,
   keepFiringMs: 0,

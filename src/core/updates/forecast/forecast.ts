@@ -238,7 +238,7 @@ function describeHungRebootOutcome(
       ? ''
       : usesKernelTrialBoot(policy, boot)
         ? ` A power cycle brings it back with kernel ${boot.runningKernel}.`
-        : ` Only a person at the console can go back to kernel ${boot.runningKernel}${why}.`
+        : ` You would need the console to go back to kernel ${boot.runningKernel}${why}.`
   if (context.runsWatchdog)
     return `If the reboot hangs, the watchdog may be down with it and unable to alert you.${kernel}`
   const cycles = policy.onHungReboot === 'cycle' && hostOf(state, context.host)?.levels.length !== 0

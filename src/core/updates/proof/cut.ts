@@ -70,7 +70,7 @@ function isSafeToLose(edit: UpdateRunEditor, context: InspectedHostContext): boo
     return false
   }
   if (site.ha.holding.includes(node.node)) {
-    edit.wait('ha-not-released', `HA has not let go of ${host} yet.`, LRM_IDLE_MS + edit.policy.waitDeadlineMs)
+    edit.wait('ha-not-released', `HA has not released ${host} yet.`, LRM_IDLE_MS + edit.policy.waitDeadlineMs)
     return false
   }
   if (!setNoout(edit, context)) return false

@@ -6,7 +6,7 @@ import type { State } from '../../state/types.ts'
 import { estimateMigrationMs, REBOOT_MS } from '../forecast/model.ts'
 import { findGuestById } from '../site.ts'
 
-/** The time that HA needs to let go of a node, or to take it back. */
+/** The time that HA needs to release a node, or to take it back. */
 const HA_MS = 60_000
 
 /** Estimates the time from the last check before a cut until the host is back in the cluster. */

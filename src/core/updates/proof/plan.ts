@@ -120,7 +120,7 @@ function missingEvidence(host: HostPolicy, { byLoad, acceptRisk }: ProofOptions)
   const outlets = list(primaryOutletsOf(host))
   if (outlets === '') return [{ code: 'unmapped', sentence: `No power device is configured for ${host.name}.` }]
   if (byLoad)
-    return [{ code: 'no-meter', sentence: `Outlet ${outlets} reports no watts, so a load cannot show on it.` }]
+    return [{ code: 'no-meter', sentence: `Outlet ${outlets} has no power meter, so it cannot be tested by load.` }]
   const sentence = `Outlet ${outlets} has never been proved to power ${host.name}, and has no meter to test that by load. ${ACCEPT_RISK_ADVICE}`
   return stopIf(acceptRisk !== true, 'outlet-unproven', sentence)
 }
@@ -158,7 +158,7 @@ function describeSteps(
       load !== undefined,
       `Keep the CPUs of ${name} busy ${LOAD_ROUNDS} times for ${durationText(LOAD_MS)}, and check that ${outlet} follows and no other does.`,
     ],
-    [cuts && site.ha.inUse, `Wait until HA has let go of ${name}.`],
+    [cuts && site.ha.inUse, `Wait until HA has released ${name}.`],
     [cuts, noout ? 'Set Ceph’s noout flag, and sync the file systems.' : 'Sync the file systems.'],
     [
       cuts,

@@ -82,7 +82,7 @@ export function endRun(draft: Draft, run: UpdateRun): string {
   })
   const tested = run.isProof && run.hosts[0]
   const outcome = tested?.proof?.outcome
-  const cause = run.abortedBy === undefined ? 'was given up by an instance with an older version' : how
+  const cause = run.abortedBy === undefined ? 'was abandoned by an instance that runs an older version' : how
   const verdict = outcome?.sentence ?? `The ${runNameOf(run)} of ${tested?.host} ${cause}.`
   const sentence = [
     tested === undefined

@@ -132,7 +132,9 @@ function isSameAccount(one: Cause, other: Cause): boolean {
 /** Makes a consequence that has outlasted its cause a problem of its own, and notifies people of it. */
 function release(work: AlertTransaction, member: StoredMember): void {
   const { incident } = member
-  addTimelineEntries(work, incident.id, [{ kind: 'note', sentence: 'It continues although its cause is over.' }])
+  addTimelineEntries(work, incident.id, [
+    { kind: 'note', sentence: 'It is still firing although its cause has been resolved.' },
+  ])
   const next = joinProblem(work, incident)
   // An alert that was posted by itself has been heard already, unless it now starts a problem.
   if (!incident.told || incident.muted !== undefined || (isLoud(member) && next === undefined)) return
