@@ -54,7 +54,7 @@ test('the lab plans, pauses, resumes, aborts and finishes updates, and ends a hu
   await expect.poll(status, { interval: 1_000 }).toMatchObject({ state: 'aborted', leftovers: [] })
   expect(await results()).toEqual(['pve3 incomplete', 'pve4 not-updated'])
 
-  expect(await command('updates run --yes --only pve3')).toContain('migrate lxc/103 from pve3')
+  expect(await command('updates run --yes --only pve3')).toMatch(/migrate \S+ \(103\) from pve3/)
   expect(await results()).toEqual(['pve3 updated'])
 
   await command('lab new-updates')

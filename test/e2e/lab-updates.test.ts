@@ -107,7 +107,7 @@ test('a window starts one run, which migrates VMs and containers away and back t
   })
   await lab.act({ kind: 'migration-fail', guest: 'qemu/101' })
   loop.start()
-  await expect.poll(() => runs()[0]?.paused?.sentence, PATIENT).toMatch(/qemu\/101 .* migration problems/)
+  await expect.poll(() => runs()[0]?.paused?.sentence, PATIENT).toMatch(/migrate \S+ \(101\) .* migration problems/)
   await lab.act({ kind: 'migration-ok', guest: 'qemu/101' })
   expect(await loop.order({ order: 'resume', by: 'test' })).toMatchObject({ ok: true })
   await expect.poll(() => runs()[0]?.ended?.sentence ?? runs()[0]?.paused?.sentence, PATIENT).toMatch(/pve1 updated\.$/)

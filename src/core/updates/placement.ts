@@ -1,5 +1,5 @@
 import type { Hold } from '../codes.ts'
-import { asClause, list } from '../phrase.ts'
+import { asClause, guestTitle, list } from '../phrase.ts'
 import { acceptsGuests, availableMemoryBytes, memoryShortage, storageShortage } from '../placement/fit.ts'
 import type { MigrationConstraints, UpdateGuest, UpdateNode } from '../state/features/update-observation.ts'
 import type { GuestHandling, Placement, UpdatesPolicy } from '../state/features/updates.ts'
@@ -119,7 +119,7 @@ function whyNotMigrationTarget(
 }
 
 function placement({ guest, name }: UpdateGuest, way: GuestHandling, words: string): Placement {
-  return { guest, name, way, sentence: `${name} (${guest}) ${words}.` }
+  return { guest, name, way, sentence: `${guestTitle(name, guest)} ${words}.` }
 }
 
 function migrationPlacement(guest: UpdateGuest, target: string, byHa: boolean): Placement {

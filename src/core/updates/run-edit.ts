@@ -1,6 +1,6 @@
 import { endAttempt, mayRetry, NO_ATTEMPT, sendAttempt } from '../actions/attempt.ts'
 import type { Hold } from '../codes.ts'
-import { asClause, durationText } from '../phrase.ts'
+import { asClause, durationText, withGuestTitles } from '../phrase.ts'
 import { currentHost, hasStopped } from '../queries/live-update.ts'
 import { runNameOf } from '../queries/proofs.ts'
 import type { Draft } from '../state/draft.ts'
@@ -205,7 +205,7 @@ export class UpdateRunEditor {
     const before = last !== undefined && (last.subject ?? last.what) === (subject ?? what) ? last : NO_ATTEMPT
     if (!mayRetry(draft, before)) return undefined
     if (before.attempts >= MAX_ATTEMPTS) {
-      return `Could not ${last?.what}: ${asClause(before.lastError ?? 'it was accepted, but had no effect')}.`
+      return `Could not ${withGuestTitles(last?.what ?? what, this.host.guests)}: ${asClause(before.lastError ?? 'it was accepted, but had no effect')}.`
     }
     const limitMs = this.#limitMs(work)
     const sent = sendAttempt(draft, before, limitMs, (id) => ({
@@ -216,7 +216,7 @@ export class UpdateRunEditor {
     this.setHost(marks)
     this.set({ turn: run.turn + 1, waiting: undefined, lastAction })
     const again = sent.attempts > 1 ? ` (attempt ${sent.attempts})` : ''
-    this.reportProgress(what + again)
+    this.reportProgress(withGuestTitles(what, this.host.guests) + again)
     return undefined
   }
 

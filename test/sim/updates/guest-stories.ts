@@ -132,7 +132,7 @@ export const guestStories: Stories = {
     Object.assign(night.guest('gpu'), { storage: 'broken' })
     const [local] = night.proxmox.cluster.storages
     night.proxmox.cluster.storages.push(...(local ? [{ ...local, name: 'broken', disabled: true }] : []))
-    expect(night.stops('guest-not-back', /start qemu\/103/).results).toBe('pve2 updated, pve3 not-updated')
+    expect(night.stops('guest-not-back', /start \S+ \(103\)/).results).toBe('pve2 updated, pve3 not-updated')
     expect(night.runningGuests().dns).toBe('pve2')
     expect(night.proxmox.node('pve2').maintenance).toBe(false)
   },

@@ -71,7 +71,7 @@ export const realProxmoxStories: Stories = {
   'a stopped guest that the reboot starts is shut down again, as planned'(open) {
     const night = open({ guests: [{ ...DB, onboot: true, running: false }] })
     const [planned] = night.plan(PVE1).hosts
-    expect(planned?.warnings).toEqual([expect.stringMatching(/^db \(qemu\/100\) is stopped, but the reboot starts it/)])
+    expect(planned?.warnings).toEqual([expect.stringMatching(/^db \(100\) is stopped, but the reboot starts it/)])
     night.order('run', PVE1).finishes({})
     expect(night.actions.at(-1)).toMatch(/^shut down qemu\/100/)
     expect(night.actions).toEqual(planned?.steps.map(({ what }) => what))

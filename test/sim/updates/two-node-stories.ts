@@ -58,7 +58,7 @@ export const twoNodeStories: Stories = {
   'a stopped HA guest that the reboot starts is shut down again before HA is armed, as planned'(open) {
     const night = open({ ...TWO, guests: [{ ...DB, ha: 'stopped', running: false }] })
     const [planned] = night.plan(PVE1).hosts
-    expect(planned?.warnings.join()).toContain('db (qemu/100) is stopped, but the reboot starts it')
+    expect(planned?.warnings.join()).toContain('db (100) is stopped, but the reboot starts it')
     night.order('run', PVE1).finishes({})
     expect(night.actions[night.actions.indexOf(ARM) - 1]).toMatch(/^shut down qemu\/100/)
     expect(night.actions).toEqual(planned?.steps.map(({ what }) => what))

@@ -1,5 +1,5 @@
 import type { Hold } from '../../codes.ts'
-import { asClause, durationText } from '../../phrase.ts'
+import { asClause, durationText, guestTitle } from '../../phrase.ts'
 import { hostOf } from '../../power/arbiter.ts'
 import { Draft } from '../../state/draft.ts'
 import type { BootFacts, PendingUpgrade } from '../../state/features/update-host.ts'
@@ -114,7 +114,7 @@ function forecastHost(question: UpdateForecastInput, update: HostUpdate, startMs
           ]),
       ...(boot === undefined ? [] : guestsStartedByReboot(context)).map(
         ({ name, guest }) =>
-          `${name} (${guest}) is stopped, but the reboot starts it because of onboot. It is then shut down again. Turn onboot off if it must not start.`,
+          `${guestTitle(name, guest)} is stopped, but the reboot starts it because of onboot. It is then shut down again. Turn onboot off if it must not start.`,
       ),
     ],
   }
