@@ -35,7 +35,7 @@ const FAILURES: Readonly<Record<number, ApiFailure>> = {
 export function createBackupServer(settings: BackupServerSettings): BackupServer {
   const { name, mayBeOff, storages, tls, token, timeoutMs } = settings
   const base = new URL(settings.url)
-  // URL drops the port 443, which somebody with a reverse proxy may have given.
+  // The URL class drops an explicit port 443, which is needed behind a reverse proxy.
   if (!/^https:\/\/[^/]*:\d+(?:[/?#]|$)/i.test(settings.url)) base.port = DEFAULT_PORT
   const fingerprint = tls !== undefined && 'fingerprint' in tls ? tls.fingerprint : undefined
   return {
@@ -100,7 +100,7 @@ function resultOf({ name, token }: BackupServerSettings, path: string, { status,
   // Servers before 3.2 do not have this path, which is the only one that may be missing.
   const code = status === 404 && path.endsWith('/admin/gc') ? 'not-supported' : (FAILURES[status] ?? 'server-error')
   const reason = text.trimStart().startsWith('<') ? '' : text.replace(/\s+/g, ' ').trim().slice(0, MAX_QUOTED_LENGTH)
-  // A reverse proxy responds in place of a server that is off.
+  // If the server is off, a reverse proxy in front of it still responds.
   const isOff = status >= 502 && status <= 504
   return failure(
     isOff ? 'unreachable' : code,

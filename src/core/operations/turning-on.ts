@@ -176,7 +176,8 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
           }
         : {}),
     })
-    // A test wakes the host exactly if recovery would. The update's own lease must not hold those packets back.
+    // A test sends Wake-on-LAN packets in the same cases as a recovery. The update's own lease must not hold those
+    // packets back.
     startWakeOnLan(draft, host, isProofCut(operation) && host.wakeOnLan !== undefined ? 'operator' : operation.purpose)
   }
   if (operation.kind === 'cycle' && cut) draft.putMeta({ lastCycleEndedAt: draft.now })

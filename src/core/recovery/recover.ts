@@ -137,7 +137,10 @@ function handleDeadHost(draft: Draft, host: HostPolicy, now: LiveHostState, unre
   if (refusals.length === 1 && refusals[0]?.code === 'dry-run') reportDryRunCycle(draft, host)
 }
 
-/** Suspects a doubted outlet once its host has had its time to boot, and before it could be cut again. */
+/**
+ * Marks an outlet mapping as suspect if it was in doubt and the host has not booted in time. This runs before the host
+ * can be power-cycled again.
+ */
 function settleMappingDoubt(draft: Draft, host: HostPolicy, unresponsive: UnresponsiveHosts): void {
   const doubt = draft.state.hosts[host.name]?.mappingDoubt
   if (doubt === undefined) return

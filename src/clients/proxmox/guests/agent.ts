@@ -72,6 +72,6 @@ export class GuestAgent {
         return failure('agent-error', `The command failed in the guest: ${sanitizeText(text(err).slice(-300))}`)
       await clock.sleep(SCRIPT_POLL_INTERVAL_MS, this.#signal)
     }
-    return failure('timeout', 'The command has not finished in the guest after a minute.')
+    return failure('timeout', 'The command in the guest did not finish within a minute.')
   }
 }

@@ -81,7 +81,7 @@ const REPLICATION_GRACE_S = 900
 const replicationStale: CheckAlert = {
   severity: 'warning',
   about: 'job',
-  means: 'The last successful replication is more than three scheduled intervals ago.',
+  means: 'The last successful replication was more than three scheduled intervals ago.',
   firstStep: 'Run pvesr status on the source node.',
   forMs: 5 * MINUTE,
   keepFiringMs: 0,
