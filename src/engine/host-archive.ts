@@ -65,7 +65,7 @@ export class HostArchive implements HostArchiveSource {
     for (const name of this.#tracks.keys()) if (!names.has(name)) this.#tracks.delete(name)
   }
 
-  /** Writes the history if the last write is old, or if a crash would otherwise hide that a host was down. */
+  /** Writes the history periodically, and sooner if a crash could otherwise lose the record of an outage. */
   saveIfDue(): void {
     if (this.#lastRound === undefined || this.#savedAt === undefined) return
     if (this.#hasHostGoneDown || elapsedMs(this.#savedAt, this.#lastRound) >= SAVE_EVERY_MS) this.save()

@@ -18,7 +18,7 @@ export interface UpdatesControl {
   plan(options: RunOptions): Promise<PlanAnswer>
   /** Shows what a test of one host would do, and what blocks it. It changes nothing. */
   planProof(options: ProofOptions): Promise<Result<{ plan: ProofPlan }, CodedFailure>>
-  /** Checks the host again, and starts its test unless anything objects. */
+  /** Checks the host again, and starts its test unless something blocks it. */
   prove(options: ProofOptions, by: string): Promise<OrderAnswer>
   /** Returns the time until the next update window, or 0 if a window is open or none is configured. */
   windowOpensInMs(): number

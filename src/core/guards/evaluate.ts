@@ -57,7 +57,7 @@ export function refusalsFor(
 
 /**
  * The guards that a recovery test is exempt from. It cuts a host that is running, so it needs no evidence that the host
- * is dead. It also settles doubts about an outlet, for which it gathers its own evidence.
+ * is dead. It may also use an outlet whose mapping is in doubt, because it verifies the mapping itself.
  */
 const NOT_FOR_PROOFS: readonly GuardCode[] = [
   'evidence-missing',

@@ -6,7 +6,7 @@ import { guestStorageProblem } from './recover.ts'
 /** The two things that an operator can ask the watchdog to do with a guest. */
 export type GuestOrder = 'start' | 'resume'
 
-/** The states from which QEMU continues. After `internal-error` or `guest-panicked` it demands a reset. */
+/** The states from which QEMU can resume a VM. After `internal-error` or `guest-panicked`, the VM must be reset. */
 const RESUMABLE_STATES = ['io-error', 'paused']
 /** Writes can already fail at this level, because ext4 and ZFS reserve up to 5 % of the space. */
 const FULL_RATIO = 0.95

@@ -31,7 +31,7 @@ export type HostRecord = {
   readonly waking?: { readonly since: At; readonly purpose: 'recovery' | 'operator'; readonly sentAt?: At }
   /** The reason why the outlet mapping is not trusted. A verified cycle or an operator clears it. */
   readonly mappingSuspect?: { readonly at: At; readonly sentence: string }
-  /** The reason to suspect the mapping unless the host comes back from its last power cycle. */
+  /** The reason why the outlet mapping will be distrusted if the host does not come back from its last power cycle. */
   readonly mappingDoubt?: string
   readonly mappingVerifiedAt?: At
   /** The outlets, as `DEVICE/OUTLET`, that a supervised cycle or a recovery has proven to power the host. */
