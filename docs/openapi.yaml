@@ -2430,7 +2430,7 @@ paths:
                               description: the test of the host’s recovery or outlet, if the run includes one
                               type: object
                               properties:
-                                stage: { description: "what the test is doing; missing while guests are moved, and at its end", type: string }
+                                stage: { description: the current step of the test; missing while guests are being moved and after the test has ended, type: string }
                                 passed: { description: "missing while the test has no result, and if it was aborted", type: boolean }
                                 code: { type: string }
                             notes:
@@ -2520,7 +2520,7 @@ paths:
                                 description: the test of the host’s recovery or outlet, if the run includes one
                                 type: object
                                 properties:
-                                  stage: { description: "what the test is doing; missing while guests are moved, and at its end", type: string }
+                                  stage: { description: the current step of the test; missing while guests are being moved and after the test has ended, type: string }
                                   passed: { description: "missing while the test has no result, and if it was aborted", type: boolean }
                                   code: { type: string }
                               notes:
@@ -2666,9 +2666,9 @@ paths:
               type: object
               properties:
                 host: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$" }
-                byLoad: { description: "only check that the outlet’s watts follow a CPU load, and cut nothing", type: boolean }
+                byLoad: { description: "only check that the outlet’s power draw rises with a CPU load, without cutting power", type: boolean }
                 drain: { description: "with `byLoad`: move the guests away first, as a recovery test always does", type: boolean }
-                acceptRisk: { description: "cut an outlet that nothing shows to be the right one, although another machine may lose power", type: boolean }
+                acceptRisk: { description: "turn off an unverified outlet, accepting that another machine may lose power", type: boolean }
               required: [ host ]
               additionalProperties: false
       responses:
@@ -2685,7 +2685,7 @@ paths:
                   host: { type: string }
                   objections:
                     readOnly: true
-                    description: a test begins only if there are none
+                    description: the problems that block the test; it begins only if there are none
                     type: array
                     items:
                       type: object
@@ -2724,7 +2724,7 @@ paths:
       tags: [ recovery-tests ]
       operationId: runProof
       description: |-
-        Empties a host, cuts its power and brings it back. The test is shown, paused and aborted like an update.
+        Moves the guests off a host, power-cycles it and moves them back. The test is shown, paused and aborted like an update.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -2737,9 +2737,9 @@ paths:
               type: object
               properties:
                 host: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$" }
-                byLoad: { description: "only check that the outlet’s watts follow a CPU load, and cut nothing", type: boolean }
+                byLoad: { description: "only check that the outlet’s power draw rises with a CPU load, without cutting power", type: boolean }
                 drain: { description: "with `byLoad`: move the guests away first, as a recovery test always does", type: boolean }
-                acceptRisk: { description: "cut an outlet that nothing shows to be the right one, although another machine may lose power", type: boolean }
+                acceptRisk: { description: "turn off an unverified outlet, accepting that another machine may lose power", type: boolean }
                 by: { type: string, pattern: "^[\\w.:@-]{1,64}$" }
               required: [ host, by ]
               additionalProperties: false

@@ -131,8 +131,8 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: HA does not look after {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }}
-            description: "HA does not look after a guest: it finds no node for it, the state is unknown, or the resource manager of its node has stopped reporting. Run ha-manager status on a node."
+            summary: HA cannot manage {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }}
+            description: "HA cannot manage a guest: no node is available for it, its state is unknown, or the resource manager of its node has stopped reporting. Run ha-manager status on a node."
             runbook_url: docs/runbook.md#pvehastuck
         - alert: PveFenceCountdown
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveFenceCountdown"})
@@ -291,7 +291,7 @@ spec:
             severity: warning
           annotations:
             summary: "{{ $labels.service }} is not running on {{ $labels.node }}"
-            description: An essential service of a node, such as pvescheduler or pvestatd, is enabled but not running. Read why with systemctl status on the node, then start the service.
+            description: An essential service of a node, such as pvescheduler or pvestatd, is enabled but not running. Run systemctl status on the node to see why, then start the service.
             runbook_url: docs/runbook.md#pveservicedown
         - alert: PveNodeRebooted
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeRebooted"})
@@ -523,7 +523,7 @@ spec:
             severity: warning
           annotations:
             summary: Replication job {{ with $labels.exported_job }}{{ . }}{{ end }}{{ if or $labels.exported_job }} in {{ end }}cluster {{ $labels.cluster }} is overdue
-            description: The last successful replication is more than three scheduled intervals ago. Run pvesr status on the source node.
+            description: The last successful replication was more than three scheduled intervals ago. Run pvesr status on the source node.
             runbook_url: docs/runbook.md#pvereplicationstale
         - alert: PveUnwatched
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveUnwatched"})
@@ -541,7 +541,7 @@ spec:
             severity: info
           annotations:
             summary: The token of cluster {{ $labels.cluster }} lacks a privilege
-            description: The token of a cluster lacks a privilege that a check needs. The alert has the command that grants it. The checks start by themselves once it is granted.
+            description: The token of a cluster lacks a privilege that a check needs. The alert has the command that grants it. The checks start automatically once it is granted.
             runbook_url: docs/runbook.md#pveprivilegemissing
         - alert: PbsDatastoreFull
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PbsDatastoreFull"})
@@ -610,7 +610,7 @@ spec:
             severity: info
           annotations:
             summary: The token of Backup Server {{ $labels.server }} lacks a privilege
-            description: The token of a Backup Server lacks a privilege that a check needs. The alert has the command that grants it. The checks start by themselves once it is granted.
+            description: The token of a Backup Server lacks a privilege that a check needs. The alert has the command that grants it. The checks start automatically once it is granted.
             runbook_url: docs/runbook.md#pbsprivilegemissing
     - name: proxmox-guests
       rules:
