@@ -9,7 +9,7 @@ import { openStore } from '../store/open.ts'
 import { OptionalServices } from './optional-services.ts'
 import { SystemClock } from './system-clock.ts'
 
-const NO_CLUSTER = { proxmox: [], hosts: [] } as unknown as Configuration
+const NO_CLUSTER = { proxmox: [], pbs: [], hosts: [] } as unknown as Configuration
 const clock = new SystemClock()
 
 function servicesWith(alerts: object = {}, disarms: object = {}) {
@@ -49,7 +49,9 @@ test('without a cluster, no Proxmox service runs and no node is known', async ()
 
 test('an alert of a cluster that is no longer configured resolves', async () => {
   const alert = { name: 'PveQuorumLost', subject: 'main' }
-  const { inputs, start } = servicesWith({ key: { ...alert, state: 'firing', raised: { holds: true } } })
+  const { inputs, start } = servicesWith({
+    'PveQuorumLost/main': { ...alert, state: 'firing', raised: { holds: true } },
+  })
   await start()
   expect(inputs).toContainEqual(expect.objectContaining({ ...alert, holds: false }))
 })
