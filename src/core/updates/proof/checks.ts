@@ -35,14 +35,17 @@ export function cutBlockers(
   const { name } = host
   const guests = moves.flatMap(({ guest }) => findGuestById(site, guest) ?? [])
   const runsWatchdog = [...guests, ...runningGuestsOnNode(site, node.node)].some((guest) => guest.runsWatchdog)
-  const guards = refusalsFor(state, host, 'update', now).filter(appliesToProof)
+  const isOneOfTwo = site.nodes.length === 2 && site.margin.qdevice === 'none'
+  const guards = refusalsFor(state, host, 'update', now).filter(
+    (hold) => appliesToProof(hold) && !(isOneOfTwo && hold.code === 'quorum-cost'),
+  )
   const served = servedStorages(context, moves)
   const pending = [...rebootReasonsOf(facts), ...(facts.boot.fallbackKernel ? ['an unfinished kernel trial'] : [])]
   return [
     ...guards.map((hold) => ({ ...hold, lasting: LASTING_GUARDS.includes(hold.code) })),
     ...stopIf(runsWatchdog, 'runs-here', `The watchdog runs in a guest of ${name}.`),
     ...stopIf(
-      site.nodes.length === 2 && site.margin.qdevice === 'none',
+      isOneOfTwo,
       'quorum-cost',
       'A cluster of two nodes needs a QDevice before one of them may lose power in a test.',
     ),
