@@ -245,7 +245,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} is frozen'
-          description: 'QEMU has stopped executing a VM: after an I/O error, an internal error or a panic, or without a task that explains it. Look for the cause in the journal of its node first.'
+          description: 'QEMU has stopped executing a VM: after an I/O error, an internal error or a panic, without a task that explains it, or for longer than `thresholds.guestPaused`. Look for the cause in the journal of its node first.'
           runbook_url: docs/runbook.md#pveguestfrozen
       - alert: PveGuestOomKilled
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestOomKilled"})

@@ -18,7 +18,17 @@ export type InboxRow = { readonly id: number; readonly receivedMs: number; reado
  * The kinds of small key-value records that the alerting subsystem stores. The component that owns a kind defines the
  * format of its JSON value.
  */
-export const RECORD_KINDS = ['heartbeat', 'drill', 'channel', 'images', 'relay', 'patching', 'pair', 'problem'] as const
+export const RECORD_KINDS = [
+  'heartbeat',
+  'drill',
+  'channel',
+  'images',
+  'relay',
+  'patching',
+  'pair',
+  'problem',
+  'reading',
+] as const
 export type RecordKind = (typeof RECORD_KINDS)[number]
 
 export type WithoutId<Row extends { readonly id: number }> = Omit<Row, 'id'>

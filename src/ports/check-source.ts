@@ -1,7 +1,8 @@
 import type { ClusterInputs } from '../core/checks/frame/context.ts'
 import type { CheckedSource } from '../core/checks/frame/judge.ts'
-import type { ReadRequest, ReadResponse, ServerIdentity } from '../core/checks/frame/reading.ts'
+import type { ReadRequest, ReadResponse } from '../core/checks/frame/reading.ts'
 import type { RequiredPrivilege } from '../core/cluster/sections.ts'
+import type { ServerIdentity } from '../core/cluster/server-storages.ts'
 
 export type ReadOptions = {
   /** The name of the reading, under which the call is counted. */
@@ -27,6 +28,12 @@ export interface BackupServer extends CheckSource {
   /** True if the server is sometimes switched off on purpose, so that being unreachable is not a problem. */
   readonly mayBeOff: boolean
   readonly identity?: ServerIdentity
+}
+
+/** Keeps the values of the readings that must outlast a restart. Neither method throws. */
+export interface ReadingStore {
+  load(key: string): unknown
+  save(key: string, value: unknown): void
 }
 
 /**

@@ -9,11 +9,13 @@ import { type ReadingRecord, readingKey, runReading } from '../../core/checks/fr
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import { buildClusterViews, guest, NOW, NOW_S, read } from '../../core/cluster/testing/lab.ts'
 import { later } from '../../core/time.ts'
+import { ManualClock } from '../../engine/testing/manual-clock.ts'
 import { LAB_CERTIFICATE } from '../../lab/servers/certificate.ts'
 import type { PbsFault, Snapshot } from '../../lab/servers/pbs/answers.ts'
 import { LAB_PBS_TOKEN, PbsServer } from '../../lab/servers/pbs/pbs-server.ts'
 import { loadConfiguration } from '../configuration/load.ts'
 import { BackupServerClients } from './backup-servers.ts'
+import { checkBackupServer } from './check-backup-server.ts'
 
 const DAY_S = 86_400
 const FINGERPRINT = new X509Certificate(LAB_CERTIFICATE).fingerprint256
@@ -47,11 +49,15 @@ beforeEach(async () => {
 })
 afterAll(() => server.stop())
 
+function settingsWith(more: Partial<BackupServerSettings> = {}): BackupServerSettings {
+  const token = { id: LAB_PBS_TOKEN.id, secret: { reveal: () => LAB_PBS_TOKEN.secret } }
+  const tls = { fingerprint: FINGERPRINT }
+  return { name: 'vault', url: server.url, token, tls, mayBeOff: false, timeoutMs: 60_000, ...more }
+}
+
 /** Makes every reading at each of the given minutes, and returns the findings after the last. */
 async function check(more: Partial<BackupServerSettings> = {}, minutes = [0]) {
-  const token = { id: LAB_PBS_TOKEN.id, secret: { reveal: () => LAB_PBS_TOKEN.secret } }
-  const defaults = { name: 'vault', url: server.url, token, tls: { fingerprint: FINGERPRINT }, mayBeOff: false }
-  const client = createBackupServer({ ...defaults, timeoutMs: 60_000, ...more })
+  const client = createBackupServer(settingsWith(more))
   const readings = new Map<string, ReadingRecord>()
   let now = NOW
   for (const minute of minutes) {
@@ -142,6 +148,22 @@ test.each([
 test('a server to which no storage points says so, unless it only holds copies', async () => {
   expect((await check({ tls: { verify: false } })).text).toContain('No storage of a cluster points to this server')
   for (const storages of [[], ['far']]) expect((await check({ tls: { verify: false }, storages })).alerts).toEqual([])
+})
+
+test('proxmox check passes a good token, and says what is wrong with a bad one or with the server', async () => {
+  const access = (more?: Partial<BackupServerSettings>) => checkBackupServer(settingsWith(more), new ManualClock())
+  expect(await access()).toEqual({ server: 'vault', ok: true, reachable: true, trouble: [] })
+  expect(
+    await access({ mayBeOff: true, token: { id: LAB_PBS_TOKEN.id, secret: { reveal: () => 'x' } } }),
+  ).toMatchObject({
+    ok: false,
+    trouble: [expect.stringContaining('does not accept the token')],
+  })
+  server.privileges = ['Datastore.Audit']
+  expect(await access()).toMatchObject({ ok: false, mend: expect.stringContaining('acl update /remote RemoteAudit') })
+  await server.cause('off')
+  expect(await access()).toMatchObject({ ok: false, reachable: false })
+  expect(await access({ mayBeOff: true })).toMatchObject({ ok: true, reachable: false })
 })
 
 const ENTRY = '{ url: "https://pbs.lan", token: { id: "a@pbs!b", secret: { env: SECRET } } }'

@@ -1,4 +1,5 @@
 import type { Configuration } from '../../config/configuration.ts'
+import type { ServerIdentity } from '../../core/cluster/server-storages.ts'
 import type { BackupServer } from '../../ports/check-source.ts'
 
 /** Keeps the clients of the Backup Servers across reloads, so that what has been read from an unchanged one stays. */
@@ -14,5 +15,9 @@ export class BackupServerClients {
       this.#clients.set(key, before.get(key) ?? createBackupServer(settings))
     }
     return [...this.#clients.values()]
+  }
+
+  thatMayBeOff(): readonly ServerIdentity[] {
+    return [...this.#clients.values()].flatMap(({ mayBeOff, identity }) => (mayBeOff && identity) || [])
   }
 }

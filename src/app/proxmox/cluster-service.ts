@@ -36,6 +36,7 @@ import { NetconsoleService } from './netconsole-service.ts'
 import { NodeWatchdogService } from './node-watchdog-service.ts'
 import { ownOutageLookup } from './own-outages.ts'
 import type { ClusterServiceParts } from './parts.ts'
+import { readingStoreOf } from './reading-store.ts'
 
 /** Polls and evaluates the configured Proxmox clusters, explains node reboots, and follows configuration changes. */
 export class ClusterService {
@@ -173,6 +174,7 @@ export class ClusterService {
         feeds: () => feedsOf(state()),
         alerts: () => state().alerts,
         settings: () => this.#checkSettings,
+        readingStoreOf: (cluster) => readingStoreOf(this.#parts.store, cluster),
         hostsOf: (cluster) => this.#hostMatcher.hostsOf(cluster),
         outsiders: () => this.#hostMatcher.outsiders(),
         ownAddresses,
@@ -184,6 +186,10 @@ export class ClusterService {
         clues: (cluster) => ({
           ...this.#journalFindings.of(cluster),
           ownsNoout: settingOwnersOf(state(), cluster, 'noout').some(({ undoes }) => undoes),
+          serversThatMayBeOff: this.#backupServers.thatMayBeOff(),
+          ignoresJournals: this.#clusters.some(
+            ({ settings, features }) => settings.cluster === cluster && !features.includes('journals'),
+          ),
           journalErrors: this.#reboots?.journalErrors(cluster),
           ownOutageAt: (node, wallMs) => this.#ownOutages(this.hostOf(cluster, node) ?? node, wallMs),
         }),
@@ -220,6 +226,7 @@ export class ClusterService {
         this.#monitor?.followJournal(key.cluster, key.node, lines)
         this.#guests.monitorOf(key.cluster)?.processJournalLines(key.node, lines)
       },
+      recentLines: ({ cluster, node }, lines) => this.#monitor?.followJournal(cluster, node, lines),
       history: (window) => this.#eventsInWindow(window),
     })
   }

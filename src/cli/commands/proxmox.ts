@@ -32,7 +32,9 @@ export function proxmoxCommand(cli: Cli): Command {
     .action(async (options: RoleOptions) => cli.end(await printRoleCommands(cli, options)))
   proxmox
     .command('check')
-    .description('check each endpoint of each cluster and list missing privileges; exits with 0 if all checks pass')
+    .description(
+      'check each endpoint of each cluster and each Backup Server, and list missing privileges; exits with 0 if all checks pass',
+    )
     .option('--json', 'print JSON')
     .action(async (options: { json?: boolean }) => cli.end(await checkProxmoxAccess(cli, options)))
   return proxmox
@@ -92,22 +94,32 @@ async function checkProxmoxAccess(cli: Cli, options: { readonly json?: boolean }
   if (!loaded.ok) return fail(cli, loaded)
   const { configuredClusters } = await import('../../app/proxmox/configured.ts')
   const configured = configuredClusters(loaded.configuration)
-  if (configured.length === 0) {
+  const { pbs } = loaded.configuration
+  if (configured.length === 0 && pbs.length === 0) {
     const sentence =
       'No Proxmox cluster is configured: `proxmox-watchdog proxmox role` prints the commands that create a token for one.'
     return fail(cli, { exit: 'configuration', sentence })
   }
   const { checkCluster } = await import('../../app/proxmox/check.ts')
+  const { checkBackupServer } = await import('../../app/proxmox/check-backup-server.ts')
   const { SystemClock } = await import('../../app/system-clock.ts')
   const clock = new SystemClock()
-  const checked = await Promise.all(configured.map((each) => checkCluster(each, clock)))
+  const [clusters, servers] = await Promise.all([
+    Promise.all(configured.map((each) => checkCluster(each, clock))),
+    Promise.all(pbs.map((each) => checkBackupServer(each, clock))),
+  ])
+  const ok = [...clusters, ...servers].every((each) => each.ok)
   if (options.json === true) {
-    cli.terminal.out(JSON.stringify({ ok: checked.every(({ ok }) => ok), clusters: checked }, null, 2))
+    cli.terminal.out(JSON.stringify({ ok, clusters, ...(servers.length > 0 && { backupServers: servers }) }, null, 2))
   } else {
-    const { renderProxmoxCheck } = await import('../render/proxmox.ts')
+    const { renderBackupServerCheck, renderProxmoxCheck } = await import('../render/proxmox.ts')
     const { canvasOf } = await import('../text/canvas.ts')
     const canvas = canvasOf(cli.terminal)
-    cli.terminal.out(checked.map((each) => renderProxmoxCheck(each, canvas)).join('\n\n'))
+    const parts = [
+      ...clusters.map((each) => renderProxmoxCheck(each, canvas)),
+      ...servers.map((each) => renderBackupServerCheck(each, canvas)),
+    ]
+    cli.terminal.out(parts.join('\n\n'))
   }
-  return checked.every(({ ok }) => ok) ? 'ok' : 'no'
+  return ok ? 'ok' : 'no'
 }

@@ -1,4 +1,5 @@
 import type { ClusterCheck, FeatureCheck } from '../../app/proxmox/check.ts'
+import type { BackupServerAccess } from '../../app/proxmox/check-backup-server.ts'
 import type { EndpointCheck } from '../../app/proxmox/check-endpoint.ts'
 import { FEATURES } from '../../core/audit/access/features.ts'
 import { wrap } from '../../core/layout.ts'
@@ -22,6 +23,17 @@ export function renderProxmoxCheck(check: ClusterCheck, canvas: Canvas): string 
     for (const command of check.mend) lines.push(`    ${sanitizeLine(command)}`)
   }
   return lines.join('\n')
+}
+
+export function renderBackupServerCheck(check: BackupServerAccess, { paint, columns }: Canvas): string {
+  const { server, ok, reachable, trouble, mend } = check
+  const good = reachable ? paint('green', 'ok') : paint('yellow', 'not checked, because it seems to be off')
+  return [
+    `${paint('bold', `Backup Server ${sanitizeLine(server)}`)}: ${ok ? good : paint('red', 'cannot be read completely')}`,
+    ...trouble.map((sentence) => wrap(`  ${sanitizeLine(sentence)}`, columns, '  ')),
+    // The commands are not wrapped, so that they can be copied.
+    ...(mend === undefined ? [] : [`  ${sanitizeLine(mend)}`]),
+  ].join('\n')
 }
 
 function endpointLines(endpoint: EndpointCheck, { paint, columns }: Canvas): string[] {

@@ -1,6 +1,7 @@
 import type { RebootVerdict } from '../reboots/types.ts'
 import type { At } from '../time.ts'
 import type { ClusterHost } from './matching.ts'
+import type { ServerIdentity } from './server-storages.ts'
 import type { ApiFailure } from './types.ts'
 
 /** Information about the cluster from other components. A missing field means that nothing is known. */
@@ -26,6 +27,12 @@ export type ExternalFacts = {
   readonly seenAsNodes?: readonly string[]
   /** The configured endpoints with their nodes, if known. A member without one has an empty `endpoint`. */
   readonly endpoints?: readonly { readonly endpoint: string; readonly node?: string }[]
+  /** The Backup Servers that are switched off at times on purpose. */
+  readonly serversThatMayBeOff?: readonly ServerIdentity[]
+  /** When this process began to watch the cluster. */
+  readonly watchedSince?: At
+  /** True if `journals` is turned off in the configuration. */
+  readonly ignoresJournals?: boolean
   /** Why the journal of a node cannot be followed. */
   readonly journalErrors?: Readonly<Record<string, { readonly code: ApiFailure; readonly sentence: string }>>
 }

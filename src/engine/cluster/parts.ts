@@ -5,6 +5,7 @@ import type { ExternalFacts } from '../../core/cluster/external-facts.ts'
 import type { ClusterHost } from '../../core/cluster/matching.ts'
 import type { ClusterFeeds, Input } from '../../core/state/types.ts'
 import type { Actions } from '../../ports/actions.ts'
+import type { ReadingStore } from '../../ports/check-source.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 
@@ -33,6 +34,7 @@ export type ClusterMonitorParts = {
   readonly alerts: () => Readonly<Record<string, AlertRecord>>
   /** Returns the configured thresholds. */
   readonly settings?: () => CheckSettings
+  readonly readingStoreOf?: (cluster: string) => ReadingStore
   readonly hostsOf: (cluster: string) => readonly ClusterHost[]
   /** Returns the hosts that can be power-cycled and do not belong to a monitored cluster. */
   readonly outsiders?: () => readonly ClusterHost[]

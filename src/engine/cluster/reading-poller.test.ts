@@ -1,5 +1,5 @@
 import { afterEach, expect, it } from 'vitest'
-import type { Reading, ReadResponse } from '../../core/checks/frame/reading.ts'
+import { get, type Reading, type ReadResponse } from '../../core/checks/frame/reading.ts'
 import { fans } from '../../core/checks/testing/example.ts'
 import { failure } from '../../core/result.ts'
 import { ManualClock } from '../testing/manual-clock.ts'
@@ -78,4 +78,29 @@ it('a failed reading keeps its last value, and a later success clears the error'
   response = undefined
   await pass(11)
   expect(poller.records.get('quick/pve1')?.error).toBeUndefined()
+})
+
+it('a stored reading continues from its last value after a restart, and starts afresh if that is unusable', async () => {
+  const counter: Reading<number> = {
+    ...{ name: 'counter', what: 'the counter', per: 'source', everyMs: MINUTE, needs: [], isStored: true },
+    *read({ previous = 0 }) {
+      yield* get('/version')
+      return typeof previous === 'number' ? previous + 1 : undefined
+    },
+  }
+  const values = new Map<string, unknown>()
+  const runFor = async (ms: number) => {
+    const clock = new ManualClock()
+    poller = new ReadingPoller({
+      ...{ clock, readings: [counter], clusters: () => [], targets: () => [{ node: '' }] },
+      source: { get: async () => ({ ok: true, value: [] }) },
+      store: { load: (key) => values.get(key), save: (key, value) => void values.set(key, value) },
+    })
+    await clock.pass(ms)
+    await poller.close()
+    return values.get('counter/')
+  }
+  expect([await runFor(10_000), await runFor(10_000)]).toEqual([1, 2])
+  values.set('counter/', 'from another version')
+  expect(await runFor(70_000)).toBe(1)
 })

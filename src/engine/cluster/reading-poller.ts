@@ -9,7 +9,7 @@ import {
   readingKey,
   runReading,
 } from '../../core/checks/frame/reading.ts'
-import type { BackupServer } from '../../ports/check-source.ts'
+import type { BackupServer, ReadingStore } from '../../ports/check-source.ts'
 import type { Clock } from '../../ports/clock.ts'
 
 const MINUTE = 60_000
@@ -38,6 +38,8 @@ export type ReadingPollerParts = {
   readonly readings: readonly Reading[]
   readonly targets: () => readonly ReadTarget[]
   readonly clusters: () => ReadContext<unknown>['clusters']
+  /** Keeps the readings that are marked `isStored`, by `readingKey`. */
+  readonly store?: ReadingStore
   /** The values of the journal readings, by `readingKey`. */
   readonly journals?: ReadonlyMap<string, unknown>
 }
@@ -110,6 +112,7 @@ export class ReadingPoller {
     const key = readingKey(reading, schedule.node)
     if (outcome.ok) {
       this.#records.set(key, { last: { value: outcome.value, at } })
+      if (reading.isStored === true && outcome.value !== NOT_APPLICABLE) this.#parts.store?.save(key, outcome.value)
       schedule.hangs.delete(reading)
       schedule.dueMs.set(reading, at.monoMs + reading.everyMs)
       return
@@ -142,7 +145,11 @@ export class ReadingPoller {
 
   async #read(reading: Reading, node: string): Promise<ReadResponse> {
     const { clock, source, clusters, journals } = this.#parts
-    const last = this.#records.get(readingKey(reading, node))?.last?.value
+    const key = readingKey(reading, node)
+    const record = this.#records.get(key)
+    // A stored value that the reading cannot use, such as one from another version, is tried only once.
+    const usesStore = reading.isStored === true && record?.error?.code !== 'malformed-answer'
+    const last = record?.last?.value ?? (usesStore ? this.#parts.store?.load(key) : undefined)
     const previous = last === NOT_APPLICABLE ? undefined : last
     const options = { section: reading.name, isSlow: reading.isSlow, signal: this.#closing.signal }
     const journal = <V>(each: JournalReading<V>) => journals?.get(readingKey(each, node)) as V | undefined

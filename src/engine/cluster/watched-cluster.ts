@@ -47,11 +47,13 @@ export class WatchedCluster {
   readonly #seenAsNodes = new Set<string>()
   #inputs: ClusterInputs = {}
   readonly #poller: ReadingPoller | undefined
+  readonly #watchedSince: At
   readonly #journals = new Map<string, unknown>()
 
   constructor(cluster: MonitoredCluster, parts: ClusterMonitorParts, onChange: () => void) {
     this.#cluster = cluster
     this.#parts = parts
+    this.#watchedSince = parts.clock.now()
     this.#missedGuestStarter = new MissedGuestStarter(cluster.watch, parts, onChange)
     this.#stopListening = cluster.watch.subscribe(onChange)
     const source = cluster.watch.checkSource
@@ -59,6 +61,7 @@ export class WatchedCluster {
       source &&
       new ReadingPoller({
         ...{ clock: parts.clock, source, readings: READINGS, journals: this.#journals },
+        store: parts.readingStoreOf?.(cluster.watch.cluster),
         targets: () => this.#readTargets(),
         clusters: () => [this.lastModel()],
       })
@@ -123,6 +126,7 @@ export class WatchedCluster {
       clues: {
         ...parts.clues?.(name),
         hosts,
+        watchedSince: this.#watchedSince,
         seenAsNodes: [...this.#seenAsNodes],
         endpoints: this.#cluster.watch.endpoints(),
         inHands: this.#nodesExpectedDown(model),

@@ -1,6 +1,6 @@
 import type { ApiFailure } from '../../core/cluster/types.ts'
 import { splitBoots } from '../../core/reboots/boots.ts'
-import { stripControlCharacters } from '../../core/reboots/journal-line.ts'
+import { msBetweenLines, parseLine, stripControlCharacters } from '../../core/reboots/journal-line.ts'
 import type { CodedFailure } from '../../core/result.ts'
 import type { At } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -28,11 +28,14 @@ export type FollowerParts = {
    * has no cursor and returns past lines.
    */
   readonly newLines?: (lines: readonly string[]) => void
+  /** Called instead of `newLines` for the first read, with the last hour of its lines. */
+  readonly recentLines?: (lines: readonly string[]) => void
   readonly log?: (level: 'info' | 'warn', sentence: string) => void
 }
 
 /** The number of most recent lines to read when there is no cursor. */
 const INITIAL_LINE_COUNT = 300
+const RECENT_MS = 3_600_000
 const MAX_BYTES = 512 * 1024
 /** The retry delay if the privilege is missing, since it may be granted later. */
 const FORBIDDEN_RETRY_MS = 600_000
@@ -113,6 +116,7 @@ export class JournalFollower {
     const boots = splitBoots(part.lines.map(stripControlCharacters))
     const newest = boots.at(-1) ?? []
     if (this.#cursor !== undefined) this.#parts.newLines?.(boots.flat())
+    else this.#parts.recentLines?.(lastHourOf(newest))
     const boot = part.bootId ?? (boots.length === 1 ? bootIdOf(this.#cursor) : undefined)
     // Only the lines of the newest boot are copied locally. Lines that the API returns for an earlier boot are already
     // safely stored on the node's disk.
@@ -127,6 +131,13 @@ export class JournalFollower {
     this.#cursor = cursor
     followed(cursor, boot)
   }
+}
+
+/** The lines have no time zone, so their age is counted from the newest one. */
+function lastHourOf(lines: readonly string[]): readonly string[] {
+  const parsed = lines.map((line) => parseLine(line))
+  const last = parsed.findLast((line) => line !== undefined)
+  return lines.slice(parsed.findLastIndex((line) => line && last && msBetweenLines(line, last) > RECENT_MS) + 1)
 }
 
 function maySignalInvalidCursor(code: string): boolean {

@@ -60,6 +60,7 @@ export class NodeRebootTracker {
       followed: (reached, bootId) => this.#saveCursor(reached, bootId),
       live: (lines) => this.#onLiveLines(lines),
       newLines: (lines) => parts.newLines?.(key, lines),
+      recentLines: (lines) => parts.recentLines?.(key, lines),
       log: parts.log,
     })
   }

@@ -30,6 +30,8 @@ export type RebootWatchParts = {
    * restarts.
    */
   readonly newLines?: (node: NodeKey, lines: readonly string[]) => void
+  /** Called with the last hour of a journal that is read for the first time. */
+  readonly recentLines?: (node: NodeKey, lines: readonly string[]) => void
   readonly log?: (level: 'info' | 'warn', sentence: string) => void
   /** The poll interval for each journal. */
   readonly followMs?: number

@@ -29,6 +29,16 @@ describe('the journal', () => {
     expect(bench.causes()).toEqual(['pve1 cannot-tell (possible)'])
   })
 
+  it('the last hour of a journal that is read for the first time is passed on, once', async () => {
+    bench.pve1.say('smartd[66]', 'long ago')
+    bench.pve1.errorMs = 2 * HOUR
+    bench.pve1.say('smartd[66]', 'recently')
+    const lines: string[] = []
+    bench.startWatch({ recentLines: ({ node }, each) => lines.push(...(node === 'pve1' ? each : [])) })
+    await bench.pass(5 * MINUTE)
+    expect(lines.filter((line) => line.includes('smartd'))).toEqual([expect.stringContaining('recently')])
+  })
+
   it('a huge journal is read within the limits, and its end is still found', async () => {
     bench.startWatch()
     await bench.pass(5 * MINUTE)

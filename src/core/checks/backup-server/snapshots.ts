@@ -1,13 +1,13 @@
 import { backupsOfRun, finishedBackupRuns, NO_ALERT_TAG } from '../../cluster/backup-results.ts'
 import { guestName } from '../../cluster/guest-duty.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
-import type { ServerStorage } from '../../cluster/types.ts'
+import { isOnServer } from '../../cluster/server-storages.ts'
 import { maybeNumber, number, type Row, row, rows, text } from '../../loose.ts'
 import { count } from '../../phrase.ts'
 import { timeText } from '../backups/calendar.ts'
 import { enabledJobsOf, guestsOfJob, longestGapOf } from '../backups/jobs.ts'
 import { type BackupServerCheck, type BackupServerContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
-import { fail, type Reading, type ReadSteps, type ServerIdentity, tryGet } from '../frame/reading.ts'
+import { fail, type Reading, type ReadSteps, tryGet } from '../frame/reading.ts'
 import { samplesOf } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 import { DATASTORE_AUDIT, datastoresOf } from './datastores.ts'
@@ -46,15 +46,6 @@ const GROUPS_EVERY_S = 600
 const LIST_EVERY_S = 3 * 3_600
 /** Listing a group reads the manifest of each of its snapshots. */
 const MAX_LISTS_PER_READING = 40
-
-const normalFingerprint = (fingerprint = '') => fingerprint.replaceAll(':', '').toLowerCase()
-
-function isOnServer({ storage, server, fingerprint }: ServerStorage, identity: ServerIdentity): boolean {
-  if (identity.storages !== undefined) return identity.storages.includes(storage)
-  const isPinned =
-    fingerprint !== undefined && normalFingerprint(fingerprint) === normalFingerprint(identity.fingerprint)
-  return isPinned || server.replace(/^\[|\]$/g, '').toLowerCase() === identity.host
-}
 
 const isReadable = (model: ClusterModel) =>
   model.trusted && model.sections.resources?.fresh === true && model.backups?.value.serverStorages !== undefined

@@ -18,6 +18,7 @@ const DAY_S = 24 * HOUR_S
 const night = (daysAgo: number) => NOW_S - 7 * HOUR_S - daysAgo * DAY_S
 const NIGHTLY: BackupJob = { id: 'nightly', enabled: true, schedule: '01:00', storage: 'nas' }
 const OFFSITE: BackupJob = { ...NIGHTLY, id: 'offsite', storage: 'far' }
+const POOL_JOB: BackupJob = { ...NIGHTLY, pool: 'prod' }
 const GUESTS = [100, 101].map((vmid) => guest(vmid, 'pve1'))
 const NODES = ['pve1', 'pve2', 'pve3']
 
@@ -32,11 +33,17 @@ function run(startS: number, more: { options?: string; vmids?: number[]; node?: 
 }
 
 type Situation = Omit<Scene, 'cluster'> &
-  TestClusterSpec & { jobs?: BackupJob[]; runs?: Task[]; history?: Partial<BackupHistory>; members?: JobMembers }
+  TestClusterSpec & {
+    jobs?: BackupJob[]
+    runs?: Task[]
+    history?: Partial<BackupHistory>
+    members?: JobMembers
+    notBackedUp?: typeof GUESTS
+  }
 
-const clusterOf = ({ jobs = [NIGHTLY], ...spec }: Situation): TestClusterSpec => ({
+const clusterOf = ({ jobs = [NIGHTLY], notBackedUp = [], ...spec }: Situation): TestClusterSpec => ({
   ...{ guests: GUESTS, ...spec },
-  view: { backups: read({ jobs, notBackedUp: [] }, 5, spec.now) },
+  view: { backups: read({ jobs, notBackedUp }, 5, spec.now) },
 })
 const modelOf = (situation: Situation) => buildClusterModel(buildClusterViews(clusterOf(situation)), NOW)
 
@@ -108,7 +115,7 @@ describe('a missing backup', () => {
       { runs: [run(night(0), { vmids: [100] }), run(night(1), { vmids: [101], node: 'pve2' })] },
       'PveBackupOverdue home/qemu/101',
     ],
-    ['the only job is that of a pool that the token cannot see', { jobs: [{ ...NIGHTLY, pool: 'prod' }] }, OVERDUE],
+    ['the only job is that of a pool that the token cannot see', { jobs: [POOL_JOB] }, OVERDUE],
   ])('a backup is overdue if %s', (_, situation, alert) => {
     expect(schedules(situation).failing).toEqual([alert])
   })
@@ -140,6 +147,14 @@ describe('a missing backup', () => {
     ['the job is limited to another node', { jobs: [{ ...NIGHTLY, node: 'pve2' }] }],
     ['the job is not due before next year', { jobs: [{ ...NIGHTLY, schedule: '2028-01-01' }] }],
     ['the job is new', watched({ jobs: [] }, {})],
+    ['the job is new, and the watchdog has restarted since', JSON.parse(JSON.stringify(watched({ jobs: [] }, {})))],
+    [
+      'a guest without a job has joined the pool of one',
+      watched(
+        { jobs: [POOL_JOB], notBackedUp: GUESTS },
+        { jobs: [POOL_JOB], guests: GUESTS.map((each) => ({ ...each, pool: 'prod' })) },
+      ),
+    ],
     ['the job was enabled today', watched({ jobs: [{ ...NIGHTLY, enabled: false }] }, { runs: [run(night(9))] })],
     [
       'the schedule was changed today',

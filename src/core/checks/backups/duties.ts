@@ -82,7 +82,7 @@ export const dutiesOf = memoized((context: ClusterContext): readonly Duty[] => {
       if (!slots.has(key)) slots.set(key, slotOf(job, nowS - agoS, historyOf(context, node)?.offsetS, ledger))
       return slots.get(key)
     }
-    const sinceS = joined?.sinceS.get(jobKeyOf(job))
+    const sinceS = joined?.sinceS[jobKeyOf(job)]
     const isInPool = ({ node, vmid }: GuestModel) =>
       ledger.runs.find((run) => run.node === node && run.log?.command?.pool === job.pool)?.log?.guests[vmid] !==
       undefined
@@ -109,7 +109,7 @@ export const dutiesOf = memoized((context: ClusterContext): readonly Duty[] => {
 
       // An alert that is firing must not end just because somebody has edited the job.
       const isOpen = open.has(`${job.id}/${node}`) || open.has(guest.id)
-      const seenS = sinceS?.get(vmid) ?? nowS
+      const seenS = sinceS?.[vmid] ?? nowS
       const knownS = Math.max(seenS === joined.firstS || isOpen ? 0 : seenS, guest.createdS ?? 0)
       if (knownS > slot.dueS) return duty(last === undefined ? 'waiting' : last.ok ? 'ok' : 'failed')
       const existed = last !== undefined || seenS < slot.dueS || nowS - guest.row.uptimeS < slot.dueS || isOpen

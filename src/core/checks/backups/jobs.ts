@@ -41,7 +41,7 @@ export type JobMembers = {
   /** When the jobs were first seen. Undefined until they have been read. */
   readonly firstS?: number
   /** Since when each guest has been in a job with its present schedule and storage, by `jobKeyOf` and VMID. */
-  readonly sinceS: ReadonlyMap<string, ReadonlyMap<number, number>>
+  readonly sinceS: Readonly<Record<string, Readonly<Record<number, number>>>>
 }
 
 export const jobKeyOf = ({ id, schedule, storage }: BackupJob) => `${id} ${storage} ${schedule}`
@@ -52,18 +52,19 @@ export const jobMembers: Reading<JobMembers> = {
   what: 'the changes of backup jobs',
   per: 'source',
   everyMs: MINUTE,
+  isStored: true,
   needs: [],
-  *read({ previous = { sinceS: new Map() }, now, clusters: [model] }) {
+  *read({ previous = { sinceS: {} }, now, clusters: [model] }) {
     if (model?.trusted !== true || model.backups === undefined || model.sections.resources?.fresh !== true) {
       return previous
     }
     const nowS = Math.floor(now.wallMs / 1000)
     const jobs = enabledJobsOf(model).map((job) => {
-      const before = previous.sinceS.get(jobKeyOf(job))
-      const guests = model.guests.filter(({ row }) => jobCoversGuest(job, row))
-      return [jobKeyOf(job), new Map(guests.map(({ vmid }) => [vmid, before?.get(vmid) ?? nowS]))] as const
+      const before = previous.sinceS[jobKeyOf(job)]
+      const guests = model.guests.filter(({ row, backupJob }) => backupJob !== 'none' && jobCoversGuest(job, row))
+      return [jobKeyOf(job), Object.fromEntries(guests.map(({ vmid }) => [vmid, before?.[vmid] ?? nowS]))] as const
     })
-    return { firstS: previous.firstS ?? nowS, sinceS: new Map(jobs) }
+    return { firstS: previous.firstS ?? nowS, sinceS: Object.fromEntries(jobs) }
   },
 }
 

@@ -1,5 +1,6 @@
 import type { ClusterModel } from '../../cluster/model-types.ts'
 import type { RequiredPrivilege } from '../../cluster/sections.ts'
+import type { ServerIdentity } from '../../cluster/server-storages.ts'
 import type { ApiFailure, ReadError } from '../../cluster/types.ts'
 import { type JournalLine, parseLine } from '../../reboots/journal-line.ts'
 import { type CodedFailure, failure, type Result } from '../../result.ts'
@@ -39,13 +40,6 @@ export function* fail(response: CodedFailure<ApiFailure>): ReadSteps<undefined> 
 /** The result of a reading on a node that does not have the feature, such as ZFS. */
 export const NOT_APPLICABLE = Symbol('not applicable')
 
-/** What tells the storages on a Backup Server from others: its host, its pinned fingerprint, or their configured names. */
-export type ServerIdentity = {
-  readonly host: string
-  readonly fingerprint?: string
-  readonly storages?: readonly string[]
-}
-
 export type ReadContext<T> = {
   /** The node that is read. It is empty unless the reading is made for each node. */
   readonly node: string
@@ -72,6 +66,8 @@ export type Reading<T = unknown> = {
   readonly maxAgeMs?: number
   /** Marks requests that occupy one of pvedaemon's three workers. After one has hung, it is rarely tried again. */
   readonly isSlow?: boolean
+  /** Stores the value, which must be JSON, so that it is still `previous` after a restart. Only for clusters. */
+  readonly isStored?: boolean
   /** The privileges that `proxmox role` grants and `proxmox check` looks for. */
   readonly needs: readonly RequiredPrivilege[]
   /** Returns undefined if a response has an unexpected format. An unsupported first request counts as `NOT_APPLICABLE`. */

@@ -43,6 +43,8 @@ export function resultOf({ kind, context, alerts }: CheckedSource, check: AnyChe
 
 function quietStateOf(check: AnyCheck, context: CheckContext, hasBlindSpot: boolean): CheckState {
   if (hasBlindSpot) return 'unknown'
+  const isFromJournals = check.journals !== undefined && check.readings === undefined
+  if (isFromJournals && clusterOfContext(context)?.clues.ignoresJournals === true) return 'not-applicable'
   const applies = check.applies?.(context)
   // A section that Proxmox does not support, such as Ceph, is never current.
   const isCurrent = isDataCurrent(applies === false ? { ...check, sections: [] } : check, context)

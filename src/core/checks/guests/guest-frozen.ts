@@ -1,8 +1,10 @@
 import { guestName, isSilenced, shouldRun } from '../../cluster/guest-duty.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
-import { endedOk, isTaskForGuest } from '../../cluster/tasks.ts'
-import { type Check, type CheckAlert, MINUTE } from '../frame/check.ts'
+import { endedOk, isRunning, isTaskForGuest, taskOnGuest } from '../../cluster/tasks.ts'
+import type { Task } from '../../cluster/types.ts'
+import { type Check, type CheckAlert, type ClusterContext, HOUR, MINUTE } from '../frame/check.ts'
 import { findGuestById, guestResolutionMessage, isGuestListFresh, samplesOf } from '../frame/subjects.ts'
+import type { Threshold } from '../frame/thresholds.ts'
 
 /** The run states that no task explains, and what they mean (QEMU, qapi/run-state.json). */
 const FAULTS: ReadonlyMap<string, string> = new Map([
@@ -12,32 +14,57 @@ const FAULTS: ReadonlyMap<string, string> = new Map([
   ['watchdog', 'its watchdog device expired'],
 ])
 
-const PAUSE_TASKS = new Set(['qmpause', 'qmsuspend'])
-const RESUME_TASKS = new Set(['qmresume', 'qmstart', 'qmreboot'])
-
-/** Reports whether a person paused the VM, or its own system went to sleep and nothing requires it to run. */
-function isPausedOnPurpose(guest: GuestModel, { tasks }: ClusterModel): boolean {
-  if (guest.frozen === 'suspended') return shouldRun(guest) === false
-  if (guest.frozen !== 'paused') return false
-  const last = tasks.find(
-    (task) => isTaskForGuest(task, guest.vmid) && (PAUSE_TASKS.has(task.type) || RESUME_TASKS.has(task.type)),
-  )
-  return last !== undefined && PAUSE_TASKS.has(last.type) && endedOk(last)
+const GUEST_PAUSED: Threshold = {
+  key: 'guestPaused',
+  unit: 'duration',
+  default: HOUR,
+  per: ['node', 'guest'],
+  describe: 'How long a VM that a person has paused may stay paused before PveGuestFrozen fires.',
 }
 
-function describeFrozenGuest(guest: GuestModel): string {
+const PAUSE_TASKS = new Set(['qmpause', 'qmsuspend'])
+const RESUME_TASKS = new Set(['qmresume', 'qmstart', 'qmreboot'])
+const CONSOLE_TASKS = new Set(['vncproxy', 'spiceproxy'])
+
+/** Returns the finished task that paused a VM, if nothing has resumed the VM since. */
+function pauseTaskOf({ frozen, vmid }: GuestModel, { tasks }: ClusterModel): Task | undefined {
+  if (frozen !== 'paused') return undefined
+  const last = tasks.find(
+    (task) => isTaskForGuest(task, vmid) && (PAUSE_TASKS.has(task.type) || RESUME_TASKS.has(task.type)),
+  )
+  return last !== undefined && PAUSE_TASKS.has(last.type) && endedOk(last) ? last : undefined
+}
+
+/** Reports whether a person has recently paused the VM, or its own system went to sleep and nothing requires it to run. */
+function isPausedOnPurpose(guest: GuestModel, context: ClusterContext): boolean {
+  if (guest.frozen === 'suspended') return shouldRun(guest) === false
+  const pausedS = pauseTaskOf(guest, context.model)?.startS
+  const limitMs = context.threshold(GUEST_PAUSED, { node: guest.node, guest: guest.vmid })
+  return pausedS !== undefined && context.now.wallMs - pausedS * 1000 <= limitMs
+}
+
+function describeFrozenGuest(guest: GuestModel, model: ClusterModel): string {
   const { node, frozen = '', needs = [], vmid } = guest
+  const resume = `To continue it, run qm resume ${vmid}.`
+  const pause = pauseTaskOf(guest, model)
+  if (pause !== undefined)
+    return `${guestName(guest)} on ${node} was paused by ${pause.user}, and has not been resumed. ${resume}`
   const start = `${guestName(guest)} on ${node} is frozen (${frozen})`
   const cause = FAULTS.get(frozen)
-  if (cause === undefined) return `${start}, and no task explains it. To continue it, run qm resume ${vmid}.`
+  if (cause === undefined) return `${start}, and no task explains it. ${resume}`
   if (frozen !== 'io-error') return `${start}: ${cause}. It has to be stopped and started again.`
   const storage = needs.length === 0 ? 'its storage' : `storage ${needs.join(', ')}`
   return `${start}: ${cause}. Once ${storage} works, run qm resume ${vmid}.`
 }
 
 /** Backups, snapshots and migrations take a VM through states such as `paused`, `prelaunch` and `inmigrate`. */
-function suppressionReason({ frozen = '', task }: GuestModel, { sections }: ClusterModel): string | undefined {
+function suppressionReason(
+  { frozen = '', vmid, node }: GuestModel,
+  { sections, tasks }: ClusterModel,
+): string | undefined {
   if (FAULTS.has(frozen)) return undefined
+  const running = tasks.filter((each) => isRunning(each) && !CONSOLE_TASKS.has(each.type))
+  const task = taskOnGuest(running, vmid, node)
   if (task !== undefined) return `A ${task.type} task is running on it.`
   return sections.tasks?.fresh === true ? undefined : 'Its tasks are not known.'
 }
@@ -46,20 +73,20 @@ const guestFrozen: CheckAlert = {
   severity: 'critical',
   about: 'guest',
   means:
-    'QEMU has stopped executing a VM: after an I/O error, an internal error or a panic, or without a task that explains it.',
+    'QEMU has stopped executing a VM: after an I/O error, an internal error or a panic, without a task that explains it, or for longer than `thresholds.guestPaused`.',
   firstStep: 'Look for the cause in the journal of its node first.',
   forMs: MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
   summary: (what) => `${what} is frozen`,
-  failing: ({ model }) =>
-    model.guests
+  failing: (context) =>
+    context.model.guests
       .filter((guest) => guest.frozen !== undefined && !guest.template)
-      .filter((guest) => !isSilenced(guest) && !isPausedOnPurpose(guest, model))
+      .filter((guest) => !isSilenced(guest) && !isPausedOnPurpose(guest, context))
       .map((guest) => ({
         subject: guest.id,
-        sentence: describeFrozenGuest(guest),
-        suppressedBy: suppressionReason(guest, model),
+        sentence: describeFrozenGuest(guest, context.model),
+        suppressedBy: suppressionReason(guest, context.model),
       })),
   isKnown(context, subject) {
     const guest = findGuestById(context.model, subject)
@@ -77,6 +104,7 @@ export const frozenGuests: Check = {
   title: 'Frozen guests',
   area: 'guests',
   sections: ['resources', 'tasks'],
+  thresholds: [GUEST_PAUSED],
   alerts: { PveGuestFrozen: guestFrozen },
   metrics: {
     proxmox_watchdog_cluster_guest_frozen: {

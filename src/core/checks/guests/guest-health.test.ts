@@ -45,6 +45,19 @@ describe('frozen guests', () => {
     expect(failing({ status: 'io-error' }, { tasks: [ended('qmpause', 600)] })).toEqual(FROZEN)
   })
 
+  test('a pause by a person explains a paused VM for an hour, or as long as an override allows', () => {
+    const cluster = clusterWith({ status: 'paused', uptimeS: 90_000 }, { tasks: [ended('qmpause', 3_700)] })
+    const settings = { overrides: [{ guest: 100, thresholds: { guestPaused: 7_200_000 } }] }
+    expect(judge(frozenGuests, { cluster }).observations[0]?.sentence).toContain('was paused by root@pam')
+    expect(judge(frozenGuests, { cluster, settings }).failing).toEqual([])
+  })
+
+  test('an open console neither explains a paused VM nor hides the task that does', () => {
+    const console = task('vncproxy', 'pve1', '100', { startS: NOW_S - 5 })
+    expect(failing({ status: 'paused' }, { tasks: [console] })).toEqual(FROZEN)
+    expect(failing({ status: 'paused' }, { tasks: [console, task('vzdump', 'pve1', '')] })).toEqual([])
+  })
+
   test('running, stopped and silenced guests are not reported as frozen', () => {
     for (const row of [{}, { status: 'stopped' }, { status: 'io-error', tags: ['no-alert'] }])
       expect(failing(row)).toEqual([])
@@ -99,6 +112,12 @@ describe('OOM kills', () => {
       /own memory limit/,
     )
     expect(judged({ type: 'lxc' }, { journal: kill('/lxc/100/ns/init.scope') }).failing).toHaveLength(1)
+  })
+
+  test('a container that a person stops after it lost a process does not count as killed', () => {
+    const tasks = [task('vzshutdown', 'pve1', '100', { startS: NOW_S - 9, endS: NOW_S - 2, status: 'OK' })]
+    const cluster = clusterWith({ type: 'lxc', status: 'stopped' }, { tasks })
+    expect(judge(oomKills, { cluster, journal: kill('/lxc/100/ns/system.slice/php.service') }).failing).toEqual([])
   })
 
   test('the alert about a kill survives a restart, and ends when the guest has run for ten minutes', () => {

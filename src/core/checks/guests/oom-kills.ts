@@ -1,5 +1,6 @@
 import { guestName, isSilenced, shouldRun } from '../../cluster/guest-duty.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
+import { isTaskForGuest } from '../../cluster/tasks.ts'
 import { type At, elapsedMs } from '../../time.ts'
 import { type Check, type CheckAlert, type ClusterContext, DAY, type Finding, MINUTE } from '../frame/check.ts'
 import type { JournalReading } from '../frame/reading.ts'
@@ -18,6 +19,7 @@ type Kill = {
 }
 
 const MAX_KILLS = 50
+const STOP_TASKS = new Set(['vzstop', 'vzshutdown', 'vzreboot'])
 /** A kill raises an alert only during this time. From then on, the state of the guest decides when the alert ends. */
 const NEW_KILL_MS = 5 * MINUTE
 /** A guest has recovered once it has been running for this long, so that a quick restart by HA hides nothing. */
@@ -51,7 +53,7 @@ function newKills(context: ClusterContext): Finding[] {
   const findings = new Map<string, Finding>()
   for (const { guest: id, node, isGlobal, isFatal, at } of killsOf(context)) {
     const guest = elapsedMs(at, context.now) < NEW_KILL_MS ? findGuestById(context.model, id) : undefined
-    if (guest === undefined || isSilenced(guest) || !(isFatal || hasDied(guest))) continue
+    if (guest === undefined || isSilenced(guest) || !(isFatal || hasDied(guest, context))) continue
     const cause = isGlobal ? `${node} ran out of memory` : 'it reached its own memory limit'
     findings.set(id, {
       subject: id,
@@ -62,8 +64,12 @@ function newKills(context: ClusterContext): Finding[] {
 }
 
 /** Reports whether a container stopped without a task that stops it. */
-function hasDied({ running, task }: GuestModel): boolean {
-  return running === false && task === undefined
+function hasDied({ running, task, vmid }: GuestModel, { model, now }: ClusterContext): boolean {
+  if (running !== false || task !== undefined) return false
+  return !model.tasks.some(
+    (each) =>
+      isTaskForGuest(each, vmid) && STOP_TASKS.has(each.type) && now.wallMs - (each.endS ?? 0) * 1000 < NEW_KILL_MS,
+  )
 }
 
 const oomKilled: CheckAlert = {

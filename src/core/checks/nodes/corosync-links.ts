@@ -6,7 +6,7 @@ import type { JournalReading } from '../frame/reading.ts'
 import { samplesOf } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 import { plannedAbsenceReason } from './absences.ts'
-import { endsWhen } from './lasting-faults.ts'
+import { endsWhen, quietSince } from './lasting-faults.ts'
 
 // The API does not report the state of corosync's links, so it is followed in the journal of each node.
 
@@ -170,7 +170,7 @@ const linkFlapping: CheckAlert = {
   isKnown: endsWhen(
     'PveCorosyncLinkFlapping',
     (context, { subject, since }) =>
-      elapsedMs(since, context.now) >= HOUR &&
+      elapsedMs(quietSince(context, since), context.now) >= HOUR &&
       linksOf(context).every((each) => each.link !== subject || recentFlaps(each, context.now) === 0),
   ),
   resolution: (link) => `Corosync link ${link} has not flapped for an hour.`,

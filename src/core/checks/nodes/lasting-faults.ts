@@ -37,6 +37,11 @@ export function hasBootedSince({ model }: ClusterContext, node: string, at: At):
   return own !== undefined && elapsedMs(at, own.at) > (own.value.uptimeS + 1) * 1000
 }
 
+/** Returns the time since which a fault cannot have recurred unseen. What was logged before a restart is forgotten. */
+export function quietSince({ clues: { watchedSince } }: ClusterContext, since: At): At {
+  return watchedSince !== undefined && elapsedMs(since, watchedSince) > 0 ? watchedSince : since
+}
+
 export function isNodeRemoved({ model }: ClusterContext, node: string): boolean {
   return model.trusted && findNodeByName(model, node) === undefined
 }

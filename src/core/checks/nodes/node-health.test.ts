@@ -126,5 +126,6 @@ describe('corosync links', () => {
     expect([judged([down(1), up(1)], { open }), judged([], { open })].map(({ resolved }) => resolved.length)).toEqual([
       0, 1,
     ])
+    expect(judged([], { open, clues: { watchedSince: ago(60) } }).resolved).toEqual([])
   })
 })

@@ -41,6 +41,17 @@ function suppressionReason({ reasons }: CephHealth, context: ClusterContext): st
   return undefined
 }
 
+/** Reports whether a node says that Ceph is not set up, while none reports its health or another error. */
+function isRemoved({ model: { trusted, ceph, nodes } }: ClusterContext): boolean {
+  const codes = nodes.flatMap(({ online, errors }) => (online === true && errors.ceph?.code) || [])
+  return trusted && ceph?.fresh !== true && codes.length > 0 && codes.every((code) => code === 'not-supported')
+}
+
+function describeResolution(_subject: string, context: ClusterContext): string {
+  if (isRemoved(context)) return 'Ceph is no longer set up.'
+  return healthOf(context)?.status === 'HEALTH_OK' ? 'Ceph is healthy again.' : 'Ceph now reports only a warning.'
+}
+
 const FIRST_STEP = 'Run ceph health detail on a node.'
 
 const cephWarning: CheckAlert = {
@@ -65,8 +76,8 @@ const cephWarning: CheckAlert = {
     ]
   },
   // A warning that has turned into an error has not ended.
-  isKnown: (context) => healthOf(context)?.status === 'HEALTH_OK',
-  resolution: () => 'Ceph is healthy again.',
+  isKnown: (context) => healthOf(context)?.status === 'HEALTH_OK' || isRemoved(context),
+  resolution: describeResolution,
 }
 
 const cephError: CheckAlert = {
@@ -82,9 +93,8 @@ const cephError: CheckAlert = {
     const health = healthOf(context)
     return health?.status === 'HEALTH_ERR' ? [{ subject: '', sentence: describeHealth(health, context.source) }] : []
   },
-  isKnown: (context) => (healthOf(context)?.status ?? 'unknown') !== 'unknown',
-  resolution: (_, context) =>
-    healthOf(context)?.status === 'HEALTH_OK' ? 'Ceph is healthy again.' : 'Ceph now reports only a warning.',
+  isKnown: (context) => (healthOf(context)?.status ?? 'unknown') !== 'unknown' || isRemoved(context),
+  resolution: describeResolution,
 }
 
 const LEVELS = { HEALTH_OK: 0, HEALTH_WARN: 1, HEALTH_ERR: 2, unknown: undefined }

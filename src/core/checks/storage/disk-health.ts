@@ -51,7 +51,8 @@ const SMARTD_MESSAGES = [
   ['self-test', /^Self-Test Log error count increased|^new Self-Test Log error/, /^Self-Test Log does no longer/],
 ] as const
 
-const ONLY_TOO_HOT = 'Critical Warning (0x02)'
+/** A disk cools down again, but smartd does not say so. */
+const ONLY_TOO_HOT = /^Critical Warning \(0x02\)|^(?!Critical).*temperature/i
 const MAX_REPORTS = 128
 /** A disk that Proxmox does not list cannot be seen to be replaced, so its report ends if smartd does not repeat it. */
 const UNLISTED_REPORT_MS = 7 * DAY
@@ -66,7 +67,7 @@ const smartdReports: JournalReading<readonly Report[]> = {
     if (identifier === 'kernel' && message.startsWith('Linux version ')) return []
     const [, path = '', brackets = '', words = ''] = /^Device: (\S+?)((?: \[[^\]]*\])*), (.*)$/.exec(message) ?? []
     const found = SMARTD_MESSAGES.find(([, fault, over]) => fault.test(words) || over?.test(words))
-    if (identifier !== 'smartd' || found === undefined) return before
+    if (identifier !== 'smartd' || found === undefined || ONLY_TOO_HOT.test(words)) return before
     const [kind, fault] = found
     // The disks behind a RAID controller share its path, as in `/dev/bus/0 [megaraid_disk_03] [SAT]`.
     const name = /\[(\w+_disk_\w+)\]/.exec(brackets)?.[1] ?? path.slice(path.lastIndexOf('/') + 1)
@@ -94,10 +95,11 @@ function isDiskGone(context: ClusterContext, node: string, name: string, at: At,
   return wouldBeListed ? elapsedMs(at, list.listedAt) > LIST_MARGIN_MS : elapsedMs(at, context.now) > UNLISTED_REPORT_MS
 }
 
-/** Reports whether the disk is an SSD that has returned its own SMART status, which outranks an older report. */
-function answersItself(context: ClusterContext, node: string, name: string): boolean {
+/** Reports whether the disk is an SSD that has returned its own SMART status since `at`, which outranks a report. */
+function hasAnsweredSince(context: ClusterContext, node: string, name: string, at: At): boolean {
   const disk = findDisk(context, node, name)
-  return disk !== undefined && isSsd(disk) && disk.misses === 0
+  const smartAt = diskListOf(context, node)?.smartAt ?? at
+  return disk !== undefined && isSsd(disk) && disk.misses === 0 && elapsedMs(at, smartAt) > 0
 }
 
 /** Returns a finding for each disk about which smartd has reports that match. */
@@ -133,17 +135,16 @@ const diskFailing: CheckAlert = {
         subject,
         sentence: `${diskLabel(context, node, name)} has the SMART status ${health?.replace(/!$/, '')}.`,
       }))
-    const reported = reportedDisks(context, ({ kind, disk, text = '', at }, node) => {
-      const list = diskListOf(context, node)
-      const isCheckedSince = list !== undefined && answersItself(context, node, disk) && elapsedMs(at, list.smartAt) > 0
-      return kind === 'health' && !text.startsWith(ONLY_TOO_HOT) && !isCheckedSince
-    })
+    const reported = reportedDisks(
+      context,
+      ({ kind, disk, at }, node) => kind === 'health' && !hasAnsweredSince(context, node, disk, at),
+    )
     return [...asked, ...reported.filter(({ subject }) => !asked.some((finding) => finding.subject === subject))]
   },
   // smartd skips a disk while it sleeps, so its silence does not mean that the disk has recovered.
   isKnown: endsWhen('PveDiskFailing', (context, { subject, since, sentence }) => {
     const [node, name] = splitNodeSubject(subject)
-    const hasPassed = answersItself(context, node, name) && findDisk(context, node, name)?.failures === 0
+    const hasPassed = hasAnsweredSince(context, node, name, since) && findDisk(context, node, name)?.failures === 0
     return hasPassed || isDiskGone(context, node, name, since, sentence)
   }),
   resolution: diskResolution('PveDiskFailing', 'passes its SMART check again'),
@@ -166,9 +167,13 @@ const badSectors: CheckAlert = {
     }),
   isKnown: endsWhen('PveDiskBadSectors', (context, { subject, since, sentence }) => {
     const [node, name] = splitNodeSubject(subject)
-    const reports = context.journal(smartdReports, node) ?? []
-    const hasHarmlessReport = reports.some(({ disk, kind }) => disk === name && kind !== 'health')
-    return hasHarmlessReport || isDiskGone(context, node, name, since, sentence)
+    const reports = context.journal(smartdReports, node)?.filter(({ disk, kind }) => disk === name && kind !== 'health')
+    // After a restart, only the alert's own sentence knows which faults smartd has to withdraw.
+    const quoted = (sentence ?? '').split(/"|; /)
+    const isWithdrawn = SMARTD_MESSAGES.every(
+      ([kind, fault]) => !quoted.some((text) => fault.test(text)) || reports?.some((each) => each.kind === kind),
+    )
+    return (Boolean(reports?.length) && isWithdrawn) || isDiskGone(context, node, name, since, sentence)
   }),
   resolution: diskResolution('PveDiskBadSectors', 'has no bad sectors above the limit'),
 }
@@ -196,8 +201,12 @@ const diskWorn: CheckAlert = {
   resolution: diskResolution('PveDiskWorn', 'is not worn beyond the limit'),
 }
 
-/** Virtual disks, RAID volumes and flash drives count as SSDs too, but have no SMART data. */
-const WITHOUT_SMART = /qemu|vmware|vbox|virtual|logical.volume|perc|raid|flash|usb|sd.?card|reader|unknown/i
+const MODELS_WITHOUT_SMART = /qemu|vmware|vbox|virtual|logical.volume|perc|raid|flash|usb|sd.?card|reader|unknown/i
+
+/** Virtual disks, RAID volumes, flash drives and many USB enclosures count as SSDs too, but have no SMART data. */
+function lacksSmart({ health, type, model, wwn }: Disk): boolean {
+  return health === undefined && (MODELS_WITHOUT_SMART.test(model) || (type === 'ssd' && wwn === 'unknown'))
+}
 
 export const diskHealth: Check = {
   name: 'disks',
@@ -210,7 +219,7 @@ export const diskHealth: Check = {
   applies: () => true,
   unwatched: (context) =>
     disksOf(context)
-      .filter(({ misses, health, model }) => misses > 1 && (health !== undefined || !WITHOUT_SMART.test(model)))
+      .filter((disk) => disk.misses > 1 && !lacksSmart(disk))
       .map(({ node, name }) => ({
         node,
         what: `the health of SSD ${name}`,
@@ -244,9 +253,15 @@ export const diskHealth: Check = {
       name: `${disk.name} on ${disk.node}`,
       values: [
         { label: 'Model', text: disk.model },
-        { label: 'SMART', text: disk.misses > 0 ? 'unknown' : (disk.health ?? 'left to smartd') },
+        {
+          label: 'SMART',
+          text:
+            disk.misses > 0
+              ? 'unknown'
+              : (disk.health ?? (context.clues.ignoresJournals ? 'not checked' : 'watched by smartd')),
+        },
         ...(disk.wearPercent === undefined ? [] : [{ label: 'Wear', ratio: disk.wearPercent / 100 }]),
       ],
-      ...(disk.misses > 0 ? { state: WITHOUT_SMART.test(disk.model) ? 'not-applicable' : 'unknown' } : {}),
+      ...(disk.misses > 0 ? { state: lacksSmart(disk) ? 'not-applicable' : 'unknown' } : {}),
     })),
 }

@@ -15,6 +15,8 @@ export type Disk = {
   readonly type: string
   readonly model: string
   readonly serial: string
+  /** `unknown` for most virtual disks and for disks in USB enclosures. */
+  readonly wwn: string
   /** When this disk took the name of another one. */
   readonly replacedAt?: At
   /** The SMART status, or undefined if it was not read. */
@@ -59,6 +61,8 @@ export const disksReading: Reading<DiskList> = {
   // Most of these readings send no request. The short interval only serves to confirm a bad result soon.
   everyMs: 5 * MINUTE,
   isSlow: true,
+  // Otherwise each start of the watchdog would list the disks.
+  isStored: true,
   needs: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
   *read(context) {
     const { node, now, previous } = context
@@ -69,7 +73,7 @@ export const disksReading: Reading<DiskList> = {
     if (isRecent && changedAt === undefined && !isUnconfirmed) return previous
     const kept = changedAt === undefined && (yield* mayKeepList(context)) ? previous : undefined
     const entries =
-      kept?.disks.map(({ name, type, model, serial }): Row => ({ devpath: name, type, model, serial })) ??
+      kept?.disks.map((disk): Row => ({ ...identityOf(disk), devpath: disk.name })) ??
       rows(yield* get('/nodes/{node}/disks/list', { node, skipsmart: 1 }))
     if (entries === undefined) return undefined
     const disks: Disk[] = []
@@ -81,10 +85,14 @@ export const disksReading: Reading<DiskList> = {
   },
 }
 
-/** When the kernel last added or removed a SATA, SAS, USB or NVMe disk (Linux, drivers/scsi/sd.c and drivers/nvme/). */
+/**
+ * When the kernel last added or removed a SATA, SAS, USB or NVMe disk (Linux, drivers/scsi/sd.c and drivers/nvme/).
+ * "Synchronizing SCSI cache" must not match, because the kernel also logs it when it puts a disk to sleep.
+ */
 export const diskChanges: JournalReading<At> = {
   name: 'disk-changes',
-  matches: /\] Attached SCSI |\] Synchronizing SCSI cache|nvme\d+: pci function/,
+  matches:
+    /\] Attached SCSI |: detaching \(SCSI |: removing handle\(|Synchronize Cache\(\d+\) failed: .*DID_(?:BAD_TARGET|NO_CONNECT|ERROR)|nvme\d+: pci function/,
   update: (before, { identifier }, { now }) => (identifier === 'kernel' ? now : before),
 }
 
@@ -104,9 +112,13 @@ function* mayKeepList({ clusters, node, now, previous }: ReadContext<DiskList>):
   return uptimeS * 1000 > elapsedMs(previous.listedAt, now)
 }
 
+function identityOf({ type, model, serial, wwn }: Row) {
+  return { type: text(type), model: text(model), serial: text(serial), wwn: text(wwn) }
+}
+
 function* readDisk(entry: Row, { node, previous }: ReadContext<DiskList>, changedAt: At): ReadSteps<Disk> {
   const name = text(entry.devpath).replace(/^\/dev\//, '')
-  const identity = { name, type: text(entry.type), model: text(entry.model), serial: text(entry.serial) }
+  const identity = { name, ...identityOf(entry) }
   const atName = [...(previous?.disks ?? []), ...(previous?.removed ?? [])].find((disk) => disk.name === name)
   const before = atName?.serial === identity.serial ? atName : undefined
   const answer = isSsd(identity)
@@ -131,7 +143,10 @@ function* readDisk(entry: Row, { node, previous }: ReadContext<DiskList>, change
 function lifeLeftOf(attributes: readonly Row[]): number | undefined {
   const usable = attributes.filter(({ id }) => maybeNumber(id) !== AMBIGUOUS_ATTRIBUTE_ID)
   const [found] = LIFE_ATTRIBUTES.flatMap((pattern) => usable.filter(({ name }) => pattern.test(text(name))))
-  return maybeNumber(found?.normalized ?? found?.value)
+  const value = maybeNumber(found?.normalized ?? found?.value)
+  // Some firmware of Kingston's A400 counts the normalized value upwards, and has the life left in the raw one.
+  const raw = number(found?.raw)
+  return found?.name === 'SSD_Life_Left' && value === 100 - raw ? Math.max(value, raw) : value
 }
 
 /** Returns the last list of a node's disks, however old it is. */

@@ -4,7 +4,7 @@ import { ago, buildClusterViews, storage } from '../../cluster/testing/lab.ts'
 import type { At } from '../../time.ts'
 import { judge, readWith, type Scene } from '../testing/scene.ts'
 import { diskHealth } from './disk-health.ts'
-import { type DiskList, disksReading } from './disk-list.ts'
+import { type DiskList, diskChanges, disksReading } from './disk-list.ts'
 import { diskErrors } from './io-errors.ts'
 
 const LIST = '/nodes/pve1/disks/list?skipsmart=1'
@@ -77,11 +77,25 @@ describe('sleeping disks', () => {
   })
 })
 
+test.each([
+  ['sd 2:0:0:0: [sda] Attached SCSI disk', true],
+  ['ata3.00: detaching (SCSI 2:0:0:0)', true],
+  ['sd 6:0:0:0: [sdc] Synchronize Cache(10) failed: Result: hostbyte=DID_ERROR driverbyte=DRIVER_OK', true],
+  // The kernel logs these when it puts a disk to sleep. Listing the disks then could wake it again.
+  ['sd 2:0:0:0: [sda] Synchronizing SCSI cache', false],
+  ['sd 6:0:0:0: [sdc] Synchronize Cache(10) failed: Result: hostbyte=DID_OK driverbyte=DRIVER_OK', false],
+])('the kernel line "%s" is a reason to list the disks: %s', (line, isChange) => {
+  expect(diskChanges.matches.test(line)).toBe(isChange)
+})
+
 describe('SSDs', () => {
   const FAILING = ['PveDiskFailing home/pve1/sdb']
   const WORN = ['PveDiskWorn home/pve1/sdb']
   const [PASSED, FAILED, UNKNOWN] = [{ health: 'PASSED' }, { health: 'FAILED!' }, { health: 'UNKNOWN' }]
-  const attribute = (id: string, name: string, value: number) => ({ ...PASSED, attributes: [{ id, name, value }] })
+  const attribute = (id: string, name: string, value: number, raw = '0') => ({
+    ...PASSED,
+    attributes: [{ id, name, value, raw }],
+  })
 
   test.each([
     ['a SAS disk that is OK', 'ssd', [{ health: 'OK' }], []],
@@ -95,14 +109,30 @@ describe('SSDs', () => {
     ['95 % of life left', 'nvme', [{ ...PASSED, wearout: 95 }], []],
     ['no life left', 'nvme', [{ ...PASSED, wearout: -12 }], WORN],
     ['a low Wear_Leveling_Count', 'ssd', [attribute('177', 'Wear_Leveling_Count', 4)], WORN],
+    ['a low SSD_Life_Left', 'ssd', [attribute('231', 'SSD_Life_Left', 2, '2')], WORN],
+    ['the life left in the raw value', 'ssd', [attribute('231', 'SSD_Life_Left', 2, '98')], []],
     ['a new disk whose wear counts upwards', 'ssd', [attribute('230', 'Media_Wearout_Indicator', 1)], []],
   ])('SMART data with %s raises the right alerts', (_, type, answers, alerts) => {
     expect(judge(diskHealth, withDisks(history(type, ...answers))).failing).toEqual(alerts)
   })
 
+  test.each([
+    ['a USB enclosure', 'unknown', []],
+    ['a SATA port', '0x5002538e40a22954', ['PveUnwatched home/pve1']],
+  ])('an SSD in %s that has never reported its status raises the right alerts', (_, wwn, alerts) => {
+    const list = [{ ...entry('sdb', 'ssd'), wwn }]
+    const previous = poll(list, UNKNOWN, { agoS: 300 }).value
+    expect(judge(diskHealth, withDisks(poll(list, UNKNOWN, { previous }).value)).failing).toEqual(alerts)
+  })
+
+  test('a good SMART status from before the alert does not end it', () => {
+    const { value } = poll([entry('sdb', 'ssd')], PASSED, { agoS: 1_000 })
+    expect(judge(diskHealth, withDisks(value, firing('PveDiskFailing', 'sdb'))).resolved).toEqual([])
+  })
+
   test('after a restart, the alert about an NVMe disk stays until the disk passes', () => {
     const resolved = (answer: object) =>
-      judge(diskHealth, withDisks(history('nvme', answer), firing('PveDiskFailing', 'sdb'))).resolved
+      judge(diskHealth, withDisks(history('nvme', answer), firing('PveDiskFailing', 'sdb', 3_600))).resolved
     expect([FAILED, UNKNOWN, PASSED].map(resolved)).toEqual([[], [], FAILING])
   })
 })
@@ -120,6 +150,9 @@ describe('smartd', () => {
     ['2 Offline uncorrectable sectors (changed +1)', SECTORS],
     ['Self-Test Log error count increased from 0 to 1', SECTORS],
     ['SMART Prefailure Attribute: 1 Raw_Read_Error_Rate changed from 82 to 83', []],
+    ['Failed SMART usage Attribute: 5 Reallocated_Sector_Ct.', ['PveDiskFailing home/pve1/sda']],
+    ['Failed SMART usage Attribute: 190 Airflow_Temperature_Cel.', []],
+    ['SMART Failure: WARNING - SPECIFIED TEMPERATURE EXCEEDED', []],
     ['is in STANDBY mode, suspending checks', []],
   ])('the line "%s" raises the right alerts', (message, alerts) => {
     expect(judged(smartd(message)).failing).toEqual(alerts)
@@ -131,6 +164,8 @@ describe('smartd', () => {
     expect(judged(open).resolved).toEqual([])
     expect(judged({ ...open, ...smartd(PENDING, '2 Offline uncorrectable sectors', withdrawn) }).resolved).toEqual([])
     expect(judged({ ...open, ...smartd(PENDING, withdrawn) }).resolved).toEqual(SECTORS)
+    const fromBeforeRestart = open.open.map((each) => ({ ...each, sentence: 'Self-Test Log error count increased' }))
+    expect(judged({ open: fromBeforeRestart, ...smartd(withdrawn) }).resolved).toEqual([])
   })
 
   test('the alert about a failing disk outlasts the silence of smartd, and ends when the disk is replaced or removed', () => {
@@ -167,5 +202,16 @@ describe('I/O errors', () => {
   test('the alert about I/O errors ends after a quiet day', () => {
     const resolved = (hours: number) => judged(firing('PveDiskIoErrors', 'sda', hours * 3_600)).resolved.length
     expect([23, 25].map(resolved)).toEqual([0, 1])
+  })
+
+  test.each<[string, Scene['clues']]>([
+    ['the watchdog has restarted', { watchedSince: ago(60) }],
+    ['the journal cannot be read', { journalErrors: { pve1: { code: 'timeout', sentence: 'No response.' } } }],
+  ])('an old alert about I/O errors does not end because %s', (_, clues) => {
+    expect(judged({ ...firing('PveDiskIoErrors', 'sda', 3 * 86_400), clues }).resolved).toEqual([])
+  })
+
+  test('the kernel log is not shown as fine if journals are turned off', () => {
+    expect(judged({ clues: { ignoresJournals: true } }).result.state).toBe('not-applicable')
   })
 })

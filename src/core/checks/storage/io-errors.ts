@@ -3,7 +3,7 @@ import { type Check, type CheckAlert, type ClusterContext, HOUR } from '../frame
 import type { JournalReading } from '../frame/reading.ts'
 import { findNodeByName, samplesOf } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
-import { endsWhen, hasBootedSince, isNodeRemoved, splitNodeSubject } from '../nodes/lasting-faults.ts'
+import { endsWhen, hasBootedSince, isNodeRemoved, quietSince, splitNodeSubject } from '../nodes/lasting-faults.ts'
 import { diskLabel, diskResolution, findDisk, isDiskReplaced } from './disk-list.ts'
 
 const IO_ERRORS_QUIET: Threshold = {
@@ -49,7 +49,7 @@ function errorsOf(context: ClusterContext): (DiskErrors & { readonly node: strin
 }
 
 function hasEnded(context: ClusterContext, node: string, disk: string, at: At, sentence?: string): boolean {
-  if (elapsedMs(at, context.now) > context.threshold(IO_ERRORS_QUIET, { node })) return true
+  if (elapsedMs(quietSince(context, at), context.now) > context.threshold(IO_ERRORS_QUIET, { node })) return true
   // A disk that Proxmox does not list, such as one on iSCSI, gets a new connection and often a new name at a boot.
   if (findDisk(context, node, disk) === undefined && hasBootedSince(context, node, at)) return true
   return isDiskReplaced(context, node, disk, at, sentence)
@@ -75,6 +75,7 @@ const diskIoErrors: CheckAlert = {
     const [node, disk] = splitNodeSubject(subject)
     // The journal of a node that does not respond is quiet too.
     if (findNodeByName(context.model, node)?.online !== true) return isNodeRemoved(context, node)
+    if (context.clues.journalErrors?.[node] !== undefined) return false
     const last = context.journal(ioErrors, node)?.find((each) => each.disk === disk)
     return hasEnded(context, node, disk, last?.at ?? since, sentence)
   }),

@@ -6,6 +6,7 @@ import { NOT_APPLICABLE } from '../frame/reading.ts'
 import { judge, Refusal, readWith, type Scene } from '../testing/scene.ts'
 import { cephHealth } from './ceph.ts'
 import { stoppedPools } from './stopped-pools.ts'
+import { storageAvailability } from './storage-inactive.ts'
 import { thinPools, thinPoolsReading } from './thin-pools.ts'
 import { zfsPools, zfsPoolsReading } from './zfs-pools.ts'
 
@@ -73,6 +74,11 @@ describe('ZFS pools', () => {
     expect(judged(refusal, { open: firing('PveZfsPoolDegraded', 'home/pve1/tank') }).resolved).toEqual([])
   })
 
+  test('a node that offers only the list of pools is judged by that', () => {
+    const open = firing('PveZfsPoolDegraded', 'home/pve1/tank')
+    expect(judged(new Refusal('not-supported'), { open })).toMatchObject({ failing: [], resolved: [DEGRADED] })
+  })
+
   test('the alert about errors does not end while a new scrub is running', () => {
     const open = firing('PveZfsErrors', 'home/pve1/tank')
     expect(judged(detailsWith({}, SCRUBBING), { open }).resolved).toEqual([])
@@ -107,6 +113,24 @@ describe('thin pools', () => {
     const pool = { vg: 'pve', lv: 'data', lv_size: 100, used: 10, metadata_size: 100, metadata_used: used }
     const { value } = readWith(thinPoolsReading, { [PATH]: [pool] })
     expect(judge(thinPools, { readings: [[thinPoolsReading, 'pve1', value]] }).failing).toEqual(alerts)
+  })
+
+  test('the alert about a thin pool stays if the pool could not be activated and reports no usage', () => {
+    const resolved = (used: number) => {
+      const { value } = readWith(thinPoolsReading, {
+        [PATH]: [{ vg: 'pve', lv: 'data', metadata_size: 100, metadata_used: used }],
+      })
+      const open = firing('PveThinPoolMetadataFull', 'home/pve1/pve/data')
+      return judge(thinPools, { readings: [[thinPoolsReading, 'pve1', value]], open }).resolved.length
+    }
+    expect([0, 10].map(resolved)).toEqual([0, 1])
+  })
+
+  test('a thin pool on a node without LVM storage is read again only if it holds data', () => {
+    const asked = (dataRatio: number) =>
+      readWith(thinPoolsReading, { [PATH]: [] }, { previous: [{ name: 'pve/data', dataRatio, metadataRatio: 0.02 }] })
+        .asked
+    expect([0, 0.1].map(asked)).toEqual([[], [PATH]])
   })
 
   test('LVM is not asked again on a node that does not use it', () => {
@@ -147,6 +171,25 @@ describe('stopped pools', () => {
   })
 })
 
+test('the storage of a Backup Server that may be off raises no alert, but that of another server does', () => {
+  const serverStorages = ['vault', 'other'].map((name) => ({
+    storage: name,
+    server: `${name}.lan`,
+    datastore: 'a',
+    namespace: '',
+  }))
+  const cluster = {
+    storages: serverStorages.map((each) => storage('pve1', each.storage, { pluginType: 'pbs', status: 'inactive' })),
+    view: { backups: read({ jobs: [], notBackedUp: [], serverStorages }) },
+  }
+  const clues = { serversThatMayBeOff: [{ host: 'vault.lan' }] }
+  const open = firing('PveStorageInactive', 'home/pve1/vault')
+  expect(judge(storageAvailability, { cluster, clues, open })).toMatchObject({
+    failing: ['PveStorageInactive home/pve1/other'],
+    resolved: ['PveStorageInactive home/pve1/vault'],
+  })
+})
+
 describe('Ceph', () => {
   const NOOUT = 'OSDMAP_FLAGS: noout flag(s) set'
   const OSD_DOWN = 'OSD_DOWN: 1 osds down'
@@ -178,6 +221,14 @@ describe('Ceph', () => {
     expect(judged('unknown', []).failing).toEqual(WARNING)
     expect(judged('HEALTH_ERR', [OSD_DOWN], { open }).resolved).toEqual([])
     expect(judged('HEALTH_OK', [], { open }).resolved).toEqual(WARNING)
+  })
+
+  test('an alert ends when Ceph has been removed, but not while it merely does not respond', () => {
+    const resolved = (code: 'not-supported' | 'timeout') => {
+      const cluster = { view: { errors: { ceph: { code, sentence: 'No.', at: NOW } } } }
+      return judge(cephHealth, { cluster, open: firing('PveCephWarning', 'home') }).resolved
+    }
+    expect([resolved('not-supported'), resolved('timeout')]).toEqual([WARNING, []])
   })
 
   test('the check does not apply to a cluster without Ceph', () => {

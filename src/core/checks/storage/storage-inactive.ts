@@ -1,4 +1,5 @@
 import type { StorageModel } from '../../cluster/model-types.ts'
+import { isOnServer } from '../../cluster/server-storages.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE } from '../frame/check.ts'
 import { samplesOf } from '../frame/subjects.ts'
 import { isActiveOrRemoved, seriesOfStorage, storageResolutionMessage, storagesOfSubject } from './storages.ts'
@@ -16,7 +17,7 @@ const storageInactive: CheckAlert = {
     const { model } = context
     const held = new Map<string, Finding>()
     for (const each of model.storages) {
-      if (each.active !== false) continue
+      if (each.active !== false || mayBeOff(each, context)) continue
       const everywhere = each.shared && storagesOfSubject(model, each.storage).every(({ active }) => active !== true)
       const subject = everywhere ? each.storage : `${each.node}/${each.storage}`
       const sentence = everywhere
@@ -32,8 +33,22 @@ const storageInactive: CheckAlert = {
     }
     return [...held.values()]
   },
-  isKnown: ({ model }, subject) => isActiveOrRemoved(model, subject),
-  resolution: storageResolutionMessage('active again'),
+  isKnown: (context, subject) => isActiveOrRemoved(context.model, subject) || isExempt(subject, context),
+  resolution: (subject, context) =>
+    storageResolutionMessage(isExempt(subject, context) ? 'on a Backup Server that may be off' : 'active again')(
+      subject,
+      context,
+    ),
+}
+
+/** Reports whether the storage is on a Backup Server with `mayBeOff`. */
+function mayBeOff({ storage }: StorageModel, { model, clues }: ClusterContext): boolean {
+  const place = model.backups?.value.serverStorages?.find((each) => each.storage === storage)
+  return place !== undefined && clues.serversThatMayBeOff?.some((server) => isOnServer(place, server)) === true
+}
+
+function isExempt(subject: string, context: ClusterContext): boolean {
+  return storagesOfSubject(context.model, subject).some((each) => mayBeOff(each, context))
 }
 
 /**
@@ -44,10 +59,13 @@ const STORAGE_GRACE_S = 600
 
 /** Explains why a storage is expected to be inactive: its node is in maintenance, shutting down or booting. */
 function suppressionReason(
-  { node, shared }: StorageModel,
+  { node, shared, type }: StorageModel,
   those: readonly StorageModel[],
-  { model: { nodes }, stops, clues }: ClusterContext,
+  { model: { nodes, backups }, stops, clues }: ClusterContext,
 ): string | undefined {
+  if (type === 'pbs' && clues.serversThatMayBeOff?.length && backups?.value.serverStorages === undefined) {
+    return 'It may be on a Backup Server that is off on purpose.'
+  }
   const isOnTheWay = (name: string): boolean =>
     stops[name] !== undefined ||
     (nodes.find((each) => each.name === name)?.uptimeS ?? STORAGE_GRACE_S) < STORAGE_GRACE_S

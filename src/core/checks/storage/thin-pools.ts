@@ -1,12 +1,13 @@
 import type { ClusterModel } from '../../cluster/model-types.ts'
 import { number, rows, text } from '../../loose.ts'
 import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
+import { isDataCurrent } from '../frame/judge.ts'
 import { get, type Reading } from '../frame/reading.ts'
 import { samplesOf } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 import { splitNodeSubject } from '../nodes/lasting-faults.ts'
 
-/** `name` is `VG/LV`, such as `pve/data`. */
+/** `name` is `VG/LV`, such as `pve/data`. Proxmox reports a `metadataRatio` of 0 only for a pool that is not active. */
 type ThinPool = { readonly name: string; readonly dataRatio: number; readonly metadataRatio: number }
 
 const THIN_METADATA_FULL: Threshold = {
@@ -31,9 +32,12 @@ export const thinPoolsReading: Reading<readonly ThinPool[]> = {
   per: 'node',
   everyMs: 10 * MINUTE,
   isSlow: true,
+  isStored: true,
   needs: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
   *read({ node, clusters, previous }) {
-    if (previous?.length === 0 && !hasLvmStorage(clusters, node)) return previous
+    // The installer's pool often stays behind, empty, after its storage has been removed.
+    const isUnused = previous?.every(({ dataRatio }) => dataRatio === 0) === true
+    if (isUnused && !hasLvmStorage(clusters, node)) return []
     const ratio = (used: unknown, size: unknown) => (number(size) > 0 ? number(used) / number(size) : 0)
     return rows(yield* get('/nodes/{node}/disks/lvmthin', { node }))?.map((pool) => ({
       name: [text(pool.vg), text(pool.lv)].filter((part) => part !== '').join('/'),
@@ -65,6 +69,10 @@ const metadataFull: CheckAlert = {
         subject,
         sentence: `The metadata of thin pool ${name} on ${node} is ${Math.floor(metadataRatio * 100)} % full. When it runs out, the pool becomes read-only and may need a repair.`,
       })),
+  // A pool whose metadata has run out often cannot be activated after the next boot.
+  isKnown: (context, subject) =>
+    isDataCurrent(thinPools, context, subject) &&
+    !poolsOf(context).some((pool) => pool.subject === subject && pool.metadataRatio === 0),
   resolution(subject, context) {
     const [node, name] = splitNodeSubject(subject)
     const pool = poolsOf(context).find((each) => each.subject === subject)
@@ -91,13 +99,17 @@ export const thinPools: Check = {
       help: 'How full the metadata of the LVM thin pool is, from 0 to 1.',
       labels: ['node', 'pool'],
       samples: (context) =>
-        samplesOf(poolsOf(context), ({ node, name, metadataRatio }) => [{ node, pool: name }, metadataRatio]),
+        samplesOf(poolsOf(context), ({ node, name, metadataRatio }) => [
+          { node, pool: name },
+          metadataRatio || undefined,
+        ]),
     },
   },
   rows: (context) =>
     poolsOf(context).map(({ subject, name, node, dataRatio, metadataRatio }) => ({
       subject,
       name: `${name} on ${node}`,
+      ...(metadataRatio === 0 && { state: 'unknown' }),
       values: [
         { label: 'Data', ratio: dataRatio },
         { label: 'Metadata', ratio: metadataRatio },

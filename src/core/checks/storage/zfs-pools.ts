@@ -28,7 +28,7 @@ export type ZfsPool = {
   readonly name: string
   readonly health: string
   readonly usedRatio?: number
-  /** Undefined if only the list of pools could be read. `detailsError` then says why. */
+  /** Undefined if only the list of pools could be read. `detailsError` then says why, unless the node has no more. */
   readonly details?: PoolDetails
   readonly detailsError?: string
 }
@@ -70,10 +70,15 @@ export const zfsPoolsReading: Reading<readonly ZfsPool[]> = {
       const name = text(entry.name)
       const status = yield* tryGet('/nodes/{node}/disks/zfs/{name}', { node, name })
       const details = status.ok ? parseDetails(status.value) : undefined
-      const detailsError = status.ok ? 'The response has an unexpected format.' : status.sentence
+      const isComplete = status.ok ? details !== undefined : status.code === 'not-supported'
+      const detailsError = isComplete
+        ? undefined
+        : status.ok
+          ? 'The response has an unexpected format.'
+          : status.sentence
       const usedRatio = number(entry.size) > 0 ? number(entry.alloc) / number(entry.size) : undefined
       const health = maybeText(entry.health) ?? 'UNKNOWN'
-      pools.push({ name, health, usedRatio, ...(details === undefined ? { detailsError } : { details }) })
+      pools.push({ name, health, usedRatio, details, detailsError })
     }
     return pools
   },
@@ -161,7 +166,7 @@ function isPoolKnown(context: ClusterContext, subject: string): boolean {
   if (!model.nodes.some(({ name }) => name === node)) return model.trusted
   if (context.read(zfsPoolsReading, node).state === 'unknown') return false
   const pool = findPool(context, subject)
-  if (pool !== undefined) return pool.details !== undefined
+  if (pool !== undefined) return pool.detailsError === undefined
   return !model.storages.some((each) => each.node === node && each.type === 'zfspool' && each.active !== true)
 }
 

@@ -1,0 +1,42 @@
+import { type BackupServerSettings, createBackupServer } from '../../clients/pbs/backup-server.ts'
+import { CHECKS, declaredBy } from '../../core/checks/catalog.ts'
+import { runReading } from '../../core/checks/frame/reading.ts'
+import type { RequiredPrivilege } from '../../core/cluster/sections.ts'
+import type { ApiFailure } from '../../core/cluster/types.ts'
+import type { Clock } from '../../ports/clock.ts'
+
+export type BackupServerAccess = {
+  readonly server: string
+  readonly ok: boolean
+  /** False if the server did not respond. That is `ok` for one with `mayBeOff`. */
+  readonly reachable: boolean
+  readonly trouble: readonly string[]
+  /** A sentence with the commands that grant the missing privileges, if any are missing. */
+  readonly mend?: string
+}
+
+/** After one of these, every further request would fail in the same way. */
+const FATAL: ReadonlySet<ApiFailure> = new Set(['unauthorized', 'tls', 'fingerprint-mismatch', 'secret-missing'])
+
+/** Makes each reading of a Backup Server once. It needs no running watchdog and changes nothing. */
+export async function checkBackupServer(settings: BackupServerSettings, clock: Clock): Promise<BackupServerAccess> {
+  const client = createBackupServer(settings)
+  const { signal } = new AbortController()
+  const server = settings.name
+  const trouble: string[] = []
+  const missing: RequiredPrivilege[] = []
+  for (const reading of declaredBy(CHECKS['backup-server'], (check) => check.readings)) {
+    const steps = runReading(reading, { node: '', now: clock.now(), clusters: [] })
+    let step = steps.next()
+    while (!step.done) step = steps.next(await client.get(step.value, { section: reading.name, signal }))
+    if (step.value.ok) continue
+    const { code, sentence } = step.value
+    trouble.push(sentence)
+    if (code === 'unreachable' || code === 'timeout')
+      return { server, ok: settings.mayBeOff, reachable: false, trouble }
+    if (code === 'forbidden') missing.push(...reading.needs)
+    if (FATAL.has(code)) break
+  }
+  const mend = missing.length === 0 ? undefined : client.grantCommand(missing)
+  return { server, ok: trouble.length === 0, reachable: true, trouble: [...new Set(trouble)], mend }
+}
