@@ -179,14 +179,13 @@ describe.skipIf(reason)('the Debian package', () => {
     lab.stdout?.setEncoding('utf8').on('data', (text) => (printed += text))
     await until(() => printed.includes('\n'))
     const webhook = printed.trim()
-    const [enter, down, pagePassword] = ['\r', '\u001b[B', 'a page password']
+    const [enter, space, pagePassword] = ['\r', ' ', 'a page password']
     const connect = [
       ['Address of one Proxmox node', `127.77.1.105${enter}`],
       ['certificate of your node', 'y'],
     ] as const
     const cancelled = await converse(SETUP, [
       ...connect,
-      ['needs an API token', enter],
       ['Password of root@pam', LAB_ROOT.password + enter],
       ['Address of a Discord', '\u0003'],
     ])
@@ -197,15 +196,13 @@ describe.skipIf(reason)('the Debian package', () => {
       ['Address of a Discord', webhook + enter],
       ['Did it arrive', enter],
       ['Ping address', enter],
-      ['smart strip', down + enter],
-      ['Address of the device', `127.77.1.205:8080${enter}`],
+      ['What else', space + enter],
+      ['Address of the strip', `127.77.1.205:8080${enter}`],
       ['What kind of device', enter],
       ['TP-Link account', LAB_CREDENTIALS.username + enter],
       ['Password of', LAB_CREDENTIALS.password + enter],
       ['plugged into', enter],
       ['never be switched', enter],
-      ['NUT server', enter],
-      ['over SSH', enter],
       ['Choose a password', pagePassword + enter],
       ['Repeat the password', pagePassword + enter],
       ['Who can reach', enter],

@@ -4,10 +4,7 @@ import { LAB_ADMINISTRATOR, LAB_CERTIFICATE, LAB_ROOT } from '../../src/lab/serv
 import { homeLab } from '../../src/lab/world/index.ts'
 import { CANCEL, ENTER, type Exchange, SetupSite } from './site.ts'
 
-const AS_ROOT: Exchange[] = [
-  ['needs an API token', ENTER],
-  ['Password of root@pam', LAB_ROOT.password],
-]
+const AS_ROOT: Exchange[] = [['Password of root@pam', LAB_ROOT.password]]
 const WRITE: Exchange = ['Write this', ENTER]
 const tokensOf = (site: SetupSite) => site.access.users.get('watchdog@pve')?.tokens ?? new Map()
 const names = (entries: { name: string }[]) => entries.map(({ name }) => name)
@@ -40,6 +37,8 @@ describe('connecting a cluster', () => {
     ]
     const { exit, output } = await site.setup('proxmox', {}, [
       ...site.trusting(),
+      ['Password of root@pam', 'wrong'],
+      ['Password of root@pam', ENTER],
       ...login('wrong'),
       ...login(LAB_ADMINISTRATOR.password),
       ['authenticator app or a recovery key', '000000'],
@@ -109,15 +108,34 @@ describe('connecting a cluster', () => {
       ['Discord or Slack', ENTER],
       ['Another channel', ENTER],
       ['heartbeat', ENTER],
-      ['smart strip', 'none'],
-      ['NUT server', ENTER],
-      ['over SSH', ENTER],
+      ['What else', ENTER],
       ['Choose a password', ENTER],
       WRITE,
     ])
     expect(exit).toBe('ok')
     expect(site.written()).toMatchObject({ proxmox: [{ cluster: 'pve1' }], hosts: [{ name: 'pve1', cluster: 'pve1' }] })
     expect((await site.check()).ok).toBe(true)
+  })
+
+  test('only the optional steps that are selected, or that an option calls for, are run', async () => {
+    const site = await SetupSite.open()
+    const { address, port } = site.lab.state().upsd!
+    const options = {
+      ...site.asRoot(),
+      skip: 'notifications,page',
+      ups: `${address}:${port}`,
+      upsWake: 'pve1=bc:24:11:00:00:01',
+    }
+    const { exit } = await site.setup(undefined, options, [
+      ['What else', ['power']],
+      ['searches the network', ENTER],
+      ['Address of the device', ENTER],
+      ['User name for upsd', ENTER],
+      ['Use these hosts and stages', ENTER],
+    ])
+    expect(exit).toBe('ok')
+    const { hosts, primary } = site.written().ups
+    expect([hosts.length, hosts[0].mac, primary]).toEqual([4, 'bc:24:11:00:00:01', ['pve1']])
   })
 
   test('the node that has an address of this machine is marked, so that it is never power-cycled', async () => {
@@ -274,6 +292,37 @@ describe('a second run', () => {
     expect(site.text()).toMatch(/^# Mine\.\n.*# the old one/s)
     expect(Object.entries(site.files()).find(([name]) => name.startsWith('config.yaml.before-'))?.[1]).toBe(before)
     expect(statSync(site.file).mode & 0o777).toBe(0o640)
+  })
+
+  test.each([
+    ['carriage returns', '# Mine.\rmode: act\rhosts:\r  - { name: nas, address: 127.0.0.2 }\r'],
+    ['non-breaking spaces', '# Mine.\nmode:\u00a0act\nhosts:\n  - { name: nas, address: 127.0.0.2 }\n'],
+    ['an invisible character', '# Mine.\nmode: act\n\u200bhosts:\n  - { name: nas, address: 127.0.0.2 }\n'],
+  ])('a file with %s, which the watchdog accepts, keeps its settings', async (_, text) => {
+    const site = await SetupSite.open()
+    writeFileSync(site.file, text)
+    expect((await site.setup('page', { listen: 'local', pagePort: 8123, runsOn: 'nas', yes: true })).exit).toBe('ok')
+    expect(site.written()).toEqual({
+      mode: 'act',
+      hosts: [{ name: 'nas', address: '127.0.0.2', runsHere: true }],
+      http: { listen: '127.0.0.1', port: 8123 },
+    })
+  })
+
+  test('the administrator’s password is not sent to a node that the configuration does not verify', async () => {
+    const site = await SetupSite.open()
+    await site.setup('proxmox', site.asRoot())
+    writeFileSync(site.file, site.text().replace(/tls: \{.*\}/, 'tls: { verify: false }'))
+    const logins = () => JSON.stringify(site.lab.proxmox().calls()).split('/access/ticket').length
+    const before = logins()
+    const options = { passwordFile: site.asRoot().passwordFile, revokePrivileges: true }
+    expect(await site.setup('proxmox', options)).toMatchObject({
+      exit: 'usage',
+      output: expect.stringContaining(`--fingerprint ${site.fingerprint()}`),
+    })
+    expect(logins()).toBe(before)
+    expect((await site.setup('proxmox', { ...options, fingerprint: site.fingerprint() })).exit).toBe('ok')
+    expect(logins()).toBeGreaterThan(before)
   })
 
   test('a file with an error is reported and left alone', async () => {

@@ -61,8 +61,7 @@ describe('setup notifications', () => {
 
 describe('setup power', () => {
   const strip = (site: SetupSite): Exchange[] => [
-    ['smart strip', 'address'],
-    ['Address of the device', `${site.lab.strip('strip').address}:${site.lab.strip('strip').ports.klap}`],
+    ['Address of the strip', `${site.lab.strip('strip').address}:${site.lab.strip('strip').ports.klap}`],
     ['What kind', 'kasa'],
     ['TP-Link account', LAB_CREDENTIALS.username],
     ['Password of', LAB_CREDENTIALS.password],
@@ -125,9 +124,9 @@ describe('setup power', () => {
       site.text().replace('- { name: pve1,', '- { name: pve1, power: [{ device: old, outlet: 1 }],') + other,
     )
     await site.setup('power', {}, [
-      ['smart strip', 'search'],
+      ['searches the network', ENTER],
       ['Which one', ENTER],
-      ...strip(site).slice(3),
+      ...strip(site).slice(2),
       ['plugged into', ENTER],
       ['pve1 already has old', 'fallback'],
       ['never be switched', ENTER],
@@ -172,18 +171,24 @@ describe('setup ups', () => {
   test('a UPS gets its hosts and stages, and the token gets the privileges to shut them down', async () => {
     const site = await connected()
     const { address, port } = site.lab.state().upsd!
+    site.surroundings = {
+      ...site.surroundings,
+      macAddresses: () => new Map([[site.address('pve2'), 'bc:24:11:00:00:02']]),
+    }
     const unit = (password: string): Exchange[] => [
       ['NUT server', `${address}:${port}`],
-      ['A user of upsd', LAB_UPSD_USER.username],
+      ['User name for upsd', LAB_UPSD_USER.username],
       ['Password of', password],
     ]
     const { exit, output } = await site.setup('ups', {}, [
       ...unit('wrong'),
       ...unit(LAB_UPSD_USER.password),
+      ['Use these hosts and stages', false],
       ['Which hosts', ENTER],
       ['shuts down last', 'pve2'],
-      ['Use these stages', false],
       ['Time on battery', '2m, 10m'],
+      ['MAC addresses', 'pve9=bc:24:11:00:00:09'],
+      ['MAC addresses', ENTER],
       WRITE,
       ['cannot grant itself', 'commands'],
       ['when you have run them', ENTER],
@@ -192,7 +197,14 @@ describe('setup ups', () => {
       ['Password of root@pam', LAB_ROOT.password],
     ])
     expect(exit).toBe('ok')
-    expect(output).toContain('Stage secondaries, after 5 min: pve1, pve3 and pve4 shut down.')
+    expect(output).toContain('Stage secondaries, after 5 min: pve2, pve3 and pve4 shut down.')
+    expect(output).toContain('Stage secondaries, after 2 min: pve1, pve3 and pve4 shut down.')
+    expect(site.written().ups.hosts.map(({ mac }: { mac?: string }) => mac)).toEqual([
+      undefined,
+      'bc:24:11:00:00:02',
+      undefined,
+      undefined,
+    ])
     expect(output).toMatch(/pveum role add ProxmoxWatchdogNodes .*Sys\.PowerMgmt.*still missing/s)
     expect(site.written().ups.stages).toMatchObject([{ after: '2m' }, { after: '10m', hosts: ['pve2'] }])
     const { ok, features } = await site.check()
@@ -246,8 +258,11 @@ describe('with a running watchdog', () => {
     const { site, watchdog } = await running()
     const before = site.text()
     watchdog.daemon.reload = async () => ({ ok: false, sentence: 'A power cycle is under way.' })
-    const refused = await site.setup('act', { yes: true })
+    const discord = new DiscordEmulator()
+    const channelFile = site.secret((await serve(discord)) + discord.path)
+    const refused = await site.setup('notifications', { channelFile, yes: true })
     expect(refused).toMatchObject({ exit: 'configuration', output: expect.stringContaining('is back in place') })
     expect(site.text()).toBe(before)
+    expect(Object.keys(site.files())).not.toContain('discord-url')
   })
 })

@@ -1,29 +1,55 @@
 import { isDeepStrictEqual } from 'node:util'
-import { type Document, isCollection, isMap, isNode, isSeq, Pair, parseDocument, Scalar, visit } from 'yaml'
+import {
+  type Document,
+  isCollection,
+  isMap,
+  isNode,
+  isScalar,
+  isSeq,
+  type Node,
+  Pair,
+  parseDocument,
+  Scalar,
+  type ToStringOptions,
+  visit,
+} from 'yaml'
 import { type Path, valueAt } from '../../config/path.ts'
-import { normalizePastedText } from '../../config/slips/as-seen.ts'
 import { isRecord } from '../../core/json.ts'
 
-const FORMAT = { lineWidth: 0 } as const
+/** The usual ways to indent. A file is printed in the one that leaves most of its lines as they are. */
+const LAYOUTS = [2, 4].flatMap((indent) => [true, false].map((indentSeq) => ({ indent, indentSeq, lineWidth: 0 })))
 /** A new value is written on one line if its JSON is at most this long. */
 const MAX_INLINE_LENGTH = 104
 
-/** A configuration file that is being edited. Comments, other keys and the layout of unchanged lines are kept. */
+const parse = (text: string): Document => parseDocument(text, { merge: true })
+const dataOf = (document: Document): unknown => document.toJS({ maxAliasCount: -1 })
+/** Removes the spaces of a line, except for its indentation. */
+const squeeze = (line: string) => line.replaceAll(/(?<=\S)\s+/g, '')
+
+/** A valid configuration file that is being edited. Comments, other keys and the layout of unchanged lines are kept. */
 export class Draft {
   readonly #original: string
   /** The original as the library prints it. */
   readonly #untouched: string
+  readonly #layout: ToStringOptions
   #document: Document
   #printed: { readonly plain: string; readonly text: string } | undefined
 
   constructor(text: string) {
-    this.#original = parseDocument(text).errors.length === 0 ? text : normalizePastedText(text)
-    this.#document = parseDocument(this.#original)
-    this.#untouched = this.#document.errors.length === 0 ? this.#document.toString(FORMAT) : ''
+    this.#original = text
+    this.#document = parse(text)
+    const written = new Set(text.split(/\r?\n/).map(squeeze))
+    const printings = LAYOUTS.map((layout) => {
+      const printed = this.#document.toString(layout)
+      return { layout, printed, kept: printed.split('\n').filter((line) => written.has(squeeze(line))).length }
+    })
+    const best = printings.reduce((one, other) => (other.kept > one.kept ? other : one))
+    this.#layout = best.layout
+    this.#untouched = best.printed
   }
 
   get(path: Path): unknown {
-    return valueAt(this.#document.toJS(), path)
+    return valueAt(dataOf(this.#document), path)
   }
 
   /** Returns the entries of a list of maps. A missing list is empty. */
@@ -36,10 +62,8 @@ export class Draft {
     if (isDeepStrictEqual(this.get(path), value)) return
     this.#prepareSection(path)
     this.#prepareParents(path)
-    const before = this.#document.getIn(path, true)
-    const node = this.#nodeOf(value)
-    if (isNode(before)) Object.assign(node, { comment: before.comment, commentBefore: before.commentBefore })
-    this.#document.setIn(path, node)
+    this.#expandAliases(path, true)
+    this.#replace(path, this.#nodeOf(value))
     this.#openLongParents(path)
   }
 
@@ -48,6 +72,7 @@ export class Draft {
     if (!isSeq(this.#document.getIn(path))) this.set(path, this.get(path) ?? [])
     const list = this.#document.getIn(path)
     if (!isSeq(list)) return this.set(path, [...(this.get(path) as unknown[]), value])
+    this.#expandAliases(path, false)
     if (list.items.length === 0) list.flow = !isRecord(value)
     list.add(this.#nodeOf(value))
     this.#openLongParents([...path, 0])
@@ -56,6 +81,7 @@ export class Draft {
   remove(path: Path): void {
     if (this.get(path) === undefined) return
     this.#prepareParents(path)
+    this.#expandAliases(path, true)
     this.#document.deleteIn(path)
   }
 
@@ -75,8 +101,7 @@ export class Draft {
   }
 
   text(): string {
-    if (this.#document.errors.length > 0) return this.#original
-    const plain = this.#document.toString(FORMAT)
+    const plain = this.#document.toString(this.#layout)
     if (plain === this.#untouched) return this.#original
     if (this.#printed?.plain !== plain) this.#printed = { plain, text: this.#withOriginalSpacing(plain) }
     return this.#printed.text
@@ -84,13 +109,12 @@ export class Draft {
 
   /** The library respaces every line that it prints. This gives the lines that no edit has touched their spacing back. */
   #withOriginalSpacing(plain: string): string {
-    const squeeze = (line: string) => line.replaceAll(/(?<=\S)\s+/g, '')
     const written = new Map(this.#original.split(/\r?\n/).map((line) => [squeeze(line), line]))
     const unchanged = new Set(this.#untouched.split('\n'))
     const tidy = (line: string) => line.replaceAll('[ ', '[').replaceAll(' ]', ']')
     const lines = plain.split('\n').map((line) => (unchanged.has(line) && written.get(squeeze(line))) || tidy(line))
     const restored = lines.join(this.#original.includes('\r\n') ? '\r\n' : '\n')
-    return isDeepStrictEqual(parseDocument(restored).toJS(), this.#document.toJS()) ? restored : plain
+    return isDeepStrictEqual(dataOf(parse(restored)), dataOf(this.#document)) ? restored : plain
   }
 
   /** Begins a new section with an empty line. */
@@ -104,8 +128,41 @@ export class Draft {
     for (let depth = 1; depth < path.length; depth++) {
       const parent = path.slice(0, depth)
       if (isCollection(this.#document.getIn(parent))) continue
-      this.#document.setIn(parent, this.#document.createNode(this.get(parent) ?? {}))
+      this.#expandAliases(parent, true)
+      this.#replace(parent, this.#document.createNode(this.get(parent) ?? {}))
     }
+  }
+
+  /** Puts a node in the place of another, and keeps the comments of that one. */
+  #replace(path: Path, node: Node): void {
+    const before = this.#document.getIn(path, true)
+    if (isNode(before)) {
+      const { comment, commentBefore } = before
+      // The comments of an empty section stay at its top.
+      const isEmpty = isScalar(before) && before.value === null
+      Object.assign(node, isEmpty ? { commentBefore: commentBefore ?? comment } : { comment, commentBefore })
+      if (isEmpty && commentBefore) node.comment = comment
+    }
+    this.#document.setIn(path, node)
+  }
+
+  /**
+   * Gives a copy to every alias of a node on the path, and with `isReplaced` also of a node below its end. Otherwise the
+   * edit of one host would also change the hosts that refer to it.
+   */
+  #expandAliases(path: Path, isReplaced: boolean): void {
+    const document = this.#document
+    const edited = new Set(path.map((_, index) => document.getIn(path.slice(0, index + 1), true)))
+    const end = document.getIn(path, true)
+    if (isReplaced && isNode(end)) visit(end, { Node: (_, node) => void edited.add(node) })
+    visit(document, {
+      Alias: (_, alias) => {
+        const source = alias.resolve(document)
+        if (source === undefined || !edited.has(source)) return undefined
+        const { comment, commentBefore } = alias
+        return Object.assign(this.#nodeOf(source.toJS(document, { maxAliasCount: -1 })), { comment, commentBefore })
+      },
+    })
   }
 
   /** Spreads the collections on a path over several lines once they have grown too long for one. */

@@ -16,6 +16,7 @@ import {
 } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { DEFAULT_CONFIG_FILES, locateFile, SERVICE_CONFIG_FILE } from '../../config/locate.ts'
+import { readDocument } from '../../config/yaml/document.ts'
 import { failure } from '../../core/result.ts'
 import { runChild } from '../../io/process/run-child.ts'
 import { readConfigurationFile } from '../configuration/read-file.ts'
@@ -45,7 +46,7 @@ export function findInstallation(named: string | undefined, env: NodeJS.ProcessE
   const kind = found === undefined || found === SERVICE_CONFIG_FILE ? kindOfThisMachine() : 'manual'
   const file = found ?? (kind === 'manual' ? resolve(DEFAULT_CONFIG_FILES[0]) : SERVICE_CONFIG_FILE)
   if (kind === 'service' && process.geteuid?.() !== 0) {
-    return failure('permission', `Only root can set up the service. Run: sudo proxmox-watchdog setup`)
+    return failure('permission', 'Only root can set up the service. Run: sudo proxmox-watchdog setup')
   }
   const read = existsSync(file) ? readConfigurationFile(file) : undefined
   if (read?.ok === false) return failure('permission', `${file} cannot be read: ${read.sentence}.`)
@@ -75,7 +76,9 @@ export class Installation {
   /** The service's user, if root is setting up for it. */
   readonly owner: Owner | undefined
   readonly secretsDirectory: string
-  #added: string[] = []
+  readonly #added: string[] = []
+  /** The new files to which the written configuration refers. */
+  #used: readonly string[] = []
 
   constructor(kind: InstallationKind, file: string, original: string | undefined) {
     const isOfService = file === SERVICE_CONFIG_FILE
@@ -96,7 +99,9 @@ export class Installation {
       return undefined
     } catch (error) {
       const remedy =
-        this.kind === 'container' ? 'Mount a writable volume there' : 'Use sudo, or choose another file with --config'
+        this.kind === 'container'
+          ? 'Mount a writable volume there, or edit the file by hand'
+          : 'Use sudo, or choose another file with --config'
       return `${folder} cannot be written (${(error as NodeJS.ErrnoException).code}). ${remedy}.`
     }
   }
@@ -139,8 +144,8 @@ export class Installation {
 
   /** Returns the new files to which a configuration refers. */
   filesUsedBy(text: string): readonly string[] {
-    const words = new Set(text.split(/[\s"',{}]+/))
-    return this.#added.filter((path) => words.has(path) || (/[\s"',{}]/.test(path) && text.includes(path)))
+    const json = JSON.stringify(readDocument(text, this.file).document?.data ?? null)
+    return this.#added.filter((path) => json.includes(JSON.stringify(path)))
   }
 
   /** Reports whether somebody else has changed the configuration since it was read. */
@@ -155,19 +160,19 @@ export class Installation {
     const backup = this.original === undefined ? undefined : freeName(`${this.file}.before-${stamp}`, existsSync)
     if (backup !== undefined) this.#writeLikeConfiguration(backup, readFileSync(this.file))
     this.#replaceConfiguration(text)
-    const used = this.filesUsedBy(text)
-    this.#added = this.#added.filter((path) => !used.includes(path))
+    this.#used = this.filesUsedBy(text)
     return backup
   }
 
   /** Puts a backup back in place of the configuration. */
   restore(backup: string): void {
     this.#replaceConfiguration(readFileSync(backup))
+    this.#used = []
   }
 
   /** Removes the new files to which no configuration refers. */
   discard(): void {
-    for (const path of this.#added.splice(0)) rmSync(path, { force: true })
+    for (const path of this.#added.splice(0)) if (!this.#used.includes(path)) rmSync(path, { force: true })
     if (existsSync(this.secretsDirectory) && readdirSync(this.secretsDirectory).length === 0)
       rmdirSync(this.secretsDirectory)
   }

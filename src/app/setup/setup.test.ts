@@ -3,6 +3,7 @@ import { typedFactorsOf } from '../../clients/proxmox/admin-session.ts'
 import { parseAddress } from './certificates.ts'
 import { type ApiCaller, findOwnGuest, surveyCluster } from './cluster-survey.ts'
 import { changedLines, Draft } from './draft.ts'
+import { parseArpTable } from './neighbours.ts'
 import { parseToken } from './proxmox-access.ts'
 
 describe('editing a configuration', () => {
@@ -46,6 +47,40 @@ hosts:
     expect([edited.get(['a']), edited.get(['b'])]).toEqual([{ list: [1] }, { list: [1, 2] }])
   })
 
+  test('an edit of an anchored value does not reach the entries that merge it or refer to it', () => {
+    const draft = new Draft(
+      'hosts:\n  - &base { name: a, probes: &both [icmp] }\n  - { <<: *base, name: b }\nc: *both\n',
+    )
+    draft.set(['hosts', 0, 'runsHere'], true)
+    draft.remove(['hosts', 0, 'probes'])
+    expect(new Draft(draft.text()).get([])).toEqual({
+      hosts: [
+        { name: 'a', runsHere: true },
+        { name: 'b', probes: ['icmp'] },
+      ],
+      c: ['icmp'],
+    })
+  })
+
+  test('a list that comes from a merge key keeps its entries when one is added', () => {
+    const draft = new Draft('a: &strip { outlets: [{ outlet: 4, protected: true }] }\nb: { <<: *strip }\n')
+    draft.append(['b', 'outlets'], { outlet: 5 })
+    expect(new Draft(draft.text()).get(['b', 'outlets'])).toEqual([{ outlet: 4, protected: true }, { outlet: 5 }])
+  })
+
+  test('a section that has only comments keeps them when it gets a key', () => {
+    const draft = new Draft('http: # the page\n  # port: 1\nmode: act\n')
+    draft.set(['http', 'port'], 8001)
+    expect(draft.text()).toMatch(/# the page.*# port: 1.*port: 8001/s)
+  })
+
+  test.each(['', '  ', '    '])('lists that are indented by "%s" stay so', (indent) => {
+    const text = `hosts:\n${indent}- name: a\n${indent}  address: 10.0.0.1\n`
+    const draft = new Draft(text)
+    draft.append(['hosts'], { name: 'b' })
+    expect(draft.text()).toBe(`${text}${indent}- { name: b }\n`)
+  })
+
   test('an undone edit leaves the text exactly as it was', () => {
     const draft = new Draft(original)
     const undo = draft.checkpoint()
@@ -65,6 +100,14 @@ test.each([
   ['root:secret@pve1', undefined],
 ])('the typed address "%s" is read as %j', (typed, address) => {
   expect(parseAddress(typed)).toEqual(address)
+})
+
+test('only complete entries of the ARP table give a MAC address', () => {
+  const table = `IP address       HW type     Flags       HW address            Mask     Device
+10.0.0.1         0x1         0x2         bc:24:11:00:00:01     *        eth0
+10.0.0.2         0x1         0x0         00:00:00:00:00:00     *        eth0
+`
+  expect([...parseArpTable(table)]).toEqual([['10.0.0.1', 'bc:24:11:00:00:01']])
 })
 
 test('a token is found in whatever pveum printed', () => {

@@ -21,7 +21,7 @@ async function reload(cli: Cli): Promise<Exit> {
   cli.terminal.out(sentence)
   if (applied !== undefined) cli.terminal.out(`Changed and in effect now: ${applied.join(', ') || 'nothing'}.`)
   if (needsRestart.length > 0) {
-    cli.terminal.out('To restart the service, run: sudo systemctl restart proxmox-watchdog')
+    cli.terminal.out('To restart it, run `sudo systemctl restart proxmox-watchdog`, or restart its container.')
   }
   return 'ok'
 }

@@ -59,6 +59,7 @@ export function setupCommand(cli: Cli): Command {
     .option('--ups-hosts <hosts>', 'the hosts that the UPS powers, separated by commas; all by default')
     .option('--ups-last <host>', 'the host that shuts down last')
     .option('--ups-after <first,last>', 'when the other hosts and the last one shut down; 5m,15m by default')
+    .option('--ups-wake <host=mac,...>', 'the MAC addresses for Wake-on-LAN of the hosts that have no outlet')
     .optionsGroup('Updates:')
     .option('--ssh-for <features>', 'what to enable over SSH: updates, node-package, or both with a comma')
     .option('--ssh-port <port>', 'the port of sshd on the nodes', port)

@@ -71,6 +71,10 @@ export class Dialogue {
     return this.#unused[option] !== undefined
   }
 
+  hasAny(...options: readonly (keyof SetupOptions)[]): boolean {
+    return options.some((option) => this.has(option))
+  }
+
   take<Option extends keyof SetupOptions>(option: Option | undefined): SetupOptions[Option] | undefined {
     if (option === undefined) return undefined
     const value = this.#unused[option] as SetupOptions[Option]

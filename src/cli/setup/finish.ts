@@ -52,7 +52,7 @@ export async function finish(session: Session, ending: Ending): Promise<Exit> {
   }
   const revocations = await settlePrivileges(session, ending.before)
   if (installation.hasChanged()) {
-    throw new SetupStopped('cannotCreate', `Somebody else has changed ${installation.file} meanwhile. Run setup again.`)
+    throw new SetupStopped('cannotCreate', `${installation.file} was changed while setup was running. Run setup again.`)
   }
   const written = await ending.uninterrupted(() => write(session, isChanged ? text : undefined, wasRunning))
   if (written.exit !== 'ok') return written.exit

@@ -26,7 +26,7 @@ export async function setUpNotifications(session: Session): Promise<void> {
   if (dialogue.canAsk && !dialogue.has('heartbeatFile')) {
     dialogue.say(
       'plain',
-      'A watchdog that has lost its power or its network cannot tell you so, but a service that expects its heartbeat every minute can. Healthchecks.io has a free plan, and Uptime Kuma works too.',
+      'If the watchdog loses power or its network, only an outside service that misses its heartbeat can tell you. Healthchecks.io has a free plan, and Uptime Kuma works too.',
     )
   }
   await session.attempt(() => addHeartbeat(session))
@@ -34,7 +34,7 @@ export async function setUpNotifications(session: Session): Promise<void> {
 
 async function addChannel(session: Session, isOptional: boolean): Promise<Attempt> {
   const { dialogue } = session
-  const message = 'Address of a Discord or Slack webhook, or of an ntfy topic (Enter for more)'
+  const message = 'Address of a Discord or Slack webhook, or of an ntfy topic (Enter for other channels)'
   const pasted = await dialogue.secret(message, { option: 'channelFile', unattended: isOptional ? '' : undefined })
   const address = pasted.trim() || (dialogue.canAsk ? await askForOtherChannel(dialogue) : '')
   if (address === '') return { ok: true }

@@ -42,6 +42,7 @@ export type SetupOptions = DeviceOptions & {
   readonly upsHosts?: string
   readonly upsLast?: string
   readonly upsAfter?: string
+  readonly upsWake?: string
 
   readonly sshFor?: string
   readonly sshPort?: number
@@ -51,6 +52,13 @@ export type SetupOptions = DeviceOptions & {
   readonly listen?: string
   readonly pagePort?: number
 }
+
+/** The optional steps, with the options that show that a step is wanted. */
+export const OPTIONAL_STEPS = {
+  power: ['device', 'outlet', 'devicePasswordFile'],
+  ups: ['ups', 'upsName', 'upsUser', 'upsHosts', 'upsLast', 'upsAfter', 'upsWake'],
+  updates: ['sshFor'],
+} as const satisfies Partial<Record<Step, readonly (keyof SetupOptions)[]>>
 
 /** The names of the options whose value has the given type. */
 export type OptionOf<Value> = {

@@ -2,6 +2,7 @@ import { REGISTRIES } from '../../app/registry.ts'
 import { parseAddress } from '../../app/setup/certificates.ts'
 import { type DeviceDiscoveryResult, type DeviceOptions, discoverDevice, loadDriver } from '../discover-device.ts'
 import { discoverNetwork } from '../discover-network.ts'
+import { OPTIONAL_STEPS } from './options.ts'
 import { assignOutlets } from './outlets.ts'
 import { type Attempt, failed, type Session } from './session.ts'
 
@@ -21,10 +22,11 @@ export async function setUpPower(session: Session): Promise<void> {
   const { dialogue } = session
   let mapped = 0
   for (;;) {
-    const { hosts } = await session.attempt(() => addDevice(session, mapped > 0))
+    const { hosts } = await session.attempt(() => addDevice(session))
     mapped += hosts
     const isComplete = session.configuration().hosts.every(({ levels }) => levels.length > 0)
     if (hosts === 0 || isComplete || !dialogue.canAsk || session.options.device !== undefined) break
+    if (!(await dialogue.confirm('Some hosts have no outlet. Add another power device?', false))) break
   }
   if (mapped === 0) return
   dialogue.say(
@@ -41,8 +43,8 @@ export async function setUpPower(session: Session): Promise<void> {
 
 type Target = { readonly address: string; readonly driver: string; readonly port?: number }
 
-async function addDevice(session: Session, isAnother: boolean): Promise<Attempt<{ hosts: number }>> {
-  const chosen = await chooseDevice(session, isAnother)
+async function addDevice(session: Session): Promise<Attempt<{ hosts: number }>> {
+  const chosen = await chooseDevice(session)
   if (!chosen.ok) return chosen
   if (chosen.target === undefined) return { ok: true, hosts: 0 }
   const found = await readDevice(session, chosen.target)
@@ -52,25 +54,18 @@ async function addDevice(session: Session, isAnother: boolean): Promise<Attempt<
   return hosts === 0 ? failed('No host was assigned an outlet, so the device was not added.') : { ok: true, hosts }
 }
 
-async function chooseDevice(session: Session, isAnother: boolean): Promise<Attempt<{ target?: Target }>> {
+async function chooseDevice(session: Session): Promise<Attempt<{ target?: Target }>> {
   const { dialogue } = session
-  const choices = [
-    { value: 'search', label: 'Yes, search the network for it' },
-    { value: 'address', label: 'Yes, I know its address' },
-    { value: 'none', label: isAnother ? 'No' : 'No, skip this step' },
-  ] as const
-  const message = isAnother
-    ? 'Add another power device?'
-    : 'Do you have a smart strip, plug, PDU or BMC that can power-cycle a dead host?'
-  const question = { unattended: 'none', initial: isAnother ? 'none' : 'search' } as const
-  const way = (['device', 'outlet', 'devicePasswordFile'] as const).some((option) => dialogue.has(option))
-    ? 'address'
-    : await dialogue.select(message, choices, question)
-  if (way === 'none') return { ok: true }
-  const found = way === 'search' ? await searchForDevice(session) : undefined
-  if (found !== undefined) return { ok: true, target: found }
   const isScripted = dialogue.has('device')
-  const typed = await dialogue.text('Address of the device (Enter to skip)', { option: 'device' })
+  if (!dialogue.canAsk && !dialogue.hasAny(...OPTIONAL_STEPS.power)) return { ok: true }
+  let typed = await dialogue.text('Address of the strip, plug, PDU or BMC (Enter searches the network)', {
+    option: 'device',
+  })
+  if (typed === '' && !isScripted) {
+    const found = await searchForDevice(session)
+    if (found !== undefined) return { ok: true, target: found }
+    typed = await dialogue.text('Address of the device (Enter skips this step)')
+  }
   if (typed === '') return { ok: true }
   const drivers = Object.values(REGISTRIES.drivers)
     .filter(({ setup }) => setup !== undefined)
@@ -102,7 +97,7 @@ async function searchForDevice({ dialogue, surroundings }: Session): Promise<Tar
     label: `${alias ?? model} at ${address}`,
     hint: model,
   }))
-  return devices[Number(await dialogue.select('Which one?', [...listed, { value: 'none', label: 'Another one' }]))]
+  return devices[Number(await dialogue.select('Which one?', [...listed, { value: 'none', label: 'None of these' }]))]
 }
 
 /** Reads a device as `discover` does, and asks for a login if it needs one. */
@@ -123,12 +118,7 @@ async function readDevice(session: Session, { address, driver, port }: Target): 
   // The questions are asked here, and the secret is stored in a file, because the service cannot see this shell's variables.
   const silent = { ...cli, env: {}, terminal: { ...cli.terminal, canAsk: false } }
   const exported = cli.env[login.variable] || undefined
-  if (
-    login.needed !== 'always' &&
-    !dialogue.has('username') &&
-    !dialogue.has('devicePasswordFile') &&
-    exported === undefined
-  ) {
+  if (login.needed !== 'always' && !dialogue.hasAny('username', 'devicePasswordFile') && exported === undefined) {
     const open = await discoverDevice(silent, address, given)
     if (open.ok || (open.exit !== 'noPermission' && (open.exit !== 'usage' || login.needed === 'on-demand')))
       return open

@@ -30,7 +30,7 @@ export async function grantAsAdministrator(
   const plan = planAccess(read.state, id, rolesFor({ features, major }))
   if (plan.overridden.length > 0 && options.revokePrivileges !== true) {
     const loss = `The watchdog’s roles would replace ${list(plan.overridden)} for ${id} or its user.`
-    if (!(await dialogue.confirm(`${loss} Go on?`, false, { option: 'revokePrivileges' }))) {
+    if (!(await dialogue.confirm(`${loss} Continue?`, false, { option: 'revokePrivileges' }))) {
       return failed(`No privileges were changed. Give the watchdog a user of its own with --token-id.`, 'no')
     }
   }
@@ -90,9 +90,9 @@ async function settleCluster(session: Session, cluster: ConfiguredCluster): Prom
   if (admin === undefined || plan === undefined || plan.surplus.length === 0) return undefined
   const surplus = `No feature of this watchdog needs ${list(plan.surplus)}, but another watchdog with the same roles may.`
   if (
-    !(options.revokePrivileges ?? (await dialogue.confirm(`${surplus} Revoke that?`, false, { unattended: false })))
+    !(options.revokePrivileges ?? (await dialogue.confirm(`${surplus} Revoke them?`, false, { unattended: false })))
   ) {
-    if (!dialogue.canAsk) dialogue.say('warning', `${surplus} --revoke-privileges takes that away.`)
+    if (!dialogue.canAsk) dialogue.say('warning', `${surplus} To revoke them, pass --revoke-privileges.`)
     return undefined
   }
   return async () => {
@@ -139,7 +139,7 @@ async function grant(session: Session, holder: Holder): Promise<Attempt<{ plan?:
 function postponeGrant(session: Session, { id, major }: Holder, lack: string): Attempt {
   const [user, token] = id.split('!')
   if (session.options.grantLater === true) {
-    session.dialogue.say('plain', `${lack} They are to be granted after the set-up.`)
+    session.dialogue.say('plain', `${lack} Grant the missing privileges after setup has finished.`)
     return { ok: true }
   }
   session.dialogue.say('warning', `${lack} The features that need them will not work until you grant them.`)

@@ -18,13 +18,18 @@ export type ConfirmedNode = { readonly endpoint: TrustedEndpoint; readonly finge
  * Asks for the address of a node and establishes trust in its certificate. The returned endpoint accepts only that
  * certificate, and no credential may be sent in any other way.
  */
-export async function confirmNode({ dialogue }: Session): Promise<Attempt<ConfirmedNode>> {
-  const typed = await dialogue.text('Address of one Proxmox node (Enter skips this step)', { option: 'address' })
+export async function confirmNode(session: Session): Promise<Attempt<ConfirmedNode>> {
+  const typed = await session.dialogue.text('Address of one Proxmox node (Enter skips this step)', {
+    option: 'address',
+  })
   if (typed === '') throw new StepSkipped()
   const address = parseAddress(typed)
   if (address === undefined)
     return failed('That is not an address. Enter one such as 192.168.1.105 or pve1.example.org.')
-  const url = urlOf(address)
+  return confirmCertificate(session, urlOf(address))
+}
+
+async function confirmCertificate({ dialogue }: Session, url: string): Promise<Attempt<ConfirmedNode>> {
   const found = await fetchCertificate(url)
   if (!found.ok) {
     const remedy = 'Check the address, and that the Proxmox web interface opens there from this machine.'
@@ -39,7 +44,7 @@ export async function confirmNode({ dialogue }: Session): Promise<Attempt<Confir
     throw new SetupStopped('noPermission', sentence)
   }
   if (found.isTrusted) {
-    dialogue.say('good', `A public authority has signed the certificate of ${address.host}.`)
+    dialogue.say('good', `A public authority has signed the certificate of ${url}.`)
     return confirmed
   }
   if (!dialogue.canAsk) {
@@ -59,25 +64,32 @@ function describeCertificate({ subject, issuer, validToDate, fingerprint256 }: X
     `Valid until  ${validToDate.toISOString().slice(0, 10)}`,
     `Fingerprint  ${fingerprint256.slice(0, 48)}`,
     `             ${fingerprint256.slice(48)}`,
-    'Proxmox shows the fingerprint under the node > System > Certificates.',
+    'To compare it, select the node in Proxmox and open System > Certificates.',
   ].join('\n')
 }
 
 /** Logs an administrator in. The password is used for this one request and kept nowhere. */
 export async function logIn(
-  { dialogue }: Session,
+  session: Session,
   { url, tls }: TrustedEndpoint,
   name: string,
+  typed?: string,
 ): Promise<Attempt<{ admin: AdminSession }>> {
+  const { dialogue } = session
+  // An owner may accept `verify: false` for the token, but an administrator's password is worth much more.
+  if (tls !== undefined && 'verify' in tls) {
+    const node = await confirmCertificate(session, url)
+    return node.ok ? logIn(session, node.endpoint, name, typed) : node
+  }
   const admin = new AdminSession(url, tls, name.includes('@') ? name : `${name}@pam`)
-  const password = await dialogue.secret(`Password of ${admin.user} (used once, not stored)`, {
-    option: 'passwordFile',
-  })
+  const password =
+    typed ?? (await dialogue.secret(`Password of ${admin.user} (used once, not stored)`, { option: 'passwordFile' }))
   if (password === '') return failed('No password was entered.')
   const first = await admin.logIn(password)
   if (!first.ok) {
     if (first.code !== 'unauthorized') return first
-    const remedy = 'Check the password and the realm: @pam for a Linux user, @pve for a user of Proxmox itself.'
+    const realm = ' and the realm: @pam for a Linux user, @pve for a user of Proxmox itself'
+    const remedy = `Check the password${admin.user === DEFAULT_ADMINISTRATOR ? '' : realm}.`
     return failed(`Proxmox rejected the login of ${admin.user}. ${remedy}`, 'noPermission')
   }
   if (first.factors === undefined) return { ok: true, admin }

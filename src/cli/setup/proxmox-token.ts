@@ -49,10 +49,13 @@ export async function obtainAccess(session: Session, node: ConfirmedNode): Promi
   if (!isTokenId(options.tokenId ?? DEFAULT_TOKEN_ID)) {
     throw new SetupStopped('usage', `--token-id: an ID such as ${DEFAULT_TOKEN_ID} is expected.`)
   }
-  const known = dialogue.has('tokenFile') || dialogue.has('passwordFile') ? undefined : await reuseAccess(session, node)
+  const known = dialogue.hasAny('tokenFile', 'passwordFile') ? undefined : await reuseAccess(session, node)
   if (known !== undefined) return known
+  let showsMenu = false
   return session.attempt<ClusterAccess>(async () => {
-    const way = await chooseWay(session)
+    const password = showsMenu ? undefined : await askForRootPassword(session)
+    showsMenu ||= password === ''
+    const way = password ? 'root' : await chooseWay(session)
     if (way === 'skip') throw new StepSkipped()
     if (way === 'commands') await printTokenCommands(session)
     if (way === 'commands' || way === 'token') return usePastedToken(session, node)
@@ -60,9 +63,16 @@ export async function obtainAccess(session: Session, node: ConfirmedNode): Promi
       way === 'root'
         ? DEFAULT_ADMINISTRATOR
         : await dialogue.text('Administrator, such as anna@pve', { option: 'admin' })
-    const login = await logIn(session, node.endpoint, name)
+    const login = await logIn(session, node.endpoint, name, password || undefined)
     return login.ok ? useAdministrator(session, node, login.admin) : login
   })
+}
+
+/** Offers the way that most owners take. Returns undefined if the options choose the way. */
+async function askForRootPassword({ dialogue }: Session): Promise<string | undefined> {
+  if (!dialogue.canAsk || dialogue.hasAny('tokenFile', 'admin', 'passwordFile')) return undefined
+  dialogue.say('plain', 'One login creates an API token for the watchdog. The password is not stored.')
+  return dialogue.secret(`Password of ${DEFAULT_ADMINISTRATOR} (Enter for other ways to get a token)`)
 }
 
 async function chooseWay({ dialogue }: Session) {
@@ -75,10 +85,10 @@ async function chooseWay({ dialogue }: Session) {
     throw new SetupStopped('usage', sentence)
   }
   return dialogue.select('The watchdog needs an API token. How should it get one?', [
-    { value: 'root', label: `Log in once as ${DEFAULT_ADMINISTRATOR}, and create it` },
-    { value: 'other', label: 'Log in once as another administrator, and create it' },
     { value: 'commands', label: 'Show the commands that create it, to run on a node' },
     { value: 'token', label: 'Paste a token that I already have' },
+    { value: 'other', label: 'Log in once as another administrator, and create it' },
+    { value: 'root', label: `Log in once as ${DEFAULT_ADMINISTRATOR}, and create it` },
     { value: 'skip', label: 'Skip this step' },
   ])
 }

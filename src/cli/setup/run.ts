@@ -2,6 +2,7 @@ import { addServiceEnvironment } from '../../app/configuration/service.ts'
 import { inspectMachine } from '../../app/configuration/surroundings.ts'
 import { defaultGateway } from '../../app/default-gateway.ts'
 import { findInstallation } from '../../app/setup/installation.ts'
+import { readNeighbours } from '../../app/setup/neighbours.ts'
 import { readPendingToken } from '../../app/setup/pending-token.ts'
 import { definedVariableNames } from '../../config/environment/variables.ts'
 import { type Cli, fail } from '../cli.ts'
@@ -11,10 +12,11 @@ import { setUpAct } from './act.ts'
 import { Dialogue, type Prompts, SetupStopped, StepSkipped, splitList } from './dialogue.ts'
 import { type Ending, finish } from './finish.ts'
 import { setUpNotifications } from './notifications.ts'
-import { type SetupOptions, STEPS, type Step } from './options.ts'
+import { OPTIONAL_STEPS, type SetupOptions, STEPS, type Step } from './options.ts'
 import { avoidUsedPort, setUpPage } from './page.ts'
 import { setUpPower } from './power.ts'
 import { askForHosts, markOwnHost, setUpProxmox } from './proxmox.ts'
+import { offerService } from './service-commands.ts'
 import { Session, type Surroundings } from './session.ts'
 import { setUpUpdates } from './updates.ts'
 import { setUpUps } from './ups.ts'
@@ -22,9 +24,9 @@ import { setUpUps } from './ups.ts'
 const STEP_TABLE: Readonly<Record<Step, readonly [title: string, run: (session: Session) => Promise<void>]>> = {
   proxmox: ['Proxmox', setUpProxmox],
   notifications: ['Notifications', setUpNotifications],
-  power: ['Power (optional)', setUpPower],
-  ups: ['UPS (optional)', setUpUps],
-  updates: ['Updates and the node package (optional)', setUpUpdates],
+  power: ['Power', setUpPower],
+  ups: ['UPS', setUpUps],
+  updates: ['Updates and the node package', setUpUpdates],
   page: ['The page', setUpPage],
 }
 
@@ -37,7 +39,11 @@ export async function runSetup(
   only: Step | 'act' | undefined,
   options: SetupOptions,
   prompts: Prompts | undefined,
-  surroundings: Surroundings = { machine: inspectMachine(), networks: localNetworks(SEARCH_MS) },
+  surroundings: Surroundings = {
+    machine: inspectMachine(),
+    networks: localNetworks(SEARCH_MS),
+    macAddresses: readNeighbours,
+  },
 ): Promise<Exit> {
   const skipped = splitList(options.skip ?? '')
   const unknown = skipped.find((name) => !Object.hasOwn(STEP_TABLE, name))
@@ -50,7 +56,7 @@ export async function runSetup(
   addServiceEnvironment(installation.file, cli.env)
   const overriding = definedVariableNames(cli.env).find((name) => name === 'HOSTS' || name === 'KASA_IP')
   if (overriding !== undefined) {
-    const sentence = `The variable ${overriding} configures this watchdog and would override what setup writes. Remove it first.`
+    const sentence = `The variable ${overriding} configures this watchdog and would override what setup writes. Keep using the variables, or remove them and enter the hosts and the strip in setup.`
     return fail(cli, { exit: 'configuration', sentence })
   }
   if (installation.original === undefined && only !== undefined && only !== 'proxmox') {
@@ -65,7 +71,12 @@ export async function runSetup(
   const reportStop = (sentence: string) => {
     const token = readPendingToken(installation)
     const kept = token === undefined ? '' : ` The next run continues with the token ${token.id}.`
-    dialogue.say('error', hasWritten ? sentence : `${sentence}\nThe configuration was not changed.${kept}`)
+    dialogue.say(
+      'error',
+      hasWritten
+        ? `${sentence}\nThe configuration had already been written.`
+        : `${sentence}\nThe configuration was not changed.${kept}`,
+    )
   }
   let isWriting = false
   const onSignal = () => {
@@ -128,15 +139,18 @@ async function converse(
   const isNew = installation.original === undefined
   if (dialogue.canAsk)
     dialogue.say('plain', `${installation.file} is written at the end, after you have seen it. Ctrl-C cancels.`)
+  if (isNew) offerService(session)
+  let wanted = steps
   for (const step of STEPS) {
-    if (steps.includes(step)) await runStep(session, step, steps.length > 1 ? `${STEPS.indexOf(step) + 1}/7 ` : '')
+    if (step === 'power' && steps.length > 1) wanted = await chooseOptionalSteps(session, steps)
+    if (wanted.includes(step)) await runStep(session, step)
     if (step !== 'proxmox') continue
     if (isNew && draft.entries(['hosts']).length === 0) await askForHosts(session)
     if (isNew) addGateway(session)
     if (options.runsOn !== undefined) markOwnHost(session, options.runsOn)
   }
   if (isNew && options.pagePort === undefined) await avoidUsedPort(session)
-  dialogue.say('heading', `${steps.length > 1 ? '7/7 ' : ''}Review`)
+  dialogue.say('heading', 'Review')
   return finish(session, {
     before,
     isRecommended: true,
@@ -146,9 +160,24 @@ async function converse(
   })
 }
 
-async function runStep(session: Session, step: Step, number: string): Promise<void> {
+/** Asks once for all optional steps that no option calls for, and returns the steps to run. */
+async function chooseOptionalSteps({ dialogue }: Session, steps: readonly Step[]): Promise<readonly Step[]> {
+  const all = [
+    { value: 'power', label: 'A smart strip, plug, PDU or BMC', hint: 'to power-cycle a dead host' },
+    { value: 'ups', label: 'A UPS', hint: 'to shut the hosts down in a power failure' },
+    { value: 'updates', label: 'SSH access', hint: 'for rolling updates and the node package' },
+  ] as const
+  const offered = all.filter(({ value }) => steps.includes(value) && !dialogue.hasAny(...OPTIONAL_STEPS[value]))
+  if (offered.length === 0) return steps
+  const message = 'What else do you want to set up? (Space selects, Enter continues)'
+  const chosen = await dialogue.multiselect(message, offered, { initial: [], unattended: [] })
+  const declined: readonly Step[] = offered.map(({ value }) => value).filter((step) => !chosen.includes(step))
+  return steps.filter((step) => !declined.includes(step))
+}
+
+async function runStep(session: Session, step: Step): Promise<void> {
   const [title, run] = STEP_TABLE[step]
-  session.dialogue.say('heading', number + title)
+  session.dialogue.say('heading', title)
   const undo = session.checkpoint()
   try {
     await run(session)

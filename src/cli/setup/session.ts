@@ -1,4 +1,5 @@
 import { dirname, join, resolve } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { loadConfiguration } from '../../app/configuration/load.ts'
 import type { AdminSession } from '../../app/setup/cluster-survey.ts'
 import { Draft } from '../../app/setup/draft.ts'
@@ -8,7 +9,10 @@ import type { LoadResult } from '../../config/load.ts'
 import { SERVICE_CONFIG_FILE } from '../../config/locate.ts'
 import { formatProblems } from '../../config/problem.ts'
 import type { MachineFacts } from '../../config/risks/risk.ts'
+import { normalizePastedText } from '../../config/slips/as-seen.ts'
+import { readDocument } from '../../config/yaml/document.ts'
 import type { Failure, Result } from '../../core/result.ts'
+import { shellWord } from '../../core/visible.ts'
 import type { DiscoveryNetwork } from '../../ports/power-device.ts'
 import type { Cli } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
@@ -27,12 +31,19 @@ http: { listen: 127.0.0.1 }
 export type Surroundings = {
   readonly machine: MachineFacts
   readonly networks: readonly DiscoveryNetwork[]
+  /** Returns the MAC addresses of the machines in the local network that were contacted recently, by IP address. */
+  readonly macAddresses?: () => ReadonlyMap<string, string>
 }
 
 export type Attempt<Value = unknown> = Result<Value, Failure<{ exit?: Exit }>>
 
 export function failed(sentence: string, exit: Exit = 'usage'): Failure<{ exit: Exit }> {
   return { ok: false, exit, sentence }
+}
+
+/** Quotes a path for the shell if it needs that. */
+export function pathWord(path: string): string {
+  return /^[\w./@+-]+$/.test(path) ? path : shellWord(path)
 }
 
 /** What the steps of one run share. They edit `draft`; nothing else that a running watchdog reads is changed. */
@@ -67,7 +78,7 @@ export class Session {
     this.options = options
     this.dialogue = dialogue
     this.installation = installation
-    this.draft = new Draft(installation.original ?? NEW_FILE)
+    this.draft = new Draft(installation.original === undefined ? NEW_FILE : this.#asUnderstood(installation.original))
     if (installation.original !== undefined) return
     // Only the service can use the default state directory.
     const beside = installation.file === SERVICE_CONFIG_FILE ? undefined : join(dirname(installation.file), 'state')
@@ -115,9 +126,24 @@ export class Session {
   /** Returns a command line as the user has to type it for this installation. */
   command(words: string): string {
     const { kind, file } = this.installation
-    const named = this.cli.globals().config === undefined ? '' : ` --config ${file}`
+    const named = this.cli.globals().config === undefined ? '' : ` --config ${pathWord(file)}`
     if (kind === 'container') return `docker compose exec watchdog proxmox-watchdog ${words}`
     return `${kind === 'service' && this.cli.env.SUDO_USER ? 'sudo ' : ''}proxmox-watchdog ${words}${named}`
+  }
+
+  /**
+   * Returns the text that the watchdog really reads. If a file is invalid as written, the watchdog first cleans it of
+   * odd line endings and invisible characters, and an edit of the uncleaned text would lose settings.
+   */
+  #asUnderstood(original: string): string {
+    const load = (text: string) => loadConfiguration({ file: this.installation.file, text, env: this.cli.env })
+    const loaded = load(original)
+    if (!loaded.ok) throw new SetupStopped('configuration', formatProblems(loaded.problems))
+    const cleaned = normalizePastedText(original)
+    const dataOf = (text: string) => readDocument(text, '').document?.data
+    if (isDeepStrictEqual(dataOf(original), dataOf(cleaned))) return original
+    const again = load(cleaned)
+    return again.ok && isDeepStrictEqual(again.written.data, loaded.written.data) ? cleaned : original
   }
 
   #load(): Attempt<{ configuration: Configuration }> {

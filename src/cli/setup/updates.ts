@@ -17,7 +17,7 @@ export async function setUpUpdates(session: Session): Promise<void> {
     return
   }
   const features = await dialogue.multiselect(
-    'These features log in to the nodes as root over SSH. Which do you want? (Enter for none)',
+    'These features log in to the nodes as root over SSH. Which do you want? (Space selects)',
     [
       { value: 'updates', label: 'Rolling updates', hint: 'one node at a time, when you ask for it' },
       { value: 'node-package', label: 'The node package', hint: 'waits for storage at boot, repairs the network' },

@@ -1,20 +1,51 @@
 import { stageSentence } from '../../api/words/ups-plan.ts'
 import { parseAddress } from '../../app/setup/certificates.ts'
-import { freeName } from '../../app/setup/draft.ts'
+import { type Draft, freeName } from '../../app/setup/draft.ts'
 import { type ListedUps, listUpsUnits, tryUpsLogin } from '../../app/setup/ups-server.ts'
 import { InMemorySecret } from '../../config/secret.ts'
-import { entryName, parseDuration } from '../../config/values.ts'
-import { durationText } from '../../core/phrase.ts'
+import { entryName, macAddress, parseDuration } from '../../config/values.ts'
+import { durationText, list } from '../../core/phrase.ts'
 import { StepSkipped, splitList } from './dialogue.ts'
+import { OPTIONAL_STEPS } from './options.ts'
 import { type Attempt, failed, type Session } from './session.ts'
 
 const UPSD_PORT = 3493
 
 /** Adds a UPS, the hosts that it powers, and the stages in which they shut down. */
 export async function setUpUps(session: Session): Promise<void> {
+  const { dialogue } = session
   const { name } = await session.attempt(() => addUnit(session))
-  await session.attempt(() => addHosts(session, name))
-  await session.attempt(() => chooseStages(session))
+  if (nodesOf(session).length === 0) {
+    const sentence = 'The UPS is only watched, because hosts are shut down through Proxmox, which is not set up.'
+    return dialogue.say('warning', sentence)
+  }
+  if (dialogue.hasAny('upsHosts', 'upsLast', 'upsAfter') || !(await proposePlan(session, name))) {
+    await session.attempt(() => chooseHosts(session, name))
+    await session.attempt(() => chooseStages(session))
+    showStages(session)
+  }
+  await session.attempt(() => askForMacAddresses(session))
+}
+
+/** Proposes that the UPS powers every node that has no other one. The proposal is undone if the user declines. */
+async function proposePlan(session: Session, unit: string): Promise<boolean> {
+  const undo = session.checkpoint()
+  addHosts(session.draft, unit, likelyHosts(session, unit))
+  const last = hasOwnStages(session.draft) ? undefined : likelyLastHost(session)
+  if (last !== undefined) setLastHost(session.draft, last)
+  showStages(session)
+  const isAccepted = await session.dialogue.confirm('Use these hosts and stages?', true, { unattended: true })
+  if (!isAccepted) undo()
+  return isAccepted
+}
+
+function showStages(session: Session): void {
+  const stages = session.configuration().ups?.policy.stages.map(stageSentence) ?? []
+  if (stages.length === 0) return
+  session.dialogue.say(
+    'plain',
+    ['On battery:', ...stages, 'The stages begin sooner if the battery would not last.'].join('\n'),
+  )
 }
 
 function describeUps({ description, variables }: ListedUps): string {
@@ -30,9 +61,7 @@ function describeUps({ description, variables }: ListedUps): string {
 async function addUnit(session: Session): Promise<Attempt<{ name: string }>> {
   const { dialogue, draft } = session
   const message = 'Address of the NUT server (upsd) of your UPS (Enter skips this step)'
-  const isWanted = (['upsName', 'upsUser', 'upsHosts', 'upsLast', 'upsAfter'] as const).some((option) =>
-    dialogue.has(option),
-  )
+  const isWanted = dialogue.hasAny(...OPTIONAL_STEPS.ups)
   const typed = await dialogue.text(message, { option: 'ups', unattended: isWanted ? undefined : '' })
   if (typed === '') throw new StepSkipped()
   const address = parseAddress(typed)
@@ -56,7 +85,7 @@ async function addUnit(session: Session): Promise<Attempt<{ name: string }>> {
   dialogue.say('good', `Found ${upsName}: ${describeUps(unit)}.`)
 
   if (dialogue.canAsk) dialogue.say('plain', 'With a login, upsd waits for the hosts before the UPS turns off.')
-  const username = await dialogue.text('A user of upsd (Enter for none)', { option: 'upsUser', unattended: '' })
+  const username = await dialogue.text('User name for upsd (Enter for none)', { option: 'upsUser', unattended: '' })
   const password =
     username === '' ? '' : await dialogue.secret(`Password of ${username}`, { option: 'upsPasswordFile' })
   if (username !== '') {
@@ -81,87 +110,129 @@ async function addUnit(session: Session): Promise<Attempt<{ name: string }>> {
   return { ok: true, name }
 }
 
-/** Adds hosts to a UPS. Those that it already powers are kept. */
-async function addHosts(session: Session, unit: string): Promise<Attempt> {
-  const { dialogue, draft } = session
+function nodesOf(session: Session): string[] {
   const { hosts, proxmox } = session.configuration()
-  const nodes = hosts.filter(({ cluster }) => proxmox.some((each) => each.cluster === cluster)).map(({ name }) => name)
-  if (nodes.length === 0) {
-    dialogue.say(
-      'warning',
-      'The UPS is only watched, because hosts are shut down through Proxmox, which is not set up.',
-    )
-    return { ok: true }
-  }
-  const powered = draft.entries(['ups', 'hosts'])
-  const unitsOf = (name: string) => (powered.find(({ host }) => host === name)?.units ?? []) as readonly string[]
-  const initial = nodes.filter((name) => unitsOf(name).length === 0 || unitsOf(name).includes(unit))
-  const choices = nodes.map((name) => ({ value: name, label: name }))
-  const chosen = await dialogue.multiselect(`Which hosts does ${unit} power?`, choices, {
-    option: 'upsHosts',
-    initial,
-    unattended: initial,
+  return hosts.filter(({ cluster }) => proxmox.some((each) => each.cluster === cluster)).map(({ name }) => name)
+}
+
+const poweredHosts = (draft: Draft) => draft.entries(['ups', 'hosts']).map(({ host }) => String(host))
+
+const unitsOf = (draft: Draft, name: string) =>
+  (draft.entries(['ups', 'hosts']).find(({ host }) => host === name)?.units ?? []) as readonly string[]
+
+const hasOwnStages = (draft: Draft) => (draft.get(['ups', 'stages']) ?? draft.get(['ups', 'phases'])) !== undefined
+
+const primaryHosts = (draft: Draft) => (draft.get(['ups', 'primary']) ?? []) as readonly string[]
+
+function likelyHosts(session: Session, unit: string): string[] {
+  return nodesOf(session).filter((name) => {
+    const units = unitsOf(session.draft, name)
+    return units.length === 0 || units.includes(unit)
   })
+}
+
+async function chooseHosts(session: Session, unit: string): Promise<Attempt> {
+  const initial = likelyHosts(session, unit)
+  const choices = nodesOf(session).map((name) => ({ value: name, label: name }))
+  const question = { option: 'upsHosts', initial, unattended: initial } as const
+  addHosts(
+    session.draft,
+    unit,
+    await session.dialogue.multiselect(`Which hosts does ${unit} power?`, choices, question),
+  )
+  return { ok: true }
+}
+
+/** Adds hosts to a UPS. Those that it already powers are kept. */
+function addHosts(draft: Draft, unit: string, hosts: readonly string[]): void {
   const stages = ['ups', draft.get(['ups', 'phases']) === undefined ? 'stages' : 'phases']
   const firstStage = draft.entries(stages).findIndex((stage) => Array.isArray(stage.hosts) && stage.hosts.length > 0)
-  for (const host of chosen.filter((name) => !unitsOf(name).includes(unit))) {
-    const index = powered.findIndex((entry) => entry.host === host)
+  for (const host of hosts.filter((name) => !unitsOf(draft, name).includes(unit))) {
+    const index = poweredHosts(draft).indexOf(host)
     if (index >= 0) draft.append(['ups', 'hosts', index, 'units'], unit)
     else draft.append(['ups', 'hosts'], { host, units: [unit] })
     if (index < 0 && firstStage >= 0) draft.append([...stages, firstStage, 'hosts'], host)
   }
-  return { ok: true }
 }
 
-/** Proposes two stages. Stages that the owner has written are only shown. */
+const ownHostOf = (session: Session) =>
+  session.ownHost ?? session.configuration().hosts.find(({ runsHere }) => runsHere)?.name
+
+function likelyLastHost(session: Session): string | undefined {
+  const hosts = poweredHosts(session.draft)
+  const [configured] = primaryHosts(session.draft)
+  return [configured, ownHostOf(session), ...hosts].find((host) => host !== undefined && hosts.includes(host))
+}
+
+function setLastHost(draft: Draft, host: string): void {
+  if (host !== primaryHosts(draft)[0]) draft.set(['ups', 'primary'], [host])
+}
+
+/** Asks for two stages. Stages that the owner has written are left alone. */
 async function chooseStages(session: Session): Promise<Attempt> {
   const { dialogue, draft } = session
-  const hosts = draft.entries(['ups', 'hosts']).map(({ host }) => String(host))
-  const show = () =>
-    dialogue.say(
-      'plain',
-      ['On battery:', ...(session.configuration().ups?.policy.stages.map(stageSentence) ?? [])].join('\n'),
-    )
-  if (hosts.length === 0) return { ok: true }
-  if ((draft.get(['ups', 'stages']) ?? draft.get(['ups', 'phases'])) !== undefined) {
-    show()
-    return { ok: true }
-  }
-  const { ownHost = session.configuration().hosts.find(({ runsHere }) => runsHere)?.name } = session
-  const [configured] = (draft.get(['ups', 'primary']) ?? []) as readonly string[]
-  const initial = [configured, ownHost, ...hosts].find((host) => host !== undefined && hosts.includes(host))
+  const [hosts, initial] = [poweredHosts(draft), likelyLastHost(session)]
+  if (initial === undefined || hasOwnStages(draft)) return { ok: true }
+  const ownHost = ownHostOf(session)
   const choices = hosts.map((host) => ({
     value: host,
     label: host,
     hint: host === ownHost ? 'runs the watchdog' : undefined,
   }))
   const message = 'Which host shuts down last, and starts first?'
-  const last =
+  setLastHost(
+    draft,
     hosts.length === 1
       ? initial
-      : await dialogue.select(message, choices, { option: 'upsLast', initial, unattended: initial })
-  if (last !== configured) draft.set(['ups', 'primary'], [last])
-  if (!dialogue.has('upsAfter')) {
-    show()
-    if (
-      await dialogue.confirm('Use these stages? They begin sooner if the battery would not last.', true, {
-        unattended: true,
-      })
-    )
-      return { ok: true }
-  }
+      : await dialogue.select(message, choices, { option: 'upsLast', initial, unattended: initial }),
+  )
   const question = 'Time on battery until the others shut down, and until the last one does'
-  const times = splitList(await dialogue.text(question, { option: 'upsAfter', initial: '5m, 15m' }))
+  const times = splitList(await dialogue.text(question, { option: 'upsAfter', initial: '5m, 15m', unattended: '' }))
+  if (times.length === 0) return { ok: true }
   const [firstMs, lastMs] = times.map(parseDuration)
   if (times.length !== 2 || firstMs === undefined || lastMs === undefined || lastMs < firstMs) {
     return failed('Two durations are expected, the shorter one first, such as 5m, 15m.')
   }
-  const primary = draft.get(['ups', 'primary']) as readonly string[]
+  const primary = primaryHosts(draft)
   const stages = [
     { name: 'secondaries', after: times[0], hosts: hosts.filter((host) => !primary.includes(host)) },
     { name: 'last', after: times[1], hosts: primary },
   ]
   for (const stage of stages) if (stage.hosts.length > 0) draft.append(['ups', 'stages'], stage)
-  show()
+  return { ok: true }
+}
+
+/** Asks how to wake the hosts that would stay off if mains returned before the battery was empty. */
+async function askForMacAddresses(session: Session): Promise<Attempt> {
+  const { dialogue, draft, surroundings } = session
+  const powered = poweredHosts(draft)
+  const lacking = session.configuration().hosts.filter(({ name, levels, runsHere }) => {
+    const entry = draft.entries(['ups', 'hosts'])[powered.indexOf(name)]
+    return (
+      entry !== undefined && entry.mac === undefined && entry.startBy === undefined && levels.length === 0 && !runsHere
+    )
+  })
+  if (!dialogue.has('upsWake')) {
+    if (lacking.length === 0 || !dialogue.canAsk) return { ok: true }
+    const names = list(lacking.map(({ name }) => name))
+    dialogue.say(
+      'plain',
+      `No outlet can start ${names} when mains returns. Wake-on-LAN can, if it is enabled in the firmware.`,
+    )
+  }
+  const known = surroundings.macAddresses?.()
+  const initial = lacking
+    .flatMap(({ name, address }) => (known?.has(address) ? `${name}=${known.get(address)}` : []))
+    .join(', ')
+  const typed = await dialogue.text('MAC addresses, as HOST=MAC (leave it empty for none)', {
+    option: 'upsWake',
+    initial,
+  })
+  for (const [host = '', mac] of splitList(typed).map((pair) => pair.split('='))) {
+    if (!powered.includes(host) || !macAddress().safeParse(mac).success) {
+      return failed(`HOST=MAC is expected, such as ${powered[0]}=bc:24:11:00:00:01, with commas between the hosts.`)
+    }
+    draft.set(['ups', 'hosts', powered.indexOf(host), 'mac'], mac)
+  }
   return { ok: true }
 }

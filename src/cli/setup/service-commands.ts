@@ -1,0 +1,36 @@
+import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { UNIT } from '../../app/setup/installation.ts'
+import { pathWord, type Session } from './session.ts'
+
+/** The unit starts the program in this folder. */
+const UNIT_ROOT = '/opt/proxmox-watchdog'
+
+/**
+ * Tells the owner of a clone or an npm installation how to get a service. It comes before the questions, because the
+ * service keeps its configuration in another place.
+ */
+export function offerService({ cli, dialogue, installation }: Session): void {
+  if (installation.kind !== 'manual' || cli.globals().config !== undefined || !existsSync('/run/systemd/system')) return
+  dialogue.say(
+    'warning',
+    'No service is installed, so the watchdog will run only while you keep it running. To get a service that starts at boot, press Ctrl-C and run:',
+  )
+  // The main file is src/main.ts or dist/main.js.
+  dialogue.say('copy', serviceCommands(resolve(process.argv[1] ?? '', '../..')).join('\n'))
+}
+
+/** Returns the commands that turn the program in `root` into a service. */
+export function serviceCommands(root: string): string[] {
+  // The unit hides these folders from the service. Elsewhere a link is better, because it follows upgrades.
+  const isHidden = /^\/(?:home|root|tmp|var\/tmp)\//.test(root)
+  return [
+    ...(root === UNIT_ROOT ? [] : [`sudo ${isHidden ? 'cp -rT' : 'ln -sT'} ${pathWord(root)} ${UNIT_ROOT}`]),
+    ...(isHidden || !root.includes('/node_modules/')
+      ? [`sudo ln -sf ${UNIT_ROOT}/bin/proxmox-watchdog /usr/local/bin/`]
+      : []),
+    `sudo useradd --system --user-group --home /var/lib/proxmox-watchdog ${UNIT}`,
+    `sudo cp ${UNIT_ROOT}/deploy/systemd/${UNIT}.service /etc/systemd/system/`,
+    `sudo ${UNIT_ROOT}/bin/proxmox-watchdog setup`,
+  ]
+}
