@@ -13,6 +13,10 @@ services:
     read_only: true
     cap_drop: [ALL]
     cap_add: [NET_RAW]
+    # These are for a watchdog that is configured by variables instead of `setup`. See docs/configuration.md#environment.
+    environment:
+      MODE: dry-run
+      KASA_PASSWORD: ${KASA_PASSWORD:-}
     volumes:
       - config:/etc/proxmox-watchdog
       - state:/var/lib/proxmox-watchdog
