@@ -11,9 +11,9 @@ export function healthySentence(hosts: readonly Host[], hasLooked: boolean): str
 
 export function dryRunNotice({ mode, dryRunForced, configuration }: Status): string[] {
   if (mode === 'act') return []
-  const where = configuration === 'environment' ? 'a configuration file' : configuration
-  const why =
-    dryRunForced === undefined ? `To enable them, set mode: act in ${where}.` : `${dryRunForced} \`resume\` ends this.`
+  const how =
+    configuration === 'environment' ? 'set MODE=act' : `run \`setup act\`, or set mode: act in ${configuration}`
+  const why = dryRunForced === undefined ? `To enable them, ${how}.` : `${dryRunForced} \`resume\` ends this.`
   return [`DRY RUN: power cycles are only reported, not carried out. ${why}`]
 }
 

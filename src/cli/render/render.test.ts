@@ -209,7 +209,7 @@ describe('rendering of status and explain', () => {
 
   it('status shows DRY RUN for a configured or forced dry run', () => {
     expect(statusText(trouble())).toMatch(
-      /\nDRY RUN: .* To enable them, set mode: act in \/etc\/proxmox-watchdog\/watchdog.yaml\./,
+      /\nDRY RUN: .* To enable them, run `setup act`, or set mode: act in \/etc\/proxmox-watchdog\/watchdog.yaml\./,
     )
     const forced = healthySiteState({
       meta: { meta: { key: 'meta', epoch: 1, nextId: 1, forcedDryRun: 'The state was lost.' } },
