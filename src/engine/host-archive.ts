@@ -6,8 +6,9 @@ import { type At, elapsedMs } from '../core/time.ts'
 import type { HostSample } from '../ports/daemon.ts'
 import type { ArchivedSample, HostArchiveSource, HostDay, HostDayStore } from '../ports/host-archive.ts'
 
-export const ARCHIVE_DAYS = 30
 const DAY_MS = 86_400_000
+export const ARCHIVE_MS = 30 * DAY_MS
+export const ARCHIVE_DAYS = ARCHIVE_MS / DAY_MS
 const SLOT_MS = 1_800_000
 const SLOTS_PER_DAY = DAY_MS / SLOT_MS
 /** A crash loses at most this much history. Writing more often would only wear out an SD card. */

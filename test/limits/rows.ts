@@ -246,7 +246,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'availability, response times and watts of a host': {
-    constants: ['src/engine/host-archive.ts ARCHIVE_DAYS'],
+    constants: ['src/engine/host-archive.ts ARCHIVE_MS'],
     tests: ['src/http/page/hosts.test.ts > a host keeps 30 days of history'],
   },
   'rounds in the graphs of a host': {
