@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import { readCeph } from '../../../src/clients/proxmox/reading/ceph.ts'
 import { readGuestConfig } from '../../../src/clients/proxmox/reading/guest-config.ts'
 import { readHa } from '../../../src/clients/proxmox/reading/ha.ts'
 import { readQDevice } from '../../../src/clients/proxmox/reading/qdevice.ts'
@@ -17,6 +16,7 @@ import {
   readingKey,
   runReading,
 } from '../../../src/core/checks/frame/reading.ts'
+import { readCeph } from '../../../src/core/cluster/ceph-status.ts'
 import { peersViewFromModel } from '../../../src/core/cluster/feeds.ts'
 import { buildClusterModel } from '../../../src/core/cluster/model.ts'
 import type { GuestConfig, NodeView } from '../../../src/core/cluster/types.ts'

@@ -1,5 +1,5 @@
+import { readCeph } from '../../../core/cluster/ceph-status.ts'
 import { readBackups, readServerStorages } from '../reading/backups.ts'
-import { readCeph } from '../reading/ceph.ts'
 import { readCertificates } from '../reading/certificates.ts'
 import { readHa } from '../reading/ha.ts'
 import { readQDevice } from '../reading/qdevice.ts'

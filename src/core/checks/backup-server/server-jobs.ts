@@ -90,8 +90,8 @@ const SERVER_JOB_OVERDUE: Threshold = {
 const jobsOf = (context: BackupServerContext) =>
   Object.values(JOB_READINGS).flatMap((reading) => context.known(reading).flatMap(({ value }) => value))
 const subjectOf = ({ kind, id }: ServerJob) => `${kind}/${id}`
-const nameOf = ({ kind, id }: ServerJob) => `${JOB_NAMES[kind]} ${id}`
 const nameFrom = (kind = '', id = '') => `${JOB_NAMES[kind as JobKind] ?? 'Job'} ${id}`
+const nameOf = ({ kind, id }: ServerJob) => nameFrom(kind, id)
 
 /** A garbage collection warns when chunks are missing. Other jobs warn about harmless things, such as a busy group. */
 function hasFailed({ kind, last }: ServerJob): boolean {

@@ -77,6 +77,16 @@ test('a guest without a snapshot gets time for its first backup, unless Proxmox 
   expect(look(none, { tasks }).observations[0]?.sentence).toContain('although Proxmox VE reported a good backup')
 })
 
+test('a guest with old snapshots that joins a job again gets time for its next backup', () => {
+  const answers = groupOf([{ hours: 2_000 }])
+  const joined = (hoursAgo: number) => {
+    const previous = look(answers, { hoursAgo: hoursAgo + 1, schedule: '' }).value
+    return look(answers, { previous: look(answers, { hoursAgo, previous }).value })
+  }
+  expect([joined(5).failing, joined(60).failing]).toEqual([[], [OVERDUE]])
+  expect(joined(5).resolved).not.toContain(OVERDUE)
+})
+
 test('a damaged snapshot is reported although a newer one is good', () => {
   const answers = groupOf([
     { hours: 29, verification: { state: 'failed' } },

@@ -21,7 +21,12 @@ export type GuestSnapshots = {
   readonly newestS?: number
   readonly count: number
   /** The shortest pause of the jobs that back the guest up here, and since when there has been such a job. */
-  readonly expected?: { readonly gapS: number; readonly sinceS: number }
+  readonly expected?: {
+    readonly gapS: number
+    readonly sinceS: number
+    /** True if the guest was seen to join the job, so that its older snapshots say nothing about that job. */
+    readonly isNew: boolean
+  }
   /** The start of the last backup that Proxmox VE reported as good. */
   readonly reportedS?: number
   /** Undefined until the snapshots have been listed. `version` is the state of the group at that time. */
@@ -134,6 +139,7 @@ function guestsIn(
     .flatMap(backupsOfRun)
     .filter(([, each]) => each.ok && each.storage === storage)
   const reported = new Map(good.toReversed())
+  const wasRead = [...before.keys()].some((subject) => subject.startsWith(`${model.cluster}/${storage}/`))
   return model.guests.flatMap(({ id, vmid, name, tags, type }) => {
     const params = { 'backup-type': type === 'lxc' ? 'ct' : 'vm', 'backup-id': String(vmid) }
     const group = byId.get(`${params['backup-type']}/${vmid}`)
@@ -148,7 +154,7 @@ function guestsIn(
     const guest: GuestSnapshots = {
       ...{ subject, storage, guest: { id, vmid, name, tags }, listed, count: number(group?.['backup-count']) },
       newestS: isFinished ? maybeNumber(group?.['last-backup']) : listed?.newestS,
-      expected: gapS === undefined ? undefined : { gapS, sinceS: known?.expected?.sinceS ?? atS },
+      expected: gapS === undefined ? undefined : { sinceS: atS, isNew: wasRead, ...known?.expected, gapS },
       reportedS: reported.get(vmid)?.startS ?? known?.reportedS,
     }
     return { guest, version, params }
@@ -198,7 +204,8 @@ function describeIfMissing(each: GuestSnapshots, atS: number, context: BackupSer
     return `${has}, although Proxmox VE reported a good backup at ${timeText(reportedS)}.`
   }
   const limitS = expected.gapS + context.threshold(SNAPSHOT_OVERDUE, { storage, guest: guest.vmid }) / 1000
-  return atS - (newestS ?? expected.sinceS) > limitS ? `${has}, although a job should back it up there.` : undefined
+  const fromS = Math.max(newestS ?? expected.sinceS, expected.isNew ? expected.sinceS : 0)
+  return atS - fromS > limitS ? `${has}, although a job should back it up there.` : undefined
 }
 
 /** Reports whether the newest finished snapshot of a guest is known, or that it has none. */
@@ -263,7 +270,9 @@ export const serverSnapshots: BackupServerCheck = {
       failing: (context) => findingsOf(context, (guest, atS) => describeIfMissing(guest, atS, context)),
       isKnown: hasEnded(
         ({ newestS, expected, guest }) =>
-          newestS !== undefined || expected === undefined || guest.tags.includes(NO_ALERT_TAG),
+          (newestS !== undefined && (expected?.isNew !== true || newestS >= expected.sinceS)) ||
+          expected === undefined ||
+          guest.tags.includes(NO_ALERT_TAG),
       ),
       resolution: resolutionFor((name, { expected, guest }) =>
         expected === undefined || guest.tags.includes(NO_ALERT_TAG)

@@ -2,9 +2,9 @@ import { NO_ALERT_TAG } from '../../cluster/backup-results.ts'
 import { guestName } from '../../cluster/guest-duty.ts'
 import { memoized } from '../../state/derived.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE } from '../frame/check.ts'
-import { guestResolutionMessage, isGuestListFresh, samplesOf } from '../frame/subjects.ts'
+import { guestResolutionMessage, isGuestListFresh, samplesOf, shortList } from '../frame/subjects.ts'
 import { BACKUP_OVERDUE, type Duty, dutiesOf, type Miss, mayBeRunOf } from './duties.ts'
-import { enabledJobsOf, jobMembers, jobName, shortList } from './jobs.ts'
+import { enabledJobsOf, jobMembers, jobName } from './jobs.ts'
 import { backupHistory, ledgerOf, localTime } from './runs.ts'
 
 type MissedDuty = Duty & { readonly miss: Miss }

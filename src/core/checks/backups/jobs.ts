@@ -1,7 +1,6 @@
 import { jobCoversGuest } from '../../cluster/backup-results.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import type { BackupJob } from '../../cluster/types.ts'
-import { list } from '../../phrase.ts'
 import { memoized } from '../../state/derived.ts'
 import { MINUTE } from '../frame/check.ts'
 import type { Reading } from '../frame/reading.ts'
@@ -72,11 +71,4 @@ export const jobMembers: Reading<JobMembers> = {
 export function jobName({ id, schedule, storage }: BackupJob): string {
   const details = [schedule, storage && `to ${storage}`].filter(Boolean)
   return details.length === 0 ? id : `${id} (${details.join(', ')})`
-}
-
-const MAX_NAMED = 6
-
-export function shortList(names: readonly string[]): string {
-  if (names.length <= MAX_NAMED) return list(names)
-  return list([...names.slice(0, MAX_NAMED - 1), `${names.length - MAX_NAMED + 1} more`])
 }

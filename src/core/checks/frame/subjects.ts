@@ -1,6 +1,7 @@
 import type { Labels } from '../../alert-catalog/types.ts'
 import { guestName } from '../../cluster/guest-duty.ts'
 import type { ClusterModel, GuestModel, NodeModel } from '../../cluster/model-types.ts'
+import { list } from '../../phrase.ts'
 import type { CheckAlert, ClusterContext, Finding, Sample } from './check.ts'
 
 /** Reports whether a node with quorum has recently reported the state of the cluster. */
@@ -74,4 +75,12 @@ export function samplesOf<T>(
     if (value !== undefined) samples.push({ labels, value: Number(value) })
   }
   return samples
+}
+
+const MAX_NAMED = 6
+
+/** Joins names as `a, b and c`, or as `a, b, c, d, e and 3 more` if there are many. */
+export function shortList(names: readonly string[]): string {
+  if (names.length <= MAX_NAMED) return list(names)
+  return list([...names.slice(0, MAX_NAMED - 1), `${names.length - MAX_NAMED + 1} more`])
 }

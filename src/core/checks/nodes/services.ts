@@ -22,7 +22,7 @@ const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
   ['chrony', CLOCK_DRIFTS],
   ['systemd-timesyncd', CLOCK_DRIFTS],
   ['sshd', 'migration and replication to it fail'],
-  ['cron', 'its ZFS pools are not scrubbed or trimmed'],
+  ['cron', 'its periodic tasks, such as ZFS scrubs, do not run'],
 ])
 
 /** A unit in one of these states is not installed, or somebody turned it off on purpose. */

@@ -1,6 +1,10 @@
+import { readCeph } from '../../cluster/ceph-status.ts'
+import type { ClusterModel } from '../../cluster/model-types.ts'
 import type { Ceph } from '../../cluster/types.ts'
-import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
-import { samplesOf } from '../frame/subjects.ts'
+import { type At, elapsedMs } from '../../time.ts'
+import { type Check, type CheckAlert, type ClusterContext, HOUR, MINUTE } from '../frame/check.ts'
+import { fail, type Reading, tryGet } from '../frame/reading.ts'
+import { isGuestListFresh, samplesOf } from '../frame/subjects.ts'
 import { plannedAbsenceReason } from '../nodes/absences.ts'
 
 const MAX_NAMED_REASONS = 5
@@ -12,12 +16,46 @@ const EXPECTED_WHILE_AWAY =
   /^(?:MON_DOWN|MON_CLOCK_SKEW|MGR_DOWN|OSD_(?:\w+_)?DOWN|OSD_FLAGS|OSDMAP_FLAGS|OSD_SLOW_PING_TIME_\w+|PG_AVAILABILITY|PG_DEGRADED|OBJECT_MISPLACED|SLOW_OPS|FS_DEGRADED|FS_WITH_FAILED_MDS|MDS_INSUFFICIENT_STANDBY|MDS_SLOW_METADATA_IO)\b/
 const ONLY_NOOUT = 'OSDMAP_FLAGS: noout flag(s) set'
 
+/** Reports whether the node that is asked for the cluster's data says that it has no Ceph. */
+function isUnsupported({ trusted, ceph, nodes }: ClusterModel): boolean {
+  const codes = nodes.flatMap(({ online, errors }) => (online === true && errors.ceph?.code) || [])
+  return trusted && ceph?.fresh !== true && codes.length > 0 && codes.every((code) => code === 'not-supported')
+}
+
+const usesCeph = ({ storages }: ClusterModel) => storages.some(({ type }) => type === 'rbd' || type === 'cephfs')
+
+/** `searchedAt` is when all nodes were asked and none had Ceph, as when the storage is on another Ceph cluster. */
+type CephOnNode = { readonly node?: string; readonly ceph?: Ceph; readonly searchedAt?: At }
+
+/** Only a node with Ceph installed reports its health, and the node that is usually asked may be one without. */
+export const cephOnOtherNode: Reading<CephOnNode> = {
+  name: 'ceph-on-other-node',
+  what: 'the health of Ceph',
+  per: 'source',
+  everyMs: 2 * MINUTE,
+  needs: [{ path: '/', anyOf: ['Sys.Audit', 'Datastore.Audit'], below: false }],
+  *read({ clusters: [model], previous, now }) {
+    if (model === undefined || !isUnsupported(model) || !usesCeph(model)) return {}
+    if (previous?.searchedAt !== undefined && elapsedMs(previous.searchedAt, now) < HOUR) return previous
+    const online = model.nodes.flatMap(({ name, online }) => (online === true ? name : []))
+    for (const node of online.toSorted((a, b) => Number(b === previous?.node) - Number(a === previous?.node))) {
+      const status = yield* tryGet('/nodes/{node}/ceph/status', { node })
+      if (!status.ok && status.code === 'not-supported') continue
+      const ceph = status.ok ? readCeph(status.value) : yield* fail(status)
+      return ceph && { node, ceph }
+    }
+    return online.length === model.nodes.length ? { searchedAt: now } : {}
+  },
+}
+
 type CephHealth = { readonly status: Ceph['health']; readonly reasons: readonly string[] }
 
 /** Returns Ceph's health without the muted checks and the watchdog's own `noout`, or undefined if it is not current. */
-function healthOf({ model: { ceph }, clues }: ClusterContext): CephHealth | undefined {
-  if (ceph?.fresh !== true) return undefined
-  const { health, checks, muted = [] } = ceph.value
+function healthOf(context: ClusterContext): CephHealth | undefined {
+  const { model, clues } = context
+  const ceph = model.ceph?.fresh === true ? model.ceph.value : context.known(cephOnOtherNode)[0]?.value.ceph
+  if (ceph === undefined) return undefined
+  const { health, checks, muted = [] } = ceph
   const reasons = checks
     .filter((check) => !muted.includes(check.split(':')[0] ?? ''))
     .filter((check) => check !== ONLY_NOOUT || clues.ownsNoout !== true)
@@ -41,10 +79,9 @@ function suppressionReason({ reasons }: CephHealth, context: ClusterContext): st
   return undefined
 }
 
-/** Reports whether a node says that Ceph is not set up, while none reports its health or another error. */
-function isRemoved({ model: { trusted, ceph, nodes } }: ClusterContext): boolean {
-  const codes = nodes.flatMap(({ online, errors }) => (online === true && errors.ceph?.code) || [])
-  return trusted && ceph?.fresh !== true && codes.length > 0 && codes.every((code) => code === 'not-supported')
+function isRemoved(context: ClusterContext): boolean {
+  if (!isUnsupported(context.model) || !isGuestListFresh(context)) return false
+  return !usesCeph(context.model) || context.known(cephOnOtherNode)[0]?.value.searchedAt !== undefined
 }
 
 function describeResolution(_subject: string, context: ClusterContext): string {
@@ -104,6 +141,7 @@ export const cephHealth: Check = {
   title: 'Ceph',
   area: 'storage',
   sections: ['ceph'],
+  readings: [cephOnOtherNode],
   applies: ({ model }) => model.ceph !== undefined,
   alerts: { PveCephWarning: cephWarning, PveCephError: cephError },
   metrics: {

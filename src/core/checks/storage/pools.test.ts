@@ -4,7 +4,7 @@ import { ago, buildClusterViews, NOW, nodeStatus, read, storage } from '../../cl
 import type { Ceph } from '../../cluster/types.ts'
 import { NOT_APPLICABLE } from '../frame/reading.ts'
 import { judge, Refusal, readWith, type Scene } from '../testing/scene.ts'
-import { cephHealth } from './ceph.ts'
+import { cephHealth, cephOnOtherNode } from './ceph.ts'
 import { stoppedPools } from './stopped-pools.ts'
 import { storageAvailability } from './storage-inactive.ts'
 import { thinPools, thinPoolsReading } from './thin-pools.ts'
@@ -231,7 +231,26 @@ describe('Ceph', () => {
     expect([resolved('not-supported'), resolved('timeout')]).toEqual([WARNING, []])
   })
 
+  test('if the node that is usually asked has no Ceph, another one is asked, but only if a storage uses Ceph', () => {
+    const view = { errors: { ceph: { code: 'not-supported', sentence: 'No.', at: NOW } } } as const
+    const cluster = { view, storages: [storage('pve1', 'pool', { pluginType: 'rbd' })] }
+    const look = (answers: Record<string, unknown>, previous?: object, spec: Scene['cluster'] = cluster) =>
+      readWith(cephOnOtherNode, answers, { clusters: [buildClusterModel(buildClusterViews(spec), NOW)], previous })
+    const answers = { '/nodes/pve2/ceph/status': { health: { status: 'HEALTH_ERR' } } }
+    const value = look(answers).value as object
+    expect(judge(cephHealth, { cluster, readings: [[cephOnOtherNode, '', value]] }).failing).toEqual([
+      'PveCephError home',
+    ])
+    expect(judge(cephHealth, { cluster, open: firing('PveCephError', 'home') }).resolved).toEqual([])
+    expect(look(answers, value).asked).toEqual(Object.keys(answers))
+    expect(look({}, look({}).value as object).asked).toEqual([])
+    expect(look(answers, undefined, { view }).asked).toEqual([])
+  })
+
   test('the check does not apply to a cluster without Ceph', () => {
-    expect(judge(cephHealth)).toMatchObject({ failing: [], result: { state: 'not-applicable' } })
+    expect(judge(cephHealth, { readings: [[cephOnOtherNode, '', {}]] })).toMatchObject({
+      failing: [],
+      result: { state: 'not-applicable' },
+    })
   })
 })

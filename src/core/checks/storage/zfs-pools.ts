@@ -1,8 +1,8 @@
 import { maybeText, number, type Row, row, rows, text } from '../../loose.ts'
-import { count, list } from '../../phrase.ts'
+import { count } from '../../phrase.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE } from '../frame/check.ts'
 import { fail, NOT_APPLICABLE, type Reading, tryGet } from '../frame/reading.ts'
-import { samplesOf } from '../frame/subjects.ts'
+import { samplesOf, shortList } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 import { splitNodeSubject } from '../nodes/lasting-faults.ts'
 
@@ -43,7 +43,6 @@ const ZFS_ERRORS: Threshold = {
 
 /** `AVAIL` and `INUSE` are the states of spares. */
 const HEALTHY_STATES = new Set(['ONLINE', 'AVAIL', 'INUSE'])
-const MAX_NAMED_MEMBERS = 4
 
 /** Reads `zpool list` and `zpool status` (pve-storage, PVE/API2/Disks/ZFS.pm). Neither accesses the disks. */
 export const zfsPoolsReading: Reading<readonly ZfsPool[]> = {
@@ -117,18 +116,13 @@ function membersWith({ details }: ZfsPool, isAffected: (member: Member) => boole
   return affected.some(({ isDisk }) => isDisk) ? affected.filter(({ isDisk }) => isDisk) : affected
 }
 
-function abbreviate(parts: readonly string[]): string {
-  const more = parts.length - MAX_NAMED_MEMBERS
-  return list(more > 0 ? [...parts.slice(0, MAX_NAMED_MEMBERS), `${more} more`] : parts)
-}
-
 const unhealthyMembers = (pool: ZfsPool) => membersWith(pool, ({ state }) => !HEALTHY_STATES.has(state))
 const stateOf = ({ health, details }: ZfsPool) => (health === 'ONLINE' ? (details?.state ?? health) : health)
 const isHealthy = (pool: ZfsPool) => stateOf(pool) === 'ONLINE' && unhealthyMembers(pool).length === 0
 
 function describeDegradedPool(pool: ZfsPool, node: string): string {
   const named = unhealthyMembers(pool).filter(({ name }) => name !== pool.name)
-  const members = abbreviate(named.map(({ name, state }) => `${name} is ${state}`))
+  const members = shortList(named.map(({ name, state }) => `${name} is ${state}`))
   const joiner = stateOf(pool) === 'ONLINE' ? ', but ' : ': '
   const resilver = pool.details?.scan.startsWith('resilver in progress') === true ? ' It is being resilvered.' : ''
   return `ZFS pool ${pool.name} on ${node} is ${stateOf(pool)}${members === '' ? '' : joiner}${members}.${resilver}`
@@ -146,7 +140,7 @@ function describeErrors(pool: ZfsPool, tolerated: number): string[] {
   return [
     ...(members.length === 0
       ? []
-      : [`ZFS has counted read, write or checksum errors on ${abbreviate(members.map(({ name }) => name))}.`]),
+      : [`ZFS has counted read, write or checksum errors on ${shortList(members.map(({ name }) => name))}.`]),
     ...(scanErrors(pool) === 0
       ? []
       : [`The last ${kind} found ${count(scanErrors(pool), 'error')} that it could not repair.`]),

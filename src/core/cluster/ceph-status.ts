@@ -1,5 +1,5 @@
-import type { Ceph } from '../../../core/cluster/types.ts'
-import { flag, maybeText, row } from '../../../core/loose.ts'
+import { flag, maybeText, row } from '../loose.ts'
+import type { Ceph } from './types.ts'
 
 const CEPH_HEALTH_STATES = ['HEALTH_OK', 'HEALTH_WARN', 'HEALTH_ERR'] as const
 
