@@ -44,13 +44,13 @@ function dependenciesOf(configuration: Configuration, now: At, fresh: boolean): 
 }
 
 async function clusterOf(daemon: Sources, watch: ClusterWatch, fresh: boolean, node?: string): Promise<WhatIfCluster> {
-  const views = watch.views()
-  const model = buildClusterModel(views, daemon.now(), watch.pollMs)
+  const model = buildClusterModel(watch.views(), daemon.now(), watch.pollMs)
   const polled = daemon.checkData?.()?.inputsOf(watch.cluster)?.readings
   const facts = fresh
     ? await readFailoverFacts(watch.checkSource, model, { polled, node })
     : polledFailoverFacts(model, polled)
   const privileges = optionalPrivileges(oldestMajorVersion(model.nodes.map(({ version }) => version)))
   const needs = privileges.map((privilege) => ({ path: '/', anyOf: [privilege], below: true }))
-  return { ...facts, views, grantCommand: watch.checkSource?.grantCommand(needs) }
+  // The guards distrust old views, and the reading above may have taken a while.
+  return { ...facts, views: watch.views(), grantCommand: watch.checkSource?.grantCommand(needs) }
 }

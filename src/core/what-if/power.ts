@@ -150,7 +150,9 @@ function removeFromCluster(draft: Draft, { host, place, movesWatchdog }: Failure
 
 function viewsWithout(views: ClusterViews, node: string, keepsQuorum: boolean): ClusterViews {
   const without = (view: NodeView): NodeView => {
-    const { status } = view
+    const { status, endpoint, errors, votes, qdevice } = view
+    // The failed node no longer testifies, but it may be the only one from which the votes were read.
+    if (view.node === node) return { node, endpoint, errors, votes, qdevice }
     if (status === undefined) return view
     const members = status.value.members.map((each) => (each.name === node ? { ...each, online: false } : each))
     return {
@@ -158,8 +160,10 @@ function viewsWithout(views: ClusterViews, node: string, keepsQuorum: boolean): 
       status: { ...status, value: { ...status.value, members, quorate: status.value.quorate && keepsQuorum } },
     }
   }
-  const others = Object.entries(views.views).filter(([name]) => name !== node)
-  return { ...views, views: Object.fromEntries(others.map(([name, view]) => [name, without(view)])) }
+  return {
+    ...views,
+    views: Object.fromEntries(Object.entries(views.views).map(([name, view]) => [name, without(view)])),
+  }
 }
 
 const MINUTE_MS = 60_000

@@ -224,6 +224,12 @@ describe('the predicted power cycle', () => {
     expect(codesOf(whatIf({ ...input, clusters }, input.state.policy.hosts[1]!))).toEqual(['blocked', 'peers-unknown'])
   })
 
+  test('one of two nodes is power-cycled although only that node has reported the votes', () => {
+    const input = siteWith([DNS], { nodes: NODES.slice(0, 2) }).input()
+    Object.assign(input.clusters[0]!.views.views.pve1!, { votes: undefined })
+    expect(codesOf(whatIf(input, input.state.policy.hosts[1]!))).toEqual(['power-cycle'])
+  })
+
   test('dry-run blocks the power cycle, and a start-up grace period only delays it', () => {
     const site = siteWith([DNS])
     expect(textOf(predictIn(site, ({ policy }) => ({ policy: { ...policy, mode: 'dry-run' } })))).toContain(
