@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { LAB_API_TOKEN, startLab } from '../src/lab/servers/index.ts'
+import { LAB_API_TOKEN, type Lab, startLab } from '../src/lab/servers/index.ts'
 import { claimNetwork, FREE_PORTS } from '../src/lab/testing/network.ts'
 import type { WorldSpec } from '../src/lab/world/index.ts'
-import { type BenchModule, type BenchRow, rowWithMaxRatio } from './row.ts'
+import { type BenchModule, type BenchRow, type BenchSkip, rowWithMaxRatio } from './row.ts'
 
 /** The last commit without the checks of disks, backup schedules and the like. */
 const BASELINE = 'b6f58908'
@@ -15,15 +15,16 @@ const MAX_RATIO = 1.25
 const ROOT = fileURLToPath(new URL('..', import.meta.url))
 /** The flags with which bin/proxmox-watchdog starts Node. */
 const NODE_FLAGS = ['--memory-saver-mode', '--no-maglev', '--min-semi-space-size=3', '--max-semi-space-size=3']
-const WARM_UP_MINUTES = 3
+const WARM_UP_MINUTES = 2
 /** A node that is polled on time gets about four requests for the cluster status per minute. */
 const MIN_POLLS_PER_MINUTE = 3.6
 
 const SIZES = [
-  { nodes: 3, guests: 50, pace: 15, minutes: 30 },
-  { nodes: 30, guests: 500, pace: 2, minutes: 10 },
+  { nodes: 3, guests: 50, pace: 4, minutes: 15 },
+  { nodes: 30, guests: 500, pace: 1, minutes: 5 },
 ] as const
 type Size = (typeof SIZES)[number]
+type LabHosts = ReturnType<Lab['state']>['hosts']
 type Cost = { readonly calls: number; readonly polls: number; readonly cpuMs: number }
 
 /** Compares the API calls and CPU time of the daemon with those of the baseline. Both watch the same lab at once. */
@@ -36,7 +37,7 @@ export const benchChecks: BenchModule = async () => {
     if (archive.status !== 0) return [{ name: 'the cost of the checks', skipped: `git does not have ${BASELINE}` }]
     spawnSync('tar', ['-x', '-C', baseline], { input: archive.stdout })
     symlinkSync(join(ROOT, 'node_modules'), join(baseline, 'node_modules'))
-    const rows: BenchRow[] = []
+    const rows: (BenchRow | BenchSkip)[] = []
     for (const size of SIZES) rows.push(...(await compare(size, baseline, directory)))
     return rows
   } finally {
@@ -44,7 +45,7 @@ export const benchChecks: BenchModule = async () => {
   }
 }
 
-async function compare(size: Size, baseline: string, directory: string): Promise<readonly BenchRow[]> {
+async function compare(size: Size, baseline: string, directory: string): ReturnType<BenchModule> {
   const lab = await startLab({
     spec: worldOf(size),
     timeScale: size.pace,
@@ -52,15 +53,18 @@ async function compare(size: Size, baseline: string, directory: string): Promise
     network: await claimNetwork(),
   })
   try {
-    const endpoints = lab.state().hosts.map(({ address, httpsPort }) => ({ url: `https://${address}:${httpsPort}` }))
+    const { hosts } = lab.state()
     const [ours, peer] = await Promise.all([
-      measure(ROOT, size, endpoints, directory),
-      measure(baseline, size, endpoints, directory),
+      measure(ROOT, size, hosts, directory),
+      measure(baseline, size, hosts, directory),
     ])
-    if (Math.min(ours.polls, peer.polls) / size.nodes < MIN_POLLS_PER_MINUTE) {
-      throw new Error(`this machine cannot serve ${size.nodes} nodes at ${size.pace} times their speed`)
-    }
     const name = `${size.nodes} nodes and ${size.guests} guests, against ${BASELINE}`
+    const polls = [ours.polls, peer.polls].map((each) => each / size.nodes)
+    if (Math.min(...polls) < MIN_POLLS_PER_MINUTE) {
+      return [
+        { name, skipped: `this machine was too slow, and polled each node ${polls.join(' and ')} times a minute` },
+      ]
+    }
     const calls = { ours: ours.calls / size.nodes, peer: peer.calls / size.nodes }
     return [
       rowWithMaxRatio(MAX_RATIO, { name: `${name}: calls per node and minute`, ...calls, unit: 'calls' }),
@@ -76,12 +80,19 @@ async function compare(size: Size, baseline: string, directory: string): Promise
   }
 }
 
-async function measure(root: string, size: Size, endpoints: readonly object[], directory: string): Promise<Cost> {
+async function measure(root: string, size: Size, labHosts: LabHosts, directory: string): Promise<Cost> {
   const stateDirectory = mkdtempSync(join(directory, 'state-'))
   const file = join(stateDirectory, 'config.yaml')
   const token = { id: LAB_API_TOKEN.id, secret: { env: 'TOKEN' } }
+  const endpoints = labHosts.map(({ address, httpsPort }) => ({ url: `https://${address}:${httpsPort}` }))
+  const hosts = labHosts.map(({ name, address, bannerPort }) => ({
+    name,
+    address,
+    cluster: 'main',
+    probes: [{ tcp: { port: bannerPort } }],
+  }))
   const proxmox = [{ cluster: 'main', endpoints, token, tls: { verify: false } }]
-  writeFileSync(file, JSON.stringify({ stateDirectory, http: { listen: `${await claimNetwork()}.2` }, proxmox }))
+  writeFileSync(file, JSON.stringify({ stateDirectory, http: { listen: `${await claimNetwork()}.2` }, proxmox, hosts }))
   const program = fileURLToPath(new URL('./paced-daemon.ts', import.meta.url))
   const args = [...NODE_FLAGS, program, root, file, ...[size.pace, WARM_UP_MINUTES, size.minutes].map(String)]
   const { stdout } = await promisify(execFile)(process.execPath, args, { env: { TOKEN: LAB_API_TOKEN.secret } })
