@@ -32,7 +32,8 @@ export class WakeTimer {
   }
 
   cancel(): void {
-    this.#sleepAbort?.abort()
+    // Without a reason, Node would build an exception with a stack trace each time.
+    this.#sleepAbort?.abort('cancelled')
     this.#sleepAbort = undefined
   }
 }

@@ -33,6 +33,8 @@ const JOURNAL_READINGS = declaredBy(CHECKS.cluster, (check) => check.journals)
 
 /** A cached model of this age is recomputed before it is returned. */
 const MODEL_CACHE_MS = 1_000
+/** Listing the network interfaces costs about as much as building the model, and they rarely change. */
+const OWN_ADDRESSES_CACHE_MS = 15_000
 
 /** Holds the latest model of one cluster and the state that is carried from one evaluation to the next. */
 export class WatchedCluster {
@@ -45,6 +47,7 @@ export class WatchedCluster {
   #shutdownSigns: CleanStopIndicators = {}
   #episodes: OccurrenceIds = {}
   readonly #seenAsNodes = new Set<string>()
+  #ownAddresses: { readonly at: At; readonly value: readonly string[] } | undefined
   #inputs: ClusterInputs = {}
   readonly #poller: ReadingPoller | undefined
   readonly #watchedSince: At
@@ -113,7 +116,7 @@ export class WatchedCluster {
     this.#shutdownSigns = updateCleanStopIndicators(this.#shutdownSigns, model)
     const hosts = parts.hostsOf(name)
     const fromJournals = parts.cleanStops?.(name) ?? {}
-    const peers = peersViewFromModel(model, hosts, parts.ownAddresses(), {
+    const peers = peersViewFromModel(model, hosts, this.#currentOwnAddresses(model.at), {
       views: this.#cluster.watch.views(),
       outsiders: parts.outsiders?.(),
       cleanStops: mergeCleanStops(completedCleanStops(this.#shutdownSigns), fromJournals),
@@ -154,6 +157,13 @@ export class WatchedCluster {
     if (model?.trusted !== true) return []
     const nodes = model.nodes.filter(({ name, online }) => online === true && this.#inputs.stops?.[name] === undefined)
     return [{ node: '' }, ...nodes.map(({ name }) => ({ node: name, boot: this.#boots[name]?.number }))]
+  }
+
+  #currentOwnAddresses(now: At): readonly string[] {
+    if (this.#ownAddresses === undefined || elapsedMs(this.#ownAddresses.at, now) >= OWN_ADDRESSES_CACHE_MS) {
+      this.#ownAddresses = { at: now, value: this.#parts.ownAddresses() }
+    }
+    return this.#ownAddresses.value
   }
 
   #rebuildModel(): ClusterModel {

@@ -292,7 +292,8 @@ class Deadline {
   end(): void {
     this.#ended = true
     for (const other of this.#parentSignals) other.removeEventListener('abort', this.#abort)
-    this.#clock.abort()
+    // Without a reason, Node would build an exception with a stack trace for every call.
+    this.#clock.abort('ended')
   }
 }
 
