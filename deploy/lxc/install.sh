@@ -432,7 +432,7 @@ setup=(proxmox-watchdog setup --address "${own_address:-$node}" --token-file "$t
 
 if [[ ! $yes ]] && pct exec "$id" -- env LC_ALL=C.UTF-8 "${setup[@]}" --grant-later; then
   inside rm -f $token_file
-  # The features that were chosen during the set-up may need more privileges.
+  say 'Granting the privileges that the chosen features need.'
   grant_privileges || die "Some privileges were not granted, for the reason above. This command lists the missing ones:
   pct exec $id -- proxmox-watchdog proxmox check"
   say "The installation is complete. To use the command line, run: pct enter $id"

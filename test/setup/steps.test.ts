@@ -234,6 +234,15 @@ describe('setup page', () => {
   })
 })
 
+test('a failure after the file was written does not claim that nothing has changed', async () => {
+  const site = await SetupSite.open()
+  writeFileSync(site.file, 'stateDirectory: config.yaml/state\nhosts: [{ name: nas, address: 127.0.0.2 }]\n')
+  const options = { pagePasswordFile: site.secret('long enough'), pagePort: 8123, yes: true }
+  const { exit, output } = await site.setup('page', options)
+  expect([exit, site.written().http.port]).toEqual(['cannotCreate', 8123])
+  expect(output).toMatch(/cannot be used.*had already been written/s)
+})
+
 describe('with a running watchdog', () => {
   async function running() {
     const site = await SetupSite.open()

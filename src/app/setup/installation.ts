@@ -77,8 +77,8 @@ export class Installation {
   readonly owner: Owner | undefined
   readonly secretsDirectory: string
   readonly #added: string[] = []
-  /** The new files to which the written configuration refers. */
-  #used: readonly string[] = []
+  /** The text that has replaced the configuration. */
+  #written: string | undefined
 
   constructor(kind: InstallationKind, file: string, original: string | undefined) {
     const isOfService = file === SERVICE_CONFIG_FILE
@@ -88,6 +88,10 @@ export class Installation {
     this.original = original
     this.owner = user && { uid: user.uid, gid: user.gids[0] ?? user.uid }
     this.secretsDirectory = join(dirname(file), isOfService ? 'secrets' : `${basename(file, '.yaml')}-secrets`)
+  }
+
+  get isWritten(): boolean {
+    return this.#written !== undefined
   }
 
   /** Creates the folder of the configuration. Returns the reason if it cannot be written. */
@@ -160,19 +164,20 @@ export class Installation {
     const backup = this.original === undefined ? undefined : freeName(`${this.file}.before-${stamp}`, existsSync)
     if (backup !== undefined) this.#writeLikeConfiguration(backup, readFileSync(this.file))
     this.#replaceConfiguration(text)
-    this.#used = this.filesUsedBy(text)
+    this.#written = text
     return backup
   }
 
   /** Puts a backup back in place of the configuration. */
   restore(backup: string): void {
     this.#replaceConfiguration(readFileSync(backup))
-    this.#used = []
+    this.#written = undefined
   }
 
   /** Removes the new files to which no configuration refers. */
   discard(): void {
-    for (const path of this.#added.splice(0)) if (!this.#used.includes(path)) rmSync(path, { force: true })
+    const used = this.#written === undefined ? [] : this.filesUsedBy(this.#written)
+    for (const path of this.#added.splice(0)) if (!used.includes(path)) rmSync(path, { force: true })
     if (existsSync(this.secretsDirectory) && readdirSync(this.secretsDirectory).length === 0)
       rmdirSync(this.secretsDirectory)
   }

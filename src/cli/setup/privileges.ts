@@ -139,7 +139,7 @@ async function grant(session: Session, holder: Holder): Promise<Attempt<{ plan?:
 function postponeGrant(session: Session, { id, major }: Holder, lack: string): Attempt {
   const [user, token] = id.split('!')
   if (session.options.grantLater === true) {
-    session.dialogue.say('plain', `${lack} Grant the missing privileges after setup has finished.`)
+    session.dialogue.say('plain', `${lack} The features that need them will work once they are granted.`)
     return { ok: true }
   }
   session.dialogue.say('warning', `${lack} The features that need them will not work until you grant them.`)

@@ -67,13 +67,12 @@ export async function runSetup(
   }
 
   const dialogue = new Dialogue(cli.terminal, options, prompts)
-  let hasWritten = false
   const reportStop = (sentence: string) => {
     const token = readPendingToken(installation)
     const kept = token === undefined ? '' : ` The next run continues with the token ${token.id}.`
     dialogue.say(
       'error',
-      hasWritten
+      installation.isWritten
         ? `${sentence}\nThe configuration had already been written.`
         : `${sentence}\nThe configuration was not changed.${kept}`,
     )
@@ -85,13 +84,11 @@ export async function runSetup(
     reportStop('Cancelled.')
     process.exit(exitCode('interrupted'))
   }
-  const uninterrupted: Ending['uninterrupted'] = async (work) => {
+  const uninterrupted: Ending['uninterrupted'] = (work) => {
     isWriting = true
-    const result = await work().finally(() => {
+    return work().finally(() => {
       isWriting = false
     })
-    hasWritten = true
-    return result
   }
   const discard = () => installation.discard()
   for (const signal of STOP_SIGNALS) process.on(signal, onSignal)
