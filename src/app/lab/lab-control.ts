@@ -22,7 +22,7 @@ const COMMAND_SCHEMA = z.discriminatedUnion('kind', [
     kind: z.enum(['hang', 'wedge', 'cut-net', 'heal', 'shutdown', 'press-power-button', 'partition', 'rejoin']),
     host: z.string(),
   }),
-  z.strictObject({ kind: z.enum(['stay-off', 'swap-plug']), host: z.string() }),
+  z.strictObject({ kind: z.enum(['hang-card', 'stay-off', 'swap-plug']), host: z.string() }),
   z.strictObject({ kind: z.literal('break-boot'), host: z.string(), boots: z.literal(1) }),
   z.strictObject({ kind: z.literal('new-updates') }),
   z.strictObject({ kind: z.literal('pbs'), fault: z.enum(PBS_FAULTS) }),

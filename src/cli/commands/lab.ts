@@ -16,6 +16,7 @@ const HOST_FAULTS = {
   hang: 'hang the kernel of a host, so that it draws power but does not respond',
   wedge: 'hang the services of a host while its kernel still responds',
   'cut-net': 'disconnect a host from the network',
+  'hang-card': 'hang the network card of a node while its kernel keeps running',
   partition: 'cut the cluster network of a node; its API stays reachable',
   rejoin: 'restore the cluster network of a node',
   heal: 'make a host healthy again',

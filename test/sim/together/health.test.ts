@@ -104,3 +104,14 @@ test('a scrub, a backup, a migration, an update with its reboot and a power fail
   expect(site.diary.filter((line) => /SENT .*noout/.test(line))).toHaveLength(4)
   expect([site.faults, wokenDisks()]).toEqual([[], []])
 })
+
+test('a hung network card is named as the cause after a person has reset the node', async () => {
+  site = new Site(THREE_NODES, 0)
+  await site.pass(2 * MINUTE_MS)
+  expect(site.act({ kind: 'hang-card', host: 'pve2' })).toBe(true)
+  await site.pass(45_000)
+  site.act({ kind: 'hold-power-button', host: 'pve2' })
+  site.act({ kind: 'press-power-button', host: 'pve2' })
+  const isNamed = () => site.diary.some((line) => /hangs of eno1 \(e1000e\)/.test(line))
+  expect(await site.pass(20 * MINUTE_MS, isNamed), site.diary.join('\n')).toBe(true)
+})

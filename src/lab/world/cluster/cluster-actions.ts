@@ -78,6 +78,8 @@ export type NodeHealthAction = { readonly host: string } & (
   | { readonly kind: (typeof POOL_ACTIONS)[number]; readonly pool: string }
   | { readonly kind: (typeof SERVICE_ACTIONS)[number]; readonly service: string }
   | { readonly kind: (typeof RESOURCE_ACTIONS | typeof LINK_ACTIONS)[number] }
+  /** The node drops off the network while its kernel keeps logging. A reboot or `heal` ends it. */
+  | { readonly kind: 'hang-card' }
 )
 
 type HaAction =
@@ -132,6 +134,7 @@ const CLUSTER_ACTION_KINDS: Readonly<Record<ClusterAction['kind'], true>> = {
   'link-down': true,
   'link-flap': true,
   'link-up': true,
+  'hang-card': true,
   'backup-fail': true,
   'backup-ok': true,
   'backup-often': true,

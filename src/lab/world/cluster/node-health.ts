@@ -40,6 +40,8 @@ export const SERVICES = [
 const SMARTD_INTERVAL_MS = 1_800_000
 /** How long a flapping link stays up, and how long it stays down. */
 const FLAP_MS = 30_000
+const CARD_HANG_MS = 2_000
+const CARD = 'e1000e 0000:00:1f.6 eno1'
 const SCRUB_MS = 3_600_000
 
 export function createNodeHealth(): NodeHealth {
@@ -55,7 +57,9 @@ export function createNodeHealth(): NodeHealth {
 }
 
 /** Clears the faults that do not survive a reboot. */
-export function clearFaultsAtBoot({ health }: Node): void {
+export function clearFaultsAtBoot({ health, host }: Node): void {
+  if (health.nextCardHangMs !== undefined) host.netCut = false
+  health.nextCardHangMs = undefined
   health.stoppedPools.clear()
   health.stoppedServices.clear()
   health.memoryFull = false
@@ -82,6 +86,10 @@ export function actOnNodeHealth(world: World, cluster: Cluster, node: Node, acti
     case 'root-freed':
       health.rootFull = action.kind === 'root-full'
       return actionDone(`the root disk of ${name} is ${health.rootFull ? '94 % full' : 'back to normal'}`)
+    case 'hang-card':
+      node.host.netCut = true
+      health.nextCardHangMs = world.nowMs
+      return actionDone(`the network card of ${name} hangs`)
     case 'link-down':
     case 'link-flap':
     case 'link-up':
@@ -195,10 +203,19 @@ export function stepNodeHealth(world: World, cluster: Cluster): void {
       for (const finding of findings) appendJournal(world, cluster, node, 'smartd', finding)
       health.nextSmartdMs = findings.length === 0 ? undefined : world.nowMs + SMARTD_INTERVAL_MS
     }
-    for (const atMs of [health.nextFlapMs, health.nextSmartdMs]) {
+    stepHungCard(world, cluster, node)
+    for (const atMs of [health.nextFlapMs, health.nextSmartdMs, health.nextCardHangMs]) {
       if (atMs !== undefined) scheduleStepAt(world, cluster, atMs)
     }
   }
+}
+
+function stepHungCard(world: World, cluster: Cluster, node: Node): void {
+  const { health, host } = node
+  if (health.nextCardHangMs === undefined || health.nextCardHangMs > world.nowMs) return
+  const text = host.netCut ? 'Detected Hardware Unit Hang:' : 'NIC Link is Up 1000 Mbps Full Duplex'
+  appendJournal(world, cluster, node, 'kernel', `${CARD}: ${text}`)
+  health.nextCardHangMs = host.netCut ? world.nowMs + CARD_HANG_MS : undefined
 }
 
 /** smartd names an NVMe disk by its controller, such as `/dev/nvme0`. */

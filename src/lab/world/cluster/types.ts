@@ -101,6 +101,8 @@ export type NodeHealth = {
   secondLinkUp: boolean
   /** When the second link next changes its state, if it is flapping. */
   nextFlapMs?: number
+  /** When the kernel next reports its network card, if that is hung. */
+  nextCardHangMs?: number
 }
 
 export type Node = {
