@@ -1,4 +1,5 @@
-import type { AlertPolicy, ChannelPolicy, InhibitionPolicy } from '../core/alerts/policy.ts'
+import type { AlertPolicy, ChannelPolicy } from '../core/alerts/policy.ts'
+import { DEAD_HOST_INHIBITIONS } from '../core/alerts/routing/muting.ts'
 import { exactly } from './exactly.ts'
 import { receiverSchema, routeSchema } from './schema/alerts.ts'
 import type { ParsedChannel } from './schema/channels.ts'
@@ -43,17 +44,6 @@ function toHeartbeatConfiguration(parsed: unknown) {
   return { name, type, everyMs: every, settings: settings as unknown }
 }
 
-/**
- * An alert about a dead host inhibits the alerts of its guests and services, whichever label they use for the host.
- * Alerts about the host's power are not inhibited, because they report the progress of the recovery.
- */
-const DEAD_HOST_INHIBITION: InhibitionPolicy = {
-  source: ['alertname=~"ProxmoxHostDown|ProxmoxHostWedged|PveNodeOffline"'],
-  target: ['alertname!~"Proxmox.*|Outlet.*|PowerDevice.*|Watchdog.*|PveNodeOffline"'],
-  equal: ['host', 'host=node', 'host=instance', 'host=hostname'],
-  unlessSilenced: true,
-}
-
 /** Builds the alert policy from the configuration. `channels` describes the integration behind each channel. */
 export function toAlertPolicy(configuration: AlertingConfiguration, channels: readonly ChannelPolicy[]): AlertPolicy {
   const { sender, drill, inhibit, disable, ...alerts } = configuration.alerts
@@ -63,7 +53,7 @@ export function toAlertPolicy(configuration: AlertingConfiguration, channels: re
     channels,
     receivers: [first, ...others],
     routes: [...alerts.routes, routeSchema.parse({ receivers: [first.name] })],
-    inhibitions: [DEAD_HOST_INHIBITION, ...inhibit],
+    inhibitions: [...DEAD_HOST_INHIBITIONS, ...inhibit],
     relayWaitMs: configuration.relay?.waitMs,
     disabled: disable,
   })

@@ -53,7 +53,7 @@ test('an isolated node triggers an e-mail about lost quorum', async (context) =>
     server.mails.map(({ raw }) => parseMail(raw)).find((mail) => subject.test(mail.header('subject')))
 
   await lab.act({ kind: 'partition', host: 'pve4' })
-  await expect.poll(about(/pve4 in cluster home has lost quorum/), { interval: 100 }).toBeDefined()
+  await expect.poll(about(/pve4 has lost quorum/), { interval: 100 }).toBeDefined()
   const lost = about(/has lost quorum/)()
   expect(lost?.header('subject')).toContain('CRITICAL')
   expect(lost?.header('to')).toBe('admin@example.org')

@@ -113,7 +113,7 @@ export const alerts = section({
     .max(MAX_ENTRIES)
     .prefault([])
     .describe(
-      'Rules that mute alerts while another alert is firing. A dead host inhibits the alerts of its guests and services, unless its own alert is silenced.',
+      'Rules that mute alerts while another alert is firing. A dead host always inhibits the alerts of its guests and services, except those named `Pve...` while it is silenced.',
     ),
   groupWaitMs: duration(0, DAY_MS)
     .prefault('10s')

@@ -12,7 +12,7 @@ import { elapsedMs } from '../time.ts'
 import { hostsOf } from './subjects.ts'
 import { rowOf } from './table.ts'
 import type { ProblemAlert, Site } from './types.ts'
-import { withShortGuestNames } from './words.ts'
+import { withoutCluster, withShortGuestNames } from './words.ts'
 
 /** A finding is listed before its alert fires, unless the alert waits longer than this, as the one about a tag does. */
 const MAX_PENDING_MS = 5 * 60_000
@@ -20,9 +20,15 @@ const MAX_PENDING_MS = 5 * 60_000
 /** A host that is back needs about this long to rejoin its cluster and start its guests. */
 const REJOIN_MS = 3 * 60_000
 
-export function toProblemAlert(incident: Incident): ProblemAlert {
+/** Shortens the text of a built-in alert to what the people of this site need. */
+function shortened(text: string, site: Site | undefined): string {
+  const [only, ...others] = site?.clusters ?? []
+  return withShortGuestNames(only === undefined || others.length > 0 ? text : withoutCluster(text, only.cluster))
+}
+
+export function toProblemAlert(incident: Incident, site: Site | undefined): ProblemAlert {
   const { id, fingerprint, labels, severity, status, startsMs, muted, source } = incident
-  const reword = (text: string) => (source === 'own' ? withShortGuestNames(text) : text)
+  const reword = (text: string) => (source === 'own' ? shortened(text, site) : text)
   return {
     ...{ id, fingerprint, labels, severity, status, startsMs, muted },
     name: source === 'own' ? labels.alertname : undefined,
@@ -41,12 +47,13 @@ export function currentAlerts(site: Site, firing: readonly Incident[]): readonly
   const over = lingeringAlerts(site.state)
   const alerts = new Map<string, ProblemAlert>()
   for (const record of alertsIn(site.state.alerts)) {
-    const alert = alertOfRecord(context, record)
+    const alert = alertOfRecord(site, context, record)
     if (alert !== undefined && !isPassing(site, alert)) alerts.set(alert.fingerprint, alert)
   }
   for (const incident of firing) {
     const startsMs = alerts.get(incident.fingerprint)?.startsMs ?? incident.startsMs
-    if (!over.has(incident.fingerprint)) alerts.set(incident.fingerprint, { ...toProblemAlert(incident), startsMs })
+    if (!over.has(incident.fingerprint))
+      alerts.set(incident.fingerprint, { ...toProblemAlert(incident, site), startsMs })
   }
   return [...alerts.values()].sort((a, b) => a.startsMs - b.startsMs)
 }
@@ -70,7 +77,7 @@ export function lingeringAlerts({ alerts }: State): ReadonlySet<string> {
   return new Set(lingering.flatMap(({ fired }) => fired?.fingerprint ?? []))
 }
 
-function alertOfRecord(context: AlertContext, record: AlertRecord): ProblemAlert | undefined {
+function alertOfRecord(site: Site, context: AlertContext, record: AlertRecord): ProblemAlert | undefined {
   const { state, subject, fired, raised, since, overSince } = record
   const known = conditionOf(record.name)
   if (known === undefined || state === 'quiet' || overSince !== undefined) return undefined
@@ -86,8 +93,8 @@ function alertOfRecord(context: AlertContext, record: AlertRecord): ProblemAlert
     severity: labels.severity as AlertSeverity,
     status: 'firing',
     isPending: state === 'pending',
-    summary: withShortGuestNames(shown?.summary ?? condition.summary(context, subject, record)),
-    description: raised === undefined ? '' : withShortGuestNames(condition.why(context, subject, record)),
+    summary: shortened(shown?.summary ?? condition.summary(context, subject, record), site),
+    description: raised === undefined ? '' : shortened(condition.why(context, subject, record), site),
     startsMs: Math.round(since.wallMs),
   }
 }

@@ -1,4 +1,5 @@
 import type { Labels } from '../alert-catalog/types.ts'
+import { severityRank } from '../alerts/incidents/incident.ts'
 import { guestTitle } from '../cluster/guest-duty.ts'
 import { count } from '../phrase.ts'
 import { memoized } from '../state/derived.ts'
@@ -13,6 +14,9 @@ import { someNames } from './words.ts'
 
 /** An alert that began more than this long before a cause is not its consequence. A cause takes a while to be noticed. */
 const MAX_HEAD_START_MS = 10 * 60_000
+
+/** A shared storage that one node had lost has taken a turn for the worse once all have lost it. */
+const EVERYWHERE = ['everywhere']
 
 export type Placement = { readonly cause: Cause; readonly role: Role }
 
@@ -56,7 +60,7 @@ function combined(cause: Cause, alerts: readonly ProblemAlert[]): Cause {
     return { ...cause, title: together.title(alerts.length), detail: undefined, guest: undefined }
   if (cause.kind !== 'storage') return cause
   const everywhere = alerts.find(({ labels }) => labels.node === undefined)
-  if (everywhere !== undefined) return { ...cause, detail: everywhere.description }
+  if (everywhere !== undefined) return { ...cause, detail: everywhere.description, milestones: EVERYWHERE }
   // Each description ends with the same advice, which is kept once, at the end.
   const sentences = alerts.flatMap(({ description }) => description.split(/(?<=\.) /))
   const detail = sentences.filter((sentence, index) => sentences.lastIndexOf(sentence) === index).join(' ')
@@ -77,8 +81,11 @@ function roleOf({ state }: Site, { name, labels, severity }: ProblemAlert, cause
   if (row === undefined || isItsOwn) return cause.isGroup ? 'worse' : 'cause'
   if (cause.expects?.includes(name ?? '') === true) return 'effect'
   if (state.alerts[`${row.repeats}/${labels.host}`]?.state === 'firing') return 'effect'
-  const isSurprise = cause.planned && row.role === 'effect' && severity === 'critical' && row.expected !== true
-  return isSurprise ? 'worse' : row.role
+  // Whoever has acknowledged a warning, or has planned the work, did not expect a critical consequence.
+  const isSurprise = cause.planned
+    ? severity === 'critical' && row.expected !== true
+    : severityRank(severity) > severityRank(cause.severity)
+  return row.role === 'effect' && isSurprise ? 'worse' : row.role
 }
 
 function findCause(site: Site, { name, labels, startsMs }: ProblemAlert, causes: readonly Cause[]): Cause | undefined {
@@ -174,6 +181,7 @@ function causeReportedBy(site: Site, alert: ProblemAlert): Cause | undefined {
         kind,
         id,
         title,
+        milestones: labels.node === undefined ? EVERYWHERE : undefined,
         effects: dependents(site, { cluster, storage: storage ?? '', ...(node && { node }) }),
       }
     }

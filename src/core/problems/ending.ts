@@ -16,7 +16,12 @@ const RUN_REPORTS: readonly unknown[] = ['UpdateEnded', 'ProxmoxRecoveryTestEnde
 export function endingOf(site: Site, { cause, goneMs }: ProblemRecord, members: readonly Member[]): Ending {
   const atMs = goneMs ?? site.now.wallMs
   const { host, cluster = '' } = cause
-  if (cause.kind === 'host' && host !== undefined && site.state.hostsNow[host]?.verdict === 'up') {
+  if (
+    cause.kind === 'host' &&
+    host !== undefined &&
+    site.state.hostsNow[host]?.verdict === 'up' &&
+    !isCauseFiring(members)
+  ) {
     const title = `${host} is back after ${roughDuration(atMs - cause.sinceMs)}`
     if (cause.planned) return { atMs, title: `${host} is up, and the work on it is over`, lines: [], isClean: true }
     const moved = guestEffects(site, host, cluster).filter(({ severity }) => severity === 'info')
@@ -30,6 +35,10 @@ export function endingOf(site: Site, { cause, goneMs }: ProblemRecord, members: 
   const together = cause.isGroup && members.length > 1 ? rowOf(members[0]?.alert.name)?.together : undefined
   if (together !== undefined) return { atMs, title: together.over, lines: [], isClean: true }
   const [, first = cause.title, rest = ''] = /^(.+?)\.(?: (.*))?$/s.exec(closingWords(members)) ?? []
+  if (cause.kind === 'storage' && first.endsWith('is active again') && !isCauseFiring(members)) {
+    const title = `${cause.title.replace('is not active', 'is active again')} after ${roughDuration(atMs - cause.sinceMs)}`
+    return { atMs, title, lines: [], isClean: true }
+  }
   const isShort = first.length <= MAX_TITLE_LENGTH
   const lines = [...(isShort ? [] : [`${first}.`]), ...rest.split(/(?<=\.) /)].filter((line) => line !== '')
   return { atMs, title: isShort ? first : cause.title, lines, isClean: isCleanEnd(site, cause, members) }
@@ -44,7 +53,13 @@ function closingWords(members: readonly Member[]): string {
   return (report ?? last('cause') ?? last('step') ?? resolved)?.alert.description ?? ''
 }
 
+/** A cause can disappear without being over, for example because its host has become part of a storm. */
+function isCauseFiring(members: readonly Member[]): boolean {
+  return members.some(({ alert, role }) => role === 'cause' && alert.status === 'firing')
+}
+
 function isCleanEnd({ state }: Site, { kind, planned, sinceMs }: Cause, members: readonly Member[]): boolean {
+  if (isCauseFiring(members)) return false
   if (kind === 'update')
     return !members.some(({ alert }) => RUN_REPORTS.includes(alert.name) && alert.severity !== 'info')
   // A host that is still down has only been handed over to the power failure plan.
@@ -69,7 +84,8 @@ function whyItFailed(site: Site, { cluster = '', sinceMs }: Cause, host: string)
   const reboot = site.lastReboot?.(cluster, node)
   if (reboot === undefined || reboot.at.wallMs < sinceMs) return []
   const { cause, before = cause, confidence } = reboot.verdict
-  if (UNTELLING_CAUSES.has(before)) return [`The logs do not show why it failed (proxmox-watchdog why ${node}).`]
+  if (UNTELLING_CAUSES.has(before))
+    return [`The logs do not show why it failed. For the details, run proxmox-watchdog why ${node}.`]
   const label = confidence === 'certain' && before === cause ? 'Cause' : 'Likely cause'
   return [`${label}: ${REBOOT_CAUSES[before]} For the evidence, run proxmox-watchdog why ${node}.`]
 }

@@ -63,6 +63,10 @@ function situationOf(site: Site, host: HostPolicy, requests: readonly PowerReque
 function failure(site: Site, host: HostPolicy, seen: LiveHostState): Situation {
   const outage = site.state.hosts[host.name]?.outage
   const evidence = describeEvidence(Object.values(seen.latest))
+  const probes = Object.values(seen.latest).flatMap(({ channel, says }) =>
+    says === 'silence' ? [channel === 'icmp' ? 'ping' : channel] : [],
+  )
+  const down = probes.length === 0 ? 'It is not responding.' : `It does not respond to ${probes.join(' or ')}.`
   const wedged =
     seen.contradictedSince === undefined
       ? 'Its kernel responds, but its services do not'
@@ -71,7 +75,7 @@ function failure(site: Site, host: HostPolicy, seen: LiveHostState): Situation {
     planned: false,
     severity: 'critical',
     title: `${host.name} is ${seen.verdict}`,
-    detail: `${seen.verdict === 'down' ? 'It is not responding' : wedged} (${evidence}).`,
+    detail: seen.verdict === 'down' ? down : `${wedged} (${evidence}).`,
     sinceMs: (outage?.relapsedAt ?? outage?.startedAt ?? seen.verdictSince).wallMs,
     firstMs: outage?.startedAt.wallMs,
     effects: guestEffects(site, host.name, host.cluster),
@@ -294,7 +298,13 @@ export function guestEffects(site: Site, host: string, cluster: string): readonl
   const names = (guests: readonly GuestModel[]) => guests.map(guestTitle)
   const effects: readonly (readonly [readonly GuestModel[], Consequence])[] = [
     [moved, { severity: 'info', sentence: `HA moved ${someNames(names(moved))}` }],
-    [waiting, { severity: 'warning', sentence: namesAre(names(waiting), 'waiting for HA') }],
+    [
+      waiting,
+      {
+        severity: 'warning',
+        sentence: namesAre(names(waiting), `down until HA moves ${waiting.length === 1 ? 'it' : 'them'}`),
+      },
+    ],
     [down, { severity: 'critical', sentence: namesAre(names(down), 'down') }],
   ]
   return effects.filter(([guests]) => guests.length > 0).map(([, effect]) => effect)

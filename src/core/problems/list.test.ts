@@ -74,6 +74,15 @@ test('an alert explains another about the same node, whichever began first', () 
   ).toEqual([['PveDiskFailing', 'PveZfsPoolDegraded'], ['PveZfsErrors']])
 })
 
+test('acknowledging a warning does not cover a critical consequence', () => {
+  const about = { node: 'pve1', storage: 'local' }
+  const full = firing('PveStorageFull', about, { acknowledged: { by: 'anna', atMs: 0, comment: '' } }, 'warning')
+  const frozen = firing('PveGuestFrozen', about)
+  expect(list(healthySiteState(), full, frozen)).toMatchObject([
+    { severity: 'critical', alerts: [frozen.id, full.id], acknowledgedBy: undefined },
+  ])
+})
+
 test('hosts that fail together in a storm are one problem', () => {
   const state = withDown(['pve1', 'pve2', 'pve3'])
   const now = { ...state.roundNow.now, storms: { home: ago(3 * MINUTE) } } as NonNullable<State['roundNow']['now']>

@@ -6,7 +6,7 @@ import { isAnchor, isListed, isLoud, isPressing, toProblem } from './list.ts'
 import type { ChannelRecord, Ending, ProblemRecord } from './record.ts'
 import { rowOf } from './table.ts'
 import type { Member, Problem } from './types.ts'
-import { progressText, someNames } from './words.ts'
+import { inPastTense, mergedByGuest, progressText, withoutTitle } from './words.ts'
 
 // This file decides what one channel is sent about one problem: a new post, an edit, or nothing.
 
@@ -50,12 +50,15 @@ export type Sending = {
   readonly severity: AlertSeverity
   readonly shown: string
   readonly isEnd: boolean
+  /** Set for the edit that makes an earlier message point to the newest. */
+  readonly isSuperseded?: true
 }
 
 export type ProblemMessage = { readonly sending: Sending; readonly text: ProblemText }
 
 const STARTS: readonly AlertEventKind[] = ['firing', 'escalated', 'notice']
 const MAX_CONSEQUENCES = 10
+const SEE_NEWER = 'There is a newer message about this.'
 const POST_COMING_MS = 30_000
 /** The figures of a battery change all the time, so they are refreshed only this often. */
 const BATTERY_REFRESH_MS = 5 * 60_000
@@ -67,11 +70,20 @@ export function nextProblemMessage(occasion: Occasion): ProblemMessage | undefin
   const text = currentText(occasion)
   const news = newsOf(occasion)
   const ref = sent?.refs.at(-1)
-  const sending = { news, severity: text.severity, shown: digestOf(occasion, text), isEnd: false }
+  // An acknowledgement that a post already shows is no reason to withdraw that post.
+  const acknowledgement = text.acknowledgedBy === undefined ? [] : [`acknowledged-${text.lead}`]
+  const sending = {
+    news: [...news, ...acknowledgement],
+    severity: text.severity,
+    shown: digestOf(occasion, text),
+    isEnd: false,
+  }
   if (mustPost(occasion, text, news))
     return { text, sending: { ...sending, how: 'post', ref: edits === 'end' ? ref : undefined } }
   if (sent === undefined || ref === undefined || edits === false) return undefined
-  const isCalmer = text.acknowledgedBy !== undefined || severityRank(text.severity) < severityRank(sent.severity)
+  const isCalmer =
+    acknowledgement.some((each) => !sent.news.includes(each)) ||
+    severityRank(text.severity) < severityRank(sent.severity)
   // News is about to be posted, once its alert has waited for its group.
   const isPostComing = occasion.members.some(
     (member) => isLoud(member) && occasion.nowMs - member.alert.startsMs < POST_COMING_MS,
@@ -79,7 +91,13 @@ export function nextProblemMessage(occasion: Occasion): ProblemMessage | undefin
   const isWorthIt =
     events.length === 0 ? record.goneMs === undefined && !isPostComing : events.some(({ kind }) => kind !== 'resolved')
   const isStale = edits === 'end' ? isCalmer : isWorthIt && sending.shown !== sent.shown
-  return isStale ? { text, sending: { ...sending, how: 'edit', ref } } : undefined
+  if (isStale) return { text, sending: { ...sending, how: 'edit', ref } }
+  const earlier = sent.refs.slice(0, -1).find((each) => sent.superseded?.includes(each) !== true)
+  if (earlier === undefined || edits !== true || events.length > 0) return undefined
+  return {
+    text: { ...text, title: record.cause.title, lines: [SEE_NEWER] },
+    sending: { ...sending, how: 'edit', ref: earlier, shown: `superseded ${earlier}`, isSuperseded: true },
+  }
 }
 
 function mustPost(occasion: Occasion, text: ProblemText, news: readonly string[]): boolean {
@@ -143,18 +161,19 @@ function currentText(occasion: Occasion): ProblemText {
     ? (rowOf(latest?.name)?.together?.title(urgent.length) ?? problem.title)
     : (latest?.summary ?? problem.title)
   const background = [...(title === problem.title ? [] : [`${problem.title}.`]), detail ?? ''].join(' ').trim()
-  const told = urgent.slice(-MAX_CONSEQUENCES).map(({ alert }) => alert)
+  const told = urgent.slice(isOneOfMany ? 0 : -MAX_CONSEQUENCES).map(({ alert }) => alert)
   const rest = problem.consequences.filter(({ alert }) => !told.some(({ id }) => id === alert))
-  const more = rest.length - MAX_CONSEQUENCES
+  const descriptions = told.map(({ summary, description }) => description || `${summary}.`)
+  const asking = descriptions.findLast((each) => action !== undefined && each.includes(action))
   const lines = [
-    ...(isOneOfMany ? told : told.toReversed()).map(({ summary, description }) => description || `${summary}.`),
+    ...(isOneOfMany ? limited(mergedByGuest(descriptions)) : descriptions.toReversed()).map((each) =>
+      each === asking ? `Needs you: ${each}` : withoutTitle(each, title),
+    ),
     record.cause.isGroup === true ? '' : background,
     doing === undefined ? '' : progressText(doing, due?.what, due && due.atMs - nowMs),
-    action === undefined || told.some(({ description }) => description.includes(action)) ? '' : action,
-    ...rest.slice(0, MAX_CONSEQUENCES).map(({ sentence }) => `• ${sentence}`),
-    more > 0 ? `• and ${more} more` : '',
+    action === undefined || asking !== undefined ? '' : `Needs you: ${action}`,
+    ...bullets(rest.map(({ sentence }) => sentence)),
     inhibited > 0 ? `• ${count(inhibited, 'more alert is', 'more alerts are')} inhibited by it` : '',
-    action === undefined ? '' : 'This needs you: the watchdog cannot fix it by itself.',
   ]
   // A channel that is only sent warnings must not be woken by the cause behind them.
   const loudest = highestSeverity(members.map(({ alert }) => alert.severity))
@@ -166,6 +185,15 @@ function currentText(occasion: Occasion): ProblemText {
     isReminder: isReminderDue(occasion, problem),
     lead: problem.alerts[0],
   }
+}
+
+function limited(lines: readonly string[]): readonly string[] {
+  const more = lines.length - MAX_CONSEQUENCES
+  return more > 0 ? [...lines.slice(0, MAX_CONSEQUENCES), `and ${more} more`] : lines
+}
+
+function bullets(sentences: readonly string[]): readonly string[] {
+  return limited([...new Set(sentences)]).map((sentence) => `• ${sentence}`)
 }
 
 /** Returns a digest that ignores the passing of time, so that a countdown alone causes no edit. */
@@ -192,6 +220,7 @@ function finalMessage(occasion: Occasion, { title, lines, isClean }: Ending): Pr
   const isPost = isAudible && (edits !== true || ref === undefined || isNews)
   if (!isPost && ref === undefined) return undefined
   const severity = isClean ? 'info' : 'warning'
+  const summary = cause.isGroup ? outcomesOf(members) : [...lines, ...aftermathOf(members)]
   const text: ProblemText = {
     ...{
       title,
@@ -201,7 +230,7 @@ function finalMessage(occasion: Occasion, { title, lines, isClean }: Ending): Pr
       lead: members[0]?.alert.id,
     },
     status: isClean ? 'resolved' : 'notice',
-    lines: cause.isGroup ? outcomesOf(members) : [...lines, ...aftermathOf(members)],
+    lines: sent?.ended === true ? [SEE_NEWER] : summary,
   }
   const how = isPost ? 'post' : 'edit'
   const replaced = isPost && edits === true ? undefined : ref
@@ -210,25 +239,16 @@ function finalMessage(occasion: Occasion, { title, lines, isClean }: Ending): Pr
 
 /** Says how each alert of a group has ended. The only one of its group has said so in the title. */
 function outcomesOf(members: readonly Member[]): readonly string[] {
-  const outcomes = members.length > 1 ? [...new Set(members.map(({ alert }) => alert.description))] : []
-  const more = outcomes.length - MAX_CONSEQUENCES
-  return [...outcomes.slice(0, MAX_CONSEQUENCES), ...(more > 0 ? [`And ${more} more.`] : [])]
+  return members.length > 1 ? limited(mergedByGuest(members.map(({ alert }) => alert.description))) : []
 }
 
 /** Names every consequence once more, because a channel that cannot edit has not shown those that came later. */
 function aftermathOf(members: readonly Member[]): readonly string[] {
-  const listed = members.filter((member) => isListed(member) && member.role !== 'why')
-  const named = (isOpen: boolean) => {
-    const those = listed.filter(({ alert }) => (alert.status === 'firing') === isOpen)
-    const summaries = [...new Set(those.map(({ alert }) => alert.summary))]
-    return summaries.length <= MAX_CONSEQUENCES ? summaries.join('; ') : someNames(summaries)
-  }
-  const reboots = members.filter(({ role }) => role === 'why').map(({ alert }) => alert.summary)
-  const meanwhile = [named(false), ...reboots].filter((part) => part !== '').join('; ')
-  return [
-    ...(meanwhile === '' ? [] : [`Meanwhile: ${meanwhile}.`]),
-    ...(named(true) === '' ? [] : [`Still open: ${named(true)}.`]),
-  ]
+  const listed = members.filter(isListed)
+  const isOpen = ({ alert, role }: Member) => alert.status === 'firing' && role !== 'why'
+  const over = bullets(listed.filter((member) => !isOpen(member)).map(({ alert }) => inPastTense(alert.summary)))
+  const open = bullets(listed.filter(isOpen).map(({ alert }) => alert.summary))
+  return [...(open.length === 0 ? [] : ['Still open:', ...open]), ...(over.length === 0 ? [] : ['Meanwhile:', ...over])]
 }
 
 /** The record of a channel that has had no message yet, but is owed the summary. */
@@ -237,10 +257,12 @@ export const NOTHING_SENT: ChannelRecord = { refs: [], news: [], severity: 'info
 /** Returns what a channel has been sent once it has accepted a message. `ref` is the reference that it returned. */
 export function afterSending(
   sent: ChannelRecord = NOTHING_SENT,
-  { how, news, severity, shown, isEnd, ref: replaced }: Sending,
+  { how, news, severity, shown, isEnd, isSuperseded, ref: replaced }: Sending,
   ref: string | undefined,
   nowMs: number,
 ): ChannelRecord {
+  if (isSuperseded && replaced !== undefined)
+    return { ...sent, superseded: [...(sent.superseded ?? []), replaced], queued: undefined }
   const refs = [...sent.refs.filter((each) => each !== replaced), ...(ref === undefined || isEnd ? [] : [ref])]
   const posted = how === 'post' ? { news: [...new Set([...sent.news, ...news])], severity, postedMs: nowMs } : {}
   return { ...sent, ...posted, refs, shown, shownMs: nowMs, queued: undefined, ...(isEnd ? { ended: true } : {}) }

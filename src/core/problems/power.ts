@@ -55,7 +55,8 @@ function describeBattery({ state }: Site, stored: StoredUpsState): string {
     ...(chargePercent === undefined ? [] : [`is at ${Math.round(chargePercent)} %`]),
     ...(runtimeMs === undefined ? [] : [`lasts about ${roughDuration(runtimeMs)}`]),
   ]
-  return facts.length === 0 ? `UPS ${stored.unit} is on battery.` : `The battery of ${stored.unit} ${list(facts)}.`
+  const whose = state.policy.ups?.units.length === 1 ? '' : ` of ${stored.unit}`
+  return facts.length === 0 ? `UPS ${stored.unit} is on battery.` : `The battery${whose} ${list(facts)}.`
 }
 
 function hostsIn({ hosts }: PowerOutage, ...steps: readonly OutageHostStep[]): readonly string[] {

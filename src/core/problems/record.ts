@@ -33,6 +33,8 @@ export type Ending = {
 export type ChannelRecord = {
   /** The messages that can still be edited or withdrawn, oldest first. */
   readonly refs: readonly string[]
+  /** Those of them that only point to a newer message. */
+  readonly superseded?: readonly string[]
   /** The turns for the worse that have been posted. */
   readonly news: readonly string[]
   /** The severity and the time of the last post. */

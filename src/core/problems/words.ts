@@ -29,3 +29,53 @@ export function namesAre(names: readonly string[], what: string): string {
 export function withShortGuestNames(text: string): string {
   return text.replace(/ \((?:qemu|lxc)\/(\d+)\)/g, ' ($1)')
 }
+
+/** Leaves out the name of the cluster, for a site that has only this one. */
+export function withoutCluster(text: string, cluster: string): string {
+  return text.replace(/ in cluster ([\w.-]*\w)/g, (words, name) => (name === cluster ? '' : words))
+}
+
+const PROGRAM = /proxmox-watchdog|qm|pct|pve[a-z]+|ha-manager|corosync-cfgtool|ceph|zpool|(?:system|journal|smart)ctl/
+const ARGUMENT = /(?!(?:to|or|and|for|on (?:the|these|a|each))\b)[\w/:.=-]*\w/
+const COMMAND = new RegExp(`(?<=\\b[Rr]un )(?:${PROGRAM.source})(?: ${ARGUMENT.source})+`, 'g')
+
+/** Puts the command of an advice such as `run qm resume 103` between backticks. */
+export function withCommandsMarked(text: string): string {
+  return text.replace(COMMAND, '`$&`')
+}
+
+const PAST: Readonly<Record<string, string>> = {
+  'will lose quorum if one more vote is lost': 'had no vote to spare',
+  'is down but should be running': 'was down',
+  is: 'was',
+  are: 'were',
+  has: 'had',
+  cannot: 'could not',
+}
+const PRESENT = new RegExp(`(?<= )(?:${Object.keys(PAST).join('|')})(?= |$)`)
+
+/** Turns the summary of a built-in alert, such as `pve1 is offline`, into the past tense. */
+export function inPastTense(summary: string): string {
+  return summary.replace(PRESENT, (words) => PAST[words] ?? words)
+}
+
+/** Removes a title from the beginning of the text that follows it. */
+export function withoutTitle(text: string, title: string): string {
+  const isRepeated = text.startsWith(title) && /^(?:[:.] |\.?$)/.test(text.slice(title.length))
+  return isRepeated ? text.slice(title.length + 2) : text
+}
+
+/** A guest, with the node and the time that may follow it: `web (100) on pve1 (to nas, 02:10)`. */
+const GUEST = /(\S+ \(\d+\))(?: on [\w.-]*\w)?(?: \((to [^,)]+), [^)]*\))?/
+
+/** Merges the texts that say the same about different guests. */
+export function mergedByGuest(texts: readonly string[]): readonly string[] {
+  const alike = Map.groupBy(new Set(texts), (text) => text.replace(GUEST, '$2'))
+  return [...alike.values()].map(([first = '', ...others]) => {
+    if (others.length === 0) return first
+    const guests = list([first, ...others].flatMap((text) => GUEST.exec(text)?.[1] ?? []))
+    return first.replace(GUEST, (_all, _guest, target, at) =>
+      [at === 0 ? 'Each of' : [], guests, target ?? []].flat().join(' '),
+    )
+  })
+}

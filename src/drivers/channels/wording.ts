@@ -60,10 +60,15 @@ function describeRunbook(url: string): string {
 }
 
 /** Formats the times of a problem, for example `Since 2026-03-01 02:10, updated 02:14`. */
-function formatProblemTimes({ startsMs, endsMs }: MessageAlert, asOfMs: number, timeZone: string | undefined): string {
+function formatProblemTimes(
+  { status, startsMs, endsMs }: MessageAlert,
+  asOfMs: number,
+  timeZone: string | undefined,
+): string {
   const start = formatTime(startsMs, timeZone)
   const later = formatTime(endsMs ?? asOfMs, timeZone)
   const short = later.replace(start.slice(0, 'YYYY-MM-DD '.length), '')
+  if (status === 'notice' && (endsMs ?? startsMs) === startsMs) return `At ${start}`
   if (endsMs !== undefined) return `From ${start} to ${short}`
   return later === start ? `Since ${start}` : `Since ${start}, updated ${short}`
 }

@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
 import type { MessageAlert } from '../../../src/core/alerts/message.ts'
-import { withShortGuestNames } from '../../../src/core/problems/words.ts'
+import { inPastTense, withoutCluster, withShortGuestNames } from '../../../src/core/problems/words.ts'
 import { THREE_NODES } from '../together/night.ts'
 import { MINUTE_MS, Site } from '../together/site.ts'
 import { type Arrival, Audience, settingsWith } from './audience.ts'
@@ -47,8 +47,13 @@ const REWORDED =
 
 function names({ text }: Arrival, { summary, description, labels }: MessageAlert): boolean {
   if (text.includes(`storage ${labels.storage} is inactive on every`)) return true
-  return [summary, description.split('. ')[0] ?? ''].some(
-    (words) => words !== '' && withShortGuestNames(text).includes(withShortGuestNames(words)),
+  const plain = (words: string) => withoutCluster(withShortGuestNames(words), labels.cluster ?? '').replaceAll('`', '')
+  // Failed backups with the same reason share a sentence.
+  const [, guest, reason] = /^The last backup of (\S+ \(\d+\)).*( failed: .*)/.exec(plain(description)) ?? []
+  if (guest !== undefined && text.split('\n').some((line) => line.includes(guest) && line.endsWith(reason ?? '')))
+    return true
+  return [plain(summary), inPastTense(plain(summary)), plain(description.split('. ')[0] ?? '')].some(
+    (words) => words !== '' && plain(text).includes(words),
   )
 }
 
@@ -69,8 +74,9 @@ export function checkNothingHiddenOrLate(audience: Audience): readonly string[] 
       // A summary does not wait for a group, so it can be earlier than the alerts that it covers.
       const isFresh = (each: Arrival) => each.atMs >= atMs - GROUP_WAIT_MS - SKEW_MS && each.atMs <= atMs + SKEW_MS
       const lastOfThreads = [...new Map(posts.map((each) => [each.message.thread, each])).values()]
+      // Only a single alert has a severity label.
       const isCovered = lastOfThreads.some(
-        (each) => each.message.status === 'firing' && each.message.alerts[0]?.problem,
+        ({ message }) => message.status === 'firing' && message.alerts[0]?.labels.severity === undefined,
       )
       expect(isCovered || audience.on(channel).some(isFresh), `${what}: nobody has heard of it`).toBe(true)
       if (REWORDED.test(name)) continue

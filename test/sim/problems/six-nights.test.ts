@@ -11,23 +11,20 @@ function transcript({ atMs, how, post, text }: Arrival): string {
   return `[${clock(atMs)}] ${how === 'post' ? 'post' : 'last edit of post'} ${post}\n${text.replace(/^(?=.)/gm, '    ')}\n`
 }
 
-/**
- * Times, figures and the consequences that are known at the moment of a post shift with every change to the polling, so
- * they need not match. `checkNothingHiddenOrLate` checks the consequences.
- */
+/** The nights are deterministic, but any change to the polling shifts them by seconds, so times need not match. */
 function wordsOf(text: string): string {
   return text
-    .replace(/^ +• .*\n/gm, '')
-    .replace(/\d+ (?:h|min|s)\b(?: \d+ (?:min|s)\b)?/g, 'A WHILE')
+    .replace(/(?<=after |for |back )\d+ (?:min|s)\b(?: \d+ s\b)?/g, 'A WHILE')
     .replace(/, updated [^\n]*/g, '')
-    .replace(/\b[\d.]*\d\b/g, '0')
+    .replace(/\b\d+:\d\d\b/g, 'TIME')
+    .replace(/[\d.]+ Wh/g, 'ENERGY')
 }
 
 /** Plays a night, checks the properties of grouping, and compares what was sent with the golden file. */
 async function record(name: string, story: (night: Night) => Promise<unknown>) {
   const night = await playNight(story)
   const { audience } = night
-  const edited = audience.screen('discord').filter(({ how, message }) => how === 'edit' && message.status !== 'firing')
+  const edited = audience.screen('discord').filter(({ how }) => how === 'edit')
   const text = [
     '=== A channel that can edit, such as Discord ===\n',
     ...[...audience.on('discord', 'post'), ...edited].map(transcript),
@@ -93,7 +90,7 @@ test('a power failure with a clean return is at most four posts, and its good ne
 test('a rolling update is work in progress, and only its report is sent', async () => {
   const { slack, site } = await record('rolling-update', async ({ site, wait, posts }) => {
     site.act({ kind: 'set-boot-time', host: 'pve1', bootMs: 100_000 })
-    void update(site, ['pve1'])
+    void update(site)
     await wait(3.5)
     expect(listed(site)).toMatchObject([{ planned: true, doing: 'Rebooting pve1', due: { what: 'back' } }])
     await posts(1)
@@ -117,8 +114,31 @@ test('an outage of the NAS explains the guests that it freezes', async () => {
   })
   expect(slack.map(({ title }) => title)).toEqual([
     'Storage shared is not active',
-    'Storage shared is active again',
-    expect.stringMatching(/^wiki \(103\)/),
+    expect.stringMatching(/^Storage shared is active again after/),
+    'wiki (103) is frozen',
+  ])
+})
+
+test('a shared storage that fails and returns node by node is one problem, and all of its alerts end', async () => {
+  const { audience } = await playNight(async ({ site, wait, posts }) => {
+    const failOn = (...nodes: string[]) => {
+      const nas = site.cluster.storages.find(({ name }) => name === 'shared') ?? { unmountedOn: {} }
+      nas.unmountedOn = Object.fromEntries(nodes.map((node) => [node, site.time.nowMs]))
+    }
+    failOn('pve1')
+    await posts(1)
+    failOn('pve1', 'pve2', 'pve3')
+    await posts(2)
+    failOn('pve3')
+    await wait(1)
+    failOn()
+    await posts(3)
+    expect(site.watchdog.daemon?.alerting?.list({ status: 'firing', limit: 10 })).toEqual([])
+  })
+  expect(audience.on('slack').map(({ text }) => text)).toEqual([
+    expect.stringContaining('is inactive on pve1'),
+    expect.stringContaining('is inactive on every responding node'),
+    expect.stringContaining('RESOLVED Storage shared is active again'),
   ])
 })
 

@@ -14,6 +14,7 @@ export type NotifiedIncident = {
    * How to present the alert to channels that track alert state, such as Alertmanager. Undefined for other channels.
    */
   readonly state?: MessageAlert['state']
+  readonly problem?: MessageAlert['problem']
 }
 
 export type SenderInfo = {
@@ -107,7 +108,7 @@ function alertPageUrl({ id }: Incident, base: string | undefined): string | unde
 export const BUILT_IN_RUNBOOK_PATH = 'docs/runbook.md'
 
 function toMessageAlert(
-  { incident, event, story, folded, state }: NotifiedIncident,
+  { incident, event, story, folded, state, problem }: NotifiedIncident,
   base: string | undefined,
 ): MessageAlert {
   const { labels, annotations, link, acknowledged, endsMs } = incident
@@ -135,6 +136,7 @@ function toMessageAlert(
       .map(({ atMs, sentence }) => ({ atMs, sentence })),
     folded,
     state,
+    problem,
   }
 }
 

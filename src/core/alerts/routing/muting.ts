@@ -1,7 +1,23 @@
 import type { AlertEventKind, AlertSeverity, Incident, Labels, Silence } from '../../alert-catalog/types.ts'
 import { type IncidentChange, type NewIncident, summaryOf } from '../incidents/incident.ts'
+import type { InhibitionPolicy } from '../policy.ts'
 import { labelsForMatching, type Matcher, matchesAll } from './matchers.ts'
 import { type Inhibition, parseMatcherList, type Routing } from './routing.ts'
+
+const DEAD_HOST = {
+  source: ['alertname=~"ProxmoxHostDown|ProxmoxHostWedged|PveNodeOffline"'],
+  equal: ['host', 'host=node', 'host=instance', 'host=hostname'],
+}
+
+/**
+ * An alert about a dead host inhibits the alerts of its guests and services, whichever label they use for the host.
+ * Alerts about the host's power are not inhibited, because they report the progress of the recovery. If the host is
+ * silenced, its consequences in the cluster are sent as one problem, while other alerts about it stay inhibited.
+ */
+export const DEAD_HOST_INHIBITIONS: readonly InhibitionPolicy[] = [
+  { ...DEAD_HOST, target: ['alertname!~"Proxmox.*|Outlet.*|PowerDevice.*|Watchdog.*|Pve.*"'] },
+  { ...DEAD_HOST, target: ['alertname=~"Pve.*"', 'alertname!=PveNodeOffline'], unlessSilenced: true },
+]
 
 /** The reason why notifications for an incident are suppressed. */
 export type MuteCause =

@@ -21,6 +21,7 @@ import { parseJson } from '../../../core/json.ts'
 import { toProblemAlert } from '../../../core/problems/alerts.ts'
 import { NOTHING_SENT } from '../../../core/problems/notify.ts'
 import { channelRecordOf, type ProblemRecord } from '../../../core/problems/record.ts'
+import { withCommandsMarked, withoutTitle } from '../../../core/problems/words.ts'
 import type { Message } from '../../../ports/notifier.ts'
 import { reviewNotification } from '../grouping/notifications.ts'
 import { type AlertTransaction, addTimelineEntries } from '../ledger.ts'
@@ -130,9 +131,15 @@ function prepareProblemMessage(
   const { sending, text } = next
   const late = sending.how === 'post' ? describeDeliveryDelay(delivery, work.nowMs) : undefined
   const times = { startsMs: record.cause.sinceMs, endsMs: record.ending?.atMs, nowMs: work.nowMs }
+  const lines = text.lines.map(withCommandsMarked)
   const thread = threadIdOf((members[0] ?? lead).incident)
   return markSending(work, delivery, {
-    message: composeProblemMessage(delivery, lead.incident, { ...text, ...times, thread, late }, work.setup.speaker),
+    message: composeProblemMessage(
+      delivery,
+      lead.incident,
+      { ...text, ...times, lines, thread, late },
+      work.setup.speaker,
+    ),
     incidents: incidentsOf(all),
     merged: [],
     problem: { ...sending, key: record.key },
@@ -160,7 +167,7 @@ function prepareMessage(
   const late = edit === undefined && !delivery.digest ? describeDeliveryDelay(delivery, work.nowMs) : undefined
   const message = composeAlertMessage(
     delivery,
-    setup.isForPeople(channel) ? notified.map(forPeople) : notified,
+    setup.isForPeople(channel) ? notified.map((each) => forPeople(work, each)) : notified,
     { thread, late },
     setup.speaker,
   )
@@ -178,12 +185,16 @@ function prepareMessage(
   })
 }
 
-/** Names the guests in a built-in alert as the problems do. */
-function forPeople(shown: NotifiedIncident): NotifiedIncident {
+/** Presents a built-in alert that is a problem of its own in the same words and form as the other problems. */
+function forPeople({ setup, nowMs }: AlertTransaction, shown: NotifiedIncident): NotifiedIncident {
   const { incident } = shown
   if (incident.source !== 'own') return shown
-  const { summary, description } = toProblemAlert(incident)
-  return { ...shown, incident: { ...incident, annotations: { ...incident.annotations, summary, description } } }
+  const { summary, description } = toProblemAlert(incident, setup.site?.())
+  return {
+    ...shown,
+    incident: { ...incident, annotations: { ...incident.annotations, summary, description } },
+    problem: { lines: [withCommandsMarked(withoutTitle(description, summary))], asOfMs: nowMs },
+  }
 }
 
 /**

@@ -52,7 +52,13 @@ function isDisabled({ setup }: AlertTransaction, { source, labels }: Incident): 
 function scheduleMutingSweep(work: AlertTransaction, incident: Incident, inhibitedOthers: boolean): void {
   const inhibits = work.muting.inhibits(incident)
   if (inhibits && !inhibitedOthers) work.after(() => work.effects.lookAgain('firing'))
-  if (!inhibits && (inhibitedOthers || incident.status === 'resolved') && work.rows.countInhibitedBy(incident.id) > 0) {
+  // A silenced incident inhibits fewer alerts than before.
+  const inhibitsLess = !inhibits || incident.muted?.by === 'silence'
+  if (
+    inhibitsLess &&
+    (inhibitedOthers || incident.status === 'resolved') &&
+    work.rows.countInhibitedBy(incident.id) > 0
+  ) {
     work.after(() => work.effects.lookAgain('muted'))
   }
 }

@@ -72,7 +72,11 @@ function follow(work: AlertTransaction, key: number): boolean {
     }
     const isQuiet = isDeferredByQuietHours(setup.policy.quietHours, sent.severity, setup.quietMinute(nowMs))
     const isRecent = Math.abs(nowMs - sent.shownMs) < MIN_EDIT_INTERVAL_MS && text?.acknowledgedBy === undefined
-    if (sent.queued === sending.shown || (sending.how === 'post' ? isQuiet : isRecent && !sending.isEnd)) continue
+    if (
+      sent.queued === sending.shown ||
+      (sending.how === 'post' ? isQuiet : isRecent && !sending.isEnd && !sending.isSuperseded)
+    )
+      continue
     saveChannel(work, key, channel, { ...sent, queued: sending.shown })
     queueUpdate(
       work,
@@ -119,7 +123,7 @@ export function advanceProblem(work: AlertTransaction, record: ProblemRecord): P
     ending: endingOf(site, gone, members),
     members: record.members.map((member) => (isOutlasting(member.id) ? { ...member, left: true } : member)),
   })
-  for (const member of firing) release(work, member)
+  for (const member of firing) release(work, member, ended)
   return ended
 }
 
@@ -130,14 +134,15 @@ function isSameAccount(one: Cause, other: Cause): boolean {
 }
 
 /** Makes a consequence that has outlasted its cause a problem of its own, and notifies people of it. */
-function release(work: AlertTransaction, member: StoredMember): void {
+function release(work: AlertTransaction, member: StoredMember, { cause, ending }: ProblemRecord): void {
   const { incident } = member
   addTimelineEntries(work, incident.id, [
-    { kind: 'note', sentence: 'It is still firing although its cause has been resolved.' },
+    { kind: 'note', sentence: `Until now, this was part of the problem “${cause.title}”.` },
   ])
   const next = joinProblem(work, incident)
-  // An alert that was posted by itself has been heard already, unless it now starts a problem.
-  if (!incident.told || incident.muted !== undefined || (isLoud(member) && next === undefined)) return
+  // A summary that is not good news notifies, and is enough for an alert that has already had a post of its own.
+  const isHeard = isLoud(member) && next === undefined && ending?.isClean === false
+  if (!incident.told || incident.muted !== undefined || isHeard) return
   if (incident.acknowledged === undefined) queueEventForReceivers(work, incident, 'reminder', work.nowMs)
 }
 

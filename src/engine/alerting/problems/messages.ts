@@ -16,11 +16,14 @@ export type SentProblem = Sending & { readonly key: number }
 
 const MAX_TIMELINE_ENTRIES = 20
 
-export function membersOf({ rows }: AlertTransaction, { members }: ProblemRecord): readonly StoredMember[] {
+export function membersOf({ rows, setup }: AlertTransaction, { members }: ProblemRecord): readonly StoredMember[] {
   const incidents = new Map(rows.incidents(members.map(({ id }) => id)).map((incident) => [incident.id, incident]))
+  const site = setup.site?.()
   return members.flatMap(({ id, role, left }) => {
     const incident = incidents.get(id)
-    return incident === undefined ? [] : [{ incident, alert: toProblemAlert(incident), role, left: left === true }]
+    return incident === undefined
+      ? []
+      : [{ incident, alert: toProblemAlert(incident, site), role, left: left === true }]
   })
 }
 

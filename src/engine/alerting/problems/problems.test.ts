@@ -3,6 +3,7 @@ import { ahead, NOON } from '../../../../test/faces/clock.ts'
 import { healthySiteState, hostNow } from '../../../../test/faces/situation.ts'
 import type { AlertSeverity, AlertUpdate, Labels } from '../../../core/alert-catalog/types.ts'
 import type { AlertPolicy } from '../../../core/alerts/policy.ts'
+import { DEAD_HOST_INHIBITIONS } from '../../../core/alerts/routing/muting.ts'
 import type { PowerRequest } from '../../../core/state/features/power.ts'
 import { AlertBench, BenchClock, type BenchOptions } from '../../testing/alert-bench.ts'
 import { refusedWith } from '../../testing/alert-channel.ts'
@@ -80,7 +81,7 @@ test('a consequence edits the message about its cause, and is named in the summa
   expect(posts(bench, 'chat')).toEqual(['pve2 is down'])
   expect(bench.channel('chat').requests.at(-1)).toMatchObject({ edit: 'chat-1', message: { status: 'resolved' } })
   expect(posts(bench, 'mail')).toEqual(['pve2 is down', BACK])
-  expect(lastText(bench, 'mail')).toBe('It was power-cycled once. Meanwhile: No vote to spare.')
+  expect(lastText(bench, 'mail')).toBe('It was power-cycled once. Meanwhile: • No vote to spare')
 })
 
 test.each(['webhook', 'command', 'alertmanager'])('a channel of the type %s gets every alert', async (type) => {
@@ -132,6 +133,36 @@ test('a consequence that outlasts its cause becomes a problem of its own', async
   ])
 })
 
+test('a turn for the worse that outlasts its cause is posted again, because its message has turned green', async () => {
+  const bench = await withFailedHost()
+  await bench.take(QUORUM)
+  await recover(bench)
+  await bench.pass(SETTLE_MS + 20_000)
+  expect(posts(bench, 'chat')).toEqual(['pve2 is down', 'Quorum is lost', 'Quorum is lost'])
+})
+
+test('a problem does not end as resolved while the alert of its cause still fires', async () => {
+  const bench = await withFailedHost()
+  setVerdict('pve2', 'up')
+  await bench.pass(SETTLE_MS + 20_000)
+  expect(bench.channel('mail').taken.map(({ status }) => status)).not.toContain('resolved')
+})
+
+test('an earlier post points to the newer one, and no longer promises anything', async () => {
+  const bench = await withFailedHost()
+  await bench.take(QUORUM)
+  await bench.pass(20_000)
+  await bench.take(MARGIN)
+  await bench.pass(2 * MINUTE)
+  expect(bench.channel('chat').requests.filter(({ edit }) => edit !== undefined)).toMatchObject([
+    {
+      edit: 'chat-1',
+      message: { title: 'pve2 is down', alerts: [{ description: 'There is a newer message about this.' }] },
+    },
+    { edit: 'chat-2', message: { title: 'Quorum is lost' } },
+  ])
+})
+
 test('a consequence that begins after its cause is gone notifies at once', async () => {
   const bench = await withFailedHost()
   setVerdict('pve2', 'up')
@@ -139,17 +170,10 @@ test('a consequence that begins after its cause is gone notifies at once', async
   expect(posts(bench, 'mail')).toEqual(['pve2 is down', 'Guests did not start'])
 })
 
-test('a silenced cause hides no consequence, even one that it would inhibit', async () => {
-  const inhibitions = [
-    {
-      source: ['alertname=ProxmoxHostDown'],
-      target: ['alertname=~"Pve.*"'],
-      equal: ['host=node'],
-      unlessSilenced: true as const,
-    },
-  ]
+test('a silenced host hides no consequence, but still inhibits what other systems say about it', async () => {
   const silence = { matchers: ['host=pve2'], forMs: HOUR, by: 'anna', comment: '' }
-  const bench = await withFailedHost({ inhibitions }, ({ path }) => path.silence(silence))
+  const bench = await withFailedHost({ inhibitions: DEAD_HOST_INHIBITIONS }, ({ path }) => path.silence(silence))
+  await bench.take(alertUpdate('ExporterDown', { labels: { instance: 'pve2:9100' } }))
   expect(posts(bench, 'mail')).toEqual([])
   await bench.take(MARGIN)
   await bench.take(NOT_STARTED)
@@ -157,6 +181,14 @@ test('a silenced cause hides no consequence, even one that it would inhibit', as
     { severity: 'warning', alerts: [{ description: expect.stringContaining('No vote to spare') }] },
     { severity: 'critical', alerts: [{ description: expect.stringContaining('Guests did not start') }] },
   ])
+})
+
+test('silencing a host releases a consequence that is older than its alert', async () => {
+  const bench = await withFailedHost({ inhibitions: DEAD_HOST_INHIBITIONS }, (each) => each.take(NOT_STARTED))
+  expect(bench.incident('PveGuestNotStarted').muted?.by).toBe('inhibition')
+  bench.path.silence({ matchers: ['host=pve2'], forMs: HOUR, by: 'anna', comment: '' })
+  await bench.pass(10_000)
+  expect(bench.incident('PveGuestNotStarted').muted).toBeUndefined()
 })
 
 test('a silenced consequence is not shown, and one that is routed elsewhere is shown only there', async () => {
@@ -237,6 +269,15 @@ test('a channel that can only withdraw does so when the problem is acknowledged'
   bench.path.acknowledge(bench.incident('ProxmoxHostDown').id, 'anna', '')
   await bench.pass(20_000)
   expect(bench.channel('mail').requests).toMatchObject([{ edit: undefined }, { edit: 'mail-1', update: true }])
+})
+
+test('a post that follows an acknowledgement is not withdrawn because of it', async () => {
+  const bench = await withFailedHost({}, (each) => Object.assign(each.channel('mail'), { edits: 'end' }))
+  bench.path.acknowledge(bench.incident('ProxmoxHostDown').id, 'anna', '')
+  await bench.pass(20_000)
+  await bench.take({ ...own('ProxmoxPowerCycleFailed', 'A step failed', { host: 'pve2' }), status: 'notice' })
+  await bench.pass(2 * MINUTE)
+  expect(bench.channel('mail').requests.map(({ edit }) => edit)).toEqual([undefined, 'mail-1', undefined])
 })
 
 test('a problem has one reminder in each period, and none once it is acknowledged', async () => {

@@ -101,7 +101,7 @@ export function joinProblem(work: AlertTransaction, incident: Incident): Problem
   const situation = known === undefined && incident.source === 'own' ? situationOf(work) : undefined
   if (situation === undefined) return known
   const { site, causes } = situation
-  const alert = toProblemAlert(incident)
+  const alert = toProblemAlert(incident, site)
   const open = recordsOf(work).filter(isOpen)
   // A last step or an explanation comes when the cause is already gone. A consequence that comes then is news.
   const mayBeLate = ['step', 'why'].includes(rowOf(alert.name)?.role ?? '')
