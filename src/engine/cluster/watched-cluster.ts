@@ -16,7 +16,7 @@ import { nodesOfHosts } from '../../core/cluster/matching.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import type { PeersView } from '../../core/state/types.ts'
-import { type At, elapsedMs } from '../../core/time.ts'
+import { type At, elapsedMs, later, reached } from '../../core/time.ts'
 import { MissedGuestStarter } from './missed-guests.ts'
 import type { ClusterMonitorParts, MonitoredCluster } from './parts.ts'
 import { ReadingPoller, type ReadTarget } from './reading-poller.ts'
@@ -33,6 +33,8 @@ const JOURNAL_READINGS = declaredBy(CHECKS.cluster, (check) => check.journals)
 
 /** A cached model of this age is recomputed before it is returned. */
 const MODEL_CACHE_MS = 1_000
+/** The guards get every change at once, but the checks cost more and run at most this often. */
+const CHECK_INTERVAL_MS = 5_000
 /** Listing the network interfaces costs about as much as building the model, and they rarely change. */
 const OWN_ADDRESSES_CACHE_MS = 15_000
 
@@ -48,6 +50,7 @@ export class WatchedCluster {
   #episodes: OccurrenceIds = {}
   readonly #seenAsNodes = new Set<string>()
   #ownAddresses: { readonly at: At; readonly value: readonly string[] } | undefined
+  #checksDueAt: At | undefined
   #inputs: ClusterInputs = {}
   readonly #poller: ReadingPoller | undefined
   readonly #watchedSince: At
@@ -95,6 +98,7 @@ export class WatchedCluster {
   /** Applies new settings to this cluster without losing its state. */
   configure(cluster: MonitoredCluster): void {
     this.#cluster = cluster
+    this.#checksDueAt = undefined
   }
 
   model(): ClusterModel {
@@ -139,11 +143,16 @@ export class WatchedCluster {
       journals: this.#journals,
       grantCommand: this.#cluster.watch.checkSource?.grantCommand,
     }
+    const startAt = this.#cluster.startMissed ? this.#missedGuestStarter.step(model, this.#boots) : undefined
+    const dueAt = this.#checksDueAt
+    if (dueAt !== undefined && !reached(dueAt, model.at)) {
+      return { peers, findings: [], wakeAt: startAt !== undefined && reached(startAt, dueAt) ? startAt : dueAt }
+    }
+    this.#checksDueAt = later(model.at, CHECK_INTERVAL_MS)
     const checked = runChecks('cluster', CHECKS.cluster, clusterContext(model, this.#inputs))
     const { findings, episodes } = observationsOf(checked, this.#episodes)
     this.#episodes = episodes
-    const wakeAt = this.#cluster.startMissed ? this.#missedGuestStarter.step(model, this.#boots) : undefined
-    return { peers, findings, wakeAt }
+    return { peers, findings, wakeAt: startAt }
   }
 
   async close(): Promise<void> {
