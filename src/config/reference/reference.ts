@@ -31,7 +31,8 @@ const INTRODUCTION = `The configuration is one YAML file. Without \`--config FIL
 - \`proxmox-watchdog config show\` prints the effective configuration, including defaults and environment variables.
 - \`proxmox-watchdog config schema\` prints the JSON Schema, which editors use for completion and validation.
 
-A file with an error is rejected as a whole. \`SIGHUP\` reloads the file; if it is invalid, the old configuration stays active.
+A file with an error is rejected as a whole. \`proxmox-watchdog reload\` and \`SIGHUP\` reload the file; if it is invalid, the old
+configuration stays active. \`stateDirectory\`, \`history\`, \`log\`, \`pair\`, the HTTP listener and environment variables need a restart.
 
 **duration**: a number with a unit, such as \`500ms\`, \`30s\`, \`10m\`, \`2h\`, \`90d\` or \`1h30m\`.
 **secret**: \`{ env: NAME }\` or \`{ file: PATH }\`, never the value itself. It is read at each use and never shown.
