@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import type { ClusterViews, GuestConfig, GuestRow, NodeView, Task } from '../../src/core/cluster/types.ts'
 import type { GuestOrder } from '../../src/core/guests/orders.ts'
 import type { Input } from '../../src/core/state/types.ts'
+import { later } from '../../src/core/time.ts'
 import { GuestOrderService } from '../../src/engine/guests/orders.ts'
 import { ManualClock } from '../../src/engine/testing/manual-clock.ts'
 import { createTestRunner } from '../../src/engine/testing/runner.ts'
@@ -105,6 +106,20 @@ test.each<[GuestOrder, string, Situation, string]>([
 ])('an order to %s a guest that %s is refused, and nothing is sent', async (order, _, situation, code) => {
   const { orders, log } = siteWith(situation)
   expect([await orders.run(order, APP), log]).toMatchObject([{ ok: false, code }, []])
+})
+
+test('no guest is started on a host that an update or a recovery test has emptied', async () => {
+  const state = healthySiteState()
+  const lease = { id: 'claim-1', revision: 1, target: 'pve1', by: 'anna', reason: 'an update', madeAt: NOON }
+  const claim = {
+    ...lease,
+    purpose: 'update',
+    goal: 'hands-off',
+    blocks: ['recovery'],
+    until: { at: later(NOON, 60_000) },
+  } as const
+  const { orders, log } = siteWith(STOPPED, { ...state, claims: { [claim.id]: claim } })
+  expect([await orders.run('start', APP), log]).toMatchObject([{ ok: false, code: 'updating' }, []])
 })
 
 test('no guest is started during a power failure', async () => {

@@ -1,4 +1,4 @@
-import { isManagedByHa, shouldRun } from '../cluster/guest-duty.ts'
+import { guestTitle, isManagedByHa, shouldRun } from '../cluster/guest-duty.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import type { Hold } from '../codes.ts'
 import { guestStorageProblem } from './recover.ts'
@@ -11,9 +11,6 @@ const RESUMABLE_STATES = ['io-error', 'paused']
 /** Writes can already fail at this level, because ext4 and ZFS reserve up to 5 % of the space. */
 const FULL_RATIO = 0.95
 
-/** Returns a display name such as `web1 (100)`. */
-export const shortGuestName = ({ name, vmid }: GuestModel) => `${name || 'guest'} (${vmid})`
-
 /** Returns the order that suits a guest's state, if any. It may still be refused. */
 export function orderFor(guest: GuestModel): GuestOrder | undefined {
   if (guest.running === false) return shouldRun(guest) === true && !isManagedByHa(guest) ? 'start' : undefined
@@ -22,7 +19,7 @@ export function orderFor(guest: GuestModel): GuestOrder | undefined {
 
 /** Returns the reason why the state of the guest or its cluster forbids an order, or undefined if it is safe. */
 export function guestOrderRefusal(order: GuestOrder, guest: GuestModel, model: ClusterModel): Hold | undefined {
-  const name = shortGuestName(guest)
+  const name = guestTitle(guest)
   if (!model.trusted || guest.running === undefined || model.sections.tasks?.fresh !== true)
     return { code: 'cluster-unknown', sentence: `No node with quorum has recently reported the state of ${name}.` }
   if (orderFor(guest) !== order) return { code: 'wrong-state', sentence: describeWrongState(order, guest) }
@@ -35,7 +32,7 @@ export function guestOrderRefusal(order: GuestOrder, guest: GuestModel, model: C
 }
 
 function describeWrongState(order: GuestOrder, guest: GuestModel): string {
-  const name = shortGuestName(guest)
+  const name = guestTitle(guest)
   const { status } = guest.row
   if (order === 'resume') {
     if (!guest.running) return `${name} is stopped, so it cannot be resumed.`

@@ -1,10 +1,11 @@
 import { holdsOn } from '../../core/actions/holds.ts'
 import type { HoldTarget } from '../../core/actions/holds-rules.ts'
 import { hasPrivilegesOnGuest } from '../../core/audit/access/missing.ts'
+import { guestTitle } from '../../core/cluster/guest-duty.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import type { Hold } from '../../core/codes.ts'
-import { type GuestOrder, guestOrderRefusal, shortGuestName } from '../../core/guests/orders.ts'
+import { type GuestOrder, guestOrderRefusal } from '../../core/guests/orders.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import type { Actions } from '../../ports/actions.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -60,7 +61,7 @@ export class GuestOrderService implements GuestOrders {
   ): Promise<OrderAnswer> {
     const { feed, perform } = this.#parts
     const { id, node, vmid } = guest
-    const [name, done] = [`${shortGuestName(guest)} on ${node}`, order === 'start' ? 'started' : 'resumed']
+    const [name, done] = [`${guestTitle(guest)} on ${node}`, order === 'start' ? 'started' : 'resumed']
     feed({ kind: 'noted', code: 'guest-order', sentence: `${by} asked to ${order} ${name}.` })
     const work =
       order === 'start' ? ({ do: 'start-guest', guest: id, node } as const) : ({ do: 'resume-vm', node, vmid } as const)

@@ -1,8 +1,9 @@
 import type { GuestAction, GuestDetails, GuestList, GuestRow, StatusMessage } from '../../api/page.ts'
 import { formatUsage } from '../../api/words/format.ts'
+import { guestTitle } from '../../core/cluster/guest-duty.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import type { Task } from '../../core/cluster/types.ts'
-import { orderFor, shortGuestName } from '../../core/guests/orders.ts'
+import { orderFor } from '../../core/guests/orders.ts'
 import { asClause, count, durationText } from '../../core/phrase.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { backupsOf } from '../views/backups.ts'
@@ -71,7 +72,7 @@ export function guestActionOf(guest: GuestModel, cluster: string): GuestAction |
     order: `${order}-guest`,
     cluster,
     guest: guest.id,
-    name: shortGuestName(guest),
+    name: guestTitle(guest),
   }))
 }
 
@@ -176,7 +177,7 @@ export async function previewGuestAction(daemon: Daemon, action: Omit<GuestActio
   if (guest === undefined) return { will: [], refused }
   const effect = isStart ? 'will be started' : 'will continue from where it stopped'
   return {
-    will: [`${shortGuestName(guest)} ${effect} on ${guest.node}.`],
+    will: [`${guestTitle(guest)} ${effect} on ${guest.node}.`],
     against: !isStart && guest.row.status === 'paused' ? ['Someone may have paused this VM on purpose.'] : [],
     refused,
     facts: [guest.name, guest.node, guest.row.status],
