@@ -1,18 +1,5 @@
-import type { ClusterModel } from '../cluster/model-types.ts'
 import { count, list } from '../phrase.ts'
-
-/** Where the daemons of the cluster's own Ceph run, and how many copies its pools need. */
-export type CephLayout = {
-  readonly monitors: readonly { readonly host: string; readonly inQuorum: boolean }[]
-  /** The OSDs that hold data, which Ceph calls `in`. */
-  readonly osds: readonly { readonly host: string; readonly up: boolean }[]
-  readonly pools: readonly {
-    readonly name: string
-    readonly size: number
-    readonly minSize: number
-    readonly hasCustomRule: boolean
-  }[]
-}
+import type { FailoverFacts } from './site.ts'
 
 export type CephOutlook = {
   readonly outcome: 'writable' | 'blocked' | 'unknown'
@@ -32,13 +19,10 @@ export function isCephDegradedBy(check: string): boolean {
  * `min_size` copies. Ceph's default rule puts each copy on another host, so some data has a copy on every host that is
  * missing. Returns undefined if the cluster has no Ceph.
  */
-export function cephWithout(
-  model: ClusterModel,
-  layout: CephLayout | undefined,
-  node: string,
-): CephOutlook | undefined {
-  if (model.ceph === undefined) return undefined
-  if (layout === undefined || !model.ceph.fresh) {
+export function cephWithout({ model, settings, ceph: layout }: FailoverFacts, node: string): CephOutlook | undefined {
+  const isInUse = [...(settings?.storages.values() ?? [])].some(({ cephPool }) => cephPool !== undefined)
+  if (model.ceph === undefined && !isInUse) return undefined
+  if (layout === undefined || model.ceph?.fresh !== true) {
     return { outcome: 'unknown', reason: 'its monitors, OSDs and pools have not been read' }
   }
   const { monitors, osds, pools } = layout

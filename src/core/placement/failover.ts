@@ -6,7 +6,14 @@ import { cephWithout } from './ceph.ts'
 import { acceptsGuests, availableMemoryBytes, memoryShortage, type PlacementNode } from './fit.ts'
 import { confinedNodesOf, type HaConstraints, NO_CONSTRAINTS, preferredNodes } from './ha-rules.ts'
 import { type Obstacle, obstaclesAnywhere, obstaclesOn, replicaOn, unread } from './obstacles.ts'
-import { type FailoverFacts, type FailoverSite, failoverSiteOf, occupiesNode, storagesServedBy } from './site.ts'
+import {
+  asServer,
+  type FailoverFacts,
+  type FailoverSite,
+  failoverSiteOf,
+  occupiesNode,
+  storagesServedBy,
+} from './site.ts'
 
 /** What HA does with one guest after its node has failed, provided that the cluster keeps quorum and HA is armed. */
 export type Failover = {
@@ -219,7 +226,7 @@ function combine(attempts: readonly Attempt[]): Attempt {
 /** Returns the obstacle for each storage that fails with the node, because the node or one of its guests serves it. */
 function lostStorages(site: FailoverSite, node: string): ReadonlyMap<string, Obstacle> {
   const lost = new Map<string, Obstacle>()
-  const ceph = cephWithout(site.model, site.ceph, node)
+  const ceph = cephWithout(site, node)
   for (const [storage, { cephPool }] of site.settings?.storages ?? []) {
     if (cephPool === undefined || ceph === undefined || ceph.outcome === 'writable') continue
     if (ceph.pools?.includes(cephPool) === false) continue
@@ -233,7 +240,7 @@ function lostStorages(site: FailoverSite, node: string): ReadonlyMap<string, Obs
     }
   }
   const ip = site.model.nodes.find(({ name }) => name === node)?.ip
-  for (const storage of storagesServedBy(site, { name: node, addresses: ip === undefined ? [] : [ip] })) {
+  for (const storage of storagesServedBy(site, asServer({ name: node, ip }))) {
     lost.set(storage, { kind: 'fails', reason: `its storage ${storage} is served by ${node} itself` })
   }
   return lost

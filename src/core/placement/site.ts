@@ -1,7 +1,6 @@
 import { isManagedByHa } from '../cluster/guest-duty.ts'
 import { haServiceIdOf } from '../cluster/judge-guests.ts'
-import type { ClusterModel, GuestModel, ReplicationModel, StorageModel } from '../cluster/model-types.ts'
-import type { CephLayout } from './ceph.ts'
+import type { ClusterModel, GuestModel, NodeModel, ReplicationModel, StorageModel } from '../cluster/model-types.ts'
 import { type PlacementNode, placementNodesOf } from './fit.ts'
 import type { HaConstraints } from './ha-rules.ts'
 
@@ -13,6 +12,19 @@ export type ClusterSettings = {
   readonly corosyncLinks?: number
   /** Where each storage gets its data from: a server, or a pool of the cluster's own Ceph. */
   readonly storages: ReadonlyMap<string, { readonly server?: string; readonly cephPool?: string }>
+}
+
+/** Where the daemons of the cluster's own Ceph run, and how many copies its pools need. */
+export type CephLayout = {
+  readonly monitors: readonly { readonly host: string; readonly inQuorum: boolean }[]
+  /** The OSDs that hold data, which Ceph calls `in`. */
+  readonly osds: readonly { readonly host: string; readonly up: boolean }[]
+  readonly pools: readonly {
+    readonly name: string
+    readonly size: number
+    readonly minSize: number
+    readonly hasCustomRule: boolean
+  }[]
 }
 
 /** What a prediction needs besides the cluster model. Whatever could not be read is left out. */
@@ -81,12 +93,22 @@ function countsAsLoad(guest: GuestModel, { ha }: ClusterModel): boolean {
 /** A machine or a guest, as the configuration of a storage could refer to it. */
 export type Server = { readonly name: string; readonly addresses: readonly string[] }
 
-/** Lists the storages whose server has one of the addresses, or a host name that begins with the name. */
-export function storagesServedBy({ settings }: FailoverFacts, { name, addresses }: Server): readonly string[] {
+export function asServer({ name, ip }: Pick<NodeModel, 'name' | 'ip'>): Server {
+  return { name, addresses: ip === undefined ? [] : [ip] }
+}
+
+/** Reports whether a configured address is one of the server's, or a host name that begins with its name. */
+function refersTo(address: string | undefined, { name, addresses }: Server): boolean {
+  return address !== undefined && (addresses.includes(address) || `${address}.`.startsWith(`${name.toLowerCase()}.`))
+}
+
+export function storagesServedBy({ settings }: FailoverFacts, machine: Server): readonly string[] {
   const served: string[] = []
-  for (const [storage, { server }] of settings?.storages ?? []) {
-    if (server === undefined) continue
-    if (addresses.includes(server) || `${server}.`.startsWith(`${name.toLowerCase()}.`)) served.push(storage)
-  }
+  for (const [storage, { server }] of settings?.storages ?? []) if (refersTo(server, machine)) served.push(storage)
   return served
+}
+
+/** Reports whether a machine or a guest runs the server of the cluster's QDevice, which is given as `HOST:PORT`. */
+export function runsQdevice({ qdevice }: ClusterModel, machine: Server): boolean {
+  return refersTo(qdevice?.value.host?.replace(/:\d+$/, '').toLowerCase(), machine)
 }

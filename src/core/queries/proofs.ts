@@ -3,6 +3,7 @@ import type { ProofKind, ProofProgress, RecoveryProof, RecoveryTimes } from '../
 import type { HostUpdate, UpdateRun } from '../state/features/updates.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
+import { reached } from '../time.ts'
 import { activeUpdateRun, currentHost } from './live-update.ts'
 
 /** Returns the outlets that recovery tries first, as `DEVICE/OUTLET`. */
@@ -34,6 +35,15 @@ export function lastProofOf(state: State, host: HostPolicy): RecoveryProof | und
   const older: RecoveryProof[] =
     mappingVerifiedAt === undefined ? [] : [{ at: mappingVerifiedAt, by: 'test', outlets: primaryOutletsOf(host) }]
   return [...older, ...(proofs ?? [])].findLast(applies)
+}
+
+/** Reports whether a host has failed to boot by itself in a test, and has not been proved since. */
+export function hasFailedToBootInTest(state: State, name: string): boolean {
+  const provedAt = state.hosts[name]?.proofs?.at(-1)?.at
+  return Object.values(state.updateRuns).some(({ hosts }) => {
+    const outcome = hosts.find(({ host }) => host === name)?.proof?.outcome
+    return outcome?.code === 'no-boot' && (provedAt === undefined || reached(provedAt, outcome.at))
+  })
 }
 
 /** Returns the newest measurement of one duration, from any test or recovery of the host. */

@@ -68,16 +68,17 @@ export function describeServedStorages(facts: FailoverFacts, casualties: readonl
   return casualties.flatMap((server): Statement[] => {
     const served = storagesServedBy(facts, server).filter((name) => storages.some(({ storage }) => storage === name))
     if (served.length === 0) return []
-    const users = guests
-      .filter(
-        ({ id, running, needs }) =>
-          running === true && !failing.has(id) && needs?.some((each) => served.includes(each)),
-      )
-      .map((guest) => ({ name: guestTitle(guest) }))
+    const others = guests.filter(({ id, running }) => running !== false && !failing.has(id))
+    const users = others.filter(({ needs }) => needs?.some((each) => served.includes(each)))
+    const unread = others.filter(({ needs }) => needs === undefined)
     const start = `${server.title} serves the storage ${list(served)}`
+    const soThat = (those: typeof guests, verb: string) =>
+      `${start}, so ${namesOf(those.map((guest) => ({ name: guestTitle(guest) })))} ${verb} until it is back.`
+    if (users.length === 0 && unread.length > 0)
+      return [{ topic: 'storage', severity: 'warning', sentence: soThat(unread, 'may hang') }]
     if (users.length === 0)
       return [{ topic: 'storage', severity: 'info', sentence: `${start}, which no other running guest uses.` }]
-    const sentence = `${start}, so ${namesOf(users)} ${users.length === 1 ? 'hangs' : 'hang'} until it is back.`
+    const sentence = soThat(users, users.length === 1 ? 'hangs' : 'hang')
     const severity = server.comesBack ? 'warning' : 'critical'
     return [{ topic: 'storage', severity, sentence, brief: `guests on ${list(served)} hang` }]
   })

@@ -7,7 +7,7 @@ import { BLOCKED_BECAUSE } from '../guards/reasons.ts'
 import { isAlive } from '../guards/storm.ts'
 import { durationText, list } from '../phrase.ts'
 import { firstUsableDeviceLevel } from '../power/level.ts'
-import { lastMeasuredMs, lastProofOf } from '../queries/proofs.ts'
+import { hasFailedToBootInTest, lastMeasuredMs, lastProofOf } from '../queries/proofs.ts'
 import { Draft } from '../state/draft.ts'
 import type { Evidence, ProbeOutcome } from '../state/features/evidence.ts'
 import { outletKey } from '../state/features/power.ts'
@@ -200,6 +200,8 @@ export function describeRecovery({ state, now }: WhatIfInput, failure: Failure, 
   const agoMs = now.wallMs - (proof?.at.wallMs ?? 0)
   const ago = agoMs < 2 * DAY_MS ? roughly(agoMs) : `${Math.floor(agoMs / DAY_MS)} days`
   const cycled = `power-cycled by ${list(outlets)} (${isProved ? `proved ${ago} ago` : 'never proved'})`
+  if (hasFailedToBootInTest(state, host.name))
+    return say('warning', `${noticed} and ${cycled}, but it did not boot by itself in its last test.`, 'may not boot')
   if (outcome === 'delayed') {
     const waits = holds.map(({ code }) => BLOCKED_BECAUSE[code])
     const why = list([...(movesWatchdog ? ['HA has to restart the watchdog first'] : []), ...waits])

@@ -1,7 +1,8 @@
+import { guestTitle } from '../cluster/guest-duty.ts'
 import type { ClusterModel } from '../cluster/model-types.ts'
 import { list } from '../phrase.ts'
 import { type CephOutlook, cephWithout } from '../placement/ceph.ts'
-import { failoverSiteOf } from '../placement/site.ts'
+import { asServer, failoverSiteOf, runsQdevice } from '../placement/site.ts'
 import { memoized } from '../state/derived.ts'
 import { feedsOf } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
@@ -90,7 +91,8 @@ type ClusterOutlook = Pick<WhatIf, 'quorum' | 'ceph' | 'unseen'> & {
 
 function predictCluster(cluster: WhatIfCluster, node: string, host: string): ClusterOutlook {
   const { model } = cluster
-  const costsQuorum = model.margin?.losingCosts[node]
+  const qdevice = qdeviceLostWith(model, node)
+  const costsQuorum = qdevice?.costsQuorum ?? model.margin?.losingCosts[node]
   if (costsQuorum === undefined || model.sections.resources?.fresh !== true) {
     const why =
       model.trusted && costsQuorum === undefined
@@ -112,18 +114,32 @@ function predictCluster(cluster: WhatIfCluster, node: string, host: string): Clu
         ? 'HA is disarmed'
         : undefined
   const guests = predictGuests(siteOf(cluster), node, whyNoHa)
-  const ceph = isAlone ? undefined : cephWithout(model, cluster.ceph, node)
+  const ceph = isAlone ? undefined : cephWithout(cluster, node)
   return {
     guests,
     quorum: isAlone ? undefined : costsQuorum ? 'lost' : 'holds',
     ceph: ceph?.outcome,
     statements: [
       ...(isAlone ? [] : describeQuorum(cluster, node, costsQuorum)),
+      ...(qdevice === undefined ? [] : [qdevice.statement]),
       ...(ceph === undefined ? [] : [describeCeph(ceph)]),
       ...describeGuests(guests, host),
     ],
     unseen: unseenOfCluster(cluster, guests),
   }
+}
+
+/** The margin counts the QDevice as independent of the nodes, but its server may run on this one or in its guest. */
+function qdeviceLostWith(model: ClusterModel, node: string) {
+  const { margin, votes, nodes, guests } = model
+  if (margin?.qdevice !== 'connected' || margin.losingCosts[node] === undefined) return undefined
+  const guest = guests.find((each) => each.node === node && each.running !== false && runsQdevice(model, each))
+  if (guest === undefined && !nodes.some((each) => each.name === node && runsQdevice(model, asServer(each))))
+    return undefined
+  const lostVotes = (votes?.find((each) => each.node === node)?.votes ?? 1) + margin.qdeviceVotes
+  const sentence = `${guest === undefined ? node : guestTitle(guest)} runs the QDevice, whose vote is lost too.`
+  const statement: Statement = { topic: 'quorum', severity: 'warning', sentence }
+  return { costsQuorum: margin.presentVotes - lostVotes < margin.neededVotes, statement }
 }
 
 /** Lists the nodes that reset themselves without quorum. The HA manager's role does not count: it closes its watchdog. */

@@ -177,6 +177,31 @@ describe('what-if', () => {
     expect(site.predict('pve2').ceph).toBe('unknown')
   })
 
+  test('a guest on Ceph is not said to restart while the status of Ceph cannot be read', () => {
+    const site = siteWith([WEB], { ceph: true, storages: [{ name: 'ceph', type: 'rbd', shared: true }] })
+    site.edit = (path, data) => (path === '/cluster/ceph/status' ? undefined : data)
+    expect(site.predict('pve2')).toMatchObject({ ceph: 'unknown', guests: [{ outcome: 'uncertain' }] })
+  })
+
+  test('the vote of the QDevice is lost with the node or the guest that runs it', () => {
+    const predict = (host: string, failing: string) =>
+      siteWith([WEB, DNS], { nodes: NODES.slice(0, 2), qdevice: { algorithm: 'ffsplit', host } }).predict(failing)
+    for (const host of ['pve2', '192.0.2.53']) {
+      expect(predict(host, 'pve2')).toMatchObject({ quorum: 'lost', guests: [{ outcome: 'not-restarted' }, {}] })
+      expect(predict(host, 'pve1').quorum).toBe('holds')
+    }
+    expect(textOf(predict('192.0.2.53', 'pve2'))).toContain('c4 (104) runs the QDevice, whose vote is lost too.')
+  })
+
+  test('a served storage is not called unused while the configuration of a running guest is unread', () => {
+    const storages = [{ name: 'nas', type: 'nfs', shared: true, servedBy: 'pve2' }]
+    const site = siteWith([{ vmid: 102, name: 'wiki', node: 'pve1' }], { storages })
+    site.edit = (path, data) => (/102\/config$/.test(path) ? undefined : data)
+    expect(textOf(site.predict('pve2'))).toContain(
+      'pve2 serves the storage nas, so wiki (102) may hang until it is back.',
+    )
+  })
+
   test('guests on every node hang if the host serves their storage', () => {
     const storages = [{ name: 'nas', type: 'nfs', shared: true, servedBy: 'pve2' }]
     const text = textOf(siteWith([WEB, { vmid: 102, name: 'wiki', node: 'pve1' }], { storages }).predict('pve2'))
@@ -186,6 +211,21 @@ describe('what-if', () => {
 })
 
 describe('the predicted power cycle', () => {
+  test('a host that did not boot in its last test is not said to come back, until it is proved again', () => {
+    const site = siteWith([])
+    const { now } = site.input()
+    const outlets = ['strip/1']
+    const outcome = { ok: false, code: 'no-boot', sentence: '', at: later(now, -2 * HOUR) }
+    const run = { hosts: [{ host: 'pve2', proof: { outcome } }], ended: {} } as unknown as State['updateRuns'][string]
+    const predict = (agoMs: number) => {
+      const proofs = [{ at: later(now, -agoMs), by: 'test', outlets }] as const
+      const pve2 = { host: 'pve2', cycleTimes: [], provenOutlets: outlets, proofs }
+      return predictIn(site, () => ({ hosts: { pve2 }, updateRuns: { run } }))
+    }
+    expect(predict(3 * HOUR)).toMatchObject({ severity: 'warning', summary: 'may not boot.' })
+    expect(predict(HOUR).lines[0]?.severity).toBe('ok')
+  })
+
   const codesOf = ({ recovery }: WhatIf) => [recovery.outcome, ...recovery.holds.map(({ code }) => code)]
 
   test('a host is not power-cycled if its own guest runs the power device, unless HA restarts that guest', () => {
