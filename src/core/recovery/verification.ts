@@ -1,3 +1,4 @@
+import { hostOf } from '../power/arbiter.ts'
 import { markMappingSuspect } from '../power/outlets.ts'
 import { primaryOutletsOf } from '../queries/proofs.ts'
 import type { Draft } from '../state/draft.ts'
@@ -5,6 +6,7 @@ import { outletKey } from '../state/features/power.ts'
 import type { RecoveryProof } from '../state/features/proofs.ts'
 import { feedsOf, hostRecordOf, metaOf, roundOf } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
+import { allOutlets } from '../state/policy-index.ts'
 import type { HostRecord, LiveHostState, Outage } from '../state/types.ts'
 import { type At, elapsedMs, later, reached } from '../time.ts'
 
@@ -44,8 +46,23 @@ function markOutletsProven(draft: Draft, host: string, outlets: readonly string[
   draft.putRecord(host, { provenOutlets: [...new Set([...provenOutlets, ...outlets])] })
 }
 
+/**
+ * Forgets what a new proof contradicts: the host's former outlets, and other hosts' proofs of its present ones. They
+ * would otherwise count as evidence again if an old configuration were restored.
+ */
+function forgetFormerOutlets(draft: Draft, proved: string, outlets: readonly string[]): void {
+  for (const { host, provenOutlets = [] } of Object.values(draft.state.hosts)) {
+    if (host !== proved && !provenOutlets.some((key) => outlets.includes(key))) continue
+    const policy = hostOf(draft.state, host)
+    const configured = policy === undefined ? [] : allOutlets(policy).map(outletKey)
+    const kept = provenOutlets.filter((key) => configured.includes(key))
+    if (kept.length < provenOutlets.length) draft.putRecord(host, { provenOutlets: kept })
+  }
+}
+
 /** Stores a proof of a host's recovery, which also proves its outlets. */
 export function recordProof(draft: Draft, host: string, proof: RecoveryProof): void {
+  forgetFormerOutlets(draft, host, proof.outlets)
   markOutletsProven(draft, host, proof.outlets)
   const { proofs = [] } = hostRecordOf(draft.state, host)
   const verified = proof.by === 'test' ? { mappingSuspect: undefined, mappingVerifiedAt: proof.at } : {}

@@ -6,6 +6,7 @@ import { endedOk, isRunning } from '../cluster/tasks.ts'
 import type { Section, StorageStatus, Task } from '../cluster/types.ts'
 import { uninterruptibleTasks } from '../cluster/uncut-tasks.ts'
 import { placementNodesOf } from '../placement/fit.ts'
+import { asServer, runsQdevice } from '../placement/site.ts'
 import { memoized } from '../state/derived.ts'
 import type { UpdateClusterState, UpdateGuest, UpdateNode } from '../state/features/update-observation.ts'
 import { type At, elapsedMs } from '../time.ts'
@@ -56,6 +57,7 @@ export function updateClusterStateOf(
   const troubles = (isNew('ceph') ? cephTroubles : undefined) ?? ['its status cannot be read']
   return {
     margin,
+    qdeviceNode: model.nodes.find((node) => runsQdevice(model, asServer(node)))?.name,
     doubt: model.agreement.doubt,
     nodes: nodesOf(model, sources),
     guests: guests.map((guest) => {

@@ -36,7 +36,12 @@ export function readNode(world: World, cluster: Cluster, node: ClusterNode, at: 
     qdevice: read(
       qdevice === undefined || node.qdeviceStopped
         ? { state: 'none', words: '' }
-        : { state: reachesQdevice(cluster, node) ? 'connected' : 'failed', algorithm: qdevice.algorithm, words: '' },
+        : {
+            state: reachesQdevice(cluster, node) ? 'connected' : 'failed',
+            algorithm: qdevice.algorithm,
+            host: `${qdevice.host}:5403`,
+            words: '',
+          },
     ),
     ha: read(haOf(world, cluster, node)),
     tasks: read(tasksOf(cluster, node)),

@@ -121,6 +121,11 @@ const refusalStories: ProofStories = {
     open({ nodes: 2, guests: [], cluster: { nodes } }).refuses('quorum-cost')
   },
 
+  'a node that runs the QDevice of its own cluster is refused'(open) {
+    const qdevice = { algorithm: 'ffsplit', host: 'pve1' } as const
+    open({ nodes: 2, cluster: { qdevice } }).refuses('quorum-cost')
+  },
+
   'a host that serves storage is refused, also from a guest that would be shut down'(open) {
     const nas = { vmid: 100, name: 'truenas', node: 'pve2', tags: ['update-shutdown'], addresses: ['192.0.2.9'] }
     const night = open({ guests: [nas] })
@@ -198,6 +203,33 @@ const mappingStories: ProofStories = {
     expect(renamed.ends('order-stale').cuts).toEqual([])
   },
 
+  'an outlet is not proved if it is changed or its device is replaced while the host boots'(open) {
+    const { levels, mappingHash } = host('pve1', [[ref('strip', 3)]])
+    for (const change of [
+      (night: ProofNight) => night.configure('pve1', { levels, mappingHash }),
+      (night: ProofNight) => night.sim.order({ order: 'accept-device', device: 'strip', by: 'anna' }),
+    ]) {
+      const night = open({ meters: false, guests: [] }).prove({ acceptRisk: true })
+      change(night.until('the end of the cycle', () => night.sim.has('cycle-done')))
+      expect(night.ends('mapping-changed').sim.state.hosts.pve1?.provenOutlets).toBeUndefined()
+    }
+  },
+
+  'an old proof is no evidence once the outlet has been proved for another host, or the host on another outlet'(open) {
+    const night = open({ meters: false, guests: [] }).proved(9, 'pve1', 'pve2').swapPlugs('pve1', 'pve2')
+    const original = night.sim.policy
+    for (const [name, outlet] of [
+      ['pve1', 1],
+      ['pve2', 0],
+    ] as const) {
+      const { levels, mappingHash } = host(name, [[ref('strip', outlet)]])
+      night.configure(name, { levels, mappingHash })
+    }
+    night.prove({ acceptRisk: true }).ends('proved').sim.reload(original)
+    night.sim.runFor(5 * MINUTE)
+    expect([night.ask()?.code, night.ask({ host: 'pve2' })?.code]).toEqual(['outlet-unproven', 'outlet-unproven'])
+  },
+
   'a test never falls back to another power device'(open) {
     const { levels, mappingHash } = host('pve1', [[ref('strip', 0)], [ref('bmc', '')]])
     const night = open({ bmcOf: 'pve1' }).configure('pve1', { levels, mappingHash }).proved(1, 'pve1').prove()
@@ -245,6 +277,16 @@ const firmwareStories: ProofStories = {
     expect(night.sim.world.switchings).toHaveLength(2)
     night.sim.act({ kind: 'press-power-button', host: 'pve1' })
     expect(night.order('resume').ends('no-boot').lastProof()).toEqual(before)
+  },
+
+  'a host that a person has started while the watchdog was down is not proved'(open) {
+    const night = open({ meters: false, guests: [] }).keepsOffAfterPowerLoss('pve1').prove({ acceptRisk: true })
+    const { sim } = night.until('the end of the cycle', () => night.sim.has('cycle-done'))
+    sim.crash({ downMs: 10 * MINUTE })
+    sim.runFor(7 * MINUTE)
+    sim.act({ kind: 'press-power-button', host: 'pve1' })
+    sim.runFor(3 * MINUTE)
+    expect(night.ends('interrupted').lastProof()).toBeUndefined()
   },
 
   'a host that only Proxmox can wake gets its guests back, but is not proved'(open) {
@@ -322,9 +364,24 @@ const interruptionStories: ProofStories = {
     const night = open().proved(1, 'pve1').prove().requestsCut()
     const request = Object.values(night.sim.state.claims).find(isProofCut) as PowerRequest
     const value = { ...request, madeAt: later(request.madeAt, -3 * MINUTE) }
-    night.guest('app').node = 'pve1'
     night.sim.rewrite({ collection: 'claims', key: request.id, value })
     expect(night.ends('proved').proof?.cut?.attempt).toBe(2)
+  },
+
+  'a cut that waits for a slow device is withdrawn if a guest arrives or Ceph degrades meanwhile'(open) {
+    for (const change of [
+      (night: ProofNight) => Object.assign(night.guest('app'), { node: 'pve1' }),
+      (night: ProofNight) => Object.assign(night.proxmox, { cephChecks: ['OSD_DOWN'] }),
+    ]) {
+      const night = open(CEPH).proved(1, 'pve1').prove().requestsCut()
+      change(night)
+      const observation = night.look([{ host: 'pve1', cluster: 'main', mobility: false }])
+      night.sim.deliver({ kind: 'update-observation', run: night.run.id, turn: night.run.turn, observation })
+      night.sim.runFor(10 * SECOND)
+      expect(night.cuts).toEqual([])
+      night.proxmox.cephChecks = []
+      expect(night.ends('proved').proof?.cut?.attempt).toBe(2)
+    }
   },
 
   'a power failure turns the outlet on at once, and ends the test'(open) {

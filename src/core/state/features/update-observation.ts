@@ -92,6 +92,8 @@ export type QuorumMargin = {
 /** The state of a quorate cluster, limited to what a rolling update needs. */
 export type UpdateClusterState = {
   readonly margin: QuorumMargin
+  /** The node that also runs the server of the cluster's QDevice, if any. */
+  readonly qdeviceNode?: string
   /** A description of any disagreement between the nodes about the state of the cluster. */
   readonly doubt?: string
   readonly nodes: readonly UpdateNode[]

@@ -1,3 +1,4 @@
+import { putOperation } from '../../operations/command.ts'
 import { wakeOnLanOf } from '../../operations/wake-on-lan.ts'
 import { asClause, durationText, list } from '../../phrase.ts'
 import { hostOf, operationOnTarget } from '../../power/arbiter.ts'
@@ -5,13 +6,16 @@ import { markMappingSuspect, offOnPurpose } from '../../power/outlets.ts'
 import { requestsForTarget } from '../../power/requests.ts'
 import { hostWatts } from '../../queries/host-watts.ts'
 import { measuredSince, recordProof } from '../../recovery/verification.ts'
-import { isProofCut } from '../../state/features/power.ts'
+import { isProofCut, type PowerOperation } from '../../state/features/power.ts'
 import type { ProofCut } from '../../state/features/proofs.ts'
 import type { HostFacts } from '../../state/features/update-host.ts'
 import type { UpdateObservation } from '../../state/features/update-observation.ts'
 import type { HostPolicy } from '../../state/policy.ts'
-import { reached } from '../../time.ts'
+import { type At, reached } from '../../time.ts'
+import { clusterBlockers, stopIf } from '../checks.ts'
+import { hostContextOf } from '../host-context.ts'
 import { MAX_ATTEMPTS, type UpdateRunEditor } from '../run-edit.ts'
+import { isDrained } from '../steps/drain.ts'
 import { hasRejoined, whatIsNotBack } from '../steps/reboot.ts'
 
 /** A server's management controller draws up to this much while the server is off. */
@@ -25,7 +29,9 @@ export function awaitProofBoot(edit: UpdateRunEditor, observation: UpdateObserva
   const { host, reboot } = edit.host
   const cut = edit.proof.cut as ProofCut
   if (edit.isProving) measureBoot(edit, observation, cut)
-  if (operationOnTarget(draft.state, host) !== undefined || requestsForTarget(draft.state, host).some(isProofCut))
+  const operation = operationOnTarget(draft.state, host)
+  if (operation !== undefined) withdrawUnsafeCut(edit, observation, operation)
+  if (operation !== undefined || requestsForTarget(draft.state, host).some(isProofCut))
     return edit.rest('power-cycle', `${host} is being power-cycled.`)
   if (cut.hasBegun !== true) return handleCutNotBegun(edit, cut)
   if (edit.isProving && cut.onAt === undefined) {
@@ -41,8 +47,23 @@ export function awaitProofBoot(edit: UpdateRunEditor, observation: UpdateObserva
     return edit.endProof(false, 'mapping-suspect', sentence)
   }
   if (!hasRejoined(edit, observation)) return
-  if (edit.isProving) concludeProof(edit, inspected.facts)
+  if (edit.isProving) concludeProof(edit, observation, inspected.facts)
   if (areOthersBack(edit, observation)) edit.goToStep('starting-guests', hasBooted ? {} : { keptStopped: undefined })
+}
+
+/** A slow device can delay the OFF, so the host and its cluster are checked in every observation until it is sent. */
+function withdrawUnsafeCut(edit: UpdateRunEditor, observation: UpdateObservation, operation: PowerOperation): void {
+  const { draft, host } = edit
+  const isSent = operation.legs.some(({ offCommittedAt }) => offCommittedAt !== undefined)
+  const seen = hostContextOf(draft.state, observation, host)
+  if (!isProofCut(operation) || operation.aborted !== undefined || isSent || !seen.ok) return
+  const [hold] = [
+    ...stopIf(!isDrained(edit, seen.context), 'not-empty', `${host.host} is no longer empty.`),
+    ...clusterBlockers(draft.state, seen.context, draft.now).filter(({ code }) => code !== 'cycle-in-flight'),
+  ]
+  if (hold === undefined) return
+  putOperation(draft, operation.id, { aborted: { code: hold.code, sentence: hold.sentence } })
+  draft.wakeIn(0)
 }
 
 /** Records when the host has booted and when it is ready. Both may happen before its outlet is verified on. */
@@ -122,7 +143,7 @@ function describeMissingHost(edit: UpdateRunEditor, host: HostPolicy, sshError: 
   return `${name} did not boot when its power returned${tried}. ${FIRMWARE_ADVICE} Press its power button. ${safe}`
 }
 
-function concludeProof(edit: UpdateRunEditor, { boot }: HostFacts): void {
+function concludeProof(edit: UpdateRunEditor, observation: UpdateObservation, { boot }: HostFacts): void {
   const { draft } = edit
   const { host, reboot } = edit.host
   if (boot.runningKernel !== reboot?.kernel) {
@@ -136,6 +157,12 @@ function concludeProof(edit: UpdateRunEditor, { boot }: HostFacts): void {
     const sentence = `${host} did not boot within its bootGrace, and came back only after Wake-on-LAN was tried. ${FIRMWARE_ADVICE} If it is just slow, raise its bootGrace.`
     return edit.endProof(false, 'no-boot', sentence)
   }
+  if (times.bootMs === undefined && !hasBootedInTime(edit, observation)) {
+    const sentence = `The watchdog was not running when ${host} booted, and its uptime does not show that it booted by itself. Test it again.`
+    return edit.endProof(false, 'interrupted', sentence)
+  }
+  if (hasMappingChanged(edit))
+    return edit.endProof(false, 'mapping-changed', `The outlets of ${host} were changed while it booted.`)
   recordProof(draft, host, { at: draft.now, by: 'test', outlets, ...times })
   const { bootMs, readyMs } = times
   const took =
@@ -144,4 +171,23 @@ function concludeProof(edit: UpdateRunEditor, { boot }: HostFacts): void {
       : ` It booted in ${durationText(bootMs)}, and had quorum and its storages after ${durationText(readyMs)}.`
   const sentence = `The recovery of ${host} is proved. It went down and came back with outlet ${list(outlets)}, and no other host stopped.${took}`
   edit.endProof(true, 'proved', sentence)
+}
+
+/**
+ * Reports whether the host's uptime began within its `bootGrace` of the power's return. While the watchdog was down, the
+ * device's timer may have restored the power soon after the OFF, and a person may have started the host much later.
+ */
+function hasBootedInTime(edit: UpdateRunEditor, { sites }: UpdateObservation): boolean {
+  const { host, cluster } = edit.host
+  const { bootGraceMs } = hostOf(edit.draft.state, host) as HostPolicy
+  const uptimeMs = 1_000 * (sites[cluster]?.nodes.find((node) => node.host === host)?.uptimeS ?? 0)
+  const isNear = (at: At | undefined) => at !== undefined && Math.abs(edit.sinceMs(at) - uptimeMs) <= bootGraceMs
+  return isNear(edit.proof.cut?.offAt) || isNear(edit.proof.cut?.onAt)
+}
+
+/** A proof would clear the doubt about a device or an outlet that has replaced the one that was cut. */
+function hasMappingChanged({ draft: { state }, host: { host }, proof }: UpdateRunEditor): boolean {
+  const suspectedAt = state.hosts[host]?.mappingSuspect?.at
+  const isNewDoubt = suspectedAt !== undefined && reached((proof.cut as ProofCut).askedAt, suspectedAt)
+  return isNewDoubt || hostOf(state, host)?.mappingHash !== proof.mappingHash
 }
