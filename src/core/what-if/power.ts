@@ -201,7 +201,11 @@ export function describeRecovery({ state, now }: WhatIfInput, failure: Failure, 
   const ago = agoMs < 2 * DAY_MS ? roughly(agoMs) : `${Math.floor(agoMs / DAY_MS)} days`
   const cycled = `power-cycled by ${list(outlets)} (${isProved ? `proved ${ago} ago` : 'never proved'})`
   if (hasFailedToBootInTest(state, host.name))
-    return say('warning', `${noticed} and ${cycled}, but it did not boot by itself in its last test.`, 'may not boot')
+    return say(
+      'warning',
+      `${noticed} and ${cycled}, but it did not come back by itself in its last test.`,
+      'may not boot',
+    )
   if (outcome === 'delayed') {
     const waits = holds.map(({ code }) => BLOCKED_BECAUSE[code])
     const why = list([...(movesWatchdog ? ['HA has to restart the watchdog first'] : []), ...waits])

@@ -130,6 +130,13 @@ const MUTANTS: readonly (readonly [name: string, file: string, from: string, to:
     'false',
     'an old proof',
   ],
+  [
+    'an update cuts a host that stays off',
+    'updates/proof/monthly.ts',
+    'hasFailedToBootInTest(state, name)',
+    'false',
+    'an update does not cut',
+  ],
   ['a paused test cuts', 'guards/orders.ts', 'run.paused !== undefined || ', '', 'a pause, dry-run or an abort'],
   ['an aborted test cuts', 'guards/orders.ts', ' || run.abortedBy !== undefined', '', 'a pause, dry-run or an abort'],
   [

@@ -455,6 +455,16 @@ const monthlyStories: ProofStories = {
     })
   },
 
+  'an update does not cut a host again that did not boot in its last test'(open) {
+    const night = open({ ...MONTHLY, guests: [] })
+      .proved(100, 'pve1')
+      .keepsOffAfterPowerLoss('pve1')
+    night.proxmox.node('pve1').wakeAddress = '02:00:00:00:00:01'
+    night.prove().ends('no-boot')
+    expect(night.order('run', { only: ['pve1'] }).finishes().cuts).toEqual(['pve1'])
+    expect(night.run.ended?.sentence).toMatch(/not tested. It did not come back by itself/)
+  },
+
   'an update stops if its test has cut another node'(open) {
     const night = open({ ...MONTHLY, guests: [] })
       .proved(100, ...ALL)

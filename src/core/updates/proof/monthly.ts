@@ -1,6 +1,6 @@
 import { list } from '../../phrase.ts'
 import { hostOf } from '../../power/arbiter.ts'
-import { arePrimaryOutletsProven, lastProofOf, primaryOutletsOf } from '../../queries/proofs.ts'
+import { arePrimaryOutletsProven, hasFailedToBootInTest, lastProofOf, primaryOutletsOf } from '../../queries/proofs.ts'
 import type { UpdatesPolicy } from '../../state/features/updates.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import type { State } from '../../state/types.ts'
@@ -29,6 +29,8 @@ export function whyUpdateSkipsProof(
   const { name } = host
   if (!arePrimaryOutletsProven(state, host))
     return `Its outlet has never been proved. Run proxmox-watchdog outlets verify ${name} --drain once.`
+  if (hasFailedToBootInTest(state, name))
+    return `It did not come back by itself in its last test. Correct that, and run proxmox-watchdog outlets verify ${name} --drain.`
   const lasting = cutBlockers(state, host, context, moves, now).filter((hold) => hold.lasting)
   if (lasting[0] !== undefined) return lasting[0].sentence
   // The boot starts these guests, so they would have to be shut down a second time.
