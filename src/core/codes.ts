@@ -82,7 +82,7 @@ export const EVENT_CODES = {
   'configuration-loaded': ['info', 'A configuration took effect.'],
   'configuration-refused': ['warning', 'A new configuration was refused; the previous one remains active.'],
   'store-unavailable': ['critical', 'The state cannot be written.'],
-  'store-recovered': ['info', 'The state can be written again.'],
+  'store-recovered': ['info', 'The state database is writable again.'],
   'store-corrupt': ['critical', 'The state file was corrupt; it was moved aside and a new one created.'],
   'breadcrumb-honoured': [
     'critical',

@@ -1,6 +1,5 @@
 import { list } from './phrase.ts'
-import { outletKey } from './state/features/power.ts'
-import type { HostPolicy } from './state/policy.ts'
+import { arePrimaryOutletsProven } from './queries/proofs.ts'
 import type { State } from './state/types.ts'
 
 export const PROTECTION_GAP_CODES = [
@@ -56,7 +55,7 @@ export function protectionGaps(state: State, installation: Installation): Protec
   if (others.length > 0 && switched.length === 0) {
     add('no-power-device', 'No host has a power device, so a hung host is reported but not restarted.', setup('power'))
   }
-  const unproven = switched.filter((host) => !isOutletProven(state, host)).map(({ name }) => name)
+  const unproven = switched.filter((host) => !arePrimaryOutletsProven(state, host)).map(({ name }) => name)
   const [first] = unproven
   if (first !== undefined) {
     const more = unproven.length - MAX_NAMED_HOSTS
@@ -68,8 +67,4 @@ export function protectionGaps(state: State, installation: Installation): Protec
   if (mode === 'dry-run')
     add('dry-run', 'The watchdog is in dry-run, so it only reports what it would do.', setup('act'))
   return gaps
-}
-
-function isOutletProven({ hosts }: State, { name, levels: [primary = []] }: HostPolicy): boolean {
-  return primary.every((outlet) => hosts[name]?.provenOutlets?.includes(outletKey(outlet)) === true)
 }

@@ -202,7 +202,7 @@ export class Engine {
     this.#wakeTimer.set(decision.wakeAt)
     if (incoming.length > 0) this.#parts.onIncoming?.(incoming, outcome.ok)
     if (outcome.ok && before) return
-    if (outcome.ok) this.#recordStoreHealth(true, 'The state can be written again.')
+    if (outcome.ok) this.#recordStoreHealth(true, 'The state database is writable again.')
     else this.#recordStoreHealth(false, `The state cannot be written (${outcome.code}): ${outcome.sentence}`)
   }
 
@@ -356,7 +356,7 @@ export class Engine {
     if (!outcome.ok) return this.#storeRetryTimer.setAfter(STORE_RETRY_MS)
     if (incoming.length > 0) this.#parts.onIncoming?.(incoming, true)
     this.#removeBreadcrumbs()
-    this.#reportStoreHealth(true, 'The state can be written again.')
+    this.#reportStoreHealth(true, 'The state database is writable again.')
   }
 
   #reportStoreHealth(ok: boolean, sentence: string): void {

@@ -286,7 +286,7 @@ export class Simulation extends Onlooker {
     this.#sleepUntil(decision.wakeAt)
     if (ok === this.#storeOk) return
     this.#storeOk = ok
-    const sentence = ok ? 'The state can be written again.' : 'The state cannot be written: the disk is full.'
+    const sentence = ok ? 'The state database is writable again.' : 'The state cannot be written: the disk is full.'
     this.deliver({ kind: 'store', ok, sentence })
   }
 

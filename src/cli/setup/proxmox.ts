@@ -45,7 +45,7 @@ async function reconnect(session: Session, { settings }: ConfiguredCluster): Pro
     .sort((one, other) => size(other.survey) - size(one.survey))
   if (best !== undefined) return { ...best, name: settings.cluster }
   const reasons = answers.flatMap(({ read }) => (read.ok ? [] : [read.sentence]))
-  session.dialogue.say('warning', [`No node of cluster ${settings.cluster} can be read:`, ...reasons].join('\n'))
+  session.dialogue.say('warning', [`Could not query any node in cluster ${settings.cluster}:`, ...reasons].join('\n'))
   return undefined
 }
 

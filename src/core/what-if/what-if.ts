@@ -96,7 +96,7 @@ function predictCluster(cluster: WhatIfCluster, node: string, host: string): Clu
   if (costsQuorum === undefined || model.sections.resources?.fresh !== true) {
     const why =
       model.trusted && costsQuorum === undefined
-        ? `${node} is not a member now`
+        ? `${node} is not currently a cluster member`
         : 'no node with quorum has reported recently'
     const sentence = `The effect on the cluster is unknown, because ${why}.`
     const statements = [

@@ -141,7 +141,7 @@ const EXAMPLES: readonly Example[] = [
     },
     why: 'pve2 is down, and only dry-run mode prevents a power cycle. Nothing was switched.',
     end: (rig) => rig.reload({ mode: 'act' }),
-    over: 'pve2 would no longer be power-cycled.',
+    over: 'pve2 has not recovered, but dry-run mode is no longer what prevents its power cycle.',
   },
   {
     name: 'ProxmoxStorm',
@@ -271,7 +271,7 @@ const EXAMPLES: readonly Example[] = [
       }),
     why: 'The state cannot be written (full): no space. No new power cycle starts, but outlets that are off are still turned back on.',
     end: (rig) => round(rig, { storeOk: true }),
-    over: 'The state can be written again.',
+    over: 'The state database is writable again.',
   },
   {
     name: 'WatchdogDryRunForced',

@@ -166,7 +166,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     end: (context, host) =>
       hostStateOf(context, host).now?.verdict === 'up'
         ? `${host} is responding again.`
-        : `${host} would no longer be power-cycled.`,
+        : `${host} has not recovered, but dry-run mode is no longer what prevents its power cycle.`,
   },
   OutletMappingSuspect: {
     isTouched: hostRecordChanged,

@@ -56,7 +56,7 @@ export const siteConditions: Record<SiteAlertName, Condition> = {
     summary: () => 'The state of the watchdog cannot be written',
     why: ({ draft }) =>
       `${draft.events.findLast(({ code }) => code === 'store-unavailable')?.sentence ?? ''} No new power cycle starts, but outlets that are off are still turned back on.`.trim(),
-    end: () => 'The state can be written again.',
+    end: () => 'The state database is writable again.',
   },
   WatchdogDryRunForced: {
     isTouched: (before, after) => before.meta !== after.meta,
