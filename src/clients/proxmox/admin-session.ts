@@ -5,10 +5,10 @@ import { Connection } from './api/connection.ts'
 import { classifyErrorResponse } from './api/refusals.ts'
 import { type ApiRequest, encodeRequest } from './api/request.ts'
 
-/** Sends one request to a node as a certain user or token. */
+/** Sends one request to a node, authenticated as a particular user or token. */
 export type ApiCaller = (request: ApiRequest) => Promise<Result<{ data: unknown }, CodedFailure>>
 
-/** The second factors that can be typed. A security key (WebAuthn) needs a browser. */
+/** The second factors that a user can type in a terminal. A security key (WebAuthn) needs a browser. */
 export type TypedFactor = 'totp' | 'yubico' | 'recovery'
 
 export type LoginOutcome = Result<{ factors?: readonly TypedFactor[] }, CodedFailure>
@@ -19,9 +19,10 @@ const MAX_BYTES = 8 * 1024 * 1024
 const CHALLENGE_PREFIX = 'PVE:!tfa!'
 
 /**
- * The interactive login of an administrator. It holds only the ticket, never the password. The protocol is that of
- * `create_ticket` in PVE/API2/AccessControl.pm (pve-access-control): a user with a second factor gets a ticket that lists
- * the factors, and sends it back as `tfa-challenge`, with `KIND:CODE` as the password.
+ * An administrator's interactive login session. It stores only the ticket, never the password. The protocol follows
+ * `create_ticket` in PVE/API2/AccessControl.pm (pve-access-control): if the user has a second factor, the server
+ * returns a ticket that lists the available factors. The client sends that ticket back as `tfa-challenge`, with
+ * `KIND:CODE` as the password.
  */
 export class AdminSession {
   readonly user: string
@@ -48,7 +49,7 @@ export class AdminSession {
   readonly call: ApiCaller = (request) => this.#send(request, this.#headers)
 
   async #requestTicket(password: string, challenge: string | undefined): Promise<LoginOutcome> {
-    // Proxmox VE 7 needs `new-format` to announce the factors. Later versions ignore it.
+    // Proxmox VE 7 lists the second factors only if `new-format` is set. Later versions ignore the parameter.
     const params = { username: this.user, password, 'tfa-challenge': challenge, 'new-format': true }
     const answer = await this.#send({ method: 'POST', path: '/access/ticket', params }, {}, password)
     if (!answer.ok) return answer
@@ -84,7 +85,10 @@ export class AdminSession {
   }
 }
 
-/** Reads the challenge, which is percent-encoded JSON such as `{"totp":true,"recovery":[0,1]}`. */
+/**
+ * Returns the factors in a challenge ticket that a user can type. The challenge is percent-encoded JSON such as
+ * `{"totp":true,"recovery":[0,1]}`.
+ */
 export function typedFactorsOf(ticket: string): readonly TypedFactor[] {
   const [encoded = ''] = ticket.slice(CHALLENGE_PREFIX.length).split(':')
   const challenge = parseJsonObject(new URLSearchParams(`json=${encoded}`).get('json') ?? '') ?? {}

@@ -44,7 +44,10 @@ export type WatchParts = {
 
 /** The cluster's concurrency limit grows with its endpoints, so that hanging endpoints cannot block the others. */
 const CALLS_PER_ENDPOINT = 5
-/** With the default timeout, a slow request then outlasts the 30 seconds after which pveproxy gives up. */
+/**
+ * Multiplies the timeout of slow requests. With the default timeout, the result is longer than the 30 seconds after
+ * which pveproxy gives up.
+ */
 const SLOW_TIMEOUT_FACTOR = 4
 
 /** Starts polling a cluster immediately. `close` stops all polling and releases the connections. */
@@ -171,7 +174,10 @@ class PollingClusterWatch implements WritableCluster {
     return act(this.#client, action, signal)
   }
 
-  /** There is no failover, because a second request would occupy another worker on a node on which the first hangs. */
+  /**
+   * Sends a GET request to the preferred endpoint only. If the request hangs on a node, retrying it through another
+   * endpoint would tie up a second worker on that node.
+   */
   async #read(request: ReadRequest, { section, node, isSlow, signal }: ReadOptions): Promise<ReadResponse> {
     const [endpoint] = this.#endpointsByPreference(node)
     if (endpoint === undefined) return this.#noEndpoint()
@@ -237,7 +243,10 @@ class PollingClusterWatch implements WritableCluster {
   }
 }
 
-/** A further role adds to those on the same path, but replaces inherited ones, so PVEAuditor is granted with it. */
+/**
+ * Returns the commands that grant the missing privileges. A new role is added to the other roles on the same path, but
+ * replaces roles inherited from parent paths, so the commands grant PVEAuditor along with it.
+ */
 function grantCommand(auth: ProxmoxAuth, needs: readonly RequiredPrivilege[]): string {
   const who =
     auth.kind === 'token' ? `--users ${auth.id.split('!')[0]} --tokens '${auth.id}'` : `--users ${auth.username}`

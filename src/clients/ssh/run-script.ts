@@ -13,7 +13,7 @@ export type ScriptOptions = {
   /** The OpenSSH client, given as a path or as a name in PATH. */
   readonly program?: string
   readonly maxOutputBytes?: number
-  /** The local user that runs the client, if root tests the access of the service. */
+  /** The local user to run the SSH client as. It is set when root tests whether the service user has access. */
   readonly user?: { readonly uid: number; readonly gid: number }
 }
 
@@ -151,7 +151,7 @@ function connectionFailure(place: string, keyFile: string, words: string): Shell
     // A connection can also break while the script is running, so the script may have taken effect.
     if (pattern.test(words)) {
       const detail = code === 'unreachable' ? ` (${words})` : ''
-      // If ssh cannot use the key, it carries on without one, and the node refuses the login.
+      // If ssh cannot use the key file, it continues without a key, and the node then refuses the login.
       const keyProblem = code === 'unauthorized' ? findKeyProblem(keyFile, words) : undefined
       const reason =
         keyProblem === undefined ? `${sentence}${detail}` : `cannot be reached by SSH because ${keyProblem}`

@@ -59,7 +59,7 @@ export type LabOptions = {
   readonly random?: () => number
   /** The users, tokens and failure delays of the emulated Proxmox API. */
   readonly proxmox?: PveOptions
-  /** If set, a Backup Server listens on this port. `withBackupServer` gives a cluster a storage on it. */
+  /** If set, an emulated Backup Server listens on this port. Use `withBackupServer` to add a storage that uses it. */
   readonly backupServerPort?: number
   /** A monotonic clock in milliseconds, by default `performance.now`. */
   readonly realMs?: () => number

@@ -17,12 +17,15 @@ export type CertificateRequest = {
   /** The IPv4 addresses and host names for which the certificate is valid. */
   readonly validFor: readonly string[]
   readonly isAuthority: boolean
-  /** The validity in Unix milliseconds. It must end before 2050. */
+  /** The validity period, in Unix milliseconds. It must end before 2050. */
   readonly fromMs: number
   readonly untilMs: number
 }
 
-/** Issues an X.509 v3 certificate (RFC 5280) as PEM. Node has no API for this, and not every machine has openssl. */
+/**
+ * Issues an X.509 v3 certificate (RFC 5280) in PEM form. Node.js has no API for this, and openssl is not installed on
+ * every machine.
+ */
 export function issueCertificate(request: CertificateRequest): string {
   const { issuerKey } = request
   const algorithm =

@@ -24,9 +24,9 @@ type HostActionVariants =
   | { readonly kind: 'set-boot-time'; readonly host: string; readonly bootMs: number }
   /** Sets the watts that the running host draws in addition to its idle power. */
   | { readonly kind: 'set-load'; readonly host: string; readonly watts: number; readonly forMs?: number }
-  /** Toggles the firmware between starting and staying off when power returns. */
+  /** Toggles the firmware setting that decides whether the host starts or stays off when power returns. */
   | { readonly kind: 'stay-off'; readonly host: string }
-  /** Swaps the host's power cables with those of a neighbour, without either of them losing power. */
+  /** Swaps the host's power cables with those of a neighbouring host. Neither host loses power. */
   | { readonly kind: 'swap-plug'; readonly host: string }
   /** Moves the host's power cables to other outlets. */
   | { readonly kind: 'replug'; readonly host: string; readonly supplies: readonly OutletAddress[] }

@@ -14,7 +14,7 @@ export const NEW_KERNEL = '6.14.11-4-pve'
 export const KERNEL_PACKAGE = 'proxmox-kernel-6.14'
 export const SECURITY_UPDATE_PACKAGE = 'libssl3'
 
-/** The watts that a host draws in addition while all its CPUs are busy. */
+/** The additional power, in watts, that a host draws while all its CPUs are busy. */
 const BUSY_WATTS = 35
 
 type LabHandle = { readonly nowMs: number; act(action: Action): unknown }

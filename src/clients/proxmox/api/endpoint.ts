@@ -292,7 +292,7 @@ class Deadline {
   end(): void {
     this.#ended = true
     for (const other of this.#parentSignals) other.removeEventListener('abort', this.#abort)
-    // Without a reason, Node would build an exception with a stack trace for every call.
+    // If no abort reason were given, Node.js would create an exception with a stack trace for every call.
     this.#clock.abort('ended')
   }
 }

@@ -132,7 +132,10 @@ export class TaskLogs {
   }
 }
 
-/** Reports whether a task is a backup, or the start of all guests when a node boots. Only its log names a backup's storage. */
+/**
+ * Reports whether a task is a backup, or the task that starts all guests when a node boots. The storage that a backup
+ * writes to appears only in the task's log.
+ */
 function isTracked({ type }: Task): boolean {
   return type === 'vzdump' || type === 'startall'
 }
@@ -140,7 +143,7 @@ function isTracked({ type }: Task): boolean {
 const UNREACHABLE_CODES: ReadonlySet<string> = new Set(['unreachable', 'timeout', 'peer-unreachable', 'aborted'])
 const PERMANENT_CODES: ReadonlySet<string> = new Set(['not-supported', 'not-found', 'forbidden'])
 
-/** Reads `GET /cluster/tasks`, together with the logs of backups and of the start of all guests. */
+/** Reads `GET /cluster/tasks`, together with the logs of backup tasks and `startall` tasks. */
 export class TasksSection implements SectionReader<'tasks'> {
   readonly section = 'tasks'
   readonly #logs: TaskLogs

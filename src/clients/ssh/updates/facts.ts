@@ -45,14 +45,14 @@ const STORAGE_SERVICE_BY_PORT = new Map([
   ['4420', 'NVMe over TCP'],
 ])
 
-/** Finds the storage that the host serves to others, and the servers of the storage that it only uses. */
+/** Returns the storage that this host serves to other machines, and the server addresses of the remaining storage. */
 function readStorageRoles(report: ScriptReport): Pick<HostFacts, 'serves' | 'storageServers'> {
   const own = new Set(report.all('own-address'))
   const serves = new Set<string>()
   const servers: [string, string[]][] = []
   for (const line of report.all('storage-server')) {
     const [storage = '', ...addresses] = line.trim().split(/\s+/)
-    // With a loopback address, each node is its own server.
+    // A loopback address does not count, because it means that each node serves the storage only to itself.
     if (addresses.some((each) => own.has(each) && !/^(?:127\.|::1$)/.test(each))) serves.add(storage)
     else servers.push([storage, [...new Set(addresses)]])
   }

@@ -1,6 +1,6 @@
 /**
  * The responses of the emulated Backup Server. They follow proxmox-backup 3.2.4 (src/api2/admin, src/api2/status.rs,
- * src/server/jobstate.rs) and pbs-api-types of 2026, which adds removable datastores and push jobs.
+ * src/server/jobstate.rs) and the 2026 version of pbs-api-types, which adds removable datastores and push jobs.
  */
 
 export const PBS_FAULTS = [
@@ -24,7 +24,7 @@ export type PbsState = {
   readonly nowS: number
   readonly faults: ReadonlySet<PbsFault>
   readonly privileges: readonly string[]
-  /** Version 3.2 knows neither push jobs nor removable datastores. */
+  /** Version 3.2 supports neither push jobs nor removable datastores. */
   readonly version: '3.2' | '4'
   /** The snapshots in the cluster's namespace, oldest first. */
   readonly snapshots: readonly Snapshot[]
@@ -55,7 +55,10 @@ const UPID = 'UPID:pbs:000002F1:00000C35:00000001:67000000:verificationjob:tank\
 
 const mayAudit = ({ privileges }: PbsState) => privileges.includes('Datastore.Audit')
 
-/** Every job runs daily. `next-run` is counted from the last run, so it stays behind if the scheduler has stalled. */
+/**
+ * Returns the status of a daily job. `next-run` is calculated from the last run, so it is in the past if the scheduler
+ * has stalled.
+ */
 function jobStatus({ nowS, faults }: PbsState, error?: string) {
   const lastS = Math.floor(nowS / DAY_S - (faults.has('stall') ? 3 : 0)) * DAY_S
   return {
@@ -73,7 +76,8 @@ function snapshotsIn(state: PbsState, { store, ns = '' }: Parameters): readonly 
     throw new PbsError(403, `permission check failed - missing Datastore.Audit|Datastore.Backup on ${path}`)
   if (store !== LAB_DATASTORE) throw new PbsError(400, `no such datastore '${store}'`)
   if (state.faults.has('maintenance')) throw new PbsError(400, `datastore '${store}' is unavailable: ${OFFLINE}`)
-  // The root namespace has another cluster's guest with the same number, and the cluster's own has a deleted guest.
+  // The root namespace holds a guest from another cluster with the same VMID as one of the lab's guests. The cluster's
+  // namespace also holds a snapshot of a deleted guest (999).
   if (ns === '') return [{ type: 'vm', id: '100', timeS: state.nowS - (state.nowS % DAY_S) - 400 * DAY_S }]
   if (ns !== LAB_NAMESPACE) throw new PbsError(400, 'ENOENT: No such file or directory')
   const [first] = state.snapshots

@@ -6,7 +6,7 @@ import { PbsServer } from './pbs-server.ts'
 
 const STORAGE = 'pbs'
 
-/** Adds a storage on the Backup Server to the first cluster, and a nightly job that backs its guests up to it. */
+/** Adds a Backup Server storage to the first cluster, and a nightly job that backs up guests to that storage. */
 export function withBackupServer(spec: WorldSpec): WorldSpec {
   const [cluster, ...others] = spec.clusters ?? []
   if (cluster === undefined) return spec
@@ -30,7 +30,7 @@ export async function openBackupServer(
   })
 }
 
-/** Returns a snapshot for each good backup that the first cluster has made to the server. */
+/** Returns a snapshot for each successful backup from the first cluster to the Backup Server. */
 function snapshotsOfLab(world: World, wall: NodeWallClock): Snapshot[] {
   const [cluster] = world.clusters
   if (cluster === undefined) return []

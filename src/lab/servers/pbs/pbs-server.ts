@@ -17,7 +17,7 @@ const RESULTS: Readonly<Record<PbsFault, string>> = {
   ok: 'the Backup Server is healthy',
 }
 
-/** An emulated Proxmox Backup Server with one token, which can only read. */
+/** An emulated Proxmox Backup Server with a single read-only API token. */
 export class PbsServer {
   privileges: PbsState['privileges'] = ['Datastore.Audit', 'Remote.Audit']
   version: PbsState['version'] = '4'
@@ -42,7 +42,7 @@ export class PbsServer {
     return `https://${this.#listener.address}:${this.#listener.port}`
   }
 
-  /** Adds a fault, or removes all of them. */
+  /** Injects a fault. Passing `ok` clears all faults. */
   async cause(fault: PbsFault): Promise<{ ok: true; sentence: string }> {
     if (fault === 'ok') this.#faults.clear()
     else this.#faults.add(fault)

@@ -5,7 +5,7 @@ import { ALL_PRIVILEGES, type ApiToken, type ApiUser, type Grants } from './opti
 import { type ApiMethodSchema, type ApiParameters, checkParameters } from './parameters.ts'
 import { PveHttpError } from './refusal.ts'
 
-/** LAB ONLY: the administrators of the emulated cluster. The second one needs a second factor. */
+/** LAB ONLY: the administrators of the emulated cluster. `LAB_ADMINISTRATOR` uses two-factor authentication. */
 export const LAB_ROOT = { name: 'root@pam', password: 'lab-only' } as const
 export const LAB_ADMINISTRATOR = {
   name: 'admin@pve',
@@ -55,7 +55,7 @@ export class AccessControl implements AccountDirectory {
     return user && { password: user.password, grants: this.#grantsOf([name]) }
   }
 
-  /** A token with separate privileges has only those that both it and its user were given. */
+  /** Looks up a token. With privilege separation, it has only the privileges granted to both the token and its user. */
   token(id: string): ApiToken | undefined {
     const [user = '', name = ''] = id.split('!')
     const token = this.users.get(user)?.tokens.get(name)
@@ -190,7 +190,7 @@ export class AccessControl implements AccountDirectory {
     return Object.fromEntries(grants.filter(([, privileges]) => privileges.length > 0))
   }
 
-  /** The deepest ACL entries on the way to `path` replace those above them. */
+  /** Returns the privileges of a user or token on `path`. ACL entries on a deeper path override inherited entries. */
   #privilegesOf(holder: string, path: string): readonly string[] {
     if (holder === LAB_ROOT.name) return PRIVILEGES
     for (let at = path; ; at = at.slice(0, at.lastIndexOf('/')) || '/') {
@@ -206,7 +206,7 @@ function listTokens(tokens: User['tokens']) {
   return [...tokens].map(([tokenid, { privsep }]) => ({ tokenid, privsep: Number(privsep), expire: 0 }))
 }
 
-/** One unknown privilege makes the whole call fail. */
+/** Parses a list of privileges. As in Proxmox, a single unknown privilege makes the whole call fail. */
 function validPrivileges(list: string | undefined, version: ProxmoxVersion): readonly string[] {
   const privileges = list?.split(/[,; ]+/) ?? []
   const absent = version.startsWith('9') ? REMOVED_IN_PVE9 : ADDED_IN_PVE9

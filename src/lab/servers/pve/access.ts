@@ -11,11 +11,11 @@ const SIGNING_KEY = 'proxmox-watchdog lab only'
 
 export type Caller = { readonly user: string; readonly tokenId: string | undefined; readonly grants: Grants }
 
-/** The accounts that exist besides those of `PveOptions`. */
+/** Looks up accounts other than those configured in `PveOptions`. */
 export type AccountDirectory = {
   user(name: string): ApiUser | undefined
   token(id: string): ApiToken | undefined
-  /** Returns the kinds of second factor that a user has, as Proxmox announces them, or undefined if there is none. */
+  /** Returns a user's second factors in the format of a Proxmox challenge, or undefined if the user has none. */
   challengeOf(user: string): object | undefined
   /** Checks a response such as `totp:123456`. */
   acceptsSecondFactor(user: string, response: string): boolean
@@ -37,7 +37,8 @@ export class PveAuthenticator {
 
   /**
    * Handles `POST /access/ticket`. A valid ticket is accepted in place of the password. A user with a second factor
-   * first gets a ticket that is good only as the `challenge` of a second call, whose `password` is the response.
+   * first receives a partial ticket, which is valid only as the `challenge` of a second call. In that call, `password`
+   * holds the response to the challenge.
    */
   ticket(username: string, password: string, challenge?: string) {
     const user = this.#userCalled(username)

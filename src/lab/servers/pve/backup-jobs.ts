@@ -9,7 +9,7 @@ const PAST_RUNS = 3
 
 type Site = Pick<ApiCall, 'world' | 'cluster' | 'wall'>
 
-/** The lab knows two kinds of schedule: a time of day such as `02:00`, and a number of minutes such as `*\/5`. */
+/** Parses a schedule. The lab supports a time of day such as `02:00`, and an interval in minutes such as `*\/5`. */
 function periodOf(schedule: string): { readonly everyMs: number; readonly atMs: number } {
   const [, step, hour, minute] = /^(?:\*\/(\d+)|(\d+):(\d+))$/.exec(schedule) ?? []
   if (step !== undefined) return { everyMs: Number(step) * MINUTE_MS, atMs: 0 }
@@ -25,9 +25,9 @@ export function nextDueMs(schedule: string, wallMs: number): number {
 const schedulers = new WeakMap<Cluster, { lookedMs: number; readonly archive: readonly Task[] }>()
 
 /**
- * Runs the jobs that have become due since the last request, as pvescheduler does (pve-manager, PVE/Jobs.pm). Schedules
- * follow the wall clock, which the simulated world does not know. Returns the runs from before the lab started, oldest
- * first; they are only in the nodes' archives.
+ * Runs the jobs that have become due since the last request, as pvescheduler does (pve-manager, PVE/Jobs.pm). This
+ * happens here because schedules follow the wall clock, which is not available in the simulated world. Returns the runs
+ * from before the lab started, oldest first. Those runs appear only in the nodes' task archives.
  */
 export function runBackupJobs(site: Site): readonly Task[] {
   const { world, cluster, wall } = site
@@ -62,7 +62,10 @@ function pastRuns({ world, cluster, wall }: Site): Task[] {
   return runs.sort((a, b) => a.startMs - b.startMs).map((run, index) => ({ ...run, serial: 100_000 + index }))
 }
 
-/** A job that lists its guests leaves no task on a node that has none of them (PVE/API2/VZDump.pm). */
+/**
+ * Returns the task that a job runs on a node. A job with an explicit list of guests creates no task on a node that
+ * hosts none of those guests (PVE/API2/VZDump.pm).
+ */
 function runOf(cluster: Cluster, { vmids, storage }: BackupJobSpec, node: string) {
   const guests = cluster.guests.filter((guest) => guest.node === node && (vmids?.includes(guest.vmid) ?? true))
   if (guests.length === 0 && vmids !== undefined) return undefined

@@ -42,7 +42,10 @@ export const getSmart: RouteHandler = ({ node, parameters }) => {
   return isSet(parameters.healthonly) ? { health: smart.health } : smart
 }
 
-/** smartctl does not check for standby. The lab's spinning disks always sleep, so each such call is recorded. */
+/**
+ * Emulates smartctl, which wakes a disk because it does not check for standby. The lab's spinning disks are always
+ * asleep, so every call for one of them is recorded as a wake-up.
+ */
 function runSmartctl({ health: { wokenDisks } }: Node, { name, type, condition }: Disk) {
   const health = condition === 'failed' ? 'FAILED!' : 'PASSED'
   if (type === 'hdd') {
@@ -97,7 +100,7 @@ export const getZfsPool: RouteHandler = (call) => {
     state: 'ONLINE',
     ...counters,
     ...(disk.condition === 'errors' ? { read: 3 } : {}),
-    // ZFS prints 1.2K, of which Proxmox keeps the number.
+    // ZFS prints this count as "1.2K", and Proxmox drops the suffix.
     ...(disk.condition === 'failed' ? { state: 'FAULTED', read: 1.2, msg: 'too many errors' } : {}),
     leaf: 1,
   }))

@@ -184,7 +184,7 @@ const REQUESTED_STATE_ALIASES = {
   ignored: 'ignored',
 } as const
 
-/** Returns the rules in the form that rules and groups share. */
+/** Returns the cluster's HA rules in a common form, from which both rule and group responses are built. */
 function rulesOf({ cluster }: ApiCall) {
   return cluster.haRules.map(({ vmids, nodes, strict, affinity }, index) => ({
     name: `rule${index + 1}`,

@@ -8,8 +8,9 @@ import type { PveOptions } from './options.ts'
 const AUTHORITY = { organization: 'proxmox-watchdog lab only', name: 'pve-lab.invalid' }
 
 /**
- * The certificates that the hosts present. As in Proxmox, the cluster's CA signs one for each node, which is valid for
- * its address and its name, and the node does not send the CA along with it. All of them use the lab's public key.
+ * The TLS certificates that the hosts present. As in Proxmox, the cluster's CA signs one certificate per node, valid
+ * for the node's address and name, and the node does not include the CA certificate in its chain. All certificates use
+ * the lab's public key.
  */
 export class NodeCertificates {
   readonly #world: World

@@ -40,7 +40,10 @@ export type PveOptions = {
    * `LAB_CERTIFICATE` itself, so that one fingerprint pins them all.
    */
   readonly nodeCertificates?: boolean
-  /** The certificates for `LAB_KEY` that nodes present instead of their own, as from ACME, keyed by host name. */
+  /**
+   * Custom certificates, such as those from ACME, keyed by host name. A node presents its custom certificate instead of
+   * its default one. Each must be issued for `LAB_KEY`.
+   */
   readonly customCertificates?: Readonly<Record<string, string>>
   /** Returns the wall-clock time at which the lab starts, in Unix milliseconds. The default is `Date.now`. */
   readonly wallStartMs?: () => number

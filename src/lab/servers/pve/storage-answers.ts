@@ -4,7 +4,10 @@ import { LAB_DATASTORE, LAB_NAMESPACE } from '../pbs/answers.ts'
 import { hasPrivilege } from './access.ts'
 import type { RouteHandler } from './call.ts'
 
-/** Lists the storage configuration. A storage on the Backup Server names it only by its certificate. */
+/**
+ * Lists the storage configuration. A Backup Server storage has a placeholder address, so only the certificate
+ * fingerprint identifies the server.
+ */
 export const listStorages: RouteHandler = ({ cluster, caller, parameters }) =>
   cluster.storages
     .filter(({ name }) => hasPrivilege(caller, `/storage/${name}`, 'Datastore.Audit', 'Datastore.AllocateSpace'))

@@ -55,7 +55,7 @@ export const resetVm: RouteHandler = (call) => {
   return startTask(call, 'qmreset', `${guest.vmid}`, 0)
 }
 
-/** Resumes a VM. Any lock except that of a backup makes the task fail. */
+/** Resumes a VM. The task fails if the VM has any lock other than a backup lock. */
 export const resumeVm: RouteHandler = (call) => {
   const errors = Object.fromEntries(
     ['skiplock', 'nocheck']

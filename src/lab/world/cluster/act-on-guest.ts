@@ -78,7 +78,7 @@ export function startGuest(world: World, cluster: Cluster, guest: Guest): LabAct
   return actionDone(`${guest.id} is starting`)
 }
 
-/** Continues a frozen VM. QEMU refuses that in the states that need a reset (`runstate_needs_reset`). */
+/** Resumes a frozen VM. QEMU refuses to resume a VM whose run state requires a reset (`runstate_needs_reset`). */
 export function resumeGuest(guest: Guest): LabActionResult {
   if (!guest.running) return actionRefused('not-possible-now', `${guest.id} is not running`)
   const system = systemOf(guest)

@@ -6,7 +6,9 @@ import type { Cluster } from './types.ts'
 const FREQUENT_JOB = { id: 'backup-often', schedule: '*/5', storage: 'local' }
 const HUNG_FOR_MS = 9 * 3_600_000
 
-/** Adds a job that is due every five minutes, because nobody wants to wait a night for the lab to miss a backup. */
+/**
+ * Adds a backup job that is due every five minutes, so that users can see a missed backup without waiting overnight.
+ */
 export function addFrequentJob(
   cluster: Cluster,
   kind: 'backup-often' | 'backup-miss' | 'backup-omit',
@@ -21,7 +23,7 @@ export function addFrequentJob(
   return actionDone(`the job ${FREQUENT_JOB.id} is due every five minutes${words}`)
 }
 
-/** Starts a backup that began nine hours ago and does not end by itself. */
+/** Adds a backup task that started nine hours ago and does not finish by itself. */
 export function startHungBackup(world: World, cluster: Cluster): LabActionResult {
   const node = cluster.nodes.find(({ running }) => running)?.name
   if (node === undefined) return actionRefused('not-possible-now', `no node of ${cluster.name} is running`)

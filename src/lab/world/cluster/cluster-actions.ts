@@ -1,4 +1,4 @@
-/** The run states in which QEMU keeps a VM's process but does not execute it. */
+/** The run states in which the QEMU process still exists but the VM is not executing. */
 export const FROZEN_STATES = ['io-error', 'internal-error', 'guest-panicked', 'paused'] as const
 
 type ClusterSelector = { readonly cluster?: string }
@@ -32,11 +32,14 @@ type GuestAction =
 
 type StorageAction =
   | { readonly kind: 'storage-full' | 'storage-freed'; readonly storage: string }
-  /** Sets Ceph's health, or mutes its failing check. A cluster without Ceph gets it with the first of these. */
+  /** Sets Ceph's health, or mutes its failing check. Any of these actions enables Ceph if the cluster lacks it. */
   | ({ readonly kind: 'ceph-warn' | 'ceph-error' | 'ceph-mute' | 'ceph-ok' } & ClusterSelector)
   /** Runs a backup of all guests that either fails or succeeds. Later backups have the same outcome. */
   | ({ readonly kind: 'backup-fail' | 'backup-ok' } & ClusterSelector)
-  /** `often` adds a job that runs every five minutes. `miss` and `omit` add it too, and make jobs skip all or one guest. */
+  /**
+   * `backup-often` adds a job that runs every five minutes. `backup-miss` adds that job and makes the scheduler skip
+   * all jobs. `backup-omit` adds that job and makes backups leave out one guest per node.
+   */
   | ({ readonly kind: 'backup-often' | 'backup-miss' | 'backup-omit' | 'backup-hang' } & ClusterSelector)
   /** Starts a backup of one guest, which locks it until the backup ends. */
   | { readonly kind: 'backup-start'; readonly guest: string; readonly forMs?: number }
@@ -70,7 +73,7 @@ export const POOL_ACTIONS = [
 ] as const
 export const SERVICE_ACTIONS = ['service-stop', 'service-start'] as const
 export const RESOURCE_ACTIONS = ['memory-full', 'memory-freed', 'root-full', 'root-freed'] as const
-/** These act on corosync's second link, so the node stays in the cluster. */
+/** These actions affect only corosync's second link, so the node stays in the cluster. */
 export const LINK_ACTIONS = ['link-down', 'link-flap', 'link-up'] as const
 
 export type NodeHealthAction = { readonly host: string } & (
@@ -78,7 +81,7 @@ export type NodeHealthAction = { readonly host: string } & (
   | { readonly kind: (typeof POOL_ACTIONS)[number]; readonly pool: string }
   | { readonly kind: (typeof SERVICE_ACTIONS)[number]; readonly service: string }
   | { readonly kind: (typeof RESOURCE_ACTIONS | typeof LINK_ACTIONS)[number] }
-  /** The node drops off the network while its kernel keeps logging. A reboot or `heal` ends it. */
+  /** The node loses its network connection while its kernel keeps logging. A reboot or `heal` clears the fault. */
   | { readonly kind: 'hang-card' }
 )
 

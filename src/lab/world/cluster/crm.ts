@@ -23,7 +23,10 @@ export function stepCrm(world: World, cluster: Cluster): void {
   completeDisarming(world, cluster, master)
 }
 
-/** HA recovers services in the order of their IDs as text, and each choice depends on the earlier ones. */
+/**
+ * HA recovers services in the lexical order of their IDs. The order matters, because the node chosen for each service
+ * depends on the earlier choices.
+ */
 function inRecoveryOrder(services: readonly Service[]): readonly Service[] {
   if (!services.some(({ state }) => state === 'recovery')) return services
   return services.toSorted((a, b) => (a.sid < b.sid ? -1 : 1))

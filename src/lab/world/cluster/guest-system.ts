@@ -56,7 +56,7 @@ export function resetGuest(world: World, cluster: Cluster, guest: Guest, byWatch
   const system = systemOf(guest)
   system.frozen = { sinceMs: system.frozen?.sinceMs ?? world.nowMs, upMs: world.nowMs + GUEST_BOOT_MS }
   system.bootedByWatchdog = byWatchdog
-  // After a reset, QEMU leaves such a VM paused until it is resumed.
+  // If a VM is reset after an internal error or a panic, QEMU leaves it paused until it is resumed.
   if (system.halted === 'internal-error' || system.halted === 'guest-panicked') system.halted = 'paused'
   for (const event of ['RESET', 'RESET']) logQemuEvent(world, cluster, guest, event)
   scheduleStepAt(world, cluster, world.nowMs + GUEST_BOOT_MS)

@@ -3,10 +3,11 @@ import { appendJournal } from './journal.ts'
 import { isStorageEnabled } from './storage.ts'
 import type { Cluster, Guest, Node, Service } from './types.ts'
 
-// This file follows PVE/HA/Manager.pm and PVE/HA/Rules of pve-ha-manager 5.2.0, with the basic scheduler. HA looks at
-// rules and counts guests. Whether a guest can start on the chosen node shows only when it tries.
+// This file follows PVE/HA/Manager.pm and PVE/HA/Rules of pve-ha-manager 5.2.0, with the basic scheduler. HA chooses a
+// node based only on the rules and the number of guests per node. It does not check in advance whether the guest can
+// start there.
 
-/** Returns the guest and those that positive affinity rules keep with it, directly or through others. */
+/** Returns the guest and all guests that are tied to it by positive affinity rules, directly or transitively. */
 function companionsOf({ haRules }: Cluster, vmid: number): Set<number> {
   const found = new Set([vmid])
   for (const member of found) {
@@ -17,7 +18,7 @@ function companionsOf({ haRules }: Cluster, vmid: number): Set<number> {
   return found
 }
 
-/** Returns the priority of a node for these guests, or undefined if a strict rule excludes it. */
+/** Returns the priority of a node for the given guests, or undefined if a strict rule excludes the node. */
 function priorityOf(cluster: Cluster, vmids: ReadonlySet<number>, node: string): number | undefined {
   const rule = cluster.haRules.find((each) => each.nodes !== undefined && each.vmids.some((vmid) => vmids.has(vmid)))
   if (rule === undefined) return 0
@@ -31,13 +32,13 @@ function nodeUsedBy({ ha }: Cluster, guest: Guest): string | undefined {
 
 function scoreOf(cluster: Cluster, { name }: Node): number {
   const isManaged = ({ id }: Guest) => cluster.ha.services.some((each) => each.guest === id && each.state !== 'ignored')
-  // Running guests without HA count since pve-ha-manager 5.1.2.
+  // Since pve-ha-manager 5.1.2, running guests that HA does not manage also count towards the score.
   const counts = (guest: Guest) =>
     isManaged(guest) ? nodeUsedBy(cluster, guest) === name : cluster.disarmsHa && guest.running && guest.node === name
   return cluster.guests.filter(counts).length
 }
 
-/** Chooses the node for a guest that is recovered, or that has failed to start on the nodes in `tried`. */
+/** Chooses the node on which to recover a guest. `tried` lists the nodes on which the guest has failed to start. */
 export function selectRecoveryNode(cluster: Cluster, guest: Guest, tried: readonly string[] = []): Node | undefined {
   const companions = companionsOf(cluster, guest.vmid)
   let best = Number.NEGATIVE_INFINITY
@@ -66,7 +67,10 @@ export function selectRecoveryNode(cluster: Cluster, guest: Guest, tried: readon
     )[0]
 }
 
-/** Moves the configuration of a guest away from its fenced node. A local disk stays behind, unless it has a replica. */
+/**
+ * Moves a guest's configuration from its fenced node to `target`. A local disk stays on the old node unless it is
+ * replicated to `target`.
+ */
 export function stealGuest(cluster: Cluster, service: Service, guest: Guest, target: Node): void {
   const storage = cluster.storages.find(({ name }) => name === guest.storage)
   const job = cluster.replications.find((each) => each.guest === guest.id && each.target === target.name)
@@ -77,7 +81,7 @@ export function stealGuest(cluster: Cluster, service: Service, guest: Guest, tar
   Object.assign(service, { node: target.name, target: undefined, failedNodes: [] })
 }
 
-/** Returns the error with which a start fails because the node lacks something that the guest needs. */
+/** Returns the start error if the node lacks something that the guest needs, or undefined if nothing is missing. */
 export function missingOnNode(cluster: Cluster, node: Node, guest: Guest): string | undefined {
   const storage = cluster.storages.find(({ name }) => name === guest.storage)
   if ((guest.diskNode ?? node.name) !== node.name)
@@ -96,7 +100,7 @@ function hasMapping({ mappings }: Cluster, node: Node, { mapping }: Guest): bool
   return mapping === undefined || mappings[mapping]?.includes(node.name) === true
 }
 
-/** Reports whether a stopped guest can be migrated. Its disk must be where its configuration is. */
+/** Reports whether a stopped guest can be migrated. Its disk must be on the same node as its configuration. */
 function canRelocate(cluster: Cluster, guest: Guest, source: Node, target: Node): boolean {
   const storage = cluster.storages.find(({ name }) => name === guest.storage)
   if (guest.diskNode !== undefined || !hasMapping(cluster, target, guest)) return false
@@ -108,8 +112,9 @@ function canRelocate(cluster: Cluster, guest: Guest, source: Node, target: Node)
 }
 
 /**
- * Handles a failed start. After a recovery, HA tries other nodes up to `max_relocate` times, and starts the guest where
- * it is if it cannot be migrated. Any other failed start is simplified to its usual end, the error state.
+ * Handles a failed start. After a recovery, HA tries other nodes up to `max_relocate` times. If the guest cannot be
+ * migrated, HA retries on the current node. For simplicity, any other failed start leads directly to the error state,
+ * which is the usual outcome in Proxmox.
  */
 export function handleFailedStart(world: World, cluster: Cluster, service: Service, guest: Guest, node: Node): void {
   service.failedNodes?.push(node.name)
@@ -133,7 +138,7 @@ export function isCephWritable(cluster: Cluster): boolean {
   const { nodes, cephPool } = cluster
   const runningOf = (those: readonly Node[]) => those.filter(({ running }) => running).length
   const monitors = cephMonitorsOf(cluster)
-  // There are enough placement groups to use every combination of hosts.
+  // Assume that there are enough placement groups to use every combination of hosts.
   const groups = combinationsOf(nodes, Math.min(cephPool.size, nodes.length))
   return runningOf(monitors) > monitors.length / 2 && groups.every((group) => runningOf(group) >= cephPool.minSize)
 }

@@ -176,7 +176,7 @@ function actOnPool(
   }
 }
 
-/** Both ends of a link log its change. */
+/** Sets the state of a node's second corosync link. The nodes at both ends of the link log the change. */
 function setSecondLink(world: World, cluster: Cluster, node: Node, isUp: boolean): void {
   if (node.health.secondLinkUp === isUp) return
   node.health.secondLinkUp = isUp

@@ -34,7 +34,7 @@ export type GuestSpec = {
   readonly haNodes?: readonly string[]
   /** The number of other nodes that HA tries after a failed start, by default 1. */
   readonly maxRelocate?: number
-  /** The bridge of its network card, by default `vmbr0`. */
+  /** The bridge that the guest's network card is attached to, by default `vmbr0`. */
   readonly bridge?: string
   /** The ID of the mapped PCI device that the VM uses. */
   readonly mapping?: string
@@ -42,7 +42,10 @@ export type GuestSpec = {
   readonly ha?: 'started' | 'stopped' | 'ignored' | 'disabled'
 }
 
-/** A node affinity rule with the priority of each node, or a resource affinity rule, which needs Proxmox VE 9. */
+/**
+ * Either a node affinity rule, which gives each node a priority, or a resource affinity rule. Resource affinity rules
+ * require Proxmox VE 9.
+ */
 export type HaRuleSpec = {
   readonly vmids: readonly number[]
   readonly nodes?: Readonly<Record<string, number>>
@@ -62,7 +65,7 @@ export type StorageSpec = {
   readonly shared?: boolean
   /** The lab host that serves the storage. The storage is inactive while that host is down. */
   readonly servedBy?: string
-  /** The only nodes that have the storage. */
+  /** If set, the storage is available only on these nodes. */
   readonly nodes?: readonly string[]
   readonly totalBytes?: number
   readonly usedBytes?: number
@@ -138,9 +141,9 @@ export type ClusterSpec = {
   readonly shutdownPolicy?: 'conditional' | 'migrate'
   readonly guests?: readonly GuestSpec[]
   readonly haRules?: readonly HaRuleSpec[]
-  /** The nodes that have each mapped PCI device. */
+  /** For each PCI mapping ID, the nodes that have the device. */
   readonly mappings?: Readonly<Record<string, readonly string[]>>
-  /** The copies that Ceph keeps and needs, by default 3 and 2. */
+  /** The number of replicas that Ceph keeps (by default 3), and the minimum that it needs for I/O (by default 2). */
   readonly cephPool?: { readonly size: number; readonly minSize: number }
   /** Whether the nodes also run Ceph. The default is false. */
   readonly ceph?: boolean

@@ -76,11 +76,11 @@ export type ClusterFsSnapshot = {
 export type LrmView = { readonly state: LrmState; readonly mode: LrmMode; readonly stampMs: number }
 
 export type Disk = {
-  /** The kernel's name, such as `sda`. */
+  /** The kernel's name for the device, such as `sda`. */
   readonly name: string
   readonly type: 'hdd' | 'nvme'
   condition: 'ok' | 'errors' | 'worn' | 'failed'
-  /** How often the disk was replaced. Each replacement has another serial number. */
+  /** The number of times that the disk was replaced. Each replacement has a different serial number. */
   replacements: number
 }
 
@@ -101,7 +101,7 @@ export type NodeHealth = {
   secondLinkUp: boolean
   /** When the second link next changes its state, if it is flapping. */
   nextFlapMs?: number
-  /** When the kernel next reports its network card, if that is hung. */
+  /** When the kernel next logs that the network card is hung. Undefined if the card is working. */
   nextCardHangMs?: number
 }
 
@@ -199,7 +199,7 @@ export type Guest = {
   readonly maxRelocate?: number
   readonly bridge: string
   readonly mapping?: string
-  /** The nodes on which its local disk and its passed-through device stayed when HA recovered it. */
+  /** The nodes on which the guest's local disk and passed-through device were left when HA recovered the guest. */
   diskNode?: string
   deviceNode?: string
   /** Whether the root disk of a container is nearly full. */
@@ -231,7 +231,9 @@ export type Service = { -readonly [K in keyof ServiceView]: ServiceView[K] } & {
   target: string | undefined
   /** The target node of a migration that is waiting in the HA manager's command queue. */
   askedTo?: string
-  /** The nodes on which the service has failed to start, from its recovery until it runs. */
+  /**
+   * The nodes on which the service has failed to start since its recovery. The list is cleared once the service runs.
+   */
   failedNodes?: string[]
   /**
    * The node that the service was moved away from when that node entered maintenance mode. The service returns to that
@@ -320,7 +322,7 @@ export type Cluster = {
   readonly storages: Storage[]
   readonly replications: Replication[]
   backupJobs: readonly BackupJobSpec[]
-  /** Makes the scheduler skip every job, or leave the first guest of each node out. */
+  /** `miss` makes the scheduler skip every job. `omit` makes backups leave out the first guest of each node. */
   backupFault?: 'miss' | 'omit'
   readonly tasks: Task[]
   taskCount: number
