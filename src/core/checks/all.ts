@@ -1,4 +1,4 @@
-// Every check, one on each line. Everything else about a check follows from its file.
+// Exports every check, one per line. The rest of the program derives what it needs from each check's declaration.
 export { serverDatastores } from './backup-server/datastores.ts'
 export { serverJobs } from './backup-server/server-jobs.ts'
 export { serverSnapshots } from './backup-server/snapshots.ts'

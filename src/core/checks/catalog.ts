@@ -19,7 +19,7 @@ export const CHECKS = { cluster: checksOf('cluster'), 'backup-server': checksOf(
 
 export const ALL_CHECKS: readonly AnyCheck[] = Object.values(CHECKS).flat()
 
-/** Returns each item that any of the checks declares, once. */
+/** Returns the items that the checks declare, without duplicates. */
 export function declaredBy<T>(checks: readonly AnyCheck[], items: (check: AnyCheck) => readonly T[] | undefined): T[] {
   return [...new Set(checks.flatMap((check) => items(check) ?? []))]
 }
@@ -36,7 +36,7 @@ export function isCheckAlert(name: string): name is CheckAlertName {
   return CHECK_ALERTS.has(name)
 }
 
-/** All alerts that the watchdog raises itself: its own, and those of the checks. */
+/** All built-in alerts: those about the watchdog and those declared by the checks. */
 export const BUILT_IN_ALERTS: typeof WATCHDOG_ALERTS & Readonly<Record<CheckAlertName, AlertDefinition>> = {
   ...WATCHDOG_ALERTS,
   ...Object.fromEntries(
@@ -51,7 +51,7 @@ export function alertDefinitionOf(name: string): AlertDefinition | undefined {
   return Object.hasOwn(BUILT_IN_ALERTS, name) ? BUILT_IN_ALERTS[name as BuiltInAlertName] : undefined
 }
 
-/** Returns the labels that follow from the subject of a check's alert, such as `home/pve1/tank`. */
+/** Returns the labels derived from the subject of a check's alert. An example of a subject is `home/pve1/tank`. */
 export function checkAlertLabels(name: string, subject: string): Labels {
   const alert = CHECK_ALERTS.get(name)
   return alert === undefined ? {} : subjectLabels(alert.about, subject, alert.source)

@@ -10,16 +10,19 @@ export type Datastore = {
   readonly name: string
   readonly usedRatio?: number
   readonly freeBytes?: number
-  /** When the server expects it to be full. A time in the past means that it is not growing. */
+  /** When the server expects the datastore to be full. A time in the past means that its usage is not growing. */
   readonly fullS?: number
-  /** Why it cannot be read. A removable datastore that is not plugged in has no error. */
+  /** Why the datastore cannot be read. Undefined for a removable datastore that is not plugged in. */
   readonly error?: string
   readonly isUnplugged: boolean
 }
 
 export const DATASTORE_AUDIT = { path: '/datastore', anyOf: ['Datastore.Audit'], below: true } as const
 
-/** The server leaves out whatever a token may not see, so an empty list alone proves nothing. */
+/**
+ * Reports whether the token has a privilege on a path. The server omits objects that the token may not see, so an empty
+ * list does not prove that none exist.
+ */
 export function* hasPrivilege(path: string, privilege: string): ReadSteps<boolean> {
   // The value says whether the privilege propagates to the objects below the path.
   return row(row(yield* get('/access/permissions', { path }))?.[path])?.[privilege] === true
@@ -67,7 +70,10 @@ const DATASTORE_FULL_WITHIN: Threshold = {
   describe: 'A datastore that is more than half full is reported if its server expects it to be full within this time.',
 }
 
-/** A new datastore grows fast until its first backups are pruned, which makes the estimate useless. */
+/**
+ * The server's estimate is ignored up to this usage, because a new datastore grows quickly until its first backups are
+ * pruned.
+ */
 const MIN_RATIO_FOR_ESTIMATE = 0.5
 
 export const datastoresOf = (context: BackupServerContext) => context.known(datastores).flatMap(({ value }) => value)

@@ -12,22 +12,24 @@ type JobKind = keyof typeof JOB_NAMES
 
 export type ServerJob = {
   readonly kind: JobKind
-  /** The ID of the job, or the datastore of a garbage collection. */
+  /** The ID of the job. For a garbage collection, this is the name of the datastore. */
   readonly id: string
   readonly store: string
   readonly schedule?: string
   /** The last finished run. `status` is `OK`, `WARNINGS: n`, `unknown`, or the text of an error. */
   readonly last?: { readonly status: string; readonly endS?: number }
   readonly isRunning: boolean
-  /** The server counts this from the last run, so it stays in the past while the job does not run. */
+  /**
+   * When the next run is due. The server calculates this from the last run, so it stays in the past until the job runs.
+   */
   readonly dueS?: number
-  /** When the job was seen, and whether it had been seen with the same due time shortly before. */
+  /** `seenS` is when the job was read. `isSteady` is true if a recent earlier reading had the same due time. */
   readonly seenS: number
   readonly isSteady: boolean
 }
 
 const EVERY_MS = 5 * MINUTE
-/** A longer pause between two readings may mean that the server was off, and has had no time to catch up. */
+/** After a longer gap between two readings, the server may have been off and not yet have had time to run its jobs. */
 const MAX_STEADY_GAP_S = (3 * EVERY_MS) / 1000
 
 function parseJob(kind: JobKind, job: Row, previous: readonly ServerJob[], seenS: number): ServerJob {
@@ -36,13 +38,13 @@ function parseJob(kind: JobKind, job: Row, previous: readonly ServerJob[], seenS
   const status = maybeText(job['last-run-state'])
   const schedule = maybeText(job.schedule)
   const nextS = maybeNumber(job['next-run'])
-  // Until a garbage collection has succeeded once, the server reports no run and counts its next one from now
-  // (proxmox-backup 3.2.4, src/api2/admin/datastore.rs, garbage_collection_status).
+  // Until a garbage collection has succeeded once, the server reports no last run and calculates the next run from the
+  // current time (proxmox-backup 3.2.4, src/api2/admin/datastore.rs, garbage_collection_status).
   const isUnproven = kind === 'gc' && job.upid == null && schedule === before?.schedule
   const dueS = isUnproven ? (before?.dueS ?? nextS) : nextS
   return {
     ...{ kind, id, store: text(job.store), schedule, dueS, seenS },
-    // The result of the last run is hidden while the job runs.
+    // The server omits the result of the last run while the job is running.
     last: status === undefined ? before?.last : { status, endS: maybeNumber(job['last-run-endtime']) },
     isRunning: status === undefined && (job['last-run-upid'] ?? job.upid) != null,
     isSteady: before !== undefined && before.dueS === dueS && seenS - before.seenS <= MAX_STEADY_GAP_S,
@@ -93,7 +95,10 @@ const subjectOf = ({ kind, id }: ServerJob) => `${kind}/${id}`
 const nameFrom = (kind = '', id = '') => `${JOB_NAMES[kind as JobKind] ?? 'Job'} ${id}`
 const nameOf = ({ kind, id }: ServerJob) => nameFrom(kind, id)
 
-/** A garbage collection warns when chunks are missing. Other jobs warn about harmless things, such as a busy group. */
+/**
+ * Reports whether the last run failed. Warnings count only for a garbage collection, which warns when chunks are
+ * missing. Other jobs warn about harmless conditions, such as a busy backup group.
+ */
 function hasFailed({ kind, last }: ServerJob): boolean {
   return last !== undefined && last.status !== 'OK' && (kind === 'gc' || !/^WARNINGS: \d+$/.test(last.status))
 }
@@ -111,7 +116,7 @@ function describeFailure(job: ServerJob, { source }: BackupServerContext): strin
   return `${nameOf(job)} on ${source} ${status?.startsWith('WARNINGS') ? 'ended' : 'failed'}${when}: ${status}`
 }
 
-/** Builds the test of whether the job of an alert has been read, and shows a result that ends the alert. */
+/** Builds an `isKnown` function that lets an alert resolve once its job has been removed or satisfies `isOver`. */
 function hasEnded(isOver: (job: ServerJob, context: BackupServerContext) => boolean) {
   return (context: BackupServerContext, subject: string): boolean => {
     const [kind, id] = subject.split('/')
@@ -167,7 +172,8 @@ export const serverJobs: BackupServerCheck = {
             subject: subjectOf(job),
             sentence: `${nameOf(job)} on ${context.source} was due at ${timeText(job.dueS ?? 0)}, but ${job.isRunning ? 'its previous run has not ended' : job.last === undefined ? 'it has never completed' : 'it has not run'}.`,
           })),
-      // After a restart, a garbage collection that has never run looks as if it were on time.
+      // After a restart, a garbage collection that has never run appears to be on time, so that must not resolve the
+      // alert.
       isKnown: hasEnded((job, context) => !isLate(job, context) && (job.last !== undefined || job.dueS === undefined)),
       resolution: resolutionFor('is no longer overdue'),
     },

@@ -12,7 +12,7 @@ import { samplesOf } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 import { DATASTORE_AUDIT, datastoresOf } from './datastores.ts'
 
-/** The snapshots of one living guest in one storage. Times are those of the snapshots, in Unix seconds. */
+/** The snapshots of one existing guest in one storage. Times are in Unix seconds. */
 export type GuestSnapshots = {
   /** `CLUSTER/STORAGE/VMID` */
   readonly subject: string
@@ -20,16 +20,21 @@ export type GuestSnapshots = {
   readonly guest: Pick<GuestModel, 'id' | 'vmid' | 'name' | 'tags'>
   readonly newestS?: number
   readonly count: number
-  /** The shortest pause of the jobs that back the guest up here, and since when there has been such a job. */
+  /**
+   * Set if a job backs the guest up to this storage. `gapS` is the longest gap between runs of the most frequent such
+   * job, and `sinceS` is when such a job was first seen.
+   */
   readonly expected?: {
     readonly gapS: number
     readonly sinceS: number
-    /** True if the guest was seen to join the job, so that its older snapshots say nothing about that job. */
+    /** True if the watchdog saw the guest being added to the job. Older snapshots then did not come from that job. */
     readonly isNew: boolean
   }
-  /** The start of the last backup that Proxmox VE reported as good. */
+  /** The start time of the last backup that Proxmox VE reported as successful. */
   readonly reportedS?: number
-  /** Undefined until the snapshots have been listed. `version` is the state of the group at that time. */
+  /**
+   * Undefined until the snapshots have been listed. `version` identifies the state of the backup group at that time.
+   */
   readonly listed?: {
     readonly atS: number
     readonly version: string
@@ -42,25 +47,32 @@ export type GuestSnapshots = {
 export type Snapshots = {
   readonly atS: number
   readonly guests: readonly GuestSnapshots[]
-  /** The beginnings of the subjects that could not be read, with the reason if no other alert gives it. */
+  /** The subject prefixes whose snapshots could not be read. `why` is set unless another alert reports the cause. */
   readonly gaps: readonly { readonly prefix: string; readonly datastore?: string; readonly why?: string }[]
 }
 
 const GROUPS_EVERY_S = 600
-/** A verification by hand changes nothing in the list of groups, so each group is also listed this often. */
+/**
+ * A manual verification does not change the list of backup groups, so the snapshots of each group are also listed at
+ * this interval.
+ */
 const LIST_EVERY_S = 3 * 3_600
-/** Listing a group reads the manifest of each of its snapshots. */
+/** Limits the load on the server, which reads the manifest of every snapshot in a group in order to list them. */
 const MAX_LISTS_PER_READING = 40
 
 const isReadable = (model: ClusterModel) =>
   model.trusted && model.sections.resources?.fresh === true && model.backups?.value.serverStorages !== undefined
 
-/** Starts from the guests that exist, because the server also keeps those that were deleted or belong to others. */
+/**
+ * Reads the snapshots of the guests that exist in the clusters. Other snapshots on the server are ignored, because they
+ * belong to deleted guests or to other clusters.
+ */
 export const snapshots: Reading<Snapshots> = {
   name: 'snapshots',
   what: 'the snapshots',
   per: 'source',
-  // The reading waits for the clusters at first, and then pauses by itself.
+  // The short interval picks up a cluster as soon as it becomes readable. Otherwise `read` sends requests only every
+  // GROUPS_EVERY_S.
   everyMs: MINUTE,
   needs: [DATASTORE_AUDIT],
   *read({ previous, now, clusters, server = { host: '' } }) {
@@ -68,7 +80,7 @@ export const snapshots: Reading<Snapshots> = {
     const isNewCluster = ({ cluster }: ClusterModel) => previous?.gaps.some(({ prefix }) => prefix === `${cluster}/`)
     const isDue = previous === undefined || Math.abs(atS - previous.atS) >= GROUPS_EVERY_S
     if (!isDue && !clusters.some((model) => isNewCluster(model) && isReadable(model))) return previous
-    // A verify job that has ended may have changed the state of any snapshot.
+    // A finished verify job may have changed the verification state of any snapshot.
     const verifications = yield* tryGet('/admin/verify')
     const verifiedS = Math.max(
       0,
@@ -147,7 +159,8 @@ function guestsIn(
     if (group === undefined && gapS === undefined) return []
     const subject = `${model.cluster}/${storage}/${vmid}`
     const known = before.get(subject)
-    // A snapshot gets its manifest last. Until then it is unfinished, and may still be the one that the group names.
+    // The manifest is the last file written to a snapshot. The group's `last-backup` may refer to an unfinished
+    // snapshot that has no manifest yet.
     const isFinished = Array.isArray(group?.files) && group.files.includes('index.json.blob')
     const version = `${group?.['last-backup']} ${group?.['backup-count']} ${isFinished}`
     const listed = group && known?.listed
@@ -187,7 +200,9 @@ const SNAPSHOT_OVERDUE: Threshold = {
   describe: 'How much older than the interval of its job the newest snapshot of a guest on a Backup Server may be.',
 }
 
-/** A snapshot is dated by the node that makes it, a little after the task has begun. */
+/**
+ * Allows for clock differences. The node that makes a snapshot sets its timestamp, shortly after the task has started.
+ */
 const CLOCK_TOLERANCE_S = 300
 
 const guestsOf = (context: BackupServerContext) => context.known(snapshots).flatMap(({ value }) => value.guests)
@@ -208,7 +223,7 @@ function describeIfMissing(each: GuestSnapshots, atS: number, context: BackupSer
   return atS - fromS > limitS ? `${has}, although a job should back it up there.` : undefined
 }
 
-/** Reports whether the newest finished snapshot of a guest is known, or that it has none. */
+/** Reports whether the guest's newest finished snapshot is known, or the guest is known to have none. */
 const isJudged = ({ count, newestS, listed }: GuestSnapshots) =>
   count === 0 || newestS !== undefined || listed !== undefined
 
@@ -224,7 +239,10 @@ function findingsOf(
   )
 }
 
-/** Builds the test of whether a guest's snapshots have been read and show that its alert has ended. */
+/**
+ * Builds an `isKnown` function that lets an alert resolve once the guest satisfies `isOver`, or is missing from a
+ * storage that could be read.
+ */
 function hasEnded(isOver: (guest: GuestSnapshots) => boolean) {
   return (context: BackupServerContext, subject: string) =>
     context.known(snapshots).some(({ value: { gaps, guests } }) => {

@@ -15,7 +15,7 @@ const BACKUP_DURATION: Threshold = {
   describe: 'How long a backup task may run. Twice the longest recent good run on its node is always allowed.',
 }
 
-/** Returns the oldest running backup of a node. Any others wait for its lock. */
+/** Returns the oldest running backup task of a node. Any later tasks are waiting for the lock that this one holds. */
 function runningBackupOn({ model }: ClusterContext, node: string): Task | undefined {
   return model.tasks.findLast((task) => task.type === 'vzdump' && task.node === node && isRunning(task))
 }

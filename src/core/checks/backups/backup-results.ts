@@ -15,17 +15,22 @@ import { backupHistory, ledgerOf, localTime, maybeSameStorage } from './runs.ts'
 
 /** How long a failed backup is reported if no job will repeat it, as with a manual backup. */
 const MANUAL_BACKUP_ALERT_S = 86_400
-/** How long a job that failed without missing a guest is reported if it never runs on that node again. */
+/** How long to report an aborted job that missed no guest, if the job never runs on that node again. */
 const HARMLESS_ABORT_S = 8 * 86_400
 const BACKUP_LOOKBACK_S = 25 * 3600
 
-/** Reports whether an enabled job will back a guest up to a storage again. Until the jobs are read, that is assumed. */
+/**
+ * Reports whether an enabled job will back a guest up to a storage again. Returns true until the jobs have been read.
+ */
 function willRepeat({ backupJob, row }: GuestModel, storage: string | undefined, { model }: ClusterContext): boolean {
   if (backupJob !== 'enabled' || storage === undefined) return backupJob === undefined || backupJob === 'enabled'
   return enabledJobsOf(model).some((job) => maybeSameStorage(job.storage, storage) && jobCoversGuest(job, row))
 }
 
-/** Returns the failed backups of a guest that still matter. A good backup to another storage does not make up for one. */
+/**
+ * Returns the unresolved backup failures of a guest. A successful backup to a different storage does not resolve a
+ * failure.
+ */
 export function unresolvedFailuresOf(guest: GuestModel, context: ClusterContext): readonly GuestBackup[] {
   const backups = guest.backupJob === 'disabled' ? [] : (ledgerOf(context).byGuest.get(guest.vmid) ?? [])
   return backups.filter(
@@ -45,15 +50,15 @@ export function describeFailedBackup(guest: GuestModel, backup: GuestBackup, con
 }
 
 /**
- * Reports whether a job that failed as a whole, for example because its storage was missing, has been made up for: every
- * guest that it missed has been backed up since. The log names those guests only if the job listed them. Otherwise they
- * are the guests backed up on that node the day before, or all guests that some job covers.
+ * Reports whether every guest that an aborted job missed has been backed up since. A job aborts if, for example, its
+ * storage is missing. The log names the missed guests only if the job lists its guests explicitly. Otherwise they are
+ * assumed to be the guests backed up on that node the day before or, failing that, the node's guests that a job covers.
  */
 function isMadeUpFor(run: BackupRun, context: ClusterContext): boolean {
   const { node, startS, endS, log } = run
   const { runs, byGuest } = ledgerOf(context)
   const named = storageOfRun(run)
-  // If no job writes to the storage, no backup to it will follow.
+  // If no enabled job uses the storage, it will get no further backups, so a backup to any storage counts.
   const storage = enabledJobsOf(context.model).some((job) => job.storage === named) ? named : undefined
   const alike = runs.filter((each) => each.node === node && maybeSameStorage(storageOfRun(each), storage))
   const later = alike.filter((each) => each.endS > endS && !isAbortedBackupRun(each))
@@ -76,7 +81,10 @@ function abortedJobs(context: ClusterContext): readonly BackupRun[] {
   return [...byNode.values()].flatMap((runs) => runs.find((run) => !isMadeUpFor(run, context)) ?? [])
 }
 
-/** After a restart, the failure of one storage may be only in the history while the success of another is listed. */
+/**
+ * Reports whether a failure may be hidden in a task history that has not been read yet. After a restart, the recent
+ * tasks may show a successful backup to one storage while only the history shows a failed backup to another.
+ */
 function mayHideFailure(backups: readonly Pick<GuestBackup, 'ok' | 'storage'>[], context: ClusterContext): boolean {
   const isUnread = context.model.nodes.some(
     ({ name, online }) => online === true && context.read(backupHistory, name).state === 'unknown',

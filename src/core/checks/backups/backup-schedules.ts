@@ -15,7 +15,7 @@ const missedIn = memoized((context: ClusterContext) =>
 
 const jobSubjectOf = ({ job, guest }: Duty) => `${job.id}/${guest.node}`
 
-/** Says when the missed run was due, and why the node could not start it if that is known. */
+/** Describes when the missed run was due and, if known, why the node could not start it. */
 function describeDueTime({ guest: { node }, miss: { dueS, ownCause } }: MissedDuty, context: ClusterContext): string {
   if (dueS === undefined) return ''
   const due = ` It was last due at ${localTime(context, node, dueS)}`
@@ -55,7 +55,7 @@ function findingsOf(
   )
 }
 
-/** Builds the test of whether every backup under a subject can be judged. */
+/** Builds an `isKnown` function that reports whether the state of every backup belonging to a subject is known. */
 function isJudged(subjectOf: (duty: Duty) => string): NonNullable<CheckAlert['isKnown']> {
   return (context, subject) =>
     isGuestListFresh(context) &&
@@ -138,7 +138,7 @@ const skipped: CheckAlert = {
       (duties, first) =>
         `Proxmox skipped backup job ${jobName(first.job)}.${describeDueTime(first, context)} Not backed up: ${shortList(duties.map(({ guest }) => guestName(guest)))}.`,
     ),
-  // The guests may be on other nodes by now.
+  // Check the job on all nodes, because the guests may have moved since.
   isKnown: (context, subject) => isJudged(({ job }) => job.id)(context, subject.split('/')[0] ?? ''),
   resolution(subject, context) {
     const [id] = subject.split('/')

@@ -1,10 +1,10 @@
 /**
- * Evaluates the calendar events of Proxmox (proxmox-time, src/calendar_event.rs). Proxmox itself only counts forward,
- * from now or from a given time, so it cannot say when a job was last due. Seconds are ignored.
+ * Evaluates Proxmox calendar events (proxmox-time, src/calendar_event.rs). Proxmox only calculates future occurrences,
+ * from now or from a given time, so it cannot report when a job was last due. Seconds are ignored.
  */
 
 const DAY_S = 86_400
-/** A job that was last due before this is not expected to run. */
+/** How far back to search for a due time. A job that was last due earlier than this is not expected to run. */
 const MAX_DAYS_BACK = 400
 
 type Field = (value: number) => boolean
@@ -40,7 +40,7 @@ export function parseCalendar(schedule: string): Calendar | undefined {
   const [, weekdays, years, months, days, hours, minutes] = parts
   const weekday = weekdays === undefined ? () => true : parseWeekdays(weekdays)
   const [year, month, day] = [parseField(years, 0), parseField(months, 1), parseField(days, 1)]
-  // An event without a time is due at midnight, and one with a single number at that minute of every hour.
+  // An event without a time is due at midnight. A time that is a single number means that minute of every hour.
   const [hour, minute] = [parseField(minutes === undefined ? '0' : hours, 0), parseField(minutes ?? '0', 0)]
   if (!weekday || !year || !month || !day || !hour || !minute) return undefined
   const timesS: number[] = []
@@ -66,7 +66,7 @@ function parseField(text: string | undefined, first: number): Field | undefined 
   return (value) => ranges.some((contains) => contains(value))
 }
 
-/** Monday is 0. A range such as `sat..mon` wraps around. */
+/** Parses a list of weekdays, numbering Monday as 0. A range such as `sat..mon` wraps around. */
 function parseWeekdays(text: string): Field | undefined {
   const days = new Set<number>()
   for (const item of text.toLowerCase().split(',')) {
@@ -90,7 +90,10 @@ export function lastDueS({ isUtc, isDay, timesS }: Calendar, atS: number, offset
   return undefined
 }
 
-/** Returns the longest pause between two runs in the last year, or undefined if the event was not due twice. */
+/**
+ * Returns the longest gap between two runs in the last 800 days, or undefined if the event was due on fewer than two
+ * days.
+ */
 export function longestGapS({ isDay, timesS }: Calendar, atS: number): number | undefined {
   const [latestS = 0] = timesS
   const earliestS = timesS.at(-1) ?? 0
@@ -115,7 +118,7 @@ export function timeText(atS: number, offsetS?: number): string {
   return `${year}-${two(month)}-${two(day)} ${clock}${offsetS === undefined ? ' UTC' : ''}`
 }
 
-/** Uses Howard Hinnant's civil_from_days, because the core cannot use Date. */
+/** Converts a day number to a date with Howard Hinnant's civil_from_days, because the core must not use Date. */
 function dateOf(daysSince1970: number): { year: number; month: number; day: number } {
   const shifted = daysSince1970 + 719_468
   const era = Math.floor(shifted / 146_097)

@@ -17,31 +17,45 @@ export const BACKUP_OVERDUE: Threshold = {
   describe: 'How long after its scheduled time a backup that has not begun counts as overdue.',
 }
 
-/** Unless a job runs every hour, a run counts from this long before its time, because the zone's offset may have changed by an hour since. */
+/**
+ * A run still counts if it started up to this long before its due time, because the UTC offset may since have changed
+ * by an hour. This does not apply to jobs that run at least hourly.
+ */
 const EARLY_S = 3_900
-/** The scheduler looks for due jobs once a minute. */
+/**
+ * A scheduled task that starts this close to a job's due time is attributed to that job. The scheduler checks for due
+ * jobs once a minute.
+ */
 const PUNCTUAL_S = 300
-/** A run that the watchdog itself made Proxmox skip is excused for this long, which lets a nightly job catch up. */
+/**
+ * If the watchdog caused Proxmox to skip a run, the backup does not count as overdue for this long. This gives a
+ * nightly job time to run again.
+ */
 const SKIP_PATIENCE_S = 86_400
 
-/** The state of one guest in one job. `waiting` means that the job has not been due since the guest joined it. */
+/**
+ * The backup state of one guest in one job. `waiting` means that the job has not been due since the guest was added.
+ */
 export type Duty = {
   readonly job: BackupJob
   readonly guest: GuestModel
   readonly state: 'ok' | 'running' | 'waiting' | 'failed' | 'overdue' | 'skipped' | 'unknown'
   readonly lastGood?: GuestBackup
-  /** Set if the backup is missing, even while a task runs that may make up for it. */
+  /** Set if the backup is missing, even while a running task may still produce it. */
   readonly miss?: Miss
-  /** Why the state is unknown, if no other alert says so. */
+  /** Why the state is unknown, unless another alert reports the cause. */
   readonly blindness?: string
 }
 
 export type Miss = {
-  /** Whether the job ran on the guest's node and left it out. */
+  /** True if the job ran on the guest's node but did not back up the guest. */
   readonly hasJobRun: boolean
-  /** Undefined if the node's time zone is unknown. */
+  /** When the missed run was due. Undefined if the node's time zone is unknown. */
   readonly dueS?: number
-  /** What the watchdog had done at that time to `offNode`, the node on which the guest was. */
+  /**
+   * The watchdog's own action, if any, that kept `offNode` down at the due time. `offNode` is the node that hosted the
+   * guest then.
+   */
   readonly ownCause?: string
   readonly offNode: string
   /** True while the watchdog's own action is the only reason why the backup is missing. */
@@ -49,17 +63,17 @@ export type Miss = {
   readonly suppressedBy?: string
 }
 
-/** The last time at which a job should have run on a node, with what has run since. */
+/** The most recent time at which a job was due on a node, and the runs since then. */
 type Slot = {
   readonly dueS: number
-  /** A run that began at this time or later counts. */
+  /** The earliest start time of a run that counts for this due time. */
   readonly fromS: number
   readonly isExact: boolean
-  /** The runs of the job on all nodes, and the tasks that may be such runs. */
+  /** The tasks on all nodes that are, or may be, runs of the job. */
   readonly runs: readonly Task[]
 }
 
-/** Judges each guest of each enabled job against the job's schedule. */
+/** Returns the backup state of each guest in each enabled job, based on the job's schedule. */
 export const dutiesOf = memoized((context: ClusterContext): readonly Duty[] => {
   const { model } = context
   const ledger = ledgerOf(context)
@@ -107,7 +121,7 @@ export const dutiesOf = memoized((context: ClusterContext): readonly Duty[] => {
       if (!canJudge || history === undefined) return duty('unknown')
       if (slot === undefined) return duty('waiting')
 
-      // An alert that is firing must not end just because somebody has edited the job.
+      // Editing the job must not resolve an alert that is already firing.
       const isOpen = open.has(`${job.id}/${node}`) || open.has(guest.id)
       const seenS = sinceS?.[vmid] ?? nowS
       const knownS = Math.max(seenS === joined.firstS || isOpen ? 0 : seenS, guest.createdS ?? 0)
@@ -142,7 +156,10 @@ export const dutiesOf = memoized((context: ClusterContext): readonly Duty[] => {
   })
 })
 
-/** Without the node's time zone, only the longest pause of the schedule says when a run must have happened. */
+/**
+ * Returns the job's last due time up to `atS`, with the runs since. If the node's time zone is unknown, the due time is
+ * estimated from the longest gap in the schedule.
+ */
 function slotOf(job: BackupJob, atS: number, offsetS: number | undefined, { tasks }: BackupLedger): Slot | undefined {
   const calendar = calendarOf(job)
   if (calendar === undefined) return undefined
@@ -154,13 +171,16 @@ function slotOf(job: BackupJob, atS: number, offsetS: number | undefined, { task
   return { dueS, fromS, isExact, runs: tasks.filter((task) => task.startS >= fromS && mayBeRunOf(job, task, dueS)) }
 }
 
-/** Neither a task nor its log names its job (pve-guest-common, PVE/VZDump/Common.pm, command_line), so this compares options. */
+/**
+ * Reports whether a task may be a run of a job. It compares their options, because neither a task nor its log names the
+ * job (pve-guest-common, PVE/VZDump/Common.pm, command_line).
+ */
 export function mayBeRunOf(job: BackupJob, task: Task, dueS = 0): boolean {
   const command = commandOf(task)
   if (command === undefined)
     return task.id === '' || task.log === 'unread' || job.vmids?.includes(Number(task.id)) === true
   if (!maybeSameStorage(command.storage, job.storage)) return false
-  // The job's guests may have been changed since.
+  // Match by start time first, because the job's list of guests may have changed since the run.
   if (command.isScheduled && Math.abs(task.startS - dueS) <= PUNCTUAL_S) return true
   if (job.pool !== undefined) return command.pool === job.pool
   if (job.vmids === undefined) return command.vmids === undefined && command.pool === undefined
@@ -170,16 +190,19 @@ export function mayBeRunOf(job: BackupJob, task: Task, dueS = 0): boolean {
 
 const commandOf = ({ log }: Task) => (typeof log === 'object' ? log.command : undefined)
 
-/** Says why the runs since a due time contain no backup of a guest. `existed` is true if the guest is not new. */
+/**
+ * Determines why the runs since a due time contain no backup of a guest. `existed` is true if the guest is known to
+ * have existed at that time.
+ */
 function judgeRuns({ runs }: Slot, { node, vmid }: GuestModel, existed: boolean) {
-  // The guest may have been on another node at the time.
+  // Consider unread logs on all nodes, because the guest may have been on another node at the time.
   if (runs.some((run) => run.log === 'unread' && (run.id === '' || run.id === String(vmid)))) return 'unread'
   if (runs.length > 0 && runs.every((run) => leavesOut(commandOf(run), vmid))) return 'waiting'
   const own = finishedBackupRuns(runs).filter((run) => run.node === node && (run.id === '' || commandOf(run)))
   if (own.length === 0) return 'not-run'
   if (own.some(isAbortedBackupRun)) return 'failed'
   if (own.some((run) => endedOk(run) && !commandOf(run) && !hasResults(run))) return 'unread'
-  // A guest that is missing from the run of a pool has probably joined the pool since.
+  // If the run of a pool job omitted the guest, the guest was probably added to the pool afterwards.
   return existed && !own.every((run) => commandOf(run)?.pool !== undefined) ? 'left-out' : 'waiting'
 }
 

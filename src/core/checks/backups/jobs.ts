@@ -12,7 +12,7 @@ const scheduleOf = memoized((job: BackupJob): { readonly calendar?: Calendar; ga
 
 export const calendarOf = (job: BackupJob) => scheduleOf(job).calendar
 
-/** Returns the longest pause between two runs of a job, or undefined if it does not repeat. */
+/** Returns the longest gap between two runs of a job, or undefined if the job does not repeat. */
 export function longestGapOf(job: BackupJob, nowS: number): number | undefined {
   const schedule = scheduleOf(job)
   schedule.gapS ??= (schedule.calendar && longestGapS(schedule.calendar, nowS)) ?? 0
@@ -24,8 +24,9 @@ export function enabledJobsOf({ backups }: ClusterModel): readonly BackupJob[] {
 }
 
 /**
- * Returns the guests that a job certainly backs up, without templates. A token may not see the pool of a guest. Such a
- * guest counts for a pool's job if `isInPool` says so, or if Proxmox says that it has a job and no other one can be it.
+ * Returns the guests that a job is known to back up, excluding templates. If the token cannot see a guest's pool, the
+ * guest is included in a pool job only if `isInPool` returns true, or if Proxmox reports that the guest is in a job and
+ * no other job could cover it.
  */
 export function guestsOfJob(model: ClusterModel, job: BackupJob, isInPool?: (guest: GuestModel) => boolean) {
   const others = model.backups?.value.jobs.filter((other) => other !== job) ?? []
@@ -39,13 +40,18 @@ export function guestsOfJob(model: ClusterModel, job: BackupJob, isInPool?: (gue
 export type JobMembers = {
   /** When the jobs were first seen. Undefined until they have been read. */
   readonly firstS?: number
-  /** Since when each guest has been in a job with its present schedule and storage, by `jobKeyOf` and VMID. */
+  /**
+   * When each guest was first seen in a job with the job's current schedule and storage, keyed by `jobKeyOf` and VMID.
+   */
   readonly sinceS: Readonly<Record<string, Readonly<Record<number, number>>>>
 }
 
 export const jobKeyOf = ({ id, schedule, storage }: BackupJob) => `${id} ${storage} ${schedule}`
 
-/** Proxmox does not record when a job was created or edited, so this notes it. It sends no requests. */
+/**
+ * Records when each guest was first seen in each job, because Proxmox does not record when a job was created or edited.
+ * This reading sends no requests.
+ */
 export const jobMembers: Reading<JobMembers> = {
   name: 'backup-job-members',
   what: 'the changes of backup jobs',
@@ -67,7 +73,10 @@ export const jobMembers: Reading<JobMembers> = {
   },
 }
 
-/** Names a job with what people recognize it by, because Proxmox makes up its ID: `nightly (01:00, to nas)`. */
+/**
+ * Returns a name such as `nightly (01:00, to nas)`. It includes the schedule and storage because Proxmox generates job
+ * IDs, which users rarely recognize.
+ */
 export function jobName({ id, schedule, storage }: BackupJob): string {
   const details = [schedule, storage && `to ${storage}`].filter(Boolean)
   return details.length === 0 ? id : `${id} (${details.join(', ')})`

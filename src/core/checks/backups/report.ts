@@ -10,7 +10,7 @@ const STATES = ['failed', 'overdue', 'skipped', 'unknown', 'running', 'ok', 'wai
 
 const worstOf = (duties: readonly Duty[]) => STATES.find((state) => duties.some((duty) => duty.state === state))
 
-/** Lists the backups of each guest and job of a cluster, as the checks judge them. */
+/** Returns the backup state of each guest and each job in a cluster, as determined by the checks. */
 export function backupReportOf(context: ClusterContext) {
   const { model } = context
   const ledger = ledgerOf(context)

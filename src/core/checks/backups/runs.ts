@@ -12,27 +12,36 @@ import { longestGapOf } from './jobs.ts'
 export type BackupHistory = {
   /** The node's finished backup tasks, newest first. */
   readonly runs: readonly Task[]
-  /** Older runs may be missing. It is 0 if the history is complete. */
+  /** Runs older than this time may be missing. It is 0 if the history is complete. */
   readonly fromS: number
   /** The node's local time minus UTC. */
   readonly offsetS?: number
 }
 
 const TASKS_PATH = '/nodes/{node}/tasks'
-/** Proxmox keeps two index files of 50 kB (pve-common, PVE/RESTEnvironment.pm), so this lists every task. */
+/**
+ * A limit high enough to list every task. Proxmox keeps only two index files of 50 kB (pve-common,
+ * PVE/RESTEnvironment.pm).
+ */
 const ALL_TASKS = 5_000
-/** An archive with fewer tasks has never lost any. */
+/** A task archive with fewer entries than this has not lost any to rotation. */
 const MIN_TASKS_AFTER_ROTATION = 400
-/** This many runs are kept even if no schedule needs them, to find the last good backup. */
+/** At least this many runs are kept, regardless of the schedules, so that the last successful backup can be found. */
 const MIN_RUNS = 20
 const MAX_RUNS = 300
 const PAGE_LINES = 5_000
 const MAX_PAGES_OF_LOG = 20
-/** The first reading catches up. Later ones need no logs at all, unless the cluster's task list has missed a run. */
+/**
+ * The number of task logs to fetch per reading. The first reading fetches the backlog. Later readings need logs only
+ * for runs that the cluster's task list missed.
+ */
 const MAX_LOGS = { first: 30, later: 7 }
 const QUARTER_HOUR_S = 900
 
-/** The cluster's task list has only the last 25 tasks of each node, which on a busy node is less than a night. */
+/**
+ * Reads the past backup tasks of a node. The cluster's task list holds only the last 25 tasks of each node, which on a
+ * busy node covers less than one night.
+ */
 export const backupHistory: Reading<BackupHistory> = {
   name: 'backup-history',
   what: 'the past backups',
@@ -66,7 +75,7 @@ export const backupHistory: Reading<BackupHistory> = {
 
 const hasLog = ({ log }: Task) => typeof log === 'object' && log.whole
 
-/** Returns the finished backup tasks of several lists, newest first. A version with its log is preferred. */
+/** Merges the finished backup tasks of several lists, newest first. Among duplicates, it prefers one that has a log. */
 function mergeRuns(...lists: (readonly Task[])[]): Task[] {
   const byId = new Map<string, Task>()
   for (const task of lists.flat()) {
@@ -99,19 +108,21 @@ function* readOffsetS(node: string): ReadSteps<number | undefined> {
   return Math.round((localS - utcS) / QUARTER_HOUR_S) * QUARTER_HOUR_S
 }
 
-/** Returns a node's history however old it is, because the cluster's task list has what happened since. */
+/** Returns a node's backup history even if it is stale, because the cluster's task list covers the time since then. */
 export function historyOf(context: ClusterContext, node: string): BackupHistory | undefined {
   const result = context.read(backupHistory, node)
   if (result.state === 'not-applicable') return undefined
   return result.state === 'known' ? result.value : result.last?.value
 }
 
-/** Formats a time in the zone of a node, in which its schedules are written. */
+/** Formats a time in a node's time zone, which is the zone that its schedules use. */
 export function localTime(context: ClusterContext, node: string, atS: number): string {
   return timeText(atS, historyOf(context, node)?.offsetS)
 }
 
-/** Reports whether no backup on an online node can have gone unseen. */
+/**
+ * Reports whether the task list is current and every online node's history has been read, so no backup was overlooked.
+ */
 export function isHistoryComplete(context: ClusterContext): boolean {
   const { trusted, sections, nodes } = context.model
   const isRead = ({ name, online }: ClusterModel['nodes'][number]) => online !== true || historyOf(context, name)
@@ -126,7 +137,9 @@ export type BackupLedger = {
   readonly byGuest: ReadonlyMap<number, readonly GuestBackup[]>
 }
 
-/** Holds the ledger that was last built with a task as the newest, because the tasks rarely change between two runs. */
+/**
+ * Caches the most recently built ledger, keyed by its newest task, because the tasks rarely change between evaluations.
+ */
 const cacheOf = memoized((_newest: Task): { ledger?: BackupLedger } => ({}))
 
 export const ledgerOf = memoized((context: ClusterContext): BackupLedger => {
@@ -144,7 +157,10 @@ export const ledgerOf = memoized((context: ClusterContext): BackupLedger => {
   return cache.ledger
 })
 
-/** A job without a storage uses the node's default, and a run that ends early may not name its own. */
+/**
+ * Reports whether two storages may be the same. Undefined matches any storage, because a job without a storage uses the
+ * node's default, and a run that ends early may not log its storage.
+ */
 export function maybeSameStorage(a: string | undefined, b: string | undefined): boolean {
   return a === undefined || b === undefined || a === b
 }

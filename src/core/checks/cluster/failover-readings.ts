@@ -51,8 +51,8 @@ function originOf({ type, server, portal, monhost, pool, 'fs-name': fileSystem }
   return { server: address?.toLowerCase() }
 }
 
-// The next two readings need SDN.Audit and Mapping.Audit to be complete, but do not fail without them. They do not
-// demand these privileges, because a token that lacks a demanded one is not allowed to run a rolling update.
+// The next two readings return incomplete data without SDN.Audit and Mapping.Audit, but do not fail. They omit these
+// privileges from `needs`, because a token that lacks a required privilege may not run a rolling update.
 
 const bridges: Reading<readonly string[]> = {
   name: 'bridges',
@@ -69,8 +69,8 @@ const bridges: Reading<readonly string[]> = {
 }
 
 /**
- * The next two readings depend on what the cluster has, which may be unknown at first and may change. They look often,
- * but repeat their requests only as rarely as the others.
+ * The polling interval of the next two readings. They depend on which features the cluster uses, which may be unknown
+ * at first and may change. They therefore run often, but repeat their requests only every EVERY_MS.
  */
 const LOOK_MS = 2 * MINUTE
 const isRecent = (at: At, now: At) => elapsedMs(at, now) < EVERY_MS
@@ -108,7 +108,7 @@ const cephLayout: Reading<CephLayout & { readonly at: At }> = {
   isSlow: true,
   needs: [CLUSTER],
   *read({ clusters: [model], previous, now }) {
-    // The node that reported Ceph's health has Ceph installed, which others may not.
+    // Query the node that reported Ceph's health, because other nodes may not have Ceph installed.
     const node = model?.ceph?.node
     if (node === undefined) return NOT_APPLICABLE
     if (previous !== undefined && isRecent(previous.at, now)) return previous
@@ -123,7 +123,7 @@ const cephLayout: Reading<CephLayout & { readonly at: At }> = {
         .filter(({ rank }) => rank !== undefined && number(rank) >= 0)
         .map(({ host, name, quorum }) => ({ host: text(host ?? name), inQuorum: flag(quorum) })),
       osds: osdsBelow(root).map(({ host, status }) => ({ host: text(host), up: status === 'up' })),
-      // Pools such as `.mgr` hold no data of guests.
+      // Pools such as `.mgr` hold no guest data.
       pools: pools
         .filter(({ pool_name: name }) => !/^\.|^device_health_metrics$/.test(text(name)))
         .map((pool) => ({

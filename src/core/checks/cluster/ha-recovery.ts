@@ -22,7 +22,10 @@ function unrecoverableGuests(context: ClusterContext): readonly Failover[] {
   )
 }
 
-/** While a node is away, guests are not where they belong and HA has fewer choices. Its absence is reported anyway. */
+/**
+ * Returns a reason to suppress the alert while a node is offline or in maintenance. Guests are then not on their usual
+ * nodes and HA has fewer targets, and the node's absence is reported separately.
+ */
 function absence({ model, clues }: ClusterContext): string | undefined {
   const away = model.nodes.find(
     ({ name, online, inMaintenance }) => online !== true || inMaintenance || clues.inHands?.includes(name) === true,
@@ -30,7 +33,10 @@ function absence({ model, clues }: ClusterContext): string | undefined {
   return away && `${away.name} is offline or in maintenance.`
 }
 
-/** A storage that is down has its own alert, which should not be repeated for every guest that uses it. */
+/**
+ * Returns a reason to suppress the alert while one of the guest's storages is down. The storage has its own alert,
+ * which should not be repeated for every guest that uses it.
+ */
 function storageOutage({ model }: ClusterContext, { needs = [] }: GuestModel): string | undefined {
   const used = model.storages.filter(({ storage }) => needs.includes(storage))
   const inactive = used.find(({ active }) => active === false)

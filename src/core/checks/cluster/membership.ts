@@ -3,7 +3,9 @@ import { NO_NODE } from '../../state/policy.ts'
 import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
 import { hasTrustedView } from '../frame/subjects.ts'
 
-/** Compares the members of the cluster with the configuration. It finds nothing without a current list of members. */
+/**
+ * Compares the cluster's members with the configuration. All results are empty if the list of members is not current.
+ */
 function compare({ model, clues }: ClusterContext) {
   const members = model.trusted ? model.nodes.filter(({ nodeId }) => nodeId !== undefined) : []
   const { hosts = [], endpoints = [] } = model.trusted ? clues : {}
@@ -29,7 +31,8 @@ const nodeJoined: CheckAlert = {
   summary: (what) => `${what} is missing from the configuration`,
   failing(context) {
     const { members, endpoints, withoutHost, withoutEndpoint } = compare(context)
-    // A node with an endpoint but no host was left out on purpose. So were the others, if only one node is listed.
+    // A node with an endpoint but no host was left out on purpose. If the configuration has no hosts for the nodes and
+    // only one endpoint, the other nodes are also assumed to be left out on purpose.
     const hasHosts = withoutHost.length < members.length
     const missing = hasHosts || endpoints.length > 1 ? withoutEndpoint.filter((node) => withoutHost.includes(node)) : []
     const effect = hasHosts
@@ -69,8 +72,8 @@ const nodeLeft: CheckAlert = {
     const { members, endpoints, withoutHost, spareHosts } = compare(context)
     const isMember = (node: string | undefined) => members.some(({ name }) => name === node)
     const spareEndpoints = endpoints.filter(({ node }) => !isMember(node))
-    // A host in this cluster need not be a node. It was one if it was seen as a member, or if it has an endpoint that
-    // cannot belong to any member.
+    // A host assigned to this cluster is not necessarily a node. It counts as a former node if it was once seen as a
+    // member, or if it has an endpoint that cannot belong to any current member.
     const seen = [...(context.clues.seenAsNodes ?? []), ...context.open('PveNodeLeft').map(({ subject }) => subject)]
     const hosts = spareHosts.filter(
       (host) =>

@@ -16,7 +16,10 @@ import { clusterOfContext } from './context.ts'
 import { isDataCurrent } from './judge.ts'
 import type { Reading } from './reading.ts'
 
-/** The API failures that persist until an operator fixes them. PveApiUnreadable reports them for sections. */
+/**
+ * The API failures that persist until an operator fixes them. PveApiUnreadable reports these failures for the sections
+ * of the cluster model.
+ */
 export const PERSISTENT_FAILURES: ReadonlySet<ApiFailure> = new Set([
   'unauthorized',
   'forbidden',
@@ -31,13 +34,15 @@ export const PERSISTENT_FAILURES: ReadonlySet<ApiFailure> = new Set([
 const SERVER_OFF_FAILURES: ReadonlySet<ApiFailure> = new Set(['unreachable', 'timeout'])
 
 export type BlindSpot = Unwatched & {
-  /** The reading that the token may not make. */
+  /** The reading for which the token lacks a privilege. */
   readonly forbidden?: Pick<Reading, 'what' | 'needs'>
-  /** True if it is expected, or if another alert reports it. */
+  /** True if the blind spot is expected, or if another alert reports its cause. */
   readonly isExplained?: boolean
 }
 
-/** Lists what a check cannot see and why. Nodes that are offline are left out, because they have their own alert. */
+/**
+ * Lists the data that a check cannot read, and why. Offline nodes are omitted because a separate alert reports them.
+ */
 export function blindSpotsOf(check: AnyCheck, context: CheckContext): readonly BlindSpot[] {
   const bug = context.internalErrors.get(check.name)
   if (bug !== undefined) return [{ what: `"${check.title}"`, why: `Please report this internal error: ${bug}` }]
@@ -59,7 +64,7 @@ export function blindSpotsOf(check: AnyCheck, context: CheckContext): readonly B
   return [...ofCluster, ...readings, ...(check.unwatched?.(context) ?? [])]
 }
 
-/** Reports whether a node's own endpoint has stopped responding, which PveViewStale reports. */
+/** Reports whether a node's own endpoint has stopped responding. PveViewStale covers that case. */
 function isApiDown(cluster: ClusterContext | undefined, node: string | undefined): boolean {
   return cluster?.model.nodes.some(({ name, standing }) => name === node && standing === 'stale') === true
 }
@@ -79,7 +84,7 @@ function unreadSections({ sections = [] }: AnyCheck, { model }: ClusterContext):
   return spots
 }
 
-/** Stands for the journal where a missing privilege is reported. */
+/** Describes the journal as if it were a reading, so that a missing privilege is reported in the same way. */
 const JOURNAL: Pick<Reading, 'what' | 'needs'> = {
   what: 'the journal',
   needs: [{ path: '/nodes', anyOf: ['Sys.Syslog'], below: true }],
@@ -107,12 +112,15 @@ const WORDS = {
   'backup-server': { prefix: 'Pbs', noun: 'Backup Server', firstStep: 'Check that the server is up and reachable.' },
 } as const
 
-/** Builds the check that watches the other checks of a source, so that none of them can go blind in silence. */
+/** Builds the check that raises an alert when any other check of a source cannot read its data. */
 export function blindSpotCheck(kind: SourceKind, checks: readonly AnyCheck[]): AnyCheck {
   const { prefix, noun, firstStep } = WORDS[kind]
   const spotsIn = memoized((context: CheckContext) => checks.flatMap((check) => blindSpotsOf(check, context)))
   const forbiddenIn = (context: CheckContext) => [...new Set(spotsIn(context).flatMap((spot) => spot.forbidden ?? []))]
-  /** After a restart, an alert stays until every reading has been tried again. */
+  /**
+   * Reports whether every reading has current data or was denied. This keeps an alert open after a restart until all
+   * readings have been tried again.
+   */
   const hasTriedAll = (context: CheckContext, subject: string) =>
     checks.every((check) => {
       const untried = check.readings?.filter((reading) => {

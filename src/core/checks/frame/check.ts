@@ -27,33 +27,33 @@ export type OpenAlert = {
   readonly name: string
   readonly subject: string
   readonly firing: boolean
-  /** When it was first raised. */
+  /** When the alert was first raised. */
   readonly since?: At
   readonly sentence?: string
   readonly labels?: Labels
 }
 
-/** The inputs that every check has, whatever its source is. */
+/** The inputs available to every check, regardless of its source. */
 export type CheckContext = {
   /** The configured name of the cluster or Backup Server. */
   readonly source: string
   readonly now: At
-  /** Returns the state of a reading. `node` is omitted for one that is made once for the source. */
+  /** Returns the state of a reading. Omit `node` for a reading that is polled once per source. */
   read<T>(reading: Reading<T>, node?: string): ReadingState<T>
   /** Returns the current values of a reading, leaving out the nodes for which it is unknown or does not apply. */
   known<T>(reading: Reading<T>): readonly { readonly node: string; readonly value: T; readonly at: At }[]
   threshold(threshold: Threshold, target?: ThresholdTarget): number
   /** Returns the open alerts with this name. Their subjects do not include the source. */
   open(alert: CheckAlertName): readonly OpenAlert[]
-  /** The errors that checks have thrown in this evaluation, by the name of the check. */
+  /** The errors thrown by checks during this evaluation, keyed by check name. */
   readonly internalErrors: Map<string, string>
-  /** True if the source is switched off at times on purpose. */
+  /** True if the source is sometimes switched off on purpose. */
   readonly mayBeOff: boolean
   /** Returns a sentence with the command that grants these privileges to the watchdog's token. */
   readonly grantCommand?: (needs: readonly RequiredPrivilege[]) => string
 }
 
-/** What is known about a cluster without any reading. */
+/** The facts about a cluster that are available without polling any reading. */
 export type ClusterFacts = {
   readonly model: ClusterModel
   readonly boots: BootsByNode
@@ -66,15 +66,18 @@ export type ClusterContext = CheckContext &
 
 export type BackupServerContext = CheckContext & { readonly clusters: readonly ClusterModel[] }
 
-/** Something that is not fine. */
+/** A problem that a check has found. */
 export type Finding = {
   /** What is affected, such as `pve1/tank`. It is empty for the cluster or server itself. */
   readonly subject: string
-  /** The description for users. It must not contain ages, so that it changes only when the facts do. */
+  /** The description shown to users. It must not contain elapsed times, so that it changes only when the facts do. */
   readonly sentence: string
   /** Additional labels that cannot be derived from the subject. */
   readonly labels?: Labels
-  /** Splits the finding into several series of the metric that Prometheus alerts on, each with these further labels. */
+  /**
+   * Exports the finding as one series per entry in the metric that Prometheus alerts on. Each entry holds the
+   * additional labels of its series.
+   */
   readonly series?: readonly Labels[]
   /** The reason to suppress a new alert, such as a running backup. An alert that is already firing continues. */
   readonly suppressedBy?: string
@@ -82,53 +85,57 @@ export type Finding = {
   readonly episode?: string
 }
 
-/** One alert of a check, and how it is judged. */
+/** The definition of one alert of a check, including the functions that evaluate it. */
 export type CheckAlert<Context = ClusterContext> = {
   readonly severity: AlertSeverity
-  /** The kind of subject, or the label for each part of it: `['node', 'pool']` for `pve1/tank`. */
+  /** The kind of subject, or a label name for each part of the subject, such as `['node', 'pool']` for `pve1/tank`. */
   readonly about: ClusterSubjectKind | 'cluster' | readonly string[]
-  /** The description in the reference. */
+  /** The description of the alert in the reference documentation. */
   readonly means: string
   /** What to do first, as a full sentence. */
   readonly firstStep: string
   /** How long a finding must last before the alert fires. */
   readonly forMs: number
-  /** How long it must be gone before the alert resolves. */
+  /** How long a finding must be absent before the alert resolves. */
   readonly keepFiringMs: number
   /** Disables flap damping, so that every occurrence is reported. */
   readonly everyTime?: boolean
   /** Suppresses new alerts while the power failure plan shuts the cluster down and starts it again. */
   readonly expectedInPowerFailure?: boolean
-  /** Replaces the generated Prometheus rule by one that also works with prometheus-pve-exporter alone. */
+  /** Replaces the generated Prometheus rule with one that also works when only prometheus-pve-exporter is scraped. */
   readonly exporterRule?: {
     readonly expr: string
     readonly forMs: number
     readonly summary: string
     readonly description: string
   }
-  /** Returns the title. `what` is `pve1/tank in cluster home`, and `labels` are those of the subject. */
+  /**
+   * Returns the alert's title. `what` is a phrase such as `pve1/tank in cluster home`, and `labels` are derived from
+   * the subject.
+   */
   summary(what: string, labels: Labels): string
-  /** Returns everything that is not fine now. It runs every few seconds. */
+  /** Returns all current problems. It is called every few seconds. */
   failing(context: Context): readonly Finding[]
   /**
-   * Reports whether current data shows that an open alert, which `failing` no longer returns, has ended. Until then,
-   * the alert stays. By default, all sections and readings of the check must be current for the subject's node.
+   * Called for an open alert that `failing` no longer returns. Reports whether current data confirms that the problem
+   * has ended; until then, the alert stays open. By default, all sections and readings of the check must be current for
+   * the subject's node.
    */
   isKnown?(context: Context, subject: string): boolean
-  /** Says how the alert ended: its subject is fine again, or the check no longer applies to it. */
+  /** Describes how the alert ended: either the subject has recovered, or the check no longer applies to it. */
   resolution(subject: string, context: Context): string
 }
 
 export type Sample = { readonly labels?: Labels; readonly value: number }
 
-/** A gauge. The label `cluster`, or `server` for a Backup Server, is added to those that it declares. */
+/** A gauge. The label `cluster` (`server` for a Backup Server) is added to the declared labels automatically. */
 export type CheckMetric<Context = ClusterContext> = {
   readonly help: string
   readonly labels: readonly string[]
   samples(context: Context): readonly Sample[]
 }
 
-/** One value in a row. The page and the command line format it by its kind. */
+/** One value in a row. The web page and the CLI format it according to its kind. */
 export type RowValue = { readonly label: string } & (
   | { readonly text: string }
   | { readonly ratio: number }
@@ -136,17 +143,20 @@ export type RowValue = { readonly label: string } & (
   | { readonly timeMs: number }
 )
 
-/** One object that a check looks at. Its state follows from the findings whose subject is the same or lies below it. */
+/**
+ * One object that a check examines. Its state is derived from the findings for its subject and for any subject nested
+ * under it.
+ */
 export type CheckRow = {
   readonly subject: string
   /** The display name, such as `tank on pve1`. */
   readonly name: string
   readonly values: readonly RowValue[]
-  /** Set if the values are not current, or if the check leaves this object out. */
+  /** `unknown` if the values are not current, or `not-applicable` if the check skips this object. */
   readonly state?: 'unknown' | 'not-applicable'
 }
 
-/** Something that a check cannot judge, although its data could be read. */
+/** Something that a check cannot evaluate even though the data was read successfully. */
 export type Unwatched = {
   readonly node?: string
   /** What is not watched, such as `the schedule of backup job daily`. */
@@ -164,15 +174,18 @@ type CheckOf<Context> = {
   readonly thresholds?: readonly Threshold[]
   readonly alerts: Readonly<Record<CheckAlertName, CheckAlert<Context>>>
   readonly metrics?: Readonly<Record<string, CheckMetric<Context>>>
-  /** Reports whether there is anything to check. By default there is, unless no reading applies to any node. */
+  /** Reports whether there is anything to check. Defaults to true unless none of the readings applies to any node. */
   applies?(context: Context): boolean
-  /** Sections and readings that cannot be read need not be listed, because they are reported anyway. */
+  /**
+   * Returns what the check cannot evaluate. Unreadable sections and readings are reported automatically and need not be
+   * included.
+   */
   unwatched?(context: Context): readonly Unwatched[]
-  /** Returns what the page and the API show. It runs only when somebody looks. */
+  /** Returns the rows that the web page and the API show. It is called only on request. */
   rows?(context: Context): readonly CheckRow[]
 }
 
-/** A check of a Proxmox VE cluster. CONTRIBUTING.md has the recipe. */
+/** A check of a Proxmox VE cluster. See CONTRIBUTING.md for how to add one. */
 export type Check = CheckOf<ClusterContext> & {
   readonly source?: 'cluster'
   /** The parts of the cluster model that the check depends on. */
@@ -182,6 +195,6 @@ export type Check = CheckOf<ClusterContext> & {
 
 export type BackupServerCheck = CheckOf<BackupServerContext> & { readonly source: 'backup-server' }
 
-/** A check of any source, for code that passes a context on without looking into it. */
+/** A check of any kind of source, for code that passes the context through without inspecting it. */
 export type AnyCheck = CheckOf<CheckContext> & Pick<Check, 'sections' | 'journals'> & { readonly source?: SourceKind }
 export type SourceKind = 'cluster' | 'backup-server'

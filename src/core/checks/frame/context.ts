@@ -46,7 +46,7 @@ export function backupServerContext(
   return { ...sourceContext(server, now, [], inputs), clusters }
 }
 
-/** Returns the same context if it is that of a cluster. */
+/** Returns the context as a ClusterContext, or undefined if its source is not a cluster. */
 export function clusterOfContext(context: CheckContext): ClusterContext | undefined {
   return 'model' in context ? (context as ClusterContext) : undefined
 }

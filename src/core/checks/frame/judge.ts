@@ -22,11 +22,11 @@ export type JudgedAlert = {
   readonly findings: readonly Finding[]
   /** The open alerts that current data shows to have ended. */
   readonly ended: readonly OpenAlert[]
-  /** The open alerts that are not found now, but are not known to have ended either. */
+  /** The open alerts that have no current finding but are not known to have ended. */
   readonly unconfirmed: readonly OpenAlert[]
 }
 
-/** What all checks have concluded about one cluster or Backup Server. */
+/** The results of all checks for one cluster or Backup Server. */
 export type CheckedSource = {
   readonly kind: SourceKind
   readonly checks: readonly AnyCheck[]
@@ -41,7 +41,7 @@ export function runChecks(kind: SourceKind, checks: readonly AnyCheck[], context
       try {
         alerts.push(judgeAlert(check, name, alert, context))
       } catch (error) {
-        // The same evaluation feeds the guards of power cycles, so a bug in one check must not end it.
+        // The power-cycle guards depend on the same evaluation, so a bug in one check must not abort it.
         context.internalErrors.set(check.name, String(error))
         alerts.push({ check, name, alert, findings: [], ended: [], unconfirmed: context.open(name) })
       }
@@ -77,8 +77,8 @@ function judgeAlert(
 }
 
 /**
- * Reports whether all sections and readings of a check are current. If `subject` begins with the name of a node, only
- * that node counts. Otherwise all online nodes do.
+ * Reports whether all sections and readings of a check are current. If `subject` begins with a node name, only that
+ * node is considered. Otherwise all online nodes are considered.
  */
 export function isDataCurrent(check: AnyCheck, context: CheckContext, subject = ''): boolean {
   const cluster = clusterOfContext(context)
@@ -107,8 +107,8 @@ function areSectionsCurrent({ sections = [] }: AnyCheck, { model }: ClusterConte
 }
 
 /**
- * Returns what is wrong now: the findings that nothing excuses, and the open alerts that have not been seen to end.
- * Views and metrics show these, so that they agree with the alerts.
+ * Returns the active problems: findings that are not suppressed or are already firing, and open alerts that are not
+ * known to have ended. Views and metrics use this list so that they agree with the alerts.
  */
 export function standingFindings({ name, findings, unconfirmed }: JudgedAlert, context: CheckContext): Finding[] {
   const firing = new Set(context.open(name).flatMap((each) => (each.firing ? [each.subject] : [])))

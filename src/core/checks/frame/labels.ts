@@ -13,7 +13,7 @@ export function subjectLabels(about: CheckAlert['about'], subject: string, kind:
   const labels: Record<string, string> = { [SOURCE_LABELS[kind]]: source }
   const names = labelNamesOf(about, parts)
   for (const [index, name] of names.entries()) {
-    // The last label takes the rest, because the ID of a guest or a pool may contain slashes.
+    // The last label gets all remaining parts, because the ID of a guest or a pool may contain slashes.
     const value = parts.slice(index, index === names.length - 1 ? undefined : index + 1).join('/')
     if (value !== '') labels[name] = value
   }

@@ -6,14 +6,17 @@ import { type JournalLine, parseLine } from '../../reboots/journal-line.ts'
 import { type CodedFailure, failure, type Result } from '../../result.ts'
 import type { At } from '../../time.ts'
 
-/** A GET request. `path` is a template such as `/nodes/{node}/disks/zfs/{name}`, and `params` fills it and the query. */
+/**
+ * A GET request. `path` is a template such as `/nodes/{node}/disks/zfs/{name}`. `params` provides both the values for
+ * its placeholders and the query parameters.
+ */
 export type ReadRequest = {
   readonly path: string
   readonly params?: Readonly<Record<string, string | number | boolean | undefined>>
 }
 export type ReadResponse = Result<{ value: unknown }, CodedFailure<ApiFailure>>
 
-/** The steps of a reading. They only describe requests, which the engine sends one at a time. */
+/** The steps of a reading. The generator only describes requests; the engine sends them one at a time. */
 export type ReadSteps<T> = Generator<
   (ReadRequest & { readonly mayFail?: true }) | CodedFailure<ApiFailure>,
   T,
@@ -41,10 +44,10 @@ export function* fail(response: CodedFailure<ApiFailure>): ReadSteps<undefined> 
 export const NOT_APPLICABLE = Symbol('not applicable')
 
 export type ReadContext<T> = {
-  /** The node that is read. It is empty unless the reading is made for each node. */
+  /** The node being read. It is empty unless the reading is polled per node. */
   readonly node: string
   readonly now: At
-  /** The cluster that is read, or all clusters if the source is a Backup Server. */
+  /** The cluster being read, or all clusters if the source is a Backup Server. */
   readonly clusters: readonly ClusterModel[]
   readonly server?: ServerIdentity
   /** The last value of this reading for this node, however old it is. */
@@ -57,20 +60,29 @@ export type ReadContext<T> = {
 export type Reading<T = unknown> = {
   /** A unique name. It is the `section` label of the metrics about API calls. */
   readonly name: string
-  /** Completes "Cannot read ...", such as `the ZFS pools`. */
+  /** A noun phrase that completes the message "Cannot read ...", such as `the ZFS pools`. */
   readonly what: string
-  /** Whether it is read for each online node, or once for the cluster or server. */
+  /** Whether the reading is polled for each online node, or once for the cluster or server. */
   readonly per: 'node' | 'source'
   readonly everyMs: number
-  /** The age after which the value is unknown. The default is two intervals and five minutes. */
+  /** The age after which the value counts as unknown. The default is twice the interval plus five minutes. */
   readonly maxAgeMs?: number
-  /** Marks requests that occupy one of pvedaemon's three workers. After one has hung, it is rarely tried again. */
+  /**
+   * True if the requests occupy one of pvedaemon's three workers. If such a request hangs, the reading is retried only
+   * rarely.
+   */
   readonly isSlow?: boolean
-  /** Stores the value, which must be JSON, so that it is still `previous` after a restart. Only for clusters. */
+  /**
+   * Persists the value so that it is available as `previous` after a restart. The value must be serializable as JSON.
+   * Supported only for clusters.
+   */
   readonly isStored?: boolean
-  /** The privileges that `proxmox role` grants and `proxmox check` looks for. */
+  /** The required privileges. `proxmox role` grants them and `proxmox check` verifies them. */
   readonly needs: readonly RequiredPrivilege[]
-  /** Returns undefined if a response has an unexpected format. An unsupported first request counts as `NOT_APPLICABLE`. */
+  /**
+   * Reads the value, or returns undefined if a response has an unexpected format. If the server does not support the
+   * first request, the result is `NOT_APPLICABLE`.
+   */
   read(context: ReadContext<T>): ReadSteps<T | typeof NOT_APPLICABLE | undefined>
 }
 
@@ -114,10 +126,10 @@ function endsReading(code: ApiFailure): boolean {
 export type ReadingState<T> =
   | { readonly state: 'known'; readonly value: T; readonly at: At }
   | { readonly state: 'not-applicable' }
-  /** There is no `error` before the first attempt, or while the node is offline. */
+  /** `error` is undefined before the first attempt and while the node is offline. */
   | { readonly state: 'unknown'; readonly last?: { readonly value: T; readonly at: At }; readonly error?: ReadError }
 
-/** The stored result of the attempts to make one reading of one node. */
+/** The last value and the last error of one reading for one node. */
 export type ReadingRecord = {
   readonly last?: { readonly value: unknown; readonly at: At }
   readonly error?: ReadError
@@ -134,9 +146,12 @@ export function maxReadingAgeMs({ maxAgeMs, everyMs }: Reading): number {
 /** Builds a value for each node from the new lines of its journal. The value is lost when the watchdog restarts. */
 export type JournalReading<T = unknown> = {
   readonly name: string
-  /** Only lines that match are parsed. It must not have the `g` flag. */
+  /** Only lines that match this pattern are parsed. The pattern must not have the `g` flag. */
   readonly matches: RegExp
-  /** Returns the value after one more line, and must keep it bounded. `now` is when the line was received. */
+  /**
+   * Returns the value updated with one more line. The value must not grow without bound. `now` is when the line was
+   * received.
+   */
   update(before: T | undefined, line: JournalLine, context: { readonly node: string; readonly now: At }): T | undefined
 }
 

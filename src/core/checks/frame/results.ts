@@ -14,7 +14,7 @@ type ShownFinding = {
   readonly suppressedBy?: string
 }
 
-/** Returns what one check has concluded, with the objects that it looked at. */
+/** Returns the result of one check, including the objects that it examined. */
 export function resultOf({ kind, context, alerts }: CheckedSource, check: AnyCheck) {
   const findings = alerts
     .filter((judged) => judged.check === check)
@@ -57,7 +57,7 @@ function hasAnyReading({ readings = [], sections = [], journals = [] }: AnyCheck
   return readings.length === 0 || hasOtherInput || readings.some((reading) => context.known(reading).length > 0)
 }
 
-/** Returns the worst severity for each subject and for each subject above it. */
+/** Returns the worst severity for each subject and for its parents, such as `pve1` for `pve1/tank`. */
 function worstSeverities(findings: readonly ShownFinding[]): ReadonlyMap<string, AlertSeverity> {
   const worst = new Map<string, AlertSeverity>()
   for (const { subject, severity } of findings) {

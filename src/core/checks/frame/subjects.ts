@@ -56,7 +56,10 @@ export function findingsPerNode(nodes: readonly NodeModel[], say: (node: NodeMod
 
 export const findNodeByName = ({ nodes }: ClusterModel, name: string) => nodes.find((node) => node.name === name)
 
-/** Builds a check that passes if a node has recently reported the given field, or has been removed from the cluster. */
+/**
+ * Builds an `isKnown` function that returns true if a node has recently reported the given field, or has been removed
+ * from the cluster.
+ */
 export function isFieldFresh(field: 'updates' | 'certificates'): NonNullable<CheckAlert['isKnown']> {
   return ({ model }, subject) => {
     const node = findNodeByName(model, subject)

@@ -10,7 +10,7 @@ export type Threshold = {
   readonly default: number
   /** The selectors that an override of this threshold may use. */
   readonly per: readonly (keyof ThresholdTarget)[]
-  /** The description in the reference of the configuration. */
+  /** The description of the threshold in the configuration reference. */
   readonly describe: string
 }
 
