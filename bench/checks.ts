@@ -9,7 +9,7 @@ import { claimNetwork, FREE_PORTS } from '../src/lab/testing/network.ts'
 import type { WorldSpec } from '../src/lab/world/index.ts'
 import { type BenchModule, type BenchRow, type BenchSkip, rowWithMaxRatio } from './row.ts'
 
-/** The last commit without the checks of disks, backup schedules and the like. */
+/** The last commit before the checks of disks, backup schedules and so on were added. */
 const BASELINE = 'b6f58908'
 const MAX_RATIO = 1.25
 const ROOT = fileURLToPath(new URL('..', import.meta.url))
@@ -27,7 +27,10 @@ type Size = (typeof SIZES)[number]
 type LabHosts = ReturnType<Lab['state']>['hosts']
 type Cost = { readonly calls: number; readonly polls: number; readonly cpuMs: number }
 
-/** Compares the API calls and CPU time of the daemon with those of the baseline. Both watch the same lab at once. */
+/**
+ * Compares the daemon's API calls and CPU time with those of the baseline commit. Both daemons monitor the same lab at
+ * the same time.
+ */
 export const benchChecks: BenchModule = async () => {
   const directory = mkdtempSync(join(tmpdir(), 'bench-checks-'))
   try {

@@ -1,5 +1,6 @@
-// This program runs the daemon of a source tree on a fast clock, and prints its API calls and CPU time per minute. Its
-// arguments are the tree, the configuration file, the pace, and the simulated minutes of warm-up and of measurement.
+// This program runs the daemon from a given source tree on an accelerated clock, and prints its API calls and CPU time
+// per minute. The arguments are the source tree, the configuration file, the speed factor of the clock, and the lengths
+// of the warm-up and the measurement in simulated minutes.
 import { readFileSync } from 'node:fs'
 
 const [root = '', file = '', ...numbers] = process.argv.slice(2)

@@ -25,10 +25,12 @@ function subjectLabelsOf({ about }: DeclaredAlert): readonly string[] {
   return about === 'cluster' ? [] : [about]
 }
 
-/** Prometheus renames our `job` label, because it has one of its own. */
+/** Prometheus renames our `job` label to `exported_job`, because it sets a `job` label itself. */
 const variable = (label: string) => `$labels.${label === 'job' ? 'exported_job' : label}`
 
-/** Returns the template of the summary. The labels of the subject are missing if the alert is about the whole source. */
+/**
+ * Returns the template for an alert's summary. The subject labels are absent if the alert is about the whole source.
+ */
 function summaryOf(alert: DeclaredAlert): string {
   const source = SOURCE_LABELS[alert.source]
   const names = subjectLabelsOf(alert)

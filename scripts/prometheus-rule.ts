@@ -4,7 +4,7 @@ import { clusterRules } from './cluster-rules.ts'
 
 const RULE_FILES = ['rules', 'rules-proxmox', 'rules-power'].map((name) => `deploy/prometheus/${name}.yml`)
 
-/** Returns the text of a file of rules. A generated one is built anew, because its copy on disk may be stale. */
+/** Returns the text of a rule file. A generated file is regenerated, because the copy on disk may be stale. */
 export function ruleFileText(path: string): string {
   return clusterRules()[path] ?? readFileSync(new URL(`../${path}`, import.meta.url), 'utf8')
 }

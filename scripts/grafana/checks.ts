@@ -12,12 +12,15 @@ const AREA_TITLES: Readonly<Record<CheckArea, string>> = {
   backups: 'Checks of backups',
 }
 
-/** This has a series for every state of every service, and the findings show the states that matter. */
-const LEFT_OUT = 'proxmox_watchdog_cluster_ha_service_state'
+/**
+ * This metric gets no panel. It has a series for every state of every service, and the Findings panel already shows the
+ * states that matter.
+ */
+const METRIC_WITHOUT_PANEL = 'proxmox_watchdog_cluster_ha_service_state'
 const HALF_WIDTH: PanelSize = { width: 12, height: 7 }
 const FULL_WIDTH: PanelSize = { width: 24, height: 7 }
 
-/** The text of panels whose metric is absent as long as there is nothing to report. */
+/** The text shown in a panel whose metric is absent while there is nothing to report. */
 export const NOTHING_TO_REPORT = 'Nothing to report'
 
 /** Turns `proxmox_watchdog_cluster_zfs_pool_healthy` into `ZFS pool healthy`. */
@@ -37,14 +40,17 @@ function unitOf(metric: string): string | undefined {
   return metric.endsWith('_seconds') ? 's' : undefined
 }
 
-/** A point in time is shown as its distance from now. Zero stands for never, and is left out. */
-function distanceOf(metric: string): 'since' | 'until' | undefined {
+/**
+ * Returns whether a timestamp metric is shown as the time since or until that moment, or undefined for other metrics. A
+ * timestamp of zero means "never" and is not shown.
+ */
+function timeDirectionOf(metric: string): 'since' | 'until' | undefined {
   if (!metric.endsWith('_timestamp_seconds')) return undefined
   return /_(?:expiry|due)_/.test(metric) ? 'until' : 'since'
 }
 
 function expressionOf(metric: string, selector: string): string {
-  const distance = distanceOf(metric)
+  const distance = timeDirectionOf(metric)
   if (distance === undefined) return `${metric}${selector}`
   return distance === 'since' ? `time() - (${metric}${selector} > 0)` : `(${metric}${selector} > 0) - time()`
 }
@@ -61,16 +67,19 @@ const findingsPanel = timelinePanel('Findings', FULL_WIDTH, {
   nothing: NOTHING_TO_REPORT,
 })
 
-/** Returns the findings of all checks, and a panel for each metric of a check that the text `shown` does not mention. */
+/**
+ * Returns a section for the findings of all checks, followed by sections with a panel for each check metric whose name
+ * does not appear in `shown`.
+ */
 export function checkSections(shown: string): readonly { title: string; panels: readonly SizedPanel[] }[] {
   const sections = CHECK_AREAS.map((area) => {
     const metrics = ALL_CHECKS.filter((check) => check.area === area)
       .flatMap((check) => Object.entries(check.metrics ?? {}).map(([name, metric]) => ({ check, name, ...metric })))
-      .filter(({ name }) => name !== LEFT_OUT && !shown.includes(name))
+      .filter(({ name }) => name !== METRIC_WITHOUT_PANEL && !shown.includes(name))
     const panels = metrics.map(({ check: { source = 'cluster', alerts }, name, help, labels }, index) => {
       const by = source === 'cluster' ? labels : [...new Set([SOURCE_LABELS[source], ...labels])]
       const value = expressionOf(name, source === 'cluster' ? '{cluster="$cluster"}' : '')
-      const distance = distanceOf(name)
+      const distance = timeDirectionOf(name)
       const isAlone = index === metrics.length - 1 && index % 2 === 0
       return timeSeriesPanel(
         distance === undefined ? titleOf(name) : `${titleOf(name)} (time ${distance})`,

@@ -15,7 +15,7 @@ async function takeScreenshot(page: Page, name: string): Promise<void> {
   console.log(`${path} written.`)
 }
 
-/** Gives the simulated hosts a simulated month, with one short outage and one night of updates. */
+/** Adds a month of history for the simulated hosts, with one short outage and one night of updates. */
 async function addHistory(site: PageSite): Promise<void> {
   const DAY_MS = 86_400_000
   const { about } = site.daemon

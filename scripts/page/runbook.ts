@@ -69,7 +69,7 @@ function renderMarkup(escaped: string): string {
     if (strong !== undefined) return `<b>${renderMarkup(strong)}</b>`
     if (emphasis !== undefined) return `<i>${renderMarkup(emphasis)}</i>`
     if (/^(?:#|https:)/.test(target)) return `<a href="${target}">${renderMarkup(label)}</a>`
-    // The other pages of the manual are not served, so they are only named.
+    // The daemon does not serve the other pages of the manual, so links to them are rendered as file names.
     const file = target.replace(/#.*/, '')
     return label === file ? `docs/${file}` : `${renderMarkup(label)} <span class="dim">(docs/${file})</span>`
   })

@@ -1,20 +1,22 @@
 # shellcheck shell=sh
 # Resets a network card whose transmit queue is stuck, and turns off the offloads that often cause that.
 # A reset takes the link down for seconds, or for half a minute with spanning tree, which can get a healthy node fenced.
-# Every check here therefore counts an unclear result as a reason not to reset.
+# The port is therefore never reset if any check gives an inconclusive result.
 
 NET=/sys/class/net
-# How recent the kernel's report must be. The drivers repeat it every 2 to 5 seconds.
+# The maximum age of a hang report in seconds. The drivers repeat the report every 2 to 5 seconds.
 HANG_WINDOW=30
-# The pause between the two checks before a reset, in which the driver may recover by itself.
+# Seconds between the two checks before a reset. This gives the driver time to recover by itself.
 HANG_PAUSE=5
-# How long the peers get to respond after a reset.
+# Seconds to wait for a peer to respond after a reset.
 RESET_PATIENCE=45
-# This is longer than HANG_WINDOW, so each reset needs a report that is newer than the previous reset.
+# The minimum number of seconds between two resets. It is longer than HANG_WINDOW, so each reset requires a hang report
+# that is newer than the previous reset.
 RESET_INTERVAL=90
 RESET_PERIOD=86400
 COROSYNC_CONF=/etc/corosync/corosync.conf
-# This file holds "PORT MASTER" from just before a port is taken down until it is back.
+# This file contains "PORT MASTER". It is written just before a port is taken down, and removed once the port is
+# restored.
 PORT_IN_RESET=$RUN/port-in-reset
 
 watch_cards() {
@@ -27,7 +29,7 @@ watch_cards() {
   done
 }
 
-# Prints the bus address of a port. Bridges, bonds, VLANs and the ports of guests have none.
+# Prints the bus address of a port. Bridges, bonds, VLANs and guest interfaces have no bus address.
 bus_address() {
   [ -e "$NET/$1/device" ] && basename "$(readlink -f "$NET/$1/device")"
 }
@@ -46,8 +48,8 @@ master_of() {
   [ ! -e "$NET/$1/master" ] || basename "$(readlink "$NET/$1/master")"
 }
 
-# Prints the physical ports for which the kernel has just reported a hang. A later change of the link means that the
-# driver has reset the port itself. igb and igc name only the bus address, and older kernels put the port after
+# Prints the physical ports for which the kernel has just reported a hang. A link change after the report means that the
+# driver has already reset the port. igb and igc log only the bus address, and older kernels log the port name after
 # "NETDEV WATCHDOG:".
 hung_ports() {
   kernel_log=$(timeout 5 journalctl --quiet --dmesg --output cat --since "-${HANG_WINDOW}s" 2>/dev/null)
@@ -62,7 +64,8 @@ hung_ports() {
 }
 
 needs_reset() {
-  # Without a carrier, the cable is out, the link is being negotiated, or an administrator has taken the port down.
+  # No carrier means that the cable is unplugged, the link is being negotiated, or an administrator has taken the port
+  # down.
   grep -qsx 1 "$NET/$1/carrier" || return 1
   [ ! -e "$PORT_IN_RESET" ] && ! network_is_changing || return 1
   case $(peers_through "$1") in
@@ -124,12 +127,12 @@ peers_through() {
 }
 
 try_hop() {
-  # A firewall may drop pings, but a reply to a new ARP request also proves that the port sends.
+  # A firewall may drop pings, but a reply to a new ARP request also proves that the port can transmit.
   ip neigh flush to "$1" dev "$2" 2>/dev/null
   ping -n -c 3 -i 0.3 -W 1 -I "$2" "$1" >/dev/null 2>&1
   outcome=$?
   neighbour=$(ip neigh show to "$1" dev "$2")
-  # A router that runs as a guest on this node responds even if the port is dead.
+  # Ignore a router that runs as a guest on this node, because it responds even if the port is dead.
   if is_local_guest "$(word_after lladdr "$neighbour")"; then return 0; fi
   case $outcome:$neighbour in
     0:* | *REACHABLE*) echo reachable ;;
@@ -142,7 +145,8 @@ is_local_guest() {
   [ -n "$1" ] && bridge fdb show 2>/dev/null | grep -qE "^$1 dev (tap|veth|fwpr)[0-9]"
 }
 
-# Prints the file with the uptime of each reset of the port $1. Dry runs have their own, so they use up no real resets.
+# Prints the path of the file that records the uptime at each reset of the port $1. Dry runs use a separate file, so
+# that they do not count toward the limit for real resets.
 resets_file() {
   echo "$RUN/resets-$1-$CARD_RESET"
 }
@@ -190,8 +194,8 @@ reset_port() {
   refresh_soon
 }
 
-# Prints the arguments of `ip` that restore the routes of the port $1 and of its VLANs, which the kernel deletes when the
-# port goes down. It also makes the kernel keep their IPv6 addresses.
+# Prints the `ip` arguments that restore the routes of the port $1 and its VLANs, because the kernel deletes these
+# routes when the port goes down. It also tells the kernel to keep the IPv6 addresses of these interfaces.
 routes_to_keep() {
   for path in "$NET/$1" "$NET/$1"/upper_*; do
     device=${path##*/}
@@ -199,14 +203,15 @@ routes_to_keep() {
     if [ ! -d "$path" ] || [ "$device" = "$(master_of "$1")" ]; then continue; fi
     { echo 1 >"/proc/sys/net/ipv6/conf/$device/keep_addr_on_down"; } 2>/dev/null
     for family in 4 6; do
-      # The default route is listed first, but may depend on the others.
+      # Reverse the order, because the default route is listed first but may depend on the other routes.
       ip "-$family" route show table all dev "$device" | grep -v -e 'table local' -e 'proto ra' | tac |
         sed "s/^/-$family route add /; s/\$/ dev $device/"
     done
   done
 }
 
-# Brings up the port of an unfinished reset, and puts it back into its bridge or bond. Each run retries until that works.
+# Brings up the port of an unfinished reset and returns it to its bridge or bond. Every run retries this until it
+# succeeds.
 bring_port_back() {
   [ -e "$PORT_IN_RESET" ] || return 0
   read -r returning owner <"$PORT_IN_RESET"
@@ -220,7 +225,7 @@ bring_port_back() {
   if [ -z "$owner" ] || [ ! -d "$NET/$owner" ] || [ -n "$(master_of "$returning")" ]; then rm -f "$PORT_IN_RESET"; fi
 }
 
-# Waits for the port $1 to work again. If it does not, prints why and succeeds.
+# Waits for the port $1 to work again. Returns 1 if it does; otherwise prints the problem and returns 0.
 problem_after_reset() {
   deadline=$(($(now) + RESET_PATIENCE))
   while

@@ -23,7 +23,9 @@ const DEFAULT_PORT = '8007'
 const MAX_RESPONSE_BYTES = 8 * 1024 ** 2
 const MAX_QUOTED_LENGTH = 200
 
-/** The server answers most errors of a handler with 400 and plain text (proxmox-rest-server, src/formatter.rs). */
+/**
+ * The server reports most handler errors with status 400 and a plain-text body (proxmox-rest-server, src/formatter.rs).
+ */
 const FAILURES: Readonly<Record<number, ApiFailure>> = {
   400: 'rejected',
   401: 'unauthorized',
@@ -31,11 +33,15 @@ const FAILURES: Readonly<Record<number, ApiFailure>> = {
   404: 'not-found',
 }
 
-/** Returns a read-only client of a Proxmox Backup Server. It keeps no connection open, so it needs no closing. */
+/**
+ * Returns a read-only client for a Proxmox Backup Server. The client keeps no connections open, so it does not need to
+ * be closed.
+ */
 export function createBackupServer(settings: BackupServerSettings): BackupServer {
   const { name, mayBeOff, storages, tls, token, timeoutMs } = settings
   const base = new URL(settings.url)
-  // The URL class drops an explicit port 443, which is needed behind a reverse proxy.
+  // Look for a port in the original text, because the URL class drops an explicit port 443, which is needed behind a
+  // reverse proxy.
   if (!/^https:\/\/[^/]*:\d+(?:[/?#]|$)/i.test(settings.url)) base.port = DEFAULT_PORT
   const fingerprint = tls !== undefined && 'fingerprint' in tls ? tls.fingerprint : undefined
   return {
@@ -66,7 +72,8 @@ export function createBackupServer(settings: BackupServerSettings): BackupServer
       return failure(response.code, `${name} at ${base.host} cannot be read: ${response.sentence}.${hint}`)
     },
     grantCommand(needs) {
-      // A token has only the privileges that its user has too.
+      // Grant the privileges to both the user and the token, because a token cannot have privileges that its user
+      // lacks.
       const ids = [token.id.split('!')[0] ?? '', token.id].map(shellWord)
       const grants = new Set(needs.map(({ path, anyOf }) => `${path} ${anyOf[0]?.replace('.', '')}`))
       const commands = [...grants].flatMap((grant) =>
@@ -97,10 +104,10 @@ function resultOf({ name, token }: BackupServerSettings, path: string, { status,
       'unauthorized',
       `${name} does not accept the token ${token.id}. Check its ID, its secret and its expiry date.`,
     )
-  // Servers before 3.2 do not have this path, which is the only one that may be missing.
+  // Servers before 3.2 do not have /admin/gc. No other path is expected to be missing.
   const code = status === 404 && path.endsWith('/admin/gc') ? 'not-supported' : (FAILURES[status] ?? 'server-error')
   const reason = text.trimStart().startsWith('<') ? '' : text.replace(/\s+/g, ' ').trim().slice(0, MAX_QUOTED_LENGTH)
-  // If the server is off, a reverse proxy in front of it still responds.
+  // A reverse proxy responds with one of these statuses if the server behind it is off.
   const isOff = status >= 502 && status <= 504
   return failure(
     isOff ? 'unreachable' : code,

@@ -30,7 +30,10 @@ const ADVICE: Readonly<Record<RebootCause, string>> = {
   'cannot-tell': 'To catch the cause next time, keep a persistent journal, grant Sys.Syslog, and set up netconsole.',
 }
 
-/** Returns the advice for a reboot, and the cause that it is about. A hung card matters more than what ended the hang. */
+/**
+ * Returns the advice for a reboot and the cause that the advice addresses. A hung network card takes precedence over
+ * the event that ended the hang, unless that was a panic or a hardware error.
+ */
 export function adviceFor({ cause, before }: { readonly cause: RebootCause; readonly before?: RebootCause }) {
   const about = before === 'network-card-hang' && cause !== 'panic' && cause !== 'hardware-error' ? before : cause
   return { about, text: ADVICE[about] }

@@ -32,7 +32,7 @@ export function classifyReboot(given: RebootEvidence): RebootVerdict {
   const findings = withHungCard(candidateDiagnoses(evidence, end), hang)
   // Prefer a cause that is certain to one that is only probable, regardless of its source.
   const best = findings.find(({ confidence }) => confidence === 'certain') ?? findings[0]
-  // A hung card resets nothing by itself, so it is also named if something else is known to have ended the boot.
+  // A hung card does not reset a node by itself, so the verdict mentions it even if another cause ended the boot.
   const verdictOf = (finding: RebootDiagnosis, before?: RebootCause) => {
     if (card === undefined || (card.diagnosis.confidence === 'possible' && best !== hang))
       return buildVerdict(evidence, finding, before === undefined ? {} : { before })
@@ -60,7 +60,10 @@ export function classifyReboot(given: RebootEvidence): RebootVerdict {
   return verdictOf({ ...best, lines: [...best.lines, ...earlier.lines] }, earlier.cause)
 }
 
-/** Adds a hung card as the last candidate. If it is probable, it explains blocked tasks too: they wait for the network. */
+/**
+ * Appends a hung card as the last candidate cause. A probable hang also replaces `host-stall`, because tasks block
+ * while they wait for the network.
+ */
 function withHungCard(findings: readonly RebootDiagnosis[], hang: RebootDiagnosis | undefined) {
   if (hang === undefined) return findings
   return [...findings.filter(({ cause }) => cause !== 'host-stall' || hang.confidence === 'possible'), hang]

@@ -4,11 +4,16 @@ import { findUnrecoveredQuorumLoss } from './journal-rules.ts'
 import { type BootLogTail, evidenceLinesOf } from './one-record.ts'
 import type { RebootDiagnosis } from './types.ts'
 
-/** Drivers repeat their report every few seconds, and a shutdown ends the reports when it takes the network down. */
+/**
+ * The maximum time between two reports of the same hang, or between the last report and the end of the boot. Drivers
+ * repeat the report every few seconds, but stop when a shutdown takes the network down.
+ */
 const HANG_EVIDENCE_WINDOW_MS = 120_000
-/** A driver that resets a card in vain reports the next hang within this time after the link is up. */
+/**
+ * If the driver's own reset does not fix the card, the next hang is reported within this time after the link comes up.
+ */
 const RELAPSE_WINDOW_MS = 30_000
-/** Many cards hang once or twice and recover. */
+/** Fewer reports do not indicate a lasting hang, because many cards hang once or twice and then recover. */
 const MIN_REPORTS_OF_LASTING_HANG = 3
 
 /** Detects a network card that was hung when the boot ended. `sentence` names the card. */
@@ -19,7 +24,8 @@ export function detectHungCard(end: BootLogTail): { diagnosis: RebootDiagnosis; 
   const isAboutPort = ({ line }: Clue) => line.message.split(/:? /).includes(port)
   const linkUp = end.clues.find((clue) => clue.kind === 'link-up' && clue.index > last.index && isAboutPort(clue))
   if (linkUp !== undefined && (end.beforeEndMs(linkUp) ?? Infinity) > RELAPSE_WINDOW_MS) return undefined
-  // Older kernels log `NETDEV WATCHDOG` only once in a boot. Then only a lasting loss of quorum shows that it went on.
+  // Older kernels log `NETDEV WATCHDOG` only once per boot. On those kernels, a lasting loss of quorum is the only
+  // evidence that the hang continued.
   const quorum = findUnrecoveredQuorumLoss(end)
   const isCutOff = quorum !== undefined && Math.abs(msBetweenLines(last.line, quorum.line)) < RELAPSE_WINDOW_MS
   if (!isCutOff && (end.beforeEndMs(last) ?? Infinity) > HANG_EVIDENCE_WINDOW_MS) return undefined
@@ -41,7 +47,10 @@ export function detectHungCard(end: BootLogTail): { diagnosis: RebootDiagnosis; 
   }
 }
 
-/** Reads `e1000e 0000:00:1f.6 eno1: ...`, `igb 0000:01:00.0: ...` and `NETDEV WATCHDOG: eno1 (e1000e): ...`. */
+/**
+ * Extracts the port and the driver from messages such as `e1000e 0000:00:1f.6 eno1: ...`, `igb 0000:01:00.0: ...` and
+ * `NETDEV WATCHDOG: eno1 (e1000e): ...`.
+ */
 function cardOf({ line }: Clue): { port: string; driver?: string } {
   const [, port, driver] = /^NETDEV WATCHDOG: (\S+) \((\S+)\)/.exec(line.message) ?? []
   if (port !== undefined) return { port, driver }

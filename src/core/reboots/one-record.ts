@@ -46,7 +46,8 @@ function linesMissingFromDisk(disk: readonly string[], copy: readonly string[]):
   return copy.filter((text) => {
     const line = parseLine(text)
     const ms = line === undefined ? -1 : msBetweenLines(diskEnd, line)
-    // The lines have no year, so one from December seems to come eleven months after the next January.
+    // The timestamps have no year, so a line from December appears to be eleven months later than one from the
+    // following January.
     if (ms > HALF_A_YEAR_MS) return false
     // With timestamps in whole seconds, several lines can share the last second.
     return ms > 0 || (ms === 0 && !disk.includes(text))

@@ -98,7 +98,7 @@ export const CLUE_PATTERNS: readonly CluePattern[] = [
   { kind: 'stall', by: /^kernel$/, says: /^rcu: INFO: rcu_\w+ (?:self-)?detected stall/ },
   { kind: 'stall', by: /^kernel$/, says: /^(?:blk_update_request: |critical )?(?:I\/O|medium|target) error, dev \w+/ },
   { kind: 'stall', by: /^kernel$/, says: /^nvme nvme\d+: (?:I\/O \d+ .*timeout|controller is down)/ },
-  // igb and igc name only the bus address, and older kernels put the port after `NETDEV WATCHDOG:`.
+  // igb and igc log only the bus address, and older kernels log the port name after `NETDEV WATCHDOG:`.
   { kind: 'card-hang', by: /^kernel$/, says: /^(?:\S+ ){1,2}\S+: Detected (?:Hardware|Tx) Unit Hang/ },
   {
     kind: 'card-hang',

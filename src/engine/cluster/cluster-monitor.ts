@@ -67,7 +67,10 @@ export class ClusterMonitor implements CheckData {
     await Promise.all([...this.#clusters, ...this.#backupServers].map((each) => each.close()))
   }
 
-  /** Replaces the monitored Backup Servers. An unchanged one must be the same object. Call it after `start`. */
+  /**
+   * Replaces the monitored Backup Servers. A server whose configuration has not changed must be passed as the same
+   * object as before. Call this after `start`.
+   */
   async useBackupServers(servers: readonly BackupServer[]): Promise<void> {
     const old = this.#backupServers
     const clusters = () => this.#clusters.map((cluster) => cluster.lastModel())

@@ -14,7 +14,7 @@ export class ObservedAlerts {
   readonly #parts: Parts
   /**
    * The conditions that were reported as active. The core stores nothing for a disabled alert or on a follower, but the
-   * metrics and views still need to know what has not ended.
+   * metrics and views still need to know which conditions are active.
    */
   readonly #reported = new Map<string, AlertObservation & { readonly since: At }>()
   /** The conditions that must be reported again even if they have not changed. */

@@ -15,18 +15,18 @@ import type { Clock } from '../../ports/clock.ts'
 const MINUTE = 60_000
 const HOUR = 60 * MINUTE
 
-/** The first readings wait for the first polls of the cluster, which are more urgent. */
+/** The first readings are delayed so that the more urgent initial polls of the cluster run first. */
 const START_DELAY_MS = 5_000
-/** The longest sleep, after which the poller notices nodes that have come online. */
+/** The poller wakes at least this often, so that it notices nodes that have come online. */
 const MAX_SLEEP_MS = 15_000
 const RETRY_MS = 2 * MINUTE
 const FORBIDDEN_RETRY_MS = 10 * MINUTE
 /**
- * A slow request that got no response may still occupy one of pvedaemon's three workers, and nothing shows when it ends.
- * The first, second and any further hang in a row delay the same reading by these times.
+ * The retry delays for a reading after its first, second and any further consecutive hang. A slow request that got no
+ * response may still occupy one of pvedaemon's three workers, and there is no way to tell when it finishes.
  */
 const HUNG_RETRY_MS = [15 * MINUTE, 2 * HOUR, 24 * HOUR]
-/** The other slow readings of that node wait this long after one hang, and after several. */
+/** How long all slow readings of a node are paused after one hang, and after several. */
 const HUNG_NODE_PAUSE_MS = [15 * MINUTE, HOUR]
 
 /** A node that can be read now, or the source itself if `node` is empty. `boot` changes when it reboots. */
@@ -38,19 +38,25 @@ export type ReadingPollerParts = {
   readonly readings: readonly Reading[]
   readonly targets: () => readonly ReadTarget[]
   readonly clusters: () => ReadContext<unknown>['clusters']
-  /** Keeps the readings that are marked `isStored`, by `readingKey`. */
+  /** Persists the values of readings marked `isStored`, keyed by `readingKey`. */
   readonly store?: ReadingStore
   /** The values of the journal readings, by `readingKey`. */
   readonly journals?: ReadonlyMap<string, unknown>
 }
 
-/** The schedule of one target. It is discarded when the node goes away or reboots, which also ends any hang. */
+/**
+ * The polling schedule of one target. It is discarded when the node goes offline or reboots, because that also ends any
+ * hung request.
+ */
 type Schedule = ReadTarget & {
   readonly dueMs: Map<Reading, number>
   readonly hangs: Map<Reading, number>
 }
 
-/** Makes the readings of one source, one request at a time, apart from the polling that safety decisions depend on. */
+/**
+ * Polls the readings of one source, one request at a time. It runs separately from the polling that safety decisions
+ * depend on.
+ */
 export class ReadingPoller {
   readonly #parts: ReadingPollerParts
   readonly #closing = new AbortController()
@@ -147,7 +153,7 @@ export class ReadingPoller {
     const { clock, source, clusters, journals } = this.#parts
     const key = readingKey(reading, node)
     const record = this.#records.get(key)
-    // A stored value that the reading cannot use, such as one from another version, is tried only once.
+    // Stop using the stored value if the reading failed to parse it, for example because another version wrote it.
     const usesStore = reading.isStored === true && record?.error?.code !== 'malformed-answer'
     const last = record?.last?.value ?? (usesStore ? this.#parts.store?.load(key) : undefined)
     const previous = last === NOT_APPLICABLE ? undefined : last

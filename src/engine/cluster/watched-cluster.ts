@@ -33,9 +33,15 @@ const JOURNAL_READINGS = declaredBy(CHECKS.cluster, (check) => check.journals)
 
 /** A cached model of this age is recomputed before it is returned. */
 const MODEL_CACHE_MS = 1_000
-/** The guards get every change at once, but the checks cost more and run at most this often. */
+/**
+ * The minimum interval between runs of the checks. The guards receive every change immediately, but the checks are more
+ * expensive.
+ */
 const CHECK_INTERVAL_MS = 5_000
-/** Listing the network interfaces costs about as much as building the model, and they rarely change. */
+/**
+ * How long this machine's addresses are cached. They rarely change, and listing the network interfaces costs about as
+ * much as building the model.
+ */
 const OWN_ADDRESSES_CACHE_MS = 15_000
 
 /** Holds the latest model of one cluster and the state that is carried from one evaluation to the next. */
@@ -73,7 +79,7 @@ export class WatchedCluster {
       })
   }
 
-  /** What the checks were last run on, apart from the model. */
+  /** The inputs of the most recent evaluation, excluding the model. */
   get inputs(): ClusterInputs {
     return this.#inputs
   }
@@ -160,7 +166,7 @@ export class WatchedCluster {
     await Promise.all([this.#missedGuestStarter.close(), this.#poller?.close()])
   }
 
-  /** Returns the cluster and its online nodes. Nodes that are shutting down are left alone. */
+  /** Returns the targets to poll: the cluster itself and its online nodes, except nodes that are shutting down. */
   #readTargets(): readonly ReadTarget[] {
     const model = this.#model
     if (model?.trusted !== true) return []

@@ -40,8 +40,8 @@ function parseJob(kind: JobKind, job: Row, previous: readonly ServerJob[], seenS
   const nextS = maybeNumber(job['next-run'])
   // Until a garbage collection has succeeded once, the server reports no last run and calculates the next run from the
   // current time (proxmox-backup 3.2.4, src/api2/admin/datastore.rs, garbage_collection_status).
-  const isUnproven = kind === 'gc' && job.upid == null && schedule === before?.schedule
-  const dueS = isUnproven ? (before?.dueS ?? nextS) : nextS
+  const hasNeverSucceeded = kind === 'gc' && job.upid == null && schedule === before?.schedule
+  const dueS = hasNeverSucceeded ? (before?.dueS ?? nextS) : nextS
   return {
     ...{ kind, id, store: text(job.store), schedule, dueS, seenS },
     // The server omits the result of the last run while the job is running.
@@ -92,8 +92,8 @@ const SERVER_JOB_OVERDUE: Threshold = {
 const jobsOf = (context: BackupServerContext) =>
   Object.values(JOB_READINGS).flatMap((reading) => context.known(reading).flatMap(({ value }) => value))
 const subjectOf = ({ kind, id }: ServerJob) => `${kind}/${id}`
-const nameFrom = (kind = '', id = '') => `${JOB_NAMES[kind as JobKind] ?? 'Job'} ${id}`
-const nameOf = ({ kind, id }: ServerJob) => nameFrom(kind, id)
+const jobNameOf = (kind = '', id = '') => `${JOB_NAMES[kind as JobKind] ?? 'Job'} ${id}`
+const nameOf = ({ kind, id }: ServerJob) => jobNameOf(kind, id)
 
 /**
  * Reports whether the last run failed. Warnings count only for a garbage collection, which warns when chunks are
@@ -117,7 +117,7 @@ function describeFailure(job: ServerJob, { source }: BackupServerContext): strin
 }
 
 /** Builds an `isKnown` function that lets an alert resolve once its job has been removed or satisfies `isOver`. */
-function hasEnded(isOver: (job: ServerJob, context: BackupServerContext) => boolean) {
+function isKnownWhen(isOver: (job: ServerJob, context: BackupServerContext) => boolean) {
   return (context: BackupServerContext, subject: string): boolean => {
     const [kind, id] = subject.split('/')
     const reading = JOB_READINGS[kind as JobKind] as Reading<readonly ServerJob[]> | undefined
@@ -132,7 +132,7 @@ function hasEnded(isOver: (job: ServerJob, context: BackupServerContext) => bool
 }
 
 const resolutionFor = (words: string) => (subject: string, context: BackupServerContext) =>
-  `${nameFrom(...subject.split('/'))} ${jobsOf(context).some((job) => subjectOf(job) === subject) ? words : 'was removed or disabled'}.`
+  `${jobNameOf(...subject.split('/'))} ${jobsOf(context).some((job) => subjectOf(job) === subject) ? words : 'was removed or disabled'}.`
 
 export const serverJobs: BackupServerCheck = {
   name: 'pbs-jobs',
@@ -149,12 +149,12 @@ export const serverJobs: BackupServerCheck = {
       firstStep: 'Read the log of its last task on the Backup Server.',
       forMs: 0,
       keepFiringMs: 0,
-      summary: (_, { kind, server_job, server }) => `${nameFrom(kind, server_job)} on ${server} failed`,
+      summary: (_, { kind, server_job, server }) => `${jobNameOf(kind, server_job)} on ${server} failed`,
       failing: (context) =>
         jobsOf(context)
           .filter(hasFailed)
           .map((job) => ({ subject: subjectOf(job), sentence: describeFailure(job, context) })),
-      isKnown: hasEnded(({ last }) => last !== undefined),
+      isKnown: isKnownWhen(({ last }) => last !== undefined),
       resolution: resolutionFor('has succeeded'),
     },
     PbsJobOverdue: {
@@ -164,7 +164,7 @@ export const serverJobs: BackupServerCheck = {
       firstStep: 'Look for a stuck task on the Backup Server, and check that proxmox-backup-proxy runs.',
       forMs: 0,
       keepFiringMs: 0,
-      summary: (_, { kind, server_job, server }) => `${nameFrom(kind, server_job)} on ${server} is overdue`,
+      summary: (_, { kind, server_job, server }) => `${jobNameOf(kind, server_job)} on ${server} is overdue`,
       failing: (context) =>
         jobsOf(context)
           .filter((job) => job.isSteady && isLate(job, context))
@@ -174,7 +174,9 @@ export const serverJobs: BackupServerCheck = {
           })),
       // After a restart, a garbage collection that has never run appears to be on time, so that must not resolve the
       // alert.
-      isKnown: hasEnded((job, context) => !isLate(job, context) && (job.last !== undefined || job.dueS === undefined)),
+      isKnown: isKnownWhen(
+        (job, context) => !isLate(job, context) && (job.last !== undefined || job.dueS === undefined),
+      ),
       resolution: resolutionFor('is no longer overdue'),
     },
   },

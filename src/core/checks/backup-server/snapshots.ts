@@ -117,10 +117,10 @@ export const snapshots: Reading<Snapshots> = {
         'No storage of a cluster points to this server. Name them under `storages`, or set `storages: []` if it only holds copies.'
       gaps.push({ prefix: '', why })
     }
-    const urgency = ({ guest, version }: (typeof found)[number]) =>
+    const lastListedS = ({ guest, version }: (typeof found)[number]) =>
       guest.listed?.version === version ? guest.listed.atS : 0
-    const stale = found.filter((each) => each.guest.count > 0 && atS - urgency(each) >= LIST_EVERY_S)
-    for (const each of stale.sort((a, b) => urgency(a) - urgency(b)).slice(0, MAX_LISTS_PER_READING)) {
+    const stale = found.filter((each) => each.guest.count > 0 && atS - lastListedS(each) >= LIST_EVERY_S)
+    for (const each of stale.sort((a, b) => lastListedS(a) - lastListedS(b)).slice(0, MAX_LISTS_PER_READING)) {
       const listed = yield* listSnapshots(each.params)
       if (listed === undefined)
         gaps.push({
@@ -209,7 +209,7 @@ const guestsOf = (context: BackupServerContext) => context.known(snapshots).flat
 
 function describeIfMissing(each: GuestSnapshots, atS: number, context: BackupServerContext): string | undefined {
   const { guest, storage, newestS, expected, reportedS } = each
-  if (expected === undefined || guest.tags.includes(NO_ALERT_TAG) || !isJudged(each)) return undefined
+  if (expected === undefined || guest.tags.includes(NO_ALERT_TAG) || !isNewestSnapshotKnown(each)) return undefined
   const place = `${context.source} (storage ${storage})`
   const has =
     newestS === undefined
@@ -224,7 +224,7 @@ function describeIfMissing(each: GuestSnapshots, atS: number, context: BackupSer
 }
 
 /** Reports whether the guest's newest finished snapshot is known, or the guest is known to have none. */
-const isJudged = ({ count, newestS, listed }: GuestSnapshots) =>
+const isNewestSnapshotKnown = ({ count, newestS, listed }: GuestSnapshots) =>
   count === 0 || newestS !== undefined || listed !== undefined
 
 function findingsOf(
@@ -243,7 +243,7 @@ function findingsOf(
  * Builds an `isKnown` function that lets an alert resolve once the guest satisfies `isOver`, or is missing from a
  * storage that could be read.
  */
-function hasEnded(isOver: (guest: GuestSnapshots) => boolean) {
+function isKnownWhen(isOver: (guest: GuestSnapshots) => boolean) {
   return (context: BackupServerContext, subject: string) =>
     context.known(snapshots).some(({ value: { gaps, guests } }) => {
       const guest = guests.find((each) => each.subject === subject)
@@ -286,7 +286,7 @@ export const serverSnapshots: BackupServerCheck = {
       keepFiringMs: 0,
       summary: (_, { vmid, server }) => `Guest ${vmid} has no recent snapshot on ${server}`,
       failing: (context) => findingsOf(context, (guest, atS) => describeIfMissing(guest, atS, context)),
-      isKnown: hasEnded(
+      isKnown: isKnownWhen(
         ({ newestS, expected, guest }) =>
           (newestS !== undefined && (expected?.isNew !== true || newestS >= expected.sinceS)) ||
           expected === undefined ||
@@ -316,7 +316,7 @@ export const serverSnapshots: BackupServerCheck = {
               : `The newest good one is from ${timeText(listed.verifiedS)}.`
           return `Verification failed for ${count(listed.failedS.length, 'snapshot')} of ${guestName(guest)} on ${context.source} (storage ${storage}), most recently that of ${timeText(failedS)}. ${good}`
         }),
-      isKnown: hasEnded(({ listed, count }) => listed !== undefined || count === 0),
+      isKnown: isKnownWhen(({ listed, count }) => listed !== undefined || count === 0),
       resolution: resolutionFor((name) => `${name} has no damaged snapshot any more.`),
     },
   },
@@ -335,7 +335,7 @@ export const serverSnapshots: BackupServerCheck = {
       help: 'The time of the newest finished snapshot of a guest, or 0 if it has none.',
       labels: LABELS,
       samples: (context) =>
-        samplesOf(guestsOf(context).filter(isJudged), (each) => [labelsOf(each), each.newestS ?? 0]),
+        samplesOf(guestsOf(context).filter(isNewestSnapshotKnown), (each) => [labelsOf(each), each.newestS ?? 0]),
     },
     proxmox_watchdog_pbs_snapshots_damaged: {
       help: 'Number of snapshots of a guest that failed their verification.',
@@ -347,7 +347,9 @@ export const serverSnapshots: BackupServerCheck = {
     guestsOf(context).map((each) => ({
       subject: each.subject,
       name: `${each.guest.name} (${each.guest.vmid})`,
-      ...(isJudged(each) ? each.newestS === undefined && { state: 'not-applicable' } : { state: 'unknown' }),
+      ...(isNewestSnapshotKnown(each)
+        ? each.newestS === undefined && { state: 'not-applicable' }
+        : { state: 'unknown' }),
       values: [
         timeValue('Newest', each.newestS),
         { label: 'Storage', text: each.storage },

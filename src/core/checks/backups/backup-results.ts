@@ -16,7 +16,7 @@ import { backupHistory, ledgerOf, localTime, maybeSameStorage } from './runs.ts'
 /** How long a failed backup is reported if no job will repeat it, as with a manual backup. */
 const MANUAL_BACKUP_ALERT_S = 86_400
 /** How long to report an aborted job that missed no guest, if the job never runs on that node again. */
-const HARMLESS_ABORT_S = 8 * 86_400
+const EMPTY_ABORT_ALERT_S = 8 * 86_400
 const BACKUP_LOOKBACK_S = 25 * 3600
 
 /**
@@ -54,7 +54,7 @@ export function describeFailedBackup(guest: GuestModel, backup: GuestBackup, con
  * storage is missing. The log names the missed guests only if the job lists its guests explicitly. Otherwise they are
  * assumed to be the guests backed up on that node the day before or, failing that, the node's guests that a job covers.
  */
-function isMadeUpFor(run: BackupRun, context: ClusterContext): boolean {
+function areMissedGuestsBackedUp(run: BackupRun, context: ClusterContext): boolean {
   const { node, startS, endS, log } = run
   const { runs, byGuest } = ledgerOf(context)
   const named = storageOfRun(run)
@@ -70,7 +70,7 @@ function isMadeUpFor(run: BackupRun, context: ClusterContext): boolean {
     if (log?.unreached !== undefined) return log.unreached.includes(String(guest.vmid))
     return usual.size > 0 ? usual.has(guest.vmid) : guest.node === node
   })
-  if (meant.length === 0) return later.length > 0 || context.now.wallMs / 1000 - endS > HARMLESS_ABORT_S
+  if (meant.length === 0) return later.length > 0 || context.now.wallMs / 1000 - endS > EMPTY_ABORT_ALERT_S
   return meant
     .filter((guest) => willRepeat(guest, storage, context))
     .every(({ vmid }) => byGuest.get(vmid)?.some((each) => each.endS > endS && maybeSameStorage(each.storage, storage)))
@@ -78,7 +78,7 @@ function isMadeUpFor(run: BackupRun, context: ClusterContext): boolean {
 
 function abortedJobs(context: ClusterContext): readonly BackupRun[] {
   const byNode = Map.groupBy(ledgerOf(context).runs.filter(isAbortedBackupRun), ({ node }) => node)
-  return [...byNode.values()].flatMap((runs) => runs.find((run) => !isMadeUpFor(run, context)) ?? [])
+  return [...byNode.values()].flatMap((runs) => runs.find((run) => !areMissedGuestsBackedUp(run, context)) ?? [])
 }
 
 /**

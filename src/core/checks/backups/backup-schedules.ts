@@ -9,7 +9,7 @@ import { backupHistory, ledgerOf, localTime } from './runs.ts'
 
 type MissedDuty = Duty & { readonly miss: Miss }
 
-const missedIn = memoized((context: ClusterContext) =>
+const missedDutiesOf = memoized((context: ClusterContext) =>
   dutiesOf(context).filter((duty): duty is MissedDuty => duty.miss !== undefined),
 )
 
@@ -56,7 +56,7 @@ function findingsOf(
 }
 
 /** Builds an `isKnown` function that reports whether the state of every backup belonging to a subject is known. */
-function isJudged(subjectOf: (duty: Duty) => string): NonNullable<CheckAlert['isKnown']> {
+function areBackupStatesKnown(subjectOf: (duty: Duty) => string): NonNullable<CheckAlert['isKnown']> {
   return (context, subject) =>
     isGuestListFresh(context) &&
     context.model.backups?.fresh === true &&
@@ -84,11 +84,11 @@ const jobOverdue: CheckAlert = {
   summary: (_, { backup_job, node }) => `Backup job ${backup_job} has not run on ${node}`,
   failing: (context) =>
     findingsOf(
-      missedIn(context).filter(({ miss }) => !miss.isExcused && !miss.hasJobRun),
+      missedDutiesOf(context).filter(({ miss }) => !miss.isExcused && !miss.hasJobRun),
       jobSubjectOf,
       (duties, first) => describeMissedJob(duties, first, context),
     ),
-  isKnown: isJudged(jobSubjectOf),
+  isKnown: areBackupStatesKnown(jobSubjectOf),
   resolution: describeJobResolution,
 }
 
@@ -106,12 +106,12 @@ const guestOverdue: CheckAlert = {
     const isReported = ({ miss, guest }: MissedDuty) =>
       !miss.isExcused && (miss.hasJobRun || open.has(guest.id)) && !guest.tags.includes(NO_ALERT_TAG)
     return findingsOf(
-      missedIn(context).filter(isReported),
+      missedDutiesOf(context).filter(isReported),
       ({ guest }) => guest.id,
       (duties) => duties.map((duty) => describeMissedBackup(duty, context)).join(' '),
     )
   },
-  isKnown: isJudged(({ guest }) => guest.id),
+  isKnown: areBackupStatesKnown(({ guest }) => guest.id),
   resolution(subject, context) {
     const states = new Set(dutiesOf(context).flatMap(({ guest, state }) => (guest.id === subject ? state : [])))
     return guestResolutionMessage((name) => {
@@ -133,16 +133,16 @@ const skipped: CheckAlert = {
   summary: (_, { backup_job, node }) => `Backup job ${backup_job} was skipped on ${node}`,
   failing: (context) =>
     findingsOf(
-      missedIn(context).filter(({ miss }) => miss.isExcused),
+      missedDutiesOf(context).filter(({ miss }) => miss.isExcused),
       ({ job, miss }) => `${job.id}/${miss.offNode}`,
       (duties, first) =>
         `Proxmox skipped backup job ${jobName(first.job)}.${describeDueTime(first, context)} Not backed up: ${shortList(duties.map(({ guest }) => guestName(guest)))}.`,
     ),
   // Check the job on all nodes, because the guests may have moved since.
-  isKnown: (context, subject) => isJudged(({ job }) => job.id)(context, subject.split('/')[0] ?? ''),
+  isKnown: (context, subject) => areBackupStatesKnown(({ job }) => job.id)(context, subject.split('/')[0] ?? ''),
   resolution(subject, context) {
     const [id] = subject.split('/')
-    return missedIn(context).some(({ job }) => job.id === id)
+    return missedDutiesOf(context).some(({ job }) => job.id === id)
       ? `Backup job ${id} is now reported as overdue.`
       : `No backup of job ${id} is missing any more.`
   },

@@ -21,17 +21,17 @@ export const BACKUP_OVERDUE: Threshold = {
  * A run still counts if it started up to this long before its due time, because the UTC offset may since have changed
  * by an hour. This does not apply to jobs that run at least hourly.
  */
-const EARLY_S = 3_900
+const EARLY_START_TOLERANCE_S = 3_900
 /**
  * A scheduled task that starts this close to a job's due time is attributed to that job. The scheduler checks for due
  * jobs once a minute.
  */
-const PUNCTUAL_S = 300
+const SCHEDULER_TOLERANCE_S = 300
 /**
  * If the watchdog caused Proxmox to skip a run, the backup does not count as overdue for this long. This gives a
  * nightly job time to run again.
  */
-const SKIP_PATIENCE_S = 86_400
+const SKIPPED_RUN_GRACE_S = 86_400
 
 /**
  * The backup state of one guest in one job. `waiting` means that the job has not been due since the guest was added.
@@ -127,7 +127,7 @@ export const dutiesOf = memoized((context: ClusterContext): readonly Duty[] => {
       const knownS = Math.max(seenS === joined.firstS || isOpen ? 0 : seenS, guest.createdS ?? 0)
       if (knownS > slot.dueS) return duty(last === undefined ? 'waiting' : last.ok ? 'ok' : 'failed')
       const existed = last !== undefined || seenS < slot.dueS || nowS - guest.row.uptimeS < slot.dueS || isOpen
-      const verdict = judgeRuns(slot, guest, existed)
+      const verdict = whyNotBackedUp(slot, guest, existed)
       if (verdict === 'failed' || verdict === 'waiting') return duty(verdict)
       if (verdict === 'unread') {
         return duty('unknown', undefined, online.has(node) ? 'The log of a backup task cannot be read.' : undefined)
@@ -138,7 +138,7 @@ export const dutiesOf = memoized((context: ClusterContext): readonly Duty[] => {
       const causeOn = (name: string) => context.clues.ownOutageAt?.(name, slot.dueS * 1000)
       const offNode = [node, last?.node ?? node].find((name) => slot.isExact && causeOn(name) !== undefined)
       const ownCause = offNode && causeOn(offNode)
-      const earlier = ownCause === undefined ? undefined : slotAt(node, graceS + SKIP_PATIENCE_S)
+      const earlier = ownCause === undefined ? undefined : slotAt(node, graceS + SKIPPED_RUN_GRACE_S)
       const isExcused = ownCause !== undefined && !isOpen && (isMet(earlier) || knownS > (earlier?.dueS ?? 0))
       return duty(isExcused ? 'skipped' : 'overdue', {
         hasJobRun: verdict === 'left-out',
@@ -167,7 +167,7 @@ function slotOf(job: BackupJob, atS: number, offsetS: number | undefined, { task
   const gapS = longestGapOf(job, atS)
   const dueS = isExact ? lastDueS(calendar, atS, offsetS ?? 0) : gapS && atS - gapS
   if (dueS === undefined) return undefined
-  const fromS = dueS - ((gapS ?? EARLY_S) < EARLY_S ? 0 : EARLY_S)
+  const fromS = dueS - ((gapS ?? EARLY_START_TOLERANCE_S) < EARLY_START_TOLERANCE_S ? 0 : EARLY_START_TOLERANCE_S)
   return { dueS, fromS, isExact, runs: tasks.filter((task) => task.startS >= fromS && mayBeRunOf(job, task, dueS)) }
 }
 
@@ -181,7 +181,7 @@ export function mayBeRunOf(job: BackupJob, task: Task, dueS = 0): boolean {
     return task.id === '' || task.log === 'unread' || job.vmids?.includes(Number(task.id)) === true
   if (!maybeSameStorage(command.storage, job.storage)) return false
   // Match by start time first, because the job's list of guests may have changed since the run.
-  if (command.isScheduled && Math.abs(task.startS - dueS) <= PUNCTUAL_S) return true
+  if (command.isScheduled && Math.abs(task.startS - dueS) <= SCHEDULER_TOLERANCE_S) return true
   if (job.pool !== undefined) return command.pool === job.pool
   if (job.vmids === undefined) return command.vmids === undefined && command.pool === undefined
   const shared = command.vmids?.filter((vmid) => job.vmids?.includes(vmid)).length ?? 0
@@ -194,10 +194,10 @@ const commandOf = ({ log }: Task) => (typeof log === 'object' ? log.command : un
  * Determines why the runs since a due time contain no backup of a guest. `existed` is true if the guest is known to
  * have existed at that time.
  */
-function judgeRuns({ runs }: Slot, { node, vmid }: GuestModel, existed: boolean) {
+function whyNotBackedUp({ runs }: Slot, { node, vmid }: GuestModel, existed: boolean) {
   // Consider unread logs on all nodes, because the guest may have been on another node at the time.
   if (runs.some((run) => run.log === 'unread' && (run.id === '' || run.id === String(vmid)))) return 'unread'
-  if (runs.length > 0 && runs.every((run) => leavesOut(commandOf(run), vmid))) return 'waiting'
+  if (runs.length > 0 && runs.every((run) => excludesGuest(commandOf(run), vmid))) return 'waiting'
   const own = finishedBackupRuns(runs).filter((run) => run.node === node && (run.id === '' || commandOf(run)))
   if (own.length === 0) return 'not-run'
   if (own.some(isAbortedBackupRun)) return 'failed'
@@ -208,6 +208,6 @@ function judgeRuns({ runs }: Slot, { node, vmid }: GuestModel, existed: boolean)
 
 const hasResults = ({ log }: Task) => typeof log === 'object' && Object.keys(log.guests).length > 0
 
-function leavesOut(command: BackupCommand | undefined, vmid: number): boolean {
+function excludesGuest(command: BackupCommand | undefined, vmid: number): boolean {
   return command?.vmids?.includes(vmid) === false || command?.exclude?.includes(vmid) === true
 }

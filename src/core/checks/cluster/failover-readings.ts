@@ -72,7 +72,7 @@ const bridges: Reading<readonly string[]> = {
  * The polling interval of the next two readings. They depend on which features the cluster uses, which may be unknown
  * at first and may change. They therefore run often, but repeat their requests only every EVERY_MS.
  */
-const LOOK_MS = 2 * MINUTE
+const FEATURE_POLL_MS = 2 * MINUTE
 const isRecent = (at: At, now: At) => elapsedMs(at, now) < EVERY_MS
 
 type Mappings = { readonly at: At; readonly kinds: string; readonly nodes: ReadonlyMap<string, readonly string[]> }
@@ -81,7 +81,7 @@ const mappings: Reading<Mappings> = {
   name: 'mappings',
   what: 'the resource mappings',
   per: 'source',
-  everyMs: LOOK_MS,
+  everyMs: FEATURE_POLL_MS,
   maxAgeMs: EVERY_MS,
   needs: [],
   *read({ clusters: [model], previous, now }) {
@@ -103,7 +103,7 @@ const cephLayout: Reading<CephLayout & { readonly at: At }> = {
   name: 'ceph-layout',
   what: 'the monitors, OSDs and pools of Ceph',
   per: 'source',
-  everyMs: LOOK_MS,
+  everyMs: FEATURE_POLL_MS,
   maxAgeMs: EVERY_MS,
   isSlow: true,
   needs: [CLUSTER],

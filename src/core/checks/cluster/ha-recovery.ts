@@ -26,7 +26,7 @@ function unrecoverableGuests(context: ClusterContext): readonly Failover[] {
  * Returns a reason to suppress the alert while a node is offline or in maintenance. Guests are then not on their usual
  * nodes and HA has fewer targets, and the node's absence is reported separately.
  */
-function absence({ model, clues }: ClusterContext): string | undefined {
+function nodeAbsenceReason({ model, clues }: ClusterContext): string | undefined {
   const away = model.nodes.find(
     ({ name, online, inMaintenance }) => online !== true || inMaintenance || clues.inHands?.includes(name) === true,
   )
@@ -37,7 +37,7 @@ function absence({ model, clues }: ClusterContext): string | undefined {
  * Returns a reason to suppress the alert while one of the guest's storages is down. The storage has its own alert,
  * which should not be repeated for every guest that uses it.
  */
-function storageOutage({ model }: ClusterContext, { needs = [] }: GuestModel): string | undefined {
+function storageOutageReason({ model }: ClusterContext, { needs = [] }: GuestModel): string | undefined {
   const used = model.storages.filter(({ storage }) => needs.includes(storage))
   const inactive = used.find(({ active }) => active === false)
   if (inactive !== undefined) return `Storage ${inactive.storage} is not active on ${inactive.node}.`
@@ -66,7 +66,7 @@ export const haRecovery: Check = {
         unrecoverableGuests(context).map((failover) => ({
           subject: failover.guest.id,
           sentence: `If ${failover.guest.node} fails, HA cannot restart ${guestTitle(failover.guest)}: ${whyNotRestarted(failover)}.`,
-          suppressedBy: absence(context) ?? storageOutage(context, failover.guest),
+          suppressedBy: nodeAbsenceReason(context) ?? storageOutageReason(context, failover.guest),
         })),
       isKnown: (context, id) =>
         hasHaStatus(context) &&

@@ -6,7 +6,7 @@ import { hasTrustedView } from '../frame/subjects.ts'
 /**
  * Compares the cluster's members with the configuration. All results are empty if the list of members is not current.
  */
-function compare({ model, clues }: ClusterContext) {
+function compareWithConfiguration({ model, clues }: ClusterContext) {
   const members = model.trusted ? model.nodes.filter(({ nodeId }) => nodeId !== undefined) : []
   const { hosts = [], endpoints = [] } = model.trusted ? clues : {}
   const hostOf = hostsByNode(members, hosts)
@@ -30,7 +30,7 @@ const nodeJoined: CheckAlert = {
   keepFiringMs: 0,
   summary: (what) => `${what} is missing from the configuration`,
   failing(context) {
-    const { members, endpoints, withoutHost, withoutEndpoint } = compare(context)
+    const { members, endpoints, withoutHost, withoutEndpoint } = compareWithConfiguration(context)
     // A node with an endpoint but no host was left out on purpose. If the configuration has no hosts for the nodes and
     // only one endpoint, the other nodes are also assumed to be left out on purpose.
     const hasHosts = withoutHost.length < members.length
@@ -45,11 +45,11 @@ const nodeJoined: CheckAlert = {
   },
   // An endpoint that has not responded yet could belong to this node.
   isKnown(context, node) {
-    const { endpoints, withoutHost } = compare(context)
+    const { endpoints, withoutHost } = compareWithConfiguration(context)
     return context.model.trusted && (!withoutHost.includes(node) || endpoints.every((each) => each.node !== undefined))
   },
   resolution: (node, context) =>
-    compare(context).members.some(({ name }) => name === node)
+    compareWithConfiguration(context).members.some(({ name }) => name === node)
       ? `${node} is no longer missing from the configuration.`
       : `${node} was removed from the cluster.`,
 }
@@ -69,7 +69,7 @@ const nodeLeft: CheckAlert = {
   keepFiringMs: 0,
   summary: (_what, { node, cluster }) => `${node} has left cluster ${cluster}`,
   failing(context) {
-    const { members, endpoints, withoutHost, spareHosts } = compare(context)
+    const { members, endpoints, withoutHost, spareHosts } = compareWithConfiguration(context)
     const isMember = (node: string | undefined) => members.some(({ name }) => name === node)
     const spareEndpoints = endpoints.filter(({ node }) => !isMember(node))
     // A host assigned to this cluster is not necessarily a node. It counts as a former node if it was once seen as a

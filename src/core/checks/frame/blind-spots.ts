@@ -107,14 +107,14 @@ function describeBlindSpots(place: string, spots: readonly BlindSpot[]): string 
   return `The watchdog cannot check ${list([...new Set(spots.map(({ what }) => what))])} of ${place}, so a failure there would go unnoticed. ${reasons.join(' ')}`
 }
 
-const WORDS = {
+const SOURCE_TEXTS = {
   cluster: { prefix: 'Pve', noun: 'cluster', firstStep: 'Run proxmox-watchdog proxmox check, and look at the node.' },
   'backup-server': { prefix: 'Pbs', noun: 'Backup Server', firstStep: 'Check that the server is up and reachable.' },
 } as const
 
 /** Builds the check that raises an alert when any other check of a source cannot read its data. */
 export function blindSpotCheck(kind: SourceKind, checks: readonly AnyCheck[]): AnyCheck {
-  const { prefix, noun, firstStep } = WORDS[kind]
+  const { prefix, noun, firstStep } = SOURCE_TEXTS[kind]
   const spotsIn = memoized((context: CheckContext) => checks.flatMap((check) => blindSpotsOf(check, context)))
   const forbiddenIn = (context: CheckContext) => [...new Set(spotsIn(context).flatMap((spot) => spot.forbidden ?? []))]
   /**

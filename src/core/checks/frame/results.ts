@@ -36,12 +36,12 @@ export function resultOf({ kind, context, alerts }: CheckedSource, check: AnyChe
   const { name, title, area } = check
   return {
     ...{ source: context.source, sourceKind: kind, name, title, area, findings, unwatched },
-    state: failing.length > 0 ? 'failing' : quietStateOf(check, context, unwatched.length > 0),
+    state: failing.length > 0 ? 'failing' : stateWithoutFindings(check, context, unwatched.length > 0),
     rows: (check.rows?.(context) ?? []).map((row) => judgedRow(row, severities.get(row.subject))),
   } as const
 }
 
-function quietStateOf(check: AnyCheck, context: CheckContext, hasBlindSpot: boolean): CheckState {
+function stateWithoutFindings(check: AnyCheck, context: CheckContext, hasBlindSpot: boolean): CheckState {
   if (hasBlindSpot) return 'unknown'
   const isFromJournals = check.journals !== undefined && check.readings === undefined
   if (isFromJournals && clusterOfContext(context)?.clues.ignoresJournals === true) return 'not-applicable'

@@ -13,8 +13,8 @@ const guestDown: CheckAlert = {
   forMs: 3 * MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
-  // Guests are excluded if a tag silences them, if a task has locked them, or if they are frozen or their node is
-  // offline, which have alerts of their own.
+  // The rule excludes guests that are silenced by a tag or locked by a task. It also excludes frozen guests and guests
+  // on offline nodes, because separate alerts cover those cases.
   exporterRule: {
     expr: `(
   pve_up{id=~"(qemu|lxc)/.+"} == 0
@@ -118,7 +118,7 @@ const maintenanceTagStale: CheckAlert = {
   firstStep: 'Remove the tag when you are done.',
   forMs: 24 * HOUR,
   keepFiringMs: 0,
-  // The node label is dropped, because the guest may migrate in the meantime.
+  // The rule drops the node label so that a migration does not restart the 24 hours.
   exporterRule: {
     expr: 'max by (job, instance, id, name) (pve_guest_info{template!="1", tags=~"(.*;)?maintenance(;.*)?"}) == 1',
     forMs: 24 * HOUR,
@@ -146,7 +146,8 @@ export const guestsRunning: Check = {
   area: 'guests',
   sections: ['resources', 'guests', 'ha'],
   alerts: { PveGuestDown: guestDown, PveGuestMaintenanceTagStale: maintenanceTagStale },
-  // pvestatd reports the states. Without it, a node is online but all of its guests are unknown.
+  // pvestatd reports the state of the guests. If it is stuck, the node stays online but all its guests have an unknown
+  // state.
   unwatched(context) {
     const { guests, nodes } = context.model
     const unknown = new Set(

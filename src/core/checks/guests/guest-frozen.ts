@@ -6,7 +6,7 @@ import { type Check, type CheckAlert, type ClusterContext, HOUR, MINUTE } from '
 import { findGuestById, guestResolutionMessage, isGuestListFresh, samplesOf } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 
-/** The run states that no task explains, and what they mean (QEMU, qapi/run-state.json). */
+/** The QEMU run states that always indicate a fault, each with a description (QEMU, qapi/run-state.json). */
 const FAULTS: ReadonlyMap<string, string> = new Map([
   ['io-error', 'a read or write on its disk failed, usually because the storage was full or unreachable'],
   ['internal-error', 'QEMU or KVM had an internal error'],
@@ -35,7 +35,9 @@ function pauseTaskOf({ frozen, vmid }: GuestModel, { tasks }: ClusterModel): Tas
   return last !== undefined && PAUSE_TASKS.has(last.type) && endedOk(last) ? last : undefined
 }
 
-/** Reports whether a person has recently paused the VM, or its own system went to sleep and nothing requires it to run. */
+/**
+ * Reports whether a user recently paused the VM, or the guest OS suspended itself and the VM is not required to run.
+ */
 function isPausedOnPurpose(guest: GuestModel, context: ClusterContext): boolean {
   if (guest.frozen === 'suspended') return shouldRun(guest) === false
   const pausedS = pauseTaskOf(guest, context.model)?.startS
@@ -57,7 +59,10 @@ function describeFrozenGuest(guest: GuestModel, model: ClusterModel): string {
   return `${start}: ${cause}. Once ${storage} works, run qm resume ${vmid}.`
 }
 
-/** Backups, snapshots and migrations take a VM through states such as `paused`, `prelaunch` and `inmigrate`. */
+/**
+ * Returns a reason to suppress the alert while a task may be running on the VM. Backups, snapshots and migrations take
+ * a VM through states such as `paused`, `prelaunch` and `inmigrate`.
+ */
 function suppressionReason(
   { frozen = '', vmid, node }: GuestModel,
   { sections, tasks }: ClusterModel,

@@ -13,7 +13,7 @@ const stuckLock: CheckAlert = {
   firstStep: 'The last task of the guest shows what left the lock behind.',
   forMs: 30 * MINUTE,
   keepFiringMs: 0,
-  // The exporter knows nothing about tasks, so its rule waits until even a long backup has ended.
+  // The exporter has no data on tasks, so this rule waits long enough for even a slow backup to finish.
   exporterRule: {
     expr: 'pve_lock_state{state!="suspended"} == 1',
     forMs: 3 * HOUR,
@@ -28,7 +28,8 @@ const stuckLock: CheckAlert = {
       .map((guest) => ({
         subject: guest.id,
         sentence: `${guestName(guest)} on ${guest.node} is locked (${guest.lock}), but no task is running on it. If nothing else is using it, run ${guest.type === 'lxc' ? 'pct' : 'qm'} unlock ${guest.vmid}.`,
-        // A later task, such as the nightly backup, does not remove a lock that was left behind.
+        // A running task only suppresses the finding, because a later task such as the nightly backup does not remove a
+        // stale lock.
         suppressedBy: guest.task && `A ${guest.task.type} task is running on it.`,
       })),
   isKnown: (context) => isGuestListFresh(context) && context.model.sections.tasks?.fresh === true,

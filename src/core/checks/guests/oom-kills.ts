@@ -12,7 +12,7 @@ type Kill = {
   readonly guest: string
   /** Whether the whole node ran out of memory, rather than the guest reaching its own limit. */
   readonly isGlobal: boolean
-  /** False for a process in a container that may well survive it. */
+  /** False if the victim was a process whose container may keep running without it. */
   readonly isFatal: boolean
   readonly at: At
   readonly loggedMs: number
@@ -20,12 +20,18 @@ type Kill = {
 
 const MAX_KILLS = 50
 const STOP_TASKS = new Set(['vzstop', 'vzshutdown', 'vzreboot'])
-/** A kill raises an alert only during this time. From then on, the state of the guest decides when the alert ends. */
+/**
+ * A kill can raise an alert only for this long after it was seen. After that, the state of the guest determines when
+ * the alert resolves.
+ */
 const NEW_KILL_MS = 5 * MINUTE
-/** A guest has recovered once it has been running for this long, so that a quick restart by HA hides nothing. */
+/** A guest counts as recovered once it has run for this long, so that a quick restart by HA does not hide the kill. */
 const RECOVERED_AFTER_S = 600
 
-/** Matches the control group of the victim (Linux, mm/oom_kill.c). `oom_memcg` would name the group at its limit. */
+/**
+ * Matches the control group of the killed process (Linux, mm/oom_kill.c). `oom_memcg` is not used because it names the
+ * group that reached its limit.
+ */
 const VICTIM = /task_memcg=\/(?:qemu\.slice\/(\d+)\.scope|lxc\/(\d+)([^,]*))/
 
 const kills: JournalReading<readonly Kill[]> = {
@@ -38,7 +44,8 @@ const kills: JournalReading<readonly Kill[]> = {
     if (before.some((kill) => kill.guest === guest && kill.loggedMs === timeMs)) return before
     const isFatal = vm !== undefined || group === '/ns/init.scope'
     const kill = { guest, isGlobal: message.includes('global_oom'), isFatal, at: now, loggedMs: timeMs }
-    // A container that loses a process every minute must not push the kills of other guests out of the list.
+    // Replace the guest's earlier entries, so that a container with frequent kills does not push other guests off the
+    // list.
     return [...before.filter((each) => each.guest !== guest || (each.isFatal && !isFatal)), kill].slice(-MAX_KILLS)
   },
 }
@@ -53,7 +60,7 @@ function newKills(context: ClusterContext): Finding[] {
   const findings = new Map<string, Finding>()
   for (const { guest: id, node, isGlobal, isFatal, at } of killsOf(context)) {
     const guest = elapsedMs(at, context.now) < NEW_KILL_MS ? findGuestById(context.model, id) : undefined
-    if (guest === undefined || isSilenced(guest) || !(isFatal || hasDied(guest, context))) continue
+    if (guest === undefined || isSilenced(guest) || !(isFatal || hasStoppedUnexpectedly(guest, context))) continue
     const cause = isGlobal ? `${node} ran out of memory` : 'it reached its own memory limit'
     findings.set(id, {
       subject: id,
@@ -63,8 +70,8 @@ function newKills(context: ClusterContext): Finding[] {
   return [...findings.values()]
 }
 
-/** Reports whether a container stopped without a task that stops it. */
-function hasDied({ running, task, vmid }: GuestModel, { model, now }: ClusterContext): boolean {
+/** Reports whether a container has stopped without a recent stop, shutdown or reboot task. */
+function hasStoppedUnexpectedly({ running, task, vmid }: GuestModel, { model, now }: ClusterContext): boolean {
   if (running !== false || task !== undefined) return false
   return !model.tasks.some(
     (each) =>

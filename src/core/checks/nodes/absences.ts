@@ -27,7 +27,10 @@ export function hasJustBooted({ nodes }: ClusterModel, node: string): boolean {
   return (nodes.find(({ name }) => name === node)?.uptimeS ?? JOIN_GRACE_S) < JOIN_GRACE_S
 }
 
-/** A node stops corosync-qdevice early in its shutdown, and reconnects only some time after it boots. */
+/**
+ * Returns the reason why a node's QDevice connection is expected to be down, if any. A node stops corosync-qdevice
+ * early in its shutdown, and reconnects only some time after it boots.
+ */
 export function plannedQdeviceOutageReason({ model, stops, clues }: ClusterContext): string | undefined {
   if (model.qdevice?.value.state !== 'failed') return undefined
   const { node, value } = model.qdevice

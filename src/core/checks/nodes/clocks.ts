@@ -23,8 +23,7 @@ const timeSkew: CheckAlert = {
   failing({ model, threshold }) {
     const reported = model.nodes.filter(({ clockOffsetS }) => clockOffsetS !== undefined)
     if (reported.length < 2) return []
-    // Include the watchdog's own clock (offset 0) in the median, so that it decides which clock is wrong in a two-node
-    // cluster.
+    // Include the watchdog's own clock (offset 0) in the median, so that it breaks the tie in a two-node cluster.
     const middle = median([0, ...reported.map(({ clockOffsetS = 0 }) => clockOffsetS)])
     return findingsPerNode(reported, ({ name, clockOffsetS = 0 }) => {
       const off = clockOffsetS - middle
@@ -36,7 +35,7 @@ const timeSkew: CheckAlert = {
   isKnown: ({ model }, subject) => {
     const node = findNodeByName(model, subject)
     if (node === undefined) return model.trusted
-    // A clock is not known to be right just because the nodes to compare it with have gone.
+    // Keep the alert open if none of the other nodes reports a clock to compare with.
     const others = model.nodes.filter((other) => other !== node)
     return (
       node.clockOffsetS !== undefined &&

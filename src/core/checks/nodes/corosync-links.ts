@@ -8,7 +8,7 @@ import type { Threshold } from '../frame/thresholds.ts'
 import { plannedAbsenceReason } from './absences.ts'
 import { endsWhen, quietSince } from './lasting-faults.ts'
 
-// The API does not report the state of corosync's links, so it is followed in the journal of each node.
+// The API does not report the state of corosync's links, so this check tracks it from the journal of each node.
 
 const LINK_FLAPS: Threshold = {
   key: 'linkFlaps',
@@ -23,20 +23,23 @@ type Link = {
   readonly peerId: number
   readonly link: string
   readonly isUp: boolean
-  /** Whether the peer has no other link either, as when it reboots. Other alerts cover that. */
+  /** True if all links to the peer are down, as when it reboots. Other alerts cover that case. */
   readonly isPeerLost: boolean
   readonly loggedMs: number
   readonly flaps: readonly { readonly loggedMs: number; readonly at: At }[]
 }
-/** `configured` has the numbers of the links in corosync.conf, if corosync has logged them. */
+/** `configured` lists the link numbers in corosync.conf, if corosync has logged them. */
 type Links = { readonly links: readonly Link[]; readonly configured?: readonly string[] }
 
 const MAX_LINKS = 256
 const MAX_FLAPS = 100
-/** A peer that was lost for longer than this may have rebooted. */
+/** Losing a peer for longer than this does not count as a flap, because the peer may have rebooted. */
 const MAX_FLAP_MS = 30_000
 
-/** kronosnet, libknet/threads_heartbeat.c. It logs the line about the MTU for every link that comes up (links.c). */
+/**
+ * These messages come from kronosnet (libknet/threads_heartbeat.c). It also logs the MTU message for every link that
+ * comes up (links.c).
+ */
 const LINK_CHANGE = /host: (?<peer>\d+) link: (?<link>\d+) is (?<state>up|down)/
 const LINK_JOINED = /Resetting MTU for link (?<link>\d+) because host (?<peer>\d+) joined/
 
@@ -70,7 +73,8 @@ function withChange(links: readonly Link[], change: Omit<Link, 'isPeerLost' | 'f
   const others = links.flatMap((each) => {
     if (each === last) return []
     if (each.peerId !== peerId || !each.isPeerLost) return [each]
-    // The peer is back. If the news is a link going down, its return was missed, and the old states mean nothing.
+    // The peer is reachable again. If this line reports a link going down, the peer's return was missed, so the earlier
+    // link states are out of date and are dropped.
     return isUp ? [{ ...each, isPeerLost: false }] : []
   })
   return [...others, { ...change, isPeerLost: false, flaps }].slice(-MAX_LINKS)
@@ -107,12 +111,15 @@ function findingsPerLink(
       ({ node, peer }) => plannedAbsenceReason(node, context) ?? plannedAbsenceReason(peer, context),
     )
     const suppressedBy = reasons.includes(undefined) ? undefined : reasons[0]
-    return { subject: link, sentence: describe(link, describeEnds(those)), suppressedBy }
+    return { subject: link, sentence: describe(link, describeAffectedNodes(those)), suppressedBy }
   })
 }
 
-/** Names the node that all affected pairs have in common, if there is one, because the fault is probably there. */
-function describeEnds(links: readonly NodeLink[]): string {
+/**
+ * Describes which nodes the affected links connect. If all links share one node, that node is named first, because the
+ * fault is probably there.
+ */
+function describeAffectedNodes(links: readonly NodeLink[]): string {
   const pairs = links.map(({ node, peer }) => [node.name, peer.name])
   const names = [...new Set(pairs.flat())].toSorted()
   const common = names.length > 2 ? names.find((name) => pairs.every((pair) => pair.includes(name))) : undefined

@@ -6,8 +6,8 @@ import { findNodeByName } from '../frame/subjects.ts'
 type FiringAlert = { readonly subject: string; readonly since: At; readonly sentence?: string }
 
 /**
- * Builds `isKnown` for a fault that the journal may report only once. A restart erases the watchdog's memory of that
- * line, so a firing alert stays until `hasEnded` finds proof that its cause is gone.
+ * Builds an `isKnown` function for a fault that the journal may report only once. The watchdog forgets that line when
+ * it restarts, so a firing alert stays open until `hasEnded` confirms that the cause is gone.
  */
 export function endsWhen(
   name: CheckAlertName,
@@ -19,7 +19,7 @@ export function endsWhen(
   }
 }
 
-/** Returns the subjects of an alert that are failing now or have not been seen to end. */
+/** Returns the subjects of an alert that are failing now or are not yet known to have recovered. */
 export function affectedSubjects(context: ClusterContext, name: CheckAlertName, alert: CheckAlert): string[] {
   const lasting = context.open(name).filter(({ subject }) => alert.isKnown?.(context, subject) === false)
   return [...new Set([...alert.failing(context), ...lasting].map(({ subject }) => subject))]
@@ -37,7 +37,10 @@ export function hasBootedSince({ model }: ClusterContext, node: string, at: At):
   return own !== undefined && elapsedMs(at, own.at) > (own.value.uptimeS + 1) * 1000
 }
 
-/** Returns the time since which a fault cannot have recurred unseen. What was logged before a restart is forgotten. */
+/**
+ * Returns the later of `since` and the time at which monitoring began. The watchdog forgets journal lines when it
+ * restarts, so it can only rule out a recurrence of a fault from that time on.
+ */
 export function quietSince({ clues: { watchedSince } }: ClusterContext, since: At): At {
   return watchedSince !== undefined && elapsedMs(since, watchedSince) > 0 ? watchedSince : since
 }

@@ -20,12 +20,13 @@ const ROOT_DISK_FULL: Threshold = {
   describe: "How full a node's root file system may be for 15 minutes before PveNodeRootDiskFull fires.",
 }
 
-/** By default, ZFS never shrinks its cache below this share of the memory (`zfs_arc_min`). */
+/** By default, ZFS never shrinks its cache below this fraction of total memory (`zfs_arc_min`). */
 const MIN_ARC_SHARE = 1 / 32
 
 /**
- * Reads the size of the ZFS cache in bytes. Linux counts it as used, although ZFS gives it back. Proxmox reports it only
- * in the node's history, and only since version 9. If it is unknown, the value is 0, so all used memory counts.
+ * Reads the size of the ZFS cache in bytes. Linux counts the cache as used memory, although ZFS releases it on demand.
+ * Proxmox reports the size only in the node's RRD data, and only since version 9. An unknown size is returned as 0, so
+ * nothing is subtracted from the used memory.
  */
 export const zfsCacheReading: Reading<number> = {
   name: 'zfs-cache',

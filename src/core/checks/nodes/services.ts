@@ -7,7 +7,7 @@ import { splitNodeSubject } from './lasting-faults.ts'
 
 const CLOCK_DRIFTS = 'its clock drifts'
 
-/** The essential services, and what happens on a node without them. */
+/** The essential services, each with the consequence for a node if it is not running. */
 const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
   ['pve-cluster', 'its configuration in /etc/pve is unavailable'],
   ['pvedaemon', 'its guests cannot be managed'],
@@ -25,9 +25,9 @@ const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
   ['cron', 'its periodic tasks, such as ZFS scrubs, do not run'],
 ])
 
-/** A unit in one of these states is not installed, or somebody turned it off on purpose. */
-const UNWANTED_UNIT = /^(?:not-found|masked|disabled)/
-/** A list that was read this soon after a boot may show services that were still about to start. */
+/** A unit in one of these states is not installed or was turned off on purpose. */
+const DISABLED_UNIT_STATE = /^(?:not-found|masked|disabled)/
+/** A service list read this soon after a boot may include services that had not started yet. */
 const STARTUP_MS = 3 * MINUTE
 
 const isRunning = ({ state }: ServiceState) => state === 'running' || state.startsWith('reload')
@@ -37,7 +37,7 @@ function essentialServicesOf({ services }: NodeModel, { nodes, ha }: ClusterMode
   const keepsTime = all.some((service) => CONSEQUENCES.get(service.name) === CLOCK_DRIFTS && isRunning(service))
   return all.filter((service) => {
     const { name, unitState } = service
-    if (!CONSEQUENCES.has(name) || UNWANTED_UNIT.test(unitState)) return false
+    if (!CONSEQUENCES.has(name) || DISABLED_UNIT_STATE.test(unitState)) return false
     // corosync is enabled on every node, but starts only in a cluster.
     if (name === 'corosync') return nodes.length > 1
     if (name.startsWith('pve-ha-')) return ha?.value.services.length !== 0
@@ -59,7 +59,8 @@ const serviceDown: CheckAlert = {
   about: ['node', 'service'],
   means: 'An essential service of a node, such as pvescheduler or pvestatd, is enabled but not running.',
   firstStep: 'Run systemctl status on the node to see why, then start the service.',
-  // The services are read every five minutes, so a restart during an update is seen only once.
+  // This is longer than the five-minute polling interval, so a service that restarts during an update does not fire the
+  // alert.
   forMs: 7 * MINUTE,
   keepFiringMs: 0,
   expectedInPowerFailure: true,

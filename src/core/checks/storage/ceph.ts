@@ -8,15 +8,15 @@ import { isGuestListFresh, samplesOf } from '../frame/subjects.ts'
 import { plannedAbsenceReason } from '../nodes/absences.ts'
 
 const MAX_NAMED_REASONS = 5
-/** After a node boots, Ceph gets this long to bring its OSDs up to date. */
+/** How long Ceph may take to bring its OSDs up to date after a node boots. */
 const RECOVERY_AFTER_BOOT_S = 1_800
 
-/** The health checks that fail whenever a Ceph node is away (Ceph, doc/rados/operations/health-checks.rst). */
-const EXPECTED_WHILE_AWAY =
+/** The health checks that fail whenever a Ceph node is down (Ceph, doc/rados/operations/health-checks.rst). */
+const EXPECTED_WHILE_NODE_DOWN =
   /^(?:MON_DOWN|MON_CLOCK_SKEW|MGR_DOWN|OSD_(?:\w+_)?DOWN|OSD_FLAGS|OSDMAP_FLAGS|OSD_SLOW_PING_TIME_\w+|PG_AVAILABILITY|PG_DEGRADED|OBJECT_MISPLACED|SLOW_OPS|FS_DEGRADED|FS_WITH_FAILED_MDS|MDS_INSUFFICIENT_STANDBY|MDS_SLOW_METADATA_IO)\b/
 const ONLY_NOOUT = 'OSDMAP_FLAGS: noout flag(s) set'
 
-/** Reports whether the node that is asked for the cluster's data says that it has no Ceph. */
+/** Reports whether the node that is polled for cluster-wide data does not have Ceph installed. */
 function isUnsupported({ trusted, ceph, nodes }: ClusterModel): boolean {
   const codes = nodes.flatMap(({ online, errors }) => (online === true && errors.ceph?.code) || [])
   return trusted && ceph?.fresh !== true && codes.length > 0 && codes.every((code) => code === 'not-supported')
@@ -24,10 +24,16 @@ function isUnsupported({ trusted, ceph, nodes }: ClusterModel): boolean {
 
 const usesCeph = ({ storages }: ClusterModel) => storages.some(({ type }) => type === 'rbd' || type === 'cephfs')
 
-/** `searchedAt` is when all nodes were asked and none had Ceph, as when the storage is on another Ceph cluster. */
+/**
+ * `searchedAt` is when all nodes were queried and none had Ceph, for example because the storage is on an external Ceph
+ * cluster.
+ */
 type CephOnNode = { readonly node?: string; readonly ceph?: Ceph; readonly searchedAt?: At }
 
-/** Only a node with Ceph installed reports its health, and the node that is usually asked may be one without. */
+/**
+ * Reads Ceph's health from another node if the node that is normally polled does not have Ceph installed. Only nodes
+ * with Ceph installed report its health.
+ */
 export const cephOnOtherNode: Reading<CephOnNode> = {
   name: 'ceph-on-other-node',
   what: 'the health of Ceph',
@@ -70,7 +76,7 @@ function describeHealth({ status, reasons }: CephHealth, cluster: string): strin
 }
 
 function suppressionReason({ reasons }: CephHealth, context: ClusterContext): string | undefined {
-  if (reasons.length === 0 || !reasons.every((reason) => EXPECTED_WHILE_AWAY.test(reason))) return undefined
+  if (reasons.length === 0 || !reasons.every((reason) => EXPECTED_WHILE_NODE_DOWN.test(reason))) return undefined
   for (const node of context.model.nodes) {
     const hasJustBooted = node.online === true && (node.uptimeS ?? RECOVERY_AFTER_BOOT_S) < RECOVERY_AFTER_BOOT_S
     const reason = hasJustBooted ? `${node.name} has just booted.` : plannedAbsenceReason(node, context)
@@ -112,7 +118,7 @@ const cephWarning: CheckAlert = {
       },
     ]
   },
-  // A warning that has turned into an error has not ended.
+  // Keep the warning open if the status has worsened to HEALTH_ERR.
   isKnown: (context) => healthOf(context)?.status === 'HEALTH_OK' || isRemoved(context),
   resolution: describeResolution,
 }

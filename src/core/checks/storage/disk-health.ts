@@ -31,16 +31,19 @@ const BAD_SECTORS: Threshold = {
   describe: 'How many pending or uncorrectable sectors a disk may have before PveDiskBadSectors fires.',
 }
 
-/** The last thing that smartd said about one aspect of a disk. */
+/** The latest message from smartd about one kind of fault on a disk. */
 type Report = {
   readonly disk: string
   readonly kind: (typeof SMARTD_MESSAGES)[number][0]
-  /** smartd's words, or undefined if it has withdrawn them. */
+  /** The text of the message, or undefined if smartd has since reported that the fault is gone. */
   readonly text?: string
   readonly at: At
 }
 
-/** The message that reports each kind of fault, and the one that withdraws it (smartmontools, smartd.cpp). */
+/**
+ * For each kind of fault, the message that reports it and the message that clears it, if any (smartmontools,
+ * smartd.cpp).
+ */
 const SMARTD_MESSAGES = [
   [
     'health',
@@ -51,23 +54,30 @@ const SMARTD_MESSAGES = [
   ['self-test', /^Self-Test Log error count increased|^new Self-Test Log error/, /^Self-Test Log does no longer/],
 ] as const
 
-/** A disk cools down again, but smartd does not say so. */
-const ONLY_TOO_HOT = /^Critical Warning \(0x02\)|^(?!Critical).*temperature/i
+/**
+ * Matches warnings that are only about temperature. They are ignored because smartd does not report when the disk has
+ * cooled down.
+ */
+const TEMPERATURE_WARNING = /^Critical Warning \(0x02\)|^(?!Critical).*temperature/i
 const MAX_REPORTS = 128
-/** A disk that Proxmox does not list cannot be seen to be replaced, so its report ends if smartd does not repeat it. */
+/**
+ * A report about a disk that Proxmox does not list expires after this long unless smartd repeats it, because the
+ * watchdog cannot detect that such a disk was replaced.
+ */
 const UNLISTED_REPORT_MS = 7 * DAY
-/** A list that is this much newer than a report cannot have begun before it. */
+/** A disk list must be this much newer than a report to be certain that the listing started after the report. */
 const LIST_MARGIN_MS = 2 * MINUTE
 
 const smartdReports: JournalReading<readonly Report[]> = {
   name: 'smartd',
   matches: /smartd.*Device: |Linux version /,
   update(before = [], { identifier, message }, { now }) {
-    // Disks can swap their names at a boot. Firing alerts stay, because they know the serial number.
+    // Discard the reports at boot, because disk names can change. Firing alerts stay open, because their descriptions
+    // include the serial number.
     if (identifier === 'kernel' && message.startsWith('Linux version ')) return []
     const [, path = '', brackets = '', words = ''] = /^Device: (\S+?)((?: \[[^\]]*\])*), (.*)$/.exec(message) ?? []
     const found = SMARTD_MESSAGES.find(([, fault, over]) => fault.test(words) || over?.test(words))
-    if (identifier !== 'smartd' || found === undefined || ONLY_TOO_HOT.test(words)) return before
+    if (identifier !== 'smartd' || found === undefined || TEMPERATURE_WARNING.test(words)) return before
     const [kind, fault] = found
     // The disks behind a RAID controller share its path, as in `/dev/bus/0 [megaraid_disk_03] [SAT]`.
     const name = /\[(\w+_disk_\w+)\]/.exec(brackets)?.[1] ?? path.slice(path.lastIndexOf('/') + 1)
@@ -83,10 +93,10 @@ function disksOf(context: ClusterContext): (Disk & { readonly node: string; read
     .flatMap(({ node, value }) => value.disks.map((disk) => ({ ...disk, node, subject: `${node}/${disk.name}` })))
 }
 
-/** An NVMe disk also fails its check while it is too hot, so it has to fail twice. */
+/** An NVMe disk must fail its SMART check twice in a row, because it also fails the check while it is too hot. */
 const isFailing = ({ type, failures }: Disk) => failures >= (type === 'nvme' ? 2 : 1)
 
-/** Reports whether the disk that was meant at that time has been replaced or removed. */
+/** Reports whether the disk that had this name at time `at` has been replaced or removed. */
 function isDiskGone(context: ClusterContext, node: string, name: string, at: At, sentence?: string): boolean {
   if (isDiskReplaced(context, node, name, at, sentence)) return true
   const list = diskListOf(context, node)
@@ -95,14 +105,17 @@ function isDiskGone(context: ClusterContext, node: string, name: string, at: At,
   return wouldBeListed ? elapsedMs(at, list.listedAt) > LIST_MARGIN_MS : elapsedMs(at, context.now) > UNLISTED_REPORT_MS
 }
 
-/** Reports whether the disk is an SSD that has returned its own SMART status since `at`, which outranks a report. */
-function hasAnsweredSince(context: ClusterContext, node: string, name: string, at: At): boolean {
+/**
+ * Reports whether the disk is an SSD whose SMART status has been read since `at`. That status takes precedence over an
+ * earlier report from smartd.
+ */
+function hasSmartStatusSince(context: ClusterContext, node: string, name: string, at: At): boolean {
   const disk = findDisk(context, node, name)
   const smartAt = diskListOf(context, node)?.smartAt ?? at
   return disk !== undefined && isSsd(disk) && disk.misses === 0 && elapsedMs(at, smartAt) > 0
 }
 
-/** Returns a finding for each disk about which smartd has reports that match. */
+/** Returns a finding for each disk that has smartd reports accepted by `matches`. */
 function reportedDisks(context: ClusterContext, matches: (report: Report, node: string) => boolean): Finding[] {
   return context.model.nodes.flatMap(({ name: node }) => {
     const reports = (context.journal(smartdReports, node) ?? []).filter(
@@ -137,14 +150,14 @@ const diskFailing: CheckAlert = {
       }))
     const reported = reportedDisks(
       context,
-      ({ kind, disk, at }, node) => kind === 'health' && !hasAnsweredSince(context, node, disk, at),
+      ({ kind, disk, at }, node) => kind === 'health' && !hasSmartStatusSince(context, node, disk, at),
     )
     return [...asked, ...reported.filter(({ subject }) => !asked.some((finding) => finding.subject === subject))]
   },
-  // smartd skips a disk while it sleeps, so its silence does not mean that the disk has recovered.
+  // smartd skips disks in standby, so the absence of new reports does not mean that the disk has recovered.
   isKnown: endsWhen('PveDiskFailing', (context, { subject, since, sentence }) => {
     const [node, name] = splitNodeSubject(subject)
-    const hasPassed = hasAnsweredSince(context, node, name, since) && findDisk(context, node, name)?.failures === 0
+    const hasPassed = hasSmartStatusSince(context, node, name, since) && findDisk(context, node, name)?.failures === 0
     return hasPassed || isDiskGone(context, node, name, since, sentence)
   }),
   resolution: diskResolution('PveDiskFailing', 'passes its SMART check again'),
@@ -160,7 +173,7 @@ const badSectors: CheckAlert = {
   summary: (_, { node, disk }) => `Disk ${disk} of ${node} has bad sectors`,
   failing: (context) =>
     reportedDisks(context, ({ kind, disk, text = '' }, node) => {
-      // The firmware of some SSDs reports a single pending sector for a moment, every few days.
+      // The firmware of some SSDs briefly reports a single pending sector every few days.
       const isSsdQuirk = kind === 'pending' && isSsd(findDisk(context, node, disk) ?? { type: '' })
       const tolerated = Math.max(context.threshold(BAD_SECTORS, { node }), Number(isSsdQuirk))
       return kind === 'self-test' || (kind !== 'health' && Number.parseInt(text, 10) > tolerated)
@@ -168,7 +181,7 @@ const badSectors: CheckAlert = {
   isKnown: endsWhen('PveDiskBadSectors', (context, { subject, since, sentence }) => {
     const [node, name] = splitNodeSubject(subject)
     const reports = context.journal(smartdReports, node)?.filter(({ disk, kind }) => disk === name && kind !== 'health')
-    // After a restart, only the alert's own sentence knows which faults smartd has to withdraw.
+    // After a restart, the alert's description is the only record of which faults smartd still has to clear.
     const quoted = (sentence ?? '').split(/"|; /)
     const isWithdrawn = SMARTD_MESSAGES.every(
       ([kind, fault]) => !quoted.some((text) => fault.test(text)) || reports?.some((each) => each.kind === kind),
@@ -203,7 +216,10 @@ const diskWorn: CheckAlert = {
 
 const MODELS_WITHOUT_SMART = /qemu|vmware|vbox|virtual|logical.volume|perc|raid|flash|usb|sd.?card|reader|unknown/i
 
-/** Virtual disks, RAID volumes, flash drives and many USB enclosures count as SSDs too, but have no SMART data. */
+/**
+ * Reports whether a disk is not expected to have SMART data. Proxmox also lists virtual disks, RAID volumes, flash
+ * drives and many USB enclosures as SSDs, although they have none.
+ */
 function lacksSmart({ health, type, model, wwn }: Disk): boolean {
   return health === undefined && (MODELS_WITHOUT_SMART.test(model) || (type === 'ssd' && wwn === 'unknown'))
 }

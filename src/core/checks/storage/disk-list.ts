@@ -6,8 +6,9 @@ import { get, type JournalReading, type ReadContext, type Reading, type ReadStep
 import { isNodeRemoved, splitNodeSubject } from '../nodes/lasting-faults.ts'
 import { hasLvmStorage } from './thin-pools.ts'
 
-// Proxmox runs smartctl without a check for standby, so it wakes every disk that it asks (pve-storage,
-// PVE/Diskmanage.pm). The list is therefore always read with `skipsmart`, and SMART data only from SSDs.
+// Proxmox runs smartctl without checking for standby, so it wakes every disk that it queries (pve-storage,
+// PVE/Diskmanage.pm). The disk list is therefore always requested with `skipsmart`, and SMART data is requested only
+// for SSDs.
 
 export type Disk = {
   /** The kernel's name, such as `sda`. */
@@ -17,7 +18,7 @@ export type Disk = {
   readonly serial: string
   /** `unknown` for most virtual disks and for disks in USB enclosures. */
   readonly wwn: string
-  /** When this disk took the name of another one. */
+  /** When this disk replaced another disk with the same name. */
   readonly replacedAt?: At
   /** The SMART status, or undefined if it was not read. */
   readonly health?: string
@@ -25,13 +26,13 @@ export type Disk = {
   readonly failures: number
   /** The number of consecutive readings in which an SSD did not report its status. */
   readonly misses: number
-  /** The share of its rated life that an SSD has used, which can exceed 100. */
+  /** The percentage of its rated life that an SSD has used. It can exceed 100. */
   readonly wearPercent?: number
 }
 
 export type DiskList = {
   readonly disks: readonly Disk[]
-  /** The last disk under each name that is no longer listed. */
+  /** For each name that is no longer listed, the last disk that had it. */
   readonly removed: readonly Disk[]
   readonly listedAt: At
   readonly smartAt: At
@@ -39,17 +40,23 @@ export type DiskList = {
 
 const SMART_INTERVAL_MS = 30 * MINUTE
 const GOOD_HEALTH = new Set(['PASSED', 'OK'])
-/** These say nothing about the disk. `UNKNOWN` also stands for any failure of smartctl. */
-const NO_HEALTH = new Set(['UNKNOWN', 'SMART Disabled'])
+/**
+ * The statuses that carry no information about the disk's health. Proxmox also reports `UNKNOWN` whenever smartctl
+ * fails.
+ */
+const UNKNOWN_HEALTH = new Set(['UNKNOWN', 'SMART Disabled'])
 
-/** The ATA attributes whose normalized value is the life left in percent, the most reliable first. */
+/** The ATA attributes whose normalized value is the remaining life in percent, ordered from most to least reliable. */
 const LIFE_ATTRIBUTES = [
   /Media_Wearout_Indicator/,
   /SSD_Life_Left/,
   /Wear_Leveling_Count/,
   /Life(?:time)?_(?:Remain|Left)|Remaining_Lifetime|Life(?:time)?_Used|Write\/Erase_Ct_BC/,
 ]
-/** WD and SanDisk also call this attribute Media_Wearout_Indicator, but some of their models count upwards. */
+/**
+ * WD and SanDisk name this attribute Media_Wearout_Indicator too, but on some of their models it counts up instead of
+ * down.
+ */
 const AMBIGUOUS_ATTRIBUTE_ID = 230
 
 export const isSsd = ({ type }: Pick<Disk, 'type'>) => type === 'ssd' || type === 'nvme'
@@ -58,10 +65,10 @@ export const disksReading: Reading<DiskList> = {
   name: 'disks',
   what: 'the disks',
   per: 'node',
-  // Most of these readings send no request. The short interval only serves to confirm a bad result soon.
+  // Most runs of this reading send no request. The interval is short only so that a bad result is confirmed quickly.
   everyMs: 5 * MINUTE,
   isSlow: true,
-  // Otherwise each start of the watchdog would list the disks.
+  // The value is stored so that the disks are not listed again every time the watchdog starts.
   isStored: true,
   needs: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
   *read(context) {
@@ -71,7 +78,7 @@ export const disksReading: Reading<DiskList> = {
     const isUnconfirmed = before.some(({ failures, misses }) => failures === 1 || misses === 1)
     const isRecent = previous !== undefined && elapsedMs(previous.smartAt, now) < SMART_INTERVAL_MS
     if (isRecent && changedAt === undefined && !isUnconfirmed) return previous
-    const kept = changedAt === undefined && (yield* mayKeepList(context)) ? previous : undefined
+    const kept = changedAt === undefined && (yield* canReuseDiskList(context)) ? previous : undefined
     const entries =
       kept?.disks.map((disk): Row => ({ ...identityOf(disk), devpath: disk.name })) ??
       rows(yield* get('/nodes/{node}/disks/list', { node, skipsmart: 1 }))
@@ -86,8 +93,9 @@ export const disksReading: Reading<DiskList> = {
 }
 
 /**
- * When the kernel last added or removed a SATA, SAS, USB or NVMe disk (Linux, drivers/scsi/sd.c and drivers/nvme/).
- * "Synchronizing SCSI cache" must not match, because the kernel also logs it when it puts a disk to sleep.
+ * Tracks when the kernel last added or removed a SATA, SAS, USB or NVMe disk (Linux, drivers/scsi/sd.c and
+ * drivers/nvme/). "Synchronizing SCSI cache" must not match, because the kernel also logs it when it puts a disk to
+ * sleep.
  */
 export const diskChanges: JournalReading<At> = {
   name: 'disk-changes',
@@ -96,18 +104,25 @@ export const diskChanges: JournalReading<At> = {
   update: (before, { identifier }, { now }) => (identifier === 'kernel' ? now : before),
 }
 
-/** Returns when the node booted or its disks changed, if that was after they were listed. Both can change their names. */
+/**
+ * Returns the time of a boot or a disk change that happened after the disks were last listed, if any. Either event can
+ * change the disk names.
+ */
 function changeSinceListing({ clusters, node, previous, journal }: ReadContext<DiskList>): At | undefined {
   const own = clusters[0]?.nodes.find(({ name }) => name === node)?.own
   const bootedAt = own && later(own.at, -own.value.uptimeS * 1000)
   return [bootedAt, journal?.(diskChanges)].find((at) => at && previous && elapsedMs(previous.listedAt, at) > 0)
 }
 
-/** Even without SMART, the list runs LVM commands, so it is not read again if that might wake a disk for nothing. */
-function* mayKeepList({ clusters, node, now, previous }: ReadContext<DiskList>): ReadSteps<boolean> {
+/**
+ * Reports whether the previous disk list can be reused. Listing the disks runs LVM commands even with `skipsmart`,
+ * which could wake a spinning disk unnecessarily.
+ */
+function* canReuseDiskList({ clusters, node, now, previous }: ReadContext<DiskList>): ReadSteps<boolean> {
   if (previous === undefined || previous.disks.every(isSsd) || hasLvmStorage(clusters, node)) return false
   if (previous.disks.some(({ failures, misses }) => failures > 0 || misses === 1)) return false
-  // The polled uptime may be from before a reboot, after which the name of an SSD may belong to a spinning disk.
+  // Fetch the uptime again, because the polled value may predate a reboot. After a reboot, an SSD's name may belong to
+  // a spinning disk.
   const uptimeS = number(row(yield* get('/nodes/{node}/status', { node }))?.uptime)
   return uptimeS * 1000 > elapsedMs(previous.listedAt, now)
 }
@@ -126,13 +141,13 @@ function* readDisk(entry: Row, { node, previous }: ReadContext<DiskList>, change
     : undefined
   const smart = (answer?.ok === true ? row(answer.value) : undefined) ?? entry
   const status = maybeText(smart.health)
-  const health = status === undefined || NO_HEALTH.has(status) ? undefined : status
+  const health = status === undefined || UNKNOWN_HEALTH.has(status) ? undefined : status
   const lifeLeft = maybeNumber(smart.wearout) ?? lifeLeftOf(rows(smart.attributes) ?? [])
   const failures = before?.failures ?? 0
   return {
     ...identity,
     replacedAt: atName === undefined || before !== undefined ? before?.replacedAt : changedAt,
-    // A disk that stops answering keeps its last results, so that its alerts stay.
+    // Keep the last results of a disk that stops responding, so that its alerts stay open.
     health: health ?? before?.health,
     failures: health === undefined ? failures && failures + 1 : GOOD_HEALTH.has(health) ? 0 : failures + 1,
     misses: health === undefined && isSsd(identity) ? (before?.misses ?? 0) + 1 : 0,
@@ -144,12 +159,13 @@ function lifeLeftOf(attributes: readonly Row[]): number | undefined {
   const usable = attributes.filter(({ id }) => maybeNumber(id) !== AMBIGUOUS_ATTRIBUTE_ID)
   const [found] = LIFE_ATTRIBUTES.flatMap((pattern) => usable.filter(({ name }) => pattern.test(text(name))))
   const value = maybeNumber(found?.normalized ?? found?.value)
-  // Some firmware of Kingston's A400 counts the normalized value upwards, and has the life left in the raw one.
+  // Some firmware versions of the Kingston A400 count the normalized value up, and report the remaining life in the raw
+  // value.
   const raw = number(found?.raw)
   return found?.name === 'SSD_Life_Left' && value === 100 - raw ? Math.max(value, raw) : value
 }
 
-/** Returns the last list of a node's disks, however old it is. */
+/** Returns the most recent list of a node's disks, even if it is stale. */
 export function diskListOf(context: ClusterContext, node: string): DiskList | undefined {
   const read = context.read(disksReading, node)
   return read.state === 'known' ? read.value : read.state === 'unknown' ? read.last?.value : undefined
@@ -159,13 +175,18 @@ export function findDisk(context: ClusterContext, node: string, name: string): D
   return diskListOf(context, node)?.disks.find((disk) => disk.name === name)
 }
 
-/** Returns a label such as `Disk sda of pve1 (WDC_WD40EFRX, serial WX11)`, by which the disk can be found in the case. */
+/**
+ * Returns a label such as `Disk sda of pve1 (WDC_WD40EFRX, serial WX11)`, which lets a user identify the physical disk.
+ */
 export function diskLabel(context: ClusterContext, node: string, name: string): string {
   const disk = findDisk(context, node, name)
   return `Disk ${name} of ${node}${disk === undefined ? '' : ` (${disk.model}, serial ${disk.serial})`}`
 }
 
-/** Reports whether another disk has taken the name since `at`, or since an alert's sentence named its serial number. */
+/**
+ * Reports whether a different disk now has this name: either the disk was replaced after `at`, or its serial number
+ * differs from the one in the alert's description.
+ */
 export function isDiskReplaced(context: ClusterContext, node: string, name: string, at: At, sentence = ''): boolean {
   if (isNodeRemoved(context, node)) return true
   const disk = findDisk(context, node, name)
@@ -173,7 +194,9 @@ export function isDiskReplaced(context: ClusterContext, node: string, name: stri
   return disk !== undefined && sentence.includes(', serial ') && !sentence.includes(`, serial ${disk.serial})`)
 }
 
-/** Builds the function that says how a disk's alert ended. `recovered` is the text for a disk that is still there. */
+/**
+ * Builds the function that describes how a disk alert ended. `recovered` is the text for a disk that is still present.
+ */
 export function diskResolution(alert: CheckAlertName, recovered: string): CheckAlert['resolution'] {
   return (subject, context) => {
     const [node, name] = splitNodeSubject(subject)

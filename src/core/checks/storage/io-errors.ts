@@ -20,15 +20,15 @@ type DiskErrors = { readonly disk: string; readonly at: At }
 const MAX_DISKS = 64
 
 /**
- * Matches the errors of the block layer (Linux, block/blk-core.c and fs/buffer.c) on real disks. Loop, zvol, NBD and RBD
- * devices are left out, because they log errors whenever a backup or a migration removes one, and so are drives without
- * a medium.
+ * Matches block layer errors (Linux, block/blk-core.c and fs/buffer.c) on real disks. Loop, zvol, NBD and RBD devices
+ * are excluded because they log errors whenever a backup or a migration removes one. Drives without a medium are
+ * excluded too.
  */
 const IO_ERROR =
   /(?:(?:I\/O|critical medium|critical target|timeout) error, dev|Buffer I\/O error on dev(?:ice)?) (nvme\d+(?:c\d+)?n\d+|mmcblk\d+|md\d+|[sv]d[a-z]+)/
-/** Errors on any device count if they have stopped its file system (Linux, fs/ext4/super.c). */
+/** An error on any kind of device counts if it has made the file system read-only (Linux, fs/ext4/super.c). */
 const READ_ONLY = /^EXT4-fs \(([\w-]+)\): Remounting filesystem read-only/
-/** A disk that does not support these commands rejects them with an error. */
+/** Errors for these commands are ignored, because a disk that does not support them rejects them with an error. */
 const OPTIONAL_COMMAND = /\((?:DISCARD|WRITE_ZEROES|WRITE_SAME|SECURE_ERASE)\)/
 
 const ioErrors: JournalReading<readonly DiskErrors[]> = {
@@ -50,7 +50,7 @@ function errorsOf(context: ClusterContext): (DiskErrors & { readonly node: strin
 
 function hasEnded(context: ClusterContext, node: string, disk: string, at: At, sentence?: string): boolean {
   if (elapsedMs(quietSince(context, at), context.now) > context.threshold(IO_ERRORS_QUIET, { node })) return true
-  // A disk that Proxmox does not list, such as one on iSCSI, gets a new connection and often a new name at a boot.
+  // A disk that Proxmox does not list, such as an iSCSI disk, is reconnected at boot and often gets a new name.
   if (findDisk(context, node, disk) === undefined && hasBootedSince(context, node, at)) return true
   return isDiskReplaced(context, node, disk, at, sentence)
 }
@@ -73,7 +73,7 @@ const diskIoErrors: CheckAlert = {
       })),
   isKnown: endsWhen('PveDiskIoErrors', (context, { subject, since, sentence }) => {
     const [node, disk] = splitNodeSubject(subject)
-    // The journal of a node that does not respond is quiet too.
+    // The absence of new errors proves nothing while the node is offline or its journal cannot be read.
     if (findNodeByName(context.model, node)?.online !== true) return isNodeRemoved(context, node)
     if (context.clues.journalErrors?.[node] !== undefined) return false
     const last = context.journal(ioErrors, node)?.find((each) => each.disk === disk)

@@ -5,16 +5,22 @@ import { samplesOf } from '../frame/subjects.ts'
 import { affectedSubjects, endsWhen, hasBootedSince, isNodeRemoved, splitNodeSubject } from '../nodes/lasting-faults.ts'
 import { zfsPoolsReading } from './zfs-pools.ts'
 
-/** The last mode that the kernel logged for a pool. It names a thin pool only by its device, such as `252:4`. */
+/**
+ * The last mode that the kernel logged for a pool. The kernel identifies a thin pool only by its device number, such as
+ * `252:4`.
+ */
 type PoolMode = { readonly pool: string; readonly mode: string; readonly at: At }
 
 const MAX_POOLS = 32
-/** A reading of the ZFS pools that is this much newer than the kernel's line cannot have begun before it. */
+/**
+ * A reading of the ZFS pools must be this much newer than the kernel message to be certain that it started after the
+ * message.
+ */
 const READING_MARGIN_MS = 2 * MINUTE
 
-/** Linux, drivers/md/dm-thin.c. */
+/** This message comes from drivers/md/dm-thin.c in Linux. */
 const THIN_MODE = /thin: (\d+:\d+): switching pool to ([a-z-]+)/
-/** OpenZFS, module/zfs/zio.c. */
+/** This message comes from module/zfs/zio.c in OpenZFS. */
 const ZFS_SUSPENDED = /Pool '([^']+)' has encountered an uncorrectable I\/O failure/
 
 const MEANINGS: Readonly<Record<string, string>> = {
@@ -36,10 +42,13 @@ const poolModes: JournalReading<readonly PoolMode[]> = {
   },
 }
 
-/** The name of a ZFS pool begins with a letter. */
+/** Thin pools are identified by a device number, whereas the name of a ZFS pool begins with a letter. */
 const isThinPool = (pool: string) => /^\d/.test(pool)
 
-/** Reports whether a pool that stopped at this time works again. ZFS logs nothing when it resumes a pool. */
+/**
+ * Reports whether a pool that stopped at `stoppedAt` works again. ZFS logs nothing when it resumes a pool, so its
+ * polled state is used instead.
+ */
 function hasResumed(context: ClusterContext, node: string, pool: string, stoppedAt: At): boolean {
   if (hasBootedSince(context, node, stoppedAt) || isNodeRemoved(context, node)) return true
   if (isThinPool(pool)) return context.journal(poolModes, node)?.find((each) => each.pool === pool)?.mode === 'write'

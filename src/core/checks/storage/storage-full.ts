@@ -27,7 +27,10 @@ function usedRatioOf({ active, usedBytes, totalBytes }: StorageModel): number | 
   return active === true && totalBytes > 0 ? usedBytes / totalBytes : undefined
 }
 
-/** Returns each storage once. For a shared one, it prefers a node on which it is active. */
+/**
+ * Returns the storages without duplicates. For a shared storage, it prefers the entry of a node on which the storage is
+ * active.
+ */
 function distinctStorages({ model }: ClusterContext): readonly StorageModel[] {
   const storages = new Map<string, StorageModel>()
   for (const each of model.storages) {

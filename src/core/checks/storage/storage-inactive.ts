@@ -41,7 +41,7 @@ const storageInactive: CheckAlert = {
     ),
 }
 
-/** Reports whether the storage is on a Backup Server with `mayBeOff`. */
+/** Reports whether the storage is on a Backup Server that is configured with `mayBeOff`. */
 function mayBeOff({ storage }: StorageModel, { model, clues }: ClusterContext): boolean {
   const place = model.backups?.value.serverStorages?.find((each) => each.storage === storage)
   return place !== undefined && clues.serversThatMayBeOff?.some((server) => isOnServer(place, server)) === true
@@ -66,10 +66,10 @@ function suppressionReason(
   if (type === 'pbs' && clues.serversThatMayBeOff?.length && backups?.value.serverStorages === undefined) {
     return 'It may be on a Backup Server that is off on purpose.'
   }
-  const isOnTheWay = (name: string): boolean =>
+  const isStoppingOrBooting = (name: string): boolean =>
     stops[name] !== undefined ||
     (nodes.find((each) => each.name === name)?.uptimeS ?? STORAGE_GRACE_S) < STORAGE_GRACE_S
-  if (those.every((each) => isOnTheWay(each.node))) return `${node} is shutting down or has just booted.`
+  if (those.every((each) => isStoppingOrBooting(each.node))) return `${node} is shutting down or has just booted.`
   if (shared) return undefined
   const isInHands = clues.inHands?.includes(node) === true
   return isInHands || nodes.some(({ name, inMaintenance }) => name === node && inMaintenance)

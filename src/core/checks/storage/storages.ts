@@ -24,14 +24,20 @@ export function storageResolutionMessage(recovered: string): CheckAlert['resolut
   }
 }
 
-/** An alert about a storage ends only when it is seen to work, or when no node lists it any more. */
+/**
+ * Reports whether a storage is known to be active, or is no longer listed by any node. A storage alert resolves only in
+ * these cases.
+ */
 export function isActiveOrRemoved(model: ClusterModel, subject: string): boolean {
   if (!model.trusted || model.sections.resources?.fresh !== true) return false
   const those = storagesOfSubject(model, subject)
   return those.length === 0 || those.some(({ active }) => active === true)
 }
 
-/** Prometheus has one alert for each node that reports on a shared storage. */
+/**
+ * Returns one series for each node that reports the storage's state, so Prometheus raises one alert per node for a
+ * shared storage.
+ */
 export function seriesOfStorage(model: ClusterModel, subject: string): readonly Labels[] {
   return storagesOfSubject(model, subject).flatMap(({ node, active }) => (active === undefined ? [] : [{ node }]))
 }

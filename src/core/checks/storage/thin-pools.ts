@@ -19,8 +19,8 @@ const THIN_METADATA_FULL: Threshold = {
 }
 
 /**
- * Reports whether Proxmox itself runs LVM commands on the node every ten seconds. If it does not, one more such command
- * could wake a disk, because LVM reads the label of each physical volume.
+ * Reports whether the node has an LVM storage, in which case Proxmox already runs LVM commands every ten seconds. On
+ * other nodes, an additional LVM command could wake a disk, because LVM reads the label of each physical volume.
  */
 export function hasLvmStorage(clusters: readonly ClusterModel[], node: string): boolean {
   return clusters.some(({ storages }) => storages.some((each) => each.node === node && each.type.startsWith('lvm')))
@@ -35,7 +35,7 @@ export const thinPoolsReading: Reading<readonly ThinPool[]> = {
   isStored: true,
   needs: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
   *read({ node, clusters, previous }) {
-    // The installer's pool often stays behind, empty, after its storage has been removed.
+    // The pool that the installer creates is often left behind, empty, after its storage has been removed.
     const isUnused = previous?.every(({ dataRatio }) => dataRatio === 0) === true
     if (isUnused && !hasLvmStorage(clusters, node)) return []
     const ratio = (used: unknown, size: unknown) => (number(size) > 0 ? number(used) / number(size) : 0)
@@ -69,7 +69,8 @@ const metadataFull: CheckAlert = {
         subject,
         sentence: `The metadata of thin pool ${name} on ${node} is ${Math.floor(metadataRatio * 100)} % full. When it runs out, the pool becomes read-only and may need a repair.`,
       })),
-  // A pool whose metadata has run out often cannot be activated after the next boot.
+  // Keep the alert open while the pool is inactive. A pool that has run out of metadata space often cannot be activated
+  // after the next boot.
   isKnown: (context, subject) =>
     isDataCurrent(thinPools, context, subject) &&
     !poolsOf(context).some((pool) => pool.subject === subject && pool.metadataRatio === 0),

@@ -6,12 +6,15 @@ import { samplesOf, shortList } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 import { splitNodeSubject } from '../nodes/lasting-faults.ts'
 
-/** A disk of a pool, or a group of them such as `mirror-0`. */
+/** A disk in a pool, or a vdev that groups disks, such as `mirror-0`. */
 type Member = {
   readonly name: string
   readonly state: string
   readonly isDisk: boolean
-  /** The sum of the read, write and checksum errors. Proxmox drops the suffix of `1.2K`, so a fraction means many. */
+  /**
+   * The sum of the read, write and checksum errors. Proxmox drops the suffix from counts such as `1.2K`, so a
+   * fractional value means a large count.
+   */
   readonly errors: number
 }
 
@@ -20,7 +23,7 @@ type PoolDetails = {
   readonly members: readonly Member[]
   /** The `scan` line of `zpool status`, which describes the last or current scrub or resilver. */
   readonly scan: string
-  /** The `errors` line of `zpool status`, unless it reports none. */
+  /** The `errors` line of `zpool status`, or undefined if it reports no errors. */
   readonly dataErrors?: string
 }
 
@@ -28,7 +31,10 @@ export type ZfsPool = {
   readonly name: string
   readonly health: string
   readonly usedRatio?: number
-  /** Undefined if only the list of pools could be read. `detailsError` then says why, unless the node has no more. */
+  /**
+   * Undefined if only the list of pools could be read. `detailsError` then gives the reason, unless the node does not
+   * support the request for details.
+   */
   readonly details?: PoolDetails
   readonly detailsError?: string
 }
@@ -44,7 +50,7 @@ const ZFS_ERRORS: Threshold = {
 /** `AVAIL` and `INUSE` are the states of spares. */
 const HEALTHY_STATES = new Set(['ONLINE', 'AVAIL', 'INUSE'])
 
-/** Reads `zpool list` and `zpool status` (pve-storage, PVE/API2/Disks/ZFS.pm). Neither accesses the disks. */
+/** Reads `zpool list` and `zpool status` (pve-storage, PVE/API2/Disks/ZFS.pm). Neither command accesses the disks. */
 export const zfsPoolsReading: Reading<readonly ZfsPool[]> = {
   name: 'zfs',
   what: 'the ZFS pools',
@@ -92,13 +98,16 @@ function parseDetails(data: unknown): PoolDetails | undefined {
   return { state, members: membersBelow(pool), scan: text(pool.scan), dataErrors }
 }
 
-/** Walks the tree, because a pool can be ONLINE while a member is not. Headings such as `spares` have no state. */
+/**
+ * Returns all members below a node of the vdev tree, because a pool can be ONLINE while one of its members is not.
+ * Headings such as `spares` have no state and are skipped.
+ */
 function membersBelow(parent: Row): Member[] {
   return (rows(parent.children) ?? []).flatMap((child) => {
     const below = membersBelow(child)
     const state = maybeText(child.state)
     if (state === undefined) return below
-    // A spare has no counters, and Proxmox reads the words of "currently in use" as three zeros.
+    // A spare has no counters. Proxmox parses the three words "currently in use" in their place as three zeros.
     const errors = number(child.read) + number(child.write) + number(child.cksum)
     return [{ name: text(child.name), state, isDisk: below.length === 0, errors }, ...below]
   })
@@ -110,13 +119,13 @@ function poolsOf(context: ClusterContext): (ZfsPool & { readonly node: string; r
     .flatMap(({ node, value }) => value.map((pool) => ({ ...pool, node, subject: `${node}/${pool.name}` })))
 }
 
-/** Prefers disks to their groups, which only repeat what is wrong with them. */
-function membersWith({ details }: ZfsPool, isAffected: (member: Member) => boolean): readonly Member[] {
+/** Returns the affected disks in preference to their parent vdevs, whose state only reflects that of the disks. */
+function affectedMembers({ details }: ZfsPool, isAffected: (member: Member) => boolean): readonly Member[] {
   const affected = details?.members.filter(isAffected) ?? []
   return affected.some(({ isDisk }) => isDisk) ? affected.filter(({ isDisk }) => isDisk) : affected
 }
 
-const unhealthyMembers = (pool: ZfsPool) => membersWith(pool, ({ state }) => !HEALTHY_STATES.has(state))
+const unhealthyMembers = (pool: ZfsPool) => affectedMembers(pool, ({ state }) => !HEALTHY_STATES.has(state))
 const stateOf = ({ health, details }: ZfsPool) => (health === 'ONLINE' ? (details?.state ?? health) : health)
 const isHealthy = (pool: ZfsPool) => stateOf(pool) === 'ONLINE' && unhealthyMembers(pool).length === 0
 
@@ -128,13 +137,13 @@ function describeDegradedPool(pool: ZfsPool, node: string): string {
   return `ZFS pool ${pool.name} on ${node} is ${stateOf(pool)}${members === '' ? '' : joiner}${members}.${resilver}`
 }
 
-/** Returns the errors that the last finished scrub or resilver could not repair. */
+/** Returns the number of errors that the last finished scrub or resilver could not repair. */
 function scanErrors({ details }: ZfsPool): number {
   return Number(/ with (\d+) errors on /.exec(details?.scan ?? '')?.[1] ?? 0)
 }
 
 function describeErrors(pool: ZfsPool, tolerated: number): string[] {
-  const members = membersWith(pool, ({ errors }) => errors > tolerated || !Number.isInteger(errors))
+  const members = affectedMembers(pool, ({ errors }) => errors > tolerated || !Number.isInteger(errors))
   const { scan = '', dataErrors } = pool.details ?? {}
   const kind = scan.startsWith('resilver') ? 'resilver' : 'scrub'
   return [
@@ -152,7 +161,7 @@ const findPool = (context: ClusterContext, subject: string) => poolsOf(context).
 
 /**
  * Reports whether the pool was read completely. A pool that is no longer listed may have failed to import, so it counts
- * as gone only once no storage of its node is inactive.
+ * as removed only if all ZFS storages on its node are active.
  */
 function isPoolKnown(context: ClusterContext, subject: string): boolean {
   const { model } = context
@@ -201,7 +210,8 @@ const poolErrors: CheckAlert = {
       const sentence = [`ZFS pool ${pool.name} on ${pool.node} has errors.`, ...errors].join(' ')
       return errors.length === 0 ? [] : [{ subject: pool.subject, sentence }]
     }),
-  // A running scrub hides the result of the last one, and has not shown yet that the errors are gone.
+  // Keep the alert open during a scrub. A running scrub hides the previous result and has not yet shown that the errors
+  // are gone.
   isKnown: (context, subject) =>
     isPoolKnown(context, subject) && !/in progress|paused/.test(findPool(context, subject)?.details?.scan ?? ''),
   resolution: poolResolution('no longer reports errors'),

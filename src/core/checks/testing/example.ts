@@ -4,7 +4,7 @@ import { fail, get, NOT_APPLICABLE, type Reading, tryGet } from '../frame/readin
 
 type Fan = { readonly name: string; readonly state: string }
 
-/** An invented reading with a follow-up request, for tests of the frame itself. */
+/** A fictitious reading with a follow-up request, for testing the check framework itself. */
 export const fans: Reading<readonly Fan[]> = {
   name: 'fans',
   what: 'the fans',

@@ -21,7 +21,7 @@ import {
 import { resultOf } from '../frame/results.ts'
 import type { CheckSettings } from '../frame/thresholds.ts'
 
-/** A failed request, as an answer for `readWith` or as the value of a reading for `judge`. */
+/** A failed request. Use it as a response for `readWith`, or as the value of a reading for `judge`. */
 export class Refusal {
   readonly code: ApiFailure
   readonly sentence: string
@@ -32,14 +32,19 @@ export class Refusal {
   }
 }
 
-/** Formats a request as the key of its answer, such as `/nodes/pve1/disks/smart?disk=/dev/sda`. */
+/**
+ * Formats a request as the key under which its response is looked up, such as `/nodes/pve1/disks/smart?disk=/dev/sda`.
+ */
 function targetOf({ path, params = {} }: ReadRequest): string {
   const query = Object.entries(params).filter(([name, value]) => value !== undefined && !path.includes(`{${name}}`))
   const filled = path.replace(/\{([^}]+)\}/g, (_, name: string) => String(params[name]))
   return query.length === 0 ? filled : `${filled}?${query.map((pair) => pair.join('=')).join('&')}`
 }
 
-/** Runs a reading on canned answers, which are looked up with the query and then without. Others are unsupported. */
+/**
+ * Runs a reading against canned responses. Each request is looked up first with its query string and then without.
+ * Requests that have no response fail as `not-supported`.
+ */
 export function readWith<T>(
   reading: Reading<T>,
   answers: Readonly<Record<string, unknown>>,
@@ -60,11 +65,17 @@ export function readWith<T>(
 
 export type Scene = {
   readonly cluster?: TestClusterSpec
-  /** A reading, its node (empty for the whole source), its value or `Refusal`, and its age in seconds. */
+  /**
+   * Each entry holds a reading, its node (empty for the whole source), its value or a `Refusal`, and its age in
+   * seconds.
+   */
   readonly readings?: readonly (readonly [reading: Reading, node: string, value: unknown, ageS?: number])[]
   /** The journal lines that each node has just logged. */
   readonly journal?: Readonly<Record<string, readonly string[]>>
-  /** The open alerts. Their subjects begin with the source, which is `home`, or `vault` for a Backup Server. */
+  /**
+   * The open alerts. Each subject begins with the name of the source: `home` for a cluster or `vault` for a Backup
+   * Server.
+   */
   readonly open?: readonly OpenAlert[]
   readonly clues?: ExternalFacts
   readonly settings?: Partial<CheckSettings>
@@ -72,7 +83,7 @@ export type Scene = {
   readonly grantCommand?: CheckContext['grantCommand']
 }
 
-/** Runs some checks of one kind of source in a situation. */
+/** Runs checks against a scene. All checks must be for the same kind of source. */
 export function runScene(checks: readonly AnyCheck[], scene: Scene) {
   const now = scene.cluster?.now ?? NOW
   const model = buildClusterModel(buildClusterViews(scene.cluster), now)
@@ -94,7 +105,10 @@ export function runScene(checks: readonly AnyCheck[], scene: Scene) {
   return runChecks('cluster', checks, clusterContext(model, { ...inputs, ...facts }))
 }
 
-/** Runs one check, together with the alerts about its blind spots. `failing` and `resolved` list `NAME SUBJECT`. */
+/**
+ * Runs one check together with its blind-spot alerts. The entries of `failing` and `resolved` have the form `NAME
+ * SUBJECT`.
+ */
 export function judge(check: AnyCheck, scene: Scene = {}) {
   const checked = runScene([check, blindSpotCheck(check.source ?? 'cluster', [check])], scene)
   const observations = observationsOf(checked).findings
