@@ -48,7 +48,7 @@ export function protectionGaps(state: State, installation: Installation): Protec
   if (heartbeatCount === 0) {
     add('no-heartbeat', 'There is no heartbeat, so nobody notices if the watchdog stops.', setup('notifications'))
   }
-  // The watchdog never cycles the host that it runs on, so that host needs no outlet.
+  // The watchdog never power-cycles the host that it runs on, so that host needs no outlet.
   const others = hosts.filter(({ runsHere }) => !runsHere)
   const switched = others.filter(({ levels }) => levels.length > 0)
   // If some hosts have an outlet, the others are assumed to have none on purpose.

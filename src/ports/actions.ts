@@ -10,7 +10,7 @@ import type { Vm } from './vms.ts'
 
 export type VmActionRequest =
   | { readonly do: 'reset-vm' }
-  /** Lets a paused or frozen VM continue, and completes once it is seen running. */
+  /** Resumes a paused or frozen VM. The action completes once the VM is reported as running. */
   | { readonly do: 'resume-vm' }
   /** Sets the VM's watchdog device, or removes it if `device` is undefined. */
   | { readonly do: 'set-watchdog'; readonly device: WatchdogDevice | undefined }

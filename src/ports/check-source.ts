@@ -5,7 +5,7 @@ import type { RequiredPrivilege } from '../core/cluster/sections.ts'
 import type { ServerIdentity } from '../core/cluster/server-storages.ts'
 
 export type ReadOptions = {
-  /** The name of the reading, under which the call is counted. */
+  /** The name of the reading, which labels the request in the API call statistics. */
   readonly section: string
   /** The node that the request is about, if any. */
   readonly node?: string
@@ -30,7 +30,7 @@ export interface BackupServer extends CheckSource {
   readonly identity?: ServerIdentity
 }
 
-/** Keeps the values of the readings that must outlast a restart. Neither method throws. */
+/** Stores the readings that must survive a restart. Neither method throws. */
 export interface ReadingStore {
   load(key: string): unknown
   save(key: string, value: unknown): void

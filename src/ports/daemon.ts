@@ -26,7 +26,7 @@ export interface Daemon {
   readonly alerting?: Alerting
   /** The recent probe results of each host. Undefined if no history is kept. */
   readonly histories?: HostHistorySource
-  /** The last 30 days of each host. Undefined if no history is kept. */
+  /** The history of each host over the last 30 days. Undefined if no history is kept. */
   readonly archive?: HostArchiveSource
   /** The leader election. Undefined on a standalone instance. */
   readonly pair?: PairControl
@@ -65,7 +65,10 @@ export interface Daemon {
    * alerting. The audit fetches fresh data and never rejects.
    */
   audit?(): Promise<readonly AuditFinding[]>
-  /** Predicts the failure of one host, or of each with the worst first. The list is empty for an unknown host. */
+  /**
+   * Predicts the effects of a failure of the given host. If no host is given, it returns a prediction for every host,
+   * with the most severe first. The list is empty for an unknown host.
+   */
   whatIf?(request: WhatIfRequest): Promise<readonly WhatIf[]>
   /** Returns the service that Ansible uses while it patches guests. It is loaded on the first call. */
   patching?(): Promise<Patching>
@@ -94,7 +97,7 @@ export interface Daemon {
   subscribe(listener: (event: Event) => void): () => void
 }
 
-/** With `fresh`, the data that rarely changes is read from Proxmox again. */
+/** If `fresh` is true, data that rarely changes is read from Proxmox again instead of from the cache. */
 export type WhatIfRequest = { readonly host?: string; readonly fresh: boolean }
 
 export type DaemonInfo = {
@@ -191,7 +194,7 @@ export interface HostHistorySource {
 export type ReloadAnswer = {
   readonly ok: boolean
   readonly sentence: string
-  /** The changed sections that are now in effect. */
+  /** The changed configuration sections that are now in effect. */
   readonly applied?: readonly string[]
   readonly needsRestart?: readonly string[]
 }

@@ -11,7 +11,7 @@ export type HostDay = {
   readonly seenMs: number
   /** The wall clock time since which the host had been up at `seenMs`. It is undefined if the host was not up. */
   readonly upSinceMs?: number
-  /** The mean response time and the mean watts of each half hour, alternating. NaN means not measured. */
+  /** Two values for each half hour: the mean response time, then the mean watts. NaN means not measured. */
   readonly samples: Float32Array
 }
 
@@ -19,7 +19,7 @@ export type HostDay = {
 export interface HostDayStore {
   /** Returns the days of a host from `fromDay` on, oldest first. The list is empty if they cannot be read. */
   days(host: string, fromDay: number): readonly HostDay[]
-  /** Writes these days and removes all before `keepFromDay`. Returns false if the state cannot be written. */
+  /** Writes the given days and deletes all days before `keepFromDay`. Returns false if the write fails. */
   save(days: readonly HostDay[], keepFromDay: number): boolean
 }
 
@@ -28,7 +28,7 @@ export type ArchivedSample = { readonly wallMs: number; readonly answerMs?: numb
 
 /** The history of hosts that survives a restart. */
 export interface HostArchiveSource {
-  /** Returns the recorded days among the last 30, oldest first. */
+  /** Returns the host's records for the last 30 days, oldest first. Days without a record are omitted. */
   days(host: string): readonly HostDay[]
   /** Returns the wall clock time since which a host has been up, or undefined if it is not up. */
   upSinceMs(host: string): number | undefined

@@ -16,7 +16,7 @@ export interface UpdatesControl {
   order(order: UpdateOrder): Promise<OrderAnswer>
   /** Runs `apt-get update` on the hosts and changes nothing else. It can take minutes if a mirror hangs. */
   plan(options: RunOptions): Promise<PlanAnswer>
-  /** Shows what a test of one host would do, and what blocks it. It changes nothing. */
+  /** Returns what a test of one host would do, and anything that blocks it. It has no side effects. */
   planProof(options: ProofOptions): Promise<Result<{ plan: ProofPlan }, CodedFailure>>
   /** Checks the host again, and starts its test unless something blocks it. */
   prove(options: ProofOptions, by: string): Promise<OrderAnswer>

@@ -104,7 +104,8 @@ export const hostRequestRule = <Code extends string>(
     )
     if (found === undefined) return undefined
     if (owner === 'update' && activeUpdateRun(state)?.isProof) return `The host is being tested (${startedBy(found)}).`
-    // An update keeps renewing its request, so the end of that lease says nothing about the time left.
+    // An update keeps renewing its request, so the request's expiry time does not indicate how long the update will
+    // take.
     if (owner === 'update') return `The host is being updated (${startedBy(found)}).`
     const end = requestExpiryOf(found.until)
     const left = end === undefined ? 'until further notice' : `for another ${durationText(elapsedMs(now, end))}`

@@ -18,7 +18,7 @@ export type AlertSubjectKind =
   | 'watchdog'
   | 'node'
   | 'guest'
-  /** The check that raises the alert declares its labels. */
+  /** The alert is raised by a check, which declares the alert's labels itself. */
   | 'checked'
 
 /** An object in a Proxmox cluster. The subject of its alert is `CLUSTER/NAME`, or just `CLUSTER`. */
@@ -41,7 +41,7 @@ export type AlertDefinition = {
   readonly kind: 'condition' | 'raised' | 'observed' | 'notice'
   /** A description of the alert for users. */
   readonly means: string
-  /** What to do first. */
+  /** The first thing that an operator should do when the alert fires. */
   readonly firstStep?: string
   /** How long the condition must be true before the alert fires. */
   readonly forMs: number

@@ -30,7 +30,10 @@ export function backupsOfRun(run: BackupRun): readonly (readonly [number, GuestB
   ])
 }
 
-/** A run whose storage is missing fails before it logs its command (pve-manager, PVE/VZDump.pm, new). */
+/**
+ * Returns the storage that a backup run wrote to. If the storage is unavailable, the run fails before it logs its
+ * command (pve-manager, PVE/VZDump.pm, new), so the name is then taken from the error message.
+ */
 export function storageOfRun({ log, status = '' }: BackupRun): string | undefined {
   return (
     log?.command?.storage ?? /could not (?:activate storage|get storage information for) '([^']+)'/.exec(status)?.[1]
@@ -83,8 +86,8 @@ export function isBackupExpected({ template, tags, vmid }: GuestRow, backups?: B
 
 /**
  * Reports whether a job includes a guest, as get_included_guests in pve-manager's PVE/VZDump.pm does. A guest's pool is
- * visible only with access to that pool (PVE/API2/Cluster.pm), so a guest without one may be in any pool. The job of a
- * pool does not include its nested pools (PVE/API2Tools.pm, get_resource_pool_guest_members).
+ * visible only with access to that pool (PVE/API2/Cluster.pm), so a guest with no visible pool may be in any pool. A
+ * job that backs up a pool does not include nested pools (PVE/API2Tools.pm, get_resource_pool_guest_members).
  */
 export function jobCoversGuest({ vmids, exclude = [], pool, node }: BackupJob, guest: GuestRow): boolean {
   if (node !== undefined && node !== guest.node) return false

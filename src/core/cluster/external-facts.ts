@@ -12,7 +12,7 @@ export type ExternalFacts = {
   readonly reboots?: Readonly<Record<string, { readonly at: At; readonly verdict: RebootVerdict }>>
   /** Whether the watchdog itself has set Ceph's `noout` flag, for an update or a power failure. */
   readonly ownsNoout?: boolean
-  /** Says what the watchdog had done to a node if that is why it was off at a time in the past. */
+  /** If a node was off at `wallMs` because of an action by the watchdog, returns a description of that action. */
   readonly ownOutageAt?: (node: string, wallMs: number) => string | undefined
   /** The nodes that are in maintenance or are being updated by the watchdog. */
   readonly inHands?: readonly string[]
@@ -23,16 +23,16 @@ export type ExternalFacts = {
   readonly powerFailure?: string
   /** The configured hosts of the cluster. */
   readonly hosts?: readonly ClusterHost[]
-  /** The hosts that have been matched to a member since the watchdog started. */
+  /** The hosts that have been matched to a cluster node since the watchdog started. */
   readonly seenAsNodes?: readonly string[]
-  /** The configured endpoints with their nodes, if known. A member without one has an empty `endpoint`. */
+  /** The configured endpoints, each with its node if known. A node that has no endpoint has an empty `endpoint`. */
   readonly endpoints?: readonly { readonly endpoint: string; readonly node?: string }[]
-  /** The Backup Servers that are switched off at times on purpose. */
+  /** The Backup Servers that are sometimes switched off on purpose. */
   readonly serversThatMayBeOff?: readonly ServerIdentity[]
   /** When this process began to watch the cluster. */
   readonly watchedSince?: At
   /** True if `journals` is turned off in the configuration. */
   readonly ignoresJournals?: boolean
-  /** Why the journal of a node cannot be followed. */
+  /** The error for each node whose journal cannot be followed. */
   readonly journalErrors?: Readonly<Record<string, { readonly code: ApiFailure; readonly sentence: string }>>
 }

@@ -43,7 +43,7 @@ export function whyNotReplicated(
   return away === undefined ? undefined : `${away.name} is in maintenance.`
 }
 
-/** Returns the name by which people know a guest, such as `web1 (100)`. */
+/** Returns a guest's name as shown to users, such as `web1 (100)`. */
 export function guestTitle({ name, vmid }: Pick<GuestModel, 'name' | 'vmid'>): string {
   return `${name === '' || name === String(vmid) ? 'guest' : name} (${vmid})`
 }

@@ -168,7 +168,10 @@ export type StorageModel = {
 
 export type ReplicationModel = Replication & { readonly ageMs: number; readonly fresh: boolean }
 
-/** One backup of a guest, with the times of the whole task. If it failed, `status` holds the reason. */
+/**
+ * One backup of a guest. The start and end times are those of the whole task. If the backup failed, `status` holds the
+ * reason.
+ */
 export type GuestBackup = {
   readonly storage?: string
   readonly startS: number

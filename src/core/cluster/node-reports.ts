@@ -6,8 +6,8 @@ const NODE_PACKAGE_NAME = 'proxmox-watchdog-node'
 const MAX_MESSAGE_LENGTH = 500
 
 /**
- * The beginnings of the journal messages that the scripts in deploy/node/lib/ log. Nodes may run an older package, so do
- * not remove any.
+ * The prefixes of the journal messages that the scripts in deploy/node/lib/ log. Do not remove any entry, because nodes
+ * may run an older version of the package.
  */
 const EVENT_CODES_BY_PREFIX: readonly (readonly [RegExp, EventCode])[] = [
   [/^boot gate: gave up /, 'boot-gate-timed-out'],

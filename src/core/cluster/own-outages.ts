@@ -2,7 +2,10 @@ import type { Event } from '../state/types.ts'
 
 /** Proxmox starts its scheduler after the guests, so jobs are still skipped for a while after a node responds again. */
 const SCHEDULER_START_MS = 600_000
-/** A reboot may be over between two rounds, in which case no event marks its end. */
+/**
+ * The maximum time that a reboot is assumed to take. A reboot can start and finish between two probe rounds, in which
+ * case no event marks its end.
+ */
 const MAX_REBOOT_MS = 1_800_000
 const RETURN_CODES: ReadonlySet<string> = new Set(['host-up', 'host-recovered', 'power-node-back'])
 
@@ -15,8 +18,8 @@ function ownActionOf({ code, sentence, host }: Event): string | undefined {
 }
 
 /**
- * Explains why a host was off at `atMs` if that was the watchdog's doing, as in `the watchdog was power-cycling pve1`.
- * `events` are oldest first.
+ * If the watchdog caused a host to be off at `atMs`, returns an explanation such as `the watchdog was power-cycling
+ * pve1`. `events` must be sorted oldest first.
  */
 export function ownOutageAt(events: readonly Event[], host: string, atMs: number): string | undefined {
   const own = events.filter((event) => event.host === host && event.at.wallMs <= atMs)

@@ -5,7 +5,10 @@ export type RequiredPrivilege = {
   readonly anyOf: readonly string[]
   /** True if the privilege is also needed on subpaths, because the token would otherwise see only some objects. */
   readonly below: boolean
-  /** The first major version of Proxmox VE that requires the privilege, and the first that no longer does. */
+  /**
+   * `from` is the first major version of Proxmox VE that requires the privilege, and `until` is the first version that
+   * no longer requires it.
+   */
   readonly from?: number
   readonly until?: number
 }
@@ -26,7 +29,7 @@ export const LANES = ['quick', 'steady', 'slow'] as const
 export type Lane = (typeof LANES)[number]
 
 type SectionDeclaration = {
-  /** Completes "Cannot read ...". */
+  /** A description of the data, which completes the message "Cannot read ...". */
   readonly what: string
   /** Whether each node reports only on itself, or any node with quorum reports on the whole cluster. */
   readonly describes: 'node' | 'cluster'
@@ -34,7 +37,7 @@ type SectionDeclaration = {
   readonly every: PollSpan
   /** The age at which a value becomes stale. */
   readonly maxAge: PollSpan
-  /** Marks an expensive section about the cluster. It is polled on only one node, which should have quorum. */
+  /** Marks a cluster-wide section that is expensive to read. It is polled on only one node, preferably with quorum. */
   readonly once?: true
   /** Delays the first poll by up to a minute, to avoid a burst of requests at startup. */
   readonly staggered?: true
@@ -79,8 +82,9 @@ const DECLARATIONS = {
 export type Section = keyof typeof DECLARATIONS
 
 /**
- * The kinds of data, called sections, that make up the cluster model, on which safety decisions depend too. Each has its
- * own age and error, so a failure to read one does not affect the others. Data that only checks need is a `Reading`.
+ * The kinds of data, called sections, that make up the cluster model. Safety decisions depend on this model. Each
+ * section has its own age and error, so a failure to read one does not affect the others. Data that only the checks
+ * need is declared as a `Reading` instead.
  */
 export const SECTION_TABLE: Readonly<Record<Section, SectionDeclaration>> = DECLARATIONS
 

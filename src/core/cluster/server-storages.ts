@@ -1,6 +1,9 @@
 import type { ServerStorage } from './types.ts'
 
-/** Identifies the storages on a Backup Server: by its host, its pinned fingerprint, or their configured names. */
+/**
+ * Identifies which storages belong to a Backup Server, by the server's host name, its pinned fingerprint, or an
+ * explicit list of storage names.
+ */
 export type ServerIdentity = {
   readonly host: string
   readonly fingerprint?: string

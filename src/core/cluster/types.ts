@@ -207,7 +207,7 @@ export type Task = {
   readonly endS?: number
   /** `OK`, `WARNINGS: n` or an error message. Undefined while the task is running. */
   readonly status?: string
-  /** The parsed log, which is `unread` until it is fetched. Only backups and `startall` have one. */
+  /** The parsed log, or `unread` until it has been fetched. Logs are read only for backup and `startall` tasks. */
   readonly log?: TaskLog | 'unread'
   /** True if the task was seen earlier but the node no longer lists it. */
   readonly past?: true
@@ -229,11 +229,11 @@ export type TaskLog = {
 /** The options with which a backup task was started. */
 export type BackupCommand = Pick<BackupJob, 'vmids' | 'exclude' | 'pool' | 'storage'> & {
   readonly isAll: boolean
-  /** Whether it was started by the scheduler and not by hand. */
+  /** Whether the task was started by the scheduler rather than manually. */
   readonly isScheduled: boolean
 }
 
-/** A finished backup task whose log is not waiting to be read. */
+/** A finished backup task whose log has either been read or will not be read. */
 export type BackupRun = Task & { readonly endS: number; readonly log?: TaskLog }
 
 export type BackupJob = {
@@ -252,7 +252,7 @@ export type BackupJob = {
   readonly storage?: string
 }
 
-/** A storage that is a namespace of a datastore on a Backup Server. The root namespace is empty. */
+/** A storage that refers to a namespace of a datastore on a Backup Server. `namespace` is empty for the root. */
 export type ServerStorage = {
   readonly storage: string
   readonly server: string
@@ -263,7 +263,7 @@ export type ServerStorage = {
 
 export type Backups = {
   readonly jobs: readonly BackupJob[]
-  /** Undefined if they could not be read. */
+  /** The cluster's Backup Server storages, or undefined if they could not be read. */
   readonly serverStorages?: readonly ServerStorage[]
   /** The guests that are in no backup job, not even a disabled one. */
   readonly notBackedUp: readonly { readonly id: string; readonly vmid: number; readonly name: string }[]
@@ -372,7 +372,7 @@ export type GuestNeeds = {
     readonly replicates: boolean
   }[]
   readonly bridges: readonly string[]
-  /** The devices and folders that only its own node has, such as `local device hostpci0`. */
+  /** The devices and directories that exist only on the guest's current node, such as `local device hostpci0`. */
   readonly ties: readonly string[]
   /** The keys of USB devices that are passed through without a mapping. */
   readonly usbDevices: readonly string[]

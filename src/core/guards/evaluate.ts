@@ -56,10 +56,11 @@ export function refusalsFor(
 }
 
 /**
- * The guards that a recovery test is exempt from. It cuts a host that is running, so it needs no evidence that the host
- * is dead. It may also use an outlet whose mapping is in doubt, because it verifies the mapping itself.
+ * The guards that do not apply to a recovery test. The test cuts the power of a running host, so it needs no evidence
+ * that the host is dead. It may also use an outlet whose mapping is suspect, because the test itself verifies the
+ * mapping.
  */
-const NOT_FOR_PROOFS: readonly GuardCode[] = [
+const GUARDS_SKIPPED_IN_RECOVERY_TEST: readonly GuardCode[] = [
   'evidence-missing',
   'peers-see-it',
   'seen-elsewhere',
@@ -69,7 +70,7 @@ const NOT_FOR_PROOFS: readonly GuardCode[] = [
 ]
 
 export function appliesToProof({ code }: Hold<GuardCode>): boolean {
-  return !NOT_FOR_PROOFS.includes(code)
+  return !GUARDS_SKIPPED_IN_RECOVERY_TEST.includes(code)
 }
 
 function evaluateBlockingGuards(situation: GuardContext, skipped?: GuardCode): Hold<GuardCode>[] {

@@ -26,8 +26,8 @@ function checkRequestAge({ state, self, now }: GuardContext): string | undefined
 }
 
 /**
- * Blocks the power cut of a recovery test unless the test still wants exactly this cut. The host had no running guests
- * when the cut was requested, but that may have changed after a restart or a delay.
+ * Blocks the power cut of a recovery test unless the test is still waiting for this particular cut. The host had no
+ * running guests when the cut was requested, but that may have changed after a restart or a delay.
  */
 function checkProofStillWantsCut(context: GuardContext): string | undefined {
   const { state, host, self } = context

@@ -8,10 +8,13 @@ export type GuestOrder = 'start' | 'resume'
 
 /** The states from which QEMU can resume a VM. After `internal-error` or `guest-panicked`, the VM must be reset. */
 const RESUMABLE_STATES = ['io-error', 'paused']
-/** Writes can already fail at this level, because ext4 and ZFS reserve up to 5 % of the space. */
+/**
+ * The usage ratio at which a storage counts as full. Writes can already fail at this level, because ext4 and ZFS
+ * reserve up to 5 % of the space.
+ */
 const FULL_RATIO = 0.95
 
-/** Returns the order that suits a guest's state, if any. It may still be refused. */
+/** Returns the order that applies to a guest in its current state, if any. The order may still be refused. */
 export function orderFor(guest: GuestModel): GuestOrder | undefined {
   if (guest.running === false) return shouldRun(guest) === true && !isManagedByHa(guest) ? 'start' : undefined
   return guest.type === 'qemu' && RESUMABLE_STATES.includes(guest.frozen ?? '') ? 'resume' : undefined
@@ -23,7 +26,8 @@ export function guestOrderRefusal(order: GuestOrder, guest: GuestModel, model: C
   if (!model.trusted || guest.running === undefined || model.sections.tasks?.fresh !== true)
     return { code: 'cluster-unknown', sentence: `No node with quorum has recently reported the state of ${name}.` }
   if (orderFor(guest) !== order) return { code: 'wrong-state', sentence: describeWrongState(order, guest) }
-  // A VM is also paused during a migration or a snapshot. Resuming it then could run it twice on the same disk.
+  // A VM is also paused during a migration or a snapshot. Resuming it at that point could leave two instances running
+  // on the same disk.
   if (guest.lock !== undefined) return { code: 'locked', sentence: `${name} is locked (${guest.lock}).` }
   if (guest.task !== undefined)
     return { code: 'task', sentence: `A ${guest.task.type} task is running for ${name}. Wait until it has ended.` }

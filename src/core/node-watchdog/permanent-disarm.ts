@@ -30,10 +30,11 @@ export function stepPermanentDisarm(row: DisarmRow, observation: DisarmObservati
 function stopWatchdogMux(row: DisarmRow, observation: DisarmObservation, facts: NodeWatchdogFacts): DisarmStep {
   const { node } = row
   const no = checkMuxCanStop(node, facts) ?? checkDisarm(row, observation)
-  // If the obstacle is temporary, the disarm waits. That is safe, because watchdog-mux is still running.
+  // If the reason for the refusal is temporary, wait for it to clear instead of abandoning the disarm request. Waiting
+  // is safe, because watchdog-mux is still running.
   if (no !== undefined) {
-    const passes = no.code === 'not-trusted' || no.code === 'ha-transition' || no.code === 'node-away'
-    return passes ? { do: 'wait', sentence: no.sentence } : { do: 'turn-back', ...no }
+    const isTemporary = no.code === 'not-trusted' || no.code === 'ha-transition' || no.code === 'node-away'
+    return isTemporary ? { do: 'wait', sentence: no.sentence } : { do: 'turn-back', ...no }
   }
   if (!row.haAsked && needsHaDisarm(observation) && !isDisarmedByPerson(observation)) return { do: 'disarm-ha' }
   if (facts.marker)

@@ -220,7 +220,7 @@ export function tryFallbackDevice(draft: Draft, operation: PowerOperation, reaso
   const level =
     host === undefined ? undefined : firstUsableDeviceLevel(draft.state, host, operation.level + 1, operation.purpose)
   const refs = level === undefined ? undefined : host?.levels[level]
-  // A recovery test has evidence only for the outlets that it began with.
+  // A recovery test never uses a fallback device, because it has evidence only for the outlets that it started with.
   if (request === undefined || level === undefined || refs === undefined || isProofCut(operation)) return false
   draft.put('intents', operation.id, undefined)
   draft.report(

@@ -12,7 +12,10 @@ import { abortAndRestorePower, abortReasonIfBackOn, startTurningOn } from './tur
  * was turned off.
  */
 export const MAPPING_PROBE_DELAYS_MS: readonly number[] = [10_000, 20_000]
-/** A recovery test probes sooner and more often, so that another host gets its power back at once. */
+/**
+ * A recovery test probes sooner and more often, so that if it has cut the wrong outlet, the affected host gets its
+ * power back quickly.
+ */
 const PROOF_PROBE_DELAYS_MS: readonly number[] = [1_000, 5_000, ...MAPPING_PROBE_DELAYS_MS]
 
 /**

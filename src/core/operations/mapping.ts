@@ -55,7 +55,8 @@ function checkMapping(draft: Draft, operation: PowerOperation, byHost: EvidenceB
     if (recordOtherHostProbe(draft, draft.state.intents[operation.id] as PowerOperation, name, answers)) {
       const sentence = `${name} stopped responding when outlet ${outlets()} of ${operation.target} was turned off.`
       if (mayHaveFencedItself(draft, operation, name)) return abortInDoubt(draft, operation, sentence)
-      // The other host now has to boot, and must not be "recovered" meanwhile through an outlet that is not its own.
+      // The other host now has to boot. Its mapping is marked as suspect too, so that recovery does not try to
+      // power-cycle it in the meantime through the wrong outlet.
       if (isProofCut(operation)) markMappingSuspect(draft, name, sentence)
       return abortForWrongMapping(draft, operation, sentence)
     }
@@ -84,8 +85,8 @@ function recordOtherHostProbe(
 }
 
 /**
- * Reports whether another host is a node that lost quorum when the target died. With HA, such a node resets itself
- * about a minute later, which is just when recovery cuts the target's power.
+ * Reports whether the host `name` is a node that lost quorum when the target died. With HA, such a node resets itself
+ * about a minute later, which is about the time at which recovery cuts the target's power.
  */
 function mayHaveFencedItself({ state }: Draft, { target, purpose }: PowerOperation, name: string): boolean {
   const view = feedsOf(state).peers[hostOf(state, target)?.cluster ?? '']
@@ -93,8 +94,8 @@ function mayHaveFencedItself({ state }: Draft, { target, purpose }: PowerOperati
 }
 
 /**
- * Turns the outlet on at once, in case it is the wrong one, but leaves the verdict open. The outlet was right if the
- * target now boots, and is suspected if it does not.
+ * Aborts the operation so that the outlet is turned on immediately, in case it is the wrong one. The mapping is not
+ * marked as suspect yet: if the target now boots, the outlet was correct, and otherwise the mapping becomes suspect.
  */
 function abortInDoubt(draft: Draft, operation: PowerOperation, observed: string): void {
   draft.putRecord(operation.target, { mappingDoubt: `${observed} ${operation.target} did not come back.` })

@@ -4,8 +4,8 @@ import { isProofCut, type PowerOperation } from '../state/features/power.ts'
 import type { ProofCut } from '../state/features/proofs.ts'
 
 /**
- * Tells a recovery test what has become of its power cut, because an operation is removed when it ends. It does nothing
- * for other operations.
+ * Copies the progress of a power cut into the state of its recovery test, because the operation is deleted when it
+ * ends. It does nothing for operations that are not part of a test.
  */
 export function recordProofCut(draft: Draft, operation: PowerOperation, part: Partial<ProofCut>): void {
   const test = isProofCut(operation) ? activeProofOf(draft.state) : undefined
@@ -13,6 +13,6 @@ export function recordProofCut(draft: Draft, operation: PowerOperation, part: Pa
   const { run, host, proof } = test
   const changed = { ...host, since: draft.now, proof: { ...proof, cut: { ...test.proof.cut, ...part } } }
   const hosts = run.hosts.map((each) => (each === host ? changed : each))
-  // The new turn discards any observation that began while the power was being switched.
+  // Incrementing `turn` discards any observation that began while the power was being switched.
   draft.put('updateRuns', run.id, { ...run, hosts, turn: run.turn + 1 })
 }

@@ -176,8 +176,8 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
           }
         : {}),
     })
-    // A test sends Wake-on-LAN packets in the same cases as a recovery. The update's own lease must not hold those
-    // packets back.
+    // A test sends Wake-on-LAN packets in the same cases as a real recovery. The purpose is `operator` so that the
+    // update's own lease on the host does not block the packets.
     startWakeOnLan(draft, host, isProofCut(operation) && host.wakeOnLan !== undefined ? 'operator' : operation.purpose)
   }
   if (operation.kind === 'cycle' && cut) draft.putMeta({ lastCycleEndedAt: draft.now })
@@ -196,7 +196,10 @@ function outageWithCycledOutlets(draft: Draft, operation: PowerOperation): Pick<
   return { outage: { ...outage, cycledBy, onAt: poweredOnAt(operation) } }
 }
 
-/** Returns when the device accepted the ON. The outlet is verified on only after that, which may take a minute. */
+/**
+ * Returns the time at which the device accepted the ON command. Verifying that the outlet is on may take another
+ * minute.
+ */
 function poweredOnAt({ legs }: PowerOperation): At | undefined {
   return legs[0]?.onSentAt
 }

@@ -3,9 +3,9 @@ import type { FailoverFacts } from './site.ts'
 
 export type CephOutlook = {
   readonly outcome: 'writable' | 'blocked' | 'unknown'
-  /** The reason, as a clause, unless Ceph stays writable. */
+  /** A clause that explains the outcome. Undefined if Ceph stays writable. */
   readonly reason?: string
-  /** The pools that block. Undefined if all do. */
+  /** The pools that would block I/O. Undefined if all pools are affected. */
   readonly pools?: readonly string[]
 }
 
@@ -15,9 +15,9 @@ export function isCephDegradedBy(check: string): boolean {
 }
 
 /**
- * Predicts whether Ceph accepts writes without a node. It needs a majority of its monitors, and each pool needs
- * `min_size` copies. Ceph's default rule puts each copy on another host, so some data has a copy on every host that is
- * missing. Returns undefined if the cluster has no Ceph.
+ * Predicts whether Ceph would still accept writes if a node failed. Ceph needs a majority of its monitors, and each
+ * pool needs `min_size` copies. The default rule puts each copy on a different host, so the prediction assumes that
+ * some data loses one copy for every missing host. Returns undefined if the cluster has no Ceph.
  */
 export function cephWithout({ model, settings, ceph: layout }: FailoverFacts, node: string): CephOutlook | undefined {
   const isInUse = [...(settings?.storages.values() ?? [])].some(({ cephPool }) => cephPool !== undefined)
@@ -43,9 +43,10 @@ export function cephWithout({ model, settings, ceph: layout }: FailoverFacts, no
     const outcome = blocked.every(({ hasCustomRule }) => hasCustomRule) ? 'unknown' : 'blocked'
     return { outcome, reason: list(reasons), pools: blocked.map(({ name }) => name) }
   }
-  // The health is read more often than the layout, and also shows copies that are still being rebuilt.
+  // Ceph's health is polled more often than its layout, and it also shows whether copies are still being rebuilt.
   const isAllUp = osds.every(({ up }) => up) && monitors.every(({ inQuorum }) => inQuorum)
-  const news = model.ceph.value.checks.filter(isCephDegradedBy)
-  if (isAllUp && news.length > 0) return { outcome: 'unknown', reason: `it is degraded already (${news[0]})` }
+  const degradedChecks = model.ceph.value.checks.filter(isCephDegradedBy)
+  if (isAllUp && degradedChecks.length > 0)
+    return { outcome: 'unknown', reason: `it is degraded already (${degradedChecks[0]})` }
   return { outcome: 'writable' }
 }

@@ -19,18 +19,21 @@ import {
 export type Failover = {
   readonly guest: GuestModel
   /**
-   * `fails` leaves the guest in HA's `error` state on another node. With `no-node`, HA finds no node, and starts the
-   * guest when its own is back. `unread` means that data is missing.
+   * With `fails`, the guest ends up in HA's `error` state on another node. With `no-node`, HA finds no eligible node
+   * and starts the guest only when its original node is back. `unread` means that data needed for the prediction is
+   * missing.
    */
   readonly outcome: 'restarts' | 'uncertain' | 'unread' | 'fails' | 'no-node'
   /** The node on which the guest starts, if HA's choice can be predicted. */
   readonly target?: string
-  /** A clause that explains any outcome but `restarts`. */
+  /** A clause that explains the outcome. Undefined if the outcome is `restarts`. */
   readonly reason?: string
-  /** The nodes that could run a guest which HA sends elsewhere. */
+  /** The nodes that could run the guest, if HA would instead choose a node on which it fails to start. */
   readonly betterNodes?: readonly string[]
   readonly replica?: ReplicationModel
-  /** Says why the guest would not start on a node that HA may choose on another day, when the load has changed. */
+  /**
+   * Returns why the guest would fail to start on a node that HA might choose if the load were distributed differently.
+   */
   readonly latentRisk?: () => string | undefined
 }
 
@@ -42,19 +45,20 @@ function isRecoveredByHa(guest: GuestModel): boolean {
   return ha !== undefined && isManagedByHa(guest) && ha.requestState !== 'disabled' && RECOVERED_STATES.test(ha.state)
 }
 
-/** Predicts the failover of each guest of a node that HA is asked to keep running. */
+/** Predicts the failover of each guest on `node` whose requested HA state is `started`. */
 export function predictFailover(site: FailoverSite, node: string): readonly Failover[] {
   const resources = (site.guestsByNode.get(node) ?? []).filter(isRecoveredByHa)
   if (resources.length === 0) return []
   const recovery = new Recovery(site, node)
-  // HA recovers the resources in the order of their IDs as text. It moves stopped ones too, and counts them meanwhile.
+  // HA recovers resources in the lexical order of their IDs. It also moves stopped resources, and they count towards
+  // the load of their new node during the recovery.
   resources.sort((a, b) => (haServiceIdOf(a) < haServiceIdOf(b) ? -1 : 1))
   const all = resources.map((guest) => recovery.recover(guest))
   const wanted = all.filter(({ guest: { ha } }) => (ha?.requestState ?? ha?.state) === 'started')
   return wanted.map((each) => recovery.withPartners(each, wanted)).sort((a, b) => a.guest.vmid - b.guest.vmid)
 }
 
-/** Predicts the failover of every HA guest on an online node. A single node has no failover. */
+/** Predicts the failover of every HA guest on an online node. Returns an empty list for a standalone node. */
 export function predictAllFailovers(facts: FailoverFacts): readonly Failover[] {
   const { nodes, ha } = facts.model
   if (nodes.length < 2 || (ha?.value.services.length ?? 0) === 0) return []
@@ -62,10 +66,12 @@ export function predictAllFailovers(facts: FailoverFacts): readonly Failover[] {
   return nodes.flatMap(({ name, online }) => (online === true ? predictFailover(site, name) : []))
 }
 
-/** The result of a start on one node, including the other nodes that HA tries if it fails. */
+/** The result of starting a guest on one node, including HA's retries on other nodes if that start fails. */
 type Attempt = Pick<Failover, 'outcome' | 'target'> & { readonly reasons: readonly string[] }
 
-/** Follows the HA manager through the recovery of one node (`select_service_node` and `next_state_started`). */
+/**
+ * Simulates how the HA manager recovers the guests of one failed node (`select_service_node` and `next_state_started`).
+ */
 class Recovery {
   readonly #site: FailoverSite
   readonly #failed: string
@@ -73,7 +79,7 @@ class Recovery {
   readonly #lost: ReadonlyMap<string, Obstacle>
   readonly #loads: Map<string, number>
   readonly #guestBytes: Map<string, number>
-  /** The node of each resource that has been recovered. It is a guess if the scheduler is not the basic one. */
+  /** The node chosen for each recovered resource. This is only a guess unless HA uses the basic scheduler. */
   readonly #placed = new Map<string, string>()
 
   constructor(site: FailoverSite, failed: string) {
@@ -102,22 +108,26 @@ class Recovery {
     const anywhere = obstaclesAnywhere(this.#site, guest, this.#lost)
     const hopeless = anywhere.find(({ kind }) => kind === 'fails')
     if (hopeless !== undefined) return { guest, outcome: 'fails', reason: hopeless.reason }
-    // The other schedulers weigh CPU and memory with Rust code that is not modelled here, so any choice is possible.
+    // The other schedulers weigh CPU and memory usage in Rust code that is not modelled here, so the prediction assumes
+    // that they may choose any allowed node.
     const attempt = (node: string) => this.#attempt(guest, node, preferred)
     const result = isExact ? attempt(first) : combine((hasAffinity(constraints) ? preferred : allowed).map(attempt))
     if (result.outcome === 'fails') {
-      const betterNodes = this.#online.filter((node) => this.#start(guest, node) === undefined)
+      const betterNodes = this.#online.filter((node) => this.#worstObstacle(guest, node) === undefined)
       return { guest, ...conclusionOf(result), betterNodes }
     }
     const latentRisk = () => preferred.map(attempt).find(({ outcome }) => outcome === 'fails')?.reasons[0]
     const replica = replicaOn(this.#site, guest, first)
-    const concern = this.#concernAbout(guest, anywhere, result.target ?? first)
+    const concern = this.#reserveMemoryAndFindRisk(guest, anywhere, result.target ?? first)
     const isDoubted = result.outcome === 'restarts' && concern !== undefined
     const conclusion = conclusionOf(isDoubted ? { ...attemptWith(concern), target: result.target } : result)
     return { guest, ...conclusion, replica, latentRisk }
   }
 
-  /** A guest is moved after a partner that HA relocates, even to a node on which the guest cannot start. */
+  /**
+   * Marks a failover as uncertain if an affinity rule ties the guest to a partner that may not start. If HA relocates
+   * the partner, it moves the guest too, even to a node on which the guest cannot start.
+   */
   withPartners(failover: Failover, all: readonly Failover[]): Failover {
     const { guest, outcome } = failover
     const { together } = this.#constraintsOf(guest)
@@ -155,23 +165,24 @@ class Recovery {
     return `an HA rule or group allows it only on ${list(confined)}${why}`
   }
 
-  /** Returns the most serious obstacle to a start on a node. */
-  #start(guest: GuestModel, node: string, isRelocated = false): Obstacle | undefined {
+  /** Returns the most serious obstacle to starting the guest on a node. */
+  #worstObstacle(guest: GuestModel, node: string, isRelocated = false): Obstacle | undefined {
     const found = obstaclesOn(this.#site, guest, this.#site.nodes.get(node) as PlacementNode, isRelocated)
     return found.find(({ strands }) => strands) ?? found.find(({ kind }) => kind === 'fails') ?? found[0]
   }
 
   #attempt(guest: GuestModel, node: string, preferred: readonly string[]): Attempt {
-    const obstacle = this.#start(guest, node)
+    const obstacle = this.#worstObstacle(guest, node)
     if (obstacle === undefined) return { outcome: 'restarts', target: node, reasons: [] }
     const constraints = this.#constraintsOf(guest)
     const others = preferred.filter((other) => other !== node)
     const canRelocate = constraints.maxRelocate > 0 && obstacle.strands !== true && others.length > 0
     if (obstacle.kind !== 'fails' || !canRelocate) return attemptWith(obstacle)
-    // The next choice depends on the order in which the starts fail, so it counts only if every choice ends alike.
+    // HA's next choice depends on the order in which the starts fail, so the outcome is certain only if it is the same
+    // for every possible choice.
     const next = combine(
       others.map((other) => {
-        const second = this.#start(guest, other, true)
+        const second = this.#worstObstacle(guest, other, true)
         return second === undefined ? { outcome: 'restarts', target: other, reasons: [] } : attemptWith(second)
       }),
     )
@@ -186,8 +197,8 @@ class Recovery {
     return availableMemoryBytes(this.#site.nodes.get(node) as PlacementNode, this.#guestBytes.get(node) ?? 0)
   }
 
-  /** Books the guest's memory on its new node, and returns what makes its start doubtful nevertheless. */
-  #concernAbout(guest: GuestModel, anywhere: readonly Obstacle[], node: string): Obstacle | undefined {
+  /** Adds the guest's memory to the total of its new node, and returns any remaining reason why it may not start. */
+  #reserveMemoryAndFindRisk(guest: GuestModel, anywhere: readonly Obstacle[], node: string): Obstacle | undefined {
     if (guest.ha?.requestState === 'stopped') return undefined
     const shortage = memoryShortage(guest.row.memoryMaxBytes, Math.max(0, this.#freeBytes(node)))
     this.#guestBytes.set(node, (this.#guestBytes.get(node) ?? 0) + guest.row.memoryMaxBytes)
@@ -211,7 +222,7 @@ function conclusionOf({ outcome, target, reasons }: Attempt): Pick<Failover, 'ou
   return { outcome, target, reason: reasons.length === 0 ? undefined : list(reasons.slice(0, MAX_REASONS)) }
 }
 
-/** Merges the results of the choices that HA may make. */
+/** Merges the results for all the nodes that HA might choose. */
 function combine(attempts: readonly Attempt[]): Attempt {
   const outcomes = new Set(attempts.map(({ outcome }) => outcome))
   const targets = new Set(attempts.map(({ target }) => target))
@@ -223,7 +234,10 @@ function combine(attempts: readonly Attempt[]): Attempt {
   }
 }
 
-/** Returns the obstacle for each storage that fails with the node, because the node or one of its guests serves it. */
+/**
+ * Returns an obstacle for each storage that would fail with the node because the node or one of its guests serves that
+ * storage.
+ */
 function lostStorages(site: FailoverSite, node: string): ReadonlyMap<string, Obstacle> {
   const lost = new Map<string, Obstacle>()
   const ceph = cephWithout(site, node)
@@ -246,7 +260,7 @@ function lostStorages(site: FailoverSite, node: string): ReadonlyMap<string, Obs
   return lost
 }
 
-/** Says why HA would not bring a guest back, as a clause. */
+/** Returns a clause that explains why HA would not restart a guest. */
 export function whyNotRestarted({ reason, betterNodes = [] }: Failover): string {
   const better = betterNodes.length === 0 ? '' : `. ${list(betterNodes)} could run it, but HA does not check that`
   return `${reason}${better}`

@@ -2,14 +2,14 @@ import type { ClusterModel } from '../cluster/model-types.ts'
 import { list } from '../phrase.ts'
 import type { UpdateNode } from '../state/features/update-observation.ts'
 
-// These checks say whether a node can take a guest. Rolling updates and the prediction of a failover share them.
+// These functions check whether a node can host a guest. They are shared by rolling updates and failover prediction.
 
 export type PlacementNode = Pick<
   UpdateNode,
   'node' | 'online' | 'inMaintenance' | 'stopping' | 'memoryBytes' | 'ownMemoryBytes' | 'storages'
 >
 
-/** Returns what each node has to offer, in the order of `model.nodes`. */
+/** Returns the status, memory and active storages of each node, in the order of `model.nodes`. */
 export function placementNodesOf({ nodes, guests, storages }: ClusterModel): PlacementNode[] {
   const guestsByNode = Map.groupBy(guests, ({ node }) => node)
   const storagesByNode = Map.groupBy(storages, ({ node }) => node)
@@ -33,20 +33,20 @@ export function acceptsGuests({ online, inMaintenance, stopping }: PlacementNode
 }
 
 /**
- * Returns the memory that a node can give to more guests. `guestBytes` is the configured memory of its running guests,
- * rather than their current use.
+ * Returns the memory that a node has available for additional guests. `guestBytes` is the configured memory of the
+ * node's running guests, not their current usage.
  */
 export function availableMemoryBytes(node: PlacementNode, guestBytes: number, maxPercent = 100): number {
   return (node.memoryBytes * maxPercent) / 100 - node.ownMemoryBytes - guestBytes
 }
 
-/** Says which of the storages are not active on a node, as text that follows the node's name. */
+/** Describes which of the storages are not active on a node. The text is meant to follow the node's name. */
 export function storageShortage(storages: readonly string[], target: PlacementNode): string | undefined {
   const missing = storages.filter((name) => !target.storages.some(({ storage }) => storage === name))
   return missing.length === 0 ? undefined : `lacks storage ${list(missing)}`
 }
 
-/** Says how much memory a node lacks, as text that follows the node's name. */
+/** Describes how much memory a node lacks. The text is meant to follow the node's name. */
 export function memoryShortage(neededBytes: number, freeBytes: number): string | undefined {
   return freeBytes >= neededBytes
     ? undefined

@@ -2,7 +2,7 @@ import type { GuestNeeds, MappingKind } from '../cluster/types.ts'
 import { flag, parsePropertyString, type Row, text } from '../loose.ts'
 
 const DISK_KEY = /^(?:(?:ide|sata|scsi|virtio|efidisk|tpmstate|mp)\d+|rootfs)$/
-/** The keys whose value may name a resource mapping, with the property that holds its ID. */
+/** The configuration keys that may refer to a resource mapping, each with the property that holds the mapping's ID. */
 const MAPPED_KEYS: readonly (readonly [key: RegExp, kind: MappingKind, property: string])[] = [
   [/^hostpci\d+$/, 'pci', 'mapping'],
   [/^usb\d+$/, 'usb', 'mapping'],

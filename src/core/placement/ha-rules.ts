@@ -1,10 +1,10 @@
 import { flag, maybeNumber, type Row, rows, text } from '../loose.ts'
 
-/** What limits HA's choice of a node for one resource. */
+/** The constraints that limit which node HA can choose for a resource. */
 export type HaConstraints = {
-  /** The priority of each node that a node affinity rule or a group names. */
+  /** The priority of each node that is listed in the resource's node affinity rule or group. */
   readonly priorities?: ReadonlyMap<string, number>
-  /** Whether the resource may run only on those nodes. */
+  /** Whether the resource may run only on the nodes in `priorities`. */
   readonly isStrict: boolean
   /** The resources that must run on the same node, and those that must not. */
   readonly together: readonly string[]
@@ -20,35 +20,37 @@ export type HaConfiguration = { readonly resources?: unknown; readonly rules?: u
 
 /**
  * Returns the constraints of each HA resource, by service ID, as the HA manager compiles them (PVE/HA/Rules.pm and
- * PVE/HA/Rules/*.pm, pve-ha-manager 5.2.0). It drops rules that are disabled or have errors. Resources that are kept
- * together, even through several rules, share their node affinity and the resources that they avoid.
+ * PVE/HA/Rules/*.pm, pve-ha-manager 5.2.0). Rules that are disabled or have errors are ignored. Resources that positive
+ * affinity rules keep together, directly or transitively, share their node affinity and their negative affinities.
  */
 export function compileHaRules({ resources, rules, groups }: HaConfiguration): ReadonlyMap<string, HaConstraints> {
   const inForce = (rows(rules) ?? []).filter(({ disable, errors }) => !flag(disable) && errors === undefined)
   const settings = new Map((rows(resources) ?? []).map((resource) => [text(resource.sid), resource]))
   const nodeRules = new Map<string, Row>()
-  const clans = new Map<string, readonly string[]>()
-  const rivals = new Map<string, readonly string[]>()
-  const clanOf = (sid: string) => clans.get(sid) ?? [sid]
+  const affinityGroups = new Map<string, readonly string[]>()
+  const keptApart = new Map<string, readonly string[]>()
+  const affinityGroupOf = (sid: string) => affinityGroups.get(sid) ?? [sid]
   for (const rule of inForce) {
     const sids = text(rule.resources).split(',')
-    const merged = [...new Set(sids.flatMap(clanOf))]
+    const merged = [...new Set(sids.flatMap(affinityGroupOf))]
     if (rule.nodes !== undefined) for (const sid of sids) nodeRules.set(sid, rule)
-    else if (rule.affinity === 'positive') for (const sid of merged) clans.set(sid, merged)
-    else for (const sid of sids) rivals.set(sid, [...(rivals.get(sid) ?? []), ...sids.filter((each) => each !== sid)])
+    else if (rule.affinity === 'positive') for (const sid of merged) affinityGroups.set(sid, merged)
+    else
+      for (const sid of sids)
+        keptApart.set(sid, [...(keptApart.get(sid) ?? []), ...sids.filter((each) => each !== sid)])
   }
   const groupsByName = new Map((rows(groups) ?? []).map((group) => [group.group, group]))
   const nodeRuleOf = (sid: string) => nodeRules.get(sid) ?? groupsByName.get(settings.get(sid)?.group)
-  const all = new Set([...settings.keys(), ...nodeRules.keys(), ...clans.keys(), ...rivals.keys()])
+  const all = new Set([...settings.keys(), ...nodeRules.keys(), ...affinityGroups.keys(), ...keptApart.keys()])
   return new Map(
     [...all].map((sid) => {
-      const clan = clanOf(sid)
-      const rule = clan.map(nodeRuleOf).find((each) => each !== undefined)
+      const affinityGroup = affinityGroupOf(sid)
+      const rule = affinityGroup.map(nodeRuleOf).find((each) => each !== undefined)
       const constraints: HaConstraints = {
         priorities: rule && readPriorities(text(rule.nodes)),
         isStrict: flag(rule?.strict ?? rule?.restricted),
-        together: clan.filter((each) => each !== sid),
-        apart: [...new Set(clan.flatMap((each) => rivals.get(each) ?? []).flatMap(clanOf))],
+        together: affinityGroup.filter((each) => each !== sid),
+        apart: [...new Set(affinityGroup.flatMap((each) => keptApart.get(each) ?? []).flatMap(affinityGroupOf))],
         maxRelocate: maybeNumber(settings.get(sid)?.max_relocate) ?? NO_CONSTRAINTS.maxRelocate,
       }
       return [sid, constraints]
@@ -67,7 +69,7 @@ export function confinedNodesOf(constraints: HaConstraints | undefined): readonl
   return constraints?.isStrict === true ? [...(constraints.priorities?.keys() ?? [])] : undefined
 }
 
-/** Returns the nodes of the highest priority. HA considers no others, not even after a failed start. */
+/** Returns the online nodes with the highest priority. HA does not consider other nodes, even after a failed start. */
 export function preferredNodes({ priorities, isStrict }: HaConstraints, online: readonly string[]): readonly string[] {
   if (priorities === undefined) return online
   const named = online.filter((node) => priorities.has(node))

@@ -4,13 +4,19 @@ import { list } from '../phrase.ts'
 import { type PlacementNode, storageShortage } from './fit.ts'
 import type { FailoverSite } from './site.ts'
 
-/** A reason why a guest does not start on a node, or may not. HA checks for none of them before it chooses the node. */
+/**
+ * A reason why a guest cannot, or might not, start on a node. HA does not check for any of these before it chooses a
+ * node.
+ */
 export type Obstacle = {
-  /** `fails` is certain, `doubt` depends on something that the API does not show, and `unread` on missing data. */
+  /**
+   * `fails` means that the start is certain to fail. `doubt` means that the result depends on something that the API
+   * does not expose. `unread` means that the necessary data has not been read.
+   */
   readonly kind: 'fails' | 'doubt' | 'unread'
-  /** A clause that says why. */
+  /** A clause that describes the obstacle. */
   readonly reason: string
-  /** Whether Proxmox also refuses to migrate the guest away from that node, so that HA cannot try another one. */
+  /** Whether Proxmox also refuses to migrate the guest away from the node, so that HA cannot try another node. */
   readonly strands?: boolean
 }
 
@@ -18,10 +24,13 @@ const fails = (reason: string, strands = false): Obstacle => ({ kind: 'fails', r
 const doubt = (reason: string): Obstacle => ({ kind: 'doubt', reason })
 export const unread = (reason: string): Obstacle => ({ kind: 'unread', reason })
 
-/** Only these types of storage can replicate. */
+/** The storage types that support replication. */
 const REPLICATING_TYPES = ['zfspool', 'btrfs']
 
-/** Lists the obstacles that are the same on every other node. `lost` has those of storages that fail with its node. */
+/**
+ * Lists the obstacles that apply whichever node HA chooses. `lost` holds an obstacle for each storage that fails
+ * together with the guest's node.
+ */
 export function obstaclesAnywhere(
   site: FailoverSite,
   guest: GuestModel,
@@ -31,7 +40,7 @@ export function obstaclesAnywhere(
   if (needs === undefined) return [unread('its configuration has not been read')]
   const found = needs.disks.flatMap((disk) => lost.get(disk.storage) ?? diskObstacle(site, guest, disk) ?? [])
   if (needs.ties.length > 0) found.push(fails(`it uses ${list(needs.ties)} of ${node}`, true))
-  // QEMU starts without a USB device that is missing.
+  // QEMU starts the VM even if a passed-through USB device is missing.
   if (needs.usbDevices.length > 0) found.push(doubt(`it starts without its USB device (${list(needs.usbDevices)})`))
   return found
 }
@@ -66,13 +75,16 @@ function hasLocalDisks({ storages }: FailoverSite, { node, startNeeds }: GuestMo
   return startNeeds?.disks.some(({ storage, kind }) => kind === 'disk' && isLocal(storage)) === true
 }
 
-/** Returns the replication job whose copy a guest with local disks would start from on a node. */
+/** Returns the replication job that provides the guest's local disks on `node`, if there is one. */
 export function replicaOn(site: FailoverSite, guest: GuestModel, node: string): ReplicationModel | undefined {
   if (!hasLocalDisks(site, guest)) return undefined
   return jobsOf(site, guest)?.find((job) => job.target === node && hasReplica(job))
 }
 
-/** Lists the obstacles that depend on the node. A guest that `isRelocated` brings its local disks along. */
+/**
+ * Lists the obstacles that are specific to the target node. If `isRelocated` is true, the guest is migrated there
+ * together with its local disks, so it needs no replica.
+ */
 export function obstaclesOn(
   site: FailoverSite,
   guest: GuestModel,
@@ -95,7 +107,8 @@ export function obstaclesOn(
   if (needsReplica && replicaOn(site, guest, node) === undefined) {
     found.push(fails(`${node} has no replica of its disks`, true))
   }
-  // The kernel lets a VM overcommit memory, unless the VM alone is larger than the machine. A container only has a limit.
+  // The kernel allows memory to be overcommitted, unless a single VM is larger than the machine's memory. A container's
+  // memory setting is only an upper limit, so it never prevents a start.
   if (type === 'qemu' && target.memoryBytes > 0 && row.memoryMaxBytes > target.memoryBytes) {
     found.push(fails(`${node} has less memory than it needs`))
   }
@@ -120,7 +133,8 @@ function storageObstacle(
 function bridgeObstacle(site: FailoverSite, guest: GuestModel, bridge: string, node: string): Obstacle | undefined {
   const listed = site.bridges.get(node)
   if (listed?.includes(bridge) === true || site.bridgesInUse.has(`${node}/${bridge}`)) return undefined
-  // A bridge that is not listed is missing only if the token may see it, which the guest's own node shows.
+  // Proxmox hides bridges that the token may not see. An unlisted bridge therefore counts as missing only if the token
+  // can see the same bridge on the guest's current node.
   const isVisible = listed !== undefined && site.bridges.get(guest.node)?.includes(bridge) === true
   return isVisible
     ? fails(`${node} lacks the bridge ${bridge}`)

@@ -8,9 +8,9 @@ export type ClusterSettings = {
   readonly constraints: ReadonlyMap<string, HaConstraints>
   /** HA's scheduler: `basic`, `static` or `dynamic`. */
   readonly scheduler: string
-  /** The fewest corosync links that any node has, or undefined if that is unknown. */
+  /** The smallest number of corosync links on any node, or undefined if it is unknown. */
   readonly corosyncLinks?: number
-  /** Where each storage gets its data from: a server, or a pool of the cluster's own Ceph. */
+  /** The backend of each storage: either a server, or a pool in the cluster's own Ceph. */
   readonly storages: ReadonlyMap<string, { readonly server?: string; readonly cephPool?: string }>
 }
 
@@ -27,7 +27,7 @@ export type CephLayout = {
   }[]
 }
 
-/** What a prediction needs besides the cluster model. Whatever could not be read is left out. */
+/** The inputs of a failover prediction. Data that could not be read is omitted. */
 export type FailoverFacts = {
   readonly model: ClusterModel
   readonly settings?: ClusterSettings
@@ -38,7 +38,10 @@ export type FailoverFacts = {
   readonly ceph?: CephLayout
 }
 
-/** The facts with the indexes that keep a prediction for every node linear in the number of guests. */
+/**
+ * `FailoverFacts` with lookup indexes, so that predicting the failure of every node takes time linear in the number of
+ * guests.
+ */
 export type FailoverSite = FailoverFacts & {
   readonly nodes: ReadonlyMap<string, PlacementNode>
   readonly guestsByNode: ReadonlyMap<string, readonly GuestModel[]>
@@ -46,7 +49,7 @@ export type FailoverSite = FailoverFacts & {
   readonly jobsByGuest: ReadonlyMap<number, readonly ReplicationModel[]>
   /** The enabled storages, by `NODE/STORAGE`. */
   readonly storages: ReadonlyMap<string, StorageModel>
-  /** The bridges that running guests use, as `NODE/BRIDGE`. They exist, even if the token may not list them. */
+  /** The bridges that running guests use, as `NODE/BRIDGE`. These must exist, even if the token cannot list them. */
   readonly bridgesInUse: ReadonlySet<string>
   /** The number of guests that HA's basic scheduler counts on each node. */
   readonly loads: ReadonlyMap<string, number>
@@ -82,22 +85,25 @@ export function occupiesNode(guest: GuestModel): boolean {
 }
 
 /**
- * Since pve-ha-manager 5.1.2, running guests count even if HA does not manage them. The API does not show that version,
- * but 5.1.3, which followed within days, reports whether HA is armed.
+ * Reports whether HA's basic scheduler counts a guest towards the load of its node. Since pve-ha-manager 5.1.2, running
+ * guests count even if HA does not manage them. The API does not expose that version, so it is inferred from whether HA
+ * reports its armed state, which was added a few days later in 5.1.3.
  */
 function countsAsLoad(guest: GuestModel, { ha }: ClusterModel): boolean {
   if (isManagedByHa(guest)) return occupiesNode(guest)
   return ha?.value.armed !== 'unknown' && guest.row.status === 'running'
 }
 
-/** A machine or a guest, as the configuration of a storage could refer to it. */
+/** A machine or a guest, with the name and addresses by which a storage configuration could refer to it. */
 export type Server = { readonly name: string; readonly addresses: readonly string[] }
 
 export function asServer({ name, ip }: Pick<NodeModel, 'name' | 'ip'>): Server {
   return { name, addresses: ip === undefined ? [] : [ip] }
 }
 
-/** Reports whether a configured address is one of the server's, or a host name that begins with its name. */
+/**
+ * Reports whether `address` is one of the server's addresses, or a host name whose first label is the server's name.
+ */
 function refersTo(address: string | undefined, { name, addresses }: Server): boolean {
   return address !== undefined && (addresses.includes(address) || `${address}.`.startsWith(`${name.toLowerCase()}.`))
 }
@@ -108,7 +114,9 @@ export function storagesServedBy({ settings }: FailoverFacts, machine: Server): 
   return served
 }
 
-/** Reports whether a machine or a guest runs the server of the cluster's QDevice, which is given as `HOST:PORT`. */
+/**
+ * Reports whether a machine or a guest runs the cluster's QDevice server. Proxmox reports its address as `HOST:PORT`.
+ */
 export function runsQdevice({ qdevice }: ClusterModel, machine: Server): boolean {
   return refersTo(qdevice?.value.host?.replace(/:\d+$/, '').toLowerCase(), machine)
 }

@@ -37,7 +37,7 @@ export function lastProofOf(state: State, host: HostPolicy): RecoveryProof | und
   return [...older, ...(proofs ?? [])].findLast(applies)
 }
 
-/** Reports whether a host has failed to boot by itself in a test, and has not been proved since. */
+/** Reports whether a host has failed to boot by itself in a test, and has no newer proof of recovery. */
 export function hasFailedToBootInTest(state: State, name: string): boolean {
   const provedAt = state.hosts[name]?.proofs?.at(-1)?.at
   return Object.values(state.updateRuns).some(({ hosts }) => {
@@ -51,7 +51,10 @@ export function lastMeasuredMs(state: State, host: string, time: keyof RecoveryT
   return state.hosts[host]?.proofs?.findLast((proof) => proof[time] !== undefined)?.[time]
 }
 
-/** Returns the test of the host that the active run is working on, until that host is back in service. */
+/**
+ * Returns the test of the active run's current host, if there is one. A finished test is still returned until the host
+ * is back in service.
+ */
 export function activeProofOf(state: State): { run: UpdateRun; host: HostUpdate; proof: ProofProgress } | undefined {
   const run = activeUpdateRun(state)
   const host = run && currentHost(run)
@@ -77,7 +80,7 @@ export function describeProofStage({ step, proof }: HostUpdate): string | undefi
 
 const LOAD_TEST_CHECK_MS = 10_000
 
-/** Returns the interval between two polls of the power devices. A load test needs their meters more often. */
+/** Returns the interval at which power devices are polled. It is shorter during a load test, which reads the meters. */
 export function deviceCheckIntervalMs(state: State): number {
   const { deviceCheckMs } = state.policy
   return activeProofOf(state)?.proof.load === undefined ? deviceCheckMs : Math.min(deviceCheckMs, LOAD_TEST_CHECK_MS)

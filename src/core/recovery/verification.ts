@@ -47,8 +47,8 @@ function markOutletsProven(draft: Draft, host: string, outlets: readonly string[
 }
 
 /**
- * Forgets what a new proof contradicts: the host's former outlets, and other hosts' proofs of its present ones. They
- * would otherwise count as evidence again if an old configuration were restored.
+ * Removes the proven outlets that a new proof contradicts: the host's former outlets, and its current outlets if they
+ * were proven for another host. They would otherwise count as evidence again if an old configuration were restored.
  */
 function forgetFormerOutlets(draft: Draft, proved: string, outlets: readonly string[]): void {
   for (const { host, provenOutlets = [] } of Object.values(draft.state.hosts)) {
@@ -80,7 +80,10 @@ export function recordRecoveryProof(draft: Draft, host: string, outage: Outage):
   recordProof(draft, host, { at: draft.now, by: 'recovery', outlets, noticeMs, bootMs, downMs })
 }
 
-/** Returns the time since `at`, or undefined if the watchdog has restarted since then and may have missed the end. */
+/**
+ * Returns the time elapsed since `at`, or undefined if the watchdog has restarted since then and may have missed the
+ * event that is being timed.
+ */
 export function measuredSince({ state, now }: Draft, at: At | undefined): number | undefined {
   const isWatched = at?.bootId === now.bootId && reached(roundOf(state).startedAt, at)
   return isWatched ? Math.round(elapsedMs(at, now)) : undefined

@@ -31,7 +31,7 @@ export type HostRecord = {
   readonly waking?: { readonly since: At; readonly purpose: 'recovery' | 'operator'; readonly sentAt?: At }
   /** The reason why the outlet mapping is not trusted. A verified cycle or an operator clears it. */
   readonly mappingSuspect?: { readonly at: At; readonly sentence: string }
-  /** The reason why the outlet mapping will be distrusted if the host does not come back from its last power cycle. */
+  /** If the host does not come back from its last power cycle, its outlet mapping is marked suspect for this reason. */
   readonly mappingDoubt?: string
   readonly mappingVerifiedAt?: At
   /** The outlets, as `DEVICE/OUTLET`, that a supervised cycle or a recovery has proven to power the host. */
@@ -70,7 +70,7 @@ export type Outage = {
   readonly cycledBy?: readonly string[]
   /** The time at which the last power cycle turned the outlets on. */
   readonly onAt?: At
-  /** The time from the host's last reply until it counted as down, the last time that it went down. */
+  /** The time from the host's last reply until it counted as down, measured at its most recent failure. */
   readonly noticeMs?: number
 }
 

@@ -11,7 +11,10 @@ import type { HostUpdate } from '../state/features/updates.ts'
 import { feedsOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 
-/** The cluster data of an older observation is discarded, because the process was stalled or the API is too slow. */
+/**
+ * Cluster data in an observation older than this is discarded. Such an age means that the process was stalled or that
+ * the API is too slow.
+ */
 export const MAX_OBSERVATION_AGE_MS = 2 * 60_000
 
 /** The part of an observation that concerns one host. */

@@ -98,7 +98,7 @@ function startUpdate(draft: Draft, order: UpdateOrder & RunOptions): OrderRespon
   return { ok: true, code: 'started', sentence }
 }
 
-/** Creates the run for a test of one host. `planProof` turns it into a test. */
+/** Creates an update run for testing one host. `planProof` then adds the details of the test. */
 export function newProofRun(state: State, host: string, by: string, now: At): ReturnType<typeof newRun> {
   const made = newRun(state, { only: [host], now: true }, by, now)
   if (made.ok || made.code !== 'unknown-host') return made

@@ -93,7 +93,7 @@ export class UpdateRunEditor {
     this.set({ turn: this.run.turn + 1, waiting: undefined })
   }
 
-  /** The current host's test. Only the steps of a test may use this. */
+  /** The progress of the current host's test. Use it only in steps that run as part of a test. */
   get proof(): ProofProgress {
     return this.host.proof as ProofProgress
   }
@@ -102,14 +102,16 @@ export class UpdateRunEditor {
     this.setHost({ proof: { ...this.proof, ...part } })
   }
 
-  /** Reports whether the current host has a test without a result, and is not yet being put back into service. */
+  /**
+   * Reports whether the current host's test is in progress: it has no result, and the host is not yet being restored.
+   */
   get isProving(): boolean {
     const { proof, step } = this.host
     const isRestoring = step === 'starting-guests' || step === 'leaving-maintenance' || step === 'returning-guests'
     return proof !== undefined && proof.outcome === undefined && !isRestoring
   }
 
-  /** Records the result of the test. Unless the host may be without power, it is then put back into service. */
+  /** Records the result of the test, and starts putting the host back into service unless it may be without power. */
   endProof(ok: boolean, code: string, reason: string): void {
     const { host, step } = this.host
     const sentence = ok ? reason : `The ${this.proof.kind.replace('-', ' ')} of ${host} did not pass. ${reason}`
@@ -118,7 +120,10 @@ export class UpdateRunEditor {
     else this.goToStep('starting-guests')
   }
 
-  /** Stops the run until it is resumed. A test is given up instead, and stops only if its host has not come back. */
+  /**
+   * Stops the run until it is resumed. If a test is in progress, the test fails instead, and the run stops only if the
+   * host has not come back from the power cut.
+   */
   stop(code: string, sentence: string): void {
     const isGivenUp = this.isProving && this.host.step !== 'booting'
     if (this.isProving) this.endProof(false, code, sentence)

@@ -54,8 +54,8 @@ export function stepUpdates(draft: Draft, input: Input): void {
 }
 
 /**
- * Does the work of a test that cannot wait for an observation. A power failure ends the test and its request, which
- * cancels a cut that has not begun, and turns an outlet that is off on at once.
+ * Performs the parts of a test that cannot wait for the next observation. A power failure ends the test and withdraws
+ * its power request. That cancels the cut if it has not begun, and immediately turns the outlet back on if it is off.
  */
 function superviseProof(draft: Draft): void {
   const run = activeUpdateRun(draft.state)

@@ -18,7 +18,7 @@ const ROLES: Readonly<Record<AlertingDependency['what'], (name: string) => strin
   heartbeat: (name) => `receives the heartbeat ${name}`,
 }
 
-/** Says which of the things that the watchdog itself depends on fail with the host. */
+/** Describes which of the watchdog's own dependencies would fail together with the host. */
 export function describeDependencies(
   input: WhatIfInput,
   casualties: readonly Casualty[],
@@ -61,7 +61,10 @@ function describeOwnFailure({ state, path }: WhatIfInput, { title, comesBack }: 
   return say('critical', ' and stops, so nobody is notified', brief)
 }
 
-/** Says which guests of other nodes lose their disks, because the host or one of its guests serves their storage. */
+/**
+ * Describes which guests on other nodes would lose access to their disks because their storage is served by the failed
+ * host or one of its guests.
+ */
 export function describeServedStorages(facts: FailoverFacts, casualties: readonly Casualty[]): Statement[] {
   const { guests, storages } = facts.model
   const failing = new Set(casualties.map(({ id }) => id))

@@ -16,7 +16,10 @@ const OUTCOMES: Readonly<Record<Failover['outcome'], GuestOutlook['outcome']>> =
   'no-node': 'not-restarted',
 }
 
-/** Predicts the fate of each running guest of a node. `whyNoHa` says why HA would recover nothing at all. */
+/**
+ * Predicts what would happen to each running guest if `node` failed. If HA would not recover any guests, `whyNoHa`
+ * gives the reason.
+ */
 export function predictGuests(site: FailoverSite, node: string, whyNoHa: string | undefined): GuestPrediction[] {
   const failovers = new Map(predictFailover(site, node).map((failover) => [failover.guest, failover]))
   return (site.guestsByNode.get(node) ?? []).flatMap((guest): GuestPrediction[] => {
@@ -41,7 +44,7 @@ export function predictGuests(site: FailoverSite, node: string, whyNoHa: string 
 
 const MAX_NAMES = 8
 
-/** Lists names, and counts those that would make the sentence too long. */
+/** Joins names into a list. If there are too many, the last ones are replaced with a count such as `3 more`. */
 export function namesOf(guests: readonly { readonly name: string }[]): string {
   const names = guests.map(({ name }) => name)
   return list(

@@ -17,7 +17,7 @@ import type { State } from '../state/types.ts'
 import { type At, later } from '../time.ts'
 import type { RecoveryOutlook, Statement, WhatIfCluster, WhatIfInput } from './types.ts'
 
-/** A host's failure, and what fails with it for as long as it is down. */
+/** A hypothetical host failure, including everything that is unavailable while the host is down. */
 export type Failure = {
   readonly host: HostPolicy
   readonly place?: { readonly cluster: WhatIfCluster; readonly node: string; readonly keepsQuorum: boolean }
@@ -26,8 +26,8 @@ export type Failure = {
   readonly movesWatchdog: boolean
 }
 
-/** These guards stop blocking by themselves. */
-const PASSING_GUARDS: readonly GuardCode[] = [
+/** The guards that clear by themselves, and therefore only delay a power cycle. */
+const TEMPORARY_GUARDS: readonly GuardCode[] = [
   'startup-grace',
   'boot-grace',
   'cycle-in-flight',
@@ -35,7 +35,7 @@ const PASSING_GUARDS: readonly GuardCode[] = [
   'former-leader',
 ]
 
-/** Asks the guards whether they would allow a power cycle, in a copy of the state in which the host is down. */
+/** Predicts the recovery of a host by evaluating the guards against a copy of the state in which the host is down. */
 export function predictRecovery(input: WhatIfInput, failure: Failure): RecoveryOutlook {
   const { state, now } = input
   const { host } = failure
@@ -47,7 +47,7 @@ export function predictRecovery(input: WhatIfInput, failure: Failure): RecoveryO
   const after = isDown ? state : stateAfter(input, failure, noticeMs)
   const holds = refusalsFor(after, host, 'recovery', now)
   const level = firstUsableDeviceLevel(after, host, 0, 'recovery') ?? 0
-  const isBlocked = holds.some(({ code }) => !PASSING_GUARDS.includes(code))
+  const isBlocked = holds.some(({ code }) => !TEMPORARY_GUARDS.includes(code))
   const isDelayed = holds.length > 0 || failure.movesWatchdog
   const outcome = isDown ? 'already-down' : isBlocked ? 'blocked' : isDelayed ? 'delayed' : 'power-cycle'
   const backMs = noticeMs + (host.rescueWaitMs ?? 0) + host.offHoldMs + (bootMs ?? host.bootGraceMs)
@@ -61,11 +61,15 @@ export function predictRecovery(input: WhatIfInput, failure: Failure): RecoveryO
   }
 }
 
-/** Returns the state as it would be once the failure has been noticed. The clock stays, and the failure is backdated. */
+/**
+ * Returns the state as it would be once the watchdog has noticed the failure. The failure is backdated instead of
+ * advancing the clock.
+ */
 function stateAfter({ state, now, path }: WhatIfInput, failure: Failure, noticeMs: number): State {
   const { host, isLost } = failure
   const draft = new Draft(state, now)
-  // Other hosts fail too if they are its guests. An address that hosts share, such as that of a proxy, proves nothing.
+  // Hosts that are guests of the failed host fail with it. Hosts that merely share its address, for example behind a
+  // proxy, are not assumed to fail.
   const dead = state.policy.hosts.filter(
     (each) => each === host || (each.address !== host.address && isLost(each.address)),
   )
@@ -119,7 +123,7 @@ function markDown(draft: Draft, { name, channels, rescueWaitMs = 0 }: HostPolicy
   const lastLifeAt = later(now, -failureThreshold * intervalMs)
   const latest = channels.map(({ name: channel }) => {
     const last = before.latest[channel]
-    // A probe that is broken now stays broken, and its silence then proves nothing.
+    // A probe that is currently broken is assumed to stay broken, so it gives no evidence that the host is down.
     return [channel, last?.says === 'probe-broken' ? last : probe(name, channel, 'silence', now)]
   })
   draft.put('hostsNow', name, {
@@ -129,7 +133,7 @@ function markDown(draft: Draft, { name, channels, rescueWaitMs = 0 }: HostPolicy
   })
 }
 
-/** Replaces what the nodes report with what they would report without the failed one. */
+/** Replaces the nodes' reports with what they would report after the host has failed. */
 function removeFromCluster(draft: Draft, { host, place, movesWatchdog }: Failure): void {
   const feeds = feedsOf(draft.state)
   const before = feeds.peers[host.cluster]
@@ -140,7 +144,7 @@ function removeFromCluster(draft: Draft, { host, place, movesWatchdog }: Failure
   const after = peersView(rest, hosts, [], draft.now, { pollMs: model.pollMs })
   const view = {
     ...before,
-    // If no node is left to report, its last report ages, and no other node confirms the failure.
+    // If no other node is left to report, the last report becomes stale and nothing confirms the failure.
     ...(after ?? { words: { [host.name]: { quorate: false, seenBy: [] } }, tasks: {} }),
     ...{ unmatched: before.unmatched, cleanStops: before.cleanStops, inMaintenance: before.inMaintenance },
     carriesUs: movesWatchdog ? [] : before.carriesUs,
@@ -151,7 +155,8 @@ function removeFromCluster(draft: Draft, { host, place, movesWatchdog }: Failure
 function viewsWithout(views: ClusterViews, node: string, keepsQuorum: boolean): ClusterViews {
   const without = (view: NodeView): NodeView => {
     const { status, endpoint, errors, votes, qdevice } = view
-    // The failed node no longer testifies, but it may be the only one from which the votes were read.
+    // The failed node's view of the cluster is dropped. Its vote data is kept, because the votes may have been read
+    // from this node only.
     if (view.node === node) return { node, endpoint, errors, votes, qdevice }
     if (status === undefined) return view
     const members = status.value.members.map((each) => (each.name === node ? { ...each, online: false } : each))
@@ -169,7 +174,7 @@ function viewsWithout(views: ClusterViews, node: string, keepsQuorum: boolean): 
 const MINUTE_MS = 60_000
 const DAY_MS = 86_400_000
 
-/** Formats an estimate, which does not deserve its seconds. */
+/** Formats an estimated duration. From two minutes upwards, it is rounded to whole minutes. */
 export function roughly(ms: number): string {
   return durationText(ms < 2 * MINUTE_MS ? ms : Math.round(ms / MINUTE_MS) * MINUTE_MS)
 }
@@ -185,7 +190,7 @@ export function describeRecovery({ state, now }: WhatIfInput, failure: Failure, 
   }
   const noticed = `Noticed after ${durationText(noticeMs)}`
   if (outcome === 'blocked') {
-    const lasting = holds.filter(({ code }) => !PASSING_GUARDS.includes(code))
+    const lasting = holds.filter(({ code }) => !TEMPORARY_GUARDS.includes(code))
     if (lasting.some(({ code }) => code === 'runs-here')) {
       return say('warning', 'Not power-cycled by this watchdog, which runs on it.', 'not power-cycled')
     }

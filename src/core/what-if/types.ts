@@ -33,29 +33,29 @@ export type WhatIfLine = {
   readonly sentence: string
 }
 
-/** A line, and its few words for the summary if it belongs there. */
+/** A line of the prediction. `brief` is a short form for the summary, and is set only if the line belongs there. */
 export type Statement = WhatIfLine & { readonly brief?: string }
 
 export type GuestOutlook = {
   readonly id: string
   readonly name: string
   /**
-   * The first three are for guests that HA manages. Of the others, one that `waits` starts when its node is back, and
-   * one that `stays-off` does not.
+   * `restarts`, `uncertain` and `not-restarted` apply to guests that HA manages. For other guests, `waits` means that
+   * the guest starts when its node is back, and `stays-off` means that it does not.
    */
   readonly outcome: (typeof GUEST_OUTCOMES)[number]
   readonly target?: string
   readonly reason?: string
-  /** The age of the replica from which it starts. Later changes are lost. */
+  /** The age of the replica that the guest would start from. Changes made since then are lost. */
   readonly replicaAgeMs?: number
 }
 
 export type RecoveryOutlook = {
   readonly outcome: (typeof RECOVERY_OUTCOMES)[number]
   readonly noticeMs: number
-  /** The time from the failure until the host is back, unless a guard blocks or delays its power cycle. */
+  /** The time from the failure until the host is back. Undefined if a guard blocks or delays the power cycle. */
   readonly backMs?: number
-  /** Whether the time to boot was measured. Otherwise it is the longest that the configuration allows. */
+  /** Whether the boot time was measured. If not, the estimate uses the longest boot time that is configured. */
   readonly isMeasured: boolean
   readonly outlets: readonly string[]
   readonly holds: readonly Hold<GuardCode>[]
@@ -67,7 +67,7 @@ export type WhatIf = {
   readonly severity: WhatIfSeverity
   readonly summary: string
   readonly lines: readonly WhatIfLine[]
-  /** What the prediction could not see, as sentences. */
+  /** Sentences that describe what the prediction could not take into account. */
   readonly unseen: readonly string[]
   readonly recovery: RecoveryOutlook
   readonly quorum?: 'holds' | 'lost' | 'unknown'

@@ -14,14 +14,14 @@ import { type Statement, WHAT_IF_SEVERITIES, type WhatIf, type WhatIfCluster, ty
 const siteOf = memoized((cluster: WhatIfCluster) => failoverSiteOf(cluster))
 const rankOf = ({ severity }: Pick<Statement, 'severity'>) => WHAT_IF_SEVERITIES.indexOf(severity)
 
-/** Predicts the failure of each host by itself. The worst comes first. */
+/** Predicts the failure of each host separately. The results are sorted with the most severe first. */
 export function whatIfEachFails(input: WhatIfInput): readonly WhatIf[] {
   const lostCount = ({ guests }: WhatIf) => guests.filter(({ outcome }) => outcome !== 'restarts').length
   const all = input.state.policy.hosts.map((host) => whatIf(input, host))
   return all.sort((a, b) => rankOf(b) - rankOf(a) || lostCount(b) - lostCount(a))
 }
 
-/** Predicts what would happen if a host hung or died now. It changes nothing. */
+/** Predicts what would happen if a host hung or died now. It has no side effects. */
 export function whatIf(input: WhatIfInput, host: HostPolicy): WhatIf {
   const cluster = input.clusters.find(({ model }) => model.cluster === host.cluster)
   const node = nodeOf(input, host)
@@ -60,7 +60,7 @@ export function whatIf(input: WhatIfInput, host: HostPolicy): WhatIf {
   }
 }
 
-/** Returns the Proxmox node of a host, as the guards know it. */
+/** Returns the name of the host's Proxmox node, using the same mapping as the guards. */
 export function nodeOf({ state }: Pick<WhatIfInput, 'state'>, { name, cluster }: HostPolicy): string | undefined {
   const view = feedsOf(state).peers[cluster]
   return view?.nodes.includes(name) === true ? (view.nodeNames?.[name] ?? name) : undefined
@@ -129,7 +129,10 @@ function predictCluster(cluster: WhatIfCluster, node: string, host: string): Clu
   }
 }
 
-/** The margin counts the QDevice as independent of the nodes, but its server may run on this one or in its guest. */
+/**
+ * Returns the effect on quorum if the QDevice server runs on `node` or in one of its guests, and undefined otherwise.
+ * The quorum margin does not cover this case, because it treats the QDevice as independent of the nodes.
+ */
 function qdeviceLostWith(model: ClusterModel, node: string) {
   const { margin, votes, nodes, guests } = model
   if (margin?.qdevice !== 'connected' || margin.losingCosts[node] === undefined) return undefined
@@ -142,7 +145,10 @@ function qdeviceLostWith(model: ClusterModel, node: string) {
   return { costsQuorum: margin.presentVotes - lostVotes < margin.neededVotes, statement }
 }
 
-/** Lists the nodes that reset themselves without quorum. The HA manager's role does not count: it closes its watchdog. */
+/**
+ * Lists the nodes that would reset themselves if they lost quorum. Being the HA manager is not enough, because the
+ * manager closes its watchdog when it loses quorum.
+ */
 function selfFencingNodes({ nodes }: ClusterModel): readonly string[] {
   return nodes.filter(({ online, lrm }) => online === true && lrm?.watchdog === 'active').map(({ name }) => name)
 }

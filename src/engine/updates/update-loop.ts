@@ -150,7 +150,7 @@ export class UpdateLoop implements UpdatesModule, UpdatesControl {
     // the cluster's state.
     if (policy?.automatic !== true || sinceStartMs(state, clock.now()) < FIRST_RUN_DELAY_MS) return
     const { wallMs } = clock.now()
-    // A test that has ended in this window must not take the place of the window's update.
+    // Finished tests are ignored, so that a test in this window does not count as the window's scheduled update.
     const runs = Object.values(state.updateRuns).filter(({ isProof, ended }) => !isProof || ended === undefined)
     const ends = runs.map(({ ended }) => ended?.at.wallMs ?? wallMs)
     if (!isRunDue(policy.windows, minuteOfWeek(), wallMs - Math.max(this.#scheduledWallMs, ...ends))) return

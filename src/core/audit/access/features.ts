@@ -123,7 +123,7 @@ export function isFeature(name: string): name is ProxmoxFeature {
   return Object.hasOwn(FEATURES, name)
 }
 
-/** Returns each privilege that a section or a reading of a check needs, once. */
+/** Returns the privileges needed to read the cluster sections and the data for the checks, without duplicates. */
 function privilegesOfChecks(): readonly RequiredPrivilege[] {
   const read = [...Object.values(SECTION_TABLE), ...declaredBy(CHECKS.cluster, (check) => check.readings)]
   const needs = read.flatMap((each) => each.needs)

@@ -94,8 +94,8 @@ export function rolesFor({ features, major }: Pick<RoleRequest, 'features' | 'ma
 }
 
 /**
- * Returns the privileges that show bridges and mapped resources to `what-if`. The role includes them, but a token that
- * lacks them is not reported as incomplete. Resource mappings exist since Proxmox VE 8.
+ * Returns the privileges that `what-if` needs to see bridges and mapped resources. The generated role includes them,
+ * but a token that lacks them is not reported as incomplete. Resource mappings were added in Proxmox VE 8.
  */
 export function optionalPrivileges(major: number): readonly string[] {
   return major < 8 ? ['SDN.Audit'] : ['Mapping.Audit', 'SDN.Audit']

@@ -81,8 +81,8 @@ export type ResetSource = 'journal' | 'agent' | 'balloon' | 'status'
 export type GuestRecord = {
   readonly counts: Readonly<Record<ResetCause, number>>
   /**
-   * The last time that the VM's watchdog fired, and the sources that reported it. It also counts the expiries that have
-   * not appeared in the node's journal yet.
+   * The last time that the VM's watchdog fired, and the sources that reported it. `unlogged` counts the expiries that
+   * have not appeared in the node's journal yet.
    */
   readonly last?: { readonly at: At; readonly seenBy: readonly ResetSource[]; readonly unlogged: number }
   /** The newest lines of the node's journal that were already counted as expiries. */

@@ -30,11 +30,11 @@ export type ProofKind = 'recovery-test' | 'load-test'
 
 export type ProofOptions = {
   readonly host: string
-  /** Whether to move the guests away first. A recovery test always does. */
+  /** Whether to move the guests away first. A recovery test always moves them. */
   readonly drain?: boolean
-  /** Whether to run only the load test, which cuts nothing. */
+  /** Whether to run only the load test, which does not cut power. */
   readonly byLoad?: boolean
-  /** Whether the owner accepts that another machine may lose power, if nothing shows that the outlet is right. */
+  /** Whether to cut the outlet even without evidence that it powers this host. Another machine may then lose power. */
   readonly acceptRisk?: boolean
 }
 
@@ -42,19 +42,19 @@ export type ProofOptions = {
 export type MeterSample = Readonly<Record<string, number>>
 
 /**
- * The progress of a test, which is stored in the host's part of an update run. It uses only the steps that older
- * versions know. An older instance that takes over ignores this record, finds nothing to install or reboot, and puts
- * the host back into service.
+ * The progress of a test, which is stored in the host's entry in an update run. A test uses only update steps that
+ * older versions support. If an instance with an older version takes over, it ignores this record, finds nothing to
+ * install or reboot, and puts the host back into service.
  */
 export type ProofProgress = {
   readonly kind: ProofKind
-  /** The outlets under test. The hash detects a reload that has changed them or their devices. */
+  /** The outlets under test. `mappingHash` is used to detect whether a reload has changed them or their devices. */
   readonly outlets: readonly string[]
   readonly mappingHash: string
   /** A rough estimate of when the host will be back in service. */
   readonly expectedEndAt: At
   readonly acceptsRisk?: boolean
-  /** The reason to believe that the outlets power this host. Nothing is cut while this is undefined. */
+  /** The evidence that the outlets power this host. The power is never cut while this is undefined. */
   readonly evidence?: 'proven' | 'load' | 'accepted'
   /** Set until the load test has a result. The samples alternate between idle and load, starting with idle. */
   readonly load?: { readonly pulses: number; readonly samples: readonly MeterSample[] }
@@ -65,16 +65,16 @@ export type ProofProgress = {
   readonly outcome?: { readonly ok: boolean; readonly code: string; readonly sentence: string; readonly at: At }
 }
 
-/** The last request of a test to cut the power, and what became of it. */
+/** A test's most recent request to cut the power, and the outcome of that request. */
 export type ProofCut = {
   readonly attempt: number
   readonly node: string
   readonly askedAt: At
-  /** The start counter of the process that checked the host. A later process checks it again. */
+  /** The start counter of the watchdog process that checked the host. After a restart, the host is checked again. */
   readonly epoch: number
   /** Whether the power operation has passed its checks, so that an OFF may have been sent. */
   readonly hasBegun?: boolean
-  /** The times of the verified OFF and of the ON. They are set only if the cycle ran to its end. */
+  /** The times at which the outlets were verified off and turned on. They are set only if the cycle completed. */
   readonly offAt?: At
   readonly onAt?: At
   /** The reason why the operation was cancelled or ended early. */

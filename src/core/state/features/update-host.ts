@@ -17,9 +17,9 @@ export type HostFacts = {
   /** The Proxmox services that should be active but are not, such as `pve-cluster`. */
   readonly servicesDown: readonly string[]
   readonly problems: readonly HostProblem[]
-  /** The storages of the cluster whose server is this host, and the kinds of storage that it serves to any client. */
+  /** The cluster storages that this host serves, and the types of storage service that it provides to any client. */
   readonly serves?: readonly string[]
-  /** The addresses of the servers of the cluster's other storages, by storage. */
+  /** The server addresses of the cluster's other storages, keyed by storage name. */
   readonly storageServers?: Readonly<Record<string, readonly string[]>>
   /** The state of the upgrade unit, if it was queried. */
   readonly upgrade?: UpgradeUnit
@@ -106,7 +106,10 @@ export type HostAction =
    * dpkg runs.
    */
   | { readonly do: 'reboot'; readonly bootId: string }
-  /** Keeps every CPU busy for this long, at the lowest priority. It completes at once. `pulse` counts from 1. */
+  /**
+   * Keeps every CPU busy for `seconds` at the lowest priority. The action completes as soon as the load has started.
+   * `pulse` numbers the loads of a test, starting at 1.
+   */
   | { readonly do: 'load'; readonly seconds: number; readonly pulse: number }
   /** Writes the caches of the local file systems to disk before a power cut. It is refused while dpkg runs. */
   | { readonly do: 'sync' }

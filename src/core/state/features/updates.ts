@@ -41,7 +41,7 @@ export type RunOptions = {
 
 export type UpdateOrder = { readonly by: string } & (
   | ({ readonly order: 'run' } & RunOptions)
-  /** Starts a test of one host. The order carries a fresh observation, so that it can be refused at once. */
+  /** Starts a test of one host. The order includes a fresh observation, so that it can be checked immediately. */
   | ({ readonly order: 'prove'; readonly observation: UpdateObservation } & ProofOptions)
   | { readonly order: 'pause' }
   | { readonly order: 'resume'; readonly now?: boolean }
@@ -64,7 +64,7 @@ export type UpdateRun = {
   readonly startedS: number
   readonly securityOnly: boolean
   readonly ignoresWindows: boolean
-  /** Whether the run only tests its one host, and installs nothing. */
+  /** Whether the run only tests a single host, without installing anything. */
   readonly isProof?: true
   /** Whether every host has passed the initial check, which runs before any host is changed. */
   readonly surveyed: boolean

@@ -141,7 +141,7 @@ function simulateHostUpdate(
   startMs: number,
 ) {
   const { observation } = question
-  // The model has no outlets, so a recovery test is described instead of simulated.
+  // The forecast does not model outlets, so it describes a recovery test instead of simulating it.
   const policy = { ...question.policy, proveRecoveryAfterMs: undefined }
   const model = new HostModel(context, pending)
   const onMains = { ...question.state, powerOutages: {}, policy: { ...question.state.policy, ups: undefined } }

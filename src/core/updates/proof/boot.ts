@@ -18,12 +18,12 @@ import { MAX_ATTEMPTS, type UpdateRunEditor } from '../run-edit.ts'
 import { isDrained } from '../steps/drain.ts'
 import { hasRejoined, whatIsNotBack } from '../steps/reboot.ts'
 
-/** A server's management controller draws up to this much while the server is off. */
+/** The most power that a server's management controller is expected to draw while the server is off. */
 const MAX_STANDBY_WATTS = 20
 const FIRMWARE_ADVICE =
   'Its firmware is probably set to stay off when power returns: set "Restore on AC Power Loss" (or "AC Recovery") to "Power On".'
 
-/** Follows a recovery test from the request to cut the power until the host is back in the cluster. */
+/** Handles a recovery test from the time that the power cut is requested until the host has rejoined the cluster. */
 export function awaitProofBoot(edit: UpdateRunEditor, observation: UpdateObservation): void {
   const { draft } = edit
   const { host, reboot } = edit.host
@@ -51,7 +51,10 @@ export function awaitProofBoot(edit: UpdateRunEditor, observation: UpdateObserva
   if (areOthersBack(edit, observation)) edit.goToStep('starting-guests', hasBooted ? {} : { keptStopped: undefined })
 }
 
-/** A slow device can delay the OFF, so the host and its cluster are checked in every observation until it is sent. */
+/**
+ * Aborts a pending power cut if it is no longer safe. A slow device can delay the OFF command, so the host and its
+ * cluster are checked again on every observation until the command is sent.
+ */
 function withdrawUnsafeCut(edit: UpdateRunEditor, observation: UpdateObservation, operation: PowerOperation): void {
   const { draft, host } = edit
   const isSent = operation.legs.some(({ offCommittedAt }) => offCommittedAt !== undefined)
@@ -66,7 +69,9 @@ function withdrawUnsafeCut(edit: UpdateRunEditor, observation: UpdateObservation
   draft.wakeIn(0)
 }
 
-/** Records when the host has booted and when it is ready. Both may happen before its outlet is verified on. */
+/**
+ * Records how long the host took to boot and to become ready. Both may happen before the outlet is verified to be on.
+ */
 function measureBoot(edit: UpdateRunEditor, observation: UpdateObservation, cut: ProofCut): void {
   const { draft } = edit
   const { host, reboot } = edit.host
@@ -77,7 +82,8 @@ function measureBoot(edit: UpdateRunEditor, observation: UpdateObservation, cut:
   if (sinceOnMs === undefined || inspected?.ok !== true || inspected.facts.bootId === reboot?.bootId) return
   if (times.bootMs === undefined) {
     const downMs = measuredSince(draft, cut.offAt ?? operation?.allOffAt)
-    // Without the time of the OFF, the watchdog was away, and the device's timer may have turned the outlet on.
+    // If the time of the OFF is unknown, the watchdog was not running. The device's timer may have turned the outlet on
+    // in the meantime, so the boot time cannot be measured.
     if (downMs === undefined) return
     edit.setProof({ times: { ...times, bootMs: sinceOnMs, downMs } })
   }
@@ -85,7 +91,10 @@ function measureBoot(edit: UpdateRunEditor, observation: UpdateObservation, cut:
     edit.setProof({ times: { ...edit.proof.times, readyMs: sinceOnMs } })
 }
 
-/** No OFF was sent, so the host is checked again and the cut is requested anew, a few times at most. */
+/**
+ * Handles a power cut that ended before any OFF was sent. The host is checked again and the cut is requested again, up
+ * to `MAX_ATTEMPTS` times.
+ */
 function handleCutNotBegun(edit: UpdateRunEditor, { attempt, failure }: ProofCut): void {
   if (edit.isProving && attempt >= MAX_ATTEMPTS) {
     const { code = 'interrupted', sentence = 'The watchdog was restarted.' } = failure ?? {}
@@ -94,7 +103,10 @@ function handleCutNotBegun(edit: UpdateRunEditor, { attempt, failure }: ProofCut
   edit.goToStep(edit.isProving ? 'rebooting' : 'starting-guests', { keptStopped: undefined })
 }
 
-/** After a wrong outlet, another node is booting. The guests that were moved there can only return once it is back. */
+/**
+ * Reports whether all other nodes are online, and makes the run wait if they are not. If the test cut the wrong outlet,
+ * another node is rebooting, and the guests that were moved to that node cannot return until it is back.
+ */
 function areOthersBack(edit: UpdateRunEditor, { sites }: UpdateObservation): boolean {
   const { hostsNow } = edit.draft.state
   const away = (sites[edit.host.cluster]?.nodes ?? []).filter(
@@ -106,7 +118,10 @@ function areOthersBack(edit: UpdateRunEditor, { sites }: UpdateObservation): boo
   return false
 }
 
-/** Waits for the host as long as recovery would. Then it tries Wake-on-LAN, waits once more, and calls a person. */
+/**
+ * Waits for the host to boot for as long as a real recovery would. It then tries Wake-on-LAN and waits once more,
+ * before it stops the run and notifies the operator.
+ */
 function awaitStart(edit: UpdateRunEditor, host: HostPolicy, sshError = ''): void {
   const { state, now } = edit.draft
   const { name, bootGraceMs } = host
@@ -127,7 +142,7 @@ function awaitStart(edit: UpdateRunEditor, host: HostPolicy, sshError = ''): voi
     edit.rest('booting', `${name} did not boot in ${durationText(bootGraceMs)}, so Wake-on-LAN was tried.`)
 }
 
-/** Says why a host is probably not back. `sshError` is given if the host has replied to a probe. */
+/** Describes the likely reason why a host has not come back. `sshError` is set if the host has replied to a probe. */
 function describeMissingHost(edit: UpdateRunEditor, host: HostPolicy, sshError: string | undefined): string {
   const { state } = edit.draft
   const { name } = host
@@ -174,8 +189,9 @@ function concludeProof(edit: UpdateRunEditor, observation: UpdateObservation, { 
 }
 
 /**
- * Reports whether the host's uptime began within its `bootGrace` of the power's return. While the watchdog was down, the
- * device's timer may have restored the power soon after the OFF, and a person may have started the host much later.
+ * Reports whether, according to its uptime, the host booted within `bootGrace` of the power being restored. While the
+ * watchdog was down, the device's timer may have restored power soon after the OFF, and someone may have started the
+ * host by hand much later.
  */
 function hasBootedInTime(edit: UpdateRunEditor, { sites }: UpdateObservation): boolean {
   const { host, cluster } = edit.host
@@ -185,7 +201,10 @@ function hasBootedInTime(edit: UpdateRunEditor, { sites }: UpdateObservation): b
   return isNear(edit.proof.cut?.offAt) || isNear(edit.proof.cut?.onAt)
 }
 
-/** A proof would clear the doubt about a device or an outlet that has replaced the one that was cut. */
+/**
+ * Reports whether the host's outlet mapping has changed or become suspect during the test. Recording a proof would then
+ * wrongly mark a replacement device or outlet as verified, although the test never switched it.
+ */
 function hasMappingChanged({ draft: { state }, host: { host }, proof }: UpdateRunEditor): boolean {
   const suspectedAt = state.hosts[host]?.mappingSuspect?.at
   const isNewDoubt = suspectedAt !== undefined && reached((proof.cut as ProofCut).askedAt, suspectedAt)

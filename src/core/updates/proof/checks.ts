@@ -9,7 +9,7 @@ import { hostProblemBlockers, packageManagerBlockers, rebootReasonsOf, stopIf } 
 import type { InspectedHostContext } from '../host-context.ts'
 import { findGuestById, runningGuestsOnNode } from '../site.ts'
 
-/** The guards that do not clear by themselves, so that a test does not wait for them. */
+/** The guards that do not clear by themselves. A test does not wait for these to clear. */
 const LASTING_GUARDS: readonly GuardCode[] = [
   'unmapped',
   'protected-outlet',
@@ -21,8 +21,9 @@ const LASTING_GUARDS: readonly GuardCode[] = [
 ]
 
 /**
- * Returns the reasons not to cut the power of a running host, in addition to those that block a reboot. They are
- * checked before any guest is moved, and again right before the cut. `moves` says what happens to the host's guests.
+ * Returns the reasons not to cut the power of a running host, in addition to the reasons that block a reboot. They are
+ * checked before any guest is moved, and again immediately before the cut. `moves` describes what happens to each of
+ * the host's guests.
  */
 export function cutBlockers(
   state: State,
@@ -69,7 +70,7 @@ export function cutBlockers(
   ]
 }
 
-/** Returns the storage that the host serves, either itself or from a guest that would be shut down. */
+/** Returns the storages that are served by the host itself, or by one of its guests that would be shut down. */
 function servedStorages(
   { site, facts }: InspectedHostContext,
   moves: Parameters<typeof cutBlockers>[3],

@@ -22,7 +22,7 @@ const REQUEST_TTL_MS = 2 * 60_000
 export const ACCEPT_RISK_ADVICE =
   'Check the cabling. To cut the outlet anyway, pass --accept-risk: another machine may then lose power.'
 
-/** Runs a test from the point at which the guests have left, up to the request to cut the power. */
+/** Runs the part of a test between draining the host and requesting the power cut. */
 export function prepareCut(edit: UpdateRunEditor, context: InspectedHostContext): void {
   const { state, now } = edit.draft
   const { kind, outcome, mappingHash, times, load } = edit.proof
@@ -60,10 +60,13 @@ function applyLoadVerdict(edit: UpdateRunEditor, verdict: LoadVerdict | undefine
   edit.goToStep('rebooting')
 }
 
-/** Reports whether the empty host can lose its power without harm. Otherwise it takes the next step towards that. */
+/**
+ * Reports whether it is safe to cut the power of the drained host. If it is not yet safe, the function waits or starts
+ * the next preparation step.
+ */
 function isSafeToLose(edit: UpdateRunEditor, context: InspectedHostContext): boolean {
   const { host, site, node } = context
-  // A storage that has gone since the guests left was probably served by one of them.
+  // If a storage has become inactive since the guests left, one of those guests was probably serving it.
   const lost = edit.host.storages.filter((name) => !node.storages.some(({ storage }) => storage === name))
   if (lost.length > 0) {
     edit.waitBriefly('storage', `Storage ${list(lost)} has stopped working since the guests left ${host}.`)

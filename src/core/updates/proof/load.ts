@@ -10,28 +10,34 @@ import type { UpdateRunEditor } from '../run-edit.ts'
 
 export const LOAD_ROUNDS = 3
 export const LOAD_MS = 60_000
-/** The time that a meter gets to show a change. */
+/** The time allowed for a meter's reading to reflect a change in load. */
 const METER_SETTLE_MS = 20_000
 export const LOAD_TEST_MS = LOAD_ROUNDS * (LOAD_MS + METER_SETTLE_MS + 20_000)
-/** A round is repeated if the meters were not read while its load lasted. */
+/**
+ * The maximum number of times that the load is applied. A round is repeated if the meters were not read while the load
+ * was running.
+ */
 const MAX_PULSES = 2 * LOAD_ROUNDS
 const METER_WAIT_MS = 3 * 60_000
-/** Even a small machine draws this much more when all its CPUs are busy. */
+/** Even a small machine draws at least this many additional watts when all its CPUs are busy. */
 const MIN_RISE_WATTS = 3
 
 type LoadProgress = NonNullable<ProofProgress['load']>
-/** `contradicts` means that another outlet follows the load, and `unclear` that none does. */
+/**
+ * The result of a load test. `contradicts` means that another outlet's readings rose and fell with the load. `unclear`
+ * means that the readings neither confirmed nor contradicted the mapping.
+ */
 export type LoadVerdict = { readonly says: 'confirms' | 'contradicts' | 'unclear'; readonly sentence: string }
 
-/** Reports whether every outlet that recovery tries first has a meter. */
+/** Reports whether all of the host's primary outlets have a power meter. */
 export function hasMeters({ devicesNow }: State, { levels: [primary = []] }: HostPolicy): boolean {
   const isMetered = primary.map(({ device, outlet }) => devicesNow[device]?.readings[outlet]?.watts !== undefined)
   return primary.length > 0 && !isMetered.includes(false)
 }
 
 /**
- * Takes the next step of the load test, which samples all meters while the host is idle, loads its CPUs, samples again,
- * and so on. Returns the verdict once there is one.
+ * Advances the load test, which alternately samples all meters while the host is idle and while its CPUs are busy.
+ * Returns the verdict, or undefined if the test is still running.
  */
 export function stepLoadTest(edit: UpdateRunEditor, load: LoadProgress): LoadVerdict | undefined {
   const { state, now } = edit.draft
@@ -48,7 +54,10 @@ export function stepLoadTest(edit: UpdateRunEditor, load: LoadProgress): LoadVer
   return isMissed || isOverdue ? { says: 'unclear', sentence: 'The meters could not be read in time.' } : undefined
 }
 
-/** Takes the sample that is due. It runs in every decision, because observations may be too rare to catch a load. */
+/**
+ * Takes a meter sample if one is due. This is called on every decision, because observations may be so infrequent that
+ * none occurs while the load is running.
+ */
 export function collectMeterSample(edit: UpdateRunEditor, load: LoadProgress): void {
   const window = isComplete(load) ? undefined : samplingWindowOf(edit, load)
   const sample = window && sampleMeters(edit.draft.state, edit.proof.outlets, window.from, window.until)
@@ -60,11 +69,14 @@ const isComplete = ({ samples }: LoadProgress) => samples.length > 2 * LOAD_ROUN
 const isLoadDue = ({ samples }: LoadProgress) => samples.length % 2 === 1
 const pulseOf = ({ pulses }: LoadProgress) => ({ do: 'load', seconds: LOAD_MS / 1_000, pulse: pulses }) as const
 
-/** Returns when the readings of the next sample must be taken, or undefined if its load has yet to be started. */
+/**
+ * Returns the time window in which the readings for the next sample must be taken, or undefined if the load for that
+ * sample has not been started yet.
+ */
 function samplingWindowOf(edit: UpdateRunEditor, load: LoadProgress): { from: At; until?: At } | undefined {
   const { since } = edit.host
   if (load.pulses === 0) return { from: later(since, METER_SETTLE_MS) }
-  // The load began at some time between the request and its result.
+  // The load started at some point between sending the request and receiving its result.
   const { askedAt = since, at = since } = edit.run.lastAction ?? {}
   if (!isLoadDue(load)) return { from: later(at, LOAD_MS + METER_SETTLE_MS) }
   if (!edit.wasActionAccepted(pulseOf(load))) return undefined
@@ -76,7 +88,10 @@ function advance(edit: UpdateRunEditor, load: LoadProgress): void {
   edit.set({ turn: edit.run.turn + 1, waiting: undefined })
 }
 
-/** Returns the watts of all metered outlets, or undefined unless every responding meter was read in the given time. */
+/**
+ * Returns the watts of all metered outlets, or undefined unless every responding meter was read between `from` and
+ * `until`.
+ */
 function sampleMeters(state: State, needed: readonly string[], from: At, until?: At): MeterSample | undefined {
   const sample: Record<string, number> = {}
   for (const { device, reachable, identityOk, readings } of Object.values(state.devicesNow)) {
@@ -92,8 +107,9 @@ function sampleMeters(state: State, needed: readonly string[], from: At, until?:
 }
 
 /**
- * Judges the samples, which alternate between idle and load. `tested` must follow the load. Apart from them, only the
- * host's fallback devices among `own` may, because they measure the same power.
+ * Evaluates power samples taken alternately at idle and under load. The readings of the `tested` outlets must rise and
+ * fall with the load. No other readings may do so, except those of the host's fallback devices in `own`, which measure
+ * the same power.
  */
 export function judgeLoad(
   host: string,
@@ -120,8 +136,9 @@ export function judgeLoad(
 }
 
 /**
- * Returns by how much every sample under load exceeds every idle sample, or undefined if the outlet did not follow the
- * load. The gap must be larger than the variation between idle samples, so that a busy neighbour is not taken for it.
+ * Returns the gap between an outlet's lowest reading under load and its highest idle reading, or undefined if the
+ * readings did not rise and fall with the load. The gap must be at least as large as the variation between idle
+ * readings, so that activity on another machine is not mistaken for the test load.
  */
 function riseOf(samples: readonly MeterSample[], key: string): number | undefined {
   const watts = (parity: number) => samples.filter((_, at) => at % 2 === parity).map((each) => each[key] ?? Number.NaN)

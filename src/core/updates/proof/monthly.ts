@@ -11,14 +11,14 @@ import { guestsOn } from '../site.ts'
 import { cutBlockers } from './checks.ts'
 import { estimateCutMs, estimateMovesMs } from './estimate.ts'
 
-/** Reports whether updates are configured to test recovery, and the host's last proof is too old. */
+/** Reports whether updates are configured to test recovery, and the host's last proof is missing or too old. */
 export function isProofDue(state: State, policy: UpdatesPolicy, host: HostPolicy, now: At): boolean {
   if (policy.proveRecoveryAfterMs === undefined || host.levels.length === 0) return false
   const last = lastProofOf(state, host)
   return last === undefined || elapsedMs(last.at, now) >= policy.proveRecoveryAfterMs
 }
 
-/** Returns why an update must not test a host whose proof is due, or undefined if it may. */
+/** Returns the reason why an update must skip a host's due recovery test, or undefined if the test can run. */
 export function whyUpdateSkipsProof(
   state: State,
   host: HostPolicy,
@@ -33,7 +33,7 @@ export function whyUpdateSkipsProof(
     return `It did not come back by itself in its last test. Correct that, and run proxmox-watchdog outlets verify ${name} --drain.`
   const lasting = cutBlockers(state, host, context, moves, now).filter((hold) => hold.lasting)
   if (lasting[0] !== undefined) return lasting[0].sentence
-  // The boot starts these guests, so they would have to be shut down a second time.
+  // The reboot has started these guests, so the test would have to shut them down a second time.
   const moved = new Set(moves.flatMap(({ guest, way }) => (way === 'ha' || way === 'migrate' ? [guest] : [])))
   const started = guestsOn(context.site, context.node.node).filter(
     ({ guest, onboot, ha }) => onboot && !ha && !moved.has(guest),
@@ -44,8 +44,9 @@ export function whyUpdateSkipsProof(
 }
 
 /**
- * Begins the test of a host that an update has just rebooted, if one is due. It must be called after the new kernel has
- * become the default, and before any guest returns. Returns true if the host is not to be put back into service yet.
+ * Starts a recovery test of a host that an update has just rebooted, if a test is due. It must be called after the new
+ * kernel has become the default and before any guest is moved back. Returns true if a test was started, in which case
+ * the host must not be put back into service yet.
  */
 export function beginProofIfDue(edit: UpdateRunEditor, context: HostContext): boolean {
   const { state, now } = edit.draft

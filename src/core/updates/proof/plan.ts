@@ -19,7 +19,7 @@ import { ACCEPT_RISK_ADVICE } from './cut.ts'
 import { estimateCutMs, estimateMovesMs } from './estimate.ts'
 import { hasMeters, LOAD_MS, LOAD_ROUNDS, LOAD_TEST_MS } from './load.ts'
 
-/** What a test would do if it began now. It begins only if there are no objections. */
+/** What a test would do if it started now. The test can start only if `objections` is empty. */
 export type ProofPlan = {
   readonly kind: ProofKind
   readonly host: string
@@ -33,15 +33,15 @@ export type ProofPlan = {
 export type ProofQuestion = {
   readonly state: State
   readonly policy: UpdatesPolicy
-  /** A new run with the host as its only one. */
+  /** A new run that contains only the host under test. */
   readonly run: UpdateRun
   readonly options: ProofOptions
   readonly observation: UpdateObservation
   readonly now: At
 }
 
-/** These alerts ask for a test, so they must not block it. */
-const ALERTS_THAT_A_TEST_SETTLES = ['OutletMappingSuspect', 'OutletNameMismatch']
+/** These alerts are resolved by running a test, so they must not block one. */
+const ALERTS_RESOLVED_BY_TEST = ['OutletMappingSuspect', 'OutletNameMismatch']
 
 const drains = ({ drain, byLoad }: ProofOptions) => drain === true || byLoad !== true
 
@@ -49,7 +49,7 @@ export function observationForProof(run: UpdateRun, options: ProofOptions): Obse
   return run.hosts.map(({ host, cluster }) => ({ host, cluster, mobility: drains(options) }))
 }
 
-/** Plans a test. The run that would carry it out is returned only if nothing objects. */
+/** Plans a test. The result includes the run that carries out the test only if there are no objections. */
 export function planProof(question: ProofQuestion): { readonly plan: ProofPlan; readonly run?: UpdateRun } {
   const { state, policy, run, options, observation, now } = question
   const update = run.hosts[0] as HostUpdate
@@ -95,8 +95,9 @@ export function planProof(question: ProofQuestion): { readonly plan: ProofPlan; 
 }
 
 /**
- * The run skips the steps in which an older instance would check for packages, and `work` tells such an instance that
- * there are none. A load test without a drain takes nothing out of service, so it only observes its host.
+ * Returns the host's initial entry in the run. The run starts after the steps in which an older version of the watchdog
+ * would check for packages, and `work` tells such a version that there is nothing to install. A load test without a
+ * drain does not take the host out of service, so it starts at the `observing` step.
  */
 function firstStepOf({ run, options, now }: ProofQuestion, context: InspectedHostContext, proof: ProofProgress) {
   const rebootReasons = proof.kind === 'recovery-test' ? ['a power cut'] : []
@@ -108,7 +109,7 @@ function firstStepOf({ run, options, now }: ProofQuestion, context: InspectedHos
 }
 
 function drainBlockers({ state, policy, now }: ProofQuestion, context: InspectedHostContext): Hold[] {
-  const alerts = context.alerts.filter((name) => !ALERTS_THAT_A_TEST_SETTLES.includes(name))
+  const alerts = context.alerts.filter((name) => !ALERTS_RESOLVED_BY_TEST.includes(name))
   return [
     ...clusterBlockers(state, context, now),
     ...updateStartBlockers(state, policy, { ...context, alerts }, now),
@@ -125,7 +126,10 @@ function missingEvidence(host: HostPolicy, { byLoad, acceptRisk }: ProofOptions)
   return stopIf(acceptRisk !== true, 'outlet-unproven', sentence)
 }
 
-/** The guards and the checks of an update often object to the same thing. The first group to use a code keeps it. */
+/**
+ * Flattens groups of objections, and drops any whose code appears in an earlier group. The guards and the update checks
+ * often report the same problem.
+ */
 function withoutRepeats(groups: readonly (readonly Hold[])[]): Hold[] {
   return groups.flatMap((group, at) =>
     group.filter(({ code }) => !groups.slice(0, at).some((earlier) => earlier.some((each) => each.code === code))),

@@ -82,7 +82,7 @@ function planGuestMoves(edit: UpdateRunEditor, context: HostContext): readonly G
   const { placements, objections } = placeGuests(edit.policy, context, edit.host.work?.rebootReasons.length !== 0)
   if (edit.isBlockedBy(objections)) return undefined
   const known = new Map(edit.host.guests.map((move) => [move.guest, move]))
-  const moves = placements.map((placement) => moveOf(placement, known.get(placement.guest)))
+  const moves = placements.map((placement) => updatedMoveFor(placement, known.get(placement.guest)))
   edit.setGuests(moves.filter((move) => move !== known.get(move.guest)))
   const restless = moves.find(({ returns }) => returns >= MAX_ATTEMPTS)
   if (restless === undefined) return moves.filter(({ step }) => step === 'leaving')
@@ -93,7 +93,7 @@ function planGuestMoves(edit: UpdateRunEditor, context: HostContext): readonly G
   return undefined
 }
 
-function moveOf(placement: Placement, known: GuestMove | undefined): GuestMove {
+function updatedMoveFor(placement: Placement, known: GuestMove | undefined): GuestMove {
   const step = placement.way === 'stay' ? 'back' : placement.way === 'with-host' ? 'away' : 'leaving'
   if (known?.step === step && known.sentence === placement.sentence) return known
   const returns = (known?.returns ?? 0) + (known?.step === 'away' && step === 'leaving' ? 1 : 0)

@@ -45,7 +45,7 @@ export function observeCanary(edit: UpdateRunEditor, context: InspectedHostConte
 export function finishHost(edit: UpdateRunEditor): void {
   const { draft } = edit
   const { host, result, trouble } = edit.host
-  // A test has no further hosts to protect, so its report is enough.
+  // A standalone test has no further hosts that stopping the run would protect, so reporting the problem is enough.
   if (trouble !== undefined && !edit.run.isProof) {
     edit.setHost({ trouble: undefined })
     return edit.stop(trouble.code, trouble.sentence)
@@ -57,7 +57,10 @@ export function finishHost(edit: UpdateRunEditor): void {
   if (edit.run.abortedBy !== undefined || currentHost(edit.run) === undefined) endRun(draft, edit.run)
 }
 
-/** Adds the time that the guests took to return to a new proof, and the result of a test to the report of its update. */
+/**
+ * Completes a test. If it produced a new proof, the time taken to move the guests back is added to that proof. If it
+ * was part of an update, its result is added to the update's report.
+ */
 function finishProof(edit: UpdateRunEditor): void {
   const { draft } = edit
   const { host } = edit.host

@@ -56,7 +56,10 @@ export function reboot(edit: UpdateRunEditor, context: InspectedHostContext): vo
   edit.send({ do: 'reboot', bootId }, { ...marks, ...booting, keptStopped: guestsToKeepStopped(edit, context) })
 }
 
-/** Keeps Ceph from rebalancing while the host is down. Returns true once that is done, or if it is not needed. */
+/**
+ * Sets Ceph's `noout` flag, which prevents rebalancing while the host is down. Returns true once the flag is set, or if
+ * it is not needed.
+ */
 export function setNoout(edit: UpdateRunEditor, { site }: HostContext): boolean {
   if (site.ceph?.noout !== false || edit.host.noout === 'set') return true
   const work = { do: 'ceph-flags', set: true, flags: ['noout'] } as const
@@ -104,7 +107,10 @@ export function awaitBoot(edit: UpdateRunEditor, observation: UpdateObservation)
   edit.goToStep('starting-guests', { trial: undefined })
 }
 
-/** Reports whether a host that has booted is a member again, with its services and storages. Otherwise the run waits. */
+/**
+ * Reports whether a rebooted host has rejoined the cluster with its services and storages active. If it has not, the
+ * run is made to wait.
+ */
 export function hasRejoined(edit: UpdateRunEditor, observation: UpdateObservation): boolean {
   const missing = whatIsNotBack(edit, observation)
   if (missing !== undefined) edit.wait(missing.code, missing.sentence)

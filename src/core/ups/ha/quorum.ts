@@ -3,7 +3,7 @@ import type { PowerPlanCluster } from '../../state/features/ups-site.ts'
 import type { OutageEditor } from '../outage-edit.ts'
 
 /** Reports whether the cluster would lose quorum without these hosts. Unknown vote counts are treated as a loss. */
-export function costsQuorum(edit: OutageEditor, cluster: string, going: readonly HostProgress[]): boolean {
+export function wouldLoseQuorumWithout(edit: OutageEditor, cluster: string, going: readonly HostProgress[]): boolean {
   const site = edit.site(cluster)
   if (site === undefined) return false
   const after = votesWithout(

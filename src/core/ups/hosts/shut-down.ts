@@ -9,7 +9,7 @@ import { type At, elapsedMs, later } from '../../time.ts'
 import { batteryOf, mayShutDown, urgencyOf } from '../battery/runtime.ts'
 import { collectGuests, rememberGuests, stopGuests } from '../guests/stop.ts'
 import { setCephFlag } from '../ha/ceph-flags.ts'
-import { costsQuorum } from '../ha/quorum.ts'
+import { wouldLoseQuorumWithout } from '../ha/quorum.ts'
 import { type HaReleaseState, releaseHaWatchdogs } from '../ha/release.ts'
 import type { OutageEditor } from '../outage-edit.ts'
 import { isOutOfBudget } from '../timing/due.ts'
@@ -134,7 +134,7 @@ function isDeferred(
 ): boolean {
   const rest = edit.hosts().filter(({ cluster, step }) => cluster === host.cluster && step !== 'off')
   const going = rest.filter((one) => !isIdle(one))
-  if (!costsQuorum(edit, host.cluster, going)) return false
+  if (!wouldLoseQuorumWithout(edit, host.cluster, going)) return false
   const allGo = rest.every((one) => one.step !== 'running' || one.stage < 0)
   if (allGo && (ha === 'refused' || !hasNodeStayingUp(edit, host.cluster) || isBatteryTooShortToWait(edit, host)))
     return false
@@ -234,7 +234,7 @@ function mustShutDownTogether(edit: OutageEditor, host: HostProgress): boolean {
   const { ha } = edit.cluster(host.cluster)
   if (ha === 'quiet' || ha === 'free') return false
   const going = edit.hosts().filter((one) => one.cluster === host.cluster && !isIdle(one) && one.step !== 'off')
-  return costsQuorum(edit, host.cluster, going)
+  return wouldLoseQuorumWithout(edit, host.cluster, going)
 }
 
 /** Returns the hosts of the same cluster that still have to shut down. */
@@ -342,7 +342,7 @@ function shutDownAgainIfRestarted(edit: OutageEditor, host: HostProgress): void 
   const { offAt } = host
   const { state, policy, outage, now } = edit
   if (offAt === undefined || batteryOf(state, policy, outage, host.fed, now) === undefined) return
-  // If the UPS is not responding, a host that boots probably means that mains is back.
+  // If the UPS is not responding and a host boots, mains power has probably returned.
   if (!isBatteryReported(edit, host)) return
   const life = lastLifeAt(edit.state, host.host)
   if (life === undefined || elapsedMs(offAt, life) < LATE_REPLY_MARGIN_MS) return

@@ -63,8 +63,8 @@ export function isVerifiedOff(state: State, host: string, now: At): boolean {
 }
 
 /**
- * Reports whether this process has just started and has not read the host's outlets yet. Their meters may show that the
- * host hangs, which the probes cannot tell from being off.
+ * Reports whether this process has just started and has not read the host's outlets yet. The power readings may show
+ * that the host is hung, whereas the probes cannot distinguish a hung host from one that is off.
  */
 function awaitsFirstReading(state: State, host: string, refs: readonly DeviceRef[], now: At): boolean {
   if (lastLifeAt(state, host) !== undefined || elapsedMs(roundOf(state).startedAt, now) >= METER_WAIT_MS) return false

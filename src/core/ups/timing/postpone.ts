@@ -35,7 +35,7 @@ export function computePostponement(
   forMs: number,
 ): Result<Postponement, CodedFailure> {
   const ahead = upcomingStages(state, outage, now)
-  const obstacle = stageInProgress(outage) ?? whyBatteryForbidsDelay(ahead, true)
+  const obstacle = refusalIfStageInProgress(outage) ?? whyBatteryForbidsDelay(ahead, true)
   if (obstacle !== undefined) return obstacle
   const timed = ahead.flatMap(({ index, stage, questions }) => {
     const onBatteryMs = Math.max(...questions.map(timeOnBatteryMs))
@@ -69,7 +69,9 @@ export function reviewPostponement(edit: OutageEditor): void {
   const ahead = upcomingStages(state, outage, now)
   const begun = postponed.find(({ begunAt }) => begunAt !== undefined)
   const obstacle =
-    begun === undefined ? (stageInProgress(outage) ?? whyBatteryForbidsDelay(ahead, false)) : stageBegunFailure(begun)
+    begun === undefined
+      ? (refusalIfStageInProgress(outage) ?? whyBatteryForbidsDelay(ahead, false))
+      : stageBegunFailure(begun)
   if (obstacle === undefined && maxDelayMs(ahead) > 0) return
   edit.set({ stages: outage.stages.map(({ postponedToMs: _ended, ...stage }) => stage) })
   const why = obstacle?.sentence ?? 'There is not enough battery left to wait any longer.'
@@ -80,8 +82,11 @@ function stageBegunFailure({ name }: StageProgress): CodedFailure {
   return failure('stage-begun', `Stage ${name} has begun.`)
 }
 
-/** In dry-run mode, a stage is only reported and never finishes, so it does not count as in progress. */
-function stageInProgress({ stages, dryRun }: PowerOutage): CodedFailure | undefined {
+/**
+ * Returns a failure if a stage is in progress. In dry-run mode, a stage is only reported and never finishes, so it does
+ * not count as in progress.
+ */
+function refusalIfStageInProgress({ stages, dryRun }: PowerOutage): CodedFailure | undefined {
   const stage = stages.find(({ begunAt, finishedAt }) => begunAt !== undefined && finishedAt === undefined)
   return stage === undefined || dryRun ? undefined : stageBegunFailure(stage)
 }

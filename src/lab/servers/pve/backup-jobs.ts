@@ -22,7 +22,7 @@ export function nextDueMs(schedule: string, wallMs: number): number {
   return (Math.floor((wallMs - atMs) / everyMs) + 1) * everyMs + atMs
 }
 
-const schedulers = new WeakMap<Cluster, { lookedMs: number; readonly archive: readonly Task[] }>()
+const schedulers = new WeakMap<Cluster, { lastCheckedMs: number; readonly archive: readonly Task[] }>()
 
 /**
  * Runs the jobs that have become due since the last request, as pvescheduler does (pve-manager, PVE/Jobs.pm). This
@@ -31,18 +31,18 @@ const schedulers = new WeakMap<Cluster, { lookedMs: number; readonly archive: re
  */
 export function runBackupJobs(site: Site): readonly Task[] {
   const { world, cluster, wall } = site
-  const scheduler = schedulers.get(cluster) ?? { lookedMs: world.nowMs, archive: pastRuns(site) }
+  const scheduler = schedulers.get(cluster) ?? { lastCheckedMs: world.nowMs, archive: pastRuns(site) }
   schedulers.set(cluster, scheduler)
   for (const job of cluster.backupJobs) {
     const dueMs = wall.toLabMs(nextDueMs(job.schedule, wall.ms(world.nowMs)) - periodOf(job.schedule).everyMs)
-    if (job.enabled === false || dueMs <= scheduler.lookedMs || cluster.backupFault === 'miss') continue
+    if (job.enabled === false || dueMs <= scheduler.lastCheckedMs || cluster.backupFault === 'miss') continue
     for (const { name, running, quorate, bootedMs, health } of cluster.nodes) {
       const isAble = running && quorate && bootedMs <= dueMs && !health.stoppedServices.has('pvescheduler')
       const run = isAble ? runOf(cluster, job, name) : undefined
       if (run !== undefined) addTask(world, cluster, { ...run, forMs: 0 })
     }
   }
-  scheduler.lookedMs = world.nowMs
+  scheduler.lastCheckedMs = world.nowMs
   return scheduler.archive
 }
 

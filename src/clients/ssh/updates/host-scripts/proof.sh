@@ -1,11 +1,11 @@
 # shellcheck shell=sh
-# These functions serve the test of a host's recovery, in which its power is cut on purpose.
+# These functions support the recovery test, which cuts the power of a host on purpose.
 
-# Keeps every CPU busy for $1 seconds at the lowest priority. systemd ends the load, whatever happens to the watchdog.
+# Keeps every CPU busy for $1 seconds at the lowest priority. systemd stops the load even if the watchdog fails.
 load_cpus() {
   systemctl stop proxmox-watchdog-load 2>/dev/null
   systemctl reset-failed proxmox-watchdog-load 2>/dev/null
-  # A CPU weight only counts among siblings, and the guests are not in system.slice.
+  # CPU weights apply only among sibling cgroups, so the unit runs in the root slice, next to the guests.
   must systemd-run --unit proxmox-watchdog-load --collect --slice=-.slice -p CPUWeight=1 -p Nice=19 \
     -p "RuntimeMaxSec=$(($1 + 5))" \
     sh -c "seq $(nproc) | timeout $1 xargs -P 0 -I N sha256sum /dev/zero || true"
@@ -33,7 +33,7 @@ report_storage_roles() {
     ($1 == "server" || $1 == "portal") && type != "pbs:" { server = $2 }
     $1 == "disable" && $2 != "0" { disabled = 1 }
     END { flush() }' | sort -s -k 2,2 | while read -r id server; do
-    # A portal may have a port, and an IPv6 address then has brackets.
+    # An iSCSI portal may include a port, in which case an IPv6 address is enclosed in brackets.
     case $server in
       \[*) server=${server#\[} server=${server%%]*} ;;
       *:*:*) ;;
