@@ -67,7 +67,7 @@ export type OverviewSections = {
    * if this instance is not the leader.
    */
   readonly pair: { readonly instances: readonly StatusMessage[]; readonly leaderUrl?: string } | null
-  /** The summary at the top of the page. `problem` is the ID of the problem that it names, if any. */
+  /** The summary at the top of the page. `problem` is the ID of the problem that the summary describes, if any. */
   readonly headline: StatusMessage & { readonly problem?: string }
   /** The steps of the setup that are still missing. */
   readonly unprotected: readonly { readonly sentence: string; readonly command: string }[]
@@ -116,8 +116,8 @@ export type OverviewSections = {
     readonly sentences: readonly string[]
   } | null
   /**
-   * The disarmed node watchdogs, and the operators' requests that no problem describes. `end` is the action that ends
-   * each one.
+   * The disarmed node watchdogs, and the operator requests that are not already listed as problems. `end` is the action
+   * that ends each entry.
    */
   readonly requests: readonly { readonly id: string; readonly sentence: string; readonly end?: Action }[]
   readonly silences: readonly SilenceRow[]
@@ -149,11 +149,11 @@ export type ProblemRow = Pick<
   readonly since: ServerTimeMs
   /** The consequences, most severe first. */
   readonly consequences: readonly (StatusMessage & { readonly alert?: number })[]
-  /** The screen that has the details. */
+  /** The screen that shows the details of the problem. */
   readonly link?: { readonly screen: string; readonly id?: string }
   /** The alert through which the problem is acknowledged or silenced. */
   readonly alert?: Pick<AlertRow, 'id' | 'matchers'>
-  /** The action that may end the problem. */
+  /** The action that may resolve the problem. */
   readonly remedy?: Action
 }
 
@@ -171,10 +171,10 @@ export type GraphRange = keyof typeof GRAPH_RANGES
 export type HostRow = Pick<Host, 'address' | 'cluster' | 'verdict' | 'watchedOnly'> & {
   /** The name of the host. */
   readonly id: string
-  /** The verdict in words for a badge, which also tells a missed round and planned downtime apart. */
+  /** The text of the status badge. Unlike the verdict, it also distinguishes a missed round and planned downtime. */
   readonly state: string
   readonly tone: Tone
-  /** The start of the host's uptime if it is up, and of its present state otherwise. */
+  /** The start of the host's uptime if the host is up. Otherwise, the time at which it entered its current state. */
   readonly since?: ServerTimeMs
   /**
    * The probe results of the last `HISTORY_BAR_ROUNDS` probe rounds at most, oldest first, with one character per
@@ -190,7 +190,7 @@ export type HostRow = Pick<Host, 'address' | 'cluster' | 'verdict' | 'watchedOnl
   /** True if this host is paused individually. A pause of all hosts does not count. */
   readonly paused: boolean
   readonly inMaintenance: boolean
-  /** The warnings about this host's setup, such as a doubtful outlet. */
+  /** The warnings about this host's setup, such as an outlet that may be assigned incorrectly. */
   readonly remarks: readonly string[]
   /** The watchdog's next step for this host. It is missing if the host is healthy. */
   readonly next?: TimedSentence
@@ -278,7 +278,7 @@ export type GuestRow = {
   readonly action?: GuestAction
 }
 
-/** `outdated` names the clusters of which only the last known state is shown. */
+/** `outdated` lists the clusters for which only the last known state is available. */
 export type GuestList = { readonly guests: readonly GuestRow[]; readonly outdated: readonly string[] }
 
 export type GuestDetails = GuestRow & {

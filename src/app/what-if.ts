@@ -14,11 +14,14 @@ import { polledFailoverFacts, readFailoverFacts } from './proxmox/failover-facts
 
 type Sources = Pick<Daemon, 'state' | 'now' | 'clusters' | 'checkData'>
 
-/** An open page asks again and again, and should not cause name lookups each time. */
+/** The dependencies are cached for this long, so that the page's repeated requests do not each cause DNS lookups. */
 const DEPENDENCIES_CACHE_MS = 300_000
 const dependenciesCache = new WeakMap<Configuration, { readonly at: At; readonly path: Promise<AlertingPath> }>()
 
-/** Predicts the failure of one host, or of each. The list is empty if the host is not configured. */
+/**
+ * Predicts the effects of a failure of one host, or of each host if none is named. The list is empty if the named host
+ * is not configured.
+ */
 export async function predictFailures(
   daemon: Sources,
   configuration: Configuration,
@@ -51,6 +54,6 @@ async function clusterOf(daemon: Sources, watch: ClusterWatch, fresh: boolean, n
     : polledFailoverFacts(model, polled)
   const privileges = optionalPrivileges(oldestMajorVersion(model.nodes.map(({ version }) => version)))
   const needs = privileges.map((privilege) => ({ path: '/', anyOf: [privilege], below: true }))
-  // The guards distrust old views, and the reading above may have taken a while.
+  // Use the latest views, because the guards reject stale ones and the requests above may have been slow.
   return { ...facts, views: watch.views(), grantCommand: watch.checkSource?.grantCommand(needs) }
 }

@@ -1,7 +1,7 @@
 import type { CheckSettings } from '../core/checks/frame/thresholds.ts'
 import type { ParsedFile } from './schema/configuration.ts'
 
-/** Separates the limits from the selectors, which share one level in the file. */
+/** Separates the thresholds from the selectors, which are written at the same level in the configuration file. */
 export function checkSettingsOf(parsed: ParsedFile['thresholds']): CheckSettings {
   const { overrides = [], ...limits } = parsed ?? {}
   return {

@@ -13,9 +13,9 @@ const SLOT_MS = 1_800_000
 const SLOTS_PER_DAY = DAY_MS / SLOT_MS
 /** A crash loses at most this much history. Writing more often would only wear out an SD card. */
 const SAVE_EVERY_MS = 15 * 60_000
-/** A host that was not observed for longer than this may have restarted, so its uptime begins anew. */
+/** A host that was not observed for longer than this may have restarted, so its uptime is reset. */
 const MAX_UNSEEN_MS = 30 * 60_000
-/** A longer pause between two rounds counts as neither uptime nor downtime. */
+/** A gap between two rounds that exceeds this many intervals counts as neither uptime nor downtime. */
 const MAX_GAP_INTERVALS = 3
 
 type Mean = { sum: number; count: number }
@@ -143,7 +143,7 @@ function addSample(track: Track, at: At, sample: HostSample | undefined): void {
   }
 }
 
-/** Reports whether a person or a plan has taken the host out of service. Pausing recovery does not do that. */
+/** Reports whether an operator or a plan has taken the host out of service. Pausing recovery does not count. */
 function isOffOnPurpose(state: State, { name, cluster }: HostPolicy): boolean {
   return (
     feedsOf(state).peers[cluster]?.cleanStops[name] !== undefined ||

@@ -32,7 +32,7 @@ export class WakeTimer {
   }
 
   cancel(): void {
-    // Without a reason, Node would build an exception with a stack trace each time.
+    // If no abort reason is given, Node creates an exception with a stack trace on every call.
     this.#sleepAbort?.abort('cancelled')
     this.#sleepAbort = undefined
   }

@@ -86,7 +86,7 @@ function describePowerRequest({ goal, purpose, by, ends, reason }: PowerRequest)
   if (purpose === 'update' && goal === 'hands-off' && reason.endsWith(' test'))
     return `out of service for ${reason} (requested by ${by})`
   const what = goal === 'hands-off' ? (PAUSE_LABELS_BY_PURPOSE[purpose] ?? purpose) : goal
-  // An update also keeps renewing its request, so the end of that lease says nothing about the time left.
+  // An update also keeps renewing its request, so the lease's expiry does not indicate how much time is left.
   if (purpose === 'update') return `${what} (requested by ${by}${reasonSuffix})`
   const duration = ends === undefined ? 'until further notice' : `for another ${durationText(ends.inMs)}`
   return `${what} ${duration} (requested by ${by}${reasonSuffix})`

@@ -1,7 +1,10 @@
 import { sanitizeLine } from '../../core/visible.ts'
 import type { Quorum } from '../cluster.ts'
 
-/** Returns the words that go beside the quorum margin if HA could not restart a guest, because the margin only counts votes. */
+/**
+ * Returns a note to show next to the quorum margin if HA could not restart a guest. The margin only counts votes, so it
+ * does not reveal this.
+ */
 export function describeUnrecoverable({ unrecoverableGuests: names = [] }: Quorum): string | undefined {
   const [first] = names
   if (first === undefined) return undefined

@@ -56,7 +56,7 @@ function fixedSettings({ file, stateDirectory, history, log, pair, http }: Confi
   })
 }
 
-/** Returns the settings that a reload applies, by their names in the file. */
+/** Returns the settings that a reload applies, keyed by their names in the configuration file. */
 function reloadableSettings(configuration: Configuration): Digests {
   const { file, stateDirectory, history, log, pair, http, alerting, ...sections } = configuration
   const { listen, port, tls, ...access } = http
@@ -64,7 +64,10 @@ function reloadableSettings(configuration: Configuration): Digests {
   return digests({ ...sections, ...notifications, deadman: expectations, http: access })
 }
 
-/** Lists the secrets that were added since the start, but whose variables the process does not have. */
+/**
+ * Lists the secrets that were added since startup and that refer to environment variables which are not set in this
+ * process.
+ */
 function missingVariables(loaded: Configuration, started: Configuration): string[] {
   const variables = ({ hosts, ...sections }: Configuration) =>
     new Set(secretsOf(sections).flatMap(({ secret: { source } }) => ('env' in source ? [source.env] : [])))

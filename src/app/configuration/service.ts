@@ -96,7 +96,9 @@ export function serviceUserCanRead(file: string): boolean | undefined {
   }
 }
 
-/** Returns the IDs of the service's user, with its own group first, or undefined if there is no such user. */
+/**
+ * Returns the user ID and group IDs of the service user, primary group first, or undefined if there is no such user.
+ */
 export function serviceUser(): { readonly uid: number; readonly gids: readonly number[] } | undefined {
   try {
     const lines = (file: string) => readFileSync(file, 'utf8').split('\n')

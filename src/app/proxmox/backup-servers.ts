@@ -2,7 +2,10 @@ import type { Configuration } from '../../config/configuration.ts'
 import type { ServerIdentity } from '../../core/cluster/server-storages.ts'
 import type { BackupServer } from '../../ports/check-source.ts'
 
-/** Keeps the clients of the Backup Servers across reloads, so that what has been read from an unchanged one stays. */
+/**
+ * Keeps the Backup Server clients across reloads, so that the data read from a server is retained if its settings have
+ * not changed.
+ */
 export class BackupServerClients {
   #clients = new Map<string, BackupServer>()
 

@@ -8,17 +8,17 @@ import type { Clock } from '../../ports/clock.ts'
 export type BackupServerAccess = {
   readonly server: string
   readonly ok: boolean
-  /** False if the server did not respond. That is `ok` for one with `mayBeOff`. */
+  /** False if the server did not respond. The result is still `ok` if the server is configured with `mayBeOff`. */
   readonly reachable: boolean
   readonly trouble: readonly string[]
   /** A sentence with the commands that grant the missing privileges, if any are missing. */
   readonly mend?: string
 }
 
-/** After one of these, every further request would fail in the same way. */
+/** The failures after which every further request would fail in the same way. */
 const FATAL: ReadonlySet<ApiFailure> = new Set(['unauthorized', 'tls', 'fingerprint-mismatch', 'secret-missing'])
 
-/** Makes each reading of a Backup Server once. It needs no running watchdog and changes nothing. */
+/** Checks access to a Backup Server by running each query once. It needs no running watchdog and changes nothing. */
 export async function checkBackupServer(settings: BackupServerSettings, clock: Clock): Promise<BackupServerAccess> {
   const client = createBackupServer(settings)
   const { signal } = new AbortController()

@@ -11,7 +11,7 @@ import type { CheckSource } from '../../ports/check-source.ts'
 
 type Readings = ReadonlyMap<string, ReadingRecord>
 
-/** The number of guest configurations that one request reads again. The others are at most an hour old. */
+/** The maximum number of guest configurations to refresh per request. The remaining ones are at most an hour old. */
 const MAX_REREAD_GUESTS = 50
 const TIMEOUT_MS = 20_000
 
@@ -20,8 +20,8 @@ export function polledFailoverFacts(model: ClusterModel, readings: Readings | un
 }
 
 /**
- * Reads the facts again, so that a person who has just fixed something sees the result. `node` limits the guests whose
- * configuration is read. Whatever cannot be read in time keeps its polled value.
+ * Refreshes the failover facts, so that an operator who has just fixed something sees the result. If `node` is set,
+ * only the configurations of that node's guests are read. Facts that cannot be read in time keep their polled values.
  */
 export async function readFailoverFacts(
   source: CheckSource | undefined,
@@ -37,7 +37,8 @@ export async function readFailoverFacts(
   for (const reading of FAILOVER_READINGS) {
     for (const target of reading.per === 'node' ? online : ['']) {
       const key = readingKey(reading, target)
-      // A slow request may occupy one of pvedaemon's few workers, so it is left to the poller once that has tried it.
+      // A slow request may tie up one of pvedaemon's few workers, so it is skipped if the poller has already attempted
+      // it.
       const { last, error } = polled?.get(key) ?? {}
       if (reading.isSlow === true && (error !== undefined || typeof last?.value === 'object')) continue
       const outcome = await read(source, reading, model, target, signal)

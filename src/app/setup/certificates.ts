@@ -70,5 +70,8 @@ export function isSameFingerprint(one: string, other: string): boolean {
   return digits(one) === digits(other)
 }
 
-/** An address of a node with the way to verify it. Without `tls`, a public authority must have signed its certificate. */
+/**
+ * The URL of a node and the settings for verifying its certificate. If `tls` is not set, the certificate must be signed
+ * by a public CA.
+ */
 export type TrustedEndpoint = { readonly url: string; readonly tls?: TlsSettings }

@@ -23,7 +23,7 @@ import {
 export { AdminSession, type ApiCaller, type TypedFactor } from '../../clients/proxmox/admin-session.ts'
 
 const TIMEOUT_MS = 15_000
-/** The configurations of at most this many guests are read to find the one that runs the watchdog. */
+/** The maximum number of guest configurations to read when searching for the guest that runs the watchdog. */
 const MAX_GUESTS_SEARCHED = 100
 
 /** Returns a function that calls a node with a token or a stored login. */
@@ -50,7 +50,7 @@ export type SurveyedNode = {
 }
 
 export type ClusterSurvey = {
-  /** The name of the cluster, or of the node if it is in none. */
+  /** The name of the cluster, or the node name for a standalone node. */
   readonly name: string
   readonly isLoneNode: boolean
   readonly nodes: readonly SurveyedNode[]
@@ -85,11 +85,13 @@ export async function surveyCluster(call: ApiCaller): Promise<Result<{ survey: C
 type NodeCertificates = {
   /** The cluster's CA, in PEM form. */
   readonly ca?: string
-  /** The certificate that the node's port presents. `isCustom` is true for one from ACME or from the owner. */
+  /**
+   * The certificate that the node serves. `isCustom` is true if it was issued through ACME or installed by the user.
+   */
   readonly served?: { readonly fingerprint: string; readonly names: readonly string[]; readonly isCustom: boolean }
 }
 
-/** Asks for a node's certificate files. pveproxy prefers pveproxy-ssl.pem (PVE/Service/pveproxy.pm in pve-manager). */
+/** Reads a node's certificates. pveproxy prefers pveproxy-ssl.pem (PVE/Service/pveproxy.pm in pve-manager). */
 export async function readNodeCertificates(call: ApiCaller, node: string): Promise<NodeCertificates> {
   const answer = await call({ method: 'GET', path: '/nodes/{node}/certificates/info', params: { node } })
   const file = (name: string) => (answer.ok ? rows(answer.data) : undefined)?.find(({ filename }) => filename === name)
@@ -107,16 +109,16 @@ export async function readNodeCertificates(call: ApiCaller, node: string): Promi
 
 export type NodeEndpoint = {
   readonly url: string
-  /** Who vouches for the certificate: the cluster's CA, a public authority, or a pinned fingerprint. */
+  /** How the certificate is verified: with the cluster's CA, with a public CA, or by a pinned fingerprint. */
   readonly trust: 'ca' | 'public' | { readonly fingerprint: string }
-  /** Set if the node could not be reached, so that `url` and `trust` are untested. */
+  /** Set if the node could not be reached, in which case `url` and `trust` are untested. */
   readonly trouble?: string
 }
 
 /**
- * Finds the address of a node and the best way to verify it. An authority is preferred, because it survives the renewal
- * of the certificate. A fingerprint is pinned only if the cluster reported it over the trusted connection `via`, or if
- * it is that of the connection itself. No request is sent to the node.
+ * Finds the address of a node and the best way to verify its certificate. A CA is preferred, because it remains valid
+ * when the certificate is renewed. A fingerprint is pinned only if the cluster reported it over the trusted connection
+ * `via`, or if it is the fingerprint of that connection. No request is sent to the node.
  */
 export async function findNodeEndpoint(
   node: SurveyedNode,
@@ -125,7 +127,8 @@ export async function findNodeEndpoint(
 ): Promise<NodeEndpoint | undefined> {
   const ports = [...new Set([hostAndPortOf(via.url).port, PROXMOX_PORT])]
   const urlsOf = (host: string) => ports.map((port) => urlOf({ host, port }))
-  // The address that the owner typed comes first, because the cluster's own may be in a network that is out of reach.
+  // Try the address that the user entered first, because the address that the cluster reports may be on an unreachable
+  // network.
   const direct = [...new Set([...(node.local ? [via.url] : []), ...(node.ip === undefined ? [] : urlsOf(node.ip))])]
   const names = served?.isCustom ? served.names.map((name) => name.replace(/^\*/, node.name)) : []
   const named = names.filter(isNetworkAddress).flatMap(urlsOf)

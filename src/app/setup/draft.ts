@@ -16,20 +16,20 @@ import {
 import { type Path, valueAt } from '../../config/path.ts'
 import { isRecord } from '../../core/json.ts'
 
-/** The usual ways to indent. A file is printed in the one that leaves most of its lines as they are. */
+/** The common indentation styles. A file is printed in the style that leaves most of its lines unchanged. */
 const LAYOUTS = [2, 4].flatMap((indent) => [true, false].map((indentSeq) => ({ indent, indentSeq, lineWidth: 0 })))
 /** A new value is written on one line if its JSON is at most this long. */
 const MAX_INLINE_LENGTH = 104
 
 const parse = (text: string): Document => parseDocument(text, { merge: true })
 const dataOf = (document: Document): unknown => document.toJS({ maxAliasCount: -1 })
-/** Removes the spaces of a line, except for its indentation. */
+/** Removes all whitespace from a line, except for its indentation. */
 const squeeze = (line: string) => line.replaceAll(/(?<=\S)\s+/g, '')
 
 /** A valid configuration file that is being edited. Comments, other keys and the layout of unchanged lines are kept. */
 export class Draft {
   readonly #original: string
-  /** The original as the library prints it. */
+  /** The original file as the YAML library prints it, without any edits. */
   readonly #untouched: string
   readonly #layout: ToStringOptions
   #document: Document
@@ -64,7 +64,7 @@ export class Draft {
     this.#prepareParents(path)
     this.#expandAliases(path, true)
     this.#replace(path, this.#nodeOf(value))
-    this.#openLongParents(path)
+    this.#wrapLongParents(path)
   }
 
   /** Adds an entry to a list, which is created if needed. */
@@ -75,7 +75,7 @@ export class Draft {
     this.#expandAliases(path, false)
     if (list.items.length === 0) list.flow = !isRecord(value)
     list.add(this.#nodeOf(value))
-    this.#openLongParents([...path, 0])
+    this.#wrapLongParents([...path, 0])
   }
 
   remove(path: Path): void {
@@ -107,7 +107,7 @@ export class Draft {
     return this.#printed.text
   }
 
-  /** The library respaces every line that it prints. This gives the lines that no edit has touched their spacing back. */
+  /** Restores the original spacing of unedited lines, because the YAML library reformats every line that it prints. */
   #withOriginalSpacing(plain: string): string {
     const written = new Map(this.#original.split(/\r?\n/).map((line) => [squeeze(line), line]))
     const unchanged = new Set(this.#untouched.split('\n'))
@@ -117,13 +117,13 @@ export class Draft {
     return isDeepStrictEqual(dataOf(parse(restored)), dataOf(this.#document)) ? restored : plain
   }
 
-  /** Begins a new section with an empty line. */
+  /** Adds a top-level key, preceded by an empty line, if the key does not exist yet. */
   #prepareSection([key]: Path): void {
     if (!isMap(this.#document.contents) || this.#document.has(key)) return
     this.#document.add(new Pair(Object.assign(new Scalar(key), { spaceBefore: true }), null))
   }
 
-  /** Makes sure that every step of the path is a collection of its own, and neither empty nor an alias of another. */
+  /** Ensures that every parent on the path is an actual collection, and not an empty value or an alias. */
   #prepareParents(path: Path): void {
     for (let depth = 1; depth < path.length; depth++) {
       const parent = path.slice(0, depth)
@@ -133,12 +133,12 @@ export class Draft {
     }
   }
 
-  /** Puts a node in the place of another, and keeps the comments of that one. */
+  /** Replaces the node at `path`, and keeps the comments of the old node. */
   #replace(path: Path, node: Node): void {
     const before = this.#document.getIn(path, true)
     if (isNode(before)) {
       const { comment, commentBefore } = before
-      // The comments of an empty section stay at its top.
+      // The comments of an empty section stay at the top of the section.
       const isEmpty = isScalar(before) && before.value === null
       Object.assign(node, isEmpty ? { commentBefore: commentBefore ?? comment } : { comment, commentBefore })
       if (isEmpty && commentBefore) node.comment = comment
@@ -147,8 +147,8 @@ export class Draft {
   }
 
   /**
-   * Gives a copy to every alias of a node on the path, and with `isReplaced` also of a node below its end. Otherwise the
-   * edit of one host would also change the hosts that refer to it.
+   * Replaces every alias of a node on the path with a copy of that node. If `isReplaced` is set, the same is done for
+   * the nodes below the path. Otherwise, editing one host would also change the hosts that refer to it.
    */
   #expandAliases(path: Path, isReplaced: boolean): void {
     const document = this.#document
@@ -165,8 +165,8 @@ export class Draft {
     })
   }
 
-  /** Spreads the collections on a path over several lines once they have grown too long for one. */
-  #openLongParents(path: Path): void {
+  /** Switches the collections on a path to multi-line style once they no longer fit on one line. */
+  #wrapLongParents(path: Path): void {
     for (let depth = 1; depth < path.length; depth++) {
       const parent = this.#document.getIn(path.slice(0, depth))
       if (isCollection(parent) && JSON.stringify(this.get(path.slice(0, depth))).length > MAX_INLINE_LENGTH)
@@ -183,7 +183,7 @@ export class Draft {
   }
 }
 
-/** Lists the changed lines with `+` or `-`, each run with the line before it. */
+/** Returns the changed lines prefixed with `+` or `-`. Each group of changes is preceded by one line of context. */
 export function changedLines(before: string, after: string): string[] {
   const [old = [], now = []] = [before, after].map((text) => (text === '' ? [] : text.trimEnd().split(/\r?\n/)))
   const lastIndex = new Map(now.map((line, index) => [line, index]))

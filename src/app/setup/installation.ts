@@ -25,12 +25,12 @@ import { freeName } from './draft.ts'
 
 export const UNIT = 'proxmox-watchdog'
 const UNIT_DIRECTORIES = ['/etc/systemd/system', '/usr/lib/systemd/system', '/lib/systemd/system']
-/** A restart may take as long as the unit's timeouts for stopping and starting together. */
+/** A restart may take as long as the unit's stop timeout and start timeout combined. */
 const SYSTEMCTL_TIMEOUT_MS = 400_000
 
 export type Owner = { readonly uid: number; readonly gid: number }
 
-/** Who runs the watchdog: systemd, a container whose own user owns /etc/proxmox-watchdog, or the user by hand. */
+/** How the watchdog is run: by systemd, in a container whose user owns /etc/proxmox-watchdog, or manually. */
 export type InstallationKind = 'service' | 'container' | 'manual'
 
 /** Runs `systemctl VERB` on the service, and reports whether it succeeded. */
@@ -39,7 +39,7 @@ export async function systemctl(verb: 'enable' | 'restart'): Promise<boolean> {
   return end.kind === 'exited' && end.exitCode === 0
 }
 
-/** Decides which configuration file `setup` edits, and checks that it may. */
+/** Determines which configuration file `setup` edits, and checks that editing it is allowed. */
 export function findInstallation(named: string | undefined, env: NodeJS.ProcessEnv) {
   const located = locateFile(named, env, existsSync)
   const found = located.how === 'none' ? undefined : resolve(located.file)
@@ -58,7 +58,8 @@ export function findInstallation(named: string | undefined, env: NodeJS.ProcessE
 function kindOfThisMachine(): InstallationKind {
   const user = serviceUser()
   if (user === undefined) return 'manual'
-  // The files are checked because systemctl needs D-Bus to answer an ordinary user, and a small container has none.
+  // Check for the unit file instead of running systemctl. For a non-root user, systemctl requires D-Bus, which a
+  // minimal container does not have.
   const hasUnit = UNIT_DIRECTORIES.some((directory) => existsSync(`${directory}/${UNIT}.service`))
   if (hasUnit && existsSync('/run/systemd/system')) return 'service'
   return user.uid === process.geteuid?.() ? 'container' : 'manual'
@@ -73,11 +74,11 @@ export class Installation {
   readonly file: string
   /** The text of the configuration before `setup`, or undefined if there was none. */
   readonly original: string | undefined
-  /** The service's user, if root is setting up for it. */
+  /** The service user. It is set only if root is running `setup` for the service. */
   readonly owner: Owner | undefined
   readonly secretsDirectory: string
   readonly #added: string[] = []
-  /** The text that has replaced the configuration. */
+  /** The new text of the configuration, once it has been written. */
   #written: string | undefined
 
   constructor(kind: InstallationKind, file: string, original: string | undefined) {
@@ -94,7 +95,7 @@ export class Installation {
     return this.#written !== undefined
   }
 
-  /** Creates the folder of the configuration. Returns the reason if it cannot be written. */
+  /** Creates the configuration directory. Returns the reason if the directory is not writable. */
   prepare(): string | undefined {
     const folder = dirname(this.file)
     try {
@@ -126,7 +127,7 @@ export class Installation {
     return path
   }
 
-  /** Returns a function that removes the files that are added from now on. */
+  /** Returns a function that removes all files added after this call. */
   checkpoint(): () => void {
     const { length } = this.#added
     return () => {
@@ -152,7 +153,7 @@ export class Installation {
     return this.#added.filter((path) => json.includes(JSON.stringify(path)))
   }
 
-  /** Reports whether somebody else has changed the configuration since it was read. */
+  /** Reports whether the configuration file has been modified since it was read. */
   hasChanged(): boolean {
     const read = existsSync(this.file) ? readConfigurationFile(this.file) : undefined
     return read?.ok === false || read?.text !== this.original
@@ -168,7 +169,7 @@ export class Installation {
     return backup
   }
 
-  /** Puts a backup back in place of the configuration. */
+  /** Restores the configuration from a backup. */
   restore(backup: string): void {
     this.#replaceConfiguration(readFileSync(backup))
     this.#written = undefined
@@ -201,7 +202,7 @@ export class Installation {
     chmodSync(path, before === undefined ? 0o644 : before.mode & 0o777)
   }
 
-  /** Lets the service read a file that only root can change. */
+  /** Makes a file readable by the service and writable only by root. */
   #shareWithService(path: string, mode: number): void {
     if (this.owner === undefined) return
     chownSync(path, 0, this.owner.gid)

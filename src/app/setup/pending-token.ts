@@ -7,8 +7,8 @@ import { parseJson } from '../../core/json.ts'
 import type { Installation } from './installation.ts'
 
 /**
- * Proxmox shows a token's secret only once. It is kept in this file until a configuration refers to it, so that a run
- * that was interrupted does not have to replace the token.
+ * Proxmox shows a token's secret only once. The secret is kept in this file until a configuration refers to it, so that
+ * the token does not have to be replaced if `setup` is interrupted.
  */
 const FILE_NAME = 'unfinished-setup.json'
 
@@ -16,7 +16,10 @@ const schema = z.object({
   id: z.string(),
   secret: z.string(),
   cluster: z.string(),
-  /** The fingerprint of the node on which the token was used. The token is not sent to a server that may be another. */
+  /**
+   * The certificate fingerprint of the node on which the token was used. It prevents the token from being sent to a
+   * different server.
+   */
   fingerprint: z.string(),
 })
 

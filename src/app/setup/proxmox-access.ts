@@ -67,11 +67,11 @@ export async function sendAll(
 }
 
 export type AccessPlan = {
-  /** The calls that add what is missing. They change no role that belongs to somebody else. */
+  /** The API calls that grant the missing access. They only modify the watchdog's own roles. */
   readonly grants: readonly ApiRequest[]
   /**
-   * The roles that the user or token has from elsewhere and that `grants` would override, because an ACL entry replaces
-   * those of the paths above it and those of groups.
+   * The inherited roles of the user or token that `grants` would override. An ACL entry takes precedence over the
+   * entries for parent paths and for groups.
    */
   readonly overridden: readonly string[]
   /** The privileges in the watchdog's own roles that no feature needs, and the calls that remove them. */
@@ -131,7 +131,7 @@ export function planAccess(state: AccessState, id: string, wanted: readonly Role
   return { grants, overridden: [...overridden], surplus: [...surplus], revocations }
 }
 
-/** Asks which of the features' privileges the caller lacks, such as `VM.Migrate on /vms`. */
+/** Returns the privileges that the features require and the caller lacks, such as `VM.Migrate on /vms`. */
 export async function readMissingPrivileges(
   call: ApiCaller,
   features: readonly ProxmoxFeature[],

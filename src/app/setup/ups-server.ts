@@ -26,7 +26,7 @@ export function listUpsUnits(host: string, port: number): Promise<NutOutcome<rea
   })
 }
 
-/** Logs in as a secondary and out again. upsd checks a password only then. */
+/** Logs in as a secondary and logs out again, because upsd only checks the password on login. */
 export function tryUpsLogin(unit: NutUnit): Promise<NutOutcome<unknown>> {
   return connected(unit, async (connection) => {
     const login = await connection.ask('LOGIN', unit.upsName)

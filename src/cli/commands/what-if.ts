@@ -4,7 +4,7 @@ import type { Exit } from '../exit-codes.ts'
 
 type Options = { readonly json?: boolean }
 
-/** The timeout is long because the watchdog reads the HA rules and the configurations of guests again. */
+/** The timeout is long because the watchdog first refreshes the HA rules and the guest configurations. */
 const TIMEOUT_MS = 60_000
 
 const EPILOGUE = `

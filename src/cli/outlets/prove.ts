@@ -15,7 +15,7 @@ export type ProveOptions = {
   readonly [Flag in 'drain' | 'byLoad' | 'acceptRisk' | 'plan' | 'wait' | 'yes' | 'protected']?: boolean
 }
 
-/** The watchdog logs in to the host, and asks Proxmox about each of its guests. */
+/** The timeout is long because the watchdog logs in to the host and queries Proxmox for each of the host's guests. */
 const CHECK_TIMEOUT_MS = 300_000
 
 /** Runs `outlets verify --drain` or `--by-load`: shows the plan, asks for confirmation, and follows the test. */
@@ -53,7 +53,10 @@ function usageMistake({ drain, byLoad, acceptRisk, protected: isProtected }: Pro
   return isProtected ? '--protected cannot be combined with --drain or --by-load.' : undefined
 }
 
-/** A power cut needs the host's name typed, so that a habitual "y" cannot cut the wrong host. */
+/**
+ * Asks for confirmation. For a power cut, the user must type the host name, so that answering "y" out of habit cannot
+ * cut power to the wrong host.
+ */
 async function askToBegin(cli: Cli, { kind, host }: ProofPlanResponse, yes: boolean): ReturnType<typeof confirm> {
   if (kind === 'load-test') return confirm(cli, 'No outlet will be switched.', yes)
   const warning = `The power of ${sanitizeLine(host)} will be cut.`

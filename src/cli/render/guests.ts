@@ -46,7 +46,7 @@ function guestRow(guest: Guest): Cell[] {
   ]
 }
 
-/** An older watchdog does not send `down`. */
+/** Falls back to `shouldRun`, because older versions of the watchdog do not send `down`. */
 function isDown({ down, shouldRun }: Guest): boolean {
   return down ?? shouldRun === true
 }

@@ -26,7 +26,7 @@ import { deviceLines, operationLines } from './power.ts'
 
 export type { Canvas } from '../text/canvas.ts'
 
-/** The number of problems at the top of the output. `status --json` and the page have all of them. */
+/** The maximum number of problems shown at the top of the output. `status --json` and the page list all problems. */
 const MAX_SHOWN_PROBLEMS = 5
 const MAX_SHOWN_CONSEQUENCES = 5
 
@@ -80,7 +80,7 @@ function problemLines(problem: ShownProblem, { paint, columns }: Canvas): string
   const more = consequences.length - MAX_SHOWN_CONSEQUENCES
   const head = [
     `${planned === true ? 'In progress: ' : ''}${asClause(title)}.`,
-    // The table of hosts has the evidence about a failed host.
+    // The evidence for a failed host is shown in the host table instead.
     ...(detail === undefined || (kind === 'host' && planned !== true) ? [] : [detail]),
     ...(doing === undefined ? [] : [progressText(doing, due?.what, due?.at.inMs)]),
     ...(problem.silenced === true ? ['(silenced)'] : []),
@@ -97,7 +97,9 @@ function problemLines(problem: ShownProblem, { paint, columns }: Canvas): string
   ]
 }
 
-/** An older watchdog sends only sentences, or nothing but the state of each host. */
+/**
+ * Derives the problems from the status of an older watchdog, which sends only sentences or only the state of each host.
+ */
 function problemsOfOlderVersion({ troubles, hosts }: Status): ShownProblem[] {
   if (troubles !== undefined) return troubles.map(({ severity, sentence }) => ({ severity, title: sentence }))
   return hosts

@@ -2,7 +2,10 @@ import { SetupStopped } from './dialogue.ts'
 import { clientFor } from './running-watchdog.ts'
 import type { Session } from './session.ts'
 
-/** Lists what the running watchdog has not proven yet, and ends the dry run. The user confirms that with the change. */
+/**
+ * Lists what the running watchdog has not verified yet, and turns off dry-run mode in the draft. The user confirms this
+ * when the changes are written.
+ */
 export async function setUpAct(session: Session): Promise<{ readonly isProven: boolean }> {
   const { dialogue, draft } = session
   const status = await clientFor(session).call('status')

@@ -33,12 +33,12 @@ export type ConnectedCluster = {
   readonly token?: object
 }
 
-/** `isOutdated` means that the node is there, but no longer has this certificate or this address. */
+/** `isOutdated` is true if the node still exists, but its certificate or its address has changed. */
 type ConfiguredEndpoint = { readonly url: string; readonly node?: string; readonly isOutdated: boolean }
 
 /**
- * Gives every node an endpoint and a host, and offers to remove those of nodes that have left. Returns the name of each
- * node's host.
+ * Adds an endpoint and a host for every node, and offers to remove the entries of nodes that have left the cluster.
+ * Returns the name of each node's host.
  */
 export async function synchronizeNodes(session: Session, cluster: ConnectedCluster): Promise<Map<string, string>> {
   const { draft, dialogue } = session
@@ -63,7 +63,7 @@ export async function synchronizeNodes(session: Session, cluster: ConnectedClust
     if (index >= 0 && before.hosts[index]?.cluster !== name) draft.set(['hosts', index, 'cluster'], name)
     const former = configured.find((each) => each.node === node.name)?.url
     const url = endpoint?.url ?? former
-    // A host that was probed at the address of its endpoint follows the endpoint to another IP address.
+    // If a host had the same address as its endpoint and the endpoint has a new IP address, update the host as well.
     const [from, to = ''] = [former, endpoint?.trouble === undefined ? url : former].map(
       (each) => each && hostAndPortOf(each).host,
     )
@@ -119,7 +119,7 @@ async function findEndpoints({ call, via, survey }: ConnectedCluster, nodes: rea
   return { ca: own.ca, found: new Map(endpoints.flatMap(([name, each]) => (each ? [[name, each] as const] : []))) }
 }
 
-/** Returns the configured host of each node. A host of no cluster is taken over, together with its outlets. */
+/** Returns the configured host of each node. A matching host that is not in any cluster is adopted with its outlets. */
 async function matchHosts(session: Session, cluster: ConnectedCluster, found: ReadonlyMap<string, NodeEndpoint>) {
   const { hosts, proxmox } = session.configuration()
   const { nodes } = cluster.survey
@@ -141,7 +141,7 @@ async function matchHosts(session: Session, cluster: ConnectedCluster, found: Re
     const [node, host] = [nodes.find((each) => each.name === name), free.find((each) => each.name === hostName)]
     const url = found.get(name)?.url
     const addresses = [node?.ip, url && hostAndPortOf(url).host]
-    // Two sites often both have a pve1. Mistaking one for the other would cut the power of the wrong machine.
+    // Different sites often use the same node name, such as pve1. Confusing them would cut power to the wrong machine.
     const isDoubtful =
       host !== undefined && host.node === undefined && isIP(host.address) !== 0 && !addresses.includes(host.address)
     const question = `Is the configured host ${hostName} (${host?.address}) the node ${name} (${node?.ip})?`
@@ -166,7 +166,8 @@ function writeEndpoints(session: Session, path: readonly (string | number)[], ch
   const trusts = [...found.values()].map(({ trust }) => trust)
   let shared = draft.get([...path, 'tls']) as TlsSettings | undefined
   const authority = ca !== undefined && trusts.includes('ca') ? { ca: caFile(session, name, ca, shared) } : undefined
-  // An endpoint cannot opt out of the cluster's `tls`, so the public authorities are trusted only if there is none.
+  // An endpoint cannot opt out of the cluster's `tls` setting, so public CAs are trusted only if that setting is
+  // absent.
   if (trusts.includes('public') && shared !== undefined) {
     for (const index of configured.keys()) {
       if (draft.get([...path, 'endpoints', index, 'tls']) === undefined)
@@ -187,17 +188,23 @@ function writeEndpoints(session: Session, path: readonly (string | number)[], ch
   }
 }
 
-/** Returns the file with the cluster's CA: the configured one if it has this CA, or else a new one. */
+/**
+ * Returns the path of a file with the cluster's CA. The configured file is reused if it contains this CA; otherwise a
+ * new file is created.
+ */
 function caFile({ installation }: Session, cluster: string, ca: string, shared: TlsSettings | undefined): string {
   try {
     if (shared !== undefined && 'ca' in shared && readFileSync(shared.ca, 'utf8').includes(ca.trim())) return shared.ca
   } catch {
-    // An unreadable file is replaced like one with another CA.
+    // An unreadable file is replaced, just like a file that contains a different CA.
   }
   return installation.addFile(`${cluster}-ca.pem`, ca)
 }
 
-/** Returns the entry of a host. A loopback address, as in the lab, answers pings even if its host is dead. */
+/**
+ * Returns the configuration entry for a host. Loopback addresses, which the lab uses, get no ping probe because they
+ * respond to pings even if the host is down.
+ */
 export function watchedHost(name: string, address: string, cluster?: string, port = PROXMOX_PORT) {
   const https = port === PROXMOX_PORT ? 'https' : { https: { port } }
   const probes = address.startsWith('127.') ? [https] : port === PROXMOX_PORT ? undefined : ['icmp', https]
@@ -273,7 +280,7 @@ export function removeHost(draft: Draft, name: string): void {
   }
   if (draft.get(['updates', 'canary', 'host']) === name) draft.remove(['updates', 'canary'])
   for (const section of ['updates', 'nodes']) {
-    // Without its list, the section would apply to all hosts.
+    // Remove the whole section with its last host, because a section without a host list applies to all hosts.
     if (isDeepStrictEqual(draft.get([section, 'hosts']), [name])) draft.remove([section])
     else draft.removeFrom([section, 'hosts'], isHost)
   }

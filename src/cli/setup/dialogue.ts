@@ -17,7 +17,7 @@ export type Choice<Value extends string = string> = {
 /** `copy` is text that the user must be able to copy, so it is neither wrapped nor decorated. */
 export type Tone = 'title' | 'heading' | 'plain' | 'good' | 'warning' | 'error' | 'copy' | 'end'
 
-/** The questions of a terminal. Each returns undefined if the user cancels. */
+/** The interactive terminal prompts. Each method returns undefined if the user cancels. */
 export interface Prompts {
   text(message: string, initial?: string): Promise<string | undefined>
   secret(message: string): Promise<string | undefined>
@@ -27,7 +27,10 @@ export interface Prompts {
   print(tone: Tone, text: string): void
 }
 
-/** Ends `setup` before anything is written. It is thrown because any of dozens of questions can be the last one. */
+/**
+ * Aborts `setup` before anything is written. This is an exception and not a return value, because any of dozens of
+ * prompts can abort the run.
+ */
 export class SetupStopped extends Error {
   readonly exit: Exit
 
@@ -37,19 +40,21 @@ export class SetupStopped extends Error {
   }
 }
 
-/** Leaves the current step and undoes its changes. */
+/** Thrown to skip the current step and undo its changes. */
 export class StepSkipped extends Error {}
 
 type Question<Option, Value> = {
-  /** The option that answers the question. A question without one must only be asked on a terminal. */
+  /**
+   * The command-line option that answers the question. A question without an option may only be asked interactively.
+   */
   readonly option?: Option
-  /** The answer if there is neither the option nor a terminal. Without it, the missing answer is an error. */
+  /** The answer to use if the option is not given and there is no terminal. If unset, a missing answer is an error. */
   readonly unattended?: Value
 }
 
 /**
- * Gets each answer from its flag, or else from the terminal. A flag answers only once, so that a question is asked on
- * the terminal if its flag's answer did not work.
+ * Takes each answer from its command-line flag, or else prompts for it. Each flag is used only once, so that the user
+ * is prompted if the flag's value did not work.
  */
 export class Dialogue {
   readonly #terminal: Terminal
@@ -95,7 +100,9 @@ export class Dialogue {
     return answer.trim()
   }
 
-  /** The option names a file, so that the secret appears neither in `ps` nor in the shell's history. */
+  /**
+   * Asks for a secret. The option takes a file path, so that the secret does not appear in `ps` or the shell history.
+   */
   async secret(message: string, question: Question<OptionOf<string>, string> = {}): Promise<string> {
     const file = this.take(question.option)
     if (file === undefined || question.option === undefined)
@@ -160,7 +167,7 @@ export class Dialogue {
     try {
       text = decodeText(file === '-' ? readFileSync(0) : readFileBounded(file, MAX_SECRET_BYTES, PIPE_TIMEOUT_MS))
     } catch (error) {
-      // The name is not shown, because it may be the secret itself, given by mistake.
+      // The file name is not shown, because the user may have passed the secret itself by mistake.
       const { code } = error as NodeJS.ErrnoException
       throw new SetupStopped(
         'usage',

@@ -11,7 +11,10 @@ import { settlePrivileges } from './privileges.ts'
 import { applyConfiguration, clientFor, recover, showFirstStatus } from './running-watchdog.ts'
 import type { Session } from './session.ts'
 
-/** The steps have already explained these risks, or the checklist of `status` shows them. */
+/**
+ * The risks that are not repeated at the end, because a setup step has explained them or the `status` checklist shows
+ * them.
+ */
 const EXPLAINED_RISKS: readonly RiskCode[] = [
   'nothing-to-cycle',
   'never-recovered',
@@ -23,7 +26,7 @@ const EXPLAINED_RISKS: readonly RiskCode[] = [
 
 export type Ending = {
   readonly before: Configuration
-  /** Replaces the usual question whether to write the changes. */
+  /** Overrides the default confirmation prompt for writing the changes. */
   readonly question?: string
   /** Whether pressing Enter writes the changes. */
   readonly isRecommended: boolean
@@ -110,7 +113,7 @@ function showChanges(session: Session, before: Configuration): void {
   }
 }
 
-/** Writes and applies the configuration. If the watchdog does not accept it, the previous one is put back. */
+/** Writes and applies the configuration. If the watchdog rejects it, the previous configuration is restored. */
 async function write(
   session: Session,
   text: string | undefined,

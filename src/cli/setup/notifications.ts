@@ -14,13 +14,13 @@ import { type Attempt, failed, type Session } from './session.ts'
 const SEND_TIMEOUT_MS = 60_000
 const UUID_AT_END = /\/[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\/?$/
 
-/** Adds a channel and a heartbeat, and tries each at once. */
+/** Adds a channel and a heartbeat, and tests each of them immediately. */
 export async function setUpNotifications(session: Session): Promise<void> {
   const { dialogue } = session
   const { channels, heartbeats } = session.configuration().alerting
   const names = [...channels, ...heartbeats].map(({ name }) => name)
   if (names.length > 0) dialogue.say('plain', `Already set up: ${list(names)}. What you enter now is added.`)
-  // A script must say that it wants no channel at all, by skipping the step.
+  // A script that wants no channel at all must skip this step explicitly.
   const isOptional = channels.length > 0 || dialogue.has('heartbeatFile')
   await session.attempt(() => addChannel(session, isOptional))
   if (dialogue.canAsk && !dialogue.has('heartbeatFile')) {
@@ -66,7 +66,7 @@ async function addChannel(session: Session, isOptional: boolean): Promise<Attemp
 
 const withoutStop = (sentence: string) => sentence.replace(/\.$/, '')
 
-/** Asks for the parts of a channel that has no address to paste, and returns its URL. */
+/** Asks for the settings of a channel type that has no URL to paste, such as e-mail, and builds the URL from them. */
 export async function askForOtherChannel(dialogue: Dialogue): Promise<string> {
   const kind = await dialogue.select('Another channel?', [
     { value: 'none', label: 'No, skip this' },
@@ -101,7 +101,7 @@ export async function askForOtherChannel(dialogue: Dialogue): Promise<string> {
 
 type Entry = Readonly<Record<string, unknown>>
 
-/** Turns an address into a channel. No message quotes the address, because it is a secret. */
+/** Converts an address into a channel entry. The address is a secret, so it never appears in a message. */
 async function describeChannel(session: Session, typed: string): Promise<Attempt<{ name: string; entry: Entry }>> {
   const address = /^[\w.-]+(?::\d+)?\//.test(typed) ? `https://${typed}` : typed
   const url = URL.parse(address)
@@ -184,7 +184,7 @@ async function addHeartbeat(session: Session): Promise<Attempt> {
   return { ok: true }
 }
 
-/** Adds a named entry to a list, unless an earlier run has added the same. Returns its name. */
+/** Adds a named entry to a list, unless an identical entry exists from an earlier run. Returns the entry's name. */
 function addEntry({ draft }: Session, key: string, wanted: string, entry: Entry): string {
   const entries = draft.entries([key])
   const same = entries.find((each) =>

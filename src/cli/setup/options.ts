@@ -53,7 +53,7 @@ export type SetupOptions = DeviceOptions & {
   readonly pagePort?: number
 }
 
-/** The optional steps, with the options that show that a step is wanted. */
+/** The optional steps, each with the options that enable it. */
 export const OPTIONAL_STEPS = {
   power: ['device', 'outlet', 'devicePasswordFile'],
   ups: ['ups', 'upsName', 'upsUser', 'upsHosts', 'upsLast', 'upsAfter', 'upsWake'],

@@ -10,7 +10,9 @@ export type MappedOutlet = HubSwitch & { readonly host?: string }
 /** A host, with its outlet if the user has named one. */
 export type HostToMap = { readonly name: string; readonly outlet?: string }
 
-/** Assigns hosts to the outlets of a device: as the user has said, or else by the names of the outlets. */
+/**
+ * Assigns hosts to the outlets of a device. It uses the user's assignments if given, and the outlet names otherwise.
+ */
 export function proposeOutlets({ identity, setup }: FoundDevice, hosts: readonly HostToMap[]): MappedOutlet[] {
   // If there is one host and the device has one outlet, assume that this outlet powers the host. This does not apply to
   // a smart home hub, whose only switch could control anything.

@@ -15,10 +15,15 @@ import type { Session } from './session.ts'
 const NO_OUTLET = '(none)'
 const LEVELS = ['power', 'fallback'] as const
 
-/** An outlet of the found device that the configuration already assigns to a host, and how the host refers to it. */
+/**
+ * An outlet of the discovered device that is already assigned to a host. `ref` is the host's reference to the outlet.
+ */
 type HeldOutlet = Required<HostToMap> & { readonly ref: { readonly device: string; readonly outlet: string } }
 
-/** Settles which outlet of a device powers which host, and writes that down. Returns the number of assigned outlets. */
+/**
+ * Determines which outlet of a device powers which host, and records this in the draft. Returns the number of assigned
+ * outlets.
+ */
 export async function assignOutlets(session: Session, found: FoundDevice): Promise<number> {
   const { draft } = session
   const before = session.configuration()
@@ -72,7 +77,7 @@ function outletChoice({ outlet, alias, watts, state }: InitialOutlet): Choice {
   return { value: outlet, label, hint: formatWatts(watts) || state }
 }
 
-/** Returns the whole mapping of the device. What is configured counts for more than the name of an outlet. */
+/** Returns the complete outlet mapping of the device. Configured assignments take precedence over outlet names. */
 async function askForMapping(
   session: Session,
   found: FoundDevice,
@@ -143,7 +148,10 @@ function showOutlets({ dialogue }: Session, { setup }: FoundDevice, outlets: rea
   dialogue.say('plain', table(columns, rows, painter(false)).join('\n'))
 }
 
-/** An outlet that is a number is written as one, and the only switch of a device is not written at all. */
+/**
+ * Converts an outlet ID for the configuration. A numeric ID becomes a number, and the empty ID of a device with a
+ * single switch is omitted.
+ */
 const outletValue = (outlet: string) => (/^(?:0|[1-9]\d{0,4})$/.test(outlet) ? Number(outlet) : outlet || undefined)
 
 /** Adds a device, or updates the settings of a configured one. */

@@ -14,7 +14,10 @@ const MAX_PORTS_TRIED = 20
 
 const isLoopback = (address: string) => /^(?:127\.|::1$|localhost$)/.test(address)
 
-/** Asks for a login and for who can reach the page. The login is created when the changes are written. */
+/**
+ * Asks for a login and whether the page is reachable from the network. The login is created when the changes are
+ * written.
+ */
 export async function setUpPage(session: Session): Promise<void> {
   const { dialogue, draft, options } = session
   const { http, stateDirectory } = session.configuration()
@@ -40,7 +43,8 @@ export async function setUpPage(session: Session): Promise<void> {
   if (current === 'local' && !isLoopback(listen)) {
     if (!hasLogin)
       throw new SetupStopped('usage', 'Nobody could log in to the page. Create a login with --page-password-file.')
-    // Otherwise opening the port would also show the state of the cluster to everybody, through the API.
+    // Require a login for reading. Otherwise, opening the port would expose the cluster's state to anyone through the
+    // API.
     if (draft.get(['http', 'read']) === undefined) {
       draft.set(['http', 'read'], 'login')
       dialogue.say('plain', `Prometheus will need a token too: ${session.command('tokens add prometheus')}`)
@@ -71,7 +75,7 @@ async function askForLogin(session: Session, users: readonly string[]): Promise<
   return { ok: true }
 }
 
-/** Moves the page of a new installation to the next free port if another program has the usual one. */
+/** Selects the next free port for a new installation if another program is using the default port. */
 export async function avoidUsedPort(session: Session): Promise<void> {
   const { listen, port } = session.configuration().http
   for (let next = port; next < port + MAX_PORTS_TRIED; next++) {
@@ -87,7 +91,7 @@ export async function avoidUsedPort(session: Session): Promise<void> {
   }
 }
 
-/** Returns the address at which the owner opens the page. */
+/** Returns the URL at which the user can open the page. */
 export function pageAddress({ http }: Configuration): string {
   const isAny = http.listen === ANY_ADDRESS || http.listen === '::'
   const host = isAny ? (ownAddresses().find((address) => isIP(address) === 4) ?? LOOPBACK) : http.listen

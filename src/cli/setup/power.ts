@@ -115,7 +115,8 @@ async function readDevice(session: Session, { address, driver, port }: Target): 
     if (agent !== '') set.push(`agent=${agent}`)
   }
   const given: DeviceOptions = { driver, port: port ?? options.port, legacyPort: options.legacyPort, set }
-  // The questions are asked here, and the secret is stored in a file, because the service cannot see this shell's variables.
+  // Discovery must not prompt or read the environment. This step asks for the login itself and stores the secret in a
+  // file, because the service cannot see this shell's environment variables.
   const silent = { ...cli, env: {}, terminal: { ...cli.terminal, canAsk: false } }
   const exported = cli.env[login.variable] || undefined
   if (login.needed !== 'always' && !dialogue.hasAny('username', 'devicePasswordFile') && exported === undefined) {

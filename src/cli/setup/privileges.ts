@@ -17,7 +17,7 @@ import { SetupStopped } from './dialogue.ts'
 import { DEFAULT_ADMINISTRATOR, logIn } from './proxmox-login.ts'
 import { type Attempt, failed, type Session } from './session.ts'
 
-/** Adds the roles that the features need. It takes nothing away without asking. */
+/** Grants the roles that the features need. It never revokes anything without asking. */
 export async function grantAsAdministrator(
   { dialogue, options }: Session,
   admin: AdminSession,
@@ -39,8 +39,9 @@ export async function grantAsAdministrator(
 }
 
 /**
- * Gives the token of each changed cluster the privileges that its features need. Returns the revocations that the user
- * has agreed to. They must wait until the new configuration is in effect, because the old one may need the privileges.
+ * Grants the token of each changed cluster the privileges that its features need. Returns the revocations that the user
+ * has agreed to. The caller must not run them until the new configuration is in effect, because the old configuration
+ * may still need the privileges.
  */
 export async function settlePrivileges(session: Session, before: Configuration): Promise<(() => Promise<void>)[]> {
   const revocations: (() => Promise<void>)[] = []
@@ -61,7 +62,7 @@ type Holder = {
   readonly features: readonly ProxmoxFeature[]
   readonly major: number
   readonly endpoint: TrustedEndpoint
-  /** Returns the privileges that it lacks now. */
+  /** Returns the privileges that the token or user currently lacks. */
   readonly missing: () => Promise<readonly string[]>
 }
 
@@ -101,7 +102,10 @@ async function settleCluster(session: Session, cluster: ConfiguredCluster): Prom
   }
 }
 
-/** Makes one try to complete the privileges. The result has a plan only if an administrator has looked at the roles. */
+/**
+ * Makes one attempt to grant the missing privileges. The result includes a plan only if the roles were read with an
+ * administrator's login.
+ */
 async function grant(session: Session, holder: Holder): Promise<Attempt<{ plan?: AccessPlan }>> {
   const { dialogue, options, administrators } = session
   const { cluster, id, features, major } = holder
@@ -118,7 +122,7 @@ async function grant(session: Session, holder: Holder): Promise<Attempt<{ plan?:
     if (!login.ok) return login
     admin = login.admin
   }
-  // A token that its owner has set up in another way is left alone as long as it is sufficient.
+  // A token that the user configured differently is left unchanged as long as its privileges are sufficient.
   if (missing.length === 0 && !(await usesOwnRoles(admin, id, features, major))) return { ok: true }
   const granted = await grantAsAdministrator(session, admin, id, features, major)
   if (!granted.ok) {

@@ -16,7 +16,7 @@ export type ConfirmedNode = { readonly endpoint: TrustedEndpoint; readonly finge
 
 /**
  * Asks for the address of a node and establishes trust in its certificate. The returned endpoint accepts only that
- * certificate, and no credential may be sent in any other way.
+ * certificate. Credentials must only be sent through this endpoint.
  */
 export async function confirmNode(session: Session): Promise<Attempt<ConfirmedNode>> {
   const typed = await session.dialogue.text('Address of one Proxmox node (Enter skips this step)', {
@@ -68,7 +68,7 @@ function describeCertificate({ subject, issuer, validToDate, fingerprint256 }: X
   ].join('\n')
 }
 
-/** Logs an administrator in. The password is used for this one request and kept nowhere. */
+/** Logs in as an administrator. The password is used only for this request and is never stored. */
 export async function logIn(
   session: Session,
   { url, tls }: TrustedEndpoint,
@@ -76,7 +76,7 @@ export async function logIn(
   typed?: string,
 ): Promise<Attempt<{ admin: AdminSession }>> {
   const { dialogue } = session
-  // An owner may accept `verify: false` for the token, but an administrator's password is worth much more.
+  // A user may accept `verify: false` for the token, but an administrator's password is far more sensitive.
   if (tls !== undefined && 'verify' in tls) {
     const node = await confirmCertificate(session, url)
     return node.ok ? logIn(session, node.endpoint, name, typed) : node

@@ -28,7 +28,9 @@ export type ClusterAccess = {
 
 const authOf = ({ id, secret }: Token): ProxmoxAuth => ({ kind: 'token', id, secret: new InMemorySecret(secret) })
 
-/** Returns the configured cluster that has an endpoint at the confirmed address or at that of one of the nodes. */
+/**
+ * Returns the configured cluster that has an endpoint at the confirmed address or at the address of any surveyed node.
+ */
 export function findConfiguredCluster(
   session: Session,
   node: ConfirmedNode,
@@ -43,7 +45,10 @@ export function findConfiguredCluster(
   )
 }
 
-/** Gets a token that can read the cluster: the configured one, that of an unfinished run, a pasted one or a new one. */
+/**
+ * Obtains a token that can read the cluster. The token may come from the configuration or from an interrupted run, or
+ * it may be pasted by the user or newly created.
+ */
 export async function obtainAccess(session: Session, node: ConfirmedNode): Promise<ClusterAccess> {
   const { dialogue, options } = session
   if (!isTokenId(options.tokenId ?? DEFAULT_TOKEN_ID)) {
@@ -68,7 +73,10 @@ export async function obtainAccess(session: Session, node: ConfirmedNode): Promi
   })
 }
 
-/** Offers the way that most owners take. Returns undefined if the options choose the way. */
+/**
+ * Asks for the root password, which is how most users create the token. Returns undefined if the command-line options
+ * already select a method.
+ */
 async function askForRootPassword({ dialogue }: Session): Promise<string | undefined> {
   if (!dialogue.canAsk || dialogue.hasAny('tokenFile', 'admin', 'passwordFile')) return undefined
   dialogue.say('plain', 'One login creates an API token for the watchdog. The password is not stored.')
@@ -161,7 +169,7 @@ async function useAdministrator(
   const works = async (auth: ProxmoxAuth) =>
     (await callerOf(node.endpoint, auth)({ method: 'GET', path: '/version' })).ok
   const { tokenId } = session.options
-  // A token that works is never replaced, because a run that is cancelled later must leave it working.
+  // A working token is never replaced, because it must keep working if the user cancels this run later.
   const isWanted = (id: string | undefined) => tokenId === undefined || tokenId === id
   const configured = findConfiguredCluster(session, node, survey)?.settings.auth
   const configuredId = configured?.kind === 'token' ? configured.id : undefined
@@ -215,7 +223,7 @@ function isTokenId(id: string): boolean {
   return isUserName(user) && isTokenName(name) && rest.length === 0
 }
 
-/** Returns the features that any cluster has, before a step enables more. */
+/** Returns the features that are enabled for every cluster by default. */
 function basicFeatures(): readonly ProxmoxFeature[] {
   const text = `proxmox: [{ endpoints: [{ url: "https://pve:8006" }], token: { id: ${DEFAULT_TOKEN_ID}, secret: { env: TOKEN } } }]`
   const loaded = loadConfiguration({ text, env: {} })

@@ -27,10 +27,10 @@ async function takeOver(session: Session, cluster: ConnectedCluster): Promise<vo
   session.dialogue.say('good', `Connected to ${what} (Proxmox VE ${version}).`)
   const hostsByNode = await synchronizeNodes(session, cluster)
   session.visitedClusters.add(cluster.name)
-  await noticeOwnNode(session, cluster, hostsByNode)
+  await detectOwnNode(session, cluster, hostsByNode)
 }
 
-/** Connects with the configured trust and credentials, without asking anything. */
+/** Connects with the configured TLS settings and credentials, without prompting. */
 async function reconnect(session: Session, { settings }: ConfiguredCluster): Promise<ConnectedCluster | undefined> {
   const answers = await Promise.all(
     settings.endpoints.map(async ({ url, tls = settings.tls }) => {
@@ -38,7 +38,8 @@ async function reconnect(session: Session, { settings }: ConfiguredCluster): Pro
       return { via: { url, tls }, call, read: await surveyCluster(call) }
     }),
   )
-  // A node that has left may still accept the token, and would report that all the others are gone.
+  // Prefer the largest cluster. A node that has left may still accept the token, and would report that all other nodes
+  // are gone.
   const size = ({ nodes, isLoneNode }: ClusterSurvey) => (isLoneNode ? 0 : nodes.length)
   const [best] = answers
     .flatMap(({ read, ...rest }) => (read.ok ? [{ ...rest, survey: read.survey }] : []))
@@ -68,13 +69,13 @@ async function connect(session: Session): Promise<ConnectedCluster> {
   return { name, survey, via: node.endpoint, call: admin?.call ?? callerOf(node.endpoint, auth), token: written }
 }
 
-/** Finds out whether this machine is one of the nodes, or a guest on one. */
-async function noticeOwnNode(session: Session, cluster: ConnectedCluster, hostsByNode: ReadonlyMap<string, string>) {
+/** Detects whether this machine is one of the nodes, or a guest that runs on one of them. */
+async function detectOwnNode(session: Session, cluster: ConnectedCluster, hostsByNode: ReadonlyMap<string, string>) {
   const { dialogue } = session
   const { ownAddresses = [], hostName = '', guest } = session.surroundings.machine
   const isThisNode = (name: string) => existsSync('/etc/pve/local') && hostName.split('.')[0] === name
   const node = cluster.survey.nodes.find(({ name, ip }) => ownAddresses.includes(ip ?? '') || isThisNode(name))
-  // A guest can migrate, so its node is not written down. The watchdog keeps track of it by itself.
+  // A guest can migrate, so its node is not stored in the configuration. The watchdog tracks the node at run time.
   const inGuest = node === undefined && guest !== undefined ? await findOwnGuest(cluster.call, hostName) : undefined
   const host = hostsByNode.get(node?.name ?? inGuest?.node ?? '')
   if (host === undefined) return

@@ -157,7 +157,7 @@ async function converse(
   })
 }
 
-/** Asks once for all optional steps that no option calls for, and returns the steps to run. */
+/** Shows a single prompt for all optional steps that were not enabled by an option, and returns the steps to run. */
 async function chooseOptionalSteps({ dialogue }: Session, steps: readonly Step[]): Promise<readonly Step[]> {
   const all = [
     { value: 'power', label: 'A smart strip, plug, PDU or BMC', hint: 'to power-cycle a dead host' },

@@ -41,7 +41,7 @@ export async function applyConfiguration(session: Session): Promise<Result<{ isR
   return { ok: true, isRunning: true }
 }
 
-/** Returns to the restored configuration after the new one could not be applied. */
+/** Makes the watchdog use the restored configuration after the new one could not be applied. */
 export async function recover(session: Session, wasRunning: boolean): Promise<void> {
   const isRunning = (await clientFor(session).call('reload')).ok
   if (wasRunning && !isRunning && session.installation.kind === 'service') await systemctl('restart')

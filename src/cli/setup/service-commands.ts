@@ -3,12 +3,12 @@ import { resolve } from 'node:path'
 import { UNIT } from '../../app/setup/installation.ts'
 import { pathWord, type Session } from './session.ts'
 
-/** The unit starts the program in this folder. */
+/** The directory from which the systemd unit runs the program. */
 const UNIT_ROOT = '/opt/proxmox-watchdog'
 
 /**
- * Tells the owner of a clone or an npm installation how to get a service. It comes before the questions, because the
- * service keeps its configuration in another place.
+ * Explains how to install the service if the program runs from a Git clone or an npm installation. This is shown before
+ * any prompts, because the service keeps its configuration in a different location.
  */
 export function offerService({ cli, dialogue, installation }: Session): void {
   if (installation.kind !== 'manual' || cli.globals().config !== undefined || !existsSync('/run/systemd/system')) return
@@ -22,7 +22,8 @@ export function offerService({ cli, dialogue, installation }: Session): void {
 
 /** Returns the commands that turn the program in `root` into a service. */
 export function serviceCommands(root: string): string[] {
-  // The unit hides these folders from the service. Elsewhere a link is better, because it follows upgrades.
+  // The unit hides these directories from the service, so a program in one of them is copied. For other directories a
+  // symlink is better, because it picks up upgrades.
   const isHidden = /^\/(?:home|root|tmp|var\/tmp)\//.test(root)
   return [
     ...(root === UNIT_ROOT ? [] : [`sudo ${isHidden ? 'cp -rT' : 'ln -sT'} ${pathWord(root)} ${UNIT_ROOT}`]),

@@ -27,7 +27,7 @@ mode: dry-run
 http: { listen: 127.0.0.1 }
 `
 
-/** This machine, and the networks in which power devices are searched. */
+/** Facts about this machine, and the networks to search for power devices. */
 export type Surroundings = {
   readonly machine: MachineFacts
   readonly networks: readonly DiscoveryNetwork[]
@@ -41,12 +41,15 @@ export function failed(sentence: string, exit: Exit = 'usage'): Failure<{ exit: 
   return { ok: false, exit, sentence }
 }
 
-/** Quotes a path for the shell if it needs that. */
+/** Quotes a path for the shell if necessary. */
 export function pathWord(path: string): string {
   return /^[\w./@+-]+$/.test(path) ? path : shellWord(path)
 }
 
-/** What the steps of one run share. They edit `draft`; nothing else that a running watchdog reads is changed. */
+/**
+ * The state shared by the steps of one `setup` run. The steps edit `draft`, and do not change anything that a running
+ * watchdog reads.
+ */
 export class Session {
   readonly cli: Cli
   readonly options: SetupOptions
@@ -60,7 +63,7 @@ export class Session {
   readonly visitedClusters = new Set<string>()
   /** The commands to suggest at the end, each with its purpose. */
   readonly nextCommands = new Map<string, string>()
-  /** The host on which, or in a guest of which, this machine runs. */
+  /** The host on which `setup` is running, either directly or inside a guest. */
   ownHost: string | undefined
   /** The login to create for the page. */
   login: { readonly name: string; readonly password: string } | undefined
@@ -78,7 +81,7 @@ export class Session {
     this.options = options
     this.dialogue = dialogue
     this.installation = installation
-    this.draft = new Draft(installation.original === undefined ? NEW_FILE : this.#asUnderstood(installation.original))
+    this.draft = new Draft(installation.original === undefined ? NEW_FILE : this.#normalizedText(installation.original))
     if (installation.original !== undefined) return
     // Only the service can use the default state directory.
     const beside = installation.file === SERVICE_CONFIG_FILE ? undefined : join(dirname(installation.file), 'state')
@@ -94,8 +97,8 @@ export class Session {
   }
 
   /**
-   * Runs `ask` until it succeeds and leaves a valid draft. The changes of a failed try are undone. Without a terminal,
-   * the first failure ends the run.
+   * Runs `ask` until it succeeds and leaves a valid draft. The changes made by a failed attempt are undone. Without a
+   * terminal, the first failure ends the run.
    */
   async attempt<Value>(ask: () => Promise<Attempt<Value>>): Promise<Readonly<Value>> {
     for (;;) {
@@ -132,10 +135,10 @@ export class Session {
   }
 
   /**
-   * Returns the text that the watchdog really reads. If a file is invalid as written, the watchdog first cleans it of
-   * odd line endings and invisible characters, and an edit of the uncleaned text would lose settings.
+   * Returns the text that the watchdog actually parses. If a file is invalid as written, the watchdog first removes
+   * unusual line endings and invisible characters. Editing the raw text of such a file would lose settings.
    */
-  #asUnderstood(original: string): string {
+  #normalizedText(original: string): string {
     const load = (text: string) => loadConfiguration({ file: this.installation.file, text, env: this.cli.env })
     const loaded = load(original)
     if (!loaded.ok) throw new SetupStopped('configuration', formatProblems(loaded.problems))

@@ -6,10 +6,10 @@ import type { Choice, Prompts, Tone } from './dialogue.ts'
 /** The width of the guide line that the library draws to the left of all text. */
 const GUIDE_COLUMNS = 4
 
-/** Asks on the terminal. Names come from devices and servers, so every text is sanitized first. */
+/** Returns prompts for the terminal. All text is sanitized, because it can contain names from devices and servers. */
 export function terminalPrompts(): Prompts {
   const output = process.stderr
-  // A serial console, and some ways into a container, report a size of zero.
+  // Serial consoles and some container shells report a terminal size of zero.
   output.columns ||= 80
   output.rows ||= 24
   const common = (message: string) => ({ output, message: sanitizeLine(message) })

@@ -74,7 +74,7 @@ async function tryNodes(session: Session, index: number): Promise<Attempt> {
   const reached = results.filter(({ tried }) => tried.ok).map(({ host }) => host)
   const failures = results.flatMap(({ tried }) => (tried.ok ? [] : [tried]))
   const reasons = failures.map(({ sentence }) => sentence).join('\n')
-  // A node that is switched off gets the key with the cluster's file system, and need not hold up the others.
+  // A node that is switched off receives the key later through the cluster file system, so it does not block this step.
   if (reached.length === 0 || failures.some(({ code }) => code !== 'unreachable')) return failed(reasons, 'unavailable')
   session.dialogue.say('good', `The watchdog can log in to ${list(reached)}.`)
   if (failures.length > 0) session.dialogue.say('warning', reasons)

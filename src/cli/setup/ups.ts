@@ -27,7 +27,7 @@ export async function setUpUps(session: Session): Promise<void> {
   await session.attempt(() => askForMacAddresses(session))
 }
 
-/** Proposes that the UPS powers every node that has no other one. The proposal is undone if the user declines. */
+/** Proposes to assign the UPS to every node that has no other UPS. The changes are undone if the user declines. */
 async function proposePlan(session: Session, unit: string): Promise<boolean> {
   const undo = session.checkpoint()
   addHosts(session.draft, unit, likelyHosts(session, unit))
@@ -143,7 +143,7 @@ async function chooseHosts(session: Session, unit: string): Promise<Attempt> {
   return { ok: true }
 }
 
-/** Adds hosts to a UPS. Those that it already powers are kept. */
+/** Assigns hosts to a UPS. Existing assignments are kept. */
 function addHosts(draft: Draft, unit: string, hosts: readonly string[]): void {
   const stages = ['ups', draft.get(['ups', 'phases']) === undefined ? 'stages' : 'phases']
   const firstStage = draft.entries(stages).findIndex((stage) => Array.isArray(stage.hosts) && stage.hosts.length > 0)
@@ -168,7 +168,7 @@ function setLastHost(draft: Draft, host: string): void {
   if (host !== primaryHosts(draft)[0]) draft.set(['ups', 'primary'], [host])
 }
 
-/** Asks for two stages. Stages that the owner has written are left alone. */
+/** Asks how to split the hosts into two shutdown stages. Stages that the user wrote by hand are left unchanged. */
 async function chooseStages(session: Session): Promise<Attempt> {
   const { dialogue, draft } = session
   const [hosts, initial] = [poweredHosts(draft), likelyLastHost(session)]

@@ -64,7 +64,7 @@ export type MachineFacts = {
   readonly gateway?: string
   /** Returns the permission bits of a file, or undefined if they cannot be read. */
   readonly fileMode?: (file: string) => number | undefined
-  /** Reports whether a file certainly does not exist. */
+  /** Reports whether a file is known not to exist. */
   readonly isMissing?: (file: string) => boolean
   /** Reports whether the service user may read a file. Returns undefined if there is no such user. */
   readonly serviceMayRead?: (file: string) => boolean | undefined

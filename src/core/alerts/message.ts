@@ -25,7 +25,7 @@ export type MessageAlert = {
   /** The number of alerts that this one inhibits, such as those for the guests and services of a dead host. */
   readonly folded: number
   /**
-   * Set if this is presented as a problem. Its `lines` replace the description, and were true at `asOfMs`.
+   * Set if this alert is presented as a problem. `lines` replaces the description, and reflects the state at `asOfMs`.
    */
   readonly problem?: { readonly lines: readonly string[]; readonly asOfMs: number }
   /** True for planned work, which is shown as in progress instead of with a severity. */

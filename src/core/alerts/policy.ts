@@ -79,7 +79,7 @@ export type InhibitionPolicy = {
    * equal.
    */
   readonly equal: readonly string[]
-  /** If set, a source that is silenced inhibits nothing. */
+  /** If set, a silenced source alert does not inhibit other alerts. */
   readonly unlessSilenced?: true
 }
 

@@ -14,21 +14,21 @@ import { rowOf } from './table.ts'
 import type { ProblemAlert, Site } from './types.ts'
 import { withoutCluster, withShortGuestNames } from './words.ts'
 
-/** A finding is listed before its alert fires, unless the alert waits longer than this, as the one about a tag does. */
+/** A finding is listed before its alert fires, unless the alert's delay is longer than this (as for the tag alert). */
 const MAX_PENDING_MS = 5 * 60_000
 
-/** A host that is back needs about this long to rejoin its cluster and start its guests. */
+/** The approximate time that a recovered host needs to rejoin its cluster and start its guests. */
 const REJOIN_MS = 3 * 60_000
 
-/** Shortens the text of a built-in alert to what the people of this site need. */
-function shortened(text: string, site: Site | undefined): string {
+/** Shortens the guest names in a built-in alert's text, and omits the cluster name if the site has only one cluster. */
+function shortenAlertText(text: string, site: Site | undefined): string {
   const [only, ...others] = site?.clusters ?? []
   return withShortGuestNames(only === undefined || others.length > 0 ? text : withoutCluster(text, only.cluster))
 }
 
 export function toProblemAlert(incident: Incident, site: Site | undefined): ProblemAlert {
   const { id, fingerprint, labels, severity, status, startsMs, muted, source } = incident
-  const reword = (text: string) => (source === 'own' ? shortened(text, site) : text)
+  const reword = (text: string) => (source === 'own' ? shortenAlertText(text, site) : text)
   return {
     ...{ id, fingerprint, labels, severity, status, startsMs, muted },
     name: source === 'own' ? labels.alertname : undefined,
@@ -39,8 +39,8 @@ export function toProblemAlert(incident: Incident, site: Site | undefined): Prob
 }
 
 /**
- * Returns the alerts whose condition holds now, oldest first. The state adds those that have no incident here: findings
- * that have not fired yet, and the leader's alerts on a follower.
+ * Returns the alerts whose condition is currently true, oldest first. Alerts that have no incident on this instance are
+ * taken from the state. These are findings that have not fired yet and, on a follower, the leader's alerts.
  */
 export function currentAlerts(site: Site, firing: readonly Incident[]): readonly ProblemAlert[] {
   const context = new AlertContext(new Draft(site.state, site.now), site.state, false)
@@ -48,7 +48,7 @@ export function currentAlerts(site: Site, firing: readonly Incident[]): readonly
   const alerts = new Map<string, ProblemAlert>()
   for (const record of alertsIn(site.state.alerts)) {
     const alert = alertOfRecord(site, context, record)
-    if (alert !== undefined && !isPassing(site, alert)) alerts.set(alert.fingerprint, alert)
+    if (alert !== undefined && !isTransientAfterRecovery(site, alert)) alerts.set(alert.fingerprint, alert)
   }
   for (const incident of firing) {
     const startsMs = alerts.get(incident.fingerprint)?.startsMs ?? incident.startsMs
@@ -58,8 +58,8 @@ export function currentAlerts(site: Site, firing: readonly Incident[]): readonly
   return [...alerts.values()].sort((a, b) => a.startsMs - b.startsMs)
 }
 
-/** Reports whether a finding is what a host normally shows just after it has come back. */
-function isPassing(site: Site, { isPending, name, labels }: ProblemAlert): boolean {
+/** Reports whether a finding is a transient one that is expected just after a host has recovered. */
+function isTransientAfterRecovery(site: Site, { isPending, name, labels }: ProblemAlert): boolean {
   if (isPending !== true || rowOf(name)?.by.includes('host') !== true) return false
   return hostsOf(site, labels).some((host) => hasJustReturned(site, host))
 }
@@ -71,7 +71,7 @@ export function hasJustReturned({ state, now }: Site, host: string): boolean {
   return isRecent && seen?.verdict === 'up' && seen.failures === 0
 }
 
-/** Returns the fingerprints of the alerts whose condition is over, and that only keep firing in case it returns. */
+/** Returns the fingerprints of the alerts whose condition has cleared, but which keep firing in case it recurs. */
 export function lingeringAlerts({ alerts }: State): ReadonlySet<string> {
   const lingering = alertsIn(alerts).filter(({ state, overSince }) => state === 'firing' && overSince !== undefined)
   return new Set(lingering.flatMap(({ fired }) => fired?.fingerprint ?? []))
@@ -93,8 +93,8 @@ function alertOfRecord(site: Site, context: AlertContext, record: AlertRecord): 
     severity: labels.severity as AlertSeverity,
     status: 'firing',
     isPending: state === 'pending',
-    summary: shortened(shown?.summary ?? condition.summary(context, subject, record), site),
-    description: raised === undefined ? '' : shortened(condition.why(context, subject, record), site),
+    summary: shortenAlertText(shown?.summary ?? condition.summary(context, subject, record), site),
+    description: raised === undefined ? '' : shortenAlertText(condition.why(context, subject, record), site),
     startsMs: Math.round(since.wallMs),
   }
 }

@@ -12,15 +12,18 @@ import type { Cause, ProblemAlert, Role, Site } from './types.ts'
 import { updateCause } from './update.ts'
 import { someNames } from './words.ts'
 
-/** An alert that began more than this long before a cause is not its consequence. A cause takes a while to be noticed. */
+/**
+ * An alert that began more than this long before a cause is not treated as a consequence of that cause. The margin is
+ * needed because detecting a cause takes time.
+ */
 const MAX_HEAD_START_MS = 10 * 60_000
 
-/** A shared storage that one node had lost has taken a turn for the worse once all have lost it. */
+/** The milestone that is reached when a shared storage becomes unavailable on all nodes instead of only some. */
 const EVERYWHERE = ['everywhere']
 
 export type Placement = { readonly cause: Cause; readonly role: Role }
 
-/** Returns the causes that the state shows, followed by those that only an alert reports. */
+/** Returns the causes that are derived from the state, followed by the causes that are known only from an alert. */
 export function causesOf(site: Site, alerts: readonly ProblemAlert[]): readonly Cause[] {
   const wide = [powerCause(site), updateCause(site)].filter((cause) => cause !== undefined)
   const causes = [...wide, ...hostCauses(site, new Set(wide.flatMap(({ hosts = [] }) => hosts)))]
@@ -29,7 +32,8 @@ export function causesOf(site: Site, alerts: readonly ProblemAlert[]): readonly 
     const cause = causeReportedBy(site, alert)
     return cause === undefined || ids.has(cause.id) ? [] : [{ alert, cause }]
   })
-  // Causes come before what they may explain, whichever was noticed first: a host explains its storage.
+  // Sort each cause before the causes that it may explain, regardless of which was detected first. For example, a
+  // failed host explains the failure of its storage.
   const orderOf = ({ alert, cause }: (typeof reported)[number]) =>
     ['host', 'storm', 'storage', 'alert'].indexOf(cause.kind) +
     (rowOf(alert.name) === undefined ? 0 : 0.5) +
@@ -44,7 +48,7 @@ export function causesOf(site: Site, alerts: readonly ProblemAlert[]): readonly 
     causes.push(
       others.length === 0
         ? first.cause
-        : combined(
+        : combineAlertsIntoCause(
             first.cause,
             [first, ...others].map(({ alert }) => alert),
           ),
@@ -54,14 +58,14 @@ export function causesOf(site: Site, alerts: readonly ProblemAlert[]): readonly 
 }
 
 /** Describes a cause that several alerts report, such as a storage that is inactive on two nodes. */
-function combined(cause: Cause, alerts: readonly ProblemAlert[]): Cause {
+function combineAlertsIntoCause(cause: Cause, alerts: readonly ProblemAlert[]): Cause {
   const together = rowOf(alerts[0]?.name)?.together
   if (together !== undefined)
     return { ...cause, title: together.title(alerts.length), detail: undefined, guest: undefined }
   if (cause.kind !== 'storage') return cause
   const everywhere = alerts.find(({ labels }) => labels.node === undefined)
   if (everywhere !== undefined) return { ...cause, detail: everywhere.description, milestones: EVERYWHERE }
-  // Each description ends with the same advice, which is kept once, at the end.
+  // All descriptions end with the same advice, so only its last occurrence is kept.
   const sentences = alerts.flatMap(({ description }) => description.split(/(?<=\.) /))
   const detail = sentences.filter((sentence, index) => sentences.lastIndexOf(sentence) === index).join(' ')
   return { ...cause, detail }
@@ -81,7 +85,7 @@ function roleOf({ state }: Site, { name, labels, severity }: ProblemAlert, cause
   if (row === undefined || isItsOwn) return cause.isGroup ? 'worse' : 'cause'
   if (cause.expects?.includes(name ?? '') === true) return 'effect'
   if (state.alerts[`${row.repeats}/${labels.host}`]?.state === 'firing') return 'effect'
-  // Whoever has acknowledged a warning, or has planned the work, did not expect a critical consequence.
+  // An operator who acknowledged a warning or planned the work does not expect a critical consequence.
   const isSurprise = cause.planned
     ? severity === 'critical' && row.expected !== true
     : severityRank(severity) > severityRank(cause.severity)
@@ -92,14 +96,14 @@ function findCause(site: Site, { name, labels, startsMs }: ProblemAlert, causes:
   const { by = [], role } = rowOf(name) ?? {}
   for (const link of by) {
     const explains = matcherOf(site, link, labels)
-    // A reboot is news of its own, unless the host was reported as down.
+    // A reboot is reported separately, unless the host was reported as down.
     const found = causes.filter(
       (cause) =>
         explains(cause) &&
         startsMs >= (cause.firstMs ?? cause.sinceMs) - MAX_HEAD_START_MS &&
         (role !== 'why' || isFailedHost(cause)),
     )
-    // The latest loss of a node is the one that has changed the cluster.
+    // A change in the cluster is attributed to the node that was lost most recently.
     if (found.length > 0) return found.reduce((a, b) => (link === 'cluster' && b.sinceMs > a.sinceMs ? b : a))
   }
   return undefined
@@ -109,7 +113,7 @@ function isFailedHost({ kind, planned }: Cause): boolean {
   return (kind === 'host' || kind === 'storm') && !planned
 }
 
-/** A storm can have thousands of hosts, each with its own alerts. */
+/** The set is cached because a storm can involve thousands of hosts, each with its own alerts. */
 const hostSetOf = memoized(({ hosts }: Cause) => new Set(hosts))
 
 function matcherOf(site: Site, link: Link, labels: Labels): (cause: Cause) => boolean {
@@ -131,7 +135,7 @@ function matcherOf(site: Site, link: Link, labels: Labels): (cause: Cause) => bo
   }
 }
 
-/** Reports whether an alert is about the same subject as the alert of a cause. */
+/** Reports whether an alert has the same subject as the alert from which a cause was derived. */
 function sharesSubject(site: Site, same: Exclude<Link, string>['same'], alert: Labels, cause: Labels): boolean {
   if (alert.cluster !== cause.cluster) return false
   if (same === 'cluster') return true
@@ -142,13 +146,16 @@ function sharesSubject(site: Site, same: Exclude<Link, string>['same'], alert: L
   return needsIt && (isOnNode || localNodeOf(site, cause) === undefined)
 }
 
-/** Returns the node of a storage that is not shared. Every node has its own storage called `local`. */
+/**
+ * Returns the node of a local storage, or undefined for a shared one. The name alone does not identify a local storage:
+ * for example, every node has its own storage called `local`.
+ */
 function localNodeOf({ clusters }: Site, { cluster, storage, node }: Labels): string | undefined {
   const storages = clusters.find((model) => model.cluster === cluster)?.storages ?? []
   return storages.some((each) => each.storage === storage && each.shared) ? undefined : node
 }
 
-/** Returns the cause that an alert stands for, or undefined if it explains no other alert. */
+/** Returns the cause that an alert reports, or undefined if the alert cannot explain other alerts. */
 function causeReportedBy(site: Site, alert: ProblemAlert): Cause | undefined {
   const { labels } = alert
   const { cluster = '', storage } = labels
@@ -167,7 +174,7 @@ function causeReportedBy(site: Site, alert: ProblemAlert): Cause | undefined {
         host,
         hosts,
         clusters: [cluster],
-        ...probing(site, host),
+        ...describeUnconfirmedFailure(site, host),
       }
     }
     case 'storm':
@@ -182,7 +189,7 @@ function causeReportedBy(site: Site, alert: ProblemAlert): Cause | undefined {
         id,
         title,
         milestones: labels.node === undefined ? EVERYWHERE : undefined,
-        effects: dependents(site, { cluster, storage: storage ?? '', ...(node && { node }) }),
+        effects: dependentGuestEffects(site, { cluster, storage: storage ?? '', ...(node && { node }) }),
       }
     }
     default:
@@ -190,8 +197,8 @@ function causeReportedBy(site: Site, alert: ProblemAlert): Cause | undefined {
   }
 }
 
-/** Describes a host that its cluster misses although the probes do not count it as down. */
-function probing(site: Site, host: string): Partial<Cause> {
+/** Describes a host that its cluster reports as offline, but that the probes do not consider down. */
+function describeUnconfirmedFailure(site: Site, host: string): Partial<Cause> {
   const seen = site.state.hostsNow[host]
   if (seen === undefined) return {}
   if (hasJustReturned(site, host))
@@ -201,8 +208,8 @@ function probing(site: Site, host: string): Partial<Cause> {
     : {}
 }
 
-/** Names the running guests that need a storage. */
-function dependents(site: Site, { cluster, storage = '', node }: Labels): Cause['effects'] {
+/** Returns a consequence that lists the running guests that depend on a storage. */
+function dependentGuestEffects(site: Site, { cluster, storage = '', node }: Labels): Cause['effects'] {
   const guests = (modelOf(site, cluster)?.guests ?? []).filter(
     (guest) => guest.running === true && guest.needs?.includes(storage) === true && (node ?? guest.node) === guest.node,
   )
@@ -211,7 +218,7 @@ function dependents(site: Site, { cluster, storage = '', node }: Labels): Cause[
   return [{ severity: 'warning', sentence: `${count(guests.length, 'guest needs', 'guests need')} it: ${names}` }]
 }
 
-/** Describes an alert as a problem of its own. */
+/** Converts an alert into the cause of a standalone problem. */
 export function causeOfAlert({ fingerprint, labels, severity, summary, description, startsMs }: ProblemAlert): Cause {
   const { host, cluster, guest, storage } = labels
   return {

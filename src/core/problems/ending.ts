@@ -34,7 +34,7 @@ export function endingOf(site: Site, { cause, goneMs }: ProblemRecord, members: 
   }
   const together = cause.isGroup && members.length > 1 ? rowOf(members[0]?.alert.name)?.together : undefined
   if (together !== undefined) return { atMs, title: together.over, lines: [], isClean: true }
-  const [, first = cause.title, rest = ''] = /^(.+?)\.(?: (.*))?$/s.exec(closingWords(members)) ?? []
+  const [, first = cause.title, rest = ''] = /^(.+?)\.(?: (.*))?$/s.exec(finalDescription(members)) ?? []
   if (cause.kind === 'storage' && first.endsWith('is active again') && !isCauseFiring(members)) {
     const title = `${cause.title.replace('is not active', 'is active again')} after ${roughDuration(atMs - cause.sinceMs)}`
     return { atMs, title, lines: [], isClean: true }
@@ -44,8 +44,11 @@ export function endingOf(site: Site, { cause, goneMs }: ProblemRecord, members: 
   return { atMs, title: isShort ? first : cause.title, lines, isClean: isCleanEnd(site, cause, members) }
 }
 
-/** Returns the description of the report that closes a problem, or else that of its last cause or step to end. */
-function closingWords(members: readonly Member[]): string {
+/**
+ * Returns the description of the problem's final report. If there is no such report, it uses the last alert with the
+ * role `cause` or `step` that is no longer firing.
+ */
+function finalDescription(members: readonly Member[]): string {
   const report = members.findLast(({ alert }) => alert.name === 'PowerFailureOver' || RUN_REPORTS.includes(alert.name))
   const last = (wanted: Member['role']) =>
     members.findLast(({ alert, role }) => role === wanted && alert.status !== 'firing')
@@ -53,7 +56,10 @@ function closingWords(members: readonly Member[]): string {
   return (report ?? last('cause') ?? last('step') ?? resolved)?.alert.description ?? ''
 }
 
-/** A cause can disappear without being over, for example because its host has become part of a storm. */
+/**
+ * Reports whether an alert for the cause itself is still firing. A cause can disappear from the list without being
+ * resolved, for example because its host has become part of a storm.
+ */
 function isCauseFiring(members: readonly Member[]): boolean {
   return members.some(({ alert, role }) => role === 'cause' && alert.status === 'firing')
 }
@@ -62,7 +68,7 @@ function isCleanEnd({ state }: Site, { kind, planned, sinceMs }: Cause, members:
   if (isCauseFiring(members)) return false
   if (kind === 'update')
     return !members.some(({ alert }) => RUN_REPORTS.includes(alert.name) && alert.severity !== 'info')
-  // A host that is still down has only been handed over to the power failure plan.
+  // During a power failure, the host has not recovered. The power failure plan has merely taken it over.
   if (kind === 'host') return planned || activePowerOutage(state) === undefined
   if (kind !== 'power') return true
   return Object.values(state.powerOutages).every(
@@ -76,15 +82,15 @@ function whatWasDone(members: readonly Member[]): string {
   return `It was power-cycled ${['once', 'twice'][cycles - 1] ?? `${cycles} times`}.`
 }
 
-/** These verdicts of `why` do not say what made the host fail. */
-const UNTELLING_CAUSES: ReadonlySet<RebootCause> = new Set(['own-cycle', 'cannot-tell', 'abrupt-undetermined'])
+/** The verdicts of the `why` command that do not explain why the host failed. */
+const INCONCLUSIVE_CAUSES: ReadonlySet<RebootCause> = new Set(['own-cycle', 'cannot-tell', 'abrupt-undetermined'])
 
 function whyItFailed(site: Site, { cluster = '', sinceMs }: Cause, host: string): readonly string[] {
   const node = nodeOfHost(site, cluster, host)
   const reboot = site.lastReboot?.(cluster, node)
   if (reboot === undefined || reboot.at.wallMs < sinceMs) return []
   const { cause, before = cause, confidence } = reboot.verdict
-  if (UNTELLING_CAUSES.has(before))
+  if (INCONCLUSIVE_CAUSES.has(before))
     return [`The logs do not show why it failed. For the details, run proxmox-watchdog why ${node}.`]
   const label = confidence === 'certain' && before === cause ? 'Cause' : 'Likely cause'
   return [`${label}: ${REBOOT_CAUSES[before]} For the evidence, run proxmox-watchdog why ${node}.`]

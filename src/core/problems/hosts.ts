@@ -18,14 +18,14 @@ import { guestOf, modelOf, nodeOfHost } from './subjects.ts'
 import type { Cause, Consequence, Due, Site } from './types.ts'
 import { namesAre, someNames } from './words.ts'
 
-/** What has happened to one host or outlet, before it is given an ID. */
+/** The cause for a single host or outlet, without its ID and kind. */
 type Situation = Omit<Cause, 'id' | 'kind'>
 
-const CALM = { planned: true, severity: 'info' } as const
+const PLANNED_WORK = { planned: true, severity: 'info' } as const
 
 /**
- * Returns the failed hosts, and the planned work on single hosts and outlets. `taken` lists the hosts that the power
- * failure plan or an update has taken over.
+ * Returns the causes for failed hosts and for planned work on individual hosts and outlets. The hosts in `taken` are
+ * skipped, because the power failure plan or an update has taken them over.
  */
 export function hostCauses(site: Site, taken: ReadonlySet<string>): readonly Cause[] {
   const { state } = site
@@ -51,16 +51,18 @@ function situationOf(site: Site, host: HostPolicy, requests: readonly PowerReque
   const taken = maintenance(host, requests) ?? keptOff(host.name, requests)
   if (taken !== undefined) return taken
   const isLost = seen?.verdict === 'down' || seen?.verdict === 'wedged'
-  // A host whose failure has been reported stays a failure, whatever a person then tries.
+  // Once a host's failure has been reported, an operator's attempts to fix it do not turn it into planned work.
   const isReported = ['ProxmoxHostDown', 'ProxmoxHostWedged'].some((name) => {
     const record = state.alerts[`${name}/${host.name}`]
     return record?.state === 'firing' && record.overSince === undefined
   })
-  const planned = isReported ? undefined : (ordered(site, host, requests) ?? stoppedCleanly(site, host))
-  return planned ?? (isLost ? failure(site, host, seen) : undefined)
+  const planned = isReported
+    ? undefined
+    : (describeRequestedOperation(site, host, requests) ?? stoppedCleanly(site, host))
+  return planned ?? (isLost ? describeFailure(site, host, seen) : undefined)
 }
 
-function failure(site: Site, host: HostPolicy, seen: LiveHostState): Situation {
+function describeFailure(site: Site, host: HostPolicy, seen: LiveHostState): Situation {
   const outage = site.state.hosts[host.name]?.outage
   const evidence = describeEvidence(Object.values(seen.latest))
   const probes = Object.values(seen.latest).flatMap(({ channel, says }) =>
@@ -79,7 +81,7 @@ function failure(site: Site, host: HostPolicy, seen: LiveHostState): Situation {
     sinceMs: (outage?.relapsedAt ?? outage?.startedAt ?? seen.verdictSince).wallMs,
     firstMs: outage?.startedAt.wallMs,
     effects: guestEffects(site, host.name, host.cluster),
-    ...recovery(site, host, seen),
+    ...describeRecovery(site, host, seen),
   }
 }
 
@@ -100,8 +102,8 @@ const LASTING_GUARDS: ReadonlySet<GuardCode> = new Set([
   'switched-off-by-operator',
 ])
 
-/** Describes what is being done about a failed host, or why nothing is. */
-function recovery(site: Site, host: HostPolicy, seen: LiveHostState): Pick<Cause, 'doing' | 'due' | 'action'> {
+/** Describes the recovery of a failed host, or the reason why no recovery is in progress. */
+function describeRecovery(site: Site, host: HostPolicy, seen: LiveHostState): Pick<Cause, 'doing' | 'due' | 'action'> {
   const { state, now } = site
   const record = state.hosts[host.name]
   const operation = operationOnTarget(state, host.name)
@@ -110,7 +112,7 @@ function recovery(site: Site, host: HostPolicy, seen: LiveHostState): Pick<Cause
   if (operation?.barrier === 'stuck' || operation?.onFailedTold === true)
     return { doing: 'The watchdog keeps trying to turn its outlet on' }
   if (operation !== undefined) {
-    const due = backAfter(site, operation, host.bootGraceMs)
+    const due = expectedReturn(site, operation, host.bootGraceMs)
     if (operation.purpose !== 'recovery') return { doing: `${SWITCHING[operation.kind]} on request`, due }
     return { doing: counted(operation.barrier === 'checking' ? cycles + 1 : Math.max(1, cycles)), due }
   }
@@ -130,8 +132,8 @@ function recovery(site: Site, host: HostPolicy, seen: LiveHostState): Pick<Cause
 
 const SWITCHING = { cycle: 'Power-cycling it', on: 'Switching it on', off: 'Switching it off' } as const
 
-/** Returns the time by which a target should be back: the rest of its time off, plus the time to boot. */
-function backAfter({ now }: Site, { kind, allOffAt, holdMs }: PowerOperation, bootMs: number): Due | undefined {
+/** Returns the time by which a target should be up again, based on its remaining off time and its boot time. */
+function expectedReturn({ now }: Site, { kind, allOffAt, holdMs }: PowerOperation, bootMs: number): Due | undefined {
   if (kind === 'off') return undefined
   const offMs = kind === 'on' ? 0 : Math.max(0, holdMs - (allOffAt === undefined ? 0 : elapsedMs(allOffAt, now)))
   return { what: 'back', atMs: now.wallMs + offMs + bootMs }
@@ -142,9 +144,9 @@ function dueAt(what: Due['what'], at: At, now: At): Due {
 }
 
 /** Describes who made a request and why, and when it ends. A lease has no expected end, because it is renewed. */
-function accountOf({ by, reason, madeAt, until }: PowerRequest, what: Due['what']) {
+function describeRequest({ by, reason, madeAt, until }: PowerRequest, what: Due['what']) {
   return {
-    ...CALM,
+    ...PLANNED_WORK,
     detail: `Requested by ${by}${reason === '' ? '' : `: ${asClause(reason)}`}.`,
     sinceMs: madeAt.wallMs,
     due: until !== 'release' && 'at' in until ? { what, atMs: until.at.wallMs } : undefined,
@@ -154,19 +156,23 @@ function accountOf({ by, reason, madeAt, until }: PowerRequest, what: Due['what'
 function maintenance({ name }: HostPolicy, requests: readonly PowerRequest[]): Situation | undefined {
   const request = requests.find(({ purpose }) => purpose === 'maintenance')
   if (request === undefined) return undefined
-  return { ...accountOf(request, 'ends'), title: `${name} is in maintenance`, doing: 'Its recovery is suspended' }
+  return { ...describeRequest(request, 'ends'), title: `${name} is in maintenance`, doing: 'Its recovery is suspended' }
 }
 
 function keptOff(target: string, requests: readonly PowerRequest[]): Situation | undefined {
   const request = requests.find(({ goal }) => goal === 'off')
   if (request === undefined) return undefined
-  const account = accountOf(request, 'ends')
+  const account = describeRequest(request, 'ends')
   const doing = account.due === undefined ? 'It stays off until it is switched on' : 'It stays off for now'
   return { ...account, title: `${nameOf(target)} is switched off on request`, doing }
 }
 
-/** Describes a power operation that a person has ordered, and the boot that follows it. */
-function ordered(site: Site, host: HostPolicy, requests: readonly PowerRequest[]): Situation | undefined {
+/** Describes a power operation that an operator requested, and the boot that follows it. */
+function describeRequestedOperation(
+  site: Site,
+  host: HostPolicy,
+  requests: readonly PowerRequest[],
+): Situation | undefined {
   const { state, now } = site
   const { name } = host
   const switching = beingSwitched(site, name, requests, host.bootGraceMs)
@@ -176,11 +182,11 @@ function ordered(site: Site, host: HostPolicy, requests: readonly PowerRequest[]
   if (bootGraceUntil !== undefined && !reached(bootGraceUntil, now) && !isRecovery) {
     const due = dueAt('back', bootGraceUntil, now)
     const sinceMs = due.atMs - host.bootGraceMs
-    return { ...CALM, title: `${name} is starting`, doing: 'Waiting for it to boot', due, sinceMs }
+    return { ...PLANNED_WORK, title: `${name} is starting`, doing: 'Waiting for it to boot', due, sinceMs }
   }
   if (state.hostsNow[name]?.verdict === 'wedged' || !offOnPurpose(state, host)) return undefined
   const sinceMs = (state.hostsNow[name]?.verdictSince ?? now).wallMs
-  return { ...CALM, title: `${name} is switched off on request`, sinceMs }
+  return { ...PLANNED_WORK, title: `${name} is switched off on request`, sinceMs }
 }
 
 function beingSwitched(site: Site, target: string, requests: readonly PowerRequest[], bootMs: number) {
@@ -188,23 +194,26 @@ function beingSwitched(site: Site, target: string, requests: readonly PowerReque
   if (operation === undefined || operation.purpose === 'recovery') return undefined
   const request = requests.find(({ id }) => id === operation.claim.id)
   return {
-    ...CALM,
+    ...PLANNED_WORK,
     title: `${nameOf(target)} is being ${operation.kind === 'cycle' ? 'power-cycled' : `switched ${operation.kind}`} on request`,
-    detail: request === undefined ? undefined : accountOf(request, 'ends').detail,
+    detail: request === undefined ? undefined : describeRequest(request, 'ends').detail,
     doing: SWITCHING[operation.kind],
-    due: backAfter(site, operation, bootMs),
+    due: expectedReturn(site, operation, bootMs),
     sinceMs: operation.createdAt.wallMs,
   }
 }
 
-/** Describes a reboot, a shutdown or maintenance that a person has started in Proxmox, until it overruns. */
+/**
+ * Describes a reboot, a shutdown or maintenance that an operator started in Proxmox. A reboot or a shutdown counts only
+ * until its grace period expires.
+ */
 function stoppedCleanly({ state, now }: Site, { name, cluster, bootGraceMs }: HostPolicy): Situation | undefined {
   const peers = feedsOf(state).peers[cluster]
   const stop = peers?.cleanStops[name]
   const isReboot = stop?.kind === 'rebooting'
   const leftMs = stop === undefined ? 0 : (isReboot ? bootGraceMs : CLEAN_SHUTDOWN_GRACE_MS) - elapsedMs(stop.at, now)
   if (stop !== undefined && leftMs > 0) {
-    const common = { ...CALM, sinceMs: stop.at.wallMs }
+    const common = { ...PLANNED_WORK, sinceMs: stop.at.wallMs }
     const { verdict, verdictSince = now } = state.hostsNow[name] ?? {}
     const isStarting = verdict === 'up' && verdictSince.wallMs > stop.at.wallMs
     if (isStarting) return { ...common, title: `${name} is starting`, doing: 'Waiting for it to rejoin its cluster' }
@@ -214,7 +223,7 @@ function stoppedCleanly({ state, now }: Site, { name, cluster, bootGraceMs }: Ho
   }
   const seen = state.hostsNow[name]
   if (seen?.verdict !== 'up' || peers?.inMaintenance.includes(name) !== true) return undefined
-  return { ...CALM, title: `${name} is in maintenance mode in Proxmox`, sinceMs: seen.verdictSince.wallMs }
+  return { ...PLANNED_WORK, title: `${name} is in maintenance mode in Proxmox`, sinceMs: seen.verdictSince.wallMs }
 }
 
 function nameOf(target: string): string {
@@ -231,7 +240,10 @@ function outletCauses(site: Site, requests: ReadonlyMap<string, readonly PowerRe
   })
 }
 
-/** Merges the hosts that failed together in a storm. A host that was down before it keeps its own problem. */
+/**
+ * Merges the causes of hosts that failed together in a storm. A host that was already down before the storm remains a
+ * separate problem.
+ */
 function withStorms({ state }: Site, causes: readonly Cause[]): readonly Cause[] {
   let merged = causes
   for (const [cluster, since] of Object.entries(state.roundNow.now?.storms ?? {})) {
@@ -270,7 +282,7 @@ function unknownCause(unknown: readonly LiveHostState[]): readonly Cause[] {
 function pauseCauses({ state }: Site): readonly Cause[] {
   const pauses = requestsIn(state.claims).filter(({ purpose, goal }) => purpose === 'operator' && goal === 'hands-off')
   return [...new Map(pauses.map((request) => [request.target, request]))].map(([target, request]) => ({
-    ...accountOf(request, 'ends'),
+    ...describeRequest(request, 'ends'),
     id: `pause/${target}`,
     kind: 'pause',
     title: target === '*' ? 'Recovery is paused' : `The recovery of ${target} is paused`,

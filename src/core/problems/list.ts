@@ -4,7 +4,7 @@ import { currentAlerts } from './alerts.ts'
 import { causeOfAlert, causesOf, place } from './causes.ts'
 import type { Cause, Consequence, Member, Problem, Site } from './types.ts'
 
-/** Returns the one list of problems and planned work, most important first. `firing` has the firing incidents. */
+/** Returns all problems and planned work, most important first. `firing` lists the firing incidents. */
 export function listProblems(site: Site, firing: readonly Incident[]): readonly Problem[] {
   const alerts = currentAlerts(site, firing)
   const causes = causesOf(site, alerts)
@@ -25,27 +25,30 @@ export function listProblems(site: Site, firing: readonly Incident[]): readonly 
   return problems.sort((a, b) => rankOf(b) - rankOf(a) || a.sinceMs - b.sinceMs)
 }
 
-/** A power failure leads, unless an outlet is stuck off. Planned work comes after the problems and before mere news. */
+/**
+ * Ranks a problem for sorting. A power failure comes first, unless an outlet is stuck off. Planned work comes after
+ * failures and before informational problems.
+ */
 function rankOf({ kind, planned, severity, silenced }: Problem): number {
   if (kind === 'power') return severityRank('critical') + 0.5
   return planned ? 0.5 : severityRank(severity) - (silenced ? 0.25 : 0)
 }
 
-/** Reports whether people must hear about a member at once. */
+/** Reports whether an alert in a problem requires an immediate notification. */
 export function isLoud({ role }: Pick<Member, 'role'>): boolean {
   return role === 'worse' || role === 'person'
 }
 
-/** A failed step is reported once and never resolves, so it counts as the current news for this long. */
+/** The notice about a failed step is sent once and never resolves, so it is treated as current for this long. */
 const NOTICE_MS = 10 * 60_000
 
-/** Reports whether a member is a turn for the worse that still applies. */
+/** Reports whether an alert in a problem requires an immediate notification and is still current. */
 export function isPressing(member: Member, nowMs: number): boolean {
   const { status, startsMs } = member.alert
   return isLoud(member) && (status === 'firing' || (status === 'notice' && nowMs - startsMs < NOTICE_MS))
 }
 
-/** Reports whether a member announces the problem itself, so that its consequences need no messages of their own. */
+/** Reports whether an alert announces the problem itself, in which case the consequences need no separate messages. */
 export function isAnchor({ role }: Pick<Member, 'role'>): boolean {
   return role === 'cause' || role === 'step'
 }
@@ -68,7 +71,7 @@ export function toProblem(cause: Cause, all: readonly Member[], nowMs: number): 
     ...byRole(firing, 'cause'),
     ...byRole(firing, 'step'),
   ]
-  // One acknowledgement covers the problem, until it gets worse.
+  // A single acknowledgement covers the whole problem until the problem gets worse.
   const lead =
     loud.findLast(({ acknowledgedBy, id, status }) => !acknowledgedBy && id !== undefined && status === 'firing') ??
     leading.find(({ acknowledgedBy }) => acknowledgedBy !== undefined) ??
@@ -80,7 +83,8 @@ export function toProblem(cause: Cause, all: readonly Member[], nowMs: number): 
   const described = isBare ? byRole(firing, 'cause').find(({ description }) => description !== title) : undefined
   const detail = cause.detail ?? (described?.description || undefined)
   const action = asking?.description || cause.action
-  // The watchdog cannot repair what it only knows from an alert. A finding that has not fired yet may still pass.
+  // The watchdog cannot repair a problem that it knows only from an alert. A finding that has not fired yet may still
+  // clear by itself.
   const hasFired = firing.some(({ alert }) => alert.isPending !== true)
   const isUnattended = isBare && severity !== 'info' && hasFired
   return {
@@ -101,7 +105,7 @@ function byRole(members: readonly Member[], wanted: Member['role']) {
   return members.flatMap(({ alert, role }) => (role === wanted ? [alert] : []))
 }
 
-/** Reports whether a member is shown as a consequence. An offline node is one, although it can also be the cause. */
+/** Reports whether an alert is listed as a consequence. An offline node is listed even if it is also the cause. */
 export function isListed({ alert, role }: Member): boolean {
   return role === 'cause' ? alert.name === 'PveNodeOffline' : role !== 'step'
 }

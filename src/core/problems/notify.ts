@@ -8,20 +8,20 @@ import { rowOf } from './table.ts'
 import type { Member, Problem } from './types.ts'
 import { inPastTense, mergedByGuest, progressText, withoutTitle } from './words.ts'
 
-// This file decides what one channel is sent about one problem: a new post, an edit, or nothing.
+// This file decides how to notify a channel about a problem: with a new message, with an edit, or not at all.
 
 /** An event that has been routed to the channel. `isUnmuted` marks the reminder at the end of a silence. */
 export type MemberEvent = { readonly incident: number; readonly kind: AlertEventKind; readonly isUnmuted?: boolean }
 
 export type Occasion = {
   readonly record: ProblemRecord
-  /** The members that are routed to this channel and are not silenced. */
+  /** The problem's alerts that are routed to this channel and are not silenced. */
   readonly members: readonly Member[]
-  /** The events of the delivery. There are none if the message is only being kept up to date. */
+  /** The events in the delivery. The list is empty if the delivery only refreshes an existing message. */
   readonly events: readonly MemberEvent[]
   readonly sent: ChannelRecord | undefined
   readonly edits: boolean | 'end'
-  /** The number of other alerts that its alerts inhibit. */
+  /** The number of alerts inhibited by this problem's alerts. */
   readonly inhibited: number
   readonly remindEveryMs: number
   readonly nowMs: number
@@ -35,22 +35,28 @@ export type ProblemText = {
   readonly severity: AlertSeverity
   readonly planned: boolean
   readonly isReminder: boolean
-  /** The incident to open. */
+  /** The ID of the incident that the message links to. */
   readonly lead?: number
   readonly acknowledgedBy?: string
 }
 
-/** How a message changes what its channel has been sent. It is plain data, because a partly sent message is stored. */
+/**
+ * Describes how sending a message changes the channel's `ChannelRecord`. It is plain data, because a partly sent
+ * message is stored.
+ */
 export type Sending = {
-  /** A `post` notifies people. An `edit` does not, and withdraws the message on a channel that cannot change it. */
+  /**
+   * A `post` notifies the recipients and an `edit` does not. On a channel that cannot edit messages, an `edit`
+   * withdraws the message instead.
+   */
   readonly how: 'post' | 'edit'
-  /** The message that is edited, or that a post replaces. */
+  /** The reference of the existing message to edit or, for a post, to replace. */
   readonly ref?: string
   readonly news: readonly string[]
   readonly severity: AlertSeverity
   readonly shown: string
   readonly isEnd: boolean
-  /** Set for the edit that makes an earlier message point to the newest. */
+  /** Set if this edit replaces the text of an earlier message with a pointer to the newest message. */
   readonly isSuperseded?: true
 }
 
@@ -60,17 +66,17 @@ const STARTS: readonly AlertEventKind[] = ['firing', 'escalated', 'notice']
 const MAX_CONSEQUENCES = 10
 const SEE_NEWER = 'There is a newer message about this.'
 const POST_COMING_MS = 30_000
-/** The figures of a battery change all the time, so they are refreshed only this often. */
+/** Battery readings change constantly, so a message that shows them is refreshed only at this interval. */
 const BATTERY_REFRESH_MS = 5 * 60_000
 
-/** Returns the message that the channel needs now, or undefined if it already shows all that it should. */
+/** Returns the next message to send to the channel, or undefined if the channel is up to date. */
 export function nextProblemMessage(occasion: Occasion): ProblemMessage | undefined {
   const { record, events, sent, edits } = occasion
   if (record.ending !== undefined) return finalMessage(occasion, record.ending)
   const text = currentText(occasion)
   const news = newsOf(occasion)
   const ref = sent?.refs.at(-1)
-  // An acknowledgement that a post already shows is no reason to withdraw that post.
+  // Record the acknowledgement, so that a post is not withdrawn for an acknowledgement that it already shows.
   const acknowledgement = text.acknowledgedBy === undefined ? [] : [`acknowledged-${text.lead}`]
   const sending = {
     news: [...news, ...acknowledgement],
@@ -84,7 +90,7 @@ export function nextProblemMessage(occasion: Occasion): ProblemMessage | undefin
   const isCalmer =
     acknowledgement.some((each) => !sent.news.includes(each)) ||
     severityRank(text.severity) < severityRank(sent.severity)
-  // News is about to be posted, once its alert has waited for its group.
+  // A recent urgent alert will trigger a new post as soon as its group wait has elapsed.
   const isPostComing = occasion.members.some(
     (member) => isLoud(member) && occasion.nowMs - member.alert.startsMs < POST_COMING_MS,
   )
@@ -102,7 +108,7 @@ export function nextProblemMessage(occasion: Occasion): ProblemMessage | undefin
 
 function mustPost(occasion: Occasion, text: ProblemText, news: readonly string[]): boolean {
   const { record, events, sent, edits } = occasion
-  // If only an end has been routed here, the summary will follow.
+  // If the cause is gone and all events for this channel are resolutions, wait for the final summary.
   if (sent === undefined) return events.some(({ kind }) => kind !== 'resolved' || record.goneMs === undefined)
   if (text.isReminder) return true
   if (!events.some(({ kind }) => STARTS.includes(kind))) return false
@@ -112,14 +118,14 @@ function mustPost(occasion: Occasion, text: ProblemText, news: readonly string[]
 }
 
 /**
- * Reports whether the channel hears only of consequences, because the cause is silenced or routed elsewhere. Each
- * consequence then notifies, as it would without the problem.
+ * Reports whether the channel receives only the consequences, because the cause is silenced or routed elsewhere. Each
+ * consequence then triggers a notification, as it would if it were not part of a problem.
  */
 function isCauseHidden({ record, members }: Occasion): boolean {
   return !members.some(isAnchor) && (record.cause.planned || record.members.some(isAnchor))
 }
 
-/** Names everything about the problem that deserves a post of its own. */
+/** Returns a key for each development of the problem that requires a new post. */
 function newsOf(occasion: Occasion): readonly string[] {
   const { record, members } = occasion
   const isHidden = isCauseHidden(occasion)
@@ -132,7 +138,10 @@ function newsOf(occasion: Occasion): readonly string[] {
   ]
 }
 
-/** The alerts of a problem fall due for reminders at different times. Only the first of each period is sent. */
+/**
+ * Reports whether to send a reminder. The alerts in a problem become due for reminders at different times, so only the
+ * first reminder in each period is sent.
+ */
 function isReminderDue(occasion: Occasion, { acknowledgedBy }: Problem): boolean {
   const { events, members, sent, remindEveryMs, nowMs } = occasion
   if (acknowledgedBy !== undefined) return false
@@ -166,7 +175,7 @@ function currentText(occasion: Occasion): ProblemText {
   const descriptions = told.map(({ summary, description }) => description || `${summary}.`)
   const asking = descriptions.findLast((each) => action !== undefined && each.includes(action))
   const lines = [
-    ...(isOneOfMany ? limited(mergedByGuest(descriptions)) : descriptions.toReversed()).map((each) =>
+    ...(isOneOfMany ? truncateLines(mergedByGuest(descriptions)) : descriptions.toReversed()).map((each) =>
       each === asking ? `Needs you: ${each}` : withoutTitle(each, title),
     ),
     record.cause.isGroup === true ? '' : background,
@@ -175,7 +184,7 @@ function currentText(occasion: Occasion): ProblemText {
     ...bullets(rest.map(({ sentence }) => sentence)),
     inhibited > 0 ? `• ${count(inhibited, 'more alert is', 'more alerts are')} inhibited by it` : '',
   ]
-  // A channel that is only sent warnings must not be woken by the cause behind them.
+  // Cap the severity, so that a channel that receives only warnings is not paged for their more severe cause.
   const loudest = highestSeverity(members.map(({ alert }) => alert.severity))
   const isCapped = members.length > 0 && severityRank(loudest) < severityRank(problem.severity)
   return {
@@ -187,13 +196,13 @@ function currentText(occasion: Occasion): ProblemText {
   }
 }
 
-function limited(lines: readonly string[]): readonly string[] {
+function truncateLines(lines: readonly string[]): readonly string[] {
   const more = lines.length - MAX_CONSEQUENCES
   return more > 0 ? [...lines.slice(0, MAX_CONSEQUENCES), `and ${more} more`] : lines
 }
 
 function bullets(sentences: readonly string[]): readonly string[] {
-  return limited([...new Set(sentences)]).map((sentence) => `• ${sentence}`)
+  return truncateLines([...new Set(sentences)]).map((sentence) => `• ${sentence}`)
 }
 
 /** Returns a digest that ignores the passing of time, so that a countdown alone causes no edit. */
@@ -220,7 +229,7 @@ function finalMessage(occasion: Occasion, { title, lines, isClean }: Ending): Pr
   const isPost = isAudible && (edits !== true || ref === undefined || isNews)
   if (!isPost && ref === undefined) return undefined
   const severity = isClean ? 'info' : 'warning'
-  const summary = cause.isGroup ? outcomesOf(members) : [...lines, ...aftermathOf(members)]
+  const summary = cause.isGroup ? outcomesOf(members) : [...lines, ...summarizeConsequences(members)]
   const text: ProblemText = {
     ...{
       title,
@@ -237,13 +246,16 @@ function finalMessage(occasion: Occasion, { title, lines, isClean }: Ending): Pr
   return { text, sending: { how, ref: replaced, news, severity, shown: `end of ${ref}`, isEnd: true } }
 }
 
-/** Says how each alert of a group has ended. The only one of its group has said so in the title. */
+/** Describes how each alert in a group ended. If the group has only one alert, the title already describes that. */
 function outcomesOf(members: readonly Member[]): readonly string[] {
-  return members.length > 1 ? limited(mergedByGuest(members.map(({ alert }) => alert.description))) : []
+  return members.length > 1 ? truncateLines(mergedByGuest(members.map(({ alert }) => alert.description))) : []
 }
 
-/** Names every consequence once more, because a channel that cannot edit has not shown those that came later. */
-function aftermathOf(members: readonly Member[]): readonly string[] {
+/**
+ * Lists all consequences for the final summary, because a channel that cannot edit messages has not shown the
+ * consequences that appeared after the first post.
+ */
+function summarizeConsequences(members: readonly Member[]): readonly string[] {
   const listed = members.filter(isListed)
   const isOpen = ({ alert, role }: Member) => alert.status === 'firing' && role !== 'why'
   const over = bullets(listed.filter((member) => !isOpen(member)).map(({ alert }) => inPastTense(alert.summary)))
@@ -251,10 +263,13 @@ function aftermathOf(members: readonly Member[]): readonly string[] {
   return [...(open.length === 0 ? [] : ['Still open:', ...open]), ...(over.length === 0 ? [] : ['Meanwhile:', ...over])]
 }
 
-/** The record of a channel that has had no message yet, but is owed the summary. */
+/** The record for a channel that has not received a message yet, but must still receive the final summary. */
 export const NOTHING_SENT: ChannelRecord = { refs: [], news: [], severity: 'info', postedMs: 0, shown: '', shownMs: 0 }
 
-/** Returns what a channel has been sent once it has accepted a message. `ref` is the reference that it returned. */
+/**
+ * Returns the updated record after a channel has accepted a message. `ref` is the message reference that the channel
+ * returned.
+ */
 export function afterSending(
   sent: ChannelRecord = NOTHING_SENT,
   { how, news, severity, shown, isEnd, isSuperseded, ref: replaced }: Sending,

@@ -12,7 +12,10 @@ import { namesAre, roughDuration, someNames, withShortGuestNames } from './words
 
 type Progress = Pick<Cause, 'doing' | 'due' | 'action'>
 
-/** Returns the power failure. It is a failure while the battery carries the site, and planned work once mains is back. */
+/**
+ * Returns the cause for the current power failure, if any. It counts as a failure while the site runs on battery, and
+ * as planned work once mains power has returned.
+ */
 export function powerCause(site: Site): Cause | undefined {
   const { state, now } = site
   const units = (state.policy.ups?.units ?? []).filter((unit) => powerSourceOf(state, unit, now) === 'battery')
@@ -42,7 +45,7 @@ export function powerCause(site: Site): Cause | undefined {
   if (batteries.length === 0 && outage.mainsBackAt !== undefined) {
     return { ...common, ...reach, planned: true, severity: 'info', title: 'Mains is back', ...restart(site, outage) }
   }
-  // The plan also runs on mains after a forced shutdown.
+  // After a forced shutdown, the plan runs even if the UPS is on mains power.
   const isStopping = hostsIn(outage, 'stopping-guests', 'shutting-down').length > 0
   const onBattery = isStopping ? 'Power failure: hosts are being shut down' : common.title
   const title = batteries.length === 0 ? 'The power failure plan is running' : onBattery

@@ -2,19 +2,19 @@ import type { AlertSeverity } from '../alert-catalog/types.ts'
 import { isRecord } from '../json.ts'
 import type { Cause, Role } from './types.ts'
 
-/** What the alert path stores about one occurrence of a problem, so that its messages continue after a restart. */
+/** The stored state of one occurrence of a problem. It allows notifications to continue after a restart. */
 export type ProblemRecord = {
-  /** A number that no other stored record has. It is at least the ID of the first incident. */
+  /** A key that is unique among the stored records. It is never less than the ID of the problem's first incident. */
   readonly key: number
   /** The cause as it was last seen. */
   readonly cause: Cause
-  /** Its incidents. One that has `left` outlasted the cause, and is now reported by itself. */
+  /** The problem's incidents. `left` is set if an incident outlasted the cause and is now reported separately. */
   readonly members: readonly { readonly id: number; readonly role: Role; readonly left?: true }[]
   /** The guests that were on the failed host. */
   readonly guests: readonly string[]
-  /** How often it has turned from planned work into a failure. */
+  /** The number of times that the problem has changed from planned work into a failure. */
   readonly failures?: number
-  /** The time since which the cause has been gone. The problem ends once its consequences have settled. */
+  /** The time at which the cause disappeared. The problem ends once its consequences have settled. */
   readonly goneMs?: number
   readonly ending?: Ending
   readonly channels: Readonly<Record<string, ChannelRecord>>
@@ -25,22 +25,22 @@ export type Ending = {
   readonly atMs: number
   readonly title: string
   readonly lines: readonly string[]
-  /** False if something was not restored, so that the end is not good news. */
+  /** False if something was not restored, in which case the summary is sent as a warning. */
   readonly isClean: boolean
 }
 
-/** What one channel has been sent about a problem. */
+/** Tracks the messages that have been sent to one channel about a problem. */
 export type ChannelRecord = {
-  /** The messages that can still be edited or withdrawn, oldest first. */
+  /** The references of the messages that can still be edited or withdrawn, oldest first. */
   readonly refs: readonly string[]
-  /** Those of them that only point to a newer message. */
+  /** The entries of `refs` whose text has been replaced with a pointer to a newer message. */
   readonly superseded?: readonly string[]
-  /** The turns for the worse that have been posted. */
+  /** The keys of the developments that have already been posted. */
   readonly news: readonly string[]
   /** The severity and the time of the last post. */
   readonly severity: AlertSeverity
   readonly postedMs: number
-  /** A digest of what the newest message says, and the time of its last change. */
+  /** A digest of the newest message's content, and the time at which that message last changed. */
   readonly shown: string
   readonly shownMs: number
   /** The digest for which an update was last queued. */
@@ -48,7 +48,7 @@ export type ChannelRecord = {
   readonly ended?: true
 }
 
-/** Checks the shape of a stored record. The alerts of a damaged one are sent as ordinary messages. */
+/** Checks the shape of a stored record. If a record is corrupt, its alerts are sent as ordinary messages. */
 export function isProblemRecord(value: unknown): value is ProblemRecord {
   if (!isRecord(value) || !isRecord(value.cause) || !isRecord(value.channels)) return false
   const { key, cause, members, guests, channels } = value

@@ -27,7 +27,10 @@ export function guestOf(site: Site, { cluster, guest }: Labels): GuestModel | un
   return model === undefined || guest === undefined ? undefined : guestsById(model.guests).get(guest)
 }
 
-/** Returns the nodes that an alert is about: its own, that of its guest, or both ends of its replication job. */
+/**
+ * Returns the nodes that an alert refers to: the node in its labels, the node of its guest, or the source and target of
+ * its replication job.
+ */
 export function nodesOf(site: Site, labels: Labels): readonly string[] {
   const node = labels.node ?? guestOf(site, labels)?.node
   if (node !== undefined) return [node]
@@ -35,7 +38,7 @@ export function nodesOf(site: Site, labels: Labels): readonly string[] {
   return job === undefined ? [] : [job.source, job.target]
 }
 
-/** Returns the hosts that an alert is about. A guest that HA is moving also counts for the host that it has left. */
+/** Returns the hosts that an alert refers to. If HA is moving a guest, the result includes the guest's former host. */
 export function hostsOf(site: Site, labels: Labels): readonly string[] {
   const { host, device, outlet, cluster } = labels
   if (host !== undefined) return [host]

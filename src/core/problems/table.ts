@@ -2,10 +2,10 @@ import type { Labels } from '../alert-catalog/types.ts'
 import type { ProblemKind, Role } from './types.ts'
 
 /**
- * A cause that can explain an alert.
- * - `host`: whatever has happened to the alert's host, its node, or the node of its guest or replication job.
- * - `cluster`: whatever has taken a node out of the alert's cluster.
- * - `storage`: the failure of the alert's storage, or of one that its guest needs.
+ * Selects the causes that can explain an alert.
+ * - `host`: a cause that affects the alert's host, its node, or the node of its guest or replication job.
+ * - `cluster`: a cause that has taken a node out of the alert's cluster.
+ * - `storage`: the failure of the alert's storage, or of a storage that the alert's guest depends on.
  * - `power` and `update`: the power failure or the rolling update.
  * - `{ alert, same }`: another alert about the same subject. `where` lists labels that the other alert must have.
  */
@@ -21,15 +21,23 @@ export type Row = {
   readonly role: Exclude<Role, 'cause'>
   /** The causes that explain the alert, in order of preference. */
   readonly by: readonly Link[]
-  /** The kind of problem that the alert reports. It starts such a problem if nothing explains it. */
+  /** The kind of problem that the alert starts if no existing cause explains the alert. */
   readonly opens?: Extract<ProblemKind, 'host' | 'storm' | 'storage' | 'power' | 'unknown'>
-  /** Set for a critical consequence that is normal during planned work. Any other means that the work has failed. */
+  /**
+   * Set for a critical consequence that is normal during planned work. Any other critical consequence means that the
+   * work has failed.
+   */
   readonly expected?: true
-  /** Alerts and causes that share a milestone are the same news, so only the first of them notifies. */
+  /**
+   * Alerts and causes with the same milestone report the same development, so only the first triggers a notification.
+   */
   readonly milestone?: string
-  /** An alert about the same host that says the same. While it fires, this one does not notify again. */
+  /** The name of an equivalent alert. While that alert fires for the same host, this one triggers no notification. */
   readonly repeats?: string
-  /** Makes the unexplained alerts of this name in a cluster one problem, with these titles while and after it lasts. */
+  /**
+   * If set, all alerts with this name in a cluster that have no known cause are combined into one problem. `title` is
+   * used while the problem lasts, and `over` after it has ended.
+   */
   readonly together?: { readonly title: (amount: number) => string; readonly over: string }
 }
 
@@ -37,7 +45,7 @@ const FAILING_DISK: Link = { alert: 'PveDiskFailing', same: 'node' }
 const SCHEDULER_DOWN: Link = { alert: 'PveServiceDown', same: 'node', where: { service: 'pvescheduler' } }
 const BAD_SECTORS: Link = { alert: 'PveDiskBadSectors', same: 'node' }
 
-/** What explains each built-in alert. An alert without a row is a problem of its own. */
+/** The possible causes of each built-in alert. An alert that is not listed here becomes a standalone problem. */
 const ROWS: Readonly<Record<string, Row>> = {
   ProxmoxHostDown: { role: 'worse', by: ['host'], opens: 'host' },
   ProxmoxHostWedged: { role: 'worse', by: ['host'], opens: 'host' },

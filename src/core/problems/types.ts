@@ -4,7 +4,7 @@ import type { RebootVerdict } from '../reboots/types.ts'
 import type { State } from '../state/types.ts'
 import type { At } from '../time.ts'
 
-/** `host` also covers planned work on one host. `alert` is an alert that nothing else explains. */
+/** `host` also covers planned work on a single host. `alert` is used for an alert that no other cause explains. */
 export const PROBLEM_KINDS = ['power', 'storm', 'host', 'update', 'storage', 'unknown', 'pause', 'alert'] as const
 export type ProblemKind = (typeof PROBLEM_KINDS)[number]
 
@@ -13,18 +13,23 @@ export type Site = {
   readonly state: State
   readonly now: At
   readonly clusters: readonly ClusterModel[]
-  /** The guests that were on a lost host, as `main/qemu/100`, by problem ID. Proxmox does not record this. */
+  /**
+   * The guests that were on a failed host, keyed by problem ID, in the form `main/qemu/100`. Proxmox does not record
+   * where a guest ran before.
+   */
   readonly formerGuests?: Readonly<Record<string, readonly string[]>>
-  /** Returns what `why` has found out about the last reboot of a node. */
+  /** Returns the verdict of the `why` analysis on the last reboot of a node. */
   readonly lastReboot?: (
     cluster: string,
     node: string,
   ) => { readonly at: At; readonly verdict: RebootVerdict } | undefined
 }
 
-/** An alert, reduced to what the problems need. */
+/** The fields of an alert that are needed to build problems. */
 export type ProblemAlert = {
-  /** The incident. It is undefined if the alert has not fired yet, or if another instance has the incident. */
+  /**
+   * The incident ID. It is undefined if the alert has not fired yet, or if the incident is stored on another instance.
+   */
   readonly id?: number
   readonly fingerprint: string
   /** The name of a built-in alert. It is undefined for alerts from other sources. */
@@ -42,35 +47,35 @@ export type ProblemAlert = {
 }
 
 /**
- * The part that an alert plays in a problem.
- * - `cause`: it reports the problem itself.
- * - `step`: it reports what is being done.
- * - `effect`: it is a consequence, and is listed under the cause.
- * - `worse`: it is a consequence that people must hear about at once.
- * - `person`: like `worse`, and the problem will not end without a person.
- * - `why`: it explains the problem afterwards, and does not keep it open.
+ * The role of an alert in a problem.
+ * - `cause`: the alert reports the problem itself.
+ * - `step`: the alert reports an action that is being taken.
+ * - `effect`: the alert is a consequence, and is listed under the cause.
+ * - `worse`: the alert is a consequence that requires an immediate notification.
+ * - `person`: like `worse`, but the problem also cannot be resolved without an operator.
+ * - `why`: the alert explains the problem after the fact, and does not keep the problem open.
  */
 export type Role = 'cause' | 'step' | 'effect' | 'worse' | 'person' | 'why'
 export type Member = { readonly alert: ProblemAlert; readonly role: Role }
 
 export type Consequence = { readonly sentence: string; readonly severity: AlertSeverity; readonly alert?: number }
 
-/** The one time that people wait for. `what` completes a text such as "back in about 12 min". */
+/** The time of the next expected event. `what` is the first word of a text such as "back in about 12 min". */
 export type Due = { readonly what: 'back' | 'ends' | 'done' | 'starting' | 'restart'; readonly atMs: number }
 
-/** What a cause and a problem have in common. Titles and `doing` have no full stop. Times are wall-clock times. */
-type Account = {
-  /** Stays the same while the problem lasts, such as `host/pve3`. */
+/** The fields shared by `Cause` and `Problem`. `title` and `doing` have no full stop. Times are wall-clock times. */
+type ProblemBase = {
+  /** An ID such as `host/pve3` that does not change while the problem lasts. */
   readonly id: string
   readonly kind: ProblemKind
-  /** How to present it, which may differ from the severity of its alerts. Planned work is always `info`. */
+  /** The severity to display, which may differ from the severity of the alerts. Planned work is always `info`. */
   readonly severity: AlertSeverity
   readonly planned: boolean
   readonly title: string
   readonly detail?: string
   readonly doing?: string
   readonly due?: Due
-  /** What a person has to know or do. */
+  /** What the operator needs to know or do. */
   readonly action?: string
   readonly sinceMs: number
   readonly host?: string
@@ -79,31 +84,34 @@ type Account = {
   readonly storage?: string
 }
 
-/** Something that can explain alerts: a failure or planned work. */
-export type Cause = Account & {
-  /** The hosts whose alerts it explains. An outlet without a host is written as `outlet:DEVICE/OUTLET`. */
+/** A failure or planned work that can explain alerts. */
+export type Cause = ProblemBase & {
+  /** The hosts whose alerts this cause explains. An outlet without a host is written as `outlet:DEVICE/OUTLET`. */
   readonly hosts?: readonly string[]
-  /** The start of the first of several failures in a row, whose consequences it explains too. */
+  /**
+   * If a host has failed several times in a row, the start of the first failure. This cause also explains the
+   * consequences of the earlier failures.
+   */
   readonly firstMs?: number
-  /** The alerts that are normal at this point of planned work, although they usually mean that things got worse. */
+  /** The alerts that are expected at this stage of planned work, although they would usually escalate a problem. */
   readonly expects?: readonly string[]
-  /** The clusters that have lost a node to it. */
+  /** The clusters that have lost a node because of this cause. */
   readonly clusters?: readonly string[]
-  /** The labels of the alert that it was derived from, if the state does not show it. */
+  /** The labels of the alert from which this cause was derived. Undefined if the cause was derived from the state. */
   readonly labels?: Labels
-  /** Whether it is only a heading for several alerts of one kind, each of which is news. */
+  /** Whether this cause merely groups several alerts of the same kind, each of which triggers a notification. */
   readonly isGroup?: boolean
-  /** The consequences that the state shows before any alert reports them. */
+  /** The consequences that are derived from the state, and are therefore known before any alert reports them. */
   readonly effects?: readonly Consequence[]
-  /** Names for the turns for the worse that it has taken. People are notified once of each. */
+  /** The names of the escalations that have occurred so far. Each one triggers a single notification. */
   readonly milestones?: readonly string[]
 }
 
-/** One cause with its consequences, what is being done, and whether a person is needed. */
-export type Problem = Account & {
+/** A cause together with its consequences, the action being taken, and whether an operator is needed. */
+export type Problem = ProblemBase & {
   readonly needsPerson: boolean
   readonly consequences: readonly Consequence[]
-  /** The incidents. The first is the one to open or acknowledge. */
+  /** The IDs of the problem's incidents. Links and acknowledgements refer to the first one. */
   readonly alerts: readonly number[]
   readonly acknowledgedBy?: string
   readonly silenced: boolean

@@ -20,7 +20,10 @@ const DOING: Readonly<Record<HostStep, (host: string) => string>> = {
   finished: (host) => `Finishing ${host}`,
 }
 
-/** Returns the rolling update. It is planned work until it stops, or a reboot hangs. */
+/**
+ * Returns the cause for the active rolling update, if any. The update counts as planned work unless it has stopped or a
+ * reboot is hanging.
+ */
 export function updateCause({ state, now }: Site): Cause | undefined {
   const run = activeUpdateRun(state)
   if (run === undefined) return undefined
@@ -34,7 +37,7 @@ export function updateCause({ state, now }: Site): Cause | undefined {
     title: run.isProof
       ? `Planned ${runNameOf(run)} of ${current?.host}`
       : `Rolling update: ${done} of ${count(run.hosts.length, 'host')} done`,
-    // Of two nodes, the one that stays has no quorum during the reboot, and HA has been disarmed for that.
+    // In a two-node cluster, the remaining node loses quorum during the reboot. HA has been disarmed for this reason.
     expects: isAway && current.reboot?.survivor !== undefined ? ['PveQuorumLost'] : [],
     sinceMs: run.startedAt.wallMs,
   }
@@ -47,7 +50,7 @@ export function updateCause({ state, now }: Site): Cause | undefined {
     const title = `${current.host} has not come back from its reboot during the update`
     return { ...common, planned: false, severity: 'critical', title, doing: 'Power-cycling it' }
   }
-  // Until one host is done there is no estimate for the whole update, but a reboot has a deadline.
+  // The total time cannot be estimated until the first host is done, but the deadline of a reboot is known.
   const backMs = (current?.since.wallMs ?? 0) + (state.policy.updates?.rebootDeadlineMs ?? 0)
   const back = current?.step === 'booting' ? ({ what: 'back', atMs: backMs } as const) : undefined
   const leftMs = estimateRemainingMs(run, state.policy.updates?.canary?.host, now)

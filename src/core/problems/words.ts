@@ -9,7 +9,7 @@ export function progressText(doing: string, what?: string, inMs?: number): strin
   return `${doing}${what === 'ends' ? '. This ends' : `, ${what}`} in about ${roughDuration(inMs)}.`
 }
 
-/** Formats a duration in whole minutes, and at least one. */
+/** Formats a duration rounded to whole minutes, with a minimum of one minute. */
 export function roughDuration(ms: number): string {
   return durationText(Math.max(1, Math.round(ms / MINUTE_MS)) * MINUTE_MS)
 }
@@ -30,7 +30,7 @@ export function withShortGuestNames(text: string): string {
   return text.replace(/ \((?:qemu|lxc)\/(\d+)\)/g, ' ($1)')
 }
 
-/** Leaves out the name of the cluster, for a site that has only this one. */
+/** Removes the cluster name from a text. This is used for sites that have only one cluster. */
 export function withoutCluster(text: string, cluster: string): string {
   return text.replace(/ in cluster ([\w.-]*\w)/g, (words, name) => (name === cluster ? '' : words))
 }
@@ -39,7 +39,7 @@ const PROGRAM = /proxmox-watchdog|qm|pct|pve[a-z]+|ha-manager|corosync-cfgtool|c
 const ARGUMENT = /(?!(?:to|or|and|for|on (?:the|these|a|each))\b)[\w/:.=-]*\w/
 const COMMAND = new RegExp(`(?<=\\b[Rr]un )(?:${PROGRAM.source})(?: ${ARGUMENT.source})+`, 'g')
 
-/** Puts the command of an advice such as `run qm resume 103` between backticks. */
+/** Adds backticks around the command in advice such as `run qm resume 103`. */
 export function withCommandsMarked(text: string): string {
   return text.replace(COMMAND, '`$&`')
 }
@@ -59,16 +59,16 @@ export function inPastTense(summary: string): string {
   return summary.replace(PRESENT, (words) => PAST[words] ?? words)
 }
 
-/** Removes a title from the beginning of the text that follows it. */
+/** Removes `title` from the beginning of `text`, so that a message does not repeat its title. */
 export function withoutTitle(text: string, title: string): string {
   const isRepeated = text.startsWith(title) && /^(?:[:.] |\.?$)/.test(text.slice(title.length))
   return isRepeated ? text.slice(title.length + 2) : text
 }
 
-/** A guest, with the node and the time that may follow it: `web (100) on pve1 (to nas, 02:10)`. */
+/** Matches a guest and the optional node and time that follow it, as in `web (100) on pve1 (to nas, 02:10)`. */
 const GUEST = /(\S+ \(\d+\))(?: on [\w.-]*\w)?(?: \((to [^,)]+), [^)]*\))?/
 
-/** Merges the texts that say the same about different guests. */
+/** Merges texts that differ only in the guest that they refer to. */
 export function mergedByGuest(texts: readonly string[]): readonly string[] {
   const alike = Map.groupBy(new Set(texts), (text) => text.replace(GUEST, '$2'))
   return [...alike.values()].map(([first = '', ...others]) => {

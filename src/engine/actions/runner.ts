@@ -210,7 +210,7 @@ function changeVm(vms: WritableVms, work: VmActionRequest & Vm): Promise<VmOutco
   }
 }
 
-/** The task also succeeds if the VM freezes again at its first write, so the state is read back. */
+/** Resumes a VM and reads its state back, because the task succeeds even if the VM freezes again on its first write. */
 async function resumeAndVerify(vms: WritableVms, vm: Vm): Promise<VmOutcome> {
   const resumed = await vms.resume(vm)
   const sample = resumed.ok ? await vms.sample(vm) : resumed

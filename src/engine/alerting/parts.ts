@@ -62,7 +62,7 @@ export type AlertPathParts = {
   readonly drill?: DrillSettings
   /** Returns false if another instance is currently responsible for the incident's reminders. */
   readonly reminds?: (incident: Incident) => boolean
-  /** Returns what the watchdog knows about its site. Without it, alerts are not combined into problems. */
+  /** Returns the current state of the site. If this function is not set, alerts are not combined into problems. */
   readonly site?: () => Site
   readonly onObserved: (observation: AlertObservation) => void
   readonly log: (level: LogLevel, sentence: string) => void
@@ -80,7 +80,7 @@ export type AlertingSetup = {
   readonly relayWaitMs: number
   readonly reminds: AlertPathParts['reminds']
   readonly site: AlertPathParts['site']
-  /** Reports whether people read a channel, which is then sent problems instead of single alerts. */
+  /** Reports whether a channel is read by humans. Such channels receive problems instead of individual alerts. */
   readonly isForPeople: (channel: string) => boolean
   readonly receiver: (name: string) => ReceiverPolicy | undefined
   readonly channel: (name: string) => ChannelPolicy | undefined

@@ -87,7 +87,7 @@ export class GuestOrderService implements GuestOrders {
     const target = { cluster, ...targetOf(guest, model) }
     const hold = holdsOn(state(), 'guest-order', target, clock.now())[0] ?? guestOrderRefusal(order, guest, model)
     if (hold !== undefined) return { hold }
-    // Both orders need the same privilege as starting a guest that failed to start at boot.
+    // Starting and resuming both need the same privilege as starting a guest that failed to start at boot.
     if (!permissions.ok || hasPrivilegesOnGuest('start-missed', guest.vmid, permissions.value)) return { guest, target }
     const command = `${guest.type === 'qemu' ? 'qm' : 'pct'} ${order} ${guest.vmid}`
     const sentence = `The watchdog’s API token lacks the privilege VM.PowerMgmt on /vms/${guest.vmid}. Grant it, or run \`${command}\` on ${guest.node}.`

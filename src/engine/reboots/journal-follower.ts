@@ -28,7 +28,7 @@ export type FollowerParts = {
    * has no cursor and returns past lines.
    */
   readonly newLines?: (lines: readonly string[]) => void
-  /** Called instead of `newLines` for the first read, with the last hour of its lines. */
+  /** Called instead of `newLines` after the first read, with the journal lines from the last hour. */
   readonly recentLines?: (lines: readonly string[]) => void
   readonly log?: (level: 'info' | 'warn', sentence: string) => void
 }
@@ -133,7 +133,7 @@ export class JournalFollower {
   }
 }
 
-/** The lines have no time zone, so their age is counted from the newest one. */
+/** Returns the lines from the last hour. The timestamps have no time zone, so ages are relative to the newest line. */
 function lastHourOf(lines: readonly string[]): readonly string[] {
   const parsed = lines.map((line) => parseLine(line))
   const last = parsed.findLast((line) => line !== undefined)

@@ -55,7 +55,7 @@ export class RebootWatch {
     return { ok: true, cluster: key.cluster, node: key.node, host, reboots }
   }
 
-  /** Returns why the journal of each node of a cluster cannot be followed. */
+  /** Returns the error for each node of a cluster whose journal cannot be followed, keyed by node name. */
   journalErrors(cluster: string) {
     const trackers = [...this.#trackers.values()].filter(({ key }) => key.cluster === cluster)
     return Object.fromEntries(

@@ -3,7 +3,7 @@ import { subjectWithSource } from '../../core/checks/frame/context.ts'
 import { type CheckedSource, standingFindings } from '../../core/checks/frame/judge.ts'
 import { SOURCE_LABELS } from '../../core/checks/frame/labels.ts'
 
-/** Prometheus alerts on this metric, so that its rules and the watchdog's own alerts share one judgement. */
+/** The Prometheus rules alert on this metric, so that they always agree with the watchdog's built-in alerts. */
 export const CHECK_FAILING_METRIC = 'proxmox_watchdog_check_failing'
 
 type Gauge = { readonly type: 'gauge'; readonly help: string; readonly labels: readonly string[] }

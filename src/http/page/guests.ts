@@ -13,7 +13,7 @@ import { mapDefined, toIsoTimestamp } from '../views/moments.ts'
 import type { PreviewDetails } from './preview-order.ts'
 import { roundedRatio } from './rows.ts'
 
-/** Stored events have no field for their guest, so this many of the newest are searched for its name. */
+/** The number of recent events that are searched for a guest's name. Stored events have no field for the guest. */
 const SEARCHED_EVENTS = 2_000
 const SHOWN_EVENTS = 30
 
@@ -26,7 +26,10 @@ export function guestListOf(daemon: Daemon): GuestList {
   }
 }
 
-/** The guests that the checks have found down or frozen, and their last good backups, by `CLUSTER/qemu/100`. */
+/**
+ * The guests that the checks found to be down or frozen, and the time of each guest's last successful backup. Keys have
+ * the form `CLUSTER/qemu/100`.
+ */
 type GuestFindings = {
   readonly failing: ReadonlySet<string>
   readonly lastBackups: ReadonlyMap<string, number | undefined>
@@ -94,7 +97,7 @@ export async function guestDetailsOf(daemon: Daemon, id: string): Promise<GuestD
   const guest = model?.guests.find((each) => each.id === local)
   const [row] = model && guest ? guestRows(model, [guest], guestFindingsOf(daemon)) : []
   if (model === undefined || guest === undefined || row === undefined) return undefined
-  const isNamedIn = mentionTest(guest, currentClusters(daemon).length === 1)
+  const isNamedIn = guestMentionMatcher(guest, currentClusters(daemon).length === 1)
   const events = (await daemon.events({ limit: SEARCHED_EVENTS }))
     .filter(({ sentence }) => isNamedIn(sentence))
     .map(({ at, severity, sentence }) => ({
@@ -113,8 +116,11 @@ export async function guestDetailsOf(daemon: Daemon, id: string): Promise<GuestD
   }
 }
 
-/** An ID without a name identifies a guest only if there is a single cluster. */
-function mentionTest({ id, vmid, name }: GuestModel, isIdUnique: boolean): (sentence: string) => boolean {
+/**
+ * Returns a function that reports whether a sentence mentions the guest. An ID without a name identifies a guest only
+ * if there is a single cluster.
+ */
+function guestMentionMatcher({ id, vmid, name }: GuestModel, isIdUnique: boolean): (sentence: string) => boolean {
   const bare = new RegExp(`\\b(?:qemu/|lxc/|vm:|ct:)${vmid}\\b`)
   return (sentence) =>
     sentence.includes(`${name} (${vmid})`) ||
@@ -141,7 +147,7 @@ function factsOf(guest: GuestModel): GuestDetails['facts'] {
   return Object.entries(facts).flatMap(([name, value]) => (value ? [[name, value] as const] : []))
 }
 
-/** The names of Proxmox's tasks, without the prefix that tells VMs, containers and HA apart. */
+/** The display names of Proxmox task types. The keys omit the prefix that distinguishes VM, container and HA tasks. */
 const TASK_NAMES: Readonly<Record<string, string>> = {
   start: 'Start',
   stop: 'Stop',

@@ -33,7 +33,7 @@ export function hostRows(daemon: Daemon, status: Status, models: readonly Cluste
   const handsOff = status.requests.filter(({ goal }) => goal === 'hands-off')
   const held = new Set(handsOff.map(({ purpose, target }) => `${purpose} ${target}`))
   return status.hosts
-    .map((host) => ({ host, remarks: lastingRemarks(host) }))
+    .map((host) => ({ host, remarks: setupWarnings(host) }))
     .sort((one, other) => hostSortRank(one.host, one.remarks) - hostSortRank(other.host, other.remarks))
     .map(({ host, remarks }) => {
       const node = nodes.get(host.name)
@@ -57,7 +57,8 @@ export function hostRows(daemon: Daemon, status: Status, models: readonly Cluste
         remarks,
         next: mapDefined(host.next, ({ sentence, due }) => ({
           sentence,
-          // A host that a guard holds is checked again in every round, which is nothing to count down to.
+          // If a guard blocks the recovery, the host is checked again in every round, so a countdown would be
+          // meaningless.
           due: host.holds.length > 0 && host.verdict !== 'up' ? undefined : due && toStableTimestamp(due, now),
         })),
         // Proxmox keeps reporting the load of a dead node for a while.
@@ -70,8 +71,11 @@ export function hostRows(daemon: Daemon, status: Status, models: readonly Cluste
     })
 }
 
-/** Returns the warnings about a host's setup. Its outage is described by its problem, and on its own screen. */
-function lastingRemarks(host: Host): string[] {
+/**
+ * Returns the warnings about a host's setup. Remarks about an outage are omitted, because the problem list and the host
+ * screen already show them.
+ */
+function setupWarnings(host: Host): string[] {
   return hostRemarks({ ...host, lockout: undefined, outlets: [], holds: [], bootGraceUntil: undefined })
 }
 
@@ -131,7 +135,7 @@ function nodesByHost(state: State, models: readonly ClusterModel[]) {
 
 function fencingOf({ name, online }: NodeModel, { ha }: ClusterModel, isHeld: boolean): NodeSummary['fencing'] {
   if (online !== true || ha?.fresh !== true) return 'unknown'
-  // The HA manager holds the watchdog of its node too, even if that node runs no services.
+  // The HA manager also keeps the watchdog of its node armed, even if that node runs no services.
   if (isHeld || (ha.value.armed !== 'disarmed' && ha.value.armed !== 'standby' && ha.value.master?.node === name))
     return 'armed'
   return ha.value.armed === 'disarmed' || ha.value.armed === 'disarming' ? 'disarmed' : 'idle'

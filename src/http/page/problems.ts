@@ -16,7 +16,10 @@ const SEVERITY_TONES: Readonly<Record<Problem['severity'], Tone>> = {
   emergency: 'critical',
 }
 
-/** Converts the list of problems for the page, and adds the action that ends each one. It judges nothing itself. */
+/**
+ * Converts the problems into rows for the page, and adds the action that resolves each one. It does not evaluate any
+ * conditions itself.
+ */
 export function problemRows(
   status: Status,
   models: readonly ClusterModel[],
@@ -28,7 +31,7 @@ export function problemRows(
     const alert = alerts.find((each) => each.id === problem.alerts[0])
     return {
       ...{ id, kind, planned, title: asClause(title), doing, action, acknowledgedBy, silenced, runbook },
-      // The probe results of a failed host are on its own screen.
+      // The probe results of a failed host are shown on the host screen instead.
       detail: kind === 'host' && !planned ? undefined : detail,
       tone: silenced ? 'unknown' : SEVERITY_TONES[problem.severity],
       due: due && { what: due.what, at: toStableTimestamp(due.at, now) },
@@ -63,7 +66,10 @@ function remedyOf(problem: Problem, status: Status, models: readonly ClusterMode
   return isLockedOut && host !== undefined ? { order: 'clear-lockout', host } : undefined
 }
 
-/** Returns the pause, maintenance or power-off that a problem describes. Maintenance takes precedence, as in the list. */
+/**
+ * Returns the pause, maintenance or power-off request that a problem describes. Maintenance takes precedence, as it
+ * does in the problem list.
+ */
 export function requestShownBy(
   { id }: Pick<Problem, 'id'>,
   requests: readonly PowerRequest[],

@@ -152,7 +152,7 @@ function storagesOf(all: readonly ClusterStorage[]): ClusterRow['storages'] {
       usedRatio: Math.floor(ratio * 100) / 100,
     }
   })
-  // The card shows only the first few, so storages with trouble come first, and then the fullest.
+  // The card shows only the first few storages, so unhealthy ones are sorted first, followed by the fullest.
   const hasTrouble = ({ tone }: StatusMessage) => Number(tone === 'critical' || tone === 'warning')
   return rows.sort(
     (one, other) => hasTrouble(other) - hasTrouble(one) || (other.usedRatio ?? -1) - (one.usedRatio ?? -1),

@@ -36,18 +36,18 @@ export function updatesSection(daemon: Daemon, now: At): OverviewSections['updat
       isTest: run.kind !== undefined && run.kind !== 'update',
       state: run.state,
       since: toStableTimestamp(run.ended ?? run.started, now),
-      // The list of problems has the only estimate of the time left.
+      // The estimated time left is shown only in the problem list.
       progress: progressOf({ ...run, leftMs: undefined }),
       doneRatio: run.hosts.filter(isDone).length / run.hosts.length,
       sentences: [
-        // While the update lasts, its problem says what it is doing or why it has stopped.
+        // While the update is active, the problem list shows what it is doing or why it has stopped.
         ...(isLive ? [] : [run.sentence]),
         ...(run.state === 'paused' || run.state === 'stopped' ? describeChangesToUndo(run) : []),
       ],
       hosts: (isLive ? run.hosts : []).map((host) => ({
         name: host.host,
         ...hostState(host, run),
-        // The step of a running update is planned work, so it is shown calmly.
+        // The current step of a running update is planned work, so it is shown as information and not as a warning.
         ...(run.state === 'running' && isBeingUpdated(host, run) && { tone: 'info' as const }),
         since: isBeingUpdated(host, run) ? toStableTimestamp(host.since, now) : undefined,
         details: hostDetails(host),

@@ -226,8 +226,8 @@ export function guestCountSummaryOf(model: ClusterModel): GuestCountSummary {
 
 /** The maximum number of names listed in a message. The rest are only counted. */
 const MAX_LISTED_NAMES = 4
-/** If an alert's delay is longer than this, its finding is often harmless and is listed only once the alert fires. */
-const MAX_WAIT_OF_LISTED_MS = 300_000
+/** If an alert's delay is longer than this, its finding is often harmless and is not listed until the alert fires. */
+const MAX_DELAY_FOR_EARLY_LISTING_MS = 300_000
 
 /** Returns the subjects for which an alert's check has a finding that is not suppressed. */
 function subjectsFailing(model: ClusterModel, alert: string): ReadonlySet<string> {
@@ -244,7 +244,7 @@ function findClusterProblems(model: ClusterModel): SiteProblem[] {
     const severity = judged.alert.severity === 'warning' ? 'warning' : 'critical'
     const firing = new Set(context.open(judged.name).flatMap((each) => (each.firing ? [each.subject] : [])))
     const sentences = standingFindings(judged, context)
-      .filter(({ subject }) => judged.alert.forMs <= MAX_WAIT_OF_LISTED_MS || firing.has(subject))
+      .filter(({ subject }) => judged.alert.forMs <= MAX_DELAY_FOR_EARLY_LISTING_MS || firing.has(subject))
       .map(({ sentence }) => sentence)
     const more = sentences.length - MAX_LISTED_NAMES
     const shown =

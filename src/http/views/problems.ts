@@ -24,7 +24,9 @@ export function problemsOf(daemon: Daemon): Problem[] {
   }))
 }
 
-/** If the alerts cannot be read, the list still shows the problems that are derived from the state. */
+/**
+ * Reads the firing alerts. If that fails, the problem list still shows the problems that are derived from the state.
+ */
 function readAlerts({ alerting }: Daemon) {
   try {
     const firing = alerting?.list({ status: 'firing', limit: MAX_ALERTS }) ?? []

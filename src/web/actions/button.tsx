@@ -19,7 +19,10 @@ export function showsActionButtons(): boolean {
   return !isKiosk && session.value !== undefined && (session.value.mayAct || session.value.user === undefined)
 }
 
-/** A button that opens the confirmation dialog. No action on the page runs on a single tap. A `quiet` one looks like a link. */
+/**
+ * A button that opens the confirmation dialog. No action on the page runs on a single tap. If `quiet` is set, the
+ * button is styled as a link.
+ */
 export function ActionButton({ action, quiet }: { action: Action; quiet?: boolean }) {
   if (!showsActionButtons()) return null
   return (

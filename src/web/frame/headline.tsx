@@ -8,7 +8,9 @@ import { Battery, StageCountdown } from './power-failure.tsx'
 
 type Props = { overview: Overview; stale: boolean }
 
-/** Shows the overall state at the top of the overview. If that is a problem, this is the only place that shows it. */
+/**
+ * Shows the overall state at the top of the overview. A problem that is shown here is omitted from the problem list.
+ */
 export function Headline({ overview, stale }: Props) {
   const { headline, problems, powerFailure, ups } = overview
   const problem = problems.find(({ id }) => id === headline.problem)

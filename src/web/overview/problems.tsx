@@ -10,7 +10,7 @@ import { Card } from '../parts/card.tsx'
 import { WithStatusIcon } from '../parts/tone.tsx'
 import { InlineText, joinWithDots } from '../parts/words.tsx'
 
-/** The list begins short, because a long one would push the hosts off the screen. */
+/** The number of problems shown initially. A longer list would push the hosts off the screen. */
 const INITIAL_PROBLEMS = 5
 const UNFOLDED_CONSEQUENCES = 3
 
@@ -71,7 +71,8 @@ function ProblemList({ title, problems }: { title: string; problems: readonly Pr
 
 export function describeAge({ kind, since, silenced, acknowledgedBy }: ProblemRow): string {
   return joinWithDots(
-    // The title of a power failure or an update names its present stage, which is younger than the whole.
+    // The title of a power failure or an update names the current stage, so the text must make clear that the age
+    // refers to the whole problem.
     kind === 'power' || kind === 'update'
       ? `${kind === 'power' ? 'mains failed' : 'started'} ${roughAgeOf(since)} ago`
       : `for ${roughAgeOf(since)}`,
@@ -122,7 +123,10 @@ function Consequences({ of }: { of: ProblemRow['consequences'] }) {
   )
 }
 
-/** Only the action that ends a problem is a full button, so that buttons do not fill a phone's screen. */
+/**
+ * Shows the actions for a problem. Only the action that resolves the problem is styled as a full button, so that the
+ * buttons do not fill a phone's screen.
+ */
 function ProblemActions({ remedy, link, runbook, alert, planned, acknowledgedBy, silenced }: ProblemRow) {
   const isOpen = alert !== undefined && !planned && !silenced
   return (

@@ -14,7 +14,7 @@ export function isUpdating(run: NonNullable<Overview['updates']>['run']): boolea
 
 export function UpdatesCard({ updates, pendingUpdates }: Pick<Overview, 'updates' | 'pendingUpdates'>) {
   if (updates === null && pendingUpdates.length === 0) return null
-  // A test that has ended is shown as a proof in the recovery card.
+  // The result of a finished recovery test is shown in the recovery card instead.
   const run = updates?.run?.isTest && !isUpdating(updates.run) ? undefined : updates?.run
   const live = isUpdating(run)
   const held = run?.state === 'paused' || run?.state === 'stopped'

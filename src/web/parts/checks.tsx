@@ -12,12 +12,12 @@ type CheckRow = CheckResult['rows'][number]
 
 const STATE_LABELS = { ok: 'ok', failing: 'failing', unknown: 'unknown', 'not-applicable': 'not in use' } as const
 const MAX_NOTES = 5
-/** While all is well, the free space is what an owner looks for first. */
+/** This check is shown first among those with the same tone, because users usually look for the free space first. */
 const LEADING_CHECK = 'storage-full'
 
 export const useChecks = () => useFetch<{ checks: CheckResult[] }>('/api/v1/checks', { everyMs: 10_000 })
 
-/** Shows each check that has looked at something as a card, and the others as one line each. */
+/** Shows a card for each check that has something to report, and a single line for each of the other checks. */
 export function CheckCards({ checks }: { checks: readonly CheckResult[] }) {
   const applying = checks.filter(({ state }) => state !== 'not-applicable')
   const hasManySources = new Set(applying.map(({ source }) => source)).size > 1
@@ -89,7 +89,10 @@ function CheckCard({ check }: { check: CheckResult }) {
   )
 }
 
-/** Shows one object. It has a place for each of `labels`, so that the values of all rows line up. */
+/**
+ * Shows the row for one checked object. It reserves a column for each of `labels`, so that the values of all rows line
+ * up.
+ */
 function CheckLine({ row, labels }: { row: CheckRow; labels: readonly string[] }) {
   const tone = toneOfRow(row)
   return (

@@ -24,7 +24,7 @@ type Options = {
   readonly on?: unknown
   /** Selects the long timeout, for routes in which the watchdog queries other systems. */
   readonly slow?: boolean
-  /** Returns a suffix for the path that is computed anew for each request, such as a start time. */
+  /** Returns a suffix to append to the path, such as a start time. It is called again for each request. */
   readonly query?: () => string
 }
 

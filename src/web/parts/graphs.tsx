@@ -8,7 +8,7 @@ import { Card } from './card.tsx'
 import { FetchedContent, useFetch } from './fetched.tsx'
 import type { Plot, Series } from './plot.ts'
 
-/** The subject of Proxmox's own graphs. `target` is an ID such as `node/pve1` or `qemu/100`. */
+/** The node or guest whose Proxmox graphs are shown. `target` is an ID such as `node/pve1` or `qemu/100`. */
 type ProxmoxSubject = { readonly cluster: string; readonly target: string }
 
 /** Shows the watchdog's measurements of `host`, and what Proxmox has recorded about `subject`. */

@@ -49,7 +49,7 @@ export function Meter({ tone, ratio }: { tone: Tone; ratio: number }) {
   )
 }
 
-/** Shows a ratio as a percentage above a bar. It keeps its place empty if the ratio is not known. */
+/** Shows a ratio as a percentage above a bar. If the ratio is unknown, it renders an empty placeholder. */
 export function Gauge({ label, ratio }: { label?: string; ratio: number | undefined }) {
   return (
     <div class="gauge">

@@ -15,9 +15,9 @@ const TONE_RANKS = { critical: 0, warning: 1, info: 2, ok: 2, unknown: 3 } as co
 type Column = {
   readonly title: string
   readonly key: (guest: GuestRow) => string | number
-  /** The highest values come first when the column is chosen. */
+  /** If set, the column is initially sorted in descending order. */
   readonly startsDescending?: boolean
-  /** The column is hidden on a phone, where its value appears under the guest's name. */
+  /** If set, the column is hidden on phones, and its value appears under the guest's name instead. */
   readonly isWide?: boolean
 }
 

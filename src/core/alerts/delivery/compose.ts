@@ -68,7 +68,10 @@ export type ProblemContent = Pick<MessageAlert, 'status' | 'severity' | 'startsM
     readonly nowMs: number
   }
 
-/** Builds the message about a problem. It has the form of one alert, and links to the page and runbook of `lead`. */
+/**
+ * Builds the message about a problem. The message is structured like a single alert, and links to the page and the
+ * runbook of the incident `lead`.
+ */
 export function composeProblemMessage(
   delivery: Pick<Delivery, 'id' | 'createdMs'>,
   lead: Incident,

@@ -191,7 +191,7 @@ function isDuplicateResolution(update: AlertUpdate, endsMs: number, last: Incide
 }
 
 const LOOPED_BACK_NOTE = 'Alertmanager has received it and sent it back.'
-/** Earlier versions stored the note in these words. */
+/** The wording of the note as earlier versions stored it. */
 const FORMER_LOOPED_BACK_NOTE = 'It came back by Alertmanager.'
 
 /**

@@ -31,7 +31,7 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
     isTouched: (before, after) => before.intents !== after.intents,
     judge: (context, target) => {
       const operation = context.operationFor(target)
-      // The cut of a recovery test is planned work on an empty host, and must not wake anyone.
+      // The power cut in a recovery test is planned work on a drained host, so it must not page anyone.
       if (operation === undefined || isProofCut(operation)) return 'over'
       return isRealPowerCycle(operation) && hasCommittedPowerOff(operation) ? 'holds' : 'over'
     },

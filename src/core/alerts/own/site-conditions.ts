@@ -88,7 +88,7 @@ export const siteConditions: Record<SiteAlertName, Condition> = {
   WatchdogHttpUnavailable: raisedCondition('The watchdog’s HTTP server is unavailable', 'The HTTP server is running.'),
 }
 
-/** The checks in src/core/checks/ judge these alerts and supply their descriptions. */
+/** The checks in src/core/checks/ evaluate these alerts and supply their descriptions. */
 const checkConditions = Object.fromEntries(
   [...CHECK_ALERTS].map(([name, { firstStep }]): [string, Condition] => [
     name,

@@ -105,7 +105,10 @@ function problemOf(work: AlertTransaction, { channel, notification }: Delivery):
   return recordOfGroup(work, work.rows.notification(notification)?.group)
 }
 
-/** Prepares the message about a problem, or settles the delivery if an earlier message about the problem covers it. */
+/**
+ * Prepares the message about a problem. If an earlier message already covers the delivery, it completes the delivery
+ * without sending anything.
+ */
 function prepareProblemMessage(
   work: AlertTransaction,
   delivery: Delivery,
@@ -167,7 +170,7 @@ function prepareMessage(
   const late = edit === undefined && !delivery.digest ? describeDeliveryDelay(delivery, work.nowMs) : undefined
   const message = composeAlertMessage(
     delivery,
-    setup.isForPeople(channel) ? notified.map((each) => forPeople(work, each)) : notified,
+    setup.isForPeople(channel) ? notified.map((each) => formatLikeProblem(work, each)) : notified,
     { thread, late },
     setup.speaker,
   )
@@ -185,8 +188,8 @@ function prepareMessage(
   })
 }
 
-/** Presents a built-in alert that is a problem of its own in the same words and form as the other problems. */
-function forPeople({ setup, nowMs }: AlertTransaction, shown: NotifiedIncident): NotifiedIncident {
+/** Formats a standalone built-in alert like any other problem notification. */
+function formatLikeProblem({ setup, nowMs }: AlertTransaction, shown: NotifiedIncident): NotifiedIncident {
   const { incident } = shown
   if (incident.source !== 'own') return shown
   const { summary, description } = toProblemAlert(incident, setup.site?.())

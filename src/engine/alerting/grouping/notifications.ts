@@ -359,7 +359,10 @@ export function queueMessageEdits(work: AlertTransaction, incident: Incident, on
   }
 }
 
-/** Queues a delivery that only brings a channel up to date. It has the priority of an event of the kind `like`. */
+/**
+ * Queues a delivery that only brings a channel up to date. The delivery gets the same priority as an event of kind
+ * `like`.
+ */
 export function queueUpdate(
   work: AlertTransaction,
   channel: string,

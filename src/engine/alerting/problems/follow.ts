@@ -22,15 +22,15 @@ import {
   situationOf,
 } from './records.ts'
 
-/** How often open problems are compared with the state, which changes without any alert. */
+/** The interval at which open problems are re-evaluated, because the state can change without raising an alert. */
 const FOLLOW_EVERY_MS = 5_000
 const IDLE_EVERY_MS = 60_000
-/** A message is edited at most this often for progress alone. */
+/** The minimum interval between edits of a message that only report progress. */
 const MIN_EDIT_INTERVAL_MS = 60_000
-/** How long a consequence may outlast its cause before it becomes a problem of its own. */
+/** How long a consequence may outlast its cause before it becomes a separate problem. */
 export const SETTLE_MS = 120_000
-/** An ended problem is remembered until the events that quiet hours have held back are sent. */
-const REMEMBER_MS = 26 * 3_600_000
+/** How long an ended problem is retained. This is long enough for events deferred by quiet hours to be sent. */
+const ENDED_RETENTION_MS = 26 * 3_600_000
 
 /** Keeps the messages about problems up to date, and ends the problems whose cause is gone. */
 export class ProblemFollower {
@@ -55,7 +55,7 @@ export class ProblemFollower {
   }
 }
 
-/** Advances one problem and queues the updates that its channels need. Returns true if it is not finished. */
+/** Updates one problem and queues any messages for its channels. Returns true if the problem is not finished yet. */
 function follow(work: AlertTransaction, key: number): boolean {
   const stored = recordWithKey(work, key)
   if (stored === undefined || isFinished(work, stored)) return false
@@ -94,7 +94,9 @@ function isFinished({ setup }: AlertTransaction, record: ProblemRecord): boolean
   return !isOpen(record) && channels.every(([, { ended, refs }]) => ended === true && refs.length === 0)
 }
 
-/** Brings a record up to date with the state. It ends once its cause is gone and its consequences have settled. */
+/**
+ * Updates a record from the current state. The problem ends once its cause is gone and its consequences have settled.
+ */
 export function advanceProblem(work: AlertTransaction, record: ProblemRecord): ProblemRecord {
   const situation = isOpen(record) ? situationOf(work) : undefined
   if (situation === undefined) return record
@@ -102,13 +104,13 @@ export function advanceProblem(work: AlertTransaction, record: ProblemRecord): P
   const members = membersOf(work, record)
   const firing = members.filter(({ alert, role }) => alert.status === 'firing' && role !== 'why')
   const live = causes.find(({ id }) => id === record.cause.id)
-  // A failed host that a person takes into maintenance is no longer a failure.
+  // A failed host no longer counts as a failure once an operator has put it into maintenance.
   const isHandedOver = live?.kind === 'host' && live.planned && !record.cause.planned && firing.length === 0
   if (live !== undefined && !isHandedOver) {
     const failures = record.cause.planned && !live.planned ? (record.failures ?? 0) + 1 : record.failures
     const cause = { ...live, sinceMs: Math.min(live.sinceMs, record.cause.sinceMs) }
     const next = { ...record, goneMs: undefined, failures, cause }
-    return record.goneMs === undefined && isSameAccount(live, record.cause) ? next : saveRecord(work, next)
+    return record.goneMs === undefined && isSameForStorage(live, record.cause) ? next : saveRecord(work, next)
   }
   const goneMs = Math.min(record.goneMs ?? work.nowMs, work.nowMs)
   const gone = goneMs === record.goneMs ? record : saveRecord(work, { ...record, goneMs })
@@ -123,36 +125,43 @@ export function advanceProblem(work: AlertTransaction, record: ProblemRecord): P
     ending: endingOf(site, gone, members),
     members: record.members.map((member) => (isOutlasting(member.id) ? { ...member, left: true } : member)),
   })
-  for (const member of firing) release(work, member, ended)
+  for (const member of firing) detachConsequence(work, member, ended)
   return ended
 }
 
-/** The details and the countdown change all the time, and are not worth a write. */
-function isSameAccount(one: Cause, other: Cause): boolean {
+/**
+ * Reports whether two causes are equal for the purpose of storing them. The details and the countdown are ignored,
+ * because they change too often to justify a write.
+ */
+function isSameForStorage(one: Cause, other: Cause): boolean {
   const account = ({ title, doing, planned, milestones }: Cause) => JSON.stringify([title, doing, planned, milestones])
   return account(one) === account(other)
 }
 
-/** Makes a consequence that has outlasted its cause a problem of its own, and notifies people of it. */
-function release(work: AlertTransaction, member: StoredMember, { cause, ending }: ProblemRecord): void {
+/** Turns a consequence that has outlasted its cause into a separate problem, and sends a notification about it. */
+function detachConsequence(work: AlertTransaction, member: StoredMember, { cause, ending }: ProblemRecord): void {
   const { incident } = member
   addTimelineEntries(work, incident.id, [
     { kind: 'note', sentence: `Until now, this was part of the problem “${cause.title}”.` },
   ])
   const next = joinProblem(work, incident)
-  // A summary that is not good news notifies, and is enough for an alert that has already had a post of its own.
+  // The summary of a problem that did not end cleanly triggers a notification. That is sufficient for an alert that has
+  // already been posted separately.
   const isHeard = isLoud(member) && next === undefined && ending?.isClean === false
   if (!incident.told || incident.muted !== undefined || isHeard) return
   if (incident.acknowledged === undefined) queueEventForReceivers(work, incident, 'reminder', work.nowMs)
 }
 
-/** Forgets the problems that ended long ago, and the oldest ended ones if there are many. */
+/**
+ * Deletes the records of problems that ended long ago. If there are too many ended problems, it also deletes the
+ * oldest.
+ */
 function pruneRecords(work: AlertTransaction): void {
   const ended = recordsOf(work)
     .filter((record) => !isOpen(record))
     .sort((a, b) => b.key - a.key)
   for (const [newer, record] of ended.entries()) {
-    const isOld = Math.abs(work.nowMs - (record.ending?.atMs ?? 0)) > REMEMBER_MS && isFinished(work, record)
+    const isOld = Math.abs(work.nowMs - (record.ending?.atMs ?? 0)) > ENDED_RETENTION_MS && isFinished(work, record)
     if (isOld || newer >= MAX_PROBLEM_RECORDS / 2) forgetRecord(work, record)
   }
 }

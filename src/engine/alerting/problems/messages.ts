@@ -7,7 +7,7 @@ import type { Member } from '../../../core/problems/types.ts'
 import type { AlertTransaction } from '../ledger.ts'
 import { recordWithKey, saveChannel } from './records.ts'
 
-// This file gathers what a channel may be told about a problem, and records what it has been sent.
+// This file collects the information about a problem that a channel may receive, and records which messages were sent.
 
 export type StoredMember = Member & { readonly incident: Incident; readonly left: boolean }
 
@@ -27,7 +27,10 @@ export function membersOf({ rows, setup }: AlertTransaction, { members }: Proble
   })
 }
 
-/** Returns the message that a channel needs about a problem. Each alert is routed and silenced before it is shown. */
+/**
+ * Returns the next message about a problem for a channel. Routing and silences are applied to each alert before it is
+ * included.
+ */
 export function messageFor(
   work: AlertTransaction,
   record: ProblemRecord,
@@ -57,7 +60,10 @@ export function messageFor(
   })
 }
 
-/** Records that a channel has accepted a message about a problem. `ref` is the reference that it returned. */
+/**
+ * Records that a channel has accepted a message about a problem. `ref` is the message reference that the channel
+ * returned.
+ */
 export function recordProblemSent(work: AlertTransaction, channel: string, sent: SentProblem, ref?: string): void {
   const record = recordWithKey(work, sent.key)
   if (record === undefined) return

@@ -10,7 +10,8 @@ import type { Cause, Site } from '../../../core/problems/types.ts'
 import type { AlertRows } from '../../../ports/alert-store.ts'
 import type { AlertTransaction } from '../ledger.ts'
 
-// This file stores which incidents belong to which problem. Only the watchdog's own alerts do.
+// This file stores which incidents belong to which problem. Only the watchdog's built-in alerts can belong to a
+// problem.
 
 /** Alerts beyond these limits are sent as ordinary messages, which hold fifty alerts each. */
 export const MAX_PROBLEM_RECORDS = 100
@@ -23,7 +24,7 @@ type Situation = { readonly site: Site; readonly causes: readonly Cause[] }
 /** The records are cached for one transaction, so a rollback cannot leave them stale. */
 const caches = new WeakMap<AlertTransaction, Map<number, ProblemRecord>>()
 
-/** The alerts of one decision take many transactions, which share its causes for this long. */
+/** Processing the alerts from one decision takes many transactions, so the causes are cached for this long. */
 const SITUATION_CACHE_MS = 1_000
 const situations = new WeakMap<Site['state'], Situation>()
 
@@ -77,7 +78,7 @@ export function isOpen({ ending }: ProblemRecord): boolean {
   return ending === undefined
 }
 
-/** Returns the site and its current causes, or undefined if this alert path knows no site. */
+/** Returns the site and its current causes, or undefined if the alert path was created without a site. */
 export function situationOf(work: AlertTransaction): Situation | undefined {
   if (work.setup.site === undefined) return undefined
   const site = work.setup.site()
@@ -103,7 +104,8 @@ export function joinProblem(work: AlertTransaction, incident: Incident): Problem
   const { site, causes } = situation
   const alert = toProblemAlert(incident, site)
   const open = recordsOf(work).filter(isOpen)
-  // A last step or an explanation comes when the cause is already gone. A consequence that comes then is news.
+  // A final step or an explanation can arrive after the cause is gone, and still belongs to the problem. A consequence
+  // that arrives that late is reported separately.
   const mayBeLate = ['step', 'why'].includes(rowOf(alert.name)?.role ?? '')
   const placed = place(site, alert, mayBeLate ? [...causes, ...open.map(({ cause }) => cause)] : causes)
   if (placed === undefined) return undefined
@@ -124,8 +126,8 @@ export function joinProblem(work: AlertTransaction, incident: Incident): Problem
 }
 
 /**
- * Splits the events of a group by problem, and returns them by the name of their group. Events that belong to no
- * problem keep the name `group`.
+ * Splits the events of a group by problem, and returns them keyed by the name of each problem's group. Events that do
+ * not belong to a problem are keyed by `group`.
  */
 export function splitByProblem(
   work: AlertTransaction,
@@ -135,7 +137,7 @@ export function splitByProblem(
 ): ReadonlyMap<string, readonly AlertEvent[]> {
   return Map.groupBy(events, ({ incident: id }) => {
     const incident = incidents.get(id)
-    // The cause may have shown itself while the event waited for its group.
+    // The cause may have been detected during the event's group wait.
     const record = incident && (incident.told ? recordOf(work, incident) : joinProblem(work, incident))
     return record === undefined ? group : groupOfRecord(record)
   })
@@ -150,12 +152,15 @@ export function recordOfGroup(work: AlertTransaction, group: string | undefined)
   return recordWithKey(work, Number(group.slice(GROUP_PREFIX.length)))
 }
 
-/** Returns the IDs of all incidents that share a problem with this one, including its own. */
+/** Returns the IDs of all incidents in the same problem as `incident`, including the ID of `incident` itself. */
 export function relativesOf(work: AlertTransaction, incident: Incident): readonly number[] {
   return recordOf(work, incident)?.members.map(({ id }) => id) ?? [incident.id]
 }
 
-/** Returns the other unacknowledged alerts of a problem that is only a heading for alerts of one kind. */
+/**
+ * Returns the other unacknowledged firing incidents in the same problem, if that problem merely groups alerts of the
+ * same kind.
+ */
 export function siblingsOf(work: AlertTransaction, incident: Incident): readonly Incident[] {
   if (recordOf(work, incident)?.cause.isGroup !== true) return []
   const all = work.rows.incidents(relativesOf(work, incident))
@@ -163,8 +168,8 @@ export function siblingsOf(work: AlertTransaction, incident: Incident): readonly
 }
 
 /**
- * Treats incidents as acknowledged if a person of the same receiver has acknowledged their problem. An alert that says
- * that things got worse needs its own acknowledgement.
+ * Treats incidents as acknowledged if their problem was acknowledged through an alert that is routed to the same
+ * receiver. An alert that escalates the problem must be acknowledged separately.
  */
 export function withProblemAcknowledged(
   work: AlertTransaction,

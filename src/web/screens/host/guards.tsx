@@ -4,7 +4,7 @@ import { Card } from '../../parts/card.tsx'
 import { WithStatusIcon } from '../../parts/tone.tsx'
 import { InlineText, StatusList } from '../../parts/words.tsx'
 
-/** Says what would block an automatic power cycle. The complete list of guards and their codes is under details. */
+/** Shows what would block an automatic power cycle. The details section lists all guards with their codes. */
 export function Guards({ report }: { report: HostReport }) {
   const notable = blockingGuardsOf(report)
   const isBlocked = report.guards.some(({ holds }) => holds)

@@ -122,7 +122,7 @@ function HostStateCard({ host, report }: { host: HostRow; report: HostReport }) 
 
 function HostPowerCard({ report }: { report: HostReport }) {
   const { name, watchedOnly } = report.host
-  // The state card has the only countdown, so the timer of the device and the boot grace period are left out here.
+  // Only the state card shows a countdown, so the device timer and the boot grace period are omitted here.
   const outlets = report.host.outlets.map((outlet) => ({ ...outlet, deviceTimer: undefined }))
   const withoutTimers = { ...report, host: { ...report.host, outlets, bootGraceUntil: undefined } }
   return (
@@ -150,7 +150,9 @@ function HostPowerCard({ report }: { report: HostReport }) {
   )
 }
 
-/** The lines of the command line start in lower case. A line that starts with an outlet's name keeps its spelling. */
+/**
+ * Capitalizes a line of CLI output, which starts in lower case. A line that starts with an outlet name is not changed.
+ */
 function capitalizeProse(line: string): string {
   return line.includes(' · ') ? line : line.charAt(0).toUpperCase() + line.slice(1)
 }
