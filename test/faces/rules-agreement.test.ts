@@ -48,7 +48,7 @@ const SCENES: Readonly<Record<string, Scene>> = {
   ...Object.fromEntries(Object.entries(SITUATIONS).map(([name, [cluster, clues]]) => [name, { cluster, clues }])),
   'all is well': { cluster: { guests: [guest(100, 'pve1')], configs: onbootConfigs } },
   'a node is dead': { cluster: { specs: pve3Dead } },
-  'a node is off on purpose': { cluster: { specs: pve3Dead }, clues: { inHands: ['pve3'] } },
+  'a node is off on purpose': { cluster: { specs: pve3Dead }, clues: { nodesExpectedDown: ['pve3'] } },
   'a node is off in a power failure': { cluster: { specs: pve3Dead }, clues: { powerFailure: 'On battery.' } },
   'a stopped guest is tagged no-alert': { cluster: { ...down, guests: [{ ...stoppedGuest, tags: ['no-alert'] }] } },
   'a stopped guest is being backed up': {

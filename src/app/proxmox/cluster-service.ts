@@ -314,7 +314,7 @@ class NodeJournalFindings {
     this.#cleanStopsByCluster.set(cluster, { ...this.#cleanStopsByCluster.get(cluster), [node]: stop })
   }
 
-  of(cluster: string): Omit<ExternalFacts, 'inHands' | 'powerFailure'> {
+  of(cluster: string): Omit<ExternalFacts, 'nodesExpectedDown' | 'powerFailure'> {
     return { fences: this.#fences.get(cluster) ?? {}, reboots: this.#reboots.get(cluster) ?? {} }
   }
 

@@ -198,7 +198,7 @@ describe('cluster conditions', () => {
       'a replication to a node that is in our own maintenance',
       { replication: [job('100-0', 'pve1', { lastSyncS: NOW_S - 400_000, failures: 3, error: 'no route' })] },
       [],
-      { inHands: ['pve2'] },
+      { nodesExpectedDown: ['pve2'] },
     ],
     [
       'a daily one of yesterday',

@@ -53,7 +53,7 @@ describe('suppression of expected conditions', () => {
     ['a node that has just booted', { ...down, ...booting }, []],
     ['a node that goes down', { ...down, ha: { lrms: [lrm('pve1', 'restart mode')] } }, []],
     ['maintenance in Proxmox', { ...down, ha: { nodeStates: { pve1: 'maintenance' } } }, []],
-    ['maintenance of ours', down, [], { inHands: ['pve1'] }],
+    ['maintenance of ours', down, [], { nodesExpectedDown: ['pve1'] }],
   ]
   it.each<Case>(quiet)('%s raises no alert', (_, spec, _expected, clues = {}) => {
     expect(activeAlertKeys(findingsIn(spec, [], clues))).toEqual([])
@@ -82,9 +82,9 @@ describe('suppression of expected conditions', () => {
   })
 
   it('a node in maintenance is not reported as offline', () => {
-    expect(activeAlertKeys(findingsIn({ nodes: fiveNodes, specs: pve5Dead }, [], { inHands: ['pve5'] }))).toEqual([
-      'PveVotesMissing home',
-    ])
+    expect(
+      activeAlertKeys(findingsIn({ nodes: fiveNodes, specs: pve5Dead }, [], { nodesExpectedDown: ['pve5'] })),
+    ).toEqual(['PveVotesMissing home'])
   })
 })
 

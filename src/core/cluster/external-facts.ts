@@ -15,7 +15,7 @@ export type ExternalFacts = {
   /** If a node was off at `wallMs` because of an action by the watchdog, returns a description of that action. */
   readonly ownOutageAt?: (node: string, wallMs: number) => string | undefined
   /** The nodes that are in maintenance or are being updated by the watchdog. */
-  readonly inHands?: readonly string[]
+  readonly nodesExpectedDown?: readonly string[]
   /**
    * The reason to suppress alerts while the power failure plan is running in the cluster. The plan sends its own
    * notifications.

@@ -28,15 +28,15 @@ export function shouldRun(guest: GuestModel): boolean | undefined {
 }
 
 /**
- * Explains why a replication job is not expected to run now, or returns undefined if it is. `inHands` lists the nodes
+ * Explains why a replication job is not expected to run now, or returns undefined if it is. `nodesExpectedDown` lists the nodes
  * that are out of service on purpose.
  */
 export function whyNotReplicated(
   { id, idle, source, target }: Replication,
   { nodes }: Pick<ClusterModel, 'nodes'>,
-  inHands: readonly string[] = [],
+  nodesExpectedDown: readonly string[] = [],
 ): string | undefined {
-  const busy = [source, target].find((node) => inHands.includes(node))
+  const busy = [source, target].find((node) => nodesExpectedDown.includes(node))
   if (busy !== undefined) return `${busy} is in maintenance or was switched off on purpose.`
   if (idle !== undefined) return `Replication job ${id} is ${idle}.`
   const away = nodes.find(({ name, inMaintenance }) => inMaintenance && (name === target || name === source))

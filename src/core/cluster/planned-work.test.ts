@@ -30,7 +30,7 @@ test('the QDevice is not reported for a node that is shutting down, has left or 
   expect(model(left).qdevice?.value.state).toBe('connected')
   expect(activeAlertKeys(findingsIn(booted))).toEqual([])
   expect(activeAlertKeys(findingsIn({ ...STOPPED_ON_PVE2, tasks: [task('stopall', 'pve2')] }))).toEqual([])
-  expect(activeAlertKeys(findingsIn(STOPPED_ON_PVE2, [], { inHands: ['pve2'] }))).toEqual([])
+  expect(activeAlertKeys(findingsIn(STOPPED_ON_PVE2, [], { nodesExpectedDown: ['pve2'] }))).toEqual([])
 })
 
 const haWith = (mode: string, maintenanceWanted: string[]) =>

@@ -55,7 +55,7 @@ export type ClusterMonitorParts = {
   /**
    * Returns the evidence from each node's journal. Alert conditions for which there is no evidence are not evaluated.
    */
-  readonly clues?: (cluster: string) => Omit<ExternalFacts, 'inHands' | 'powerFailure'>
+  readonly clues?: (cluster: string) => Omit<ExternalFacts, 'nodesExpectedDown' | 'powerFailure'>
   /** Returns the clean shutdowns that the journals report, keyed by node. */
   readonly cleanStops?: (cluster: string) => Readonly<Record<string, CleanStop>>
 }

@@ -142,7 +142,7 @@ export class WatchedCluster {
         watchedSince: this.#watchedSince,
         seenAsNodes: [...this.#seenAsNodes],
         endpoints: this.#cluster.watch.endpoints(),
-        inHands: this.#nodesExpectedDown(model),
+        nodesExpectedDown: this.#nodesExpectedDown(model),
         powerFailure: parts.powerFailure?.(name),
       },
       readings: this.#poller?.records,

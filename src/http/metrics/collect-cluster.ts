@@ -35,14 +35,14 @@ function nodesInMaintenance({ cluster, nodes }: ClusterModel, state: State): rea
   return nodesOfHosts(names, nodes, matchedHosts(state, cluster))
 }
 
-function collectReplication(model: ClusterModel, inHands: readonly string[], put: SampleRecorder): void {
+function collectReplication(model: ClusterModel, nodesExpectedDown: readonly string[], put: SampleRecorder): void {
   const { cluster, replication, at } = model
   for (const job of replication) {
     const { id, fresh, failures, lastSyncS, idle } = job
     // Replication jobs that are disabled or being removed are omitted, because alert rules on them would fire forever.
     if (idle !== undefined) continue
     const labels = { cluster, job: id }
-    const isOnHold = whyNotReplicated(job, model, inHands) !== undefined
+    const isOnHold = whyNotReplicated(job, model, nodesExpectedDown) !== undefined
     put('proxmox_watchdog_cluster_replication_on_hold', labels, asNumber(isOnHold))
     if (fresh) put('proxmox_watchdog_cluster_replication_failures', labels, failures)
     // The age of the last sync is exported even from stale data, so that it keeps growing while the job cannot be read.

@@ -47,7 +47,8 @@ const replicationFailed: CheckAlert = {
         subject: job.id,
         sentence: `Replication job ${job.id} of ${replicatedGuestName(job, context)} from ${job.source} to ${job.target} failed${job.error === undefined ? '.' : `: ${job.error}`}`,
         suppressedBy:
-          whyNotReplicated(job, context.model, context.clues.inHands) ?? rebootSuppressionReason(job, context),
+          whyNotReplicated(job, context.model, context.clues.nodesExpectedDown) ??
+          rebootSuppressionReason(job, context),
       })),
   isKnown: isReplicationJobKnown,
   resolution: replicationResolutionMessage('succeeded'),
@@ -99,7 +100,7 @@ const replicationStale: CheckAlert = {
         subject: job.id,
         sentence: `Replication job ${job.id} of ${replicatedGuestName(job, context)} to ${job.target} is overdue: ${job.lastSyncS === 0 ? 'it has never succeeded' : 'the last sync was more than three intervals ago'}.`,
         suppressedBy:
-          whyNotReplicated(job, context.model, context.clues.inHands) ??
+          whyNotReplicated(job, context.model, context.clues.nodesExpectedDown) ??
           rebootSuppressionReason(job, context) ??
           (context.model.guests.find(({ vmid }) => vmid === job.guest)?.task === undefined
             ? undefined

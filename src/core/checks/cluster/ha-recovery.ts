@@ -28,7 +28,8 @@ function unrecoverableGuests(context: ClusterContext): readonly Failover[] {
  */
 function nodeAbsenceReason({ model, clues }: ClusterContext): string | undefined {
   const away = model.nodes.find(
-    ({ name, online, inMaintenance }) => online !== true || inMaintenance || clues.inHands?.includes(name) === true,
+    ({ name, online, inMaintenance }) =>
+      online !== true || inMaintenance || clues.nodesExpectedDown?.includes(name) === true,
   )
   return away && `${away.name} is offline or in maintenance.`
 }

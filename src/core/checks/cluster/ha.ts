@@ -101,7 +101,9 @@ const haStuck: CheckAlert = {
       const subject = guestIdOfHaService(service.sid)
       const name = guestName(findGuestById(context.model, subject) ?? { id: subject, name: '' })
       const suppressedBy =
-        context.clues.inHands?.includes(service.node) === true ? `${service.node} is in maintenance.` : undefined
+        context.clues.nodesExpectedDown?.includes(service.node) === true
+          ? `${service.node} is in maintenance.`
+          : undefined
       return [{ subject, sentence: `HA cannot manage ${name}. ${why}`, suppressedBy }]
     }),
   resolution: guestResolutionMessage((name) => `The HA state of ${name} has changed.`),

@@ -68,7 +68,7 @@ const staleView: CheckAlert = {
     return model.nodes
       .filter((node) => node.online === true && isNotResponding(node, model))
       .map((node): Finding => {
-        const onPurpose = stops[node.name] !== undefined || clues.inHands?.includes(node.name) === true
+        const onPurpose = stops[node.name] !== undefined || clues.nodesExpectedDown?.includes(node.name) === true
         return {
           subject: node.name,
           sentence: `${node.name} is online in cluster ${model.cluster}, but its API does not report its status${whyNotResponding(node, model)}`,

@@ -181,6 +181,6 @@ export function blindSpotCheck(kind: SourceKind, checks: readonly AnyCheck[]): A
 }
 
 function plannedWorkOn(node: string, cluster: ClusterContext | undefined): string | undefined {
-  const isPlanned = cluster?.clues.inHands?.includes(node) === true || cluster?.stops[node] !== undefined
+  const isPlanned = cluster?.clues.nodesExpectedDown?.includes(node) === true || cluster?.stops[node] !== undefined
   return isPlanned ? `${node} is in maintenance or shutting down.` : undefined
 }

@@ -99,7 +99,7 @@ describe('blind spots', () => {
 
   it.each<[string, Scene]>([
     ['is offline', { cluster: { specs: pve3Dead } }],
-    ['is in maintenance', { clues: { inHands: ['pve3'] } }],
+    ['is in maintenance', { clues: { nodesExpectedDown: ['pve3'] } }],
     ['is shut down in a power failure', { clues: { powerFailure: 'On battery.' } }],
   ])('a node that %s is not reported as unwatched', (_, scene) => {
     expect(judge(fanCheck, { readings: [[fans, 'pve3', broken]] }).failing).toEqual(['PveUnwatched home/pve3'])

@@ -98,7 +98,8 @@ function suppressionReason(
   { model, boots, stops, clues }: ClusterContext,
 ): string | undefined {
   if (task !== undefined) return `A ${task.type} task is running on it.`
-  if (clues.inHands?.includes(node) === true) return `${node} is in maintenance or was switched off on purpose.`
+  if (clues.nodesExpectedDown?.includes(node) === true)
+    return `${node} is in maintenance or was switched off on purpose.`
   if (model.nodes.some(({ name, inMaintenance }) => name === node && inMaintenance)) return `${node} is in maintenance.`
   if (stops[node] !== undefined) return `${node} is shutting down.`
   if (boots[node]?.settled === false) return `${node} is starting its guests.`

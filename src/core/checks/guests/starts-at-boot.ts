@@ -21,7 +21,7 @@ const guestNotStarted: CheckAlert = {
       if (missed.length === 0) return []
       const names = missed.slice(0, 8).map(guestName)
       const more = missed.length > 8 ? ` and ${missed.length - 8} more` : ''
-      const busy = inMaintenance || clues.inHands?.includes(name) === true
+      const busy = inMaintenance || clues.nodesExpectedDown?.includes(name) === true
       return [
         {
           subject: name,

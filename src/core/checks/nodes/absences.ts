@@ -11,7 +11,8 @@ export function plannedAbsenceReason(
   { name, inMaintenance }: NodeModel,
   { model, stops, clues }: ClusterContext,
 ): string | undefined {
-  if (clues.inHands?.includes(name) === true) return `${name} is in maintenance or was switched off on purpose.`
+  if (clues.nodesExpectedDown?.includes(name) === true)
+    return `${name} is in maintenance or was switched off on purpose.`
   if (inMaintenance) return `${name} is in maintenance mode in Proxmox.`
   const stop = stops[name]
   if (stop === undefined) return undefined
@@ -35,6 +36,6 @@ export function plannedQdeviceOutageReason({ model, stops, clues }: ClusterConte
   if (model.qdevice?.value.state !== 'failed') return undefined
   const { node, value } = model.qdevice
   if (hasJustBooted(model, node)) return `${node} has just booted.`
-  const isInHands = value.words === QDEVICE_DAEMON_STOPPED && clues.inHands?.includes(node) === true
-  return stops[node] !== undefined || isInHands ? `${node} is shutting down or in maintenance.` : undefined
+  const isExpectedDown = value.words === QDEVICE_DAEMON_STOPPED && clues.nodesExpectedDown?.includes(node) === true
+  return stops[node] !== undefined || isExpectedDown ? `${node} is shutting down or in maintenance.` : undefined
 }

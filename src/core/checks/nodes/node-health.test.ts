@@ -42,7 +42,7 @@ describe('essential services', () => {
       onPve1({ services: read(dead, ageS), own: read(nodeStatus({ uptimeS })) })
     expect(failing(dead, readAndUp(900, 600))).toEqual([])
     expect(failing(dead, readAndUp(280, 300))).toEqual([])
-    expect(failing(dead, {}, { clues: { inHands: ['pve1'] } })).toEqual([])
+    expect(failing(dead, {}, { clues: { nodesExpectedDown: ['pve1'] } })).toEqual([])
   })
 
   test('the alert about a service does not end because the list cannot be read', () => {

@@ -47,7 +47,7 @@ function essentialServicesOf({ services }: NodeModel, { nodes, ha }: ClusterMode
 
 function suppressionReason(node: NodeModel, { stops, clues }: ClusterContext): string | undefined {
   const { name, own, services } = node
-  if (clues.inHands?.includes(name) === true) return `${name} is in maintenance.`
+  if (clues.nodesExpectedDown?.includes(name) === true) return `${name} is in maintenance.`
   if (stops[name] !== undefined || node.isThere === false) return `${name} is shutting down or offline.`
   if (own === undefined || services === undefined) return undefined
   const uptimeMs = own.value.uptimeS * 1000 - elapsedMs(services.at, own.at)

@@ -211,7 +211,7 @@ describe('Ceph', () => {
   })
 
   test('the update of a node explains OSDs that are down, but not a full one', () => {
-    const updating = { clues: { inHands: ['pve2'] } }
+    const updating = { clues: { nodesExpectedDown: ['pve2'] } }
     expect(judged('HEALTH_WARN', [OSD_DOWN], updating).failing).toEqual([])
     expect(judged('HEALTH_WARN', [OSD_DOWN, 'OSD_NEARFULL: 1 nearfull osd(s)'], updating).failing).toEqual(WARNING)
   })

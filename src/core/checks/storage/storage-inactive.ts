@@ -71,8 +71,8 @@ function suppressionReason(
     (nodes.find((each) => each.name === name)?.uptimeS ?? STORAGE_GRACE_S) < STORAGE_GRACE_S
   if (those.every((each) => isStoppingOrBooting(each.node))) return `${node} is shutting down or has just booted.`
   if (shared) return undefined
-  const isInHands = clues.inHands?.includes(node) === true
-  return isInHands || nodes.some(({ name, inMaintenance }) => name === node && inMaintenance)
+  const isExpectedDown = clues.nodesExpectedDown?.includes(node) === true
+  return isExpectedDown || nodes.some(({ name, inMaintenance }) => name === node && inMaintenance)
     ? `${node} is in maintenance.`
     : undefined
 }
