@@ -93,14 +93,19 @@ function roleOf({ state }: Site, { name, labels, severity }: ProblemAlert, cause
 }
 
 function findCause(site: Site, { name, labels, startsMs }: ProblemAlert, causes: readonly Cause[]): Cause | undefined {
-  const { by = [], role } = rowOf(name) ?? {}
+  const { by = [], role, showsHostAlive } = rowOf(name) ?? {}
   for (const link of by) {
     const explains = matcherOf(site, link, labels)
+    const headStartMs = ({ kind }: Cause) => {
+      // The start of a power failure or an update is known exactly.
+      const isExact = (kind === 'power' || kind === 'update') && link !== kind
+      return isExact || (link === 'host' && showsHostAlive) ? 0 : MAX_HEAD_START_MS
+    }
     // A reboot is reported separately, unless the host was reported as down.
     const found = causes.filter(
       (cause) =>
         explains(cause) &&
-        startsMs >= (cause.firstMs ?? cause.sinceMs) - MAX_HEAD_START_MS &&
+        startsMs >= (cause.firstMs ?? cause.sinceMs) - headStartMs(cause) &&
         (role !== 'why' || isFailedHost(cause)),
     )
     // A change in the cluster is attributed to the node that was lost most recently.

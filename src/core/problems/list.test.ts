@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { ago, ahead, HOUR, MINUTE, NOON } from '../../../test/faces/clock.ts'
 import { healthySiteState, hostNow, powerCyclingState } from '../../../test/faces/situation.ts'
+import { onBattery } from '../../../test/faces/ups-situation.ts'
 import type { AlertSeverity, Incident, Labels } from '../alert-catalog/types.ts'
 import { fingerprintOf } from '../alerts/fingerprint.ts'
 import type { RebootVerdict } from '../reboots/types.ts'
@@ -64,6 +65,25 @@ test('an alert without a row, about another host, from elsewhere or much older i
     firing('PveGuestNotStarted', { node: 'pve2' }, { startsMs: ago(HOUR).wallMs }),
   ]
   expect(list(powerCyclingState(), ...alerts).filter(({ kind }) => kind === 'alert')).toHaveLength(4)
+})
+
+test('a power failure explains only what began after mains failed, except for its own alerts', () => {
+  const state = onBattery(healthySiteState())
+  const startedAgo = (minutes: number) => ({ startsMs: ago(minutes * MINUTE).wallMs })
+  const kindsWith = (name: string, minutes: number) =>
+    list(state, firing(name, { node: 'pve2' }, startedAgo(minutes))).map(({ kind }) => kind)
+  for (const name of ['PveBackupFailed', 'PveGuestNotStarted']) {
+    expect(kindsWith(name, 7)).toEqual(['power', 'alert'])
+    expect(kindsWith(name, 5)).toEqual(['power'])
+  }
+  expect(kindsWith('UpsLowBattery', 7)).toEqual(['power'])
+})
+
+test('a dead host explains what was noticed just before it, but not a backup that had already failed', () => {
+  const state = powerCyclingState()
+  const early = { startsMs: (list(state)[0]?.sinceMs ?? 0) - MINUTE }
+  const alerts = ['PveViewStale', 'PveBackupFailed'].map((name) => firing(name, { node: 'pve2' }, early))
+  expect(outline(state, ...alerts).toSorted()).toEqual([['PveBackupFailed'], ['pve2 is down', 'PveViewStale']])
 })
 
 test('an alert explains another about the same node, whichever began first', () => {

@@ -28,6 +28,8 @@ export type Row = {
    * work has failed.
    */
   readonly expected?: true
+  /** Set if the host itself reports the alert, which shows that it was still running when the alert began. */
+  readonly showsHostAlive?: true
   /**
    * Alerts and causes with the same milestone report the same development, so only the first triggers a notification.
    */
@@ -99,6 +101,7 @@ const ROWS: Readonly<Record<string, Row>> = {
   PveBackupFailed: {
     role: 'effect',
     by: ['host', 'storage'],
+    showsHostAlive: true,
     together: { title: (amount) => `${amount} backups have failed`, over: 'No backup is failing any more' },
   },
   PveBackupOverdue: {
