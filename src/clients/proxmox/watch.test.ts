@@ -93,6 +93,27 @@ describe('three nodes', () => {
     expect(before.views.pve1?.status).toBe(status)
   })
 
+  test('a guest keeps its name and stays a template when Proxmox no longer reports them', async () => {
+    const bare = { type: 'qemu', vmid: 102, node: 'pve3', status: 'unknown' }
+    let row: object = { ...bare, status: 'stopped', name: 'base', template: 1 }
+    const each = await site([
+      pveNode('pve1', ({ path }) => (path === '/cluster/resources' ? { data: [row] } : undefined)),
+    ])
+    await settled(each, ['pve1'])
+    const guestAfter = async (next: object) => {
+      row = next
+      await each.watch.refresh(['resources'])
+      return each.watch.views().views.pve1?.resources?.value.guests[0]
+    }
+    await guestAfter(row)
+    await guestAfter(bare)
+    expect(await guestAfter(bare)).toMatchObject({ name: 'base', template: true, status: 'unknown' })
+    expect(await guestAfter({ ...bare, name: 'web', template: 0 })).toMatchObject({ name: 'web', template: false })
+    // A new guest may take the VMID of a deleted one.
+    await guestAfter({})
+    expect(await guestAfter(bare)).toMatchObject({ name: '102' })
+  })
+
   test('one poll of a node uses one or two connections', async () => {
     const each = await healthy()
     await settled(each)

@@ -3,6 +3,7 @@ import { withChangeTimes } from '../../../core/cluster/since.ts'
 import type {
   ApiFailure,
   ClusterStatus,
+  GuestRow,
   ReadError,
   Section,
   SectionValues,
@@ -43,6 +44,8 @@ export type PollerParts = {
   readonly pollMs: number
   /** The task logs that all endpoints of the cluster share. They can be omitted if there is only one endpoint. */
   readonly logs?: TaskLogs
+  /** The guests that any endpoint last listed, by ID. They are shared like `logs`. */
+  readonly guests?: Map<string, GuestRow>
   readonly configuredNode?: string
   /**
    * Reports whether this endpoint should poll the node's own data (`all`) and the cluster-wide data (`once`) in
@@ -76,7 +79,7 @@ export class EndpointPoller {
     this.#parts = parts
     this.#sleeps = new InterruptibleSleeps(parts.clock)
     const nowMs = parts.clock.now().monoMs
-    const tasks = sectionReaders(parts.random, parts.logs ?? new TaskLogs()).map(
+    const tasks = sectionReaders(parts.random, parts.logs ?? new TaskLogs(), parts.guests ?? new Map()).map(
       (reader): PollTask => ({
         reader,
         dueMs: nowMs + initialDelayMs(reader.section, parts.random()),

@@ -1,4 +1,5 @@
 import { readCeph } from '../../../core/cluster/ceph-status.ts'
+import type { GuestRow, Resources } from '../../../core/cluster/types.ts'
 import { readBackups, readServerStorages } from '../reading/backups.ts'
 import { readCertificates } from '../reading/certificates.ts'
 import { readHa } from '../reading/ha.ts'
@@ -16,11 +17,15 @@ import { NodeSection } from './node-section.ts'
 import { type SectionReader, singleCallReader, toSectionOutcome, unexpectedFormat } from './section.ts'
 import { type TaskLogs, TasksSection } from './tasks-section.ts'
 
-/** Creates the readers of all sections for one endpoint. All endpoints of a cluster share `logs`. */
-export function sectionReaders(random: () => number, logs: TaskLogs): readonly SectionReader[] {
+/** Creates the readers of all sections for one endpoint. All endpoints of a cluster share `logs` and `guests`. */
+export function sectionReaders(
+  random: () => number,
+  logs: TaskLogs,
+  guests: Map<string, GuestRow>,
+): readonly SectionReader[] {
   return [
     singleCallReader('status', '/cluster/status', readClusterStatus),
-    singleCallReader('resources', '/cluster/resources', readResources),
+    singleCallReader('resources', '/cluster/resources', (data) => readAndKeepGuests(data, guests)),
     haSection,
     new TasksSection(logs),
     new NodeSection(),
@@ -36,6 +41,15 @@ export function sectionReaders(random: () => number, logs: TaskLogs): readonly S
     singleCallReader('certificates', '/nodes/{node}/certificates/info', readCertificates),
     updatesSection,
   ]
+}
+
+/** Parses the resources, and keeps their guests in `known` for the next time. */
+function readAndKeepGuests(data: unknown, known: Map<string, GuestRow>): Resources | undefined {
+  const resources = readResources(data, known)
+  if (resources === undefined) return undefined
+  known.clear()
+  for (const guest of resources.guests) known.set(guest.id, guest)
+  return resources
 }
 
 const HA_STATUS_PATH = '/cluster/ha/status/current'

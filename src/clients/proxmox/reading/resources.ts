@@ -3,34 +3,37 @@ import { flag, maybeNumber, maybeText, number, optional, type Row, rows, text } 
 
 /**
  * Parses `GET /cluster/resources`. Rows for nodes that the responding node cannot reach keep their last values and are
- * not marked as stale.
+ * not marked as stale. After some minutes their guests lose the name and the template flag, but not the tags or the lock
+ * (pve-manager, PVE/API2Tools.pm, extract_vm_stats). Those two are then taken from `known`, which is keyed by guest ID.
  */
-export function readResources(data: unknown): Resources | undefined {
+export function readResources(data: unknown, known?: ReadonlyMap<string, GuestRow>): Resources | undefined {
   const all = rows(data)
   if (all === undefined) return undefined
   const guests: GuestRow[] = []
   const nodes: NodeRow[] = []
   const storages: StorageRow[] = []
   for (const row of all) {
-    if (row.type === 'qemu' || row.type === 'lxc') guests.push(...parseGuestRow(row, row.type))
+    if (row.type === 'qemu' || row.type === 'lxc') guests.push(...parseGuestRow(row, row.type, known))
     else if (row.type === 'node') nodes.push(parseNodeRow(row))
     else if (row.type === 'storage') storages.push(parseStorageRow(row))
   }
   return { guests, nodes, storages }
 }
 
-function parseGuestRow(row: Row, type: GuestRow['type']): GuestRow[] {
+function parseGuestRow(row: Row, type: GuestRow['type'], known?: ReadonlyMap<string, GuestRow>): GuestRow[] {
   const vmid = maybeNumber(row.vmid)
   if (vmid === undefined) return []
+  const id = `${type}/${vmid}`
+  const last = row.name === undefined ? known?.get(id) : undefined
   return [
     {
-      id: `${type}/${vmid}`,
+      id,
       vmid,
       type,
-      name: maybeText(row.name) ?? String(vmid),
+      name: maybeText(row.name) ?? last?.name ?? String(vmid),
       node: text(row.node),
       status: maybeText(row.status) ?? 'unknown',
-      template: flag(row.template),
+      template: flag(row.template ?? last?.template),
       tags: parseTags(row.tags),
       uptimeS: number(row.uptime),
       cpuRatio: number(row.cpu),
