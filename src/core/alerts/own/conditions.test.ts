@@ -385,3 +385,10 @@ describe('each alert', () => {
     playExample(example)
   })
 })
+
+test('the summary of a watchdog that is left disarmed names the node and its cluster', () => {
+  const { summary } = conditionOf('WatchdogNodeLeftDisarmed')?.condition ?? {}
+  expect(summary?.(undefined as never, 'home/pve2', undefined as never)).toBe(
+    'The watchdog of pve2 in cluster home is still disarmed',
+  )
+})

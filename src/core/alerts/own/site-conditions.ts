@@ -135,10 +135,10 @@ export const observedConditions: Record<ObservedAlertName, Condition> = {
     'The watchdog instances have conflicting configurations, versions or names',
     'The watchdog instances are consistent again.',
   ),
-  WatchdogNodeLeftDisarmed: raisedCondition(
-    (node) => `The watchdog of ${node} is still disarmed`,
-    'It is armed again.',
-  ),
+  WatchdogNodeLeftDisarmed: raisedCondition((subject) => {
+    const [cluster, node = 'a node'] = subject.split('/')
+    return `The watchdog of ${node} in cluster ${cluster} is still disarmed`
+  }, 'It is armed again.'),
 }
 
 /** Builds a condition that is raised and cleared explicitly. `end` is the default description of the resolution. */
