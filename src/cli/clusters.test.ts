@@ -26,7 +26,7 @@ describe('cluster', () => {
     served.daemon.watched = [cluster, new FakeCluster({ ...healthyViews(), cluster: 'attic', ownName: 'attic' })]
     const both = await command(['cluster'])
     expect(both).toMatchObject({ code: 0, err: '' })
-    expect(both.out).toMatch(/^Cluster home\nHA has given up on web1 \(qemu\/100\)/)
+    expect(both.out).toMatch(/^Cluster home\nHA has given up on web1 \(100\)/)
     expect(both.out).toContain('\nCluster attic has quorum: 5 of 5 votes')
     expect((await command(['cluster', 'ATTIC'])).out).not.toContain('Cluster home')
   })

@@ -1,5 +1,6 @@
 import { setTimeout } from 'node:timers/promises'
 import type { GuestWatchdogResponse } from '../api/guest-watchdog.ts'
+import { guestTitle } from '../core/phrase.ts'
 import type { GuestSystem, WatchdogAction } from '../core/state/features/guests.ts'
 import { askLine } from './ask.ts'
 import { type Cli, fail } from './cli.ts'
@@ -61,7 +62,7 @@ async function runWatchdogTest(
   const { guest, cluster, name, node, untestable } = status
   if (untestable !== undefined) return fail(cli, { exit: 'no', sentence: `${name} cannot be tested. ${untestable}` })
   terminal.err(
-    `This crashes the kernel of ${name} (${guest}) on ${node}. Its disks are synced first, but any data that its programs ` +
+    `This crashes the kernel of ${guestTitle(name, guest)} on ${node}. Its disks are synced first, but any data that its programs ` +
       'have not saved is lost, and it is down until its watchdog has reset it and it has booted.',
   )
   if (options.confirm === undefined && !terminal.canAsk) {

@@ -64,7 +64,7 @@ test('an unfed watchdog is found, set up and tested, a hung VM is recovered, and
     `proxmox_watchdog_guest_resets_total{cluster="main",guest="qemu/${vmid}",cause="watchdog"}`
 
   await expect.poll(metrics.scrape, { interval: 250 }).toContain(`${resets(100)} 0`)
-  expect((await run('audit')).text).toMatch(/web \(qemu\/100\) has a watchdog that nothing feeds.*watchdog of db/s)
+  expect((await run('audit')).text).toMatch(/web \(100\) has a watchdog that nothing feeds.*watchdog of db/s)
   expect(await run('guests watchdog status web')).toEqual(
     shows('ok', /blacklisted in .*\(debian\).*RuntimeWatchdogSec/s),
   )
@@ -97,7 +97,7 @@ test('an unfed watchdog is found, set up and tested, a hung VM is recovered, and
   expect(await metrics.scrape()).toContain(`${resets(100)} 1`)
   await expect
     .poll(async () => (await run('alerts list --all --json')).text, { interval: 250 })
-    .toMatch(/(?=.*"ProxmoxGuestReset")(?=.*"guest": "qemu\/101").*db \(qemu\/101\) on pve1 was reset by its watchdog/s)
+    .toMatch(/(?=.*"ProxmoxGuestReset")(?=.*"guest": "qemu\/101").*db \(101\) on pve1 was reset by its watchdog/s)
   expect(await run('guests watchdog disable web')).toEqual(shows('ok', /removal.*qm reboot 100/s))
   await expect
     .poll(async () => (await run('alerts list --all --json')).text, { interval: 250, timeout: 120_000 })

@@ -26,7 +26,7 @@ test.for([
     expect(site.counts()).toEqual({ ...NONE, [cause]: times })
   }
   const said = [...site.said('guest-watchdog-expired'), ...site.said('guest-reset-probable')]
-  expect(said).toEqual([expect.stringContaining(words), expect.stringMatching(/^web \(qemu\/100\) on pve1 .* 2 times/)])
+  expect(said).toEqual([expect.stringContaining(words), expect.stringMatching(/^web \(100\) on pve1 .* 2 times/)])
 })
 
 test('journal lines that come after the agent, or again after a restart, add nothing', async () => {

@@ -68,8 +68,8 @@ describe('rendering of a cluster', () => {
   it('a stopped guest that is tagged no-alert is not called down', () => {
     const tagged = withGuests((row) => (row.vmid === 101 ? { ...row, status: 'stopped', tags: ['no-alert'] } : row))
     const texts = (views: ClusterViews) => [screen, guestList].map((draw) => draw(views)({ paint, columns: 0 }))
-    for (const text of texts(troubled())) expect(text).toMatch(/DOWN|\(qemu\/101\) is stopped/)
-    for (const text of texts(tagged)) expect(text).not.toMatch(/DOWN|\(qemu\/101\) is stopped/)
+    for (const text of texts(troubled())) expect(text).toMatch(/DOWN|\(101\) is stopped/)
+    for (const text of texts(tagged)) expect(text).not.toMatch(/DOWN|\(101\) is stopped/)
   })
 
   it('the cluster screen states the quorum margin in words', () => {

@@ -1,7 +1,7 @@
 import type { GuestWatchdogResponse } from '../../api/guest-watchdog.ts'
 import { guestSetupScript } from '../../core/guests/setup.ts'
 import { wrap } from '../../core/layout.ts'
-import { list } from '../../core/phrase.ts'
+import { guestTitle, list } from '../../core/phrase.ts'
 import type { GuestSystem } from '../../core/state/features/guests.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { sanitizeLine } from '../text/paint.ts'
@@ -29,9 +29,10 @@ export function renderGuestWatchdog(status: GuestWatchdogResponse, { paint, colu
   const lines = rows.flatMap(([label, text]) =>
     text === undefined ? [] : [wrap(`  ${label.padEnd(9)}${sanitizeLine(text)}`, columns, ' '.repeat(11))],
   )
-  return [`${paint('bold', sanitizeLine(`${name} (${guest}) on ${node}`))}: ${paint(colour, headline)}`, ...lines].join(
-    '\n',
-  )
+  return [
+    `${paint('bold', sanitizeLine(`${guestTitle(name, guest)} on ${node}`))}: ${paint(colour, headline)}`,
+    ...lines,
+  ].join('\n')
 }
 
 function deviceText(device: GuestWatchdogResponse['device']): string {

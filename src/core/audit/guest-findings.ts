@@ -1,4 +1,4 @@
-import { guestName } from '../cluster/guest-duty.ts'
+import { guestTitle } from '../cluster/guest-duty.ts'
 import { list } from '../phrase.ts'
 import { finding } from './finding.ts'
 import type { AuditedCluster, AuditFinding } from './types.ts'
@@ -12,12 +12,12 @@ export function guestFindings({ cluster, guestWatchdogs = [] }: AuditedCluster):
     .map(({ guest, sentence }) =>
       finding(
         'guest-watchdog-unfed',
-        `${guestName(guest)} has a watchdog that nothing feeds. ${sentence}`,
+        `${guestTitle(guest)} has a watchdog that nothing feeds. ${sentence}`,
         `Run proxmox-watchdog guests watchdog status ${guest.vmid}, which shows what to do.`,
         { cluster, node: guest.node },
       ),
     )
-  const unseen = guestWatchdogs.filter(({ verdict }) => verdict === 'unknown').map(({ guest }) => guestName(guest))
+  const unseen = guestWatchdogs.filter(({ verdict }) => verdict === 'unknown').map(({ guest }) => guestTitle(guest))
   if (unseen.length === 0) return found
   const names =
     unseen.length > MAX_LISTED_GUESTS

@@ -43,12 +43,8 @@ export function whyNotReplicated(
   return away === undefined ? undefined : `${away.name} is in maintenance.`
 }
 
-/** Returns a guest's name as shown to users, such as `web1 (100)`. */
-export function guestTitle({ name, vmid }: Pick<GuestModel, 'name' | 'vmid'>): string {
-  return `${name === '' || name === String(vmid) ? 'guest' : name} (${vmid})`
-}
-
-/** Returns a display name such as `web1 (qemu/100)`. */
-export function guestName({ id, name }: Pick<GuestModel, 'id' | 'name'>): string {
-  return name === '' || name === id ? id : `${name} (${id})`
+/** Returns the name by which people know a guest, such as `web1 (100)`. `id` is `qemu/100`, or HA's `vm:100`. */
+export function guestTitle({ id, name }: Pick<GuestModel, 'id' | 'name'>): string {
+  const vmid = id.replace(/^.*[/:]/, '')
+  return `${name === '' || name === vmid || name === id ? 'guest' : name} (${vmid})`
 }

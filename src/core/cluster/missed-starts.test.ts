@@ -47,7 +47,7 @@ describe('guests that did not start at boot', () => {
   it('missed guests are started once each, in start order and after their delays', () => {
     const first = step(missed)
     expect(first.start && describeLateStart(first.start)).toBe(
-      'g102 (qemu/102) did not start when pve1 booted, although it is set to. The watchdog has started it.',
+      'g102 (102) did not start when pve1 booted, although it is set to. The watchdog has started it.',
     )
     const waiting = step(missed, first.state, first.boots)
     expect(waiting.start).toBeUndefined()

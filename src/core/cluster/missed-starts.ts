@@ -2,7 +2,7 @@ import { type At, elapsedMs, later } from '../time.ts'
 import type { NodeBoot } from './boot-start.ts'
 import { type BootStartVerdict, evaluateBootStart, whyTaskListIncomplete } from './boot-start.ts'
 import type { BootsByNode } from './boots.ts'
-import { guestName, isManagedByHa, isSilenced } from './guest-duty.ts'
+import { guestTitle, isManagedByHa, isSilenced } from './guest-duty.ts'
 import type { ClusterModel, GuestModel, StorageModel } from './model-types.ts'
 import { BULK_TASKS, isRunning } from './tasks.ts'
 import type { GuestConfig, Task } from './types.ts'
@@ -118,11 +118,11 @@ export function confirmGuestStart(
 }
 
 export function describeLateStart({ guest, node }: MissedStart): string {
-  return `${guestName(guest)} did not start when ${node} booted, although it is set to. The watchdog has started it.`
+  return `${guestTitle(guest)} did not start when ${node} booted, although it is set to. The watchdog has started it.`
 }
 
 export function describeSkippedStart({ guest, node }: MissedStart, why: string): string {
-  return `${guestName(guest)} has not run since ${node} booted. The watchdog is not starting it: ${why}.`
+  return `${guestTitle(guest)} has not run since ${node} booted. The watchdog is not starting it: ${why}.`
 }
 
 function hasMissedBootStart(guest: GuestModel, { done }: NodeBoot): boolean {

@@ -1,4 +1,4 @@
-import { guestName } from '../cluster/guest-duty.ts'
+import { guestTitle } from '../cluster/guest-duty.ts'
 import type { GuestModel } from '../cluster/model-types.ts'
 import { list } from '../phrase.ts'
 import type {
@@ -74,7 +74,7 @@ export function restartAdvice(guest: GuestModel, { current, next }: WatchdogSett
   if (isSameDevice(current, next)) return undefined
   return (
     `The change takes effect when Proxmox next starts the VM: run qm reboot ${guest.vmid} on ${guest.node}. ` +
-    `${guestName(guest)} is then down for one shutdown and one boot. ` +
+    `${guestTitle(guest)} is then down for one shutdown and one boot. ` +
     'A reboot from inside, a reset or a live migration is not enough.'
   )
 }

@@ -1,6 +1,6 @@
 import { holdsOn } from '../actions/holds.ts'
 import type { HoldTarget } from '../actions/holds-rules.ts'
-import { guestName, isManagedByHa } from '../cluster/guest-duty.ts'
+import { guestTitle, isManagedByHa } from '../cluster/guest-duty.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { blockingCephProblem, storesGuestDisks } from '../cluster/storage-trouble.ts'
 import type { Hold } from '../codes.ts'
@@ -99,7 +99,7 @@ function multipleHangsHold({ guest, model, tracks, policy, now }: RecoveryContex
     return isPossiblyHung(track, now) && (misses > 0 || inactiveMs(track, now) >= ownMs - policy.afterMs / 4)
   })
   if (others.length === 0) return undefined
-  const names = [...others.slice(0, 3).map(guestName), ...(others.length > 3 ? [`${others.length - 3} more`] : [])]
+  const names = [...others.slice(0, 3).map(guestTitle), ...(others.length > 3 ? [`${others.length - 3} more`] : [])]
   return { code: 'several-hang', sentence: `${list(names)} stopped responding too, which suggests a storage problem.` }
 }
 

@@ -183,7 +183,7 @@ const EVIDENCE_DESCRIPTIONS: Readonly<Record<ResetSource, string>> = {
   balloon: 'it restarted without a Proxmox task, but this could also be a normal reboot from inside the VM',
 }
 
-/** Builds the event for a watchdog expiry. `name` has the form `web1 (qemu/100) on pve1`. */
+/** Builds the event for a watchdog expiry. `name` has the form `web1 (100) on pve1`. */
 export function expiryEvent(
   name: string,
   action: WatchdogAction,

@@ -1,4 +1,4 @@
-import { count, list } from '../phrase.ts'
+import { count, guestTitle, list } from '../phrase.ts'
 import { hostsShutDownByPlan } from '../queries/plan-progress.ts'
 import { activePowerOutage, powerSourceOf } from '../queries/supply.ts'
 import type { OutageHostStep, PowerOutage, StoredUpsState } from '../state/features/ups.ts'
@@ -8,7 +8,7 @@ import { elapsedMs } from '../time.ts'
 import { upcomingStages } from '../ups/timing/due.ts'
 import { bootDurationKey, measuredMs } from '../ups/timing/learned.ts'
 import type { Cause, Consequence, Site } from './types.ts'
-import { namesAre, roughDuration, someNames, withShortGuestNames } from './words.ts'
+import { namesAre, roughDuration, someNames } from './words.ts'
 
 type Progress = Pick<Cause, 'doing' | 'due' | 'action'>
 
@@ -107,7 +107,7 @@ function effectsOf({ state }: Site, outage: PowerOutage, leased: readonly string
   )
   const stopped = Object.values(outage.guests).filter(({ step }) => step === 'stopped' || step === 'to-start').length
   const held = Object.values(outage.guests).filter(({ heldUp, step }) => heldUp === 'start' && step !== 'running')
-  const names = held.map(({ name, guest }) => withShortGuestNames(`${name} (${guest})`))
+  const names = held.map(({ name, guest }) => guestTitle(name, guest))
   const effects: readonly (readonly [number, Consequence])[] = [
     [lost.length, { severity: 'critical', sentence: namesAre(lost, 'not responding') }],
     [held.length, { severity: 'warning', sentence: `${someNames(names)} cannot be started yet` }],

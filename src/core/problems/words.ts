@@ -25,7 +25,7 @@ export function namesAre(names: readonly string[], what: string): string {
   return `${someNames(names)} ${names.length === 1 ? 'is' : 'are'} ${what}`
 }
 
-/** Rewrites `web1 (qemu/100)` as `web1 (100)`, which is how Proxmox shows a guest. */
+/** Rewrites `web1 (qemu/100)`, which older versions have stored in their alerts, as `web1 (100)`. */
 export function withShortGuestNames(text: string): string {
   return text.replace(/ \((?:qemu|lxc)\/(\d+)\)/g, ' ($1)')
 }

@@ -163,9 +163,9 @@ describe('alerts', () => {
     expect(update).toMatchObject({
       labels: { cluster: 'home', guest: 'qemu/100', severity: 'critical' },
       annotations: {
-        summary: 'g100 (qemu/100) in cluster home is down but should be running',
+        summary: 'g100 (100) in cluster home is down but should be running',
         description:
-          'g100 (qemu/100) is stopped on pve2, although it is set to start at boot. Start the guest, or tag it no-alert if it is meant to be off.',
+          'g100 (100) is stopped on pve2, although it is set to start at boot. Start the guest, or tag it no-alert if it is meant to be off.',
         runbook_url: 'docs/runbook.md#pveguestdown',
       },
     })
@@ -286,7 +286,7 @@ describe('guests that did not start at boot', () => {
     await live(booted(clock), 120)
     expect(watch.started).toEqual(['qemu/102', 'qemu/101'])
     expect(events.find(({ code }) => code === 'guest-start-failed')?.sentence).toBe(
-      'g102 (qemu/102) did not start when pve1 booted, and the watchdog failed to start it. The task ended with: no such volume.',
+      'g102 (102) did not start when pve1 booted, and the watchdog failed to start it. The task ended with: no such volume.',
     )
   })
 

@@ -1,5 +1,5 @@
 import type { BootsByNode } from '../../core/cluster/boots.ts'
-import { guestName } from '../../core/cluster/guest-duty.ts'
+import { guestTitle } from '../../core/cluster/guest-duty.ts'
 import {
   confirmGuestStart,
   describeLateStart,
@@ -86,7 +86,7 @@ export class MissedGuestStarter {
       this.#feed({ kind: 'noted', code: 'guest-started', sentence: describeLateStart(start) })
       return
     }
-    const failed = `${guestName(guest)} did not start when ${node} booted, and the watchdog failed to start it. ${result.sentence}`
+    const failed = `${guestTitle(guest)} did not start when ${node} booted, and the watchdog failed to start it. ${result.sentence}`
     this.#feed({ kind: 'noted', code: 'guest-start-failed', sentence: failed })
   }
 }

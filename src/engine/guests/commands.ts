@@ -1,4 +1,4 @@
-import { guestName } from '../../core/cluster/guest-duty.ts'
+import { guestTitle } from '../../core/cluster/guest-duty.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { diagnose, isSameDevice, restartAdvice } from '../../core/guests/diagnosis.ts'
 import { guestSystemFromOsId } from '../../core/guests/setup.ts'
@@ -77,11 +77,11 @@ export class GuestCommands implements GuestWatchdogs {
     if (!found.ok) return found
     const { monitor, guest } = found.value
     if (order.confirm !== guest.name) {
-      return failure('refused', `The confirmation does not match the name of ${guestName(guest)}. Nothing was done.`)
+      return failure('refused', `The confirmation does not match the name of ${guestTitle(guest)}. Nothing was done.`)
     }
     const key = monitor.tracks.keyOf(guest.id)
     if (this.#tests.get(key)?.progress.state === 'running') {
-      return failure('refused', `${guestName(guest)} is already being tested.`)
+      return failure('refused', `${guestTitle(guest)} is already being tested.`)
     }
     const test = new HangTest(monitor, guest)
     this.#tests.set(key, test)
@@ -94,7 +94,7 @@ export class GuestCommands implements GuestWatchdogs {
     const { monitor, guest } = found.value
     const test = this.#tests.get(monitor.tracks.keyOf(guest.id))
     if (test !== undefined) return { ok: true, value: test.progress }
-    return failure('no-such-target', `${guestName(guest)} has not been tested since the watchdog started.`)
+    return failure('no-such-target', `${guestTitle(guest)} has not been tested since the watchdog started.`)
   }
 
   async waitForTests(): Promise<void> {
@@ -118,7 +118,7 @@ export class GuestCommands implements GuestWatchdogs {
       return failure('no-such-target', `${given} matches ${list(names)}. Give its ID, and --cluster if needed.`)
     }
     if (target.guest.type === 'qemu') return { ok: true, value: target }
-    return failure('refused', `${guestName(target.guest)} is a container. Only VMs have a watchdog of their own.`)
+    return failure('refused', `${guestTitle(target.guest)} is a container. Only VMs have a watchdog of their own.`)
   }
 }
 

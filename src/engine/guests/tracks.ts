@@ -1,4 +1,4 @@
-import { guestName } from '../../core/cluster/guest-duty.ts'
+import { guestTitle } from '../../core/cluster/guest-duty.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { expiryEvent, type TrackUpdate } from '../../core/guests/resets.ts'
 import { recordSample } from '../../core/guests/signs.ts'
@@ -104,5 +104,5 @@ export class GuestTracker {
 
 /** Returns a guest's name together with its node, for use in messages. */
 export function guestOnNode(guest: NamedGuest): string {
-  return `${guestName(guest)} on ${guest.node}`
+  return `${guestTitle(guest)} on ${guest.node}`
 }

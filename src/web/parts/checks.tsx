@@ -1,6 +1,5 @@
 import type { CheckResult } from '../../api/checks.ts'
 import { formatByteSize, formatTimeUntil } from '../../api/words/format.ts'
-import { withShortGuestNames } from '../../core/problems/words.ts'
 import { roughAgeOf, serverNow } from '../data/live.ts'
 import { Card } from './card.tsx'
 import { useFetch } from './fetched.tsx'
@@ -75,7 +74,7 @@ function CheckCard({ check }: { check: CheckResult }) {
     <Card title={title} aside={<Badge tone={toneOfCheck(check)}>{STATE_LABELS[state]}</Badge>}>
       {notes.slice(0, MAX_NOTES).map(({ tone, text }) => (
         <Note key={text} tone={tone}>
-          <InlineText text={withShortGuestNames(text)} />
+          <InlineText text={text} />
         </Note>
       ))}
       {notes.length > MAX_NOTES && <p class="dim">and {notes.length - MAX_NOTES} more</p>}

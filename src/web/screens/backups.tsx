@@ -1,7 +1,7 @@
 import type { BackupState, Backups } from '../../api/backups.ts'
 import { localTime } from '../../api/words/format.ts'
 import { count } from '../../core/phrase.ts'
-import { roughDuration, withShortGuestNames } from '../../core/problems/words.ts'
+import { roughDuration } from '../../core/problems/words.ts'
 import { linkTo } from '../data/route.ts'
 import { Card } from '../parts/card.tsx'
 import { CheckCards, useChecks } from '../parts/checks.tsx'
@@ -112,7 +112,7 @@ function GuestLine({ guest }: { guest: GuestBackups }) {
       </div>
       {sentence && (
         <p class="dim">
-          <InlineText text={withShortGuestNames(sentence)} />
+          <InlineText text={sentence} />
         </p>
       )}
     </li>

@@ -388,7 +388,7 @@ describe('each alert', () => {
 
 test('the summary of a watchdog that is left disarmed names the node and its cluster', () => {
   const { summary } = conditionOf('WatchdogNodeLeftDisarmed')?.condition ?? {}
-  expect(summary?.(undefined as never, 'home/pve2', undefined as never)).toBe(
+  expect(summary?.(undefined as never, 'home/pve2', {} as never)).toBe(
     'The watchdog of pve2 in cluster home is still disarmed',
   )
 })

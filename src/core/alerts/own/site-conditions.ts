@@ -1,7 +1,7 @@
 import type { AlertRecord } from '../../alert-catalog/own-types.ts'
 import type { ConditionAlertName, ObservedAlertName } from '../../alert-catalog/table.ts'
 import { CHECK_ALERTS, checkAlertSummary } from '../../checks/catalog.ts'
-import { guestDisplayNameFromDescription } from '../../checks/frame/labels.ts'
+import { guestTitleFromDescription } from '../../checks/frame/labels.ts'
 import { stormLimit, unresponsiveHostNames } from '../../guards/storm.ts'
 import { durationText, list } from '../../phrase.ts'
 import { metaOf, roundOf } from '../../state/initial.ts'
@@ -118,7 +118,7 @@ export const observedConditions: Record<ObservedAlertName, Condition> = {
   ),
   ProxmoxGuestHung: raisedCondition((subject, description) => {
     const [cluster, ...id] = subject.split('/')
-    return `VM ${guestDisplayNameFromDescription(description, id.join('/'))} in cluster ${cluster} is hung`
+    return `VM ${guestTitleFromDescription(description, id.join('/'))} in cluster ${cluster} is hung`
   }, 'The VM is no longer considered hung.'),
   WatchdogUplinkDown: raisedCondition(
     'The site’s uplink is down: alerts are queued',

@@ -1,5 +1,5 @@
 import { backupsOfRun, finishedBackupRuns, NO_ALERT_TAG } from '../../cluster/backup-results.ts'
-import { guestName } from '../../cluster/guest-duty.ts'
+import { guestTitle } from '../../cluster/guest-duty.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import { isOnServer } from '../../cluster/server-storages.ts'
 import { maybeNumber, number, type Row, row, rows, text } from '../../loose.ts'
@@ -125,7 +125,7 @@ export const snapshots: Reading<Snapshots> = {
       if (listed === undefined)
         gaps.push({
           prefix: each.guest.subject,
-          why: `The snapshots of ${guestName(each.guest.guest)} cannot be listed.`,
+          why: `The snapshots of ${guestTitle(each.guest.guest)} cannot be listed.`,
         })
       else each.guest = { ...each.guest, newestS: listed.newestS, listed: { ...listed, atS, version: each.version } }
     }
@@ -213,8 +213,8 @@ function describeIfMissing(each: GuestSnapshots, atS: number, context: BackupSer
   const place = `${context.source} (storage ${storage})`
   const has =
     newestS === undefined
-      ? `${guestName(guest)} has no snapshot on ${place}`
-      : `The newest snapshot of ${guestName(guest)} on ${place} is from ${timeText(newestS)}`
+      ? `${guestTitle(guest)} has no snapshot on ${place}`
+      : `The newest snapshot of ${guestTitle(guest)} on ${place} is from ${timeText(newestS)}`
   if (reportedS !== undefined && (newestS ?? 0) < reportedS - CLOCK_TOLERANCE_S) {
     return `${has}, although Proxmox VE reported a good backup at ${timeText(reportedS)}.`
   }
@@ -256,7 +256,7 @@ function resolutionFor(describe: (name: string, guest: GuestSnapshots) => string
     const each = guestsOf(context).find((guest) => guest.subject === subject)
     return each === undefined
       ? `Guest ${subject.split('/').at(-1)} was removed, or is no longer backed up to ${context.source}.`
-      : describe(guestName(each.guest), each)
+      : describe(guestTitle(each.guest), each)
   }
 }
 
@@ -314,7 +314,7 @@ export const serverSnapshots: BackupServerCheck = {
             listed.verifiedS === undefined
               ? 'None is verified as good.'
               : `The newest good one is from ${timeText(listed.verifiedS)}.`
-          return `Verification failed for ${count(listed.failedS.length, 'snapshot')} of ${guestName(guest)} on ${context.source} (storage ${storage}), most recently that of ${timeText(failedS)}. ${good}`
+          return `Verification failed for ${count(listed.failedS.length, 'snapshot')} of ${guestTitle(guest)} on ${context.source} (storage ${storage}), most recently that of ${timeText(failedS)}. ${good}`
         }),
       isKnown: isKnownWhen(({ listed, count }) => listed !== undefined || count === 0),
       resolution: resolutionFor((name) => `${name} has no damaged snapshot any more.`),

@@ -1,4 +1,4 @@
-import { guestName } from '../../cluster/guest-duty.ts'
+import { guestTitle } from '../../cluster/guest-duty.ts'
 import { endedOk, isRunning } from '../../cluster/tasks.ts'
 import type { Task } from '../../cluster/types.ts'
 import { durationText } from '../../phrase.ts'
@@ -31,7 +31,7 @@ function findLongBackup(context: ClusterContext, node: string): Finding[] {
   const sentences = [
     `A backup on ${node} has been running since ${localTime(context, node, task.startS)}.`,
     good.length > 0 && `The longest recent one took ${durationText(longestMs)}.`,
-    locked && `It is working on ${guestName(locked)}.`,
+    locked && `It is working on ${guestTitle(locked)}.`,
     'No other backup can run on this node until it ends.',
   ]
   return [{ subject: node, sentence: sentences.filter(Boolean).join(' '), episode: task.upid }]

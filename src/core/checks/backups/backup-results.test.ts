@@ -35,7 +35,7 @@ describe('a guest whose backup failed', () => {
     expect(rest).toEqual([])
     expect(finding).toMatchObject({
       subject: 'home/qemu/100',
-      sentence: 'The last backup of g100 (qemu/100) on pve1 failed: no space left',
+      sentence: 'The last backup of g100 (100) on pve1 failed: no space left',
     })
   })
 

@@ -5,7 +5,7 @@ import {
   jobCoversGuest,
   storageOfRun,
 } from '../../cluster/backup-results.ts'
-import { guestName } from '../../cluster/guest-duty.ts'
+import { guestTitle } from '../../cluster/guest-duty.ts'
 import type { GuestBackup, GuestModel } from '../../cluster/model-types.ts'
 import type { BackupRun } from '../../cluster/types.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR } from '../frame/check.ts'
@@ -46,7 +46,7 @@ export function unresolvedFailuresOf(guest: GuestModel, context: ClusterContext)
 export function describeFailedBackup(guest: GuestModel, backup: GuestBackup, context: ClusterContext): string {
   const { node, storage, startS, status } = backup
   const target = storage === undefined ? '' : ` (to ${storage}, ${localTime(context, node, startS)})`
-  return `The last backup of ${guestName(guest)} on ${node}${target} failed: ${status || 'no reason was logged'}`
+  return `The last backup of ${guestTitle(guest)} on ${node}${target} failed: ${status || 'no reason was logged'}`
 }
 
 /**
@@ -174,7 +174,7 @@ const notBackedUp: CheckAlert = {
     }
     return without.map((guest) => ({
       subject: guest.id,
-      sentence: `${guestName(guest)} is not in any ${guest.backupJob === 'disabled' ? 'enabled ' : ''}backup job.`,
+      sentence: `${guestTitle(guest)} is not in any ${guest.backupJob === 'disabled' ? 'enabled ' : ''}backup job.`,
     }))
   },
   isKnown: ({ model: { backups, trusted } }) => trusted && backups?.fresh === true,

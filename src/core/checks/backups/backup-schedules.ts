@@ -1,5 +1,5 @@
 import { NO_ALERT_TAG } from '../../cluster/backup-results.ts'
-import { guestName } from '../../cluster/guest-duty.ts'
+import { guestTitle } from '../../cluster/guest-duty.ts'
 import { memoized } from '../../state/derived.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE } from '../frame/check.ts'
 import { guestResolutionMessage, isGuestListFresh, samplesOf, shortList } from '../frame/subjects.ts'
@@ -31,7 +31,7 @@ function describeMissedJob(duties: readonly MissedDuty[], first: MissedDuty, con
     run === undefined
       ? `has never run on ${guest.node}, as far as its task history goes back`
       : `has not run on ${guest.node} since ${localTime(context, guest.node, run.startS)}`
-  const names = shortList(duties.map((duty) => guestName(duty.guest)))
+  const names = shortList(duties.map((duty) => guestTitle(duty.guest)))
   return `Backup job ${jobName(job)} ${what}.${describeDueTime(first, context)} Not backed up: ${names}.`
 }
 
@@ -40,7 +40,7 @@ export function describeMissedBackup(duty: MissedDuty, context: ClusterContext):
   const { job, guest, lastGood, miss } = duty
   const since = lastGood && `has had no backup since ${localTime(context, guest.node, lastGood.endS)}`
   const why = miss.hasJobRun ? `ran on ${guest.node} without it` : `did not run on ${guest.node}`
-  return `${guestName(guest)} ${since ?? 'has no backup on record'}: job ${jobName(job)} ${why}.${describeDueTime(duty, context)}`
+  return `${guestTitle(guest)} ${since ?? 'has no backup on record'}: job ${jobName(job)} ${why}.${describeDueTime(duty, context)}`
 }
 
 function findingsOf(
@@ -136,7 +136,7 @@ const skipped: CheckAlert = {
       missedDutiesOf(context).filter(({ miss }) => miss.isExcused),
       ({ job, miss }) => `${job.id}/${miss.offNode}`,
       (duties, first) =>
-        `Proxmox skipped backup job ${jobName(first.job)}.${describeDueTime(first, context)} Not backed up: ${shortList(duties.map(({ guest }) => guestName(guest)))}.`,
+        `Proxmox skipped backup job ${jobName(first.job)}.${describeDueTime(first, context)} Not backed up: ${shortList(duties.map(({ guest }) => guestTitle(guest)))}.`,
     ),
   // Check the job on all nodes, because the guests may have moved since.
   isKnown: (context, subject) => areBackupStatesKnown(({ job }) => job.id)(context, subject.split('/')[0] ?? ''),

@@ -1,4 +1,4 @@
-import { guestName, whyNotReplicated } from '../../cluster/guest-duty.ts'
+import { guestTitle, whyNotReplicated } from '../../cluster/guest-duty.ts'
 import type { ClusterModel } from '../../cluster/model-types.ts'
 import type { Replication } from '../../cluster/types.ts'
 import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
@@ -16,7 +16,7 @@ const isReplicationJobKnown: NonNullable<CheckAlert['isKnown']> = ({ model }, su
 
 function replicatedGuestName({ guest: vmid }: Replication, { model }: ClusterContext): string {
   const guest = model.guests.find((each) => each.vmid === vmid)
-  return guest === undefined ? `guest ${vmid}` : guestName(guest)
+  return guest === undefined ? `guest ${vmid}` : guestTitle(guest)
 }
 
 /**

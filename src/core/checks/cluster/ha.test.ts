@@ -12,5 +12,5 @@ it.each([
 ])('an HA service in the state %s is reported if HA cannot manage it (dead LRM: %s)', (state, dead, why) => {
   const ha = { services: [{ sid: 'vm:100', node: 'pve1', state }], lrms: [lrm('pve1', 'active', dead)] }
   const { observations } = judge(highAvailability, { cluster: { guests: [guest(100, 'pve1')], ha } })
-  expect(observations.map(({ sentence }) => sentence)).toEqual(why ? [`HA cannot manage g100 (qemu/100). ${why}`] : [])
+  expect(observations.map(({ sentence }) => sentence)).toEqual(why ? [`HA cannot manage g100 (100). ${why}`] : [])
 })

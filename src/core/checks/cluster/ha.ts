@@ -1,4 +1,4 @@
-import { guestName } from '../../cluster/guest-duty.ts'
+import { guestTitle } from '../../cluster/guest-duty.ts'
 import type { HaService } from '../../cluster/types.ts'
 import { durationText } from '../../phrase.ts'
 import { elapsedMs } from '../../time.ts'
@@ -37,7 +37,7 @@ const haError: CheckAlert = {
       .map(({ sid, node }) => ({
         subject: guestIdOfHaService(sid),
         series: [{ service: sid, node }],
-        sentence: `HA has given up on ${guestName(findGuestById(model, guestIdOfHaService(sid)) ?? { id: sid, name: '' })} on ${node} (state error).`,
+        sentence: `HA has given up on ${guestTitle(findGuestById(model, guestIdOfHaService(sid)) ?? { id: sid, name: '' })} on ${node} (state error).`,
       })),
   isKnown: ({ model: { ha, trusted } }) => trusted && ha?.fresh === true,
   resolution: guestResolutionMessage((name) => `HA no longer reports an error for ${name}.`),
@@ -99,7 +99,7 @@ const haStuck: CheckAlert = {
       const why = whyStuck(service, context)
       if (why === undefined) return []
       const subject = guestIdOfHaService(service.sid)
-      const name = guestName(findGuestById(context.model, subject) ?? { id: subject, name: '' })
+      const name = guestTitle(findGuestById(context.model, subject) ?? { id: subject, name: '' })
       const suppressedBy =
         context.clues.nodesExpectedDown?.includes(service.node) === true
           ? `${service.node} is in maintenance.`

@@ -28,12 +28,14 @@ function labelNamesOf(about: CheckAlert['about'], parts: readonly string[]): rea
 }
 
 /**
- * Returns `web1 (qemu/100)` for the ID `qemu/100` if the alert's description names the guest that way, and otherwise the
+ * Returns `web1 (100)` for the ID `qemu/100` if the alert's description names the guest that way, and otherwise the
  * ID. The subject and labels cannot hold the name, because renaming a guest would then create a new alert.
+ * Alerts that older versions have stored say `web1 (qemu/100)`.
  */
-export function guestDisplayNameFromDescription(description: string, id: string): string {
-  const end = description.indexOf(` (${id})`)
-  return end < 0 || !/^(?:qemu|lxc)\//.test(id) ? id : `${description.slice(0, end).split(' ').at(-1)} (${id})`
+export function guestTitleFromDescription(description: string, id: string): string {
+  const vmid = /^(?:qemu|lxc)\/(\d+)$/.exec(id)?.[1]
+  const end = vmid === undefined ? -1 : description.search(` \\((?:${id}|${vmid})\\)`)
+  return end < 0 ? id : `${description.slice(0, end).split(' ').at(-1)} (${vmid})`
 }
 
 /** Returns the title of an alert. `subject` is `SOURCE` or `SOURCE/NAME`, such as `home/qemu/100`. */
@@ -44,7 +46,7 @@ export function summaryOf(
   description: string,
 ): string {
   const [source = '', ...rest] = subject.split('/')
-  const name = guestDisplayNameFromDescription(description, rest.join('/'))
+  const name = guestTitleFromDescription(description, rest.join('/'))
   const [place, within] = kind === 'cluster' ? [`cluster ${source}`, 'in'] : [`Backup Server ${source}`, 'on']
   const summary = alert.summary(
     name === '' ? place : `${name} ${within} ${place}`,

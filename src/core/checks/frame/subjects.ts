@@ -1,5 +1,5 @@
 import type { Labels } from '../../alert-catalog/types.ts'
-import { guestName } from '../../cluster/guest-duty.ts'
+import { guestTitle } from '../../cluster/guest-duty.ts'
 import type { ClusterModel, GuestModel, NodeModel } from '../../cluster/model-types.ts'
 import { list } from '../../phrase.ts'
 import type { CheckAlert, ClusterContext, Finding, Sample } from './check.ts'
@@ -26,7 +26,7 @@ export function guestResolutionMessage(
 ): CheckAlert['resolution'] {
   return (id, context) => {
     const guest = findGuestById(context.model, id)
-    if (guest !== undefined) return describe(guestName(guest), guest)
+    if (guest !== undefined) return describe(guestTitle(guest), guest)
     return isGuestListFresh(context)
       ? `Guest ${id} was removed.`
       : `The problem with guest ${id} is no longer reported.`

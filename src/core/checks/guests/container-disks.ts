@@ -1,4 +1,4 @@
-import { guestName, isSilenced, shouldRun } from '../../cluster/guest-duty.ts'
+import { guestTitle, isSilenced, shouldRun } from '../../cluster/guest-duty.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { type Check, type CheckAlert, MINUTE } from '../frame/check.ts'
 import { findGuestById, guestResolutionMessage, isGuestListFresh, samplesOf } from '../frame/subjects.ts'
@@ -30,7 +30,7 @@ const diskFull: CheckAlert = {
       const ratio = diskRatio(guest)
       if (ratio === undefined || isSilenced(guest)) return []
       if (ratio * 100 <= context.threshold(CONTAINER_DISK_FULL, { node: guest.node, guest: guest.vmid })) return []
-      const sentence = `The root disk of ${guestName(guest)} on ${guest.node} is ${Math.floor(ratio * 100)} % full.`
+      const sentence = `The root disk of ${guestTitle(guest)} on ${guest.node} is ${Math.floor(ratio * 100)} % full.`
       return [{ subject: guest.id, sentence }]
     }),
   isKnown(context, subject) {

@@ -1,5 +1,5 @@
 import { waitsForFirstStart } from '../../cluster/boots.ts'
-import { guestName, isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-duty.ts'
+import { guestTitle, isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-duty.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
 import { findGuestById, guestResolutionMessage, isGuestListFresh, samplesOf } from '../frame/subjects.ts'
@@ -86,7 +86,7 @@ function describeStoppedGuest(guest: GuestModel, context: ClusterContext): strin
   const locked = guest.lock === undefined ? '' : ` It is locked (${guest.lock}).`
   const wasKilled = context.open('PveGuestOomKilled').some(({ subject }) => subject === guest.id)
   const cause = wasKilled ? ' The OOM killer killed it for lack of memory.' : ''
-  return `${guestName(guest)} is stopped on ${guest.node}, although ${why}.${cause}${locked}`
+  return `${guestTitle(guest)} is stopped on ${guest.node}, although ${why}.${cause}${locked}`
 }
 
 /**
@@ -133,7 +133,7 @@ const maintenanceTagStale: CheckAlert = {
       .filter(({ tags, template }) => tags.includes('maintenance') && !template)
       .map((guest) => ({
         subject: guest.id,
-        sentence: `${guestName(guest)} still has the maintenance tag, so no alert fires if it goes down.`,
+        sentence: `${guestTitle(guest)} still has the maintenance tag, so no alert fires if it goes down.`,
       })),
   isKnown: isGuestListFresh,
   resolution: guestResolutionMessage((name, { template }) =>

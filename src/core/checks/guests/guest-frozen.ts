@@ -1,4 +1,4 @@
-import { guestName, isSilenced, shouldRun } from '../../cluster/guest-duty.ts'
+import { guestTitle, isSilenced, shouldRun } from '../../cluster/guest-duty.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import { endedOk, isRunning, isTaskForGuest, taskOnGuest } from '../../cluster/tasks.ts'
 import type { Task } from '../../cluster/types.ts'
@@ -50,8 +50,8 @@ function describeFrozenGuest(guest: GuestModel, model: ClusterModel): string {
   const resume = `To continue it, run qm resume ${vmid}.`
   const pause = pauseTaskOf(guest, model)
   if (pause !== undefined)
-    return `${guestName(guest)} on ${node} was paused by ${pause.user}, and has not been resumed. ${resume}`
-  const start = `${guestName(guest)} on ${node} is frozen (${frozen})`
+    return `${guestTitle(guest)} on ${node} was paused by ${pause.user}, and has not been resumed. ${resume}`
+  const start = `${guestTitle(guest)} on ${node} is frozen (${frozen})`
   const cause = FAULTS.get(frozen)
   if (cause === undefined) return `${start}, and no task explains it. ${resume}`
   if (frozen !== 'io-error') return `${start}: ${cause}. It has to be stopped and started again.`

@@ -1,4 +1,4 @@
-import { guestName } from '../../cluster/guest-duty.ts'
+import { guestTitle } from '../../cluster/guest-duty.ts'
 import { type Check, type CheckAlert, HOUR, MINUTE } from '../frame/check.ts'
 import { guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
 
@@ -27,7 +27,7 @@ const stuckLock: CheckAlert = {
       .filter(({ lock }) => lock !== undefined && !LOCKS_WITHOUT_TASK.has(lock))
       .map((guest) => ({
         subject: guest.id,
-        sentence: `${guestName(guest)} on ${guest.node} is locked (${guest.lock}), but no task is running on it. If nothing else is using it, run ${guest.type === 'lxc' ? 'pct' : 'qm'} unlock ${guest.vmid}.`,
+        sentence: `${guestTitle(guest)} on ${guest.node} is locked (${guest.lock}), but no task is running on it. If nothing else is using it, run ${guest.type === 'lxc' ? 'pct' : 'qm'} unlock ${guest.vmid}.`,
         // A running task only suppresses the finding, because a later task such as the nightly backup does not remove a
         // stale lock.
         suppressedBy: guest.task && `A ${guest.task.type} task is running on it.`,

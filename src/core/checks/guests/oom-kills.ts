@@ -1,4 +1,4 @@
-import { guestName, isSilenced, shouldRun } from '../../cluster/guest-duty.ts'
+import { guestTitle, isSilenced, shouldRun } from '../../cluster/guest-duty.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { isTaskForGuest } from '../../cluster/tasks.ts'
 import { type At, elapsedMs } from '../../time.ts'
@@ -64,7 +64,7 @@ function newKills(context: ClusterContext): Finding[] {
     const cause = isGlobal ? `${node} ran out of memory` : 'it reached its own memory limit'
     findings.set(id, {
       subject: id,
-      sentence: `The OOM killer of ${node} killed ${guestName(guest)}, because ${cause}.`,
+      sentence: `The OOM killer of ${node} killed ${guestTitle(guest)}, because ${cause}.`,
     })
   }
   return [...findings.values()]

@@ -1,4 +1,4 @@
-import { guestName } from '../../cluster/guest-duty.ts'
+import { guestTitle } from '../../cluster/guest-duty.ts'
 import { guestsNotStartedAtBoot } from '../../cluster/missed-starts.ts'
 import { list } from '../../phrase.ts'
 import { type Check, type CheckAlert, type Finding, MINUTE } from '../frame/check.ts'
@@ -19,7 +19,7 @@ const guestNotStarted: CheckAlert = {
       if (boot === undefined || !boot.caught || !boot.settled) return []
       const missed = guestsNotStartedAtBoot(name, boot, model)
       if (missed.length === 0) return []
-      const names = missed.slice(0, 8).map(guestName)
+      const names = missed.slice(0, 8).map(guestTitle)
       const more = missed.length > 8 ? ` and ${missed.length - 8} more` : ''
       const busy = inMaintenance || clues.nodesExpectedDown?.includes(name) === true
       return [
