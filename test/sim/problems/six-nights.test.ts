@@ -17,6 +17,7 @@ function wordsOf(text: string): string {
     .replace(/(?<=after |for |back )\d+ (?:min|s)\b(?: \d+ s\b)?/g, 'A WHILE')
     .replace(/, updated [^\n]*/g, '')
     .replace(/\b\d+:\d\d\b/g, 'TIME')
+    .replace(/#\/alerts\/\d+/g, '#/alerts/ID')
     .replace(/[\d.]+ Wh/g, 'ENERGY')
 }
 
