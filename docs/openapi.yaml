@@ -485,7 +485,7 @@ paths:
                   ok: { type: boolean }
                   code: { type: string }
                   sentence: { type: string }
-                  operation: { description: "the ID of the power operation that carries out the order, if it has started", type: string }
+                  operation: { description: "the ID of the power operation for this request, if one has started", type: string }
                 required: [ ok, code, sentence ]
         "409":
           description: The request was refused, and `ok` is false.
@@ -497,7 +497,7 @@ paths:
                   ok: { type: boolean }
                   code: { type: string }
                   sentence: { type: string }
-                  operation: { description: "the ID of the power operation that carries out the order, if it has started", type: string }
+                  operation: { description: "the ID of the power operation for this request, if one has started", type: string }
                 required: [ ok, code, sentence ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/reload:
@@ -1724,7 +1724,7 @@ paths:
                   ok: { type: boolean }
                   code: { type: string }
                   sentence: { type: string }
-                  operation: { description: "the ID of the power operation that carries out the order, if it has started", type: string }
+                  operation: { description: "the ID of the power operation for this request, if one has started", type: string }
                 required: [ ok, code, sentence ]
         "409":
           description: The request was refused, and `ok` is false.
@@ -1736,7 +1736,7 @@ paths:
                   ok: { type: boolean }
                   code: { type: string }
                   sentence: { type: string }
-                  operation: { description: "the ID of the power operation that carries out the order, if it has started", type: string }
+                  operation: { description: "the ID of the power operation for this request, if one has started", type: string }
                 required: [ ok, code, sentence ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/guests/resume:
@@ -1772,7 +1772,7 @@ paths:
                   ok: { type: boolean }
                   code: { type: string }
                   sentence: { type: string }
-                  operation: { description: "the ID of the power operation that carries out the order, if it has started", type: string }
+                  operation: { description: "the ID of the power operation for this request, if one has started", type: string }
                 required: [ ok, code, sentence ]
         "409":
           description: The request was refused, and `ok` is false.
@@ -1784,7 +1784,7 @@ paths:
                   ok: { type: boolean }
                   code: { type: string }
                   sentence: { type: string }
-                  operation: { description: "the ID of the power operation that carries out the order, if it has started", type: string }
+                  operation: { description: "the ID of the power operation for this request, if one has started", type: string }
                 required: [ ok, code, sentence ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/what-if:
@@ -2000,7 +2000,7 @@ paths:
         - name: cluster
           in: query
           required: false
-          description: required if the guest matches in several clusters
+          description: required if the guest’s name or ID exists in more than one cluster
           schema: { type: string, minLength: 1, maxLength: 200 }
       responses:
         "200":
@@ -2092,7 +2092,7 @@ paths:
               type: object
               properties:
                 guest: { type: string, minLength: 1, maxLength: 200, description: "the guest’s name, its number, or an ID such as qemu/100" }
-                cluster: { description: required if the guest matches in several clusters, type: string, minLength: 1, maxLength: 200 }
+                cluster: { description: required if the guest’s name or ID exists in more than one cluster, type: string, minLength: 1, maxLength: 200 }
                 by: { type: string, minLength: 1, maxLength: 200 }
                 action:
                   description: the default is the VM’s current action, or `reset`
@@ -2191,7 +2191,7 @@ paths:
               type: object
               properties:
                 guest: { type: string, minLength: 1, maxLength: 200, description: "the guest’s name, its number, or an ID such as qemu/100" }
-                cluster: { description: required if the guest matches in several clusters, type: string, minLength: 1, maxLength: 200 }
+                cluster: { description: required if the guest’s name or ID exists in more than one cluster, type: string, minLength: 1, maxLength: 200 }
                 by: { type: string, minLength: 1, maxLength: 200 }
               required: [ guest, by ]
               additionalProperties: false
@@ -2285,7 +2285,7 @@ paths:
               type: object
               properties:
                 guest: { type: string, minLength: 1, maxLength: 200, description: "the guest’s name, its number, or an ID such as qemu/100" }
-                cluster: { description: required if the guest matches in several clusters, type: string, minLength: 1, maxLength: 200 }
+                cluster: { description: required if the guest’s name or ID exists in more than one cluster, type: string, minLength: 1, maxLength: 200 }
                 by: { type: string, minLength: 1, maxLength: 200 }
                 confirm: { type: string, minLength: 1, maxLength: 200, description: the name of the VM }
               required: [ guest, by, confirm ]
@@ -2321,7 +2321,7 @@ paths:
         - name: cluster
           in: query
           required: false
-          description: required if the guest matches in several clusters
+          description: required if the guest’s name or ID exists in more than one cluster
           schema: { type: string, minLength: 1, maxLength: 200 }
       responses:
         "200":
@@ -3857,7 +3857,7 @@ paths:
       description: Metrics for Prometheus. See docs/metrics.md.
       responses:
         "200":
-          description: Metrics in the text format of Prometheus.
+          description: Metrics in the Prometheus text format.
           content:
             text/plain: {}
         default: { $ref: "#/components/responses/Error" }
@@ -3884,7 +3884,7 @@ paths:
           schema: { type: string }
       responses:
         "200":
-          description: Metrics in the text format of Prometheus.
+          description: Metrics in the Prometheus text format.
           content:
             text/plain: {}
         4XX: { description: "The target is missing or unknown, or a login is required." }

@@ -6,7 +6,7 @@ const shortString = z.string().min(1).max(200)
 
 const guestSelector = z.strictObject({
   guest: shortString.describe('the guest’s name, its number, or an ID such as qemu/100'),
-  cluster: shortString.optional().describe('required if the guest matches in several clusters'),
+  cluster: shortString.optional().describe('required if the guest’s name or ID exists in more than one cluster'),
 })
 const guestWatchdogRequest = guestSelector.extend({ by: shortString })
 

@@ -141,7 +141,7 @@ const schemaRef = (name: string) => ({ $ref: `#/components/schemas/${name}` })
 const jsonContent = (schema: object) => ({ 'application/json': { schema } })
 
 const METRICS_RESPONSES = {
-  200: { description: 'Metrics in the text format of Prometheus.', content: { 'text/plain': {} } },
+  200: { description: 'Metrics in the Prometheus text format.', content: { 'text/plain': {} } },
 }
 const REDIRECT_RESPONSES = { 302: { description: 'The browser is redirected.' } }
 

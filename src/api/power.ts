@@ -150,8 +150,5 @@ export const orderResponse = z.object({
   ok: z.boolean(),
   code: z.string(),
   sentence: z.string(),
-  operation: z
-    .string()
-    .optional()
-    .describe('the ID of the power operation that carries out the order, if it has started'),
+  operation: z.string().optional().describe('the ID of the power operation for this request, if one has started'),
 })

@@ -167,7 +167,7 @@ test.skipIf(missing)('Debian’s kernel is inspected, hung by `test`, reset, and
   await vm.passesTest()
 
   await vm.run('kill $(pidof watchdog); while pidof watchdog; do sleep 0.1; done; /sbin/watchdog -T 600 /dev/watchdog')
-  await vm.says('unfed', 'feeds /dev/watchdog0, which is another device')
+  await vm.says('unfed', 'feeds a different watchdog device, /dev/watchdog0')
   await vm.run('rmmod i6300esb')
   await vm.says('unfed', `blacklisted in ${blacklists.join(' and ')}.`)
   await vm.run('sed -i /i6300esb/d /lib/modules/*/modules.dep')

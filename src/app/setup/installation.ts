@@ -43,7 +43,7 @@ export async function systemctl(verb: 'enable' | 'restart'): Promise<boolean> {
 export function findInstallation(named: string | undefined, env: NodeJS.ProcessEnv) {
   const located = locateFile(named, env, existsSync)
   const found = located.how === 'none' ? undefined : resolve(located.file)
-  const kind = found === undefined || found === SERVICE_CONFIG_FILE ? kindOfThisMachine() : 'manual'
+  const kind = found === undefined || found === SERVICE_CONFIG_FILE ? detectInstallationKind() : 'manual'
   const file = found ?? (kind === 'manual' ? resolve(DEFAULT_CONFIG_FILES[0]) : SERVICE_CONFIG_FILE)
   if (kind === 'service' && process.geteuid?.() !== 0) {
     return failure('permission', 'Only root can set up the service. Run: sudo proxmox-watchdog setup')
@@ -55,7 +55,7 @@ export function findInstallation(named: string | undefined, env: NodeJS.ProcessE
   return trouble === undefined ? ({ ok: true, installation } as const) : failure('permission', trouble)
 }
 
-function kindOfThisMachine(): InstallationKind {
+function detectInstallationKind(): InstallationKind {
   const user = serviceUser()
   if (user === undefined) return 'manual'
   // Check for the unit file instead of running systemctl. For a non-root user, systemctl requires D-Bus, which a

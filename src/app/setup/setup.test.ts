@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { typedFactorsOf } from '../../clients/proxmox/admin-session.ts'
+import { secondFactorMethodsOf } from '../../clients/proxmox/admin-session.ts'
 import { parseAddress } from './certificates.ts'
 import { type ApiCaller, findOwnGuest, surveyCluster } from './cluster-survey.ts'
 import { changedLines, Draft } from './draft.ts'
@@ -122,8 +122,8 @@ test('a token is found in whatever pveum printed', () => {
 test('a security key and used-up recovery keys are not offered as second factors', () => {
   const ticket = (challenge: object) =>
     `PVE:!tfa!${JSON.stringify(challenge).replaceAll(':', '%3A')}:6543ABCD::signature`
-  expect(typedFactorsOf(ticket({ totp: true, recovery: [3] }))).toEqual(['totp', 'recovery'])
-  expect(typedFactorsOf(ticket({ webauthn: { publicKey: {} }, recovery: [] }))).toEqual([])
+  expect(secondFactorMethodsOf(ticket({ totp: true, recovery: [3] }))).toEqual(['totp', 'recovery'])
+  expect(secondFactorMethodsOf(ticket({ webauthn: { publicKey: {} }, recovery: [] }))).toEqual([])
 })
 
 describe('reading a cluster', () => {

@@ -206,7 +206,7 @@ async function protectOutlets(session: Session, index: number, name: string, dev
   const inUse = offered
     .filter(({ watts, state }) => (watts === undefined ? state !== 'off' : watts > 0))
     .map(({ outlet }) => outlet)
-  const message = `Which other outlets of ${name} must never be switched, such as that of a NAS?`
+  const message = `Which other outlets of ${name} must never be switched, for example because they power a NAS?`
   const chosen = await dialogue.multiselect(message, offered.map(outletChoice), {
     option: 'protect',
     initial: inUse,

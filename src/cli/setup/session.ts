@@ -31,7 +31,7 @@ http: { listen: 127.0.0.1 }
 export type Surroundings = {
   readonly machine: MachineFacts
   readonly networks: readonly DiscoveryNetwork[]
-  /** Returns the MAC addresses of the machines in the local network that were contacted recently, by IP address. */
+  /** Returns the ARP cache as a map from IP address to MAC address. */
   readonly macAddresses?: () => ReadonlyMap<string, string>
 }
 

@@ -69,7 +69,7 @@ export function createBackupServer(settings: BackupServerSettings): BackupServer
         return resultOf(settings, url.pathname, { ...response, text: response.text.replaceAll(secret, '***') })
       const hint =
         response.code === 'tls' && tls === undefined ? ' Set `tls.fingerprint` to the one on its dashboard.' : ''
-      return failure(response.code, `${name} at ${base.host} cannot be read: ${response.sentence}.${hint}`)
+      return failure(response.code, `Could not query ${name} at ${base.host}: ${response.sentence}.${hint}`)
     },
     grantCommand(needs) {
       // Grant the privileges to both the user and the token, because a token cannot have privileges that its user

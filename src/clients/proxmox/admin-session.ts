@@ -59,7 +59,7 @@ export class AdminSession {
     }
     if (ticket.startsWith(CHALLENGE_PREFIX)) {
       this.#challenge = ticket
-      return { ok: true, factors: typedFactorsOf(ticket) }
+      return { ok: true, factors: secondFactorMethodsOf(ticket) }
     }
     this.#headers = { cookie: `PVEAuthCookie=${encodeURIComponent(ticket)}`, csrfpreventiontoken: CSRFPreventionToken }
     return { ok: true }
@@ -89,7 +89,7 @@ export class AdminSession {
  * Returns the factors in a challenge ticket that a user can type. The challenge is percent-encoded JSON such as
  * `{"totp":true,"recovery":[0,1]}`.
  */
-export function typedFactorsOf(ticket: string): readonly TypedFactor[] {
+export function secondFactorMethodsOf(ticket: string): readonly TypedFactor[] {
   const [encoded = ''] = ticket.slice(CHALLENGE_PREFIX.length).split(':')
   const challenge = parseJsonObject(new URLSearchParams(`json=${encoded}`).get('json') ?? '') ?? {}
   return (['totp', 'yubico', 'recovery'] as const).filter((factor) => {

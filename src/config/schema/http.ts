@@ -40,7 +40,7 @@ const openId = section({
   issuer: z
     .string()
     .refine((url) => isPlainUrl(url) && HTTPS_OR_LOOPBACK.test(url), 'an address with https:// is expected')
-    .describe('The issuer, exactly as the provider gives it. Plain HTTP is accepted only on this machine.'),
+    .describe('The issuer URL, exactly as the provider publishes it. Plain HTTP is allowed only for localhost.'),
   clientId: nonEmptyString.describe('The client ID registered with the provider.'),
   clientSecret: secret().describe(
     'The client secret. It is sent as `client_secret_basic`, or as `client_secret_post` if the provider rejects its URL-encoded form.',

@@ -204,7 +204,7 @@ describe('resolution', () => {
     [
       'PveGuestDown',
       'home/qemu/100',
-      'Alerts are now silenced by a tag for g100 (100).',
+      'Alerts for g100 (100) are now silenced by a tag.',
       stoppedWith({ tags: ['no-alert'] }),
     ],
     ['PveGuestDown', 'home/qemu/100', 'g100 (100) is hibernated.', stoppedWith({ lock: 'suspended' })],

@@ -61,7 +61,7 @@ function diagnoseFeeding(timer: NonNullable<GuestBoot['timer']>, feeders: GuestI
     return { verdict: 'fed', sentence: `${who} feeds /dev/${timer.name}, with a timeout of ${timer.timeoutS} s.` }
   }
   const [other] = feeders
-  const instead = other === undefined ? '' : ` ${other.program} feeds /dev/${other.timer}, which is another device.`
+  const instead = other === undefined ? '' : ` ${other.program} feeds a different watchdog device, /dev/${other.timer}.`
   return { verdict: 'unfed', sentence: `No program has opened /dev/${timer.name}.${instead}` }
 }
 

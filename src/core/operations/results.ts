@@ -36,9 +36,9 @@ export function handleCommandResult(draft: Draft, id: string, result: CommandRes
     case 'disarm':
       return handleDisarmResult(draft, current, command, result)
     case 'off':
-      return handleOffResult(draft, current, command, result)
+      return handlePowerOffResult(draft, current, command, result)
     case 'on':
-      return handleOnResult(draft, current, command, result)
+      return handlePowerOnResult(draft, current, command, result)
     case 'read':
       return handleReadResult(draft, current, command, result)
   }
@@ -102,7 +102,7 @@ function handleDisarmResult(draft: Draft, operation: PowerOperation, command: Co
   draft.wakeIn(done ? 0 : TIMER_DISARM_RETRY_MS)
 }
 
-function handleOffResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
+function handlePowerOffResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
   const leg = operation.legs[command.leg] as OutletProgress
   const sent = result.outcome !== 'not-sent' && result.outcome !== 'failed'
   const landsUntil = later(draft.now, slowestCommandMsOf(draft, leg))
@@ -123,7 +123,7 @@ function handleOffResult(draft: Draft, operation: PowerOperation, command: Comma
   handleIneffectiveOff(draft, operation, command.leg, result.sentence, backoffMs(leg.attempts, IDENTIFY_BACKOFF_MAX_MS))
 }
 
-function handleOnResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
+function handlePowerOnResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
   const leg = operation.legs[command.leg] as OutletProgress
   if (leg.step !== 'turning-on') return
   if (result.outcome === 'ok' && result.reading?.state === 'on')

@@ -43,7 +43,7 @@ export function cephWithout({ model, settings, ceph: layout }: FailoverFacts, no
     const outcome = blocked.every(({ hasCustomRule }) => hasCustomRule) ? 'unknown' : 'blocked'
     return { outcome, reason: list(reasons), pools: blocked.map(({ name }) => name) }
   }
-  // Ceph's health is polled more often than its layout, and it also shows whether copies are still being rebuilt.
+  // Ceph's health is polled more often than its topology, and it also shows whether recovery is still in progress.
   const isAllUp = osds.every(({ up }) => up) && monitors.every(({ inQuorum }) => inQuorum)
   const degradedChecks = model.ceph.value.checks.filter(isCephDegradedBy)
   if (isAllUp && degradedChecks.length > 0)

@@ -9,7 +9,7 @@ import type { Cause, Member, Site } from './types.ts'
 import { roughDuration } from './words.ts'
 
 const MAX_TITLE_LENGTH = 120
-/** The notices that end a rolling update or a test. */
+/** The one-time alerts that report the end of a rolling update or a recovery test. */
 const RUN_REPORTS: readonly unknown[] = ['UpdateEnded', 'ProxmoxRecoveryTestEnded']
 
 /** Summarizes a problem that has ended: how long it lasted, what was done, and its cause if that is known. */
@@ -57,8 +57,8 @@ function finalDescription(members: readonly Member[]): string {
 }
 
 /**
- * Reports whether an alert for the cause itself is still firing. A cause can disappear from the list without being
- * resolved, for example because its host has become part of a storm.
+ * Reports whether an alert for the cause itself is still firing. A problem can drop off the problem list without
+ * being resolved, for example when it is merged into an outage of several hosts.
  */
 function isCauseFiring(members: readonly Member[]): boolean {
   return members.some(({ alert, role }) => role === 'cause' && alert.status === 'firing')

@@ -30,7 +30,7 @@ export const JOURNAL_RULES: readonly ((end: BootLogTail, evidence: RebootEvidenc
 ]
 
 /** Returns the confidence of circumstantial evidence, which is lower if the end of the log is missing. */
-function circumstantialConfidence({ endMissing }: BootLogTail): Confidence {
+function indirectEvidenceConfidence({ endMissing }: BootLogTail): Confidence {
   return endMissing ? 'possible' : 'probable'
 }
 
@@ -102,7 +102,7 @@ function detectSelfFence(end: BootLogTail): RebootDiagnosis | undefined {
   const ended = detectWatchdogMuxExit(end, recent)
   if (ended !== undefined) return ended
   if (warned === undefined || (end.beforeEndMs(warned) ?? Infinity) > EXPIRY_WARNING_WINDOW_MS) return undefined
-  return { cause, confidence: circumstantialConfidence(end), lines: evidenceLinesOf(end, quorum, warned) }
+  return { cause, confidence: indirectEvidenceConfidence(end), lines: evidenceLinesOf(end, quorum, warned) }
 }
 
 /** Detects that watchdog-mux exited without closing the watchdog device, or that the device reset the node. */
@@ -121,7 +121,7 @@ function detectWatchdogMuxExit(end: BootLogTail, recent: readonly Clue[]): Reboo
   const fired = lastClue(recent, 'softdog-fired')
   if (fired !== undefined) return { cause: 'watchdog-reset', confidence: 'certain', lines: evidenceLinesOf(end, fired) }
   if (open === undefined || hasOnlyKernelLines(end)) return undefined
-  return { cause: 'watchdog-reset', confidence: circumstantialConfidence(end), lines: evidenceLinesOf(end, open) }
+  return { cause: 'watchdog-reset', confidence: indirectEvidenceConfidence(end), lines: evidenceLinesOf(end, open) }
 }
 
 /**
@@ -147,7 +147,7 @@ function inferUnloggedSelfFence(end: BootLogTail, { also }: RebootEvidence): Reb
   if (quorum === undefined || (end.beforeEndMs(quorum) ?? Infinity) > QUORUM_LOSS_WINDOW_MS) return undefined
   if (!watchdogWasOpen(end) && also.haActive !== true) return undefined
   const lines = evidenceLinesOf(end, lastClue(end.clues, 'ha-active'), quorum, lastClue(end.clues, 'lock-lost'))
-  return { cause: 'quorum-loss-fence', confidence: circumstantialConfidence(end), lines }
+  return { cause: 'quorum-loss-fence', confidence: indirectEvidenceConfidence(end), lines }
 }
 
 /**
@@ -167,7 +167,7 @@ function detectStall(end: BootLogTail): RebootDiagnosis | undefined {
   if (blocked.length === 0) return undefined
   return {
     cause: 'host-stall',
-    confidence: circumstantialConfidence(end),
+    confidence: indirectEvidenceConfidence(end),
     lines: evidenceLinesOf(end, ...blocked.slice(-3)),
   }
 }

@@ -43,7 +43,7 @@ export function describeDependencies(
   })
   const lost = relied.filter((each) => each.what === 'channel' && ownerOf(each)?.comesBack === false)
   if (channels.length > 0 && channels.every((channel) => lost.some(({ name }) => name === channel))) {
-    const sentence = 'No channel is left, so nobody is notified.'
+    const sentence = 'No notification channel would be available, so no alerts would be sent.'
     statements.push({ topic: 'watchdog', severity: 'critical', sentence, brief: 'nobody is notified' })
   }
   return home === undefined ? statements : [describeOwnFailure(input, home), ...statements]

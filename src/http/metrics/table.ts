@@ -528,12 +528,12 @@ const FIXED_METRICS = {
   },
   proxmox_watchdog_node_guests_not_started: {
     type: 'gauge',
-    help: 'Whether guests that should start at boot have not run since the node booted; absent if that never happened.',
+    help: 'Whether guests that should start at boot have not run since the node booted. Absent if none has ever failed to start.',
     labels: NODE_LABELS,
   },
   proxmox_watchdog_node_fence_countdown: {
     type: 'gauge',
-    help: 'Whether the node’s journal shows that its watchdog is about to reset it; absent if that never happened.',
+    help: 'Whether the node’s journal warns of an imminent watchdog reset. Absent if no such warning has been logged.',
     labels: NODE_LABELS,
   },
   proxmox_watchdog_node_rebooted_unexpectedly: {

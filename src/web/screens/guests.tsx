@@ -50,12 +50,7 @@ export function GuestsScreen({ cluster, overview }: { cluster: string; overview:
         <p>No such Proxmox cluster is configured.</p>
       ) : (
         <section class="card" aria-label="Guests">
-          <TextField
-            label="Find a guest"
-            placeholder="name, number, node, state or tag"
-            value={search}
-            set={setSearch}
-          />
+          <TextField label="Find a guest" placeholder="name, VMID, node, state or tag" value={search} set={setSearch} />
           <FetchedContent from={fetched}>
             {({ guests, outdated }) => (
               <>

@@ -34,7 +34,7 @@ export function readFacts(node: string, report: ScriptReport): HostFacts | undef
     servicesDown: servicesDown(report),
     problems: hostProblems(node, report),
     ...readStorageRoles(report),
-    ...(report.has('upgrade') && { upgrade: readUpgrade(node, report) }),
+    ...(report.has('upgrade') && { upgrade: parseUpgradeStatus(node, report) }),
   }
 }
 
@@ -78,7 +78,7 @@ function servicesDown(report: ScriptReport): string[] {
   ].filter((name) => systemdUnitState(report, name).enabled && !systemdUnitState(report, name).active)
 }
 
-function readUpgrade(node: string, report: ScriptReport): UpgradeUnit {
+function parseUpgradeStatus(node: string, report: ScriptReport): UpgradeUnit {
   const state = report.one('upgrade')
   switch (state) {
     case 'missing':

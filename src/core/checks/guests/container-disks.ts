@@ -40,7 +40,7 @@ const diskFull: CheckAlert = {
     return guest.running === false && shouldRun(guest) === false
   },
   resolution: guestResolutionMessage((name, guest) => {
-    if (isSilenced(guest)) return `Alerts are now silenced by a tag for ${name}.`
+    if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`
     const ratio = diskRatio(guest)
     return ratio === undefined
       ? `${name} is stopped and not expected to run, so its disk is no longer checked.`

@@ -63,7 +63,7 @@ const guestDown: CheckAlert = {
   },
   resolution: guestResolutionMessage((name, guest) => {
     if (guest.running === true) return `${name} is running again.`
-    if (isSilenced(guest)) return `Alerts are now silenced by a tag for ${name}.`
+    if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`
     return isHibernated(guest) ? `${name} is hibernated.` : `${name} is no longer expected to run.`
   }),
 }

@@ -98,7 +98,7 @@ const guestFrozen: CheckAlert = {
     return isGuestListFresh(context) && (guest === undefined || guest.running !== undefined || isSilenced(guest))
   },
   resolution: guestResolutionMessage((name, guest) => {
-    if (isSilenced(guest)) return `Alerts are now silenced by a tag for ${name}.`
+    if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`
     if (guest.frozen !== undefined) return `${name} is now paused on purpose.`
     return guest.running === true ? `${name} is running again.` : `${name} is no longer frozen, but stopped.`
   }),

@@ -97,7 +97,7 @@ const oomKilled: CheckAlert = {
     return guest.running === false && shouldRun(guest) === false && elapsedMs(since, context.now) > DAY
   }),
   resolution: guestResolutionMessage((name, guest) => {
-    if (isSilenced(guest)) return `Alerts are now silenced by a tag for ${name}.`
+    if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`
     return guest.running === true ? `${name} is running again.` : `${name} is still stopped, but not expected to run.`
   }),
 }

@@ -87,7 +87,7 @@ export const alertmanagerDriver = {
 /** Parses `alertmanager://user:password@host:9093/path`, which uses http, or `alertmanagers://`, which uses https. */
 export function fromUrl(url: URL): ShortUrlResult<AlertmanagerSettings> {
   if (url.search !== '' || url.hash !== '') return invalidShortUrl('nothing is expected after the path')
-  if (url.host === '') return invalidShortUrl('the host of an Alertmanager is expected')
+  if (url.host === '') return invalidShortUrl('an Alertmanager host name is expected')
   const user = tryDecode(url.username)
   const password = tryDecode(url.password)
   if (user === undefined || password === undefined)
