@@ -32,7 +32,7 @@ const NO_ALERTING: AlertingConfiguration = {
 }
 
 /** The daemon reads from the configuration only what the policy does not contain. */
-const NOTHING_ELSE = { alerting: NO_ALERTING, proxmox: [], hosts: [], http: {} } as unknown as Configuration
+const NOTHING_ELSE = { alerting: NO_ALERTING, proxmox: [], pbs: [], hosts: [], http: {} } as unknown as Configuration
 
 const POLICY: Policy = {
   ...DEFAULT_POLICY,
