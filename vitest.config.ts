@@ -39,7 +39,7 @@ function projectName(file: string): string {
 function project([name, include]: [string, string[]]) {
   const schedule = name.startsWith('computing')
     ? { sequence: { groupOrder: 1 }, maxWorkers: '100%' }
-    : { sequence: { groupOrder: 2 }, maxWorkers: process.env[SUITE_VARIABLE] === 'system' ? 5 : 4 }
+    : { sequence: { groupOrder: 2 }, maxWorkers: process.env[SUITE_VARIABLE] === 'system' ? 7 : 4 }
   const cap = name.startsWith('capped') && {
     execArgv: capFlags(TEST_HEAP_MIB),
     setupFiles: ['test/limits/require-cap.ts'],
