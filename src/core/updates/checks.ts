@@ -89,6 +89,11 @@ function quorumBlockers(state: State, { site, node: { node } }: HostContext): Ho
     const remedy = `Add a QDevice or a node${isOneOfTwo ? ', or set updates.twoNodes to disarm-ha' : ''}.`
     return [{ code: 'quorum-cost', sentence: lasting ? `${sentence} ${remedy}` : sentence, lasting }]
   }
+  // The margin treats the QDevice as independent of the nodes.
+  if (site.qdeviceNode === node && margin.presentVotes - 1 - margin.qdeviceVotes < margin.neededVotes) {
+    const sentence = `${node} runs the QDevice of its own cluster, so the cluster would lose quorum without it. Move the QDevice to another machine.`
+    return [{ code: 'quorum-cost', sentence, lasting: true }]
+  }
   return waitIf(
     !nodes.some((other) => other.node !== node && other.answers),
     'single-endpoint',

@@ -109,8 +109,8 @@ const MUTANTS: readonly (readonly [name: string, file: string, from: string, to:
   ],
   [
     'the node of the QDevice is tested',
-    'updates/proof/checks.ts',
-    'site.qdeviceNode === node.node',
+    'updates/checks.ts',
+    'site.qdeviceNode === node',
     'false',
     'a node that runs the QDevice',
   ],

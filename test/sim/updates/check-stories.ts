@@ -29,6 +29,10 @@ const onLastHost = (fault: object) => (night: UpdateNight) => Object.assign(nigh
 
 export const checkStories: Stories = {
   'two nodes without a third vote are refused': refuses('quorum-cost', { nodes: 2 }),
+  'one of two nodes is refused if it also runs the QDevice': refuses('quorum-cost', {
+    nodes: 2,
+    cluster: { qdevice: { algorithm: 'ffsplit', host: 'pve1' } },
+  }),
   'a QDevice that does not vote is refused': refuses(
     'qdevice',
     { nodes: 2, cluster: QDEVICE },

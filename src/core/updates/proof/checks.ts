@@ -51,11 +51,6 @@ export function cutBlockers(
       'A cluster of two nodes needs a QDevice before one of them may lose power in a test.',
     ),
     ...stopIf(
-      site.qdeviceNode === node.node,
-      'quorum-cost',
-      `${name} runs the QDevice of its own cluster, so both votes would be lost at once. Move the QDevice to another machine.`,
-    ),
-    ...stopIf(
       served.length > 0,
       'serves-storage',
       `${name} serves storage to other machines (${list(served)}), which would hang without it.`,
