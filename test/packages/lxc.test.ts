@@ -203,6 +203,7 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
       Continue? [Y/n] y
 
       Container 101 (watchdog) is running at 192.168.1.50.
+      Granting the privileges that the chosen features need.
       The installation is complete. To use the command line, run: pct enter 101
       "
     `)
