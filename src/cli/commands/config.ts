@@ -1,4 +1,5 @@
 import { Command } from 'commander'
+import { count } from '../../core/phrase.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
 import { reloadCommand } from './reload.ts'
@@ -54,20 +55,16 @@ async function checkConfig(cli: Cli, file: string | undefined, options: CheckOpt
   const found = [...doubts, ...risks(configuration, inspectMachine())]
   const { hosts, powerDevices, references, alerting, mode } = configuration
   const counts = [
-    pluralize(hosts.length, 'host'),
-    pluralize(powerDevices.length, 'power device'),
-    pluralize(references.length, 'reference'),
-    pluralize(alerting.channels.length, 'channel'),
+    count(hosts.length, 'host'),
+    count(powerDevices.length, 'power device'),
+    count(references.length, 'reference'),
+    count(alerting.channels.length, 'channel'),
   ]
   terminal.out(`${configuration.file ?? 'The environment'} can be used: mode ${mode}, ${counts.join(', ')}.`)
   for (const { sentence } of warnings) terminal.out(`warning: ${sentence}`)
   for (const { code, sentence, remedy } of found) terminal.out(`risk: ${sentence} ${remedy} [${code}]`)
   for (const sentence of unheard) terminal.out(`note: ${sentence}`)
   return options.strict === true && found.length + warnings.length > 0 ? 'configuration' : 'ok'
-}
-
-function pluralize(count: number, what: string): string {
-  return `${count} ${what}${count === 1 ? '' : 's'}`
 }
 
 async function showConfig(cli: Cli, file: string | undefined): Promise<Exit> {
