@@ -363,7 +363,7 @@ export type GuestConfig = {
 
 export type MappingKind = 'pci' | 'usb' | 'dir'
 
-/** What a guest needs from a node in order to start there. */
+/** The resources that a guest needs from a node in order to start there. */
 export type GuestNeeds = {
   readonly disks: readonly {
     readonly storage: string

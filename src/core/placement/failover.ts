@@ -15,7 +15,7 @@ import {
   storagesServedBy,
 } from './site.ts'
 
-/** What HA does with one guest after its node has failed, provided that the cluster keeps quorum and HA is armed. */
+/** The outcome of HA recovery for one guest, provided that the cluster keeps quorum and HA is armed. */
 export type Failover = {
   readonly guest: GuestModel
   /**

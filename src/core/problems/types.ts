@@ -75,7 +75,7 @@ type ProblemBase = {
   readonly detail?: string
   readonly doing?: string
   readonly due?: Due
-  /** What the operator needs to know or do. */
+  /** The information or instruction for the operator. */
   readonly action?: string
   readonly sinceMs: number
   readonly host?: string

@@ -68,7 +68,7 @@ export type BackupServerContext = CheckContext & { readonly clusters: readonly C
 
 /** A problem that a check has found. */
 export type Finding = {
-  /** What is affected, such as `pve1/tank`. It is empty for the cluster or server itself. */
+  /** The affected object, such as `pve1/tank`. It is empty for the cluster or server itself. */
   readonly subject: string
   /** The description shown to users. It must not contain elapsed times, so that it changes only when the facts do. */
   readonly sentence: string
@@ -92,7 +92,7 @@ export type CheckAlert<Context = ClusterContext> = {
   readonly about: ClusterSubjectKind | 'cluster' | readonly string[]
   /** The description of the alert in the reference documentation. */
   readonly means: string
-  /** What to do first, as a full sentence. */
+  /** The first step for the operator, as a full sentence. */
   readonly firstStep: string
   /** How long a finding must last before the alert fires. */
   readonly forMs: number
@@ -159,7 +159,7 @@ export type CheckRow = {
 /** Something that a check cannot evaluate even though the data was read successfully. */
 export type Unwatched = {
   readonly node?: string
-  /** What is not watched, such as `the schedule of backup job daily`. */
+  /** The data that cannot be checked, such as `the schedule of backup job daily`. */
   readonly what: string
   /** The reason, as a full sentence. */
   readonly why: string

@@ -122,7 +122,7 @@ function endsReading(code: ApiFailure): boolean {
   return hasHung(code) || code === 'aborted'
 }
 
-/** What is known about one reading of one node. */
+/** The current state of one reading of one node. */
 export type ReadingState<T> =
   | { readonly state: 'known'; readonly value: T; readonly at: At }
   | { readonly state: 'not-applicable' }
