@@ -37,7 +37,7 @@ const says = (exit: string, words: RegExp) => ({ exit, text: expect.stringMatchi
 test('a recovery test shows its plan or its refusal, and does not begin without confirmation', async () => {
   const { night, verify } = await openCluster()
   const args = 'pve1 --drain --accept-risk --no-wait'
-  expect(await verify('pve1 --drain --yes')).toEqual(says('no', /cannot begin.*never been proved.*--accept-risk/s))
+  expect(await verify('pve1 --drain --yes')).toEqual(says('no', /cannot begin.*never been verified.*--accept-risk/s))
   expect(await verify(`${args} --plan --yes`)).toEqual(says('ok', /strip\/0 off for 30 s.*app .*may lose power/s))
   expect(await verify(args)).toEqual(says('usage', /pass --yes/))
   expect(night.sim.durable.updateRuns).toEqual({})
@@ -73,7 +73,7 @@ test('a host that a test has cut is shown as planned work with an expected end',
 })
 
 test.for([
-  ['pve1', 'ok', /turn outlet strip\/0 off.*Recovery test finished.*is proved.*pve1 +passed/s],
+  ['pve1', 'ok', /turn outlet strip\/0 off.*Recovery test finished.*passed the recovery test.*pve1 +passed/s],
   ['pve3', 'unproven', /did not pass. pve2 stopped responding/],
 ] as const)('following the test of %s ends with the exit status %s', async ([host, exit, words]) => {
   const { night, verify } = await openCluster()

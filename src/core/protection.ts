@@ -44,9 +44,14 @@ export function protectionGaps(state: State, installation: Installation): Protec
     add('restart-needed', sentence, 'systemctl restart proxmox-watchdog')
   }
   if (!hasProxmox) add('no-proxmox', 'Guests, storage, quorum and backups are not monitored.', setup('proxmox'))
-  if (channelCount === 0) add('no-channel', 'Nobody is notified when something fails.', setup('notifications'))
+  if (channelCount === 0)
+    add('no-channel', 'No notification channel is configured, so you will get no alerts.', setup('notifications'))
   if (heartbeatCount === 0) {
-    add('no-heartbeat', 'There is no heartbeat, so nobody notices if the watchdog stops.', setup('notifications'))
+    add(
+      'no-heartbeat',
+      'No heartbeat is configured, so you will not be alerted if the watchdog stops.',
+      setup('notifications'),
+    )
   }
   // The watchdog never power-cycles the host that it runs on, so that host needs no outlet.
   const others = hosts.filter(({ runsHere }) => !runsHere)
@@ -65,6 +70,6 @@ export function protectionGaps(state: State, installation: Installation): Protec
     add('outlet-unproven', `${subject} not been verified.`, `proxmox-watchdog outlets verify ${first}${drain}`)
   }
   if (mode === 'dry-run')
-    add('dry-run', 'The watchdog is in dry-run, so it only reports what it would do.', setup('act'))
+    add('dry-run', 'The watchdog is in dry-run mode, so it only reports what it would do.', setup('act'))
   return gaps
 }

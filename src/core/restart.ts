@@ -170,7 +170,7 @@ function restoreFromBreadcrumb(draft: Draft, crumb: FoundBreadcrumb): void {
   if (device === undefined) {
     draft.report(
       'breadcrumb-orphaned',
-      `Outlet ${key} of ${crumb.target} was turned off by the watchdog ${durationText(elapsedMs(crumb.offAt, draft.now))} ago (${crumb.reason}), but ${crumb.device} is not configured any more. Turn it on by hand.`,
+      `Outlet ${key} of ${crumb.target} was turned off by the watchdog ${durationText(elapsedMs(crumb.offAt, draft.now))} ago (${crumb.reason}), but ${crumb.device} is no longer configured. Turn the outlet on manually.`,
       about,
     )
     return
@@ -235,7 +235,7 @@ export function prepareToStop(draft: Draft): void {
     } else if (operation.barrier === 'holding' && allTimersArmed(operation)) {
       draft.report(
         'cycle-cut-short',
-        `${operation.target} stays off while the watchdog stops: a timer inside the device turns it on.`,
+        `${operation.target} will stay off while the watchdog stops. The power device’s timer will turn it back on.`,
         {
           host: operation.target,
           intent: operation.id,
@@ -243,7 +243,7 @@ export function prepareToStop(draft: Draft): void {
         },
       )
     } else if (operation.barrier === 'all-off' || operation.barrier === 'holding') {
-      draft.report('cycle-cut-short', `${operation.target} is being turned on now: the watchdog is stopping.`, {
+      draft.report('cycle-cut-short', `${operation.target} is being turned on now because the watchdog is stopping.`, {
         host: operation.target,
         intent: operation.id,
       })

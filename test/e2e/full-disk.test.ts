@@ -48,7 +48,7 @@ describe.skipIf(reason !== undefined)('a full disk', () => {
     fill(daemon)
     await site.lab.act({ kind: 'hang', host: 'pve1' })
     await daemon.logs(/The state cannot be written \(full\).*disk is full/)
-    await daemon.logs(/pve1 is not power-cycled now: [^"]*The state cannot be written/)
+    await daemon.logs(/pve1 will not be power-cycled for now: [^"]*The state cannot be written/)
     const health = await daemon.get('/healthz')
     expect(health.status).toBe(503)
     expect(JSON.parse(health.text)).toMatchObject({
@@ -103,7 +103,7 @@ describe.skipIf(reason !== undefined)('a full disk', () => {
     expect(await until(() => over().catch(() => false))).toBe(true)
     expect((await daemon.get('/healthz')).status).toBe(503)
     await site.lab.act({ kind: 'hang', host: 'pve2' })
-    await daemon.logs(/pve2 is not power-cycled now/)
+    await daemon.logs(/pve2 will not be power-cycled for now/)
     expect(site.lab.state().switchings).toEqual([])
     expect(await daemon.stop()).toEqual({ code: 0, signal: null })
   })

@@ -47,7 +47,7 @@ test('the lab plans, pauses, resumes, aborts and finishes updates, and ends a hu
   await command('updates pause')
   expect(await status()).toMatchObject({ state: 'paused' })
   expect(await command('updates resume', 1)).toContain(
-    'pve3 runs kernel 6.14.11-4-pve instead of 6.14.11-5-pve, and keeps it as its default. Its reboot hung.',
+    'pve3 is running kernel 6.14.11-4-pve instead of 6.14.11-5-pve, and will keep booting the old kernel by default. Its reboot hung.',
   )
   await prints('Outlet strip/2 of pve3 is verified off')
   await command('updates abort')

@@ -37,7 +37,9 @@ describe.concurrent('SIGTERM in mid-cycle', () => {
   test('on SIGTERM in mid-cycle the daemon exits immediately if the strip’s timer is armed, and the next start takes over', async (context) => {
     const { site, daemon } = await cutsPower(context, true)
     expect(await daemon.stop()).toEqual({ code: 0, signal: null })
-    expect(daemon.stdout).toMatch(/stays off while the watchdog stops: a timer inside the device turns it on/)
+    expect(daemon.stdout).toMatch(
+      /will stay off while the watchdog stops\. The power device’s timer will turn it back on/,
+    )
     expect(site.outlet(1)).toMatchObject({ on: false, timer: { on: true, fired: false } })
     expect(site.marks()).toHaveLength(1)
     const next = site.start()
@@ -49,7 +51,7 @@ describe.concurrent('SIGTERM in mid-cycle', () => {
   test('on SIGTERM in mid-cycle without a timer, the daemon turns the outlet on and then exits with 0', async (context) => {
     const { site, daemon } = await cutsPower(context, false)
     expect(await daemon.stop()).toEqual({ code: 0, signal: null })
-    expect(daemon.stdout).toMatch(/pve2 is being turned on now: the watchdog is stopping/)
+    expect(daemon.stdout).toMatch(/pve2 is being turned on now because the watchdog is stopping/)
     expect(site.outlet(1)?.on).toBe(true)
     expect(site.marks()).toEqual([])
     const next = site.start()
@@ -72,7 +74,7 @@ describe.concurrent('SIGTERM in mid-cycle', () => {
     const { site, daemon } = await cutsPower(context, false)
     await site.lab.act({ kind: 'strip-offline', strip: 'strip' })
     daemon.signal('SIGTERM')
-    await daemon.logs('is being turned on now: the watchdog is stopping')
+    await daemon.logs('is being turned on now because the watchdog is stopping')
     daemon.signal('SIGTERM')
     const { round } = await daemon.status()
     expect(round.number).toBeGreaterThan(0)

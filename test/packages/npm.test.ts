@@ -51,7 +51,7 @@ describe.skipIf(why !== '')(`installed by npm${why}`, () => {
     await run('npm', ['install', '-g', '--prefix', prefix, `git+file://${await repository()}`])
     const program = join(prefix, 'bin/proxmox-watchdog')
     const { stdout } = await run(program, ['start'])
-    expect(stdout).toMatch(/pve3 answers again after .* \(1 power cycle\)/)
+    expect(stdout).toMatch(/pve3 is responding again after .* \(1 power cycle\)/)
     const shipped = readdirSync(join(prefix, 'lib/node_modules/proxmox-watchdog')).sort()
     expect(shipped).toEqual(['LICENSE', 'README.md', 'bin', 'deploy', 'dist', 'node_modules', 'package.json'])
   })

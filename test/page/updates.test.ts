@@ -31,7 +31,7 @@ test('an update is planned, started, followed, paused, resumed and aborted on th
   expect(daemon.state().updateRuns).toEqual({})
   expect(await act(updates, 'Start update', 'update')).toContain('has started')
   expect(daemon.night.installs('pve2').run.by).toContain('admin')
-  await shows(card(page, 'Status'), /Rolling update: 1 of 3 hosts done.*Installing the updates on pve2, done in about/)
+  await shows(card(page, 'Status'), /Rolling update: 1 of 3 hosts done.*Installing updates on pve2, done in about/)
   await shows(updates, /1 of 3 hosts done.*pve1 updated.*pve2 upgrading for .*pve3 pending/i)
   expect(await accessibilityProblems(page)).toEqual([])
 

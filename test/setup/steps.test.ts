@@ -256,7 +256,7 @@ describe('with a running watchdog', () => {
   test('setup act lists what is unproven, and switches only after an explicit yes', async () => {
     const { site, mode } = await running()
     const declined = await site.setup('act', {}, [['act anyway', ENTER]])
-    expect(declined).toMatchObject({ exit: 'no', output: expect.stringMatching(/no heartbeat.*setup notifications/s) })
+    expect(declined).toMatchObject({ exit: 'no', output: expect.stringMatching(/No heartbeat.*setup notifications/s) })
     expect((await site.setup('act', {}, [['act anyway', CANCEL]])).exit).toBe('interrupted')
     expect(mode()).toBe('dry-run')
     expect((await site.setup('act', {}, [['act anyway', true]])).exit).toBe('ok')

@@ -64,7 +64,7 @@ export type ProblemMessage = { readonly sending: Sending; readonly text: Problem
 
 const STARTS: readonly AlertEventKind[] = ['firing', 'escalated', 'notice']
 const MAX_CONSEQUENCES = 10
-const SEE_NEWER = 'There is a newer message about this.'
+const SEE_NEWER = 'There is a newer message about this problem.'
 const POST_COMING_MS = 30_000
 /** Battery readings change constantly, so a message that shows them is refreshed only at this interval. */
 const BATTERY_REFRESH_MS = 5 * 60_000
@@ -155,7 +155,7 @@ function isReminderDue(occasion: Occasion, { acknowledgedBy }: Problem): boolean
 function currentText(occasion: Occasion): ProblemText {
   const { record, members, inhibited, nowMs } = occasion
   const settling = {
-    doing: record.cause.planned ? undefined : 'It seems to be resolved, and the watchdog is waiting to be sure',
+    doing: record.cause.planned ? undefined : 'The problem appears to be resolved; waiting to confirm',
     due: undefined,
     action: undefined,
     effects: [],
@@ -182,7 +182,7 @@ function currentText(occasion: Occasion): ProblemText {
     doing === undefined ? '' : progressText(doing, due?.what, due && due.atMs - nowMs),
     action === undefined || asking !== undefined ? '' : `Needs you: ${action}`,
     ...bullets(rest.map(({ sentence }) => sentence)),
-    inhibited > 0 ? `• ${count(inhibited, 'more alert is', 'more alerts are')} inhibited by it` : '',
+    inhibited > 0 ? `• ${count(inhibited, 'more alert is', 'more alerts are')} inhibited by this problem` : '',
   ]
   // Cap the severity, so that a channel that receives only warnings is not paged for their more severe cause.
   const loudest = highestSeverity(members.map(({ alert }) => alert.severity))

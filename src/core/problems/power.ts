@@ -43,12 +43,19 @@ export function powerCause(site: Site): Cause | undefined {
     ],
   }
   if (batteries.length === 0 && outage.mainsBackAt !== undefined) {
-    return { ...common, ...reach, planned: true, severity: 'info', title: 'Mains is back', ...restart(site, outage) }
+    return {
+      ...common,
+      ...reach,
+      planned: true,
+      severity: 'info',
+      title: 'Mains power is back',
+      ...restart(site, outage),
+    }
   }
   // After a forced shutdown, the plan runs even if the UPS is on mains power.
   const isStopping = hostsIn(outage, 'stopping-guests', 'shutting-down').length > 0
   const onBattery = isStopping ? 'Power failure: hosts are being shut down' : common.title
-  const title = batteries.length === 0 ? 'The power failure plan is running' : onBattery
+  const title = batteries.length === 0 ? 'The shutdown plan is running' : onBattery
   return { ...common, ...reach, planned: false, severity: 'critical', title, ...shutdown(site, outage) }
 }
 
@@ -56,7 +63,7 @@ function describeBattery({ state }: Site, stored: StoredUpsState): string {
   const { chargePercent, runtimeMs } = state.upsNow[stored.unit]?.heard ?? stored
   const facts = [
     ...(chargePercent === undefined ? [] : [`is at ${Math.round(chargePercent)} %`]),
-    ...(runtimeMs === undefined ? [] : [`lasts about ${roughDuration(runtimeMs)}`]),
+    ...(runtimeMs === undefined ? [] : [`will last about ${roughDuration(runtimeMs)}`]),
   ]
   const whose = state.policy.ups?.units.length === 1 ? '' : ` of ${stored.unit}`
   return facts.length === 0 ? `UPS ${stored.unit} is on battery.` : `The battery${whose} ${list(facts)}.`
@@ -71,9 +78,9 @@ function shutdown({ state, now }: Site, outage: PowerOutage): Progress {
   const stopping = hostsIn(outage, 'preparing', 'stopping-guests', 'shutting-down')
   if (stopping.length > 0) return { doing: `Shutting down ${someNames(stopping)}` }
   const [next] = upcomingStages(state, outage, now).toSorted((a, b) => a.inMs - b.inMs)
-  if (next === undefined) return { doing: 'Waiting for mains to return' }
+  if (next === undefined) return { doing: 'Waiting for mains power to return' }
   const due = Number.isFinite(next.inMs) ? ({ what: 'starting', atMs: now.wallMs + next.inMs } as const) : undefined
-  return { doing: `The next stage shuts down ${targetsOf(next.stage.plan)}`, due }
+  return { doing: `The next stage will shut down ${targetsOf(next.stage.plan)}`, due }
 }
 
 function targetsOf({ shedTags, hosts }: StagePolicy): string {
@@ -85,7 +92,7 @@ function restart({ state, now }: Site, outage: PowerOutage): Progress {
   const { stableMs = 0, bootPatienceMs = 0 } = state.policy.ups ?? {}
   if (outage.phase === 'on-battery') {
     const atMs = now.wallMs + stableMs - elapsedMs(outage.mainsBackAt ?? now, now)
-    return { doing: 'Waiting to be sure that it is stable', due: { what: 'restart', atMs } }
+    return { doing: 'Waiting to confirm that power is stable', due: { what: 'restart', atMs } }
   }
   const starting = hostsIn(outage, 'starting')
   if (starting.length === 0) {

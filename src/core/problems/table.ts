@@ -102,19 +102,19 @@ const ROWS: Readonly<Record<string, Row>> = {
     role: 'effect',
     by: ['host', 'storage'],
     showsHostAlive: true,
-    together: { title: (amount) => `${amount} backups have failed`, over: 'No backup is failing any more' },
+    together: { title: (amount) => `${amount} backups have failed`, over: 'Backups are no longer failing' },
   },
   PveBackupOverdue: {
     role: 'effect',
     by: ['host', 'storage', SCHEDULER_DOWN],
-    together: { title: (amount) => `${amount} backups are overdue`, over: 'No backup is overdue any more' },
+    together: { title: (amount) => `${amount} backups are overdue`, over: 'Backups are no longer overdue' },
   },
   PbsSnapshotOverdue: {
     role: 'effect',
     by: ['storage'],
     together: {
       title: (amount) => `${amount} guests have no recent snapshot`,
-      over: 'No snapshot is overdue any more',
+      over: 'Snapshots are no longer overdue',
     },
   },
   PbsVerificationFailed: {
@@ -122,7 +122,7 @@ const ROWS: Readonly<Record<string, Row>> = {
     by: [],
     together: {
       title: (amount) => `The backups of ${amount} guests are damaged`,
-      over: 'No damaged backup is reported any more',
+      over: 'Backups are no longer reported as damaged',
     },
   },
   PveGuestNotBackedUp: {
@@ -130,7 +130,7 @@ const ROWS: Readonly<Record<string, Row>> = {
     by: [],
     together: {
       title: (amount) => `${amount} guests are not backed up`,
-      over: 'No guest is without a backup job any more',
+      over: 'All guests now have a backup job',
     },
   },
 

@@ -10,14 +10,14 @@ const DOING: Readonly<Record<HostStep, (host: string) => string>> = {
   checking: (host) => `Checking ${host}`,
   'entering-maintenance': (host) => `Moving the guests off ${host}`,
   draining: (host) => `Moving the guests off ${host}`,
-  upgrading: (host) => `Installing the updates on ${host}`,
+  upgrading: (host) => `Installing updates on ${host}`,
   rebooting: (host) => `Rebooting ${host}`,
   booting: (host) => `Rebooting ${host}`,
-  'starting-guests': (host) => `Starting the guests of ${host}`,
+  'starting-guests': (host) => `Starting the guests on ${host}`,
   'leaving-maintenance': (host) => `Moving the guests back to ${host}`,
   'returning-guests': (host) => `Moving the guests back to ${host}`,
-  observing: (host) => `Watching ${host} before the next host is updated`,
-  finished: (host) => `Finishing ${host}`,
+  observing: (host) => `Monitoring ${host} before the next host is updated`,
+  finished: (host) => `Finishing up on ${host}`,
 }
 
 /**

@@ -40,11 +40,11 @@ export function changesToUndo(run: UpdateRun): readonly string[] {
     ...(maintenance ? [`${host} is in HA maintenance`] : []),
     ...(haRelease?.way === 'disarm' ? ['HA is disarmed'] : []),
     ...(haRelease?.way === 'ignore'
-      ? haRelease.services.map(({ sid, request }) => `the HA resource ${sid} is ignored instead of ${request}`)
+      ? haRelease.services.map(({ sid, request }) => `the HA resource ${sid} is set to ignored instead of ${request}`)
       : []),
     ...(noout ? ['Ceph’s noout flag is set'] : []),
     ...(trial ? [`the previous kernel is the default on ${host}`] : []),
-    ...(away.length > 0 ? [`guests of ${host} are moved or shut down (${away.join(', ')})`] : []),
+    ...(away.length > 0 ? [`guests from ${host} have been migrated or shut down (${away.join(', ')})`] : []),
   ]
 }
 

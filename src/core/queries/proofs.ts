@@ -75,7 +75,7 @@ export function describeProofStage({ step, proof }: HostUpdate): string | undefi
   if (proof === undefined) return undefined
   if (step === 'booting') return proof.cut?.onAt === undefined && !proof.outcome ? 'cutting the power' : 'booting'
   if (proof.outcome !== undefined || (step !== 'rebooting' && step !== 'observing')) return undefined
-  return proof.load === undefined ? 'preparing the power cut' : 'testing the outlet by load'
+  return proof.load === undefined ? 'preparing the power cut' : 'load-testing the outlet'
 }
 
 const LOAD_TEST_CHECK_MS = 10_000

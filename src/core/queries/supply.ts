@@ -88,7 +88,7 @@ export function whyUpsNoLongerBlocks(state: State, unit: UpsUnitPolicy, now: At)
   if (ownMs <= UNRESPONSIVE_UPS_BLOCK_MS || noReplyMs <= emptyMs) return undefined
   const others = state.policy.ups?.units ?? []
   const witness = others.find((one) => hasFreshStatus(state, one, now) && powerSourceOf(state, one, now) === 'mains')
-  if (witness !== undefined) return `UPS ${witness.name} is on mains`
+  if (witness !== undefined) return `UPS ${witness.name} is on mains power`
   return noReplyMs > emptyMs + UNCONFIRMED_MAINS_WAIT_MS ? 'nothing indicates a power failure' : undefined
 }
 

@@ -14,19 +14,20 @@ const ADVICE: Readonly<Record<RebootCause, string>> = {
     'Find out why watchdog-mux exited: an OOM kill, or a manual kill. It must keep running while HA is active.',
   'watchdog-reset':
     'Check netconsole and the last minute of the journal to see why the watchdog was not fed, such as high load, hung storage or lost quorum.',
-  'host-stall': 'Check its disks, cables, disk controller and memory, then its load.',
+  'host-stall': 'Check the node’s disks, cables, disk controller and memory, then its load.',
   'network-card-hang':
-    'Turn off the card’s offloads: `ethtool -K PORT tso off gso off gro off`. With `nodes.networkCards`, the node keeps them off and can reset a hung card.',
+    'Turn off the network card’s offloads: `ethtool -K PORT tso off gso off gro off`. With `nodes.networkCards`, the node keeps them off and can reset a hung card.',
   'hardware-error':
     'Undo any overclocking, update firmware and microcode, then test memory, CPU and power supply. A machine check decoder can name the faulty part.',
   panic: 'Save the full panic message. Try another kernel, and test the memory.',
   'power-loss': 'Check the outlet, the cable, the power supply and the UPS.',
-  'hard-reset': 'Find out who had access to the machine, and check the event log of its management controller.',
+  'hard-reset': 'Find out who had access to the machine, and check the management controller’s event log.',
   'own-cycle': 'Find out why it stopped responding: `events --host` shows what happened before the power cycle.',
   'clean-reboot': 'No action is needed if this was intentional.',
   'clean-shutdown': 'No action is needed if this was intentional.',
   update: 'No action is needed. The node is running the new kernel.',
-  'abrupt-undetermined': 'To catch the cause next time, set up netconsole and pstore, and monitor its outlet and UPS.',
+  'abrupt-undetermined':
+    'To catch the cause next time, set up netconsole and pstore, and monitor the node’s outlet and UPS.',
   'cannot-tell': 'To catch the cause next time, keep a persistent journal, grant Sys.Syslog, and set up netconsole.',
 }
 
@@ -41,9 +42,9 @@ export function adviceFor({ cause, before }: { readonly cause: RebootCause; read
 
 /** The evidence that would confirm each cause, for cases where several causes leave the same logs. */
 export const CONFIRMING_EVIDENCE: Readonly<Partial<Record<RebootCause, string>>> = {
-  'power-loss': 'a record of its outlet or UPS, or other machines that failed at the same time',
+  'power-loss': 'outlet or UPS history, or other machines that failed at the same time',
   panic: 'netconsole, pstore, or a kernel dump',
-  'hard-reset': 'the event log of its management controller',
-  'watchdog-reset': 'netconsole, which receives `softdog: Initiating system reboot`, or HA active and quorum lost',
+  'hard-reset': 'the management controller’s event log',
+  'watchdog-reset': '`softdog: Initiating system reboot` in netconsole, or a loss of quorum while HA was active',
   'host-stall': 'blocked tasks, lockups or I/O errors in netconsole',
 }

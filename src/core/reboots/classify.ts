@@ -158,7 +158,7 @@ function describeDiagnosis(
 
 const CONFIDENCE_NOTES: Readonly<Record<Confidence, string>> = {
   certain: '',
-  probable: ' This is probable, but not certain.',
+  probable: ' This cause is likely, but not certain.',
   possible: ' This is only a guess.',
 }
 
@@ -184,8 +184,8 @@ function missingEvidence(evidence: RebootEvidence, { cause, confidence }: Reboot
     missing.push('the kernel messages that pstore saved in /var/lib/systemd/pstore on the node')
   if (!isUnknownCause(cause)) return missing
   if (current === undefined) missing.push('the start of the current boot’s journal')
-  if (also.haActive === undefined) missing.push('whether HA was active on it')
-  if (also.upsLost === undefined && also.outletOff === undefined) missing.push('a record of its UPS or outlet')
-  if (also.controller === undefined) missing.push('the event log of its management controller')
+  if (also.haActive === undefined) missing.push('whether HA was active on the node')
+  if (also.upsLost === undefined && also.outletOff === undefined) missing.push('UPS or outlet history for the node')
+  if (also.controller === undefined) missing.push('the management controller’s event log')
   return missing
 }

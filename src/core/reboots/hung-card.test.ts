@@ -23,7 +23,7 @@ test.each([
 ])('a boot that ends with %s names the card', (text, card) => {
   const verdict = why(hangs(90, text))
   expect(verdict).toMatchObject({ cause: 'network-card-hang', confidence: 'probable' })
-  expect(verdict.sentence).toContain(`90 hangs of ${card}.`)
+  expect(verdict.sentence).toContain(`90 hangs on ${card}.`)
   expect(verdict.lines).toHaveLength(2)
 })
 

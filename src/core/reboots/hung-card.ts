@@ -43,7 +43,7 @@ export function detectHungCard(end: BootLogTail): { diagnosis: RebootDiagnosis; 
       confidence: isLasting && !end.endMissing ? 'probable' : 'possible',
       lines: evidenceLinesOf(end, count > 1 ? reports[start] : undefined, last),
     },
-    sentence: `The kernel reported ${count === 1 ? 'a hang' : `${count} hangs`} of ${port}${driver ? ` (${driver})` : ''}.`,
+    sentence: `The kernel reported ${count === 1 ? 'a hang' : `${count} hangs`} on ${port}${driver ? ` (${driver})` : ''}.`,
   }
 }
 

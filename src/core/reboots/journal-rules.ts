@@ -57,7 +57,7 @@ function detectCleanStop(end: BootLogTail, { current, also }: RebootEvidence): R
     return { cause: 'clean-reboot', confidence, lines }
   const shown: EvidenceLine =
     booted === undefined
-      ? { source: 'watchdog', text: `Kernel ${before} before, ${after} now.` }
+      ? { source: 'watchdog', text: `The kernel changed from ${before} to ${after}.` }
       : { source: 'current', text: booted.line.text }
   return { cause: 'update', confidence, lines: [...lines, shown] }
 }

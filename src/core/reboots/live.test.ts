@@ -9,11 +9,12 @@ const ACTIVE = at('pve-ha-lrm[144]', 'watchdog active')
 describe('the journal of a running node', () => {
   it('a fence countdown is detected, with the time that is left', () => {
     expect(scanLiveJournal('pve3', [LOST]).fence?.sentence).toBe(
-      'pve3: HA has lost its lock. Unless it regains the lock, the node resets itself in about a minute.',
+      'pve3: HA has lost its lock. Unless it regains the lock, the node will reset itself in about a minute.',
     )
     expect(scanLiveJournal('pve3', [LOST, WARNED]).fence).toEqual({
       line: WARNED,
-      sentence: 'pve3: HA has not fed the watchdog for 50 s. Unless it resumes, the node resets itself in about 20 s.',
+      sentence:
+        'pve3: HA has not fed the watchdog for 50 s. Unless it resumes, the node will reset itself in about 20 s.',
     })
     expect(scanLiveJournal('pve3', [LOST]).fence?.ofActiveLrm).toBe(true)
     const expired = at('watchdog-mux[134]', 'client (PID 144) watchdog expired - disable watchdog updates')

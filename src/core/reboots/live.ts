@@ -78,9 +78,9 @@ function fenceWarningOf(node: string, danger: Clue): FenceWarning {
 function describeImminentReset(node: string, { kind }: Clue): string {
   switch (kind) {
     case 'lock-lost':
-      return `${node}: HA has lost its lock. Unless it regains the lock, the node resets itself in about a minute.`
+      return `${node}: HA has lost its lock. Unless it regains the lock, the node will reset itself in about a minute.`
     case 'mux-warned':
-      return `${node}: HA has not fed the watchdog for 50 s. Unless it resumes, the node resets itself in about 20 s.`
+      return `${node}: HA has not fed the watchdog for 50 s. Unless it resumes, the node will reset itself in about 20 s.`
     default:
       return `${node}: watchdog-mux has stopped feeding the watchdog device. The node will reset within seconds.`
   }

@@ -59,7 +59,7 @@ function describeVerdict(state: State, host: HostPolicy, now: At): string {
   const outage = hostRecordOf(state, host.name).outage
   if (seen === undefined) return `${host.name} has not been probed yet.`
   const since = durationText(elapsedMs(seen.verdictSince, now))
-  const failing = seen.failures > 0 ? `, no reply in ${count(seen.failures, 'round')}` : ''
+  const failing = seen.failures > 0 ? `, with ${count(seen.failures, 'failed check')}` : ''
   const cycles =
     outage === undefined ? '' : `, ${outage.cycles} of ${state.policy.maxCyclesPerOutage} power cycles in this outage`
   return `${host.name} has been ${seen.verdict} for ${since}${failing}${cycles}.`
@@ -72,17 +72,17 @@ function describeNextAction(state: State, host: HostPolicy, now: At): Explanatio
   const { failureThreshold, intervalMs } = state.policy
   const nextRound = later(roundOf(state).at, intervalMs)
   if (seen === undefined || seen.verdict === 'unknown')
-    return { sentence: 'The host will be probed again in the next round.', at: nextRound }
+    return { sentence: 'The host will be probed again at the next check.', at: nextRound }
   if (seen.verdict === 'up' && seen.failures === 0) {
     const record = hostRecordOf(state, host.name)
     if (record.outage === undefined || seen.healthySince === undefined) return { sentence: 'Nothing: it is healthy.' }
     const at = later(seen.healthySince, state.policy.clearAfterHealthyMs)
-    return { sentence: 'The count of power cycles will be reset if the host stays healthy.', at }
+    return { sentence: 'The power cycle count will be reset if the host stays healthy.', at }
   }
   if (seen.verdict === 'up') {
     const left = failureThreshold - seen.failures
     return {
-      sentence: `The host counts as down after ${count(left, 'more round')} without a reply.`,
+      sentence: `The host will be considered down after ${count(left, 'more failed check')}.`,
       at: later(roundOf(state).at, left * intervalMs),
     }
   }
@@ -90,7 +90,7 @@ function describeNextAction(state: State, host: HostPolicy, now: At): Explanatio
   if (refusals.length === 0) return { sentence: 'The host is about to be power-cycled.', at: now }
   const reasons = list([...new Set(refusals.map(({ code }) => BLOCKED_BECAUSE[code]))])
   return {
-    sentence: `${host.name} will not be power-cycled because ${reasons}. This is checked again every round.`,
+    sentence: `${host.name} will not be power-cycled because ${reasons}. This is re-evaluated at every check.`,
     at: nextRound,
   }
 }

@@ -83,7 +83,7 @@ function handleRespondingHost(draft: Draft, host: HostPolicy, now: LiveHostState
     const ms = sinceMs(draft.state, record.outage.relapsedAt ?? record.outage.startedAt, draft.now)
     draft.report(
       'host-recovered',
-      `${host.name} answers again after ${durationText(ms)}${cycleCountSuffix(draft.state, host.name)}.`,
+      `${host.name} is responding again after ${durationText(ms)}${cycleCountSuffix(draft.state, host.name)}.`,
       { host: host.name },
     )
   }
@@ -118,7 +118,7 @@ function closeOutage(draft: Draft, host: HostPolicy, now: LiveHostState): void {
   draft.putRecord(host.name, { outage: undefined, lockout: undefined })
   draft.report(
     'outage-closed',
-    `${host.name} has been healthy for ${durationText(healthyMs)}: its cycle counter${locked ? ' and its lockout are' : ' is'} cleared.`,
+    `${host.name} has been healthy for ${durationText(healthyMs)}, so its power cycle count${locked ? ' and lockout have' : ' has'} been reset.`,
     { host: host.name },
   )
 }
@@ -217,7 +217,7 @@ function recordRefusals(
   }
   const about = { host: host.name, guards: codes }
   if (changed && refusals.length > 0)
-    draft.report('refused', `${host.name} is not power-cycled now: ${whyNotCycled(refusals, now)}`, about)
+    draft.report('refused', `${host.name} will not be power-cycled for now: ${whyNotCycled(refusals, now)}`, about)
   if (loud)
     draft.report(
       'recovery-held',
@@ -271,7 +271,7 @@ function requestCycle(draft: Draft, host: HostPolicy, now: LiveHostState): void 
     target: host.name,
     purpose: 'recovery',
     by: 'recovery',
-    reason: `${host.name} is ${now.verdict}, no reply in ${count(rounds, 'round')}`,
+    reason: `${host.name} is ${now.verdict} after ${count(rounds, 'failed check')}`,
     goal: 'cycle',
     blocks: [],
     until: { renewedAt: draft.now, ttlMs: host.offHoldMs + host.bootGraceMs + REQUEST_TTL_MS },

@@ -120,7 +120,7 @@ function finishVerification(draft: Draft, host: HostPolicy, verifying: MappingVe
     const times = { bootMs: measuredSince(draft, onAt), downMs: measuredSince(draft, offAt) }
     recordProof(draft, host.name, { at: draft.now, by: 'test', outlets, ...times })
     const how = verifying.sawSilence
-      ? 'went down and came back with its outlet'
+      ? 'went down and came back when its outlet was power-cycled'
       : 'booted when its outlet was turned on'
     return draft.report('mapping-verified', `${host.name} ${how}: the mapping is verified.`, about)
   }

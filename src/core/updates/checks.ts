@@ -39,7 +39,7 @@ export function clusterBlockers(state: State, context: HostContext, now: At): Ho
     ...waitIf(
       ha.disarmed && !isDisarmedByUpdate(state),
       'ha-disarmed',
-      'HA is disarmed, and ignores maintenance commands until it is armed.',
+      'HA is disarmed and will ignore maintenance commands until it is re-armed.',
     ),
     ...tasks.map((sentence) => ({ code: 'task-running', sentence })),
     ...locked.map(({ name, lock }) => ({ code: 'guest-locked', sentence: `${name} is locked (${lock}).` })),
@@ -97,7 +97,7 @@ function quorumBlockers(state: State, { site, node: { node } }: HostContext): Ho
   return waitIf(
     !nodes.some((other) => other.node !== node && other.answers),
     'single-endpoint',
-    `Only ${node} answers API calls, so the cluster could not be monitored while it reboots. Add endpoints under proxmox.`,
+    `Only ${node} responds to API calls, so the cluster could not be monitored while it reboots. Add more endpoints to the proxmox section of the configuration.`,
   )
 }
 
@@ -124,7 +124,7 @@ export function updateStartBlockers(state: State, policy: UpdatesPolicy, context
     ...waitIf(node.inMaintenance, 'maintenance', `${node.node} is in HA maintenance.`),
     ...waitIf(stale.length > 0, 'replication', `Replication is failing or overdue: ${list(stale)}.`),
     ...waitIf(low.length > 0, 'ups-charge', `UPS ${list(low)} has less than ${policy.minChargePercent} % charge.`),
-    ...waitIf(isDegraded, 'pair-degraded', 'Not all instances of the watchdog are healthy.'),
+    ...waitIf(isDegraded, 'pair-degraded', 'Not all watchdog instances are healthy.'),
     ...holdsOn(state, 'update-take-out', { patching }, now, ['work']),
     ...waitIf(alerts.length > 0, 'blocking-alert', `A blocking alert is firing: ${list(alerts)}.`),
   ]

@@ -40,7 +40,7 @@ export function hostContextOf(
   const site = observation.sites[cluster]
   const seen = observation.hosts[host]
   if (site === undefined || seen === undefined) {
-    const sentence = `No node with quorum is responding in cluster ${cluster}; proxmox-watchdog cluster shows why.`
+    const sentence = `No node with quorum is responding in cluster ${cluster}. Run proxmox-watchdog cluster to see why.`
     return { ok: false, code: 'cluster-unknown', sentence }
   }
   const node = site.nodes.find((each) => each.host === host)

@@ -29,7 +29,8 @@ export function handleUpdateOrder(draft: Draft, order: UpdateOrder): void {
 }
 
 function dispatchOrder(draft: Draft, order: UpdateOrder): OrderResponse {
-  if (roundOf(draft.state).stopping) return failure('stopping', 'The watchdog is stopping: it accepts no requests.')
+  if (roundOf(draft.state).stopping)
+    return failure('stopping', 'The watchdog is stopping and no longer accepts requests.')
   if (order.order === 'run') return startUpdate(draft, order)
   if (order.order === 'prove') return startProof(draft, order)
   const run = activeUpdateRun(draft.state)
@@ -52,7 +53,10 @@ export function newRun(
   const active = activeUpdateRun(state)
   if (active !== undefined) {
     const what = active.isProof ? `A ${runNameOf(active)}` : 'An update'
-    return failure('update-in-progress', `${what} is already in progress; proxmox-watchdog updates status shows it.`)
+    return failure(
+      'update-in-progress',
+      `${what} is already in progress. Run proxmox-watchdog updates status for details.`,
+    )
   }
   const { only = policy.hosts, securityOnly = policy.securityOnly } = options
   const unknown = only.filter((host) => !policy.hosts.includes(host))
@@ -105,7 +109,7 @@ export function newProofRun(state: State, host: string, by: string, now: At): Re
   const why =
     hostOf(state, host) === undefined
       ? `There is no host ${host}.`
-      : `${host} is not a Proxmox node with SSH access that updates.hosts includes.`
+      : `${host} must be a Proxmox node with SSH access, and be included in updates.hosts.`
   return failure('unknown-host', `${why} These hosts can be tested: ${list(state.policy.updates?.hosts ?? [])}.`)
 }
 
@@ -140,13 +144,13 @@ function resumeUpdate(draft: Draft, run: UpdateRun, { by, now = false }: { by: s
   if (run.paused === undefined && !now)
     return { ok: true, code: 'resumed', sentence: `The ${runNameOf(run)} was not paused.` }
   draft.put('updateRuns', run.id, { ...resumedRun(run, draft.now), ignoresWindows: run.ignoresWindows || now })
-  const sentence = `The ${runNameOf(run)} is resumed.`
+  const sentence = `The ${runNameOf(run)} has resumed.`
   draft.report('update-resumed', `${by}: ${sentence}`)
   return { ok: true, code: 'resumed', sentence }
 }
 
 function describeWhatFinishes({ isProof }: UpdateRun): string {
-  return `A migration${isProof ? ' or power cycle' : ', upgrade or reboot'} that has begun will finish.`
+  return `Any migration${isProof ? ' or power cycle' : ', upgrade or reboot'} already in progress will finish.`
 }
 
 function abortUpdate(
@@ -159,7 +163,7 @@ function abortUpdate(
     return { ok: true, code: 'aborted', sentence: endRun(draft, { ...run, abortedBy: by }) }
   }
   draft.put('updateRuns', run.id, { ...resumedRun(run, draft.now), abortedBy: by })
-  const sentence = `The ${runNameOf(run)} ends once ${host.host} is back in service. ${describeWhatFinishes(run)}`
+  const sentence = `The ${runNameOf(run)} will stop once ${host.host} is back in service. ${describeWhatFinishes(run)}`
   draft.report('update-aborting', `${by}: ${sentence}`)
   return { ok: true, code: 'aborting', sentence }
 }

@@ -105,11 +105,12 @@ function whyNotMigrationTarget(
   const { replicatedTo, memoryBytes } = guest
   if (!acceptsGuests(target)) return 'is not in service'
   if (guest.ha && mobility.confinedTo?.includes(target.node) === false) return 'is excluded by an HA rule'
-  if (replicatedTo.length > 0 && !replicatedTo.includes(target.node)) return 'is not a target of its replication'
+  if (replicatedTo.length > 0 && !replicatedTo.includes(target.node))
+    return 'is not a replication target for this guest'
   // For a VM, Proxmox also enforces jobs that are disabled or being removed (`prepare` in PVE/QemuMigrate.pm).
   const jobs = guest.guest.startsWith('qemu/') ? (guest.replicationJobs ?? []) : []
   const job = jobs.find((each) => each.target === target.node)
-  if (job === undefined && jobs.length > 0) return 'is not a target of its replication'
+  if (job === undefined && jobs.length > 0) return 'is not a replication target for this guest'
   if (job?.isRemoved) return 'is the target of a replication job that is marked for removal'
   return (
     storageShortage(mobility.storages, target) ??
@@ -148,8 +149,8 @@ function unmovablePlacement(
   }
   if (!guest.runsWatchdog && policy.unmovableGuests === 'refuse' && shutDownTag(policy, guest) === undefined) {
     const tag = policy.shutDownTags[0] === undefined ? '' : `tag it ${policy.shutDownTags[0]} or `
-    const advice = `To have it shut down meanwhile, ${tag}set updates.unmovableGuests: shut-down`
-    return placement(guest, 'blocked', `cannot leave ${context.host}: ${why}. ${advice}`)
+    const advice = `To shut it down during the update, ${tag}set updates.unmovableGuests: shut-down`
+    return placement(guest, 'blocked', `cannot be moved off ${context.host}: ${why}. ${advice}`)
   }
   // On the watchdog's own host, any guest may be the one that runs the watchdog. If that guest were shut down, nothing
   // would start it again.

@@ -148,7 +148,7 @@ export class UpdateRunEditor {
     const { waiting } = this.run
     const since = waiting?.since ?? this.draft.now
     if (this.isDeadlineExceeded(since, deadlineMs))
-      this.stop(code, `${sentence} The ${runNameOf(this.run)} has waited for ${durationText(deadlineMs)}.`)
+      this.stop(code, `${sentence} The ${runNameOf(this.run)} timed out after waiting ${durationText(deadlineMs)}.`)
     else if (waiting?.sentence !== sentence || waiting.since !== since) this.set({ waiting: { code, sentence, since } })
   }
 

@@ -54,7 +54,7 @@ export function updateClusterStateOf(
   const jobsOf = Map.groupBy(model.replication, ({ guest }) => guest)
   const failures = failedHaTasks(model)
   const cephHangs = model.nodes.some(({ errors }) => errors.ceph?.code === 'timeout')
-  const troubles = (isNew('ceph') ? cephTroubles : undefined) ?? ['its status cannot be read']
+  const troubles = (isNew('ceph') ? cephTroubles : undefined) ?? ['its status is unavailable']
   return {
     margin,
     qdeviceNode: model.nodes.find((node) => runsQdevice(model, asServer(node)))?.name,

@@ -79,7 +79,7 @@ test('a power failure with a clean return is at most four posts, and its good ne
     expect(listed(site)).toMatchObject([{ kind: 'power', severity: 'critical', due: { what: 'starting' } }])
     site.act({ kind: 'mains-on' })
     await wait(1.5)
-    expect(listed(site)).toMatchObject([{ title: 'Mains is back', planned: true }])
+    expect(listed(site)).toMatchObject([{ title: 'Mains power is back', planned: true }])
     await posts(3)
   })
   expect(slack.length).toBeLessThanOrEqual(4)

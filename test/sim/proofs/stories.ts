@@ -162,7 +162,7 @@ const mappingStories: ProofStories = {
 
   'the load finds a wrong outlet before anything is cut, even if the risk was accepted'(open) {
     const night = open().swapPlugs('pve1', 'pve2').prove({ acceptRisk: true }).ends('wrong-outlet')
-    expect(night.run.ended?.sentence).toMatch(/showed on outlet strip\/1 \(\+35 W\), not on strip\/0/)
+    expect(night.run.ended?.sentence).toMatch(/showed up on outlet strip\/1 \(\+35 W\), not on strip\/0/)
     expect([night.sim.world.switchings, night.sim.inbox.fires('OutletMappingSuspect')]).toEqual([[], true])
   },
 
@@ -408,7 +408,7 @@ const monthlyStories: ProofStories = {
     expect(night.order('run').finishes().cuts).toEqual(['pve1', 'pve2'])
     expect(night.results).toBe('pve1 updated, pve2 updated, pve3 updated')
     expect([night.inside('pve1').runningKernel, night.lastProof()?.readyMs]).toEqual([NEW_KERNEL, expect.any(Number)])
-    expect(night.run.ended?.sentence).toMatch(/recovery of pve1 is proved/)
+    expect(night.run.ended?.sentence).toMatch(/pve1 passed the recovery test/)
   },
 
   'an update tests nothing unless the owner has enabled it, or if no host is rebooted'(open) {

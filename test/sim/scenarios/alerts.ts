@@ -12,13 +12,17 @@ export const alertScenarios: readonly Scenario[] = [
       sim.act({ kind: 'hang', host: 'pve2' })
       wait(sim, 2 * MINUTE, 'it is reported to be down', () => sim.inbox.fires('ProxmoxHostDown', 'pve2'))
       wait(sim, MINUTE, 'the cut is reported', () => sim.inbox.fires('ProxmoxPowerCycle', 'pve2'))
-      demand(sim, words(sim, 'ProxmoxPowerCycle', 'pve2').includes('no reply in 3 rounds'), 'with its reason')
+      demand(sim, words(sim, 'ProxmoxPowerCycle', 'pve2').includes('after 3 failed checks'), 'with its reason')
       wait(sim, 12 * MINUTE, 'the cycle is done', () => !sim.inbox.fires('ProxmoxPowerCycle', 'pve2'))
       demand(sim, words(sim, 'ProxmoxPowerCycle', 'pve2').includes('verified on'), 'and says how it ended')
       demand(sim, sim.inbox.fires('ProxmoxHostDown', 'pve2'), 'it is down until it answers')
       wait(sim, 5 * MINUTE, 'it is reported to be back', () => !sim.inbox.fires('ProxmoxHostDown', 'pve2'))
       const end = words(sim, 'ProxmoxHostDown', 'pve2')
-      demand(sim, end.includes('answers again after 12 min') && end.includes('1 power cycle'), `with its story: ${end}`)
+      demand(
+        sim,
+        end.includes('is responding again after 12 min') && end.includes('1 power cycle'),
+        `with its story: ${end}`,
+      )
       const notes = sim.inbox.notes('pve2').join(' ')
       demand(
         sim,

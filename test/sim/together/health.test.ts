@@ -112,6 +112,6 @@ test('a hung network card is named as the cause after a person has reset the nod
   await site.pass(45_000)
   site.act({ kind: 'hold-power-button', host: 'pve2' })
   site.act({ kind: 'press-power-button', host: 'pve2' })
-  const isNamed = () => site.diary.some((line) => /hangs of eno1 \(e1000e\)/.test(line))
+  const isNamed = () => site.diary.some((line) => /hangs on eno1 \(e1000e\)/.test(line))
   expect(await site.pass(20 * MINUTE_MS, isNamed), site.diary.join('\n')).toBe(true)
 })

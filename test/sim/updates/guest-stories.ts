@@ -122,7 +122,7 @@ export const guestStories: Stories = {
       .order('run')
       .reaches('pve3', 'upgrading')
     night.order('abort').finishes(night.runningGuests())
-    expect(night.run.ended?.sentence).toMatch(/db stays on pve.: .* older QEMU/)
+    expect(night.run.ended?.sentence).toMatch(/db will stay on pve.: .* older QEMU/)
   },
 
   'a guest that does not start again stops the run, with the others back'(open) {

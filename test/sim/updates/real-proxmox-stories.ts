@@ -36,11 +36,11 @@ export const realProxmoxStories: Stories = {
       .order('run')
       .reaches('pve1', 'booting')
     night.sim.act({ kind: 'migration-fail', guest: 'qemu/100' })
-    night.stops('guest-not-back', /db stays on pve.*unable to detect remote migration address/)
+    night.stops('guest-not-back', /db will stay on pve.*unable to detect remote migration address/)
     expect(night.results).toBe('pve1 updated, pve2 not-updated, pve3 not-updated')
     night.sim.act({ kind: 'migration-ok', guest: 'qemu/100' })
     night.order('resume').finishes(night.runningGuests())
-    expect(night.run.ended?.sentence).toMatch(/^The update has ended with work left undone/)
+    expect(night.run.ended?.sentence).toMatch(/^The update ended with unfinished work/)
     expect(severitiesOfEnds(night)).toEqual(['warning'])
   },
 
@@ -71,7 +71,9 @@ export const realProxmoxStories: Stories = {
   'a stopped guest that the reboot starts is shut down again, as planned'(open) {
     const night = open({ guests: [{ ...DB, onboot: true, running: false }] })
     const [planned] = night.plan(PVE1).hosts
-    expect(planned?.warnings).toEqual([expect.stringMatching(/^db \(100\) is stopped, but the reboot starts it/)])
+    expect(planned?.warnings).toEqual([
+      expect.stringMatching(/^db \(100\) is stopped but has onboot set, so it will start/),
+    ])
     night.order('run', PVE1).finishes({})
     expect(night.actions.at(-1)).toMatch(/^shut down qemu\/100/)
     expect(night.actions).toEqual(planned?.steps.map(({ what }) => what))
@@ -115,7 +117,7 @@ export const realProxmoxStories: Stories = {
     expect(
       sim
         .story(40)
-        .match(/pve1 answers again after \d+ min/g)
+        .match(/pve1 is responding again after \d+ min/g)
         ?.at(-1),
     ).toMatch(/after [12] min/)
   },

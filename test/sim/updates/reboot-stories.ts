@@ -41,7 +41,7 @@ export const rebootStories: Stories = {
   'a new kernel that hangs is ended by the outlet, and the previous one comes back'(open) {
     const night = open(CYCLES)
     night.inside('pve1').newKernelHangs = true
-    expect(night.plan().hosts[0]?.ifRebootHangs).toContain(`brings it back with kernel ${OLD_KERNEL}`)
+    expect(night.plan().hosts[0]?.ifRebootHangs).toContain(`will bring the host back with kernel ${OLD_KERNEL}`)
     expect(night.order('run').stops('wrong-kernel').results).toBe(ONLY_FIRST)
     expect(night.sim.count('cycle-done')).toBe(1)
     expect(night.runningGuests()).toEqual(night.ranOn)
@@ -65,7 +65,7 @@ export const rebootStories: Stories = {
     night.inside('pve1').newKernelHangs = true
     const { sim } = night.order('run').until('its return', () => night.sim.has('host-recovered', 'pve1'))
     expect(sim.count('cycle-done')).toBe(1)
-    expect(sim.story(20)).toMatch(/pve1 answers again after [\w ]+\./)
+    expect(sim.story(20)).toMatch(/pve1 is responding again after [\w ]+\./)
   },
 
   'a shutdown that hangs and answers pings is given its time, then power-cycled'(open) {

@@ -27,7 +27,7 @@ export const runStories: Stories = {
 
   'the canary goes first and is observed, and the own host goes last'(open) {
     const night = open({ updates: { canary: { host: 'pve3', pause: '20m' } }, runsOn: 'pve1' })
-    expect(night.plan().hosts[0]?.steps.at(-1)?.what).toBe('observe the canary for 20 min')
+    expect(night.plan().hosts[0]?.steps.at(-1)?.what).toBe('monitor the first updated host for 20 min')
     night
       .order('run')
       .reaches('pve3', 'observing')

@@ -17,7 +17,7 @@ export const twoNodeStories: Stories = {
     const night = open(TWO)
     const plan = night.plan()
     expect([plan, ...plan.hosts].flatMap(({ objections }) => objections)).toEqual([])
-    expect(plan.hosts[0]?.warnings.join()).toMatch(/pve2 has no quorum: its guests keep running.* QDevice/)
+    expect(plan.hosts[0]?.warnings.join()).toMatch(/pve2 will have no quorum: its guests will keep running.* QDevice/)
     expect(night.order('run').finishes().results).toBe('pve1 updated, pve2 updated')
     expect(bootsOf(night)).toEqual([1, 1])
     const first = night.actions.slice(night.actions.indexOf(DISARM), night.actions.indexOf(ARM) + 1)
@@ -58,7 +58,7 @@ export const twoNodeStories: Stories = {
   'a stopped HA guest that the reboot starts is shut down again before HA is armed, as planned'(open) {
     const night = open({ ...TWO, guests: [{ ...DB, ha: 'stopped', running: false }] })
     const [planned] = night.plan(PVE1).hosts
-    expect(planned?.warnings.join()).toContain('db (100) is stopped, but the reboot starts it')
+    expect(planned?.warnings.join()).toContain('db (100) is stopped but has onboot set, so it will start')
     night.order('run', PVE1).finishes({})
     expect(night.actions[night.actions.indexOf(ARM) - 1]).toMatch(/^shut down qemu\/100/)
     expect(night.actions).toEqual(planned?.steps.map(({ what }) => what))

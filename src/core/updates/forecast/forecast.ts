@@ -57,7 +57,7 @@ export function forecastUpdate(question: UpdateForecastInput): UpdateForecast {
     const forecast = forecastHost(question, host, takesMs)
     const isObserved = forecast.canary && forecast.steps.length > 0 && host !== run.hosts.at(-1)
     const pauseMs = isObserved ? (policy.canary?.pauseMs ?? 0) : 0
-    const what = `observe the canary for ${durationText(pauseMs)}`
+    const what = `monitor the first updated host for ${durationText(pauseMs)}`
     const pause = pauseMs === 0 ? [] : [{ atMs: takesMs + forecast.takesMs, step: 'observing', what } as const]
     hosts.push({ ...forecast, steps: [...forecast.steps, ...pause], takesMs: forecast.takesMs + pauseMs })
     takesMs += forecast.takesMs + pauseMs
@@ -110,11 +110,11 @@ function forecastHost(question: UpdateForecastInput, update: HostUpdate, startMs
       ...(boot === undefined || survivor === undefined
         ? []
         : [
-            `While ${host} reboots, ${survivor} has no quorum: its guests keep running, but none can start, and HA protects nothing. A QDevice avoids this (docs/rolling-updates.md).`,
+            `While ${host} reboots, ${survivor} will have no quorum: its guests will keep running, but none can be started, and HA will not protect them. A QDevice avoids this (docs/rolling-updates.md).`,
           ]),
       ...(boot === undefined ? [] : guestsStartedByReboot(context)).map(
         ({ name, guest }) =>
-          `${guestTitle(name, guest)} is stopped, but the reboot starts it because of onboot. It is then shut down again. Turn onboot off if it must not start.`,
+          `${guestTitle(name, guest)} is stopped but has onboot set, so it will start after the reboot and then be shut down again. Turn onboot off if it must not start.`,
       ),
     ],
   }
@@ -223,8 +223,8 @@ function describeProof(
     guests,
     now,
   )
-  if (why !== undefined) return [`The recovery of ${host.name} is due to be tested, but will not be. ${why}`]
-  return [`After the reboot, the power of ${host.name} is cut once to test its recovery.`]
+  if (why !== undefined) return [`A recovery test of ${host.name} is due, but will be skipped. ${why}`]
+  return [`After the reboot, ${host.name} will be power-cycled once to test its recovery.`]
 }
 
 function describeHungRebootOutcome(
@@ -237,12 +237,12 @@ function describeHungRebootOutcome(
     boot.runningKernel === boot.nextKernel
       ? ''
       : usesKernelTrialBoot(policy, boot)
-        ? ` A power cycle brings it back with kernel ${boot.runningKernel}.`
+        ? ` A power cycle will bring the host back with kernel ${boot.runningKernel}.`
         : ` You would need the console to go back to kernel ${boot.runningKernel}${why}.`
   if (context.runsWatchdog)
     return `If the reboot hangs, the watchdog may be down with it and unable to alert you.${kernel}`
   const cycles = policy.onHungReboot === 'cycle' && hostOf(state, context.host)?.levels.length !== 0
-  const then = cycles ? `${context.host} is power-cycled` : 'you are alerted'
+  const then = cycles ? `${context.host} will be power-cycled` : 'you will be alerted'
   return `If the reboot hangs, ${then} after ${durationText(policy.rebootDeadlineMs)}.${kernel}`
 }
 

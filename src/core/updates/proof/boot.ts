@@ -61,7 +61,7 @@ function withdrawUnsafeCut(edit: UpdateRunEditor, observation: UpdateObservation
   const seen = hostContextOf(draft.state, observation, host)
   if (!isProofCut(operation) || operation.aborted !== undefined || isSent || !seen.ok) return
   const [hold] = [
-    ...stopIf(!isDrained(edit, seen.context), 'not-empty', `${host.host} is no longer empty.`),
+    ...stopIf(!isDrained(edit, seen.context), 'not-empty', `${host.host} is no longer drained.`),
     ...clusterBlockers(draft.state, seen.context, draft.now).filter(({ code }) => code !== 'cycle-in-flight'),
   ]
   if (hold === undefined) return
@@ -146,12 +146,12 @@ function awaitStart(edit: UpdateRunEditor, host: HostPolicy, sshError = ''): voi
 function describeMissingHost(edit: UpdateRunEditor, host: HostPolicy, sshError: string | undefined): string {
   const { state } = edit.draft
   const { name } = host
-  const safe = 'The guests that were moved keep running on the other nodes.'
+  const safe = 'The migrated guests are still running on the other nodes.'
   if (sshError !== undefined)
     return `${name} has started, but does not respond to SSH: ${asClause(sshError)}. Check its console. ${safe}`
   const watts = hostWatts(state, host)
   if (watts !== undefined && watts > Math.max(state.policy.standbyWatts, MAX_STANDBY_WATTS))
-    return `${name} draws ${Math.round(watts)} W, so it has started, but it has not finished booting. Check its console. ${safe}`
+    return `${name} is drawing ${Math.round(watts)} W, so it is powered on, but it has not finished booting. Check its console. ${safe}`
   const error = edit.run.lastAction?.lastError
   const wake = error === undefined ? 'Wake-on-LAN did not start it' : `Wake-on-LAN failed (${asClause(error)})`
   const tried = edit.proof.wokenAt === undefined ? '' : `, and ${wake}`
@@ -177,14 +177,14 @@ function concludeProof(edit: UpdateRunEditor, observation: UpdateObservation, { 
     return edit.endProof(false, 'interrupted', sentence)
   }
   if (hasMappingChanged(edit))
-    return edit.endProof(false, 'mapping-changed', `The outlets of ${host} were changed while it booted.`)
+    return edit.endProof(false, 'mapping-changed', `The outlet mapping for ${host} changed while it was booting.`)
   recordProof(draft, host, { at: draft.now, by: 'test', outlets, ...times })
   const { bootMs, readyMs } = times
   const took =
     bootMs === undefined || readyMs === undefined
       ? ''
-      : ` It booted in ${durationText(bootMs)}, and had quorum and its storages after ${durationText(readyMs)}.`
-  const sentence = `The recovery of ${host} is proved. It went down and came back with outlet ${list(outlets)}, and no other host stopped.${took}`
+      : ` It booted in ${durationText(bootMs)}, and had quorum and active storage after ${durationText(readyMs)}.`
+  const sentence = `${host} passed the recovery test. It went down and came back when outlet ${list(outlets)} was power-cycled, and no other host went down.${took}`
   edit.endProof(true, 'proved', sentence)
 }
 

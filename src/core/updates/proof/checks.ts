@@ -44,11 +44,11 @@ export function cutBlockers(
   const pending = [...rebootReasonsOf(facts), ...(facts.boot.fallbackKernel ? ['an unfinished kernel trial'] : [])]
   return [
     ...guards.map((hold) => ({ ...hold, lasting: LASTING_GUARDS.includes(hold.code) })),
-    ...stopIf(runsWatchdog, 'runs-here', `The watchdog runs in a guest of ${name}.`),
+    ...stopIf(runsWatchdog, 'runs-here', `The watchdog runs in a guest on ${name}.`),
     ...stopIf(
       isOneOfTwo,
       'quorum-cost',
-      'A cluster of two nodes needs a QDevice before one of them may lose power in a test.',
+      'A two-node cluster needs a QDevice before a node can be power-cycled in a test.',
     ),
     ...stopIf(
       served.length > 0,
@@ -58,7 +58,7 @@ export function cutBlockers(
     ...stopIf(
       pending.length > 0,
       'reboot-pending',
-      `${name} is waiting for a reboot (${list(pending)}), which should not happen in a power cut. Run proxmox-watchdog updates run --only ${name} first.`,
+      `${name} has a pending reboot (${list(pending)}), which should not be done by cutting the power. Run proxmox-watchdog updates run --only ${name} first.`,
     ),
     ...hostProblemBlockers(facts.problems, true),
     ...packageManagerBlockers(context),

@@ -20,7 +20,7 @@ const MAX_SYNC_AGE_MS = 60_000
 const REQUEST_TTL_MS = 2 * 60_000
 
 export const ACCEPT_RISK_ADVICE =
-  'Check the cabling. To cut the outlet anyway, pass --accept-risk: another machine may then lose power.'
+  'Check the cabling. To turn the outlet off anyway, at the risk of cutting power to another machine, pass --accept-risk.'
 
 /** Runs the part of a test between draining the host and requesting the power cut. */
 export function prepareCut(edit: UpdateRunEditor, context: InspectedHostContext): void {
@@ -34,7 +34,7 @@ export function prepareCut(edit: UpdateRunEditor, context: InspectedHostContext)
   }
   const host = hostOf(state, context.host)
   if (host?.mappingHash !== mappingHash)
-    return edit.stop('mapping-changed', `The outlets of ${context.host} were changed in the configuration.`)
+    return edit.stop('mapping-changed', `The outlet mapping for ${context.host} has changed in the configuration.`)
   if (kind === 'recovery-test') {
     if (edit.isBlockedBy(cutBlockers(state, host, context, edit.host.guests, now))) return
     if (!isDrained(edit, context)) return edit.goToStep('entering-maintenance')
@@ -73,7 +73,11 @@ function isSafeToLose(edit: UpdateRunEditor, context: InspectedHostContext): boo
     return false
   }
   if (site.ha.holding.includes(node.node)) {
-    edit.wait('ha-not-released', `HA has not released ${host} yet.`, LRM_IDLE_MS + edit.policy.waitDeadlineMs)
+    edit.wait(
+      'ha-not-released',
+      `HA has not released its watchdog on ${host} yet.`,
+      LRM_IDLE_MS + edit.policy.waitDeadlineMs,
+    )
     return false
   }
   if (!setNoout(edit, context)) return false

@@ -51,7 +51,9 @@ export function stepLoadTest(edit: UpdateRunEditor, load: LoadProgress): LoadVer
   const isMissed = window.until !== undefined && reached(window.until, now)
   if (isMissed && load.pulses < MAX_PULSES) return void advance(edit, { ...load, pulses: load.pulses + 1 })
   const isOverdue = edit.isDeadlineExceeded(window.from, state.policy.deviceCheckMs + METER_WAIT_MS)
-  return isMissed || isOverdue ? { says: 'unclear', sentence: 'The meters could not be read in time.' } : undefined
+  return isMissed || isOverdue
+    ? { says: 'unclear', sentence: 'Timed out waiting for power meter readings.' }
+    : undefined
 }
 
 /**
@@ -124,14 +126,14 @@ export function judgeLoad(
   const flat = tested.filter((key) => !followers.includes(key))
   if (others.length > 0) {
     const too = flat.length > 0 ? `, not on ${list(flat)}` : ` as well as on ${list(tested)}`
-    const sentence = `The load on ${host} showed on outlet ${describe(others)}${too}. Check the cabling, and the power setting of ${host}.`
+    const sentence = `The load on ${host} showed up on outlet ${describe(others)}${too}. Check the cabling and the outlet configured for ${host}.`
     return { says: 'contradicts', sentence }
   }
   if (flat.length > 0) {
-    const sentence = `The watts of outlet ${list(flat)} did not clearly follow the load on ${host}. It may be the wrong outlet, its meter may be too slow, or the host's own load may vary too much.`
+    const sentence = `The power draw on outlet ${list(flat)} did not clearly follow the load on ${host}. It may be the wrong outlet, its meter may be too slow, or the host's own load may vary too much.`
     return { says: 'unclear', sentence }
   }
-  const sentence = `Outlet ${describe(tested)} followed the load on ${host} ${LOAD_ROUNDS} times, and no other metered outlet did.`
+  const sentence = `The power draw on outlet ${describe(tested)} followed the load on ${host} ${LOAD_ROUNDS} times. No other metered outlet did.`
   return { says: 'confirms', sentence }
 }
 

@@ -28,9 +28,9 @@ export function whyUpdateSkipsProof(
 ): string | undefined {
   const { name } = host
   if (!arePrimaryOutletsProven(state, host))
-    return `Its outlet has never been proved. Run proxmox-watchdog outlets verify ${name} --drain once.`
+    return `Its outlet has never been verified. Run proxmox-watchdog outlets verify ${name} --drain once.`
   if (hasFailedToBootInTest(state, name))
-    return `It did not come back by itself in its last test. Correct that, and run proxmox-watchdog outlets verify ${name} --drain.`
+    return `It did not come back by itself in its last test. Fix the cause, then run proxmox-watchdog outlets verify ${name} --drain.`
   const lasting = cutBlockers(state, host, context, moves, now).filter((hold) => hold.lasting)
   if (lasting[0] !== undefined) return lasting[0].sentence
   // The reboot has started these guests, so the test would have to shut them down a second time.
@@ -40,7 +40,7 @@ export function whyUpdateSkipsProof(
   )
   return started.length === 0
     ? undefined
-    : `Its boot starts ${list(started.map((guest) => guest.name))}, so it is not empty.`
+    : `It starts ${list(started.map((guest) => guest.name))} at boot, so it is not free of guests.`
 }
 
 /**
@@ -77,6 +77,8 @@ export function beginProofIfDue(edit: UpdateRunEditor, context: HostContext): bo
       times: {},
     },
   })
-  edit.draft.report('proof-started', `The recovery of ${host.name} is tested while it is empty.`, { host: host.name })
+  edit.draft.report('proof-started', `Testing the recovery of ${host.name} while no guests are running on it.`, {
+    host: host.name,
+  })
   return true
 }

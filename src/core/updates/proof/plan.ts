@@ -121,8 +121,8 @@ function missingEvidence(host: HostPolicy, { byLoad, acceptRisk }: ProofOptions)
   const outlets = list(primaryOutletsOf(host))
   if (outlets === '') return [{ code: 'unmapped', sentence: `No power device is configured for ${host.name}.` }]
   if (byLoad)
-    return [{ code: 'no-meter', sentence: `Outlet ${outlets} has no power meter, so it cannot be tested by load.` }]
-  const sentence = `Outlet ${outlets} has never been proved to power ${host.name}, and has no meter to test that by load. ${ACCEPT_RISK_ADVICE}`
+    return [{ code: 'no-meter', sentence: `Outlet ${outlets} has no power meter, so it cannot be load-tested.` }]
+  const sentence = `Outlet ${outlets} has never been verified to power ${host.name}, and has no power meter for a load test. ${ACCEPT_RISK_ADVICE}`
   return stopIf(acceptRisk !== true, 'outlet-unproven', sentence)
 }
 
@@ -137,12 +137,12 @@ function withoutRepeats(groups: readonly (readonly Hold[])[]): Hold[] {
 }
 
 function warningsOf({ evidence, acceptsRisk, outlets }: ProofProgress, context: InspectedHostContext): string[] {
-  const risk = `outlet ${list(outlets)} is cut although nothing shows that it powers ${context.host}. Another machine may lose power.`
+  const risk = `outlet ${list(outlets)} will be turned off without any evidence that it powers ${context.host}. Another machine may lose power.`
   return [
-    ...(evidence === 'accepted' && acceptsRisk ? [`As you have accepted, ${risk}`] : []),
-    ...(evidence === undefined && acceptsRisk ? [`If the load test is unclear, ${risk}`] : []),
+    ...(evidence === 'accepted' && acceptsRisk ? [`Because you accepted the risk, ${risk}`] : []),
+    ...(evidence === undefined && acceptsRisk ? [`If the load test is inconclusive, ${risk}`] : []),
     ...guestsStartedByReboot(context).map(
-      ({ name }) => `${name} is stopped, but the boot starts it because of onboot. It is then shut down again.`,
+      ({ name }) => `${name} is stopped but has onboot set, so it will start at boot and then be shut down again.`,
     ),
   ]
 }
@@ -160,15 +160,15 @@ function describeSteps(
     [drains(options), `${site.ha.inUse ? `Put ${name} into HA maintenance, and move its` : 'Move the'} guests away.`],
     [
       load !== undefined,
-      `Keep the CPUs of ${name} busy ${LOAD_ROUNDS} times for ${durationText(LOAD_MS)}, and check that ${outlet} follows and no other does.`,
+      `Put CPU load on ${name} ${LOAD_ROUNDS} times for ${durationText(LOAD_MS)}, and check that the power draw rises only on ${outlet}.`,
     ],
-    [cuts && site.ha.inUse, `Wait until HA has released ${name}.`],
+    [cuts && site.ha.inUse, `Wait until HA has released its watchdog on ${name}.`],
     [cuts, noout ? 'Set Ceph’s noout flag, and sync the file systems.' : 'Sync the file systems.'],
     [
       cuts,
-      `Turn ${outlet} off for ${durationText(VERIFICATION_OFF_TIME_MS)}. If another host stops, turn it on at once.`,
+      `Turn ${outlet} off for ${durationText(VERIFICATION_OFF_TIME_MS)}. If another host goes down, turn the outlet back on immediately.`,
     ],
-    [cuts, `Give ${name} ${durationText(bootGraceMs)} to boot, and wait for quorum and its storages.`],
+    [cuts, `Give ${name} ${durationText(bootGraceMs)} to boot, and wait for quorum and storage.`],
     [drains(options), `Move the guests back${noout ? ', and clear noout' : ''}.`],
   ]
   return steps.flatMap(([isNeeded, what]) => (isNeeded ? [what] : []))

@@ -39,7 +39,7 @@ export function isWindowOpen({ run, policy }: UpdateRunEditor, { minuteOfWeek }:
 export function awaitWindow(edit: UpdateRunEditor, observation: UpdateObservation): void {
   if (isWindowOpen(edit, observation)) return edit.goToStep('checking')
   const windows = list(edit.policy.windows.map(({ text }) => text))
-  edit.rest('window', `${edit.host.host} waits for the next window: ${windows}.`)
+  edit.rest('window', `${edit.host.host} is waiting for the next update window: ${windows}.`)
 }
 
 export function checkHost(edit: UpdateRunEditor, context: InspectedHostContext): void {

@@ -59,7 +59,7 @@ export function drain(edit: UpdateRunEditor, context: HostContext): void {
  * list shows why a command had no effect.
  */
 export function lastFailureOf(guest: UpdateGuest | undefined): string {
-  return guest?.lastFailure === undefined ? '' : ` The last task of ${guest.name} ended with: ${guest.lastFailure}.`
+  return guest?.lastFailure === undefined ? '' : ` The last task for ${guest.name} failed with: ${guest.lastFailure}.`
 }
 
 /** Reports whether no guest is left that has to leave the host before a reboot. */

@@ -30,12 +30,15 @@ export function observeCanary(edit: UpdateRunEditor, context: InspectedHostConte
   const { host, since, observedBootId = context.facts.bootId } = edit.host
   const pauseMs = edit.policy.canary?.pauseMs ?? 0
   if (!context.node.online || observedBootId !== context.facts.bootId) {
-    return edit.stop('canary-failed', `The canary ${host} has rebooted or left the cluster since its update.`)
+    return edit.stop(
+      'canary-failed',
+      `The first updated host, ${host}, has rebooted or left the cluster since its update.`,
+    )
   }
   if (edit.host.observedBootId === undefined) edit.setHost({ observedBootId })
   if (edit.isBlockedBy(serviceBlockers(context))) return
   if (edit.sinceMs(since) >= pauseMs) finishHost(edit)
-  else edit.rest('canary', `The canary ${host} is being observed for ${durationText(pauseMs)}.`)
+  else edit.rest('canary', `Monitoring ${host}, the first updated host, for ${durationText(pauseMs)}.`)
 }
 
 /**
@@ -77,7 +80,7 @@ export function endRun(draft: Draft, run: UpdateRun): string {
   const left = changesToUndo(run)
   const installing = run.hosts.filter(({ upgrade }) => upgrade?.state === 'running')
   const isUndone = left.length > 0 || run.hosts.some(hasUnrevertedChanges)
-  const finished = isUndone ? 'has ended with work left undone' : 'has finished'
+  const finished = isUndone ? 'ended with unfinished work' : 'has finished'
   const how = run.abortedBy === undefined ? finished : `was aborted by ${run.abortedBy}`
   const results = Object.entries(HOST_RESULT_LABELS).flatMap(([result, words]) => {
     const hosts = run.hosts.filter((host) => host.result === result).map(({ host }) => host)

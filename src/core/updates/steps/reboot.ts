@@ -100,9 +100,9 @@ export function awaitBoot(edit: UpdateRunEditor, observation: UpdateObservation)
       edit.recordDeferredProblem('reboot-hung', `The reboot of ${host} was overdue, and a power cycle was requested.`)
     return edit.goToStep('starting-guests', { result: 'updated' })
   }
-  const kept = fallbackKernel === runningKernel ? ', and keeps it as its default' : ''
+  const kept = fallbackKernel === runningKernel ? ', and will keep booting the old kernel by default' : ''
   const cause = expected.cycles > 0 ? ' Its reboot hung.' : kept === '' ? '' : ' It may have crashed, or lost power.'
-  const sentence = `${host} runs kernel ${runningKernel} instead of ${expected.kernel}${kept}.${cause} Find out why before other hosts get the new kernel.`
+  const sentence = `${host} is running kernel ${runningKernel} instead of ${expected.kernel}${kept}.${cause} Find out why before other hosts get the new kernel.`
   edit.recordDeferredProblem('wrong-kernel', sentence)
   edit.goToStep('starting-guests', { trial: undefined })
 }
@@ -140,7 +140,7 @@ export function whatIsNotBack(edit: UpdateRunEditor, observation: UpdateObservat
 
 function handleNotRebooted(edit: UpdateRunEditor, { bootId }: Reboot): void {
   if (edit.wasActionAccepted({ do: 'reboot', bootId })) {
-    edit.wait('not-rebooted', `${edit.host.host} has accepted the reboot, but has not gone down.`)
+    edit.wait('not-rebooted', `${edit.host.host} accepted the reboot command, but has not gone down.`)
   } else if (!edit.isSettling()) edit.goToStep('rebooting')
 }
 
@@ -160,7 +160,7 @@ function handleHostUnreachable(edit: UpdateRunEditor, expected: Reboot, sshError
   }
   // The host is not power-cycled after an abort, because the operator may be working at its console.
   if (run.abortedBy !== undefined)
-    return edit.stop('reboot-hung', `${late}. To end the run without it, abort with --force.`)
+    return edit.stop('reboot-hung', `${late}. To stop waiting for the host, abort with --force.`)
   // After a hang during shutdown, the one-shot boot entry is still unused, so it takes a second power cycle to reach
   // the fallback kernel.
   const maxCycles = trial === 'set' ? 2 : 1

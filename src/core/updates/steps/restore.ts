@@ -29,7 +29,7 @@ export function startGuests(edit: UpdateRunEditor, context: HostContext): void {
   if (!rearmHa(edit)) return
   if (edit.host.trial !== undefined) {
     if (edit.host.hadFallback && edit.host.result !== 'updated') {
-      edit.note(`${context.host} keeps its previous kernel as the default. Its next boot may try the new one once.`)
+      edit.note(`${context.host} will keep its previous kernel as the default. Its next boot may try the new one once.`)
     } else if (!edit.wasActionAccepted({ do: 'end-trial' })) {
       const failure = edit.trySendAction({ do: 'end-trial' })
       if (failure === undefined) return
@@ -80,7 +80,7 @@ function stopGuestsStartedByReboot(edit: UpdateRunEditor, { site, node }: HostCo
       )
       edit.setHost({ leftRunning: true })
     } else if (guest?.node === node.node) {
-      edit.note(`${guest.name} was stopped. The reboot started it because of onboot, so it was shut down again.`)
+      edit.note(`${guest.name} was stopped before the reboot, but onboot started it, so it was shut down again.`)
     }
     edit.setHost({ keptStopped: edit.host.keptStopped?.filter((each) => each !== id) })
   }
@@ -190,7 +190,7 @@ function migrateBack(edit: UpdateRunEditor, context: HostContext, move: GuestMov
   if (!running)
     return !edit.isSettling() && giveUpOnGuest(edit, move, `${name} was moved to ${node}, and is not running.`)
   if (hasNewerPackages(edit, context, node) && guest.guest.startsWith('qemu/')) {
-    return leaveGuestAsIs(edit, move, `${name} stays on ${node}: a VM cannot safely migrate back to an older QEMU.`)
+    return leaveGuestAsIs(edit, move, `${name} will stay on ${node}: a VM cannot safely migrate back to an older QEMU.`)
   }
   const failure = edit.trySendAction({
     do: 'migrate-guest',
@@ -200,7 +200,8 @@ function migrateBack(edit: UpdateRunEditor, context: HostContext, move: GuestMov
     timeoutMs,
   })
   return (
-    failure !== undefined && giveUpOnGuest(edit, move, `${name} stays on ${node}. ${failure}${lastFailureOf(guest)}`)
+    failure !== undefined &&
+    giveUpOnGuest(edit, move, `${name} will stay on ${node}. ${failure}${lastFailureOf(guest)}`)
   )
 }
 

@@ -21,7 +21,7 @@ export function releaseWatchdogs(edit: UpdateRunEditor, { site, node }: HostCont
   if (!disarmed && (release.way === 'disarm' || services.length > 0)) {
     edit.send({ do: 'quiet-ha', ...release }, { haRelease: release })
   } else {
-    const sentence = `HA has not released the watchdog of ${list(holding)} yet. Before pve-ha-manager 5.1.3 that takes ten minutes.`
+    const sentence = `HA has not released its watchdog on ${list(holding)} yet. With pve-ha-manager older than 5.1.3, this takes ten minutes.`
     edit.wait('ha-not-released', sentence, LRM_IDLE_MS + edit.policy.waitDeadlineMs)
   }
   return false
@@ -58,7 +58,7 @@ export function rearmHa(edit: UpdateRunEditor): boolean {
   if (next.do === 'leave' || edit.wasActionAccepted(work)) {
     edit.setHost({ haRelease: undefined })
     edit.set({ turn: edit.run.turn + 1 })
-  } else if (next.do === 'wait') edit.rest('ha-disarmed', `HA stays disarmed for ${next.reason}.`)
+  } else if (next.do === 'wait') edit.rest('ha-disarmed', `HA will stay disarmed for ${next.reason}.`)
   else edit.send(work, { haRelease: { ...haRelease, isUndoing: true } })
   // The next step needs a new observation in which HA manages its guests again.
   return false

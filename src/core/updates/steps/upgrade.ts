@@ -59,7 +59,7 @@ export function watchUpgrade(
   if (!inspected.ok) {
     if (known.unreachableSince === undefined) edit.setHost({ upgrade: { ...known, unreachableSince: edit.draft.now } })
     else if (edit.isDeadlineExceeded(known.unreachableSince, UNREACHABLE_MS)) {
-      const sentence = `${host} has not been reachable for ${durationText(UNREACHABLE_MS)} during its upgrade. It is not power-cycled, since dpkg may be running; check its console.`
+      const sentence = `${host} has been unreachable for ${durationText(UNREACHABLE_MS)} during its upgrade. It will not be power-cycled, because dpkg may be running. Check its console.`
       edit.stop('upgrade-unreachable', `${sentence} ${inspected.sentence}`)
     }
     return

@@ -227,7 +227,7 @@ describe('UPS states that block recovery', () => {
       expect(waitedFor(site)).toEqual([])
       const events = site.events.filter(({ code }) => code === 'ups-not-awaited')
       expect(events.map(({ sentence }) => sentence)).toEqual([
-        'Recovery no longer waits for UPS left: its battery must be empty by now, and UPS right is on mains.',
+        'Host recovery is no longer waiting for UPS left: its battery must be empty by now, and UPS right is on mains power.',
       ])
     })
 

@@ -48,7 +48,7 @@ function nextLiveUpsState(
 }
 
 function markUnclear(reading: UpsReading): UpsReading {
-  const sentence = `Its status is ${reading.status.join(' ')}, which does not show whether mains is present.`
+  const sentence = `Its status is ${reading.status.join(' ')}, which does not show whether mains power is present.`
   return { ...reading, hearing: 'unclear', sentence }
 }
 
@@ -134,7 +134,7 @@ function reportUpsChanges(
   if (row.supply === 'mains' && status.includes('OL') && before !== undefined && before.supply !== 'mains') {
     const lasted =
       before.supply === 'battery' ? ` after ${durationText(elapsedMs(before.since, row.heardAt))} on battery` : ''
-    draft.report('ups-on-mains', `UPS ${unit} is on mains again${lasted}.`)
+    draft.report('ups-on-mains', `UPS ${unit} is back on mains power${lasted}.`)
   }
   if (row.low && before?.low !== true) {
     draft.report('ups-low-battery', `The battery of UPS ${unit} is low${describeRemaining(row)}.`)
@@ -234,7 +234,8 @@ function trackUpsResponsiveness(draft: Draft, unit: UpsUnitPolicy, now: LiveUpsS
   }
   if (!reported.includes('silent')) {
     const row = draft.state.upsUnits[unit.name]
-    const counts = row?.supply === 'battery' ? ' It was last seen on battery and is assumed to still be.' : ''
+    const counts =
+      row?.supply === 'battery' ? ' It was last seen on battery and is assumed to still be on battery.' : ''
     const why = reading.sentence ?? `Last result: ${reading.hearing}.`
     draft.report(
       'ups-silent',
@@ -245,7 +246,7 @@ function trackUpsResponsiveness(draft: Draft, unit: UpsUnitPolicy, now: LiveUpsS
   if (rests === undefined) return ['silent']
   if (!reported.includes('not-awaited')) {
     const why = `its battery must be empty by now, and ${rests}`
-    draft.report('ups-not-awaited', `Recovery no longer waits for UPS ${unit.name}: ${why}.`)
+    draft.report('ups-not-awaited', `Host recovery is no longer waiting for UPS ${unit.name}: ${why}.`)
   }
   return ['silent', 'not-awaited']
 }

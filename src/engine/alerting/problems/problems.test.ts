@@ -157,7 +157,7 @@ test('an earlier post points to the newer one, and no longer promises anything',
   expect(bench.channel('chat').requests.filter(({ edit }) => edit !== undefined)).toMatchObject([
     {
       edit: 'chat-1',
-      message: { title: 'pve2 is down', alerts: [{ description: 'There is a newer message about this.' }] },
+      message: { title: 'pve2 is down', alerts: [{ description: 'There is a newer message about this problem.' }] },
     },
     { edit: 'chat-2', message: { title: 'Quorum is lost' } },
   ])
