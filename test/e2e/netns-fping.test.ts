@@ -143,7 +143,7 @@ describe.skipIf(reason)('hosts in network namespaces, with the real fping', () =
     const answers = await round(['10.99.0.1', four(1)])
     expect(answers['10.99.0.1']).toMatchObject({
       says: 'probe-broken',
-      detail: expect.stringMatching(/could not be sent from here/),
+      detail: expect.stringMatching(/could not send the ping/),
     })
     expect(answers[four(1)]?.says).toBe('life')
   })

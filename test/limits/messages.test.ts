@@ -178,6 +178,6 @@ test('a replay takes 10,000 dead letters and says so, and the next takes the res
     onObserved: () => {},
     log: () => {},
   })
-  expect(path.replay({}, 'root').sentence).toMatch(/^10000 dead letters .* run it again for the rest\.$/)
-  expect(path.replay({}, 'root').sentence).toBe('1 dead letter is being sent again.')
+  expect(path.replay({}, 'root').sentence).toMatch(/^10000 undelivered messages .* Replay again to send the rest\.$/)
+  expect(path.replay({}, 'root').sentence).toBe('1 undelivered message is being sent again.')
 })

@@ -94,7 +94,7 @@ describe.skipIf(reason)('the real fence agents against snmpd', { timeout: 180_00
 
   const v3 = { snmp_version: '3', snmp_sec_level: 'authNoPriv', snmp_auth_prot: 'SHA', username: USER.name }
   test.for<[string, 'apc' | 'eaton-g3', object, string, string]>([
-    ['a wrong community', 'apc', { community: 'c0rrect-not' }, 'unreachable', 'wrong community'],
+    ['a wrong community', 'apc', { community: 'c0rrect-not' }, 'unreachable', 'community is wrong'],
     ['a wrong password', 'apc', { ...v3, password: 'c0rrect-not' }, 'credentials-refused', 'fence_apc_snmp'],
     ['a missing snmpwalk', 'apc', { snmpwalk_path: '/nonexistent/snmpwalk' }, 'agent-failed', 'package snmp'],
     ['a model that the agent does not know', 'eaton-g3', {}, 'protocol-unsupported', 'nut driver'],

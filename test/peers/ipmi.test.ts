@@ -45,9 +45,9 @@ describe.skipIf(reason)("the ipmi driver, the real agent and OpenIPMI's simulato
   })
 
   test.for([
-    [{ password: { env: 'WRONG_SIM_PASSWORD' } }, 'refuses the password'],
-    [{ username: 'nobody' }, 'does not know the username'],
-    [{ cipher: 17 }, 'refuses the cipher suite'],
+    [{ password: { env: 'WRONG_SIM_PASSWORD' } }, 'rejected the password'],
+    [{ username: 'nobody' }, 'does not recognize the username'],
+    [{ cipher: 17 }, 'rejected the cipher suite'],
   ] as const)('with %j the error says that it %s', async ([settings, words]) => {
     expect(await (await open(settings)).identify(never)).toMatchObject({
       error: { sentence: expect.stringContaining(words) },

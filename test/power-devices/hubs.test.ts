@@ -53,7 +53,7 @@ describe('Home Assistant', () => {
   test.for([
     ['only assumes the state', { isAssumed: true }, {}],
     ['set `pinDevice: false`', { isAdministrator: false }, {}],
-    ['has no entity switch.typo', {}, { entity: 'switch.typo' }],
+    ['the entity switch.typo does not exist', {}, { entity: 'switch.typo' }],
   ] as const)('the first check of Home Assistant reports: %s', async ([words, traits, device], context) => {
     const { rig } = await rigWith(context, HomeAssistantServer, traits, { device })
     expect(rig.failures).toMatchObject([{ sentence: expect.stringContaining(words) }])
@@ -76,7 +76,7 @@ describe('Home Assistant', () => {
     'the entity %s is refused',
     async (entity, context) => {
       await expect(rigWith(context, HomeAssistantServer, {}, { device: { entity } })).rejects.toThrow(
-        'one switch entity',
+        'a single switch or light entity',
       )
     },
   )

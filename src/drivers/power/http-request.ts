@@ -43,12 +43,15 @@ export function parseJsonResponse<T>(
   const { status, text } = answer.value
   const switches = call.mayLeave !== undefined
   if (status === 401 || status === 403) return failed('credentials-refused', loginRefused)
-  if (status >= 502 && status <= 504) return failed('unreachable', `it is unavailable (HTTP ${status})`, switches)
+  if (status >= 502 && status <= 504)
+    return failed('unreachable', `the device is unavailable (HTTP ${status})`, switches)
   if (status >= 300) {
     const redirect =
-      httpsRedirectPort(answer.value) === undefined ? ', a redirect' : ', a redirect to HTTPS: configure that address'
+      httpsRedirectPort(answer.value) === undefined
+        ? ' (a redirect)'
+        : ' (a redirect to HTTPS): use HTTPS in the configuration'
     const hint = status === 404 ? '; check the address and the driver' : status < 400 ? redirect : ''
-    return failed('refused', `it returned HTTP ${status}${hint}`, switches)
+    return failed('refused', `the device returned HTTP ${status}${hint}`, switches)
   }
   const parsed = shape.safeParse(parseJson(text))
   if (parsed.success) return { ok: true, value: parsed.data }

@@ -26,7 +26,7 @@ export async function fetchCertificatePin(
     const { code } = error as NodeJS.ErrnoException
     return failed(
       'unreachable',
-      `Could not connect with HTTPS to ${host} on port ${port} (${code === 'ABORT_ERR' ? 'timeout' : code}).`,
+      `Could not connect to ${host} on port ${port} over HTTPS (${code === 'ABORT_ERR' ? 'timeout' : code}).`,
     )
   } finally {
     socket?.destroy()

@@ -12,7 +12,7 @@ test('refused logins are spaced out, until the credentials change or one is acce
     }
   }
   expect(tried).toEqual([0, 0, 0, 1, 3, 7, 15, 30, 45])
-  expect(pause.holds('wrong')).toContain('the next login is in 10 min')
+  expect(pause.holds('wrong')).toContain('the next login attempt will be in 10 min')
   expect(pause.holds('corrected')).toBeUndefined()
   pause.accepted()
   expect(pause.holds('wrong')).toBeUndefined()

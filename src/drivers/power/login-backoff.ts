@@ -27,7 +27,7 @@ export class LoginBackoff {
     const pauseMs = Math.min(MAX_PAUSE_MS, FIRST_PAUSE_MS * 2 ** (refused.count - LOGINS_BEFORE_BACKOFF))
     const minutes = Math.ceil((refused.atMonoMs + pauseMs - this.#monoMs()) / 60_000)
     if (minutes <= 0) return undefined
-    return `it has refused the username and password ${refused.count} times. To avoid a lockout, the next login is in ${minutes} min, or as soon as they change`
+    return `the device has rejected the username and password ${refused.count} times. To avoid a lockout, the next login attempt will be in ${minutes} min, or as soon as the credentials change`
   }
 
   refused(credentials: string): void {

@@ -105,7 +105,7 @@ function readName(datagram: Buffer, from: number): { readonly name: string; read
       at += 1 + length
     }
   }
-  throw new RangeError('a name does not end')
+  throw new RangeError('unterminated DNS name')
 }
 
 function parseTxtRecord(data: Buffer): [string, string][] {

@@ -5,7 +5,7 @@ export type Timing = { readonly timeout: number; readonly verifyWithin: number }
 
 /** Returns the timing settings that all drivers based on `VerifiedDevice` share, with the given defaults. */
 export const timingSettings = (timeout = '5s', verifyWithin = '5s') => ({
-  timeout: duration(100, 120_000).prefault(timeout).describe('The timeout for each response.'),
+  timeout: duration(100, 120_000).prefault(timeout).describe('The timeout for each response from the device.'),
   verifyWithin: duration(0, 300_000)
     .prefault(verifyWithin)
     .describe('How long to wait after switching for the outlet to report its new state.'),

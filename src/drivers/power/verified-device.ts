@@ -70,7 +70,7 @@ export function failed(code: DeviceErrorCode, sentence: string, mayHaveLanded = 
 
 const MAX_TEXT_CHARACTERS = 128
 const READ_BACK_PAUSE_MS = 400
-const NO_TIMER_FAILURE = failed('not-supported', 'it has no built-in timer')
+const NO_TIMER_FAILURE = failed('not-supported', 'the device has no built-in timer')
 
 /** Sanitizes text from a device into one short line. Returns undefined if the value is empty or not a string. */
 export function sanitizeDeviceText(value: unknown): string | undefined {
@@ -103,7 +103,7 @@ export class VerifiedDevice implements PowerDevice {
   }
 
   identify(signal: AbortSignal): Promise<DeviceOutcome<DeviceIdentity>> {
-    return this.#call('identifying it', signal, async (call) => {
+    return this.#call('identifying the device', signal, async (call) => {
       const seen = await this.#readWithRetry(call)
       if (seen.ok) this.#deviceId = seen.value.deviceId
       return seen
@@ -144,7 +144,7 @@ export class VerifiedDevice implements PowerDevice {
   }
 
   arm(outlet: string, seconds: number, signal: AbortSignal): Promise<DeviceOutcome<void>> {
-    return this.#call(`arming the timer of ${outletName(outlet)}`, signal, async (call) => {
+    return this.#call(`arming the timer for ${outletName(outlet)}`, signal, async (call) => {
       if (this.#protocol.arm === undefined) return NO_TIMER_FAILURE
       const found = await this.#read(outlet, call)
       return found.ok ? this.#protocol.arm(outlet, seconds, call) : found
@@ -152,7 +152,7 @@ export class VerifiedDevice implements PowerDevice {
   }
 
   disarm(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<void>> {
-    return this.#call(`disarming the timer of ${outletName(outlet)}`, signal, async (call) => {
+    return this.#call(`disarming the timer for ${outletName(outlet)}`, signal, async (call) => {
       if (this.#protocol.disarm === undefined) return NO_TIMER_FAILURE
       const found = await this.#read(outlet, call)
       return found.ok ? this.#protocol.disarm(outlet, call) : found
@@ -187,7 +187,7 @@ export class VerifiedDevice implements PowerDevice {
     const all = await this.#readOutlets(call, outlet)
     if (!all.ok) return all
     const reading = all.value.find((each) => each.outlet === outlet)
-    return reading === undefined ? failed('no-such-outlet', 'it has no such outlet') : { ok: true, value: reading }
+    return reading === undefined ? failed('no-such-outlet', 'no such outlet') : { ok: true, value: reading }
   }
 
   async #send(command: SwitchCommand, call: DeviceCall, mayLeave: () => boolean): Promise<DeviceOutcome<void>> {
@@ -207,14 +207,18 @@ export class VerifiedDevice implements PowerDevice {
       const isLast = performance.now() >= endMs
       const read = await this.#read(outlet, call)
       if (!read.ok) {
-        return failed(read.error.code, `it acknowledged, but reading back failed: ${read.error.sentence}`, true)
+        return failed(
+          read.error.code,
+          `the command was accepted, but the result could not be verified: ${read.error.sentence}`,
+          true,
+        )
       }
       // The power reading is omitted, because the meter lags behind the relay and would still show the old value.
       if (read.value.state === state) return { ok: true, value: { ...read.value, watts: undefined } }
       if (isLast) {
         return failed(
           'refused',
-          `it acknowledged, but ${read.value.state === 'unknown' ? 'the device has not reported its state since' : `is still ${read.value.state}`}`,
+          `the command was accepted, but ${read.value.state === 'unknown' ? 'the device has not reported its state since' : `the power is still ${read.value.state}`}`,
           true,
         )
       }
@@ -249,7 +253,7 @@ export class VerifiedDevice implements PowerDevice {
     try {
       const outcome = await work({ signal: call.signal })
       if (outcome.ok || outcome.error.code !== 'aborted' || call.signal.reason !== 'timeout') return outcome
-      return failed('timeout', `no result within ${durationText(ms)}`, outcome.error.mayHaveLanded)
+      return failed('timeout', `timed out after ${durationText(ms)}`, outcome.error.mayHaveLanded)
     } catch (error) {
       if (!(error instanceof SecretMissing)) throw error
       // The secret may have become unreadable only after the command was sent, so the command may have taken effect.

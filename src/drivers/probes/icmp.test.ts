@@ -255,7 +255,7 @@ describe('an fping that fails', () => {
     const answers = await round(addresses, { env: onlyTools(), deadlineMs: 2000 })
     const says = [...answers.values()].map((answer) => answer.says)
     expect(says.indexOf('probe-broken')).toBeGreaterThan(1000)
-    expect(answers.get(addresses.at(-1) as string)?.detail).toMatch(/raise the probe interval/)
+    expect(answers.get(addresses.at(-1) as string)?.detail).toMatch(/increase the interval/)
   })
 
   test('the probe is broken if the deadline is too short for a meaningful wait', async () => {
@@ -268,7 +268,7 @@ describe('an fping that fails', () => {
     const controller = new AbortController()
     const answers = round(['127.0.0.2'], { env: onlyTools(), signal: controller.signal, deadlineMs: 60_000 })
     setTimeout(() => controller.abort(), 100)
-    broken(await answers, /aborted/)
+    broken(await answers, /cancelled/)
   })
 })
 

@@ -18,13 +18,13 @@ describe('looking up names', () => {
     const resolve = createResolver(() => Promise.reject(failure('ENOTFOUND')))
     expect(await resolve('pve1', 1000)).toEqual({
       ok: false,
-      sentence: 'the name pve1 cannot be looked up (ENOTFOUND)',
+      sentence: 'could not resolve pve1 (ENOTFOUND)',
       noSuchName: true,
     })
     const away = createResolver(() => Promise.reject(failure('EAI_AGAIN')))
     expect(await away('pve1', 1000)).toEqual({
       ok: false,
-      sentence: 'the name pve1 cannot be looked up (EAI_AGAIN)',
+      sentence: 'could not resolve pve1 (EAI_AGAIN)',
     })
   })
 

@@ -28,7 +28,7 @@ export function createResolver(look = (name: string) => lookup(name).then(({ add
       return { ok: true, address: await look(name) }
     } catch (error) {
       const code = (error as NodeJS.ErrnoException).code ?? 'no reason given'
-      const sentence = `the name ${name} cannot be looked up (${code})`
+      const sentence = `could not resolve ${name} (${code})`
       return code === 'ENOTFOUND' ? { ok: false, sentence, noSuchName: true } : { ok: false, sentence }
     } finally {
       underWay.delete(name)

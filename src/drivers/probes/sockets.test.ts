@@ -148,7 +148,7 @@ describe('http', () => {
 
   test('an HTTP connection that is accepted and closed only proves the kernel', async () => {
     const port = await kept(listener((socket) => socket.end()))
-    expect(await ask(http, { port })).toMatchObject(kernel(/closed it without an answer/))
+    expect(await ask(http, { port })).toMatchObject(kernel(/closed it without responding/))
   })
 
   test('an HTTP connection that is accepted and reset only proves the kernel', async () => {
@@ -275,7 +275,7 @@ describe('tcp', () => {
       flood()
     }
     const port = await kept(listener(act))
-    expect(await ask(tcp, { port, bannerPattern: '^220' })).toMatchObject(kernel(/unexpected answer 'xxx/))
+    expect(await ask(tcp, { port, bannerPattern: '^220' })).toMatchObject(kernel(/unexpected response 'xxx/))
   })
 })
 
@@ -309,10 +309,10 @@ describe.each([
   })
 
   test('the probe is broken for a name that does not resolve', async () => {
-    const sentence = 'the name pve1 cannot be looked up (ENOTFOUND)'
+    const sentence = 'could not resolve pve1 (ENOTFOUND)'
     const resolve = async () => ({ ok: false as const, sentence, noSuchName: true })
     const answer = await ask(any, { port: 1 }, { address: 'pve1', deps: { resolve } })
-    expect(answer).toMatchObject({ ...broken(/looked up/), noSuchName: true })
+    expect(answer).toMatchObject({ ...broken(/could not resolve/), noSuchName: true })
   })
 
   test('a name is resolved before it is probed', async () => {
@@ -326,14 +326,14 @@ describe.each([
     const controller = new AbortController()
     const answer = ask(any, { port, timeout: '50s' }, { signal: controller.signal, deadlineMs: 60_000 })
     setTimeout(() => controller.abort(), 100)
-    expect(await answer).toMatchObject(broken(/aborted/))
-    expect(await ask(any, { port }, { signal: AbortSignal.abort() })).toMatchObject(broken(/aborted/))
+    expect(await answer).toMatchObject(broken(/cancelled/))
+    expect(await ask(any, { port }, { signal: AbortSignal.abort() })).toMatchObject(broken(/cancelled/))
   })
 
   test('a missing reply does not count if the deadline left less than half of the timeout', async () => {
     const port = await kept(blackhole())
     const answer = await ask(any, { port, timeout: '5s' }, { deadlineMs: 600 })
-    expect(answer).toMatchObject(broken(/too little time \(no answer in \d+ms\)/))
+    expect(answer).toMatchObject(broken(/not enough time was left in the probe interval \(no answer in \d+ms\)/))
   })
 })
 

@@ -19,7 +19,7 @@ const schema = z
       .string()
       .min(1)
       .max(256)
-      .refine(isValidRegExp, 'this is not a valid regular expression')
+      .refine(isValidRegExp, 'invalid regular expression')
       .optional()
       .describe('An alternative to `banner`: a regular expression that must match within the first 4096 bytes.'),
     timeout: duration(100)
@@ -29,7 +29,7 @@ const schema = z
       ),
   })
   .refine(({ banner, bannerPattern }) => banner === undefined || bannerPattern === undefined, {
-    error: 'give banner or bannerPattern, not both',
+    error: 'specify either banner or bannerPattern, not both',
     path: ['bannerPattern'],
   })
 

@@ -131,7 +131,7 @@ describe('a guest', () => {
     expect(await run(stop)).toEqual({
       outcome: 'failed',
       code: 'not-stopped',
-      sentence: 'The task ended with: VM is locked.',
+      sentence: 'The task finished with status: VM is locked.',
     })
   })
 

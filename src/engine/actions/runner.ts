@@ -158,7 +158,10 @@ export class ActionRunner implements Actions {
     const asked = await watch?.act(action, signal)
     if (sent?.ok === true || asked?.ok === true) return DONE
     if (asked !== undefined) return resultOfFailure(asked)
-    return failedResult('not-configured', sent?.sentence ?? 'Wake-on-LAN needs a MAC address or another running node.')
+    return failedResult(
+      'not-configured',
+      sent?.sentence ?? 'Wake-on-LAN requires a MAC address or another running node.',
+    )
   }
 
   async #verifyHa(
@@ -215,7 +218,7 @@ async function resumeAndVerify(vms: WritableVms, vm: Vm): Promise<VmOutcome> {
   const resumed = await vms.resume(vm)
   const sample = resumed.ok ? await vms.sample(vm) : resumed
   if (!sample.ok || sample.value.state === 'running') return sample
-  return { ok: false, code: 'rejected', sentence: `Its state is still ${sample.value.state}. Check its storage.` }
+  return { ok: false, code: 'rejected', sentence: `The VM’s state is still ${sample.value.state}. Check its storage.` }
 }
 
 function changeSnapshots(points: WritableRestorePoints, work: SnapshotActionRequest): Promise<ApiOutcome<TaskOutcome>> {
@@ -283,5 +286,5 @@ function resultOfFailure(outcome: CodedFailure): ActionResult {
 }
 
 function taskFailed(code: string, end: TaskOutcome | undefined): ActionResult {
-  return failedResult(code, `The task ended with: ${end?.exitStatus ?? 'unknown status'}.`)
+  return failedResult(code, `The task finished with status: ${end?.exitStatus ?? 'unknown'}.`)
 }

@@ -198,7 +198,7 @@ export class AlertPath implements Alerting {
 
   async heartbeat(name: string, beat: IncomingHeartbeat): Promise<AlertAnswer> {
     const taken = this.#parts.heartbeatsIn?.take(name, beat, this.#transactions.nowMs())
-    return taken ?? { ok: false, code: 'unknown', sentence: `No heartbeat named ${name} is expected.` }
+    return taken ?? { ok: false, code: 'unknown', sentence: `No incoming heartbeat named ${name} is configured.` }
   }
 
   status(): AlertingStatus {
@@ -330,7 +330,7 @@ export class AlertPath implements Alerting {
         this.#observer.observe({
           code: 'dead-letter-gone',
           channel,
-          sentence: `${channel} has no dead letters left.`,
+          sentence: `${channel} has no undelivered messages left.`,
         })
       }
     }

@@ -153,7 +153,7 @@ export class Dispatcher {
     const words = error instanceof Error ? (error.stack ?? error.message) : String(error)
     if (this.#internalErrors.has(what)) return
     this.#internalErrors.add(what)
-    this.#parts.log('error', `Internal error in the alert path (${what}): ${words}`)
+    this.#parts.log('error', `Internal error in alert processing (${what}): ${words}`)
     const sentence = `An internal error occurred in one step of alert processing (${what}). The other steps are still running. Please report this, with the details from the log.`
     this.#parts.observe({ code: 'alert-path-mistake', sentence })
   }

@@ -23,7 +23,10 @@ export function acknowledge(work: AlertTransaction, id: number, by: string, comm
   const what = summaryOf(incident)
   if (incident.status !== 'firing') return failure('not-firing', `The alert is not firing: ${what}.`)
   if (incident.acknowledged !== undefined) {
-    return successAnswer('already-acknowledged', `${incident.acknowledged.by} has already acknowledged it: ${what}.`)
+    return successAnswer(
+      'already-acknowledged',
+      `${incident.acknowledged.by} has already acknowledged this alert: ${what}.`,
+    )
   }
   for (const each of [incident, ...siblingsOf(work, incident)])
     writeIncidentChange(work, acknowledgeIncident(each, by, comment, work.nowMs))
@@ -38,9 +41,16 @@ type SilenceResult = AlertAnswer & { readonly id?: number }
 
 /** Creates a silence. Matching alerts are still recorded, but no notifications are sent. */
 export function silence(work: AlertTransaction, { matchers, forMs, by, comment }: SilenceRequest): SilenceResult {
-  if (matchers.length === 0) return failure('invalid-matcher', 'A silence without a matcher would silence everything.')
+  if (matchers.length === 0)
+    return failure(
+      'invalid-matcher',
+      'Specify at least one matcher. A silence without a matcher would mute every alert.',
+    )
   if (matchers.length > MAX_MATCHERS)
-    return failure('invalid-matcher', `A silence takes at most ${MAX_MATCHERS} matchers, not ${matchers.length}.`)
+    return failure(
+      'invalid-matcher',
+      `A silence can have at most ${MAX_MATCHERS} matchers, but this one has ${matchers.length}.`,
+    )
   for (const text of matchers) {
     const parsed = parseMatcher(text)
     if (!parsed.ok) return failure('invalid-matcher', parsed.sentence)
@@ -87,17 +97,18 @@ export function replay(
   const { setup } = parts
   const { ids, channel } = which
   if (channel !== undefined && !setup.isThere(channel)) {
-    return failure('unknown-channel', `There is no channel ${channel}.`)
+    return failure('unknown-channel', `There is no channel named ${channel}.`)
   }
   const replayed = ids === undefined ? replayAll(parts, channel, by) : replayByIds(parts, ids, channel, by)
   if (typeof replayed !== 'number') return replayed
   reportClearedDeadLetters(parts)
-  if (replayed === 0) return failure('nothing-to-replay', 'There is no matching dead letter on a configured channel.')
+  if (replayed === 0)
+    return failure('nothing-to-replay', 'No matching undelivered messages were found for any configured channel.')
   const rest =
-    replayed < MAX_DEAD_LETTERS_PER_REPLAY ? '' : ' That is the limit for one replay: run it again for the rest.'
+    replayed < MAX_DEAD_LETTERS_PER_REPLAY ? '' : ' That is the limit for one replay. Replay again to send the rest.'
   return successAnswer(
     'replayed',
-    `${replayed} dead ${replayed === 1 ? 'letter is' : 'letters are'} being sent again.${rest}`,
+    `${replayed} undelivered ${replayed === 1 ? 'message is' : 'messages are'} being sent again.${rest}`,
   )
 }
 
@@ -141,7 +152,7 @@ function replayAll(parts: ReplayParts, channel: string | undefined, by: string):
 function reportClearedDeadLetters(parts: ReplayParts): void {
   for (const { channel, dead } of parts.store.queues()) {
     if (dead > 0) continue
-    const sentence = `${channel} has no dead letters left.`
+    const sentence = `${channel} has no undelivered messages left.`
     parts.observe({ code: 'dead-letter-gone', channel, sentence })
   }
 }

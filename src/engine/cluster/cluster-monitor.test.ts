@@ -286,7 +286,7 @@ describe('guests that did not start at boot', () => {
     await live(booted(clock), 120)
     expect(watch.started).toEqual(['qemu/102', 'qemu/101'])
     expect(events.find(({ code }) => code === 'guest-start-failed')?.sentence).toBe(
-      'g102 (102) did not start when pve1 booted, and the watchdog failed to start it. The task ended with: no such volume.',
+      'g102 (102) did not start when pve1 booted, and the watchdog failed to start it. The task finished with status: no such volume.',
     )
   })
 

@@ -82,7 +82,7 @@ test.for(['PoweringOff', 'PoweringOn', null])('the power state %s is neither on 
 })
 
 test.for<[string, Partial<RedfishServer>, string, string]>([
-  ['a user who may only read', { role: 'ReadOnly' }, 'credentials-refused', 'role Operator'],
+  ['a user who may only read', { role: 'ReadOnly' }, 'credentials-refused', 'Operator role'],
   ['a BMC without ForceOff', { resetTypes: ['On', 'PushPowerButton'] }, 'refused', 'ActionParameterNotSupported'],
   ['a system without actions', { overrides: { Actions: {} } }, 'not-supported', 'ComputerSystem.Reset'],
   [

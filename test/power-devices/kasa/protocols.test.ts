@@ -188,13 +188,13 @@ describe('logins', () => {
       process.env.BENCH_PASSWORD = `mistyped ${attempt}`
       await device.identify(never)
     }
-    expect(await device.identify(never)).toMatchObject(failure('credentials-refused', 'every login for 5 min'))
+    expect(await device.identify(never)).toMatchObject(failure('credentials-refused', 'logins are blocked for 5 min'))
   })
 
   test('a TPAP device that cannot prove the password is not used', async () => {
     const { strip, turnOff } = await kasaBench({ transport: 'tpap' })
     strip.set({ tpapAnswers: { dev_confirm: Buffer.alloc(32).toString('base64') } })
-    expect(await turnOff('0')).toMatchObject(failure('credentials-refused', 'cannot prove'))
+    expect(await turnOff('0')).toMatchObject(failure('credentials-refused', 'failed to prove'))
   })
 
   test.for([

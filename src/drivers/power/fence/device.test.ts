@@ -180,7 +180,7 @@ describe('an agent with misleading results', () => {
     fakeAgent(`case $action in status) status;; *) echo Success;; esac`)
     expect(errorOf(await (await device()).turnOff('', never))).toEqual({
       code: 'refused',
-      sentence: 'fence_fake (off) reported success, but its status is still ON',
+      sentence: 'fence_fake (off) reported success, but the power is still ON',
       mayHaveLanded: true,
     })
   })
@@ -299,7 +299,7 @@ describe('an agent that fails', () => {
     expect(errorOf(await missing.turnOff('1', never))).toEqual({
       code: 'agent-failed',
       sentence:
-        'fence_apc_snmp_x is not installed: it comes with the Debian package fence-agents, in newer releases with fence-agents-apc-snmp-x',
+        'fence_apc_snmp_x is not installed: install the Debian package fence-agents (fence-agents-apc-snmp-x in newer releases)',
       mayHaveLanded: false,
     })
   })

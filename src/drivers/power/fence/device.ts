@@ -135,13 +135,13 @@ export class FenceDevice implements PowerDevice {
     if ('error' in run) return deviceFailure(run.error)
     const state = parseOutletState(run.outcome)
     if (state === 'off' && isUnlistedOutletNumber(outlet, this.#outletsWithoutState)) {
-      const sentence = `${basename(run.agent)} does not list an outlet ${outlet}: check the outlet's number`
+      const sentence = `${basename(run.agent)} does not list outlet ${outlet}: check the outlet number`
       return deviceFailure({ code: 'no-such-outlet', sentence, mayHaveLanded: false })
     }
     const listed = this.#outletsWithoutState.find((each) => each.outlet === outlet)
     if (state !== undefined) return { ok: true, value: { ...listed, outlet, state } }
     if (!succeeded(run)) return deviceFailure(agentError(run))
-    const sentence = `${basename(run.agent)} (status) contradicts itself: exit code 0 means ON, its output says OFF`
+    const sentence = `${basename(run.agent)} (status) returned conflicting results: exit code 0 means ON, but the output says OFF`
     return deviceFailure({ code: 'malformed-answer', sentence, mayHaveLanded: false })
   }
 
@@ -177,7 +177,7 @@ export class FenceDevice implements PowerDevice {
     const said = `${basename(this.#settings.agent)} (${wanted}) reported success`
     return deviceFailure({
       code: 'refused',
-      sentence: `${said}, but its status is still ${reading.value.state.toUpperCase()}`,
+      sentence: `${said}, but the power is still ${reading.value.state.toUpperCase()}`,
       mayHaveLanded: true,
     })
   }
@@ -204,7 +204,7 @@ export class FenceDevice implements PowerDevice {
     })
     const switches = action === 'on' || action === 'off'
     if (outlet !== '' && unknownOptions(outcome.stderr).includes(plugOption)) {
-      const sentence = `${basename(agent)} does not know the option ${plugOption}, so no outlet can be selected: set plugOption`
+      const sentence = `${basename(agent)} does not recognize the option ${plugOption}, so no outlet can be selected: set plugOption`
       return { error: { code: 'refused', sentence, mayHaveLanded: switches } }
     }
     return { agent, action, outcome, secrets: input.secrets, switches }

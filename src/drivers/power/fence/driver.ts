@@ -10,10 +10,7 @@ const OPTION_NAME = /^[a-z][a-z0-9_-]*$/i
 export const schema = z.strictObject({
   agent: z
     .string()
-    .regex(
-      /^(?:fence_[a-z0-9_]+|\/[^\r\n\0]+)$/,
-      'the name of an agent such as fence_ipmilan, or its full path, is expected',
-    )
+    .regex(/^(?:fence_[a-z0-9_]+|\/[^\r\n\0]+)$/, 'expected a fence agent name such as fence_ipmilan, or a full path')
     .describe(
       'The ClusterLabs fence agent to run: a name such as fence_ipmilan (looked up in PATH, /usr/sbin and /sbin), or a full path.',
     ),
@@ -21,24 +18,29 @@ export const schema = z.strictObject({
     .record(
       z
         .string()
-        .regex(OPTION_NAME, 'a name such as ip, username or lanplus is expected')
-        .refine((name) => !['action', 'option'].includes(name), 'the action is set by the watchdog'),
-      z.union([z.string().regex(ONE_LINE, 'one line of text is expected'), z.number(), z.boolean(), secret()]),
+        .regex(OPTION_NAME, 'expected an option name such as ip, username or lanplus')
+        .refine(
+          (name) => !['action', 'option'].includes(name),
+          'this option is not allowed, because the watchdog sets the action itself',
+        ),
+      z.union([z.string().regex(ONE_LINE, 'expected a single line of text'), z.number(), z.boolean(), secret()]),
     )
     .default({})
     .describe(
-      'The options for the agent, named as in `man AGENT` under "stdin parameters", such as ip, username, password, lanplus. ' +
-        'Give passwords as secrets. They are passed to the agent only on standard input.',
+      'Fence agent options, such as ip, username, password and lanplus. See "stdin parameters" in `man AGENT` for the names. ' +
+        'Specify passwords as secrets. They are passed to the agent only on standard input.',
     ),
   plugOption: z
     .string()
     .regex(OPTION_NAME)
     .default('plug')
-    .describe('The option that passes the outlet to the agent. It is omitted if the outlet is empty, as for a BMC.'),
+    .describe(
+      'The fence agent option that selects the outlet. The option is omitted if no outlet is specified, for example for a BMC.',
+    ),
   timeout: duration(1000)
     .default(60_000)
     .describe(
-      'How long one run of the agent may take; OFF and ON each take two runs, the command and the verification. ' +
+      'The timeout for each run of the fence agent. Switching the power takes two runs: one to switch and one to verify. ' +
         "Make it longer than the agent's own power_timeout, so that the agent can report its own timeout.",
     ),
 })

@@ -72,7 +72,7 @@ const ERROR_BY_MESSAGE: readonly { readonly says: RegExp; readonly code: DeviceE
   {
     says: /Returned \d+: .*(?:Timeout|Unknown host)/,
     code: 'unreachable',
-    hint: 'check the address and the community: a PDU does not answer a wrong community',
+    hint: 'check the address and the SNMP community: PDUs do not respond if the community is wrong',
   },
   { says: /Authentication failure|Unknown user name|Decryption error|authorizationError/, code: 'credentials-refused' },
   {
@@ -84,20 +84,20 @@ const ERROR_BY_MESSAGE: readonly { readonly says: RegExp; readonly code: DeviceE
   {
     says: /in eaton_set_device.*KeyError/s,
     code: 'protocol-unsupported',
-    hint: 'the agent does not know this model: for an ePDU G3 or later, use the nut driver',
+    hint: 'the agent does not support this model: for an ePDU G3 or later, use the nut driver',
   },
   { says: /Please use '-h' for usage|^usage:|Unrecognised action/im, code: 'refused' },
   { says: /Connection timed out|Timed out waiting to power/i, code: 'timeout' },
   {
     says: /Unable to connect\/login/i,
     code: 'unreachable',
-    hint: 'the agent does not distinguish a wrong password from no connection',
+    hint: 'the agent cannot distinguish a wrong password from a connection failure',
   },
   { says: /Connection lost|Connection refused|No route to host|Network is unreachable/i, code: 'unreachable' },
   {
     says: /Unable to obtain correct plug status/i,
     code: 'agent-failed',
-    hint: 'the cause may be a wrong password, a wrong outlet or no connection',
+    hint: 'the cause may be a wrong password, a wrong outlet or a connection failure',
   },
 ]
 
@@ -136,7 +136,7 @@ function agentNotStartedMessage(agent: string, end: { readonly code: string; rea
   if (end.code !== 'ENOENT') return end.sentence
   if (agent.startsWith('/')) return `${agent} or its script interpreter does not exist`
   const own = agent.replaceAll('_', '-').replace(/^fence-/, 'fence-agents-')
-  return `${agent} is not installed: it comes with the Debian package fence-agents, in newer releases with ${own}`
+  return `${agent} is not installed: install the Debian package fence-agents (${own} in newer releases)`
 }
 
 /**

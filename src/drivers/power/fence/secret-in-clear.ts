@@ -41,17 +41,20 @@ function unencryptedTransport(
   const isOn = (...keys: string[]) => keys.some((key) => /^(?:1|true|yes|on)$/i.test(given.get(key) ?? ''))
   const isOff = (key: string) => /^(?:0|false|no|off)$/i.test(given.get(key) ?? '')
   const encrypted = isOn('ssl', 'ssl_secure', 'ssl_insecure')
-  if (TELNET_ONLY_AGENTS.has(name)) return { how: 'by telnet', remedy: 'Keep the device on an isolated network.' }
+  if (TELNET_ONLY_AGENTS.has(name)) return { how: 'over Telnet', remedy: 'Keep the device on an isolated network.' }
   if (TELNET_AGENTS.has(name) && !isOn('ssh', 'secure'))
-    return { how: 'by telnet', remedy: 'Set `ssh: true` in its options.' }
+    return { how: 'over Telnet', remedy: 'Set `ssh: true` in its options.' }
   if ((HTTP_AGENTS.has(name) || isOff('ssl')) && !encrypted) {
     return { how: 'over plain HTTP', remedy: 'Set `ssl: true` in its options.' }
   }
   const version = given.get('snmp_version') ?? (SNMP_AGENTS.has(name) ? '1' : '3')
   if (version !== '3')
-    return { how: `by SNMP ${version}`, remedy: 'Set `snmp_version: "3"` in its options, and configure an SNMP user.' }
+    return {
+      how: `over SNMP ${version}`,
+      remedy: 'Set `snmp_version: "3"` in its options, and configure an SNMP user.',
+    }
   if (IPMI_AGENTS.has(name) && !isOn('lanplus')) {
-    return { how: 'by IPMI 1.5, which encrypts nothing', remedy: 'Set `lanplus: true` in its options.' }
+    return { how: 'over IPMI 1.5', remedy: 'Set `lanplus: true` in its options.' }
   }
   return undefined
 }

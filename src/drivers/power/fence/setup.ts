@@ -32,13 +32,13 @@ export const setup: DeviceSetup<FenceSettings> = {
     if (inClear !== undefined) {
       return failed(
         'not-supported',
-        `Give the option ${inClear} as { env: NAME } or { file: PATH }, not in plain text.`,
+        `Specify the option ${inClear} as { env: NAME } or { file: PATH }, not in plain text.`,
       )
     }
     const isSnmp = SNMP_AGENT.test(basename(agent))
     const secretOption = isSnmp && username === undefined ? 'community' : 'password'
     if ((secret ?? given[secretOption]) === undefined) {
-      return failed('credentials-refused', `${basename(agent)} needs a ${secretOption}.`)
+      return failed('credentials-refused', `${basename(agent)} requires a ${secretOption}.`)
     }
     const options = {
       ip: address,

@@ -11,7 +11,7 @@ import type { HomeAssistantSettings } from './driver.ts'
 export type ApiSettings = Pick<HomeAssistantSettings, 'url' | 'token' | 'tls' | 'timeout'>
 
 export const TOKEN_REJECTED_MESSAGE =
-  'it refuses the token: create a long-lived access token in your Home Assistant profile'
+  'the token was rejected: create a long-lived access token in your Home Assistant profile'
 
 export const entityStateSchema = z.object({
   entity_id: z.string(),

@@ -64,7 +64,10 @@ class HomeAssistantProtocol implements DeviceProtocol {
     const shown = updated.ok ? await this.#fetchState(entity, call) : updated
     if (!shown.ok) return shown
     if (shown.value.attributes.assumed_state === true) {
-      return failed('refused', `Home Assistant only assumes the state of ${entity}, so it cannot be read back`)
+      return failed(
+        'refused',
+        `Home Assistant only assumes the state of ${entity}, so the actual state cannot be verified`,
+      )
     }
     if (shown.value.state === 'unavailable') return failed('unreachable', `${entity} is unavailable in Home Assistant`)
     const deviceId = await this.#fetchDeviceId(call)
@@ -126,7 +129,7 @@ class HomeAssistantProtocol implements DeviceProtocol {
 
   async #fetchState(entity: string, call: DeviceCall): Promise<DeviceOutcome<EntityState>> {
     const answer = await request(this.#settings, `states/${entity}`, call)
-    if (answer.ok && answer.value.status === 404) return failed('no-such-outlet', `it has no entity ${entity}`)
+    if (answer.ok && answer.value.status === 404) return failed('no-such-outlet', `the entity ${entity} does not exist`)
     return parseJsonResponse(answer, entityStateSchema, call, TOKEN_REJECTED_MESSAGE)
   }
 

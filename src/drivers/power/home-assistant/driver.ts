@@ -9,26 +9,26 @@ const schema = z.strictObject({
     .string()
     .refine(
       (text) => /^https?:\/\/[^\s@?#]+$/.test(text) && URL.canParse(text),
-      'an address such as http://192.168.1.20:8123 is expected',
+      'expected a URL such as http://192.168.1.20:8123',
     )
     .describe('The URL of Home Assistant. Home Assistant must not run on a host whose power it controls.'),
   token: secret('token').describe('A long-lived access token.'),
   entity: z
     .string()
-    .regex(/^(?:switch|light)\.[a-z0-9_]{1,248}$/, 'one switch entity such as switch.pve1, or a light, is expected')
+    .regex(/^(?:switch|light)\.[a-z0-9_]{1,248}$/, 'expected a single switch or light entity, such as switch.pve1')
     .describe(
       'The entity ID of the switch, or of the light if Home Assistant treats the plug as a light. Each entity is a separate power device.',
     ),
   powerSensor: z
     .string()
-    .regex(/^sensor\.[a-z0-9_]{1,248}$/, 'one sensor entity such as sensor.pve1_power is expected')
+    .regex(/^sensor\.[a-z0-9_]{1,248}$/, 'expected a single sensor entity, such as sensor.pve1_power')
     .optional()
     .describe('The sensor entity that measures the power draw of the plug, in W, kW or mW.'),
   pinDevice: z
     .boolean()
     .default(true)
     .describe(
-      'Remember which device the entity belongs to, in order to detect if the entity ID is reassigned. Requires an administrator token.',
+      'Remember which device the entity belongs to, so that the watchdog notices if the entity ID is reassigned. Requires an administrator token.',
     ),
   tls: tlsSchema().optional(),
   ...timingSettings('10s', '15s'),
@@ -47,7 +47,7 @@ export const homeAssistantDriver = {
       ? {
           to: new URL(url).hostname,
           how: 'over plain HTTP',
-          remedy: 'Use an https URL, or run Home Assistant on this machine.',
+          remedy: 'Use an https URL, or run Home Assistant on localhost.',
         }
       : undefined,
   slowestCommandMs,

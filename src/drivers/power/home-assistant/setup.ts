@@ -32,7 +32,7 @@ export const setup: DeviceSetup<ApiSettings> = {
       {
         key: 'url',
         value: address.includes('://') ? address : originOf(address, port),
-        comment: 'Home Assistant must not run on the host that it switches',
+        comment: 'Home Assistant must not run on a host whose power it controls',
       },
       { key: 'token', value: secret },
     ],

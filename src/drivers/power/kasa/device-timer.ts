@@ -43,8 +43,8 @@ async function verifyTimerRule(
   const holds = timers.turnsOn(listed.value)
   if (holds === undefined || holds === wanted) return SUCCESS
   const what = wanted
-    ? 'it acknowledged the timer, but lists none'
-    : 'it acknowledged that its timers are deleted, but lists one'
+    ? 'the device accepted the timer, but does not list it'
+    : 'the device confirmed that its timers were deleted, but still lists one'
   return { ok: false, code: 'refused', what, mayHaveLanded: true }
 }
 

@@ -48,7 +48,7 @@ function findOutlet(info: Sysinfo, outlet: string): Result<Outlet> {
   if (found !== undefined) return { ok: true, value: found }
   const last = info.outlets.length - 1
   const has = last === 0 ? 'only outlet 0' : `outlets 0 to ${last}`
-  return failed('no-such-outlet', `it has no such outlet: the ${info.model} has ${has}`, false)
+  return failed('no-such-outlet', `no such outlet: the ${info.model} has ${has}`, false)
 }
 
 /**
@@ -83,7 +83,7 @@ export class KasaDevice implements PowerDevice {
   }
 
   identify(signal: AbortSignal): Promise<DeviceOutcome<DeviceIdentity>> {
-    return this.#call('identifying it', signal, async (within) => {
+    return this.#call('identifying the device', signal, async (within) => {
       const seen = await this.#readSnapshot(within)
       if (!seen.ok) return seen
       await this.#queue.prepareSession(within)
@@ -137,8 +137,8 @@ export class KasaDevice implements PowerDevice {
   }
 
   arm(outlet: string, seconds: number, signal: AbortSignal): Promise<DeviceOutcome<void>> {
-    assert(Number.isInteger(seconds) && seconds > 0, 'a device-side timer runs for whole seconds')
-    return this.#call(`arming the timer of outlet ${outlet}`, signal, async (within) => {
+    assert(Number.isInteger(seconds) && seconds > 0, 'the timer duration must be a positive whole number of seconds')
+    return this.#call(`arming the timer for outlet ${outlet}`, signal, async (within) => {
       const found = await this.#readAndFindOutlet(outlet, within)
       if (!found.ok) return found
       const armed = await armTimer(this.#countdownFor(found.value), seconds, within)
@@ -152,7 +152,7 @@ export class KasaDevice implements PowerDevice {
 
   disarm(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<void>> {
     this.#unconfirmedTimers.delete(outlet)
-    return this.#call(`disarming the timer of outlet ${outlet}`, signal, async (within) => {
+    return this.#call(`disarming the timer for outlet ${outlet}`, signal, async (within) => {
       const found = await this.#readAndFindOutlet(outlet, within)
       if (!found.ok) return found
       const disarmed = await disarmTimer(this.#countdownFor(found.value), within)
@@ -178,7 +178,7 @@ export class KasaDevice implements PowerDevice {
     if (result.ok) return result
     const { code, what, mayHaveLanded } = result
     const late = code === 'aborted' && deadline.expired()
-    const words = late ? `no result within ${durationText(budgetMs)}` : what
+    const words = late ? `timed out after ${durationText(budgetMs)}` : what
     const sentence = `${this.name} (kasa at ${this.#settings.address}), ${deed}: ${words}`
     return { ok: false, error: { code: late ? 'timeout' : code, sentence, mayHaveLanded } }
   }
@@ -223,7 +223,8 @@ export class KasaDevice implements PowerDevice {
 
   async #readBack(outlet: string, signal: AbortSignal): Promise<Result<OutletReading>> {
     const after = await this.#readAndFindOutlet(outlet, signal)
-    if (!after.ok) return failed(after.code, `it acknowledged, but reading back failed: ${after.what}`, true)
+    if (!after.ok)
+      return failed(after.code, `the command was accepted, but the result could not be verified: ${after.what}`, true)
     await this.#rearmTimer(after.value, signal)
     // The meter is not read, because it lags behind the relay and would delay the result.
     return { ok: true, value: readingOf(after.value.outlet) }
@@ -243,8 +244,8 @@ export class KasaDevice implements PowerDevice {
     if (switched.ok || switched.code !== 'aborted' || !deadline.expired()) return switched
     const within = durationText(withinMs)
     const what = switched.mayHaveLanded
-      ? `no response to the OFF within ${within}`
-      : `the OFF could not be sent within ${within}, and will not be sent later: nothing was switched`
+      ? `no response to the power-off command within ${within}`
+      : `the power-off command could not be sent within ${within}, and will not be sent later: nothing was switched`
     return { ...switched, code: 'timeout', what }
   }
 

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
 import { z } from 'zod'
-import { duration, port, secret } from '../../../config/values.ts'
+import { ADDRESS_EXPECTED_PREFIX, duration, port, secret } from '../../../config/values.ts'
 import type { PowerDriver } from '../../../ports/power-device.ts'
 import { callBudgetMs } from './budget.ts'
 
@@ -11,11 +11,8 @@ export const schema = z
   .strictObject({
     address: z
       .string()
-      .refine(
-        (text) => isIP(text) !== 0 || HOST_NAME.test(text),
-        'a host name or an IP address is expected, without port',
-      )
-      .describe('Host name or IP address of the strip or plug. A fixed address (a DHCP reservation) is advisable.'),
+      .refine((text) => isIP(text) !== 0 || HOST_NAME.test(text), `${ADDRESS_EXPECTED_PREFIX}, without a port`)
+      .describe('Host name or IP address of the strip or plug. A fixed address (a DHCP reservation) is recommended.'),
     port: port().default(80).describe('The TCP port for the encrypted HTTP-based protocols (KLAP, TPAP and AES).'),
     legacyPort: port()
       .default(9999)
@@ -26,7 +23,7 @@ export const schema = z
       .union([z.string().min(1), secret()])
       .optional()
       .describe(
-        'E-mail address of the TP-Link account that the device is bound to, preferably with its exact capitalization. It may be given as a secret.',
+        'The email address of the TP-Link account that the device is linked to, preferably with its exact capitalization. Can be specified as a secret.',
       ),
     password: secret()
       .optional()

@@ -61,7 +61,7 @@ function toQueryResult({ answer, via }: DeviceReply, changes: boolean, mayHaveLa
     return { ...failed('malformed-answer', answer.odd, changes), otherDialect: answer.otherDialect }
   }
   const { code, errorCode, words } = answer
-  const what = `it refused with error ${errorCode}${words === '' ? '' : ` (${words})`}`
+  const what = `the device rejected the request with error ${errorCode}${words === '' ? '' : ` (${words})`}`
   return { ...failed(code, what, mayHaveLanded), errorCode }
 }
 
@@ -124,7 +124,7 @@ export class RequestQueue {
     const answer = messageFor(result.kind).read(result.reply)
     if (answer.kind !== 'busy') return { ok: true, answer, via: result.via }
     this.forget()
-    return requestFailure('session-lost', `it is busy or has ended the session (error ${answer.errorCode})`)
+    return requestFailure('session-lost', `the device is busy or has closed the session (error ${answer.errorCode})`)
   }
 
   async #withLock(signal: AbortSignal, ask: () => Promise<QueryResult>): Promise<QueryResult> {
@@ -132,7 +132,12 @@ export class RequestQueue {
     if (release === 'aborted')
       return { ok: false, code: 'aborted', what: 'the call was cancelled', mayHaveLanded: false }
     if (release === 'crowded') {
-      return { ok: false, code: 'refused', what: 'too many requests are already waiting for it', mayHaveLanded: false }
+      return {
+        ok: false,
+        code: 'refused',
+        what: 'too many requests are already queued for this device',
+        mayHaveLanded: false,
+      }
     }
     try {
       return await ask()
@@ -170,7 +175,7 @@ export class RequestQueue {
       if (result.cause === 'mismatch') count.mismatches += 1
       else count.failures += 1
       if (count.mismatches >= MAX_AUTH_FAILURES)
-        return stop('mismatch', `in ${count.mismatches} handshakes, ${result.what}`)
+        return stop('mismatch', `${count.mismatches} handshakes failed: ${result.what}`)
       if (count.failures >= maxTries) return stop(result.cause, result.what)
       await this.#runtime.sleep(retryDelayMs(result, count.mismatches), signal)
       if (signal.aborted) return stop('aborted', 'the call was cancelled')

@@ -23,7 +23,7 @@ export const setup: DeviceSetup<KasaSettings> = {
         key: 'username',
         value: username,
         example: 'ME@EXAMPLE.COM',
-        comment: 'the TP-Link account, if the strip is bound to one',
+        comment: 'the TP-Link account, if the strip is linked to one',
       },
       { key: 'password', value: secret, example: '{ env: KASA_PASSWORD }' },
     ],

@@ -77,8 +77,7 @@ class NutProtocol implements DeviceProtocol {
       .filter((outlet) => this.#commands.has(`outlet.${outlet}.load.on`))
       .sort((one, other) => one.length - other.length || (one < other ? -1 : 1))
       .map((outlet) => this.#outletReading(outlet))
-    if (outlets.length === 0)
-      return failed('refused', 'it has no outlet that can be switched off and on: see `upscmd -l`')
+    if (outlets.length === 0) return failed('refused', 'the device has no switchable outlets: see `upscmd -l`')
     const model = this.#firstDefinedVariable('device.model', 'ups.model') ?? 'NUT device'
     const deviceId =
       this.#firstDefinedVariable('device.serial', 'ups.serial', 'device.macaddr') ?? `${model} ${upsName}@${server}`
@@ -117,7 +116,7 @@ class NutProtocol implements DeviceProtocol {
     if (login?.ok === false && login.code === 'access-denied') {
       return failed(
         'credentials-refused',
-        'upsd refuses the login: check the password, and that the user has `upsmon secondary`',
+        'upsd rejected the login: check the password, and that the user has `upsmon secondary`',
       )
     }
     const variables = await upsd.list('VAR', upsName)

@@ -10,32 +10,32 @@ const schema = z.strictObject({
   server: networkAddress().describe(
     'The address of the upsd server. upsd must not run on a host whose power it controls.',
   ),
-  port: port().default(3493).describe('TCP port of upsd.'),
+  port: port().default(3493).describe('The TCP port that upsd listens on.'),
   upsName: z
     .string()
-    .regex(/^[\w.-]{1,64}$/, 'the name of a device at upsd is expected, such as pdu')
+    .regex(/^[\w.-]{1,64}$/, 'expected a NUT device name, such as pdu')
     .describe('The name of the PDU or UPS on the NUT server, as listed by `upsc -l`.'),
   username: z
-    .string({ error: 'a user of upsd.users is expected' })
-    .regex(/^[^\p{Cc}]+$/u, 'one line of text is expected')
+    .string({ error: 'expected a username from upsd.users' })
+    .regex(/^[^\p{Cc}]+$/u, 'expected a single line of text')
     .describe('A user defined in upsd.users whose `instcmds` allow `outlet.N.load.off` and `outlet.N.load.on`.'),
   password: secret().describe('The password of the NUT user.'),
   checkLogin: z
     .boolean()
     .default(true)
     .describe(
-      'Log in at each check, so that a wrong password is reported before it is needed. The user needs `upsmon secondary`.',
+      'Log in at each check, so that a wrong password is reported before the power has to be switched. The user needs `upsmon secondary`.',
     ),
   timer: z
     .boolean()
     .default(false)
     .describe(
-      'Use `outlet.N.load.on.delay` as the device’s built-in power-on timer. Enable this only if the model takes the delay in seconds and cancels the timer when the delay is -1.',
+      'Use `outlet.N.load.on.delay` as the device’s built-in power-on timer. Enable this only if the model accepts the delay in seconds and cancels the timer when the delay is -1.',
     ),
   tls: tlsSchema().optional(),
   timeout,
   verifyWithin: verifyWithin.describe(
-    "How long upsd may take to report a new state of an outlet, or that the device has stopped responding. Set this higher than the `pollfreq` of NUT's driver.",
+    "How long to wait for upsd to report an outlet's new state or an unresponsive device. Set this higher than the NUT driver's `pollfreq`.",
   ),
 })
 

@@ -26,7 +26,7 @@ export const setup: DeviceSetup = {
     return {
       ok: true,
       value: [
-        { key: 'server', value: server, comment: 'upsd must not run on a host that it switches' },
+        { key: 'server', value: server, comment: 'upsd must not run on a host whose power it controls' },
         { key: 'port', value: port },
         { key: 'upsName', value: given ?? found?.value },
         { key: 'username', value: username },
@@ -41,7 +41,10 @@ async function findSingleDevice(host: string, port = DEFAULT_PORT): Promise<Devi
   const rows = opened.ok ? await opened.value.list('UPS').finally(() => opened.value.close()) : opened
   if (!rows.ok) return failed('unreachable', rows.sentence)
   const names = rows.value.flatMap(([, name]) => sanitizeDeviceText(name) ?? [])
-  if (names[0] === undefined) return failed('refused', `upsd at ${host} has no device.`)
+  if (names[0] === undefined) return failed('refused', `upsd at ${host} has no devices.`)
   if (names.length === 1) return { ok: true, value: names[0] }
-  return failed('refused', `upsd at ${host} has ${names.join(', ')}. Name one, such as ${names[0]}@${host}.`)
+  return failed(
+    'refused',
+    `upsd at ${host} has several devices: ${names.join(', ')}. Specify one, such as ${names[0]}@${host}.`,
+  )
 }

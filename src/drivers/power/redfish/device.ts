@@ -22,8 +22,8 @@ import type { RedfishSettings } from './driver.ts'
 
 type Settings = RedfishSettings & { readonly port: number }
 
-const NO_RESET_ACTION_FAILURE = failed('not-supported', 'its system has no ComputerSystem.Reset action')
-const LOGIN_REJECTED_MESSAGE = 'it refuses the username and password'
+const NO_RESET_ACTION_FAILURE = failed('not-supported', 'the system does not support the ComputerSystem.Reset action')
+const LOGIN_REJECTED_MESSAGE = 'the device rejected the username and password'
 const MAX_SYSTEMS_IN_MESSAGE = 16
 const MAX_REDIRECTS = 3
 
@@ -116,14 +116,21 @@ class RedfishProtocol implements DeviceProtocol {
     if (status < 300) return SUCCESS_OUTCOME
     if (status === 401) return failed('credentials-refused', LOGIN_REJECTED_MESSAGE)
     if (status === 403)
-      return failed('credentials-refused', 'its user may not control power: give it the role Operator')
+      return failed(
+        'credentials-refused',
+        'the BMC user is not allowed to control power: give the user the Operator role',
+      )
     // A BMC may return an error if the system is already in the requested state.
     const now = await this.look({ signal: call.signal })
     if (now.ok && now.value.outlets[0]?.state === state) return SUCCESS_OUTCOME
     const reason = /"MessageId"\s*:\s*"([\w.]{1,100})"/.exec(answer.value.text)?.[1]
     // 302 and 303 may point to the result of a command that was accepted.
     const mayHaveLanded = status >= 500 || status === 302 || status === 303
-    return failed('refused', `it rejected ${type} with HTTP ${status}${reason ? ` (${reason})` : ''}`, mayHaveLanded)
+    return failed(
+      'refused',
+      `the BMC rejected ${type} with HTTP ${status}${reason ? ` (${reason})` : ''}`,
+      mayHaveLanded,
+    )
   }
 
   /**
@@ -134,7 +141,7 @@ class RedfishProtocol implements DeviceProtocol {
     const answer = await this.#request('/redfish/v1/', call)
     if (answer.ok && answer.value.status === 401) return this.#get('/redfish/v1/', serviceRootSchema, call)
     if (answer.ok && !this.#settings.https && String(answer.value.headers.location).startsWith('https:')) {
-      return failed('refused', 'it redirects to HTTPS: remove `https: false`, and check the port')
+      return failed('refused', 'the BMC redirects to HTTPS: remove `https: false`, and check the port')
     }
     if (!answer.ok && /certificate|CERT|UNABLE_TO_VERIFY/.test(answer.error.sentence)) {
       return failed(
@@ -142,7 +149,7 @@ class RedfishProtocol implements DeviceProtocol {
         `${answer.error.sentence}. If the certificate is the BMC's, pin it with tls.fingerprint`,
       )
     }
-    return parseJsonResponse(answer, serviceRootSchema, call, 'it denies access to Redfish')
+    return parseJsonResponse(answer, serviceRootSchema, call, 'the BMC denied access to Redfish')
   }
 
   async #get<T>(resource: string, shape: z.ZodType<T>, call: DeviceCall): Promise<DeviceOutcome<T>> {
@@ -152,7 +159,7 @@ class RedfishProtocol implements DeviceProtocol {
       answer,
       shape,
       call,
-      isForbidden ? "it denies access: check the user's role and the BMC's license" : LOGIN_REJECTED_MESSAGE,
+      isForbidden ? "the BMC denied access: check the user's role and the BMC's license" : LOGIN_REJECTED_MESSAGE,
     )
   }
 
@@ -210,8 +217,8 @@ const idOf = (resource: string) => sanitizeDeviceText(posix.basename(resource))
 function chooseSystem(members: readonly string[], wanted: string | undefined): DeviceOutcome<string> {
   const [only, ...more] = members.filter((member) => wanted === undefined || idOf(member) === wanted)
   if (only !== undefined && more.length === 0) return { ok: true, value: only }
-  if (members.length === 0) return failed('refused', 'it lists no system')
-  const problem = wanted === undefined ? `it manages ${members.length} systems` : `it has no system ${wanted}`
+  if (members.length === 0) return failed('refused', 'the BMC lists no systems')
+  const problem = wanted === undefined ? `the BMC manages ${members.length} systems` : `the BMC has no system ${wanted}`
   return failed(
     'refused',
     `${problem}: set system to one of ${members.slice(0, MAX_SYSTEMS_IN_MESSAGE).map(idOf).join(', ')}`,

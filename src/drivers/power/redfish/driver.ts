@@ -13,18 +13,18 @@ const schema = z
     https: z
       .boolean()
       .default(true)
-      .describe('Use HTTPS. Setting this to false sends the password unencrypted and is intended for virtual BMCs.'),
+      .describe('Use HTTPS. If false, the password is sent unencrypted, which is intended only for virtual BMCs.'),
     tls: tlsSchema().optional(),
     username: z
       .string()
-      .regex(/^[^:]+$/, 'a user name without a colon is expected')
+      .regex(/^[^:]+$/, 'expected a username without a colon')
       .describe('A BMC user that is allowed to control power, for example one with the Operator role.'),
     password: secret().describe('The password of the BMC user.'),
     system: z
       .union([z.string().min(1), z.int()])
       .transform(String)
       .optional()
-      .describe('The id of the system, such as System.Embedded.1. Needed only if the BMC manages several.'),
+      .describe('The Redfish system ID, such as System.Embedded.1. Required only if the BMC manages several systems.'),
     ...timingSettings('15s', '30s'),
   })
   .refine(({ https, tls }) => https || tls === undefined, { error: 'tls has no effect without https', path: ['tls'] })

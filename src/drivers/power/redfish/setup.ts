@@ -16,7 +16,8 @@ export const setup: DeviceSetup = {
     hint: 'Specify a BMC user with --username.',
   },
   async section({ address, port, username, secret, overrides }) {
-    if ((username ?? overrides.username) === undefined) return failed('credentials-refused', 'Redfish needs a login.')
+    if ((username ?? overrides.username) === undefined)
+      return failed('credentials-refused', 'Redfish requires a username and password.')
     // An invalid address is reported later, by schema validation.
     const learns = overrides.tls === undefined && overrides.https !== false && isNetworkAddress(address)
     const pin = learns ? await fetchCertificatePin(address, Number(overrides.port ?? port ?? 443)) : undefined
@@ -26,7 +27,11 @@ export const setup: DeviceSetup = {
       { key: 'port', value: port },
       { key: 'username', value: username },
       { key: 'password', value: secret },
-      { key: 'tls', value: pin?.value, comment: 'trusted on first use: compare it with the certificate in the BMC' },
+      {
+        key: 'tls',
+        value: pin?.value,
+        comment: 'trusted on first use: compare this fingerprint with the BMC certificate',
+      },
     ]
     return { ok: true, value }
   },

@@ -27,7 +27,7 @@ export class ShellyClient {
   async ask<T>(path: string, shape: z.ZodType<T>, call: DeviceCall, body?: object): Promise<DeviceOutcome<T>> {
     let answer = await this.#send(path, call, body)
     if (this.#settings.password === undefined)
-      return parseJsonResponse(answer, shape, call, 'it asks for a login: set `password`')
+      return parseJsonResponse(answer, shape, call, 'the device requires a login: set `password`')
     // The device returns 401 for the first request or an expired nonce. It has not executed the request, so a retry is
     // safe.
     if (answer.ok && answer.value.status === 401) {
@@ -36,7 +36,7 @@ export class ShellyClient {
       this.#nonceCount = 0
       answer = await this.#send(path, call, body)
     }
-    return parseJsonResponse(answer, shape, call, 'it refuses the login: check `password`')
+    return parseJsonResponse(answer, shape, call, 'the device rejected the login: check `password`')
   }
 
   /**

@@ -87,7 +87,8 @@ class ShellyProtocol implements DeviceProtocol {
     }
     const relays = await this.#generation.relays(this.#client, call)
     if (!relays.ok) return relays
-    if (relays.value.length === 0) return failed('refused', `the ${model} has no relay, or is set up for a cover`)
+    if (relays.value.length === 0)
+      return failed('refused', `the ${model} has no relay, or is in cover (roller shutter) mode`)
     const sharedName = relays.value.length === 1 ? this.#deviceConfig?.device : undefined
     const outlets = relays.value.map(({ outlet, on, watts, errors }): OutletReading => {
       const settings = this.#deviceConfig?.relays.get(outlet)
@@ -106,7 +107,7 @@ class ShellyProtocol implements DeviceProtocol {
     if (!after.value.on || !after.value.hasTimer) return SUCCESS_OUTCOME
     return failed(
       'refused',
-      'it is on, but a timer in the device will turn it off again: disable "auto off" there',
+      'the outlet is on, but a timer will turn it off again: disable "auto off" on the device',
       true,
     )
   }
@@ -129,7 +130,7 @@ class ShellyProtocol implements DeviceProtocol {
     const after = sent.ok ? await this.#readRelay(outlet, call) : sent
     if (!after.ok) return after
     return after.value.hasTimer
-      ? failed('refused', 'its timer is still running: disable "auto on" and "auto off" there')
+      ? failed('refused', 'the timer is still running: disable "auto on" and "auto off" on the device')
       : SUCCESS_OUTCOME
   }
 
@@ -137,6 +138,6 @@ class ShellyProtocol implements DeviceProtocol {
     const relays = await this.#generation.relays(this.#client, call)
     if (!relays.ok) return relays
     const relay = relays.value.find((each) => each.outlet === outlet)
-    return relay === undefined ? failed('no-such-outlet', 'it has no such outlet') : { ok: true, value: relay }
+    return relay === undefined ? failed('no-such-outlet', 'no such outlet') : { ok: true, value: relay }
   }
 }

@@ -5,12 +5,12 @@ import type { PowerDriver } from '../../../ports/power-device.ts'
 import { slowestCommandMs, timingSettings } from '../timing.ts'
 
 const schema = z.strictObject({
-  address: networkAddress().describe('Host name or IP address of the Shelly. A DHCP reservation is advisable.'),
+  address: networkAddress().describe('Host name or IP address of the Shelly. A DHCP reservation is recommended.'),
   port: port().optional().describe('The TCP port of the device’s web interface. The default is 80, or 443 with https.'),
   https: z
     .boolean()
     .default(false)
-    .describe('Use HTTPS from the first request. Otherwise a redirect to HTTPS is followed.'),
+    .describe('Always use HTTPS. If false, the watchdog starts with HTTP and follows a redirect to HTTPS.'),
   tls: tlsSchema().optional(),
   username: z
     .string()

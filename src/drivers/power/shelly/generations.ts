@@ -94,7 +94,11 @@ async function rpc(
   if (!answer.ok) return answer
   if ('result' in answer.value) return { ok: true, value: answer.value.result }
   const { code, message } = answer.value.error
-  return failed('refused', `it refuses ${method}: ${sanitizeDeviceText(message) ?? code}`, call.mayLeave !== undefined)
+  return failed(
+    'refused',
+    `the device rejected ${method}: ${sanitizeDeviceText(message) ?? code}`,
+    call.mayLeave !== undefined,
+  )
 }
 
 /** Returns the `switch:N` components that match the shape, each paired with its N. */

@@ -24,7 +24,7 @@ export const setup: DeviceSetup = {
       { key: 'address', value: address },
       { key: 'port', value: port },
       { key: 'https', value: https },
-      { key: 'tls', value: tls, comment: 'the certificate that the device presented during set-up' },
+      { key: 'tls', value: tls, comment: 'the certificate that the device presented during setup' },
       { key: 'username', value: username },
       { key: 'password', value: secret, example: '{ env: SHELLY_PASSWORD }' },
       { key: 'digestOnly', value: (generation > 1 && (secret ?? overrides.password) !== undefined) || undefined },

@@ -83,10 +83,10 @@ class TasmotaProtocol implements DeviceProtocol {
     const answer = await this.#command('Status 0', call)
     if (!answer.ok) return answer
     const { data } = statusSchema.safeParse(answer.value)
-    if (data === undefined) return failed('malformed-answer', 'the response is not the status of a Tasmota device')
+    if (data === undefined) return failed('malformed-answer', 'the response is not a valid Tasmota status')
     if (only === undefined) await this.#readPulseTimes(call)
     const outlets = outletsOf(data, this.#pulseTimes)
-    if (outlets.length === 0) return failed('refused', 'it has no relay: check its template')
+    if (outlets.length === 0) return failed('refused', 'the device has no relay: check its template')
     const firmware = sanitizeDeviceText(data.StatusFWR.Version)
     return {
       ok: true,
@@ -106,7 +106,7 @@ class TasmotaProtocol implements DeviceProtocol {
    * started later, as part of the power-off command.
    */
   async arm(outlet: string, seconds: number, call: DeviceCall): Promise<DeviceOutcome<void>> {
-    if (seconds * 1000 >= 2 ** 31) return failed('not-supported', 'its timer cannot run that long')
+    if (seconds * 1000 >= 2 ** 31) return failed('not-supported', 'the delay is too long for the built-in timer')
     return this.disarm(outlet, call)
   }
 
@@ -115,7 +115,7 @@ class TasmotaProtocol implements DeviceProtocol {
     if (!cleared.ok) return cleared
     // Firmware that ignores `TimedPower` would also ignore a power-off that is sent with that command.
     const isKnown = Object.keys(cleared.value).some((key) => /^TimedPower/i.test(key))
-    return isKnown ? SUCCESS_OUTCOME : failed('not-supported', 'it ignores the command TimedPower')
+    return isKnown ? SUCCESS_OUTCOME : failed('not-supported', 'the device ignores the TimedPower command')
   }
 
   /**
@@ -137,15 +137,20 @@ class TasmotaProtocol implements DeviceProtocol {
     // With "HTTP API enable" off, Tasmota accepts only requests that name the device as their referrer.
     const request = { url: `${origin}/cm?${query.join('&')}`, headers: { referer: `${origin}/` }, timeoutMs }
     const refused =
-      password === undefined ? 'it asks for a login: set `password`' : 'it refuses the login: check `password`'
+      password === undefined
+        ? 'the device requires a login: set `password`'
+        : 'the device rejected the login: check `password`'
     const answer = parseJsonResponse(await httpRequest(request, call), jsonObjectSchema, call, refused)
     if (!answer.ok) return answer
     const warning = sanitizeDeviceText(answer.value.WARNING)
     // Older firmware rejects a login with status 200.
     if (warning?.includes('password=')) return failed('credentials-refused', refused)
-    if (warning !== undefined) return failed('refused', `it reports: ${warning}`, call.mayLeave !== undefined)
+    if (warning !== undefined) return failed('refused', `the device reports: ${warning}`, call.mayLeave !== undefined)
     if (answer.value.Command === undefined) return answer
-    return failed(answer.value.Command === 'Unknown' ? 'not-supported' : 'refused', `it rejects the command ${cmnd}`)
+    return failed(
+      answer.value.Command === 'Unknown' ? 'not-supported' : 'refused',
+      `the device rejected the command ${cmnd}`,
+    )
   }
 }
 
@@ -190,6 +195,6 @@ function faultsOf(
     'stays-off': startsOff
       ? `PowerOnState is ${PowerOnState}`
       : forgets && 'SetOption0 is off, so the state is not saved',
-    'ignores-commands': pulses.isIgnored && 'its firmware acknowledges Tasmota commands that it does not know',
+    'ignores-commands': pulses.isIgnored && 'its firmware acknowledges Tasmota commands that it does not support',
   })
 }

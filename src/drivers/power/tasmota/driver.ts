@@ -4,7 +4,7 @@ import type { PowerDriver } from '../../../ports/power-device.ts'
 import { slowestCommandMs, timingSettings } from '../timing.ts'
 
 const schema = z.strictObject({
-  address: networkAddress().describe('Host name or IP address of the device. A DHCP reservation is advisable.'),
+  address: networkAddress().describe('Host name or IP address of the device. A DHCP reservation is recommended.'),
   port: port().default(80).describe('The TCP port of the device’s web interface.'),
   username: z
     .string()

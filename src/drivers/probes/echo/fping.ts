@@ -189,7 +189,7 @@ function parseSendErrors(stderr: string): Map<string, string> {
  * unreachable, 2 if some were not found, 3 for invalid arguments, and 4 if a system call failed.
  */
 function unreliableReason({ end, stderr, timedOut, aborted }: ChildOutcome, unanswered: number): string | undefined {
-  if (aborted) return 'the round was aborted'
+  if (aborted) return 'the check was cancelled'
   if (timedOut) return 'fping hung and was killed'
   if (end.kind === 'not-started') return end.sentence
   if (end.kind === 'unkillable') return 'fping hung and could not be killed'

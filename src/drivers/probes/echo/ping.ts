@@ -37,7 +37,7 @@ export async function runPings(
     Array.from({ length: requiredConcurrency(addresses.length, eachMs, budgetMs, DEFAULT_PING_CONCURRENCY) }, worker),
   )
   if (report.missing) return 'missing'
-  return { ...report, distrust: signal.aborted ? 'the round was aborted' : undefined, waitedMs: fitting * 1000 }
+  return { ...report, distrust: signal.aborted ? 'the check was cancelled' : undefined, waitedMs: fitting * 1000 }
 }
 
 type PingResults = {

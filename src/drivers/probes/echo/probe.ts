@@ -114,7 +114,7 @@ export class IcmpProbe implements Probe<IcmpSettings> {
 }
 
 /** The error message for the case that fping receives no replies and ping cannot be used instead. */
-const FPING_NO_REPLIES_MESSAGE = 'fping receives no replies; give it the capability NET_RAW'
+const FPING_NO_REPLIES_MESSAGE = 'fping receives no replies; grant it the NET_RAW capability'
 
 /**
  * Puts the loopback addresses first, so that they are pinged even if not all addresses fit. `::1` is only added for
@@ -135,7 +135,7 @@ function withLoopbackFirst(addresses: Set<string>): string[] {
 type LookupFailure = Extract<LookupResult, { ok: false }>
 
 function lookupFailureResult(id: string, why: LookupFailure | undefined): ProbeAnswer {
-  const detail = why?.sentence ?? 'the name cannot be looked up'
+  const detail = why?.sentence ?? 'could not resolve the hostname'
   const noSuchName = why?.noSuchName === true ? { noSuchName: true } : {}
   return { id, says: 'probe-broken', proves: 'none', durationMs: 0, detail, ...noSuchName }
 }

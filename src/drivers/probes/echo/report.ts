@@ -42,9 +42,10 @@ export function interpretEchoReport(report: EchoReport): (address: string) => Ec
     if (ms !== undefined) return { says: 'life', proves: 'kernel', durationMs: ms, detail: `${ms} ms` }
     const unsentBecause = unsent.get(address)
     if (unsentBecause !== undefined && !isUnreachable(unsentBecause)) {
-      return broken(`could not be sent from here (${unsentBecause})`)
+      return broken(`the watchdog could not send the ping (${unsentBecause})`)
     }
-    if (leftOut?.has(address)) return broken('too many ICMP targets for one round; raise the probe interval')
+    if (leftOut?.has(address))
+      return broken('too many ICMP targets to ping in one probe interval; increase the interval')
     if (distrust !== undefined) return broken(distrust)
     if (!unanswered.has(address)) return broken('the ping program printed no result for this address')
     const canary = LOOPBACK_ADDRESSES[isIPv6(address) ? 1 : 0]

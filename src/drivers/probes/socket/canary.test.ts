@@ -28,7 +28,7 @@ describe('the loopback self-test', () => {
 
   test('an aborted self-test reports the abort', async () => {
     const own = loopbackCanary()
-    expect(await own.ask(5000, AbortSignal.abort())).toBe('the round was aborted')
+    expect(await own.ask(5000, AbortSignal.abort())).toBe('the check was cancelled')
     await own.close()
   })
 })

@@ -28,7 +28,7 @@ export const loopbackCanary: CanaryFactory = () => {
         server = await opening
       } catch (error) {
         opening = undefined
-        return `no loopback listener could be opened (${(error as NodeJS.ErrnoException).code ?? 'UNKNOWN'})`
+        return `could not listen on loopback (${(error as NodeJS.ErrnoException).code ?? 'UNKNOWN'})`
       }
       const { port } = server.address() as AddressInfo
       const read = () => ({ ok: true, detail: 'greeted' })

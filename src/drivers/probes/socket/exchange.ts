@@ -71,7 +71,7 @@ class RunningExchange {
   readonly #socket: Socket | TLSSocket
   readonly #onDone: (answer: ExchangeOutcome) => void
   readonly #timer: NodeJS.Timeout
-  readonly #onAbort = () => this.#end({ says: 'probe-broken', proves: 'none', detail: 'the round was aborted' })
+  readonly #onAbort = () => this.#end({ says: 'probe-broken', proves: 'none', detail: 'the check was cancelled' })
   #isConnected = false
   #isTlsEstablished = false
   #done = false
@@ -121,7 +121,7 @@ class RunningExchange {
     const reading = this.#request.read?.(bytes)
     if (reading?.ok) this.#end({ says: 'life', proves: 'userland', detail: reading.detail })
     else if (reading) this.#reportKernelAlive(reading.detail)
-    else if (bytes.length >= MAX_READ_BYTES) this.#reportKernelAlive(`unexpected answer ${quoteBytes(bytes)}`)
+    else if (bytes.length >= MAX_READ_BYTES) this.#reportKernelAlive(`unexpected response ${quoteBytes(bytes)}`)
   }
 
   #onError(error: NodeJS.ErrnoException): void {
@@ -133,7 +133,8 @@ class RunningExchange {
     else if (code === 'ECONNRESET') this.#reportKernelAlive('connection reset')
     else if (UNREACHABLE_CODES.has(code))
       this.#end({ says: 'silence', proves: 'none', detail: `unreachable (${code})` })
-    else this.#end({ says: 'probe-broken', proves: 'none', detail: `could not connect from here (${code})` })
+    else
+      this.#end({ says: 'probe-broken', proves: 'none', detail: `the watchdog could not open a connection (${code})` })
   }
 
   #onClose(): void {
@@ -141,7 +142,7 @@ class RunningExchange {
     if (!this.#isConnected) return
     if (this.#receivedBytes)
       this.#reportKernelAlive(`it sent only ${quoteBytes(this.#receivedBytes)} and closed the connection`)
-    else this.#reportKernelAlive('it accepted the connection and closed it without an answer')
+    else this.#reportKernelAlive('it accepted the connection and closed it without responding')
   }
 
   #onTimeout(): void {

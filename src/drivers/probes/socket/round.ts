@@ -101,7 +101,7 @@ async function probeOne<Settings extends { readonly timeout: number }>(
     durationMs: performance.now() - startedMs,
     detail,
   })
-  if (signal.aborted) return broken('the round was aborted')
+  if (signal.aborted) return broken('the check was cancelled')
   let address = target.address
   if (isIP(address) === 0) {
     const resolved = await resolve(address, Math.max(0, giveUpMs - startedMs))
@@ -115,6 +115,6 @@ async function probeOne<Settings extends { readonly timeout: number }>(
   // A missing reply proves nothing if the host was given less than half of its timeout.
   const fair = timeoutMs >= target.settings.timeout / 2
   return answer.says === 'silence' && !fair
-    ? broken(`the probe interval left too little time (${answer.detail})`)
+    ? broken(`not enough time was left in the probe interval (${answer.detail})`)
     : answer
 }

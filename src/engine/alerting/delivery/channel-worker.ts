@@ -255,7 +255,7 @@ export class ChannelWorker {
 
   #reportInternalError(error: unknown, sentence: string): void {
     const words = error instanceof Error ? (error.stack ?? error.message) : String(error)
-    this.#parts.log('error', `Internal error in the alert path (${this.#channel.name}): ${words}`)
+    this.#parts.log('error', `Internal error in alert processing (${this.#channel.name}): ${words}`)
     this.#parts.observe({ code: 'alert-path-mistake', channel: this.#channel.name, sentence })
   }
 
@@ -309,7 +309,7 @@ async function callReadBack(notifier: Notifier, ref: string, clock: Clock, stop:
   const found = await callWithDeadline(clock, stop, async (signal): Promise<ReadBackResult> => {
     return (await notifier.readBack?.(ref, signal)) ?? { ok: false, sentence: 'This channel cannot verify delivery.' }
   })
-  if (typeof found === 'string') return { ok: false, sentence: 'Verifying the delivery timed out.' }
+  if (typeof found === 'string') return { ok: false, sentence: 'Delivery verification timed out.' }
   return 'failed' in found ? { ok: false, sentence: `The delivery could not be verified: ${found.failed}` } : found
 }
 

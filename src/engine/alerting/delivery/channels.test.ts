@@ -154,7 +154,10 @@ describe('a message', () => {
     bench.channel('chat').answer = () => undefined
     expect(bench.path.replay({ channel: 'nowhere' }, 'anna')).toMatchObject({ ok: false, code: 'unknown-channel' })
     expect(bench.path.replay({ ids: [99] }, 'anna')).toMatchObject({ ok: false, code: 'nothing-to-replay' })
-    expect(bench.path.replay({}, 'anna')).toMatchObject({ ok: true, sentence: '1 dead letter is being sent again.' })
+    expect(bench.path.replay({}, 'anna')).toMatchObject({
+      ok: true,
+      sentence: '1 undelivered message is being sent again.',
+    })
     await bench.pass(1_000)
     expect(bench.channel('chat').received).toEqual(['firing HostDown'])
     expect(bench.observed.slice(-3).map(({ code }) => code)).toEqual([

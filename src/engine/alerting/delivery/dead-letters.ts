@@ -14,7 +14,7 @@ export function expireDeliveries(work: AlertTransaction): boolean {
   const expired = work.rows.expiredDeliveries(work.nowMs, EXPIRY_BATCH_SIZE)
   for (const delivery of expired) {
     const { lastError, expiresMs, createdMs } = delivery
-    const why = lastError === undefined ? 'It was still waiting in the queue.' : lastError.sentence
+    const why = lastError === undefined ? 'The message was still waiting in the queue.' : lastError.sentence
     moveToDeadLetters(work, delivery, 'expired', `Not delivered within ${durationText(expiresMs - createdMs)}: ${why}`)
   }
   return expired.length === EXPIRY_BATCH_SIZE

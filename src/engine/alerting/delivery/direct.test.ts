@@ -23,7 +23,7 @@ describe('while the state cannot be written', () => {
     expect(bench.channel('mail').received).toEqual([])
     expect(bench.path.deliveries({ limit: 9 })).toMatchObject([{ channel: 'chat', state: 'delivered' }])
     expect(bench.story('StoreUnavailable')).toContain(
-      'sent: It was delivered by chat while the state database was not writable.',
+      'sent: Delivered by chat while the state database was not writable.',
     )
     // The resolution is sent through the regular path.
     await bench.take({ ...alert, status: 'resolved' })
@@ -56,7 +56,7 @@ describe('while the state cannot be written', () => {
     await bench.pass(HOUR)
     expect(bench.channel('chat').requests.length).toBeLessThanOrEqual(200 * 6)
     expect(
-      bench.logged.filter((line) => line.includes('could be neither stored nor delivered')).length,
+      bench.logged.filter((line) => line.includes('could not be stored, and could not be delivered')).length,
     ).toBeGreaterThan(700)
     await bench.stop()
   })

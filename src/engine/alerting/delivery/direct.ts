@@ -103,7 +103,10 @@ export class DirectDelivery {
     })
     if (given) return
     this.#states.delete(id)
-    this.#parts.log('error', `${message.title}: it could be neither stored nor delivered by ${channel}.`)
+    this.#parts.log(
+      'error',
+      `${message.title}: the message could not be stored, and could not be delivered via ${channel}.`,
+    )
   }
 
   async #send(channel: string, key: string, message: Message, attempt: number, line: DirectSender): Promise<void> {
@@ -114,7 +117,10 @@ export class DirectDelivery {
     if (this.#states.get(id) !== 'waiting') return
     if (outcome.advice === 'never' || attempt >= MAX_TRIES) {
       this.#states.delete(id)
-      this.#parts.log('error', `${message.title}: it could not be delivered by ${channel}: ${outcome.sentence}`)
+      this.#parts.log(
+        'error',
+        `${message.title}: the message could not be delivered via ${channel}: ${outcome.sentence}`,
+      )
       return
     }
     const inMs = retryBackoffMs(attempt, this.#parts.random(), outcome.retryAfterMs)

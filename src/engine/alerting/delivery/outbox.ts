@@ -89,7 +89,7 @@ export class Outbox {
     } catch (error) {
       // Record the result again without prefetching the next delivery, because prefetching may have caused the error.
       if (goOn) return this.recordAttempt(delivery, sent, outcome, false)
-      onInternalError(error, `The result of a message to ${this.#channel} could not be recorded.`)
+      onInternalError(error, `Could not record the result of sending a message to ${this.#channel}.`)
       return this.#recordStateOnly(delivery, outcome)
     }
   }
@@ -161,7 +161,12 @@ export class Outbox {
       const done = ledger.run((work) => {
         const delivery = work.rows.nextDelivery(this.#channel, work.nowMs)
         if (delivery !== undefined)
-          moveToDeadLetters(work, delivery, 'mistake', 'It could not be composed because of an internal error.')
+          moveToDeadLetters(
+            work,
+            delivery,
+            'mistake',
+            'The message could not be composed because of an internal error.',
+          )
       })
       return done.ok ? { kind: 'again' } : 'internal-error'
     } catch {
@@ -201,7 +206,7 @@ function recordDeliveryAttempt(
       rows.updateDelivery(after.delivery)
       // Only the first failure is recorded, because three days of retries would flood the timeline.
       if (delivery.attempts === 1) {
-        const sentence = `It could not be delivered by ${delivery.channel} yet: ${outcome.sentence}`
+        const sentence = `Not yet delivered by ${delivery.channel}: ${outcome.sentence}`
         addTimelineEntries(work, sent.incidents, [{ kind: 'failed', sentence }])
       }
     }

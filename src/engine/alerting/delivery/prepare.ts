@@ -122,7 +122,7 @@ function prepareProblemMessage(
   const lead = members.find(({ incident }) => incident.id === next?.text.lead) ?? members[0]
   if (next === undefined || lead === undefined) {
     saveChannel(work, record.key, channel, { ...(channelRecordOf(record, channel) ?? NOTHING_SENT), queued: undefined })
-    const sentence = `On ${channel} it is part of the problem “${record.cause.title}”.`
+    const sentence = `On ${channel}, this alert is grouped under the problem “${record.cause.title}”.`
     addTimelineEntries(work, incidentsOf(events.filter(({ kind }) => kind !== 'resolved')), [
       { kind: 'sent', sentence },
     ])
@@ -352,7 +352,7 @@ function dropSentElsewhere(work: AlertTransaction, delivery: Delivery, elsewhere
 function describeSentElsewhere(channel: string, byOther: boolean): string {
   return byOther
     ? `The other relay already delivered this alert, so it was not sent to ${channel}.`
-    : `It was delivered by ${channel} while the state database was not writable.`
+    : `Delivered by ${channel} while the state database was not writable.`
 }
 
 function delayedWebhookEvents(

@@ -111,4 +111,4 @@ export class Relay {
   }
 }
 
-const NO_ANSWER: RelayAnswer = { ok: false, code: 'timeout', sentence: 'The other relay did not answer.' }
+const NO_ANSWER: RelayAnswer = { ok: false, code: 'timeout', sentence: 'The other relay did not respond.' }

@@ -218,7 +218,7 @@ export class AlertResender {
       return await work()
     } catch (error) {
       const words = error instanceof Error ? error.stack : String(error)
-      this.#parts.log('error', `Internal error in the alert path (${this.#channel}): ${words}`)
+      this.#parts.log('error', `Internal error in alert processing (${this.#channel}): ${words}`)
       return undefined
     }
   }

@@ -37,7 +37,7 @@ describe('a chain', () => {
     expect(counts(site)).toEqual([0, 0, 0])
     await site.pass(5 * MINUTE)
     expect(counts(site)).toEqual([0, 0, 1])
-    expect(site.story('HostDown')).toContain('failed: Not confirmed after 5 min, so it is escalated to mail.')
+    expect(site.story('HostDown')).toContain('failed: Not confirmed after 5 min, so the alert was escalated to mail.')
     await site.stop()
   })
 

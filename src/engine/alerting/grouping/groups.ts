@@ -187,7 +187,7 @@ function loadWithMuting(work: AlertTransaction, held: readonly HeldEvent[]): rea
     work.muting.note(next)
     addTimelineEntries(work, incident.id, [
       cause === undefined
-        ? { kind: 'unmuted', sentence: 'It is no longer muted.' }
+        ? { kind: 'unmuted', sentence: 'The alert is no longer muted.' }
         : { kind: 'muted', sentence: whyMuted(cause) },
     ])
     return next

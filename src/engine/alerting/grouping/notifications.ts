@@ -205,7 +205,7 @@ function escalateToStep(
   addTimelineEntries(
     work,
     about.map(({ id }) => id),
-    [{ kind: 'failed', sentence: `Not confirmed after ${waited}, so it is escalated to ${names}.` }],
+    [{ kind: 'failed', sentence: `Not confirmed after ${waited}, so the alert was escalated to ${names}.` }],
   )
   queueDeliveries(work, next, posts, events, about)
 }
@@ -416,7 +416,7 @@ export function moveToDeadLetters(work: AlertTransaction, delivery: Delivery, co
   const letter = toDeadLetter(delivery, code, sentence)
   work.rows.updateDelivery(letter)
   const isNobodys = hadNoChannel(letter)
-  const line = isNobodys ? sentence : `It could not be delivered by ${delivery.channel}: ${sentence}`
+  const line = isNobodys ? sentence : `Delivery via ${delivery.channel} failed: ${sentence}`
   addTimelineEntries(work, incidentsOf(work.rows.deliveryEvents(delivery.id)), [{ kind: 'failed', sentence: line }])
   const { channel } = delivery
   // No alert is raised if the delivery failed because no channel is configured, since that is the operator's choice and
@@ -426,7 +426,7 @@ export function moveToDeadLetters(work: AlertTransaction, delivery: Delivery, co
       work.effects.observe({
         code: 'dead-letter',
         channel,
-        sentence: `A message could not be delivered by ${channel} and is now a dead letter: ${sentence}`,
+        sentence: `A message could not be delivered via ${channel} and was moved to the dead-letter queue: ${sentence}`,
       }),
     )
   }

@@ -123,7 +123,7 @@ describe("Alertmanager's Watchdog", () => {
     expect(take(watch, alertOf(WATCHDOG, { status: 'resolved' }))).toBe(true)
     await watch.clock.settle()
     expect(watch.received()).toEqual(['firing HeartbeatIll prometheus'])
-    expect(watch.emitted[0]?.annotations.description).toContain('its Prometheus has stopped')
+    expect(watch.emitted[0]?.annotations.description).toContain('that Prometheus has stopped')
     take(watch, alertOf(WATCHDOG))
     await watch.clock.settle()
     expect(watch.received()).toEqual(['firing HeartbeatIll prometheus', 'resolved HeartbeatIll prometheus'])

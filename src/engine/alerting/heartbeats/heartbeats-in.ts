@@ -41,7 +41,7 @@ export const CHECK_INTERVAL_MS = 15_000
 export const STALL_THRESHOLD_MS = 30_000
 
 const HEARTBEAT_ALERT_RESOLVED =
-  'Alertmanager reports that its heartbeat alert is no longer firing: its Prometheus has stopped.'
+  'Alertmanager reports that its heartbeat alert is no longer firing, which means that Prometheus has stopped.'
 
 /** A dead man's switch. It tracks the expected heartbeats and raises alerts when they stop. */
 export class HeartbeatMonitor implements Port {

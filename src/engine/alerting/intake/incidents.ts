@@ -17,7 +17,7 @@ import { joinProblem } from '../problems/records.ts'
 
 const DISABLED_TIMELINE_ENTRY: TimelineLine = {
   kind: 'muted',
-  sentence: 'Nobody is notified: the alert is disabled in the configuration.',
+  sentence: 'No notifications will be sent: the alert is disabled in the configuration.',
 }
 
 /** Stores one change of an incident and queues the resulting notifications. */

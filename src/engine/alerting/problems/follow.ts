@@ -142,7 +142,7 @@ function isSameForStorage(one: Cause, other: Cause): boolean {
 function detachConsequence(work: AlertTransaction, member: StoredMember, { cause, ending }: ProblemRecord): void {
   const { incident } = member
   addTimelineEntries(work, incident.id, [
-    { kind: 'note', sentence: `Until now, this was part of the problem “${cause.title}”.` },
+    { kind: 'note', sentence: `This alert is no longer part of the problem “${cause.title}”.` },
   ])
   const next = joinProblem(work, incident)
   // The summary of a problem that did not end cleanly triggers a notification. That is sufficient for an alert that has

@@ -38,7 +38,10 @@ export function updateChannelHealth(
     const { lastError } = before
     const health = { failures: 0, lastDeliveredMs: nowMs, lastError }
     if (before.told !== true) return { health }
-    return { health, observation: { code: 'channel-works', channel, sentence: `The channel ${channel} works again.` } }
+    return {
+      health,
+      observation: { code: 'channel-works', channel, sentence: `The channel ${channel} is working again.` },
+    }
   }
   const { code, sentence } = outcome
   const failing = !MESSAGE_FAILURE_CODES.includes(code)
@@ -108,7 +111,7 @@ export class UplinkMonitor {
     // Any response, even an error, proves that the uplink works.
     if (this.#down !== false && !unreached) {
       this.#down = false
-      return { code: 'uplink-back', sentence: `The uplink works again: ${channel.name} could be reached.` }
+      return { code: 'uplink-back', sentence: `The internet uplink is working again: ${channel.name} is reachable.` }
     }
     if (this.#down === true) return undefined
     const unreachable = recent.every(

@@ -50,7 +50,7 @@ describe('a drill', () => {
         ok: false,
         sentence: 'The test alert was accepted but did not come back through the webhook within 2 min.',
       },
-      { channel: 'chat', ok: false, sentence: 'It was accepted but cannot be found in the channel.' },
+      { channel: 'chat', ok: false, sentence: 'The test message was accepted but could not be found in the channel.' },
       { channel: 'mail', ok: false, sentence: 'it answered 401' },
     ])
     expect(bench.observed.at(-1)).toMatchObject({
@@ -84,7 +84,7 @@ describe('a drill', () => {
     expect(bench.path.status().drill).toBeUndefined()
     expect(await bench.path.drill('nowhere')).toMatchObject({
       ok: false,
-      legs: [{ sentence: 'There is no channel nowhere.' }],
+      legs: [{ sentence: 'There is no channel named nowhere.' }],
     })
     await bench.stop()
   })

@@ -299,7 +299,7 @@ export class TestMessageSender {
             'Sending was cancelled: the watchdog is stopping, or the channel was removed from the configuration.',
           ),
       })
-      if (given === undefined) resolve(`There is no channel ${channel}.`)
+      if (given === undefined) resolve(`There is no channel named ${channel}.`)
       else if (!given) resolve(`Too many messages are already waiting for ${channel}.`)
     })
   }
@@ -322,7 +322,12 @@ function withPartialDeliveryNote(leg: ChannelTestResult, note: string | undefine
 
 function acceptedResult(channel: string, found: ReadBackResult | undefined, latencyMs: number): ChannelTestResult {
   if (found?.ok === true && !found.found) {
-    return { channel, ok: false, latencyMs, sentence: 'It was accepted but cannot be found in the channel.' }
+    return {
+      channel,
+      ok: false,
+      latencyMs,
+      sentence: 'The test message was accepted but could not be found in the channel.',
+    }
   }
   if (found?.ok === true) {
     return {
@@ -330,7 +335,7 @@ function acceptedResult(channel: string, found: ReadBackResult | undefined, late
       ok: true,
       proof: 'read-back',
       latencyMs,
-      sentence: `It was seen in the channel after ${latencyMs} ms.`,
+      sentence: `The test message appeared in the channel after ${latencyMs} ms.`,
     }
   }
   const unseen = found === undefined ? '' : ` ${found.sentence}`
@@ -339,7 +344,7 @@ function acceptedResult(channel: string, found: ReadBackResult | undefined, late
     ok: true,
     proof: 'accepted',
     latencyMs,
-    sentence: `It was accepted after ${latencyMs} ms.${unseen}`,
+    sentence: `The test message was accepted after ${latencyMs} ms.${unseen}`,
   }
 }
 

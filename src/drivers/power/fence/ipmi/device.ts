@@ -49,7 +49,7 @@ class IpmiProtocol implements DeviceProtocol {
     const status = await this.#ipmitool.ask(['chassis', 'power', 'status'], signal)
     if (!status.ok) return status
     const state = /^Chassis Power is (\w+)$/m.exec(status.value)?.[1]
-    if (state !== 'on' && state !== 'off') return failed('malformed-answer', 'it reports no power state')
+    if (state !== 'on' && state !== 'off') return failed('malformed-answer', 'the BMC did not report a power state')
     const transport = `IPMI 2.0 with cipher suite ${this.#ipmitool.cipher}`
     return { ok: true, value: { deviceId: id.value, model: 'BMC', transport, outlets: [{ outlet: '', state }] } }
   }
@@ -69,7 +69,7 @@ class IpmiProtocol implements DeviceProtocol {
     const guid = answer.value.replace(/\s/g, '')
     return /^[0-9a-f]{32}$/.test(guid)
       ? { ok: true, value: guid }
-      : failed('malformed-answer', 'its GUID is unreadable')
+      : failed('malformed-answer', 'the BMC returned an invalid GUID')
   }
 
   /**

@@ -4,14 +4,14 @@ import type { PowerDriver } from '../../../../ports/power-device.ts'
 import { slowestCommandMs, timingSettings } from '../../timing.ts'
 
 /** The agent splits its command line at spaces and quotes. */
-const programPathSchema = () => z.string().regex(/^\/[^\s'"\\\0]+$/, 'a full path without spaces or quotes is expected')
+const programPathSchema = () => z.string().regex(/^\/[^\s'"\\\0]+$/, 'expected a full path without spaces or quotes')
 
 const schema = z.strictObject({
   address: networkAddress().describe('Host name or IP address of the BMC, not of the server that it manages.'),
-  port: port().default(623).describe('UDP port of IPMI over LAN.'),
+  port: port().default(623).describe('The UDP port for IPMI over LAN.'),
   username: z
     .string()
-    .regex(/^[ -~]{1,16}$/, 'a user name of 1 to 16 ASCII characters is expected')
+    .regex(/^[ -~]{1,16}$/, 'expected a username of 1 to 16 ASCII characters')
     .describe('A BMC user that is allowed to use IPMI over LAN.'),
   password: secret().describe('The password of the BMC user, at most 20 bytes long.'),
   privilege: z

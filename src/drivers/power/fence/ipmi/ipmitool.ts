@@ -12,19 +12,19 @@ import type { IpmiSettings } from './driver.ts'
 const DEFAULT_CIPHERS = [3, 17]
 const MAX_PASSWORD_BYTES = 20
 const INSUFFICIENT_PRIVILEGE_MESSAGE =
-  'its user lacks the privilege to control power, or the cipher suite is limited to a lower one'
+  'the BMC user lacks the privilege to control power, or the cipher suite is limited to a lower privilege level'
 
 /** The error messages that ipmitool 1.8.19 prints with `-v`. It exits with 1 for all of them. */
 const KNOWN_ERRORS: readonly (readonly [RegExp, DeviceErrorCode, string])[] = [
-  [/RAKP 2 HMAC is invalid/, 'credentials-refused', 'it refuses the password'],
-  [/unauthorized name/, 'credentials-refused', 'it does not know the username'],
-  [/insufficient resources/, 'refused', 'it has no free session'],
+  [/RAKP 2 HMAC is invalid/, 'credentials-refused', 'the BMC rejected the password'],
+  [/unauthorized name/, 'credentials-refused', 'the BMC does not recognize the username'],
+  [/insufficient resources/, 'refused', 'the BMC has too many open sessions'],
   // The request that opens a session contains no user name. An "invalid role" error at that step is therefore caused by
   // the cipher suite, not by the user's privileges.
   [
     /Error in open session response|invalid \w+ algorithm|no matching cipher suite|is not what we requested/,
     'protocol-unsupported',
-    'it refuses the cipher suite: set cipher to one that is enabled in the BMC',
+    'the BMC rejected the cipher suite: set cipher to one that is enabled in the BMC',
   ],
   [
     /(?:unauthorized|invalid) role|Privilege Level to \w+ failed:/,
@@ -41,7 +41,7 @@ const KNOWN_ERRORS: readonly (readonly [RegExp, DeviceErrorCode, string])[] = [
   [
     /Unable to establish IPMI v2/,
     'protocol-unsupported',
-    'no session could be opened: check that IPMI 2.0 is enabled in the BMC, and set cipher to a suite that it offers',
+    'could not open a session: check that IPMI 2.0 is enabled in the BMC, and set cipher to a suite that it offers',
   ],
 ]
 
@@ -118,7 +118,7 @@ export class Ipmitool {
       signal,
     })
     if (run.aborted) return failed('aborted', 'the call was cancelled')
-    if (run.timedOut) return failed('timeout', 'no reply in time')
+    if (run.timedOut) return failed('timeout', 'timed out waiting for a response')
     if (run.end.kind === 'not-started') {
       return failed(
         'agent-failed',

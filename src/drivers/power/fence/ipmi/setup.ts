@@ -21,7 +21,8 @@ export const setup: DeviceSetup = {
     hint: 'Specify a BMC user with --username.',
   },
   async section({ address, port, username, secret, overrides }) {
-    if ((username ?? overrides.username) === undefined) return failed('credentials-refused', 'IPMI needs a login.')
+    if ((username ?? overrides.username) === undefined)
+      return failed('credentials-refused', 'IPMI requires a username and password.')
     const value = [
       { key: 'address', value: address },
       { key: 'port', value: port },
@@ -47,7 +48,7 @@ export function pingBmcs(
       if (!datagram.subarray(3, 9).equals(PONG)) return []
       if ((datagram[SUPPORTED_ENTITIES_OFFSET] ?? 0) & IPMI_SUPPORTED_FLAG)
         return [{ address, model: 'BMC', protocol: 'IPMI' }]
-      return [{ address, model: 'management controller', protocol: 'ASF', unusable: 'it does not offer IPMI' }]
+      return [{ address, model: 'management controller', protocol: 'ASF', unusable: 'it does not support IPMI' }]
     },
   })
 }

@@ -51,7 +51,7 @@ export function parseSysinfo(answer: unknown): ParsedSysinfo {
   const parsed = sysinfoSchema.safeParse(answer)
   if (!parsed.success) {
     const path = parsed.error.issues[0]?.path.join('.') ?? ''
-    return { ok: false, odd: `its get_sysinfo has no usable ${path === '' ? 'content' : path}` }
+    return { ok: false, odd: `the get_sysinfo response has no valid ${path === '' ? 'content' : path}` }
   }
   const info = parsed.data
   const outlets = (info.children?.length ?? 0) > 0 ? parseStripOutlets(info) : parsePlugOutlet(info)
@@ -71,12 +71,12 @@ export function parseSysinfo(answer: unknown): ParsedSysinfo {
 function parseStripOutlets(info: RawSysinfo): Outlet[] | string {
   const children = info.children ?? []
   if (info.child_num !== undefined && info.child_num !== children.length) {
-    return `its get_sysinfo announces ${info.child_num} children and lists ${children.length}`
+    return `the get_sysinfo response declares ${info.child_num} outlets but lists ${children.length}`
   }
-  if (!children.every(({ id }) => isChildId(id))) return 'its get_sysinfo lists a child without a usable id'
+  if (!children.every(({ id }) => isChildId(id))) return 'the get_sysinfo response lists an outlet without a valid ID'
   const addressed = children.map((child) => ({ child, target: childTarget(info.deviceId, child.id) }))
   if (new Set(addressed.map(({ target }) => target.childId)).size !== children.length) {
-    return 'its get_sysinfo lists a child twice'
+    return 'the get_sysinfo response lists an outlet twice'
   }
   return sortBySocketNumber(addressed).map(({ child, target }, index) => ({
     outlet: String(index),
@@ -97,7 +97,7 @@ function sortBySocketNumber<T extends { readonly target: { readonly childId: str
 
 function parsePlugOutlet(info: RawSysinfo): Outlet[] | string {
   const { model = '', child_num: childNum = 0 } = info
-  if (childNum > 0 || STRIP_MODEL.test(model)) return 'its get_sysinfo omits the outlets of the strip'
-  if (info.relay_state === undefined) return 'its get_sysinfo has neither children nor a relay_state'
+  if (childNum > 0 || STRIP_MODEL.test(model)) return 'the get_sysinfo response does not list the power strip’s outlets'
+  if (info.relay_state === undefined) return 'the get_sysinfo response has no children or relay_state field'
   return [{ outlet: '0', state: stateOf(info.relay_state), ...aliasField(info.alias), target: { kind: 'plug' } }]
 }

@@ -78,12 +78,12 @@ function parseReply(message: { module: string; method: string; changes: boolean 
   if (method === undefined) {
     return {
       kind: 'malformed',
-      odd: `its reply has no result for ${message.module}.${message.method}`,
+      odd: `the response has no result for ${message.module}.${message.method}`,
       otherDialect: 'error_code' in reply,
     }
   }
   if (message.changes && method.err_code !== 0) {
-    return { kind: 'malformed', odd: `its reply to ${message.module}.${message.method} has no err_code` }
+    return { kind: 'malformed', odd: `the response to ${message.module}.${message.method} has no err_code` }
   }
   return { kind: 'answer', value: method }
 }

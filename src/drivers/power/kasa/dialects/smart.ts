@@ -65,7 +65,7 @@ function buildMessage(target: OutletTarget | 'device', method: string, params?: 
 
 function parseReply(reply: unknown, method: string): ParsedReply {
   if (!isRecord(reply) || typeof reply.error_code !== 'number') {
-    return { kind: 'malformed', odd: `its reply has no result for ${method}`, otherDialect: isRecord(reply) }
+    return { kind: 'malformed', odd: `the response has no result for ${method}`, otherDialect: isRecord(reply) }
   }
   const { error_code: errorCode, result } = reply
   if (errorCode === 0) return { kind: 'answer', value: isRecord(result) ? result : {} }
@@ -125,7 +125,7 @@ function outletOf(info: z.output<typeof relaySchema>, index: number, target: Out
 
 async function describeDevice(answer: JsonObject, ask: SendRequestFn): Promise<Result<Sysinfo>> {
   const info = deviceInfoSchema.safeParse(answer).data
-  if (info === undefined) return failed('malformed-answer', 'its get_device_info has no usable device_id')
+  if (info === undefined) return failed('malformed-answer', 'the get_device_info response has no valid device_id')
   const why = info.type === undefined ? undefined : unsupportedTypeReason(info.type)
   if (why !== undefined) return failed('not-supported', why)
   const model = sanitizeText(info.model ?? '') || 'unknown model'
@@ -146,12 +146,13 @@ async function fetchStripOutlets(ask: SendRequestFn): Promise<Result<Outlet[]>> 
     const asked = await ask(buildMessage('device', 'get_child_device_list', { start_index: children.length }))
     if (!asked.ok) return asked
     const page = childListPageSchema.safeParse(asked.value).data
-    if (page === undefined) return failed('malformed-answer', 'its list of outlets is incomplete or unreadable')
+    if (page === undefined)
+      return failed('malformed-answer', 'the device returned an incomplete or invalid outlet list')
     children.push(...page.child_device_list)
     sum = page.sum
   }
   const ordered = children.length === sum ? sortBySocketNumber(children) : undefined
-  if (ordered === undefined) return failed('malformed-answer', 'its list of outlets does not name each exactly once')
+  if (ordered === undefined) return failed('malformed-answer', 'the outlet list has missing or duplicate entries')
   return {
     ok: true,
     value: ordered.map((one, index) => outletOf(one, index, { kind: 'child', childId: one.device_id })),

@@ -32,7 +32,7 @@ export class Account {
     try {
       return { username: typeof username === 'string' ? username : username.reveal(), password: password.reveal() }
     } catch (error) {
-      if (error instanceof SecretMissing) return `the configured account cannot be read: ${error.message}`
+      if (error instanceof SecretMissing) return `the configured credentials could not be loaded: ${error.message}`
       throw error
     }
   }
@@ -66,8 +66,8 @@ export class Account {
   refusal(): string {
     const own = this.read()
     return typeof own === 'string'
-      ? `it refuses the default accounts, and ${own}`
-      : 'it refuses the configured username and password and the default accounts'
+      ? `the device rejected the default credentials, and ${own}`
+      : 'the device rejected both the configured username and password and the default credentials'
   }
 }
 

@@ -103,9 +103,9 @@ async function openTunnel(
   const answer = parseFirstReply(reply, 'AES')
   if (!answer.ok) return answer
   const wrapped = envelopeSchema.safeParse(answer.value).data?.result?.key
-  if (!reply.ok || wrapped === undefined) return handshakeFailure('foreign', 'it does not offer AES')
+  if (!reply.ok || wrapped === undefined) return handshakeFailure('foreign', 'the device does not support AES')
   const secret = decryptSessionKey(wrapped, pair.privateKey)
-  if (secret === undefined) return handshakeFailure('garbage', 'the key in its AES handshake cannot be read')
+  if (secret === undefined) return handshakeFailure('garbage', 'could not decrypt the key in the AES handshake')
   // Some firmware omits the `TP_` prefix when it sets the cookie.
   const given = parseSessionCookie(reply.setCookie.map((line) => line.replace(/^SESSIONID=/, 'TP_SESSIONID=')))
   const headers = given === undefined ? HEADERS : { ...HEADERS, Cookie: given.cookie }
@@ -135,7 +135,7 @@ async function logIn(tunnel: Tunnel, params: object, signal: AbortSignal): Promi
   const answer = envelopeSchema.safeParse(parseJson(reply.text)).data
   if (answer !== undefined && LOGIN_REJECTED_CODES.includes(answer.error_code)) return 'refused'
   const token = answer?.result?.token
-  if (token === undefined) return handshakeFailure('garbage', 'it responded to the AES login without a token')
+  if (token === undefined) return handshakeFailure('garbage', 'the AES login response has no token')
   const request = createRequestSender(tunnel, `/app?token=${encodeURIComponent(token)}`)
   return { ok: true, value: { timeoutSeconds: tunnel.timeoutSeconds, request } }
 }
@@ -148,16 +148,20 @@ function createRequestSender({ endpoint, headers, key, iv }: Tunnel, path: strin
     const reply = await post(endpoint, path, body, headers, signal, mayLeave)
     if (!reply.ok) return requestFailure(reply.cause, reply.what, reply.connected)
     const answer = envelopeSchema.safeParse(parseJson(reply.body.toString())).data
-    if (answer === undefined) return requestFailure('garbage', `its reply (HTTP ${reply.status}) is not an AES message`)
+    if (answer === undefined)
+      return requestFailure('garbage', `the response (HTTP ${reply.status}) is not an AES message`)
     if (answer.error_code !== 0) {
-      return requestFailure('session-lost', `it returned error ${answer.error_code} for a request in an open session`)
+      return requestFailure(
+        'session-lost',
+        `the device returned error ${answer.error_code} for a request in an open session`,
+      )
     }
     try {
       const decipher = createDecipheriv('aes-128-cbc', key, iv)
       const plain = Buffer.concat([decipher.update(answer.result?.response ?? '', 'base64'), decipher.final()])
       return { ok: true, text: plain.toString(), via: 'aes' }
     } catch {
-      return requestFailure('garbage', 'its reply cannot be decrypted')
+      return requestFailure('garbage', 'could not decrypt the response')
     }
   }
 }

@@ -103,8 +103,8 @@ export class TransportDetector {
     return handshakeFailure(
       'unsupported',
       this.#transports.length === 1
-        ? `it does not speak the configured protocol (${details}). Set transport to auto, or ${COMPATIBILITY_HINT}`
-        : `it accepts none of the supported protocols (${details}). After a firmware update, ${COMPATIBILITY_HINT}`,
+        ? `the device does not support the configured protocol (${details}). Set transport to auto, or ${COMPATIBILITY_HINT}`
+        : `the device accepts none of the supported protocols (${details}). After a firmware update, ${COMPATIBILITY_HINT}`,
     )
   }
 }
@@ -125,7 +125,7 @@ async function exchangeJson(
   const reply = parseJsonObject(result.text)
   if (reply !== undefined) return { ok: true, reply, via: result.via, kind: transport.kind }
   transport.forget()
-  return requestFailure('garbage', 'its reply is not a JSON object')
+  return requestFailure('garbage', 'the response is not a JSON object')
 }
 
 /**

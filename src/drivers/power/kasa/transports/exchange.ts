@@ -82,7 +82,7 @@ export function socketFailure(error: NodeJS.ErrnoException, port: number): { cau
   const code = error.code ?? 'unknown error'
   if (code === 'ECONNREFUSED') return { cause: 'refused', what: `port ${port} is closed (connection refused)` }
   if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') {
-    return { cause: 'unreachable', what: `its name cannot be resolved (${code})` }
+    return { cause: 'unreachable', what: `could not resolve the hostname (${code})` }
   }
   if (code.startsWith('HPE_')) return { cause: 'garbage', what: `port ${port} did not respond with HTTP` }
   if (code === 'ECONNRESET' || code === 'EPIPE') {

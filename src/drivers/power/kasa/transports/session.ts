@@ -59,7 +59,9 @@ export const requestFailure = (cause: FailureCause, what: string, sent = true): 
 export function parseFirstReply(reply: HttpReply, protocol: string): StepResult<Readonly<Record<string, unknown>>> {
   if (!reply.ok && !SESSION_DROP_CAUSES.includes(reply.cause)) return handshakeFailure(reply.cause, reply.what)
   const value = reply.ok && reply.status === 200 ? parseJsonObject(reply.body.toString()) : undefined
-  return value === undefined ? handshakeFailure('foreign', `it does not offer ${protocol}`) : { ok: true, value }
+  return value === undefined
+    ? handshakeFailure('foreign', `the device does not support ${protocol}`)
+    : { ok: true, value }
 }
 
 /** Extracts the session cookie and its lifetime in seconds from a header such as `TP_SESSIONID=xx;TIMEOUT=86400`. */

@@ -55,15 +55,15 @@ export type Decrypted = { readonly ok: true; readonly text: string } | { readonl
 export function decrypt(keys: KlapKeys, seq: number, body: Buffer): Decrypted {
   const ciphertext = body.subarray(SIGNATURE_BYTES)
   if (body.length < SIGNATURE_BYTES + BLOCK_BYTES || ciphertext.length % BLOCK_BYTES !== 0) {
-    return { ok: false, odd: `its reply of ${body.length} bytes cannot be an encrypted message` }
+    return { ok: false, odd: `the response has an invalid length for an encrypted message (${body.length} bytes)` }
   }
   if (!timingSafeEqual(body.subarray(0, SIGNATURE_BYTES), sign(keys, seq, ciphertext))) {
-    return { ok: false, odd: 'the signature of its reply is wrong' }
+    return { ok: false, odd: 'the response has an invalid signature' }
   }
   try {
     const decipher = createDecipheriv('aes-128-cbc', keys.key, Buffer.concat([keys.iv, seqBytes(seq)]))
     return { ok: true, text: Buffer.concat([decipher.update(ciphertext), decipher.final()]).toString('utf8') }
   } catch {
-    return { ok: false, odd: 'its reply cannot be decrypted' }
+    return { ok: false, odd: 'could not decrypt the response' }
   }
 }

@@ -27,21 +27,26 @@ export function klapHandshake({ endpoint, account, runtime }: TransportContext):
       const answered = first.status === 200 ? `${first.body.length} bytes` : first.status
       // A 5xx status indicates an overloaded device rather than unsupported firmware.
       const cause = first.status >= 500 ? 'garbage' : 'foreign'
-      return handshakeFailure(cause, `it returned ${answered} in response to a KLAP handshake on port ${endpoint.port}`)
+      return handshakeFailure(
+        cause,
+        `the device returned ${answered} in response to a KLAP handshake on port ${endpoint.port}`,
+      )
     }
     const given = parseSessionCookie(first.setCookie)
-    if (given === undefined)
-      return handshakeFailure('foreign', 'it responded to a KLAP handshake without a session cookie')
+    if (given === undefined) return handshakeFailure('foreign', 'the KLAP handshake response has no session cookie')
     const remote = first.body.subarray(0, SEED_BYTES)
     const match = matchProof(first.body.subarray(SEED_BYTES), local, remote, account.candidates())
     if (match === undefined)
-      return handshakeFailure('mismatch', `${account.refusal()} (if the account is right, ${COMPATIBILITY_HINT})`)
+      return handshakeFailure(
+        'mismatch',
+        `${account.refusal()} (if the credentials are correct, ${COMPATIBILITY_HINT})`,
+      )
     account.rememberAccepted(match.credentials)
     const proof = clientProof(match.version, local, remote, match.auth)
     const second = await post(endpoint, '/app/handshake2', proof, { Cookie: given.cookie }, signal)
     if (!second.ok) return handshakeFailure(second.cause, second.what)
     if (second.status !== 200) {
-      return handshakeFailure('session-lost', `it returned HTTP ${second.status} for the second handshake`)
+      return handshakeFailure('session-lost', `the device returned HTTP ${second.status} for the second handshake`)
     }
     const request = createRequestSender(endpoint, given.cookie, deriveKeys(local, remote, match.auth), match.version)
     return { ok: true, value: { timeoutSeconds: given.timeoutSeconds, request } }
@@ -62,7 +67,7 @@ function createRequestSender(
     if (!reply.ok) return requestFailure(reply.cause, reply.what, reply.connected)
     if (reply.status !== 200) {
       const cause = reply.status === 403 ? 'session-lost' : 'garbage'
-      return requestFailure(cause, `it returned HTTP ${reply.status} for a request in an open session`)
+      return requestFailure(cause, `the device returned HTTP ${reply.status} for a request in an open session`)
     }
     const plain = decrypt(keys, seq, reply.body)
     return plain.ok ? { ok: true, text: plain.text, via: `klap-${version}` } : requestFailure('garbage', plain.odd)

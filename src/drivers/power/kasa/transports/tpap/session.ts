@@ -79,7 +79,7 @@ type LoginOptions = z.output<typeof loginOptionsSchema>
 type Passcode = { readonly type: 'userpw' | 'default_userpw'; of(storedAs: PasswordFormat): string | undefined }
 
 const unsupportedVariantFailure = (variant: string): ExchangeFailure =>
-  handshakeFailure('unsupported', `it speaks TPAP with ${variant}, which is not supported: ${COMPATIBILITY_HINT}`)
+  handshakeFailure('unsupported', `the device uses an unsupported TPAP variant (${variant}): ${COMPATIBILITY_HINT}`)
 
 /** Implements TPAP: a SPAKE2+ login in which both sides prove that they know the password, then AES-CCM requests. */
 export function tpapHandshake(link: TransportContext): Handshake {
@@ -92,7 +92,7 @@ export function tpapHandshake(link: TransportContext): Handshake {
     const attempt = `${offered.value.mac} ${passcode.value.of({})}`
     const paused = pause.holds(attempt)
     if (paused !== undefined)
-      return handshakeFailure('denied', `${paused} (if the account is right, ${COMPATIBILITY_HINT})`)
+      return handshakeFailure('denied', `${paused} (if the credentials are correct, ${COMPATIBILITY_HINT})`)
     const session = await logIn(link, offered.value, passcode.value, signal)
     if (session.ok) pause.accepted()
     else if (session.cause === 'denied') pause.refused(attempt)
@@ -112,24 +112,24 @@ async function fetchLoginOptions(endpoint: Endpoint, signal: AbortSignal): Promi
   const answer = envelopeSchema.safeParse(first.value).data
   if (answer?.error_info?.lockedMinute) return loginDeniedFailure(answer)
   const value = loginOptionsSchema.safeParse(answer?.result).data
-  if (value === undefined) return handshakeFailure('foreign', 'it does not offer TPAP')
+  if (value === undefined) return handshakeFailure('foreign', 'the device does not support TPAP')
   return value.tpap.tls === 0 ? { ok: true, value } : unsupportedVariantFailure('TLS')
 }
 
 function passcodeFor({ account }: TransportContext, { mac, tpap }: LoginOptions): StepResult<Passcode> {
   if (tpap.pake.includes(PAKE_UNBOUND))
     return { ok: true, value: { type: 'default_userpw', of: () => defaultPasscode(mac) } }
-  if (!tpap.pake.some((kind) => PAKE_ACCOUNT.includes(kind)))
-    return unsupportedVariantFailure('a login other than by password')
+  if (!tpap.pake.some((kind) => PAKE_ACCOUNT.includes(kind))) return unsupportedVariantFailure('no password login')
   const own = account.likeliestCredentials()
-  if (typeof own === 'string') return handshakeFailure('denied', `it is bound to an account, and ${own}`)
+  if (typeof own === 'string')
+    return handshakeFailure('denied', `the device is linked to a TP-Link account, but ${own}`)
   return { ok: true, value: { type: 'userpw', of: (storedAs) => accountPasscode(own, storedAs, mac) } }
 }
 
 function loginDeniedFailure({ error_code: code, error_info: info }: z.output<typeof envelopeSchema>): ExchangeFailure {
   const what = info?.lockedMinute
-    ? `it refuses every login for ${info.lockedMinute} min, after too many failed ones`
-    : `it refuses the username and password with error ${code} (if the account is right, ${COMPATIBILITY_HINT})`
+    ? `logins are blocked for ${info.lockedMinute} min after too many failed attempts`
+    : `the device rejected the username and password with error ${code} (if the credentials are correct, ${COMPATIBILITY_HINT})`
   return handshakeFailure('denied', what)
 }
 
@@ -148,10 +148,10 @@ async function loginStep<T>(
     const counts = step === 'pake_share' || LOGIN_REJECTED_CODES.includes(answer.error_code)
     return counts
       ? loginDeniedFailure(answer)
-      : unsupportedVariantFailure(`a login that fails with error ${answer.error_code}`)
+      : unsupportedVariantFailure(`login failed with error ${answer.error_code}`)
   }
   const value = shape.safeParse(answer?.result).data
-  return value === undefined ? unsupportedVariantFailure(`an unknown response to ${step}`) : { ok: true, value }
+  return value === undefined ? unsupportedVariantFailure(`unexpected response to ${step}`) : { ok: true, value }
 }
 
 async function logIn(
@@ -173,9 +173,9 @@ async function logIn(
   if (!registered.ok) return registered
   const asked = registered.value
   if (asked.cipher_suites !== SUITE_P256_SHA256 || asked.encryption !== CIPHER)
-    return unsupportedVariantFailure('another cipher')
+    return unsupportedVariantFailure('unknown cipher')
   const secret = passcode.of(asked.extra_crypt ?? {})
-  if (secret === undefined) return unsupportedVariantFailure('another form of password hash')
+  if (secret === undefined) return unsupportedVariantFailure('unknown password hash')
   const w = await promisify(pbkdf2)(secret, asked.dev_salt, asked.iterations, 80, 'sha256')
   const proof = prove({
     context: hash('sha256', Buffer.concat([Buffer.from('PAKE V1'), random, asked.dev_random]), 'buffer'),
@@ -184,7 +184,7 @@ async function logIn(
     x: runtime.randomBytes(40),
     verifierShare: asked.dev_share,
   })
-  if (proof === undefined) return handshakeFailure('garbage', 'its share of the TPAP key is invalid')
+  if (proof === undefined) return handshakeFailure('garbage', 'the device sent an invalid TPAP key share')
   const share = {
     user_share: proof.share.toString('base64'),
     user_confirm: proof.confirm.toString('base64'),
@@ -195,10 +195,10 @@ async function logIn(
   if (!granted.ok) return granted
   const { dev_confirm: confirm, sessionId, stok, start_seq: firstSeq } = granted.value
   if (confirm.length !== proof.verifierConfirm.length || !timingSafeEqual(confirm, proof.verifierConfirm)) {
-    return handshakeFailure('denied', 'it accepted the login, but cannot prove that it knows the password')
+    return handshakeFailure('denied', 'the device accepted the login, but failed to prove that it knows the password')
   }
   const id = sessionId || stok
-  if (!id) return unsupportedVariantFailure('an unknown response to pake_share')
+  if (!id) return unsupportedVariantFailure('unexpected response to pake_share')
   const request = createRequestSender(endpoint, `/stok=${id}/ds`, proof.sharedKey, firstSeq)
   return { ok: true, value: { timeoutSeconds: DEFAULT_TIMEOUT_SECONDS, request } }
 }
@@ -232,14 +232,14 @@ function createRequestSender(
     if (reply.status !== 200 || clear !== undefined) {
       return requestFailure(
         'session-lost',
-        `it returned error ${clear?.error_code ?? reply.status} for a request in an open session`,
+        `the device returned error ${clear?.error_code ?? reply.status} for a request in an open session`,
       )
     }
     const text = decrypt(key, nonceOf(reply.body), reply.body.subarray(4))
-    if (text === undefined) return requestFailure('garbage', 'its reply cannot be decrypted')
+    if (text === undefined) return requestFailure('garbage', 'could not decrypt the response')
     const isOlder = ((reply.body.readUInt32BE() - seq) | 0) < 0
     return isOlder
-      ? requestFailure('garbage', 'its reply belongs to an earlier request')
+      ? requestFailure('garbage', 'the response belongs to an earlier request')
       : { ok: true, text, via: 'tpap' }
   }
 }
