@@ -6,11 +6,11 @@ info:
   version: "1"
   description: |-
     The same API is served on the HTTP port and on the Unix socket `control.sock` in the state directory (mode 0660).
-    The socket accepts every call from anyone who may open it. Anyone who reaches the port may read, unless `http.read` is
-    `login` or the operation says otherwise. On the port, a change needs an operator's login or token, and the server sets
-    `by` from it. See docs/access.md.
+    Anyone who can open the socket has full access. Anyone who can reach the port has read access, unless `http.read` is
+    `login` or the operation says otherwise. Changes made over HTTP require an operator login or token, and the server sets
+    `by` to the authenticated caller. See docs/access.md.
 
-    Responses may gain fields. An optional field is missing if it has no value.
+    Future versions may add fields to responses. Optional fields are omitted if they have no value.
 servers:
   - url: "{origin}"
     variables:
@@ -56,7 +56,7 @@ paths:
                     description: the leader and the state of each instance; missing if this instance runs alone
                     type: object
                     properties:
-                      name: { type: string, description: the name of this instance }
+                      name: { type: string, description: the name of the responding instance }
                       role:
                         type: string
                         enum: [ leader, follower, detached ]
@@ -67,7 +67,7 @@ paths:
                           url: { type: string }
                           since: { $ref: "#/components/schemas/Past" }
                         required: [ name ]
-                      etcdError: { description: why etcd cannot be used, type: string }
+                      etcdError: { description: why etcd is unavailable, type: string }
                       instances:
                         type: array
                         items:
@@ -80,14 +80,14 @@ paths:
                             version: { type: string }
                             url: { type: string }
                             heard: { description: when the instance was last seen in etcd, $ref: "#/components/schemas/Past" }
-                            hostsUp: { description: the number of hosts that the instance sees as up; missing without a recent report, type: integer }
+                            hostsUp: { description: the number of hosts that the instance reports as up; missing if it has not reported recently, type: integer }
                             problems:
                               type: array
                               items: { type: string }
                             differences:
                               type: array
                               items: { type: string }
-                              description: the settings in which its configuration differs from this instance’s
+                              description: the settings that differ between the listed instance and the responding instance
                           required: [ name, role, version, heard, problems, differences ]
                     required: [ name, role, instances ]
                   referencesAnswer:
@@ -111,23 +111,23 @@ paths:
                     items:
                       type: object
                       properties:
-                        id: { type: string, description: "stays the same while the problem lasts, such as `host/pve3`" }
+                        id: { type: string, description: an ID such as `host/pve3` that stays the same for as long as the problem persists }
                         kind:
                           type: string
                           enum: [ power, storm, host, update, storage, unknown, pause, alert ]
                         severity:
                           type: string
                           enum: [ info, warning, critical, emergency ]
-                          description: how to present the problem; planned work is always `info`
-                        planned: { type: boolean, description: whether this is planned work that has neither failed nor overrun }
+                          description: the severity to display; planned work is always `info`
+                        planned: { type: boolean, description: whether this is planned work that has neither failed nor taken longer than expected }
                         title: { type: string }
                         detail: { type: string }
-                        doing: { description: what the watchdog is doing about it, type: string }
+                        doing: { description: what the watchdog is doing about the problem, type: string }
                         due:
-                          description: when the current action is expected to end
+                          description: when the current action is expected to finish
                           type: object
                           properties:
-                            what: { type: string, description: "what happens then, such as `back` or `ends`" }
+                            what: { type: string, description: "a short label for what is expected at that time, such as `back` or `ends`" }
                             at: { $ref: "#/components/schemas/Future" }
                           required: [ what, at ]
                         needsPerson: { type: boolean }
@@ -151,10 +151,10 @@ paths:
                         alerts:
                           type: array
                           items: { type: integer }
-                          description: the IDs of its alerts; acknowledging the first acknowledges the problem
+                          description: the IDs of the problem’s alerts; acknowledge the first alert to acknowledge the problem
                         acknowledgedBy: { type: string }
-                        silenced: { type: boolean, description: whether all of its alerts are silenced }
-                        runbook: { description: the anchor of its section in the runbook, type: string }
+                        silenced: { type: boolean, description: whether all of the problem’s alerts are silenced }
+                        runbook: { description: the anchor of the runbook section for this problem, type: string }
                       required: [ id, kind, severity, planned, title, needsPerson, consequences, since, alerts, silenced ]
                   troubles:
                     description: the problems with hosts, power and clusters, most severe first; `problems` has superseded it
@@ -279,12 +279,12 @@ paths:
         - name: since
           in: query
           required: false
-          description: return only events from this time on
+          description: return only events at or after this time
           schema: { type: string, format: date-time }
         - name: after
           in: query
           required: false
-          description: return only events with a greater ID
+          description: return only events with an ID higher than this
           schema: { type: integer, minimum: 0 }
         - name: limit
           in: query
@@ -375,7 +375,7 @@ paths:
         - name: after
           in: query
           required: false
-          description: return only events with a greater ID
+          description: return only events with an ID higher than this
           schema: { type: integer, minimum: 0 }
       responses:
         "200":
@@ -412,8 +412,8 @@ paths:
                       enum: [ on, off, cycle ]
                     reason: { type: string, minLength: 1, maxLength: 500, pattern: "^\\P{Cc}*$" }
                     protected: { default: false, description: switch the outlet even if it is protected, type: boolean }
-                    verify: { description: run a supervised cycle that verifies the outlet mapping, type: boolean }
-                    holdMs: { description: the time between OFF and ON; overrides the configured time, type: integer, minimum: 0, maximum: 86400000 }
+                    verify: { description: run a supervised power cycle that verifies the outlet mapping, type: boolean }
+                    holdMs: { description: how long the outlet stays off during a power cycle; overrides the configured value, type: integer, minimum: 0, maximum: 86400000 }
                     untilMs:
                       description: "required for `off`: how long the outlet stays off, or `release` for no limit"
                       anyOf:
@@ -608,7 +608,7 @@ paths:
     get:
       tags: [ problems ]
       operationId: problems
-      description: The current problems and planned work, most important first, each with its consequences.
+      description: Lists current problems and planned work with their consequences, most important first.
       responses:
         "200":
           description: Success.
@@ -622,23 +622,23 @@ paths:
                     items:
                       type: object
                       properties:
-                        id: { type: string, description: "stays the same while the problem lasts, such as `host/pve3`" }
+                        id: { type: string, description: an ID such as `host/pve3` that stays the same for as long as the problem persists }
                         kind:
                           type: string
                           enum: [ power, storm, host, update, storage, unknown, pause, alert ]
                         severity:
                           type: string
                           enum: [ info, warning, critical, emergency ]
-                          description: how to present the problem; planned work is always `info`
-                        planned: { type: boolean, description: whether this is planned work that has neither failed nor overrun }
+                          description: the severity to display; planned work is always `info`
+                        planned: { type: boolean, description: whether this is planned work that has neither failed nor taken longer than expected }
                         title: { type: string }
                         detail: { type: string }
-                        doing: { description: what the watchdog is doing about it, type: string }
+                        doing: { description: what the watchdog is doing about the problem, type: string }
                         due:
-                          description: when the current action is expected to end
+                          description: when the current action is expected to finish
                           type: object
                           properties:
-                            what: { type: string, description: "what happens then, such as `back` or `ends`" }
+                            what: { type: string, description: "a short label for what is expected at that time, such as `back` or `ends`" }
                             at: { $ref: "#/components/schemas/Future" }
                           required: [ what, at ]
                         needsPerson: { type: boolean }
@@ -662,10 +662,10 @@ paths:
                         alerts:
                           type: array
                           items: { type: integer }
-                          description: the IDs of its alerts; acknowledging the first acknowledges the problem
+                          description: the IDs of the problem’s alerts; acknowledge the first alert to acknowledge the problem
                         acknowledgedBy: { type: string }
-                        silenced: { type: boolean, description: whether all of its alerts are silenced }
-                        runbook: { description: the anchor of its section in the runbook, type: string }
+                        silenced: { type: boolean, description: whether all of the problem’s alerts are silenced }
+                        runbook: { description: the anchor of the runbook section for this problem, type: string }
                       required: [ id, kind, severity, planned, title, needsPerson, consequences, since, alerts, silenced ]
                 required: [ problems ]
         default: { $ref: "#/components/responses/Error" }
@@ -674,7 +674,7 @@ paths:
       tags: [ alerts ]
       operationId: alerts
       description: |-
-        Firing and past alerts.
+        Lists firing and past alerts.
 
         These fields also appear under their former names: `alerts[].notified` as `told`.
       parameters:
@@ -688,7 +688,7 @@ paths:
         - name: before
           in: query
           required: false
-          description: return only entries with a smaller ID, to get the next page
+          description: return only entries with an ID lower than this; used for pagination
           schema: { type: integer, minimum: 1 }
         - name: limit
           in: query
@@ -746,10 +746,10 @@ paths:
                   deliveries:
                     type: array
                     items: { $ref: "#/components/schemas/Delivery" }
-                    description: the notifications for the alert
-                  inhibits: { type: integer, description: the number of alerts that this one inhibits }
+                    description: the alert’s notifications and their delivery status
+                  inhibits: { type: integer, description: the number of other alerts inhibited by this alert }
                   extra:
-                    description: additional fields from the source, unchanged
+                    description: additional fields, exactly as received from the alert’s source
                     type: object
                     propertyNames: { type: string }
                     additionalProperties: {}
@@ -759,7 +759,7 @@ paths:
     get:
       tags: [ alerting ]
       operationId: alerting
-      description: Returns the health of alerting, including channels, queues, the last notification drill, heartbeats and webhooks.
+      description: Returns the status of the alerting system, including channels, queues, the last notification drill, heartbeats and webhooks.
       responses:
         "200":
           description: Success.
@@ -777,8 +777,8 @@ paths:
                   channels:
                     type: array
                     items: { $ref: "#/components/schemas/NotificationChannel" }
-                  drill: { description: the most recent drill, $ref: "#/components/schemas/Drill" }
-                  drillWorked: { description: when the last fully successful drill started, $ref: "#/components/schemas/Past" }
+                  drill: { description: the most recent notification drill (end-to-end delivery test), $ref: "#/components/schemas/Drill" }
+                  drillWorked: { description: when the last fully successful notification drill started, $ref: "#/components/schemas/Past" }
                   drillDue: { $ref: "#/components/schemas/Future" }
                   heartbeatsOut:
                     type: array
@@ -793,14 +793,14 @@ paths:
                       type: object
                       propertyNames: { type: string }
                       additionalProperties: { type: integer }
-                    description: requests to each hook since the process started, by result
+                    description: the number of requests to each webhook since the process started, by result
                 required: [ firing, inbox, channels, heartbeatsOut, heartbeatsIn, hooks ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/silences:
     get:
       tags: [ silences ]
       operationId: silences
-      description: Active silences.
+      description: Lists active silences.
       responses:
         "200":
           description: Success.
@@ -837,7 +837,7 @@ paths:
                   maxItems: 32
                   type: array
                   items: { type: string, minLength: 1, maxLength: 1024, pattern: "^\\P{Cc}*$" }
-                  description: 'as in Alertmanager: `host=pve2`, `alertname!=X`, `host=~"pve.*"`, `!~`'
+                  description: Alertmanager-style label matchers, such as `host=pve2` or `host=~"pve.*"`; the operators are `=`, `!=`, `=~` and `!~`
                 forMs: { type: integer, minimum: 1000, maximum: 31622400000, description: the duration of the silence in milliseconds }
                 comment: { default: "", type: string, maxLength: 500, pattern: "^\\P{Cc}*$" }
               required: [ by, matchers, forMs ]
@@ -872,12 +872,12 @@ paths:
     get:
       tags: [ deliveries ]
       operationId: deliveries
-      description: Notifications and their delivery state.
+      description: Lists notifications and their delivery status.
       parameters:
         - name: state
           in: query
           required: false
-          description: return only deliveries in this state; `dead` selects the dead letters
+          description: return only deliveries in this state; `dead` selects undeliverable messages
           schema:
             type: string
             enum: [ queued, sending, delivered, merged, dropped, dead ]
@@ -894,7 +894,7 @@ paths:
         - name: before
           in: query
           required: false
-          description: return only entries with a smaller ID, to get the next page
+          description: return only entries with an ID lower than this; used for pagination
           schema: { type: integer, minimum: 1 }
         - name: limit
           in: query
@@ -970,7 +970,7 @@ paths:
       tags: [ silences ]
       operationId: endSilence
       description: |-
-        Ends a silence now; alerts that are still firing are sent.
+        Expires a silence immediately. Notifications will be sent for alerts that are still firing.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -1019,7 +1019,7 @@ paths:
       tags: [ deliveries ]
       operationId: replay
       description: |-
-        Queues undeliverable messages (dead letters) for delivery again.
+        Requeues undeliverable messages (dead letters).
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -1033,12 +1033,12 @@ paths:
               properties:
                 by: { type: string, pattern: "^[\\w.:@-]{1,64}$" }
                 ids:
-                  description: the IDs of the dead letters to replay
+                  description: the IDs of the undeliverable messages to resend
                   minItems: 1
                   maxItems: 1000
                   type: array
                   items: { type: integer, minimum: 1 }
-                channel: { description: "replay all dead letters of this channel; without `ids` or `channel`, all are replayed", type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$" }
+                channel: { description: "resend this channel’s undeliverable messages; if both `ids` and `channel` are omitted, all channels are included", type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$" }
               required: [ by ]
               additionalProperties: false
       responses:
@@ -1070,7 +1070,7 @@ paths:
       tags: [ alerting ]
       operationId: testChannels
       description: |-
-        Sends a test message through one channel or all, and waits for the results.
+        Sends a test message through one or all channels and waits for the results.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -1092,7 +1092,7 @@ paths:
               schema:
                 type: object
                 properties:
-                  ok: { type: boolean, description: whether every channel worked }
+                  ok: { type: boolean, description: whether the test succeeded on every channel }
                   legs:
                     type: array
                     items: { $ref: "#/components/schemas/DrillLeg" }
@@ -1103,7 +1103,7 @@ paths:
       tags: [ alerting ]
       operationId: drill
       description: |-
-        Sends a test alert along one delivery path or all, and checks that it arrives.
+        Sends a test alert through one or all delivery paths and verifies that it arrives.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -1128,7 +1128,7 @@ paths:
     get:
       tags: [ clusters ]
       operationId: clusters
-      description: Each Proxmox cluster with its nodes, quorum margin, HA, storages, disagreements between nodes, and read errors.
+      description: Lists each Proxmox cluster with its nodes, quorum margin, HA status, storage, disagreements between nodes, and failed queries.
       responses:
         "200":
           description: Success.
@@ -1146,7 +1146,7 @@ paths:
     get:
       tags: [ clusters ]
       operationId: guests
-      description: The guests of one cluster.
+      description: Lists the guests in a cluster.
       parameters:
         - name: cluster
           in: path
@@ -1161,7 +1161,7 @@ paths:
                 type: object
                 properties:
                   cluster: { type: string }
-                  trusted: { type: boolean, description: true if the data is recent and from a node with quorum; otherwise it is the last known state }
+                  trusted: { type: boolean, description: true if the data is recent and comes from a node with quorum; false if it is only the last known state }
                   guests:
                     type: array
                     items: { $ref: "#/components/schemas/Guest" }
@@ -1171,17 +1171,17 @@ paths:
     get:
       tags: [ history ]
       operationId: history
-      description: The history of a metric, fetched from the round-robin data of Proxmox.
+      description: Returns the history of a metric from the Proxmox RRD data.
       parameters:
         - name: cluster
           in: query
           required: false
-          description: required if there are several clusters
+          description: the cluster name; required if there are several clusters
           schema: { type: string, minLength: 1, maxLength: 253 }
         - name: target
           in: query
           required: false
-          description: a node, a guest (by number, ID or name) or `storage/NODE/NAME`; the default is the whole cluster
+          description: a node, a guest (by VMID, name, or an ID such as `qemu/100`) or `storage/NODE/NAME`; the default is the whole cluster
           schema: { type: string, minLength: 1, maxLength: 253 }
         - name: metric
           in: query
@@ -1202,7 +1202,7 @@ paths:
         - name: cf
           in: query
           required: false
-          description: the average of each interval, or its highest value
+          description: whether to return the average or the maximum of each interval
           schema:
             default: AVERAGE
             type: string
@@ -1229,12 +1229,12 @@ paths:
                   timeframe:
                     type: string
                     enum: [ hour, day, week, month, year ]
-                    description: the timeframe of the Proxmox round-robin data
+                    description: the Proxmox RRD timeframe that was queried
                   resolutionS:
-                    description: the seconds between points; null if there are fewer than two
+                    description: the interval between data points in seconds; null if there are fewer than two
                     type: [ number, "null" ]
                   reaches: { type: boolean, description: false if the range starts before the oldest available data }
-                  firstDataS: { description: the time of the first point that has a value, type: number }
+                  firstDataS: { description: the Unix time of the first non-null data point, type: number }
                   lines:
                     type: array
                     items: { $ref: "#/components/schemas/HistoryLine" }
@@ -1248,7 +1248,7 @@ paths:
     get:
       tags: [ checks ]
       operationId: checks
-      description: The result of each health check of each cluster and Backup Server, with the values that it read.
+      description: Returns the health check results and measured values for each cluster and Backup Server.
       responses:
         "200":
           description: Success.
@@ -1266,7 +1266,7 @@ paths:
     get:
       tags: [ backups ]
       operationId: backups
-      description: The backups of each guest and job, compared with the schedules of the jobs.
+      description: Returns the backup status of each guest and job, checked against the job schedules.
       responses:
         "200":
           description: Success.
@@ -1281,16 +1281,16 @@ paths:
                       type: object
                       properties:
                         cluster: { type: string }
-                        id: { type: string, description: such as `qemu/100` }
+                        id: { type: string, description: "the guest ID, such as `qemu/100`" }
                         vmid: { type: integer }
                         name: { type: string }
                         node: { type: string }
                         state:
                           type: string
                           enum: [ ok, running, waiting, failed, overdue, skipped, unknown, no-job, exempt ]
-                          description: "`waiting`: not due yet; `skipped`: missed because of the watchdog’s own power cycle, reboot or shutdown"
-                        sentence: { description: "the explanation of the state, if it needs one", type: string }
-                        lastGood: { description: the last good backup on any storage, $ref: "#/components/schemas/Past" }
+                          description: "`waiting`: not due yet; `skipped`: missed because the watchdog power-cycled, rebooted or shut down the host"
+                        sentence: { description: "an explanation of the backup state, if needed", type: string }
+                        lastGood: { description: the time of the last successful backup to any storage, $ref: "#/components/schemas/Past" }
                         next: { $ref: "#/components/schemas/Future" }
                         jobs:
                           type: array
@@ -1302,7 +1302,7 @@ paths:
                               state:
                                 type: string
                                 enum: [ ok, running, waiting, failed, overdue, skipped, unknown, no-job, exempt ]
-                                description: "`waiting`: not due yet; `skipped`: missed because of the watchdog’s own power cycle, reboot or shutdown"
+                                description: "`waiting`: not due yet; `skipped`: missed because the watchdog power-cycled, rebooted or shut down the host"
                               lastGood: { $ref: "#/components/schemas/Past" }
                             required: [ job, state ]
                         runs:
@@ -1315,7 +1315,7 @@ paths:
                               storage: { type: string }
                               error: { type: string }
                             required: [ ended, ok ]
-                          description: the last seven attempts, newest first; `ended` is the end of the whole task
+                          description: the last seven backup attempts, newest first; `ended` is when the entire backup task finished
                       required: [ cluster, id, vmid, name, node, state, jobs, runs ]
                   jobs:
                     type: array
@@ -1331,7 +1331,7 @@ paths:
                         state:
                           type: string
                           enum: [ ok, running, waiting, failed, overdue, skipped, unknown, no-job, exempt ]
-                          description: "`waiting`: not due yet; `skipped`: missed because of the watchdog’s own power cycle, reboot or shutdown"
+                          description: "`waiting`: not due yet; `skipped`: missed because the watchdog power-cycled, rebooted or shut down the host"
                         lastRun: { $ref: "#/components/schemas/Past" }
                         next: { $ref: "#/components/schemas/Future" }
                       required: [ cluster, id, enabled, guests, state ]
@@ -1344,7 +1344,7 @@ paths:
       description: |-
         Why a Proxmox node rebooted. `:node` is its name, `CLUSTER/NODE` (with %2F), or its configured host name. If the newest reboot has not been analysed yet, this request analyses it, which may take a few seconds.
 
-        On the HTTP port, the caller must be logged in or connect from this machine.
+        On the HTTP port, the caller must be logged in or connect from localhost.
       parameters:
         - name: node
           in: path
@@ -1377,9 +1377,9 @@ paths:
       tags: [ audit ]
       operationId: audit
       description: |-
-        Audits the node watchdogs, the cluster’s fault tolerance and the dependencies of alerting. Takes a few seconds.
+        Audits the node watchdogs, cluster fault tolerance and alerting dependencies. Takes a few seconds.
 
-        On the HTTP port, the caller must be logged in or connect from this machine.
+        On the HTTP port, the caller must be logged in or connect from localhost.
       responses:
         "200":
           description: Success.
@@ -1391,7 +1391,7 @@ paths:
                   findings:
                     type: array
                     items: { $ref: "#/components/schemas/AuditFinding" }
-                    description: most severe first
+                    description: the audit findings, most severe first
                 required: [ findings ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/nodes/{node}/watchdog:
@@ -1399,9 +1399,9 @@ paths:
       tags: [ nodes ]
       operationId: nodeWatchdog
       description: |-
-        Inspects the watchdog of one Proxmox node. Takes a few seconds.
+        Inspects a Proxmox node’s watchdog. Takes a few seconds.
 
-        On the HTTP port, the caller must be logged in or connect from this machine.
+        On the HTTP port, the caller must be logged in or connect from localhost.
 
         These fields also appear under their former names: `request` as `wish`.
       parameters:
@@ -1412,7 +1412,7 @@ paths:
         - name: cluster
           in: query
           required: false
-          description: required if several clusters have a node with this name
+          description: the cluster name; required if several clusters have a node with the same name
           schema: { type: string, minLength: 1 }
       responses:
         "200":
@@ -1433,7 +1433,7 @@ paths:
                       by: { type: string }
                       reason: { type: string }
                       since: { $ref: "#/components/schemas/Past" }
-                      rearm: { description: when the watchdog is re-armed automatically, $ref: "#/components/schemas/Future" }
+                      rearm: { description: when the node’s watchdog will be re-armed automatically, $ref: "#/components/schemas/Future" }
                       settled: { type: boolean }
                       note: { type: string }
                     required: [ goal, forGood, by, since, settled, note ]
@@ -1450,7 +1450,7 @@ paths:
                     description: oldest first
                   cluster: { type: string }
                   node: { type: string }
-                  armed: { type: string, description: "the HA state of the whole cluster: armed, standby, disarming, disarmed or unknown" }
+                  armed: { type: string, description: "the cluster-wide HA state: armed, standby, disarming, disarmed or unknown" }
                   online: { type: boolean }
                   lrm:
                     type: object
@@ -1459,7 +1459,7 @@ paths:
                       watchdog: { type: string }
                     required: [ state, watchdog ]
                   journal:
-                    description: facts from the node’s journal since it booted
+                    description: information from the node’s journal for the current boot
                     type: object
                     properties:
                       mux:
@@ -1478,7 +1478,7 @@ paths:
                         description: the PIDs of the processes that connected to watchdog-mux; disconnects are not logged
                     required: [ mux, lrm, crm, clients ]
                   inside:
-                    description: facts read from the node over SSH
+                    description: information collected from the node over SSH
                     type: object
                     properties:
                       root: { type: boolean }
@@ -1521,7 +1521,7 @@ paths:
                   trouble:
                     type: array
                     items: { type: string }
-                    description: the checks that could not be made, with the reasons
+                    description: the checks that could not be run, and why
                   findings:
                     type: array
                     items: { $ref: "#/components/schemas/AuditFinding" }
@@ -1532,9 +1532,9 @@ paths:
       tags: [ nodes ]
       operationId: nodeWatchdogWork
       description: |-
-        The progress of arming or disarming a node’s watchdog. The node is not contacted.
+        Returns the progress of arming or disarming a node’s watchdog, without contacting the node.
 
-        On the HTTP port, the caller must be logged in or connect from this machine.
+        On the HTTP port, the caller must be logged in or connect from localhost.
 
         These fields also appear under their former names: `request` as `wish`.
       parameters:
@@ -1545,7 +1545,7 @@ paths:
         - name: cluster
           in: query
           required: false
-          description: required if several clusters have a node with this name
+          description: the cluster name; required if several clusters have a node with the same name
           schema: { type: string, minLength: 1 }
       responses:
         "200":
@@ -1566,7 +1566,7 @@ paths:
                       by: { type: string }
                       reason: { type: string }
                       since: { $ref: "#/components/schemas/Past" }
-                      rearm: { description: when the watchdog is re-armed automatically, $ref: "#/components/schemas/Future" }
+                      rearm: { description: when the node’s watchdog will be re-armed automatically, $ref: "#/components/schemas/Future" }
                       settled: { type: boolean }
                       note: { type: string }
                     required: [ goal, forGood, by, since, settled, note ]
@@ -1588,7 +1588,7 @@ paths:
       tags: [ nodes ]
       operationId: disarmNodeWatchdog
       description: |-
-        Disarms HA in the node’s cluster temporarily, or the node’s watchdog permanently. Responds once the operation has started or was refused.
+        Temporarily disarms HA in the node’s cluster, or permanently disarms the node’s watchdog. Responds once the operation has started or been refused.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -1605,10 +1605,10 @@ paths:
             schema:
               type: object
               properties:
-                cluster: { description: required if several clusters have a node with this name, type: string, minLength: 1 }
+                cluster: { description: the cluster name; required if several clusters have a node with the same name, type: string, minLength: 1 }
                 by: { type: string, minLength: 1, maxLength: 200 }
                 reason: { type: string, maxLength: 500 }
-                forMs: { description: "re-arm after this time, even after a crash; if omitted, the watchdog stays disarmed", type: number, minimum: 60000, maximum: 2592000000 }
+                forMs: { description: "re-arm after this many milliseconds, even if a crash occurs in the meantime; if omitted, the node’s watchdog stays disarmed", type: number, minimum: 60000, maximum: 2592000000 }
                 mode:
                   default: freeze
                   description: how HA treats its services while it is disarmed
@@ -1646,7 +1646,7 @@ paths:
       tags: [ nodes ]
       operationId: armNodeWatchdog
       description: |-
-        Re-arms the watchdog of a node. Responds once the operation has started.
+        Re-arms a node’s watchdog. Responds once the operation has started.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -1663,7 +1663,7 @@ paths:
             schema:
               type: object
               properties:
-                cluster: { description: required if several clusters have a node with this name, type: string, minLength: 1 }
+                cluster: { description: the cluster name; required if several clusters have a node with the same name, type: string, minLength: 1 }
                 by: { type: string, minLength: 1, maxLength: 200 }
               required: [ by ]
               additionalProperties: false
@@ -1696,7 +1696,7 @@ paths:
       tags: [ guests ]
       operationId: startGuest
       description: |-
-        Starts a stopped guest that is set to start at boot and is not managed by HA. Responds once it runs.
+        Starts a stopped guest that is set to start at boot and is not managed by HA. Responds once the guest is running.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -1708,9 +1708,9 @@ paths:
             schema:
               type: object
               properties:
-                by: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: "the caller, who is named in the event history" }
-                cluster: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: the name of the cluster in the configuration }
-                guest: { type: string, pattern: "^(?:qemu|lxc)\\/\\d{3,9}$", description: an ID such as `qemu/100` or `lxc/101` }
+                by: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: "the caller’s name, which is recorded in the event history" }
+                cluster: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: the configured cluster name }
+                guest: { type: string, pattern: "^(?:qemu|lxc)\\/\\d{3,9}$", description: "the guest ID, such as `qemu/100` or `lxc/101`" }
               required: [ by, cluster, guest ]
               additionalProperties: false
       responses:
@@ -1756,9 +1756,9 @@ paths:
             schema:
               type: object
               properties:
-                by: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: "the caller, who is named in the event history" }
-                cluster: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: the name of the cluster in the configuration }
-                guest: { type: string, pattern: "^(?:qemu|lxc)\\/\\d{3,9}$", description: an ID such as `qemu/100` or `lxc/101` }
+                by: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: "the caller’s name, which is recorded in the event history" }
+                cluster: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: the configured cluster name }
+                guest: { type: string, pattern: "^(?:qemu|lxc)\\/\\d{3,9}$", description: "the guest ID, such as `qemu/100` or `lxc/101`" }
               required: [ by, cluster, guest ]
               additionalProperties: false
       responses:
@@ -1794,7 +1794,7 @@ paths:
       description: |-
         Predicts what would happen if each host failed now, the worst first. Nothing is changed.
 
-        On the HTTP port, the caller must be logged in or connect from this machine.
+        On the HTTP port, the caller must be logged in or connect from localhost.
       parameters:
         - name: fresh
           in: query
@@ -1893,7 +1893,7 @@ paths:
       description: |-
         Predicts what would happen to a host, its cluster and its guests if it failed now. Nothing is changed.
 
-        On the HTTP port, the caller must be logged in or connect from this machine.
+        On the HTTP port, the caller must be logged in or connect from localhost.
       parameters:
         - name: host
           in: path
@@ -1988,19 +1988,19 @@ paths:
       tags: [ guest-watchdog ]
       operationId: guestWatchdog
       description: |-
-        Inspects the watchdog of one VM. Takes a few seconds.
+        Inspects a VM’s watchdog. Takes a few seconds.
 
-        On the HTTP port, the caller must be logged in or connect from this machine.
+        On the HTTP port, the caller must be logged in or connect from localhost.
       parameters:
         - name: guest
           in: query
           required: true
-          description: the guest’s name, its number, or an ID such as qemu/100
+          description: the guest’s name, its VMID, or an ID such as qemu/100
           schema: { type: string, minLength: 1, maxLength: 200 }
         - name: cluster
           in: query
           required: false
-          description: required if the guest’s name or ID exists in more than one cluster
+          description: the cluster name; required if the guest’s name or ID exists in more than one cluster
           schema: { type: string, minLength: 1, maxLength: 200 }
       responses:
         "200":
@@ -2019,7 +2019,7 @@ paths:
                     enum: [ fed, unfed, unknown, paused, pending, not-running, none ]
                   sentence: { type: string }
                   device:
-                    description: the watchdog device that the VM currently has
+                    description: the VM’s current watchdog device
                     type: object
                     properties:
                       model: { type: string }
@@ -2028,7 +2028,7 @@ paths:
                         enum: [ reset, shutdown, poweroff, pause, debug, none ]
                     required: [ model, action ]
                   pending:
-                    description: the change that takes effect at the VM’s next start
+                    description: the pending change that will take effect when the VM next starts
                     type: object
                     properties:
                       device:
@@ -2071,7 +2071,7 @@ paths:
                       probable: { type: number }
                       recovery: { type: number }
                     required: [ watchdog, probable, recovery ]
-                  untestable: { description: why a test would be refused now, type: string }
+                  untestable: { description: why the VM’s watchdog cannot be tested right now, type: string }
                 required: [ cluster, guest, name, node, verdict, sentence, resets ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/guest-watchdog/enable:
@@ -2091,11 +2091,11 @@ paths:
             schema:
               type: object
               properties:
-                guest: { type: string, minLength: 1, maxLength: 200, description: "the guest’s name, its number, or an ID such as qemu/100" }
-                cluster: { description: required if the guest’s name or ID exists in more than one cluster, type: string, minLength: 1, maxLength: 200 }
+                guest: { type: string, minLength: 1, maxLength: 200, description: "the guest’s name, its VMID, or an ID such as qemu/100" }
+                cluster: { description: the cluster name; required if the guest’s name or ID exists in more than one cluster, type: string, minLength: 1, maxLength: 200 }
                 by: { type: string, minLength: 1, maxLength: 200 }
                 action:
-                  description: the default is the VM’s current action, or `reset`
+                  description: the action to take when the VM’s watchdog expires; defaults to the current action, or `reset` if there is none
                   type: string
                   enum: [ reset, shutdown, poweroff, pause, debug, none ]
                 inside: { default: false, description: also configure systemd in the guest to feed the watchdog, type: boolean }
@@ -2118,7 +2118,7 @@ paths:
                     enum: [ fed, unfed, unknown, paused, pending, not-running, none ]
                   sentence: { type: string }
                   device:
-                    description: the watchdog device that the VM currently has
+                    description: the VM’s current watchdog device
                     type: object
                     properties:
                       model: { type: string }
@@ -2127,7 +2127,7 @@ paths:
                         enum: [ reset, shutdown, poweroff, pause, debug, none ]
                     required: [ model, action ]
                   pending:
-                    description: the change that takes effect at the VM’s next start
+                    description: the pending change that will take effect when the VM next starts
                     type: object
                     properties:
                       device:
@@ -2170,7 +2170,7 @@ paths:
                       probable: { type: number }
                       recovery: { type: number }
                     required: [ watchdog, probable, recovery ]
-                  untestable: { description: why a test would be refused now, type: string }
+                  untestable: { description: why the VM’s watchdog cannot be tested right now, type: string }
                 required: [ cluster, guest, name, node, verdict, sentence, resets ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/guest-watchdog/disable:
@@ -2178,7 +2178,7 @@ paths:
       tags: [ guest-watchdog ]
       operationId: disableGuestWatchdog
       description: |-
-        Removes the watchdog of a VM. The VM is not restarted.
+        Removes a VM’s watchdog. The VM is not restarted.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -2190,8 +2190,8 @@ paths:
             schema:
               type: object
               properties:
-                guest: { type: string, minLength: 1, maxLength: 200, description: "the guest’s name, its number, or an ID such as qemu/100" }
-                cluster: { description: required if the guest’s name or ID exists in more than one cluster, type: string, minLength: 1, maxLength: 200 }
+                guest: { type: string, minLength: 1, maxLength: 200, description: "the guest’s name, its VMID, or an ID such as qemu/100" }
+                cluster: { description: the cluster name; required if the guest’s name or ID exists in more than one cluster, type: string, minLength: 1, maxLength: 200 }
                 by: { type: string, minLength: 1, maxLength: 200 }
               required: [ guest, by ]
               additionalProperties: false
@@ -2212,7 +2212,7 @@ paths:
                     enum: [ fed, unfed, unknown, paused, pending, not-running, none ]
                   sentence: { type: string }
                   device:
-                    description: the watchdog device that the VM currently has
+                    description: the VM’s current watchdog device
                     type: object
                     properties:
                       model: { type: string }
@@ -2221,7 +2221,7 @@ paths:
                         enum: [ reset, shutdown, poweroff, pause, debug, none ]
                     required: [ model, action ]
                   pending:
-                    description: the change that takes effect at the VM’s next start
+                    description: the pending change that will take effect when the VM next starts
                     type: object
                     properties:
                       device:
@@ -2264,7 +2264,7 @@ paths:
                       probable: { type: number }
                       recovery: { type: number }
                     required: [ watchdog, probable, recovery ]
-                  untestable: { description: why a test would be refused now, type: string }
+                  untestable: { description: why the VM’s watchdog cannot be tested right now, type: string }
                 required: [ cluster, guest, name, node, verdict, sentence, resets ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/guest-watchdog/test:
@@ -2272,7 +2272,7 @@ paths:
       tags: [ guest-watchdog ]
       operationId: testGuestWatchdog
       description: |-
-        Crashes the kernel of a VM to test its watchdog. Responds once the test has started.
+        Crashes a VM’s kernel to test its watchdog. Responds once the test has started.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -2284,10 +2284,10 @@ paths:
             schema:
               type: object
               properties:
-                guest: { type: string, minLength: 1, maxLength: 200, description: "the guest’s name, its number, or an ID such as qemu/100" }
-                cluster: { description: required if the guest’s name or ID exists in more than one cluster, type: string, minLength: 1, maxLength: 200 }
+                guest: { type: string, minLength: 1, maxLength: 200, description: "the guest’s name, its VMID, or an ID such as qemu/100" }
+                cluster: { description: the cluster name; required if the guest’s name or ID exists in more than one cluster, type: string, minLength: 1, maxLength: 200 }
                 by: { type: string, minLength: 1, maxLength: 200 }
-                confirm: { type: string, minLength: 1, maxLength: 200, description: the name of the VM }
+                confirm: { type: string, minLength: 1, maxLength: 200, description: "the VM’s name, as confirmation" }
               required: [ guest, by, confirm ]
               additionalProperties: false
       responses:
@@ -2309,19 +2309,19 @@ paths:
       tags: [ guest-watchdog ]
       operationId: guestWatchdogTest
       description: |-
-        The progress or result of the last test of a VM’s watchdog.
+        Returns the progress or result of a VM’s most recent watchdog test.
 
-        On the HTTP port, the caller must be logged in or connect from this machine.
+        On the HTTP port, the caller must be logged in or connect from localhost.
       parameters:
         - name: guest
           in: query
           required: true
-          description: the guest’s name, its number, or an ID such as qemu/100
+          description: the guest’s name, its VMID, or an ID such as qemu/100
           schema: { type: string, minLength: 1, maxLength: 200 }
         - name: cluster
           in: query
           required: false
-          description: required if the guest’s name or ID exists in more than one cluster
+          description: the cluster name; required if the guest’s name or ID exists in more than one cluster
           schema: { type: string, minLength: 1, maxLength: 200 }
       responses:
         "200":
@@ -2958,7 +2958,7 @@ paths:
       tags: [ inventory ]
       operationId: inventory
       description: |-
-        The guests as Ansible hosts, in the order in which they are patched.
+        Returns the guests as an Ansible inventory, in patching order.
 
         Available only on the Unix socket.
       responses:
@@ -2989,7 +2989,7 @@ paths:
     get:
       tags: [ patching ]
       operationId: patching
-      description: The last runs of guest patching, newest first.
+      description: Lists recent guest patching runs, newest first.
       responses:
         "200":
           description: Success.
@@ -3009,7 +3009,7 @@ paths:
                           type: string
                           enum: [ running, succeeded, failed ]
                         started: { $ref: "#/components/schemas/Past" }
-                        reported: { description: "the time of the last report, which is the end time of a finished run", $ref: "#/components/schemas/Past" }
+                        reported: { description: "when the run last reported progress; for a finished run, this is its end time", $ref: "#/components/schemas/Past" }
                         sentence: { type: string }
                         guests:
                           type: array
@@ -3020,14 +3020,14 @@ paths:
                               state:
                                 type: string
                                 enum: [ waiting, running, updated, unchanged, failed, rolled-back, unknown, skipped ]
-                              step: { description: "the running task, or the one that failed", type: string, minLength: 1, maxLength: 200, pattern: "^\\P{Cc}*$" }
+                              step: { description: the Ansible task that is running or has failed, type: string, minLength: 1, maxLength: 200, pattern: "^\\P{Cc}*$" }
                               error: { type: string, minLength: 1, maxLength: 600, pattern: "^\\P{Cc}*$" }
                               packages: { description: the number of packages to update, type: integer, minimum: 0 }
-                              held: { description: packages that apt held back, type: integer, minimum: 0 }
+                              held: { description: the number of packages that apt held back, type: integer, minimum: 0 }
                               reboot:
                                 type: string
                                 enum: [ done, due ]
-                              wayBack: { description: how to undo the change, type: string, minLength: 1, maxLength: 600, pattern: "^\\P{Cc}*$" }
+                              wayBack: { description: instructions for rolling back the guest, type: string, minLength: 1, maxLength: 600, pattern: "^\\P{Cc}*$" }
                               skipped: { description: why the guest cannot be patched, type: string, minLength: 1, maxLength: 200, pattern: "^\\P{Cc}*$" }
                             required: [ name, state ]
                       required: [ id, state, started, reported, sentence, guests ]
@@ -3038,7 +3038,7 @@ paths:
       tags: [ patching ]
       operationId: reportPatching
       description: |-
-        Records the progress of an Ansible run. When the run ends, its summary is sent once.
+        Records the progress of an Ansible run. A single summary notification is sent when the run finishes.
 
         Available only on the Unix socket.
       requestBody:
@@ -3061,19 +3061,19 @@ paths:
                       state:
                         type: string
                         enum: [ waiting, running, updated, unchanged, failed, rolled-back, unknown, skipped ]
-                      step: { description: "the running task, or the one that failed", type: string, minLength: 1, maxLength: 200, pattern: "^\\P{Cc}*$" }
+                      step: { description: the Ansible task that is running or has failed, type: string, minLength: 1, maxLength: 200, pattern: "^\\P{Cc}*$" }
                       error: { type: string, minLength: 1, maxLength: 600, pattern: "^\\P{Cc}*$" }
                       packages: { description: the number of packages to update, type: integer, minimum: 0 }
-                      held: { description: packages that apt held back, type: integer, minimum: 0 }
+                      held: { description: the number of packages that apt held back, type: integer, minimum: 0 }
                       reboot:
                         type: string
                         enum: [ done, due ]
-                      wayBack: { description: how to undo the change, type: string, minLength: 1, maxLength: 600, pattern: "^\\P{Cc}*$" }
+                      wayBack: { description: instructions for rolling back the guest, type: string, minLength: 1, maxLength: 600, pattern: "^\\P{Cc}*$" }
                       skipped: { description: why the guest cannot be patched, type: string, minLength: 1, maxLength: 200, pattern: "^\\P{Cc}*$" }
                     required: [ name, state ]
                     additionalProperties: false
                 ended: { type: boolean }
-                error: { description: why the run ended before the playbook finished, type: string, minLength: 1, maxLength: 600, pattern: "^\\P{Cc}*$" }
+                error: { description: why the run stopped before the playbook finished, type: string, minLength: 1, maxLength: 600, pattern: "^\\P{Cc}*$" }
               required: [ run ]
               additionalProperties: false
       responses:
@@ -3103,7 +3103,7 @@ paths:
       tags: [ patching ]
       operationId: restorePoint
       description: |-
-        Takes a snapshot of a guest or finds a verified backup (`protect`), rolls the guest back, or removes those snapshots (`release`). Responds when the Proxmox task has ended.
+        Takes a snapshot of a guest or finds a verified backup (`protect`), rolls the guest back (`roll-back`), or removes the pre-patch snapshots (`release`). Responds once the Proxmox task has finished.
 
         Available only on the Unix socket.
       requestBody:
@@ -3399,7 +3399,7 @@ paths:
       description: |-
         The instant commands of a UPS.
 
-        On the HTTP port, the caller must be logged in or connect from this machine.
+        On the HTTP port, the caller must be logged in or connect from localhost.
       parameters:
         - name: ups
           in: query
@@ -3633,7 +3633,7 @@ paths:
       description: |-
         Receives Alertmanager webhooks (version 4). Each alert is validated separately, and unknown fields are kept.
 
-        Available only on the HTTP port, and only if the configuration enables it. The endpoint never redirects, and status 200 means that the payload has been written to disk. See docs/hooks.md.
+        Available only on the HTTP port, and only if enabled in the configuration. The endpoint never redirects, and status 200 means that the payload has been written to disk. See docs/hooks.md.
       security:
         - hookToken: []
         - hookLogin: []
@@ -3660,7 +3660,7 @@ paths:
       description: |-
         Receives Proxmox notifications that use the template in docs/hooks.md.
 
-        Available only on the HTTP port, and only if the configuration enables it. The endpoint never redirects, and status 200 means that the payload has been written to disk. See docs/hooks.md.
+        Available only on the HTTP port, and only if enabled in the configuration. The endpoint never redirects, and status 200 means that the payload has been written to disk. See docs/hooks.md.
       security:
         - hookToken: []
         - hookLogin: []
@@ -3687,7 +3687,7 @@ paths:
       description: |-
         Receives one alert from a script or program, in the watchdog’s own format. The response lists invalid fields, but the alert is still accepted if it has a name.
 
-        Available only on the HTTP port, and only if the configuration enables it. The endpoint never redirects, and status 200 means that the payload has been written to disk. See docs/hooks.md.
+        Available only on the HTTP port, and only if enabled in the configuration. The endpoint never redirects, and status 200 means that the payload has been written to disk. See docs/hooks.md.
       security:
         - hookToken: []
         - hookLogin: []
@@ -3704,7 +3704,7 @@ paths:
                   description: a `notice` is sent once; `firing` lasts until the same alert is posted as `resolved`
                   type: string
                   enum: [ firing, resolved, notice ]
-                title: { description: "the name of the alert, unless `labels` has an `alertname`", type: string, minLength: 1, maxLength: 255 }
+                title: { description: "the alert name, used if `labels` has no `alertname`", type: string, minLength: 1, maxLength: 255 }
                 labels:
                   description: string labels that identify the alert and determine its routing
                   type: object
@@ -3720,8 +3720,8 @@ paths:
                   additionalProperties: { type: string }
                 runbookUrl: { type: string, maxLength: 2048, format: uri }
                 link: { description: the URL of a page with more information, type: string, maxLength: 2048, format: uri }
-                startsAt: { description: "Default: now", type: string, format: date-time }
-                endsAt: { description: "only with `resolved`. Default: now", type: string, format: date-time }
+                startsAt: { description: "when the alert started. Default: now", type: string, format: date-time }
+                endsAt: { description: "when the alert was resolved; allowed only if `status` is `resolved`. Default: now", type: string, format: date-time }
               additionalProperties: false
       responses:
         "200":
@@ -3735,9 +3735,9 @@ paths:
       tags: [ heartbeats ]
       operationId: heartbeatsHook
       description: |-
-        Receives a heartbeat from the sender with this name. The body is optional, and an invalid body still counts as a heartbeat.
+        Receives a heartbeat from the named sender. The body is optional, and an invalid body still counts as a heartbeat.
 
-        Available only on the HTTP port, and only if the configuration enables it. The endpoint never redirects, and status 200 means that the payload has been written to disk. See docs/hooks.md.
+        Available only on the HTTP port, and only if enabled in the configuration. The endpoint never redirects, and status 200 means that the payload has been written to disk. See docs/hooks.md.
       security:
         - hookToken: []
         - hookLogin: []
@@ -3756,7 +3756,7 @@ paths:
               properties:
                 status:
                   default: ok
-                  description: "`ok` and `well` are the same"
+                  description: "the sender’s health: `ok` (or its alias `well`) if healthy, `ill` if not"
                   type: string
                   enum: [ ok, well, ill ]
                 reasons:
@@ -3783,9 +3783,9 @@ paths:
       tags: [ heartbeats ]
       operationId: heartbeatsHookByGet
       description: |-
-        Receives a heartbeat from the sender with this name. The body is optional, and an invalid body still counts as a heartbeat.
+        Receives a heartbeat from the named sender. The body is optional, and an invalid body still counts as a heartbeat.
 
-        Available only on the HTTP port, and only if the configuration enables it. The endpoint never redirects, and status 200 means that the payload has been written to disk. See docs/hooks.md.
+        Available only on the HTTP port, and only if enabled in the configuration. The endpoint never redirects, and status 200 means that the payload has been written to disk. See docs/hooks.md.
       security:
         - hookToken: []
         - hookLogin: []
@@ -3813,9 +3813,9 @@ paths:
       tags: [ relay ]
       operationId: relayHook
       description: |-
-        Tells the peer alert relay which notifications this relay has delivered. The request requires the token that both relays share.
+        Lets the other alert relay query which notifications this relay has delivered. Requires the token shared by both relays.
 
-        Available only on the HTTP port, and only if the configuration enables it. The endpoint never redirects, and status 200 means that the payload has been written to disk. See docs/hooks.md.
+        Available only on the HTTP port, and only if enabled in the configuration. The endpoint never redirects, and status 200 means that the payload has been written to disk. See docs/hooks.md.
       security:
         - hookToken: []
         - hookLogin: []
@@ -3847,7 +3847,7 @@ paths:
                     additionalProperties:
                       type: string
                       enum: [ delivered, held, unknown ]
-                    description: for each key, whether the event was delivered to a channel, is queued here, or is unknown
+                    description: for each key, whether the event was delivered to a channel, is queued on this relay (`held`), or is unknown
                 required: [ states ]
         default: { $ref: "#/components/responses/Error" }
   /metrics:
@@ -3865,22 +3865,22 @@ paths:
     get:
       tags: [ pve ]
       operationId: pveMetrics
-      description: The clusters under the metric names of prometheus-pve-exporter. See docs/prometheus-setup.md.
+      description: Cluster metrics with the same names as in prometheus-pve-exporter. See docs/prometheus-setup.md.
       parameters:
         - name: target
           in: query
           required: false
-          description: a cluster or a node; required if there are several clusters
+          description: the cluster or node to scrape; required if there are several clusters
           schema: { type: string }
         - name: cluster
           in: query
           required: false
-          description: "`0` or `false` omits the metrics of the cluster"
+          description: set to `0` or `false` to omit cluster metrics
           schema: { type: string }
         - name: node
           in: query
           required: false
-          description: "`0` or `false` omits the metrics of the node"
+          description: set to `0` or `false` to omit node metrics
           schema: { type: string }
       responses:
         "200":
@@ -3894,7 +3894,7 @@ paths:
       tags: [ healthz ]
       operationId: healthz
       description: |-
-        A health check for load balancers and Kubernetes. If `http.read` is `login`, a caller without a login gets only `live` and `ready`.
+        A health check for load balancers and Kubernetes. If `http.read` is `login`, unauthenticated callers receive only `live` and `ready`.
 
         These fields also appear under their former names: `proved.healthy` as `well`.
       responses:
@@ -3928,12 +3928,12 @@ paths:
       tags: [ readyz ]
       operationId: readyz
       description: |-
-        A health check for load balancers and Kubernetes. If `http.read` is `login`, a caller without a login gets only `live` and `ready`.
+        A health check for load balancers and Kubernetes. If `http.read` is `login`, unauthenticated callers receive only `live` and `ready`.
 
         These fields also appear under their former names: `proved.healthy` as `well`.
       responses:
         "200":
-          description: The probe loop is running, the state database is writable, and the first probe round has finished.
+          description: The probe loop is running, the state database is writable, and the initial probes have finished.
           content:
             application/json:
               schema:
@@ -3961,12 +3961,12 @@ paths:
     get:
       tags: [ session ]
       operationId: startOpenId
-      description: Starts a login with OpenID Connect in a browser. Available only on the HTTP port.
+      description: Starts an OpenID Connect login in the browser. Available only on the HTTP port.
       parameters:
         - name: to
           in: query
           required: false
-          description: the part of the page to return to, such as `#/alerts/7`
+          description: the web UI location to return to after login, such as `#/alerts/7`
           schema: { type: string }
       responses:
         "302": { description: The browser is redirected. }
@@ -3975,40 +3975,40 @@ paths:
     get:
       tags: [ session ]
       operationId: finishOpenId
-      description: The identity provider sends the browser back to this address. Available only on the HTTP port.
+      description: The OpenID Connect callback that the identity provider redirects to after login. Available only on the HTTP port.
       responses:
         "302": { description: The browser is redirected. }
         default: { $ref: "#/components/responses/Error" }
 components:
   securitySchemes:
-    token: { type: http, scheme: bearer, description: An API token from `proxmox-watchdog tokens add`. }
-    hookToken: { type: http, scheme: bearer, description: The token that the configuration sets for the hook. }
+    token: { type: http, scheme: bearer, description: An API token created with `proxmox-watchdog tokens add`. }
+    hookToken: { type: http, scheme: bearer, description: The token configured for the webhook. }
     hookLogin: { type: http, scheme: basic }
     hookQuery: { type: apiKey, in: query, name: token }
   responses:
     Error:
       description: |-
-        The call failed.
+        The request failed.
 
         | code | status | meaning |
         |---|---|---|
-        | `bad-request` | 400 | The request is invalid; the message names the field. |
-        | `unauthorized` | 401 | The token or the password is missing or wrong. |
-        | `forbidden` | 403 | The login is read-only, the CSRF token is wrong, or the request came from another site. |
+        | `bad-request` | 400 | The request is invalid; the message identifies the invalid field. |
+        | `unauthorized` | 401 | The token or password is missing or incorrect. |
+        | `forbidden` | 403 | The caller has read-only access, the CSRF token is invalid, or the request is cross-site. |
         | `not-found` | 404 | The route does not exist, or is not served on this port or socket. |
         | `no-such-host` | 404 | No host with this name is monitored. |
-        | `no-such-alert` | 404 | There is no alert with this number. |
+        | `no-such-alert` | 404 | There is no alert with this ID. |
         | `no-such-cluster` | 404 | No Proxmox cluster with this name is configured. |
         | `no-such-target` | 404 | The cluster has no node, guest or storage with this name. |
-        | `no-such-node` | 404 | The name matches no Proxmox node, or more than one. |
-        | `no-such-boot` | 404 | There is no record of the requested reboot of this node. |
+        | `no-such-node` | 404 | The Proxmox node name is unknown or ambiguous. |
+        | `no-such-boot` | 404 | The requested reboot is not in the node’s reboot history. |
         | `method-not-allowed` | 405 | The method is not allowed; see the Allow header. State backups can be requested only over the Unix socket. |
         | `too-large` | 413 | The request body is too large; the message gives its size and the limit. |
         | `too-many-streams` | 429 | Too many event streams are open. |
-        | `too-many-logins` | 429 | Too many logins have failed or are waiting; see the Retry-After header. |
-        | `refused` | 409 | The watchdog refused the request; the message says why. |
-        | `unavailable` | 503 | The resource is currently unavailable; the message says why. |
-        | `internal` | 500 | Internal error; the watchdog’s log has the details. |
+        | `too-many-logins` | 429 | Too many logins have failed or are in progress; see the Retry-After header. |
+        | `refused` | 409 | The watchdog refused the request; see the message for the reason. |
+        | `unavailable` | 503 | The resource is currently unavailable; see the message for the reason. |
+        | `internal` | 500 | Internal error; see the watchdog’s log for details. |
       content:
         application/json:
           schema: { $ref: "#/components/schemas/Error" }
@@ -4130,11 +4130,11 @@ components:
       properties:
         device: { type: string }
         outlet: { type: string, description: the configured number or name of the outlet; empty for a BMC }
-        label: { description: the label from the configuration, type: string }
+        label: { description: the configured outlet label, type: string }
         alias: { description: the name of the outlet on the device, type: string }
         host: { description: the host that the outlet powers, type: string }
         cluster: { type: string }
-        level: { description: "the rank among the host’s power devices: 0 is the primary, 1 the fallback", type: integer }
+        level: { description: "which of the host’s power devices the outlet belongs to: 0 for the primary, 1 for the fallback", type: integer }
         state:
           type: string
           enum: [ on, off, unknown ]
@@ -4142,7 +4142,7 @@ components:
         maxWatts: { description: the configured power limit, type: number }
         overLimit: { type: boolean }
         protected: { type: boolean, description: "whether the outlet can only be switched manually, with --protected" }
-        read: { description: when the outlet was last read, $ref: "#/components/schemas/Past" }
+        read: { description: when the outlet’s state was last read, $ref: "#/components/schemas/Past" }
         offByUs: { type: boolean, description: whether the watchdog turned the outlet off and must turn it on again }
         deviceTimer: { description: when a timer inside the device will turn the outlet on, $ref: "#/components/schemas/Future" }
         offByPersonSince: { $ref: "#/components/schemas/Past" }
@@ -4160,7 +4160,7 @@ components:
         name: { type: string }
         driver: { type: string }
         reachable:
-          description: null until the device has been checked
+          description: whether the power device is reachable; null until it has been checked
           type: [ boolean, "null" ]
         since: { $ref: "#/components/schemas/Past" }
         failures: { type: integer, description: the number of consecutive failed checks }
@@ -4174,7 +4174,7 @@ components:
           required: [ deviceId, model, since ]
         lastError: { $ref: "#/components/schemas/Problem" }
         faults:
-          description: faults that make the outlets of hosts unreliable
+          description: device faults that make the hosts’ outlets unreliable
           type: array
           items: { $ref: "#/components/schemas/Problem" }
       required: [ name, driver, reachable, failures ]
@@ -4203,11 +4203,11 @@ components:
         barrier:
           type: string
           enum: [ checking, all-off, holding, all-on, stuck ]
-        level: { type: integer, description: "the power devices in use: 0 is the primary, 1 the fallback" }
+        level: { type: integer, description: "which power devices are in use: 0 for the primary, 1 for the fallback" }
         basis:
           type: array
           items: { type: string }
-          description: the evidence for the decision
+          description: the evidence that led to the power operation
         created: { $ref: "#/components/schemas/Past" }
         holdMs: { type: number }
         holdEnds: { $ref: "#/components/schemas/Future" }
@@ -4228,7 +4228,7 @@ components:
           enum: [ planned, arming, turning-off, off, turning-on, settling, on ]
         attempts: { type: integer, description: the number of attempts at the current step }
         state:
-          description: the most recently read state
+          description: the last known outlet state
           type: string
           enum: [ on, off, unknown ]
         watts: { type: number }
@@ -4257,7 +4257,7 @@ components:
     Event:
       type: object
       properties:
-        id: { description: increases with each event; missing if the event could not be stored, type: integer }
+        id: { description: an increasing event ID; missing if the event could not be stored, type: integer }
         at: { type: string, format: date-time, description: "a point in time, UTC" }
         code: { type: string, description: "a stable code, listed in docs/codes.md" }
         severity:
@@ -4269,7 +4269,7 @@ components:
         outlet: { type: string }
         operation: { description: the ID of the related power operation, type: string }
         guards:
-          description: codes of the guards that refused
+          description: codes of the safety guards that blocked the power cycle
           type: array
           items: { type: string }
       required: [ at, code, severity, sentence ]
@@ -4295,7 +4295,7 @@ components:
             reasons:
               type: array
               items: { type: string }
-              description: the reasons why the watchdog is not healthy
+              description: why the watchdog is unhealthy
           required: [ healthy, reasons ]
         alerting: { description: the health of alerting, $ref: "#/components/schemas/AlertingBrief" }
       required: [ live, ready, reasons, loopLagMs, rounds, lateRounds, storeWritable ]
@@ -4307,7 +4307,7 @@ components:
         reasons:
           type: array
           items: { type: string }
-          description: the problems found, including those in accepted alerts
+          description: validation errors, including those found in accepted alerts
       required: [ accepted, rejected, reasons ]
     Alert:
       type: object
@@ -4325,8 +4325,8 @@ components:
         source:
           type: string
           enum: [ own, alertmanager, proxmox, generic, deadman, drill, test ]
-          description: the origin of the alert; `own` is the watchdog itself
-        fingerprint: { type: string, description: "the hash of the labels, computed as in Prometheus" }
+          description: the origin of the alert; `own` means that the watchdog raised it
+        fingerprint: { type: string, description: a Prometheus-compatible hash of the alert’s labels }
         labels:
           type: object
           propertyNames: { type: string }
@@ -4357,7 +4357,7 @@ components:
             id: { type: integer }
             since: { $ref: "#/components/schemas/Past" }
           required: [ by, id, since ]
-        reminder: { description: "when the next reminder is sent, if it is still firing", $ref: "#/components/schemas/Future" }
+        reminder: { description: when the next reminder will be sent if the alert is still firing, $ref: "#/components/schemas/Future" }
       required: [ id, status, severity, name, summary, source, fingerprint, labels, annotations, started, updated, notified ]
     Delivery:
       type: object
@@ -4374,8 +4374,8 @@ components:
           enum: [ queued, sending, delivered, merged, dropped, dead ]
           description: "`merged`: included in an earlier message to the same channel. `dropped`: delivered by the other relay, or no longer needed. `dead`: rejected permanently, or expired"
         created: { $ref: "#/components/schemas/Past" }
-        due: { description: "the time of the next attempt, while the message is queued", $ref: "#/components/schemas/Future" }
-        expires: { description: "when the message expires, while it is queued", $ref: "#/components/schemas/Future" }
+        due: { description: when the next delivery attempt is due; set only while the message is queued, $ref: "#/components/schemas/Future" }
+        expires: { description: when the message will expire; set only while it is queued, $ref: "#/components/schemas/Future" }
         attempts: { type: integer }
         plain: { type: boolean, description: whether the message is sent as plain text because the channel rejected its formatting }
         digest: { type: boolean }
@@ -4389,7 +4389,7 @@ components:
         matchers:
           type: array
           items: { type: string }
-          description: an alert is silenced if all of these match
+          description: label matchers; an alert is silenced if it matches all of them
         started: { $ref: "#/components/schemas/Past" }
         ends: { $ref: "#/components/schemas/Future" }
         by: { type: string }
@@ -4400,7 +4400,7 @@ components:
       properties:
         name: { type: string }
         type: { type: string }
-        local: { type: boolean, description: whether the channel works without the site’s internet connection }
+        local: { type: boolean, description: whether the channel works without an internet connection }
         failing:
           type: object
           properties:
@@ -4418,7 +4418,7 @@ components:
           additionalProperties: { type: integer }
           description: failed attempts since the process started, by error code
         servers:
-          description: the servers of a channel that notifies all of them; `away` is set if the last request failed
+          description: the status of each server, if the channel sends to several; `away` is set if the last request to that server failed
           type: array
           items:
             type: object
@@ -4447,7 +4447,7 @@ components:
         channel: { type: string }
         ok: { type: boolean }
         proof:
-          description: "`accepted`: the channel confirmed the message. `read-back`: it was found in the channel. `returned`: Alertmanager sent it back"
+          description: "how delivery was verified. `accepted`: the service accepted the message. `read-back`: the message was read back from the channel. `returned`: Alertmanager sent it back through its webhook"
           type: string
           enum: [ accepted, read-back, returned ]
         latencyMs: { type: number }
@@ -4478,17 +4478,17 @@ components:
     Cluster:
       type: object
       properties:
-        name: { type: string, description: the name of the cluster in the configuration }
-        ownName: { description: the name of the cluster in Proxmox, type: string }
-        trusted: { type: boolean, description: true if the data is recent and from a node with quorum; otherwise it is the last known state }
-        believed: { description: the node whose data is used for the cluster-wide state, type: string }
+        name: { type: string, description: the configured cluster name }
+        ownName: { description: the cluster name reported by Proxmox, type: string }
+        trusted: { type: boolean, description: true if the data is recent and comes from a node with quorum; false if it is only the last known state }
+        believed: { description: the node used as the source of the cluster-wide state, type: string }
         viewsAgree:
           description: whether the nodes agree on the cluster state; null if fewer than two responded
           type: [ boolean, "null" ]
         differences:
           type: array
           items: { type: string }
-          description: the points on which the nodes disagree about the cluster state
+          description: the differences between the cluster states that the nodes report
         quorum: { $ref: "#/components/schemas/Quorum" }
         nodes:
           type: array
@@ -4516,9 +4516,9 @@ components:
         notRead:
           type: array
           items: { $ref: "#/components/schemas/Unread" }
-          description: the data that could not be read
+          description: the Proxmox API queries that failed
         troubles:
-          description: the problems of the cluster, most severe first
+          description: the cluster’s problems, most severe first
           type: array
           items:
             type: object
@@ -4539,20 +4539,20 @@ components:
         standing:
           type: string
           enum: [ fresh, no-quorum, stale, silent ]
-          description: how reliable the node’s data is; with `no-quorum` its data about other nodes may be outdated, and `silent` means that it has never responded
+          description: "how reliable the node’s data is. `no-quorum`: its data about other nodes may be outdated. `silent`: the node has never responded"
         viewAgeMs: { description: the time since the node was last polled successfully, type: number }
         sees:
           type: array
           items: { type: string }
-          description: the nodes that this node sees as members
+          description: the cluster members according to this node
         seenBy:
           type: array
           items: { type: string }
-          description: the recently polled nodes that see this node as a member
+          description: the recently polled nodes that report this node as a cluster member
         notSeenBy:
           type: array
           items: { type: string }
-          description: the recently polled nodes that do not see this node as a member
+          description: the recently polled nodes that do not report this node as a cluster member
         losingCostsQuorum: { type: boolean }
         uptimeS: { type: number }
         version: { type: string }
@@ -4581,12 +4581,12 @@ components:
         inMaintenance: { type: boolean }
         updatesPending: { type: integer }
         rebootRequired: { type: boolean }
-        clockOffsetS: { description: "the node’s clock minus the watchdog’s clock, in seconds", type: number }
+        clockOffsetS: { description: the node’s clock offset in seconds; positive if it is ahead of the watchdog’s clock, type: number }
       required: [ name, online, standing, sees, seenBy, notSeenBy, inMaintenance ]
     CheckResult:
       type: object
       properties:
-        source: { type: string, description: the name of the cluster or Backup Server in the configuration }
+        source: { type: string, description: the configured name of the cluster or Backup Server }
         sourceKind:
           type: string
           enum: [ cluster, backup-server ]
@@ -4604,14 +4604,14 @@ components:
           items:
             type: object
             properties:
-              alert: { type: string, description: the alert that fires if the finding lasts }
+              alert: { type: string, description: the alert that will fire if the problem persists }
               severity:
                 type: string
                 enum: [ info, warning, critical, emergency ]
-              subject: { type: string, description: "the object, such as `pve1/tank`; empty for the cluster or server itself" }
+              subject: { type: string, description: "the checked object, such as `pve1/tank`; empty for the cluster or server itself" }
               sentence: { type: string }
-              firstStep: { type: string, description: what to do first }
-              suppressedBy: { description: why it is expected now and raises no alert, type: string }
+              firstStep: { type: string, description: the recommended first troubleshooting step }
+              suppressedBy: { description: why the problem is currently expected and does not raise an alert, type: string }
             required: [ alert, severity, subject, sentence, firstStep ]
           description: the problems that the check found
         unwatched:
@@ -4623,13 +4623,13 @@ components:
               what: { type: string }
               why: { type: string }
             required: [ what, why ]
-          description: what the check cannot see
+          description: what the check is unable to monitor, and why
         rows:
           type: array
           items:
             type: object
             properties:
-              subject: { type: string, description: "the object, such as `pve1/tank`; empty for the cluster or server itself" }
+              subject: { type: string, description: "the checked object, such as `pve1/tank`; empty for the cluster or server itself" }
               name: { type: string }
               state:
                 type: string
@@ -4644,13 +4644,13 @@ components:
                   type: object
                   properties:
                     label: { type: string }
-                    text: { description: "exactly one of `text`, `ratio`, `bytes` and `timeMs` is given", type: string }
+                    text: { description: "exactly one of `text`, `ratio`, `bytes` and `timeMs` is set", type: string }
                     ratio: { description: 0 to 1, type: number }
                     bytes: { type: number }
                     timeMs: { description: Unix time in milliseconds, type: number }
                   required: [ label ]
             required: [ subject, name, state, values ]
-          description: the objects that the check looked at
+          description: the objects that were checked
       required: [ source, sourceKind, name, title, area, state, findings, unwatched, rows ]
     Quorum:
       type: object
@@ -4659,16 +4659,16 @@ components:
         votesPresent: { type: integer }
         votesNeeded: { type: integer }
         votesExpected: { type: integer }
-        survivesFailures: { type: integer, description: how many more nodes can fail in the worst case; at 0 the next failure can cost quorum }
+        survivesFailures: { type: integer, description: how many more node failures the cluster can tolerate in the worst case; 0 means that it may lose quorum on the next failure }
         unrecoverableGuests:
-          description: the guests that HA could not restart if their node failed, although the quorum may hold
+          description: the guests that HA could not restart if their node failed, even if the cluster kept quorum
           type: array
           items: { type: string }
         qdevice:
           type: string
           enum: [ none, connected, failed, unknown ]
         qdeviceVotes: { type: integer }
-        qdeviceWords: { description: the QDevice status as the node reports it, type: string }
+        qdeviceWords: { description: the QDevice status text reported by the node, type: string }
       required: [ quorate, votesPresent, votesNeeded, votesExpected, survivesFailures, qdevice, qdeviceVotes ]
     Ha:
       type: object
@@ -4687,7 +4687,7 @@ components:
               sid: { type: string }
               node: { type: string }
               state: { type: string }
-              requested: { description: the requested state, type: string }
+              requested: { description: the requested state of the HA service, type: string }
             required: [ sid, node, state ]
       required: [ ageMs, armed, services ]
     ClusterStorage:
@@ -4699,9 +4699,9 @@ components:
         content: { type: string }
         shared: { type: boolean }
         active:
-          description: null if unknown
+          description: whether the storage is active; null if unknown
           type: [ boolean, "null" ]
-        full: { description: true if it is over its threshold, type: boolean }
+        full: { description: true if storage usage exceeds its threshold, type: boolean }
         usedBytes: { type: number }
         totalBytes: { type: number }
       required: [ storage, node, type, content, shared, active, usedBytes, totalBytes ]
@@ -4712,12 +4712,12 @@ components:
         guest: { type: integer }
         source: { type: string }
         target: { type: string }
-        lastSync: { description: the last successful sync; missing if there was none, $ref: "#/components/schemas/Past" }
+        lastSync: { description: the time of the last successful sync; missing if there was none, $ref: "#/components/schemas/Past" }
         failures: { type: integer, description: the number of consecutive failures }
         durationS: { type: number }
         error: { type: string }
         idle:
-          description: the reason why the job is intentionally not running
+          description: why the replication job is inactive
           type: string
           enum: [ disabled, being removed ]
       required: [ id, guest, source, target, failures, durationS ]
@@ -4733,20 +4733,20 @@ components:
     Unread:
       type: object
       properties:
-        node: { type: string, description: "the node, or the API endpoint if it has never responded" }
+        node: { type: string, description: "the node name, or the API endpoint if the node has never responded" }
         section: { type: string }
         code: { type: string, description: a stable error code }
         sentence: { type: string }
-        lastReadAgeMs: { description: the age of the last successful read; missing if there was none, type: number }
+        lastReadAgeMs: { description: the time since the last successful query; missing if there was none, type: number }
       required: [ node, code, sentence ]
     GuestsBrief:
       type: object
       properties:
         total: { type: integer, description: "the number of guests, excluding templates" }
         running: { type: integer }
-        frozen: { description: VMs that are paused or frozen; missing if there are none, type: integer }
+        frozen: { description: the number of paused or frozen VMs; missing if there are none, type: integer }
         stopped: { type: integer }
-        unknown: { type: integer, description: guests whose state is unknown because their node is offline or has no quorum }
+        unknown: { type: integer, description: the number of guests in an unknown state because their node is offline or has no quorum }
         templates: { type: integer }
         down:
           type: array
@@ -4755,12 +4755,12 @@ components:
         locked:
           type: array
           items: { type: string }
-        notBackedUp: { description: guests that no enabled backup job covers; missing if the jobs could not be read, type: integer }
+        notBackedUp: { description: the number of guests that are not in any enabled backup job; missing if the jobs could not be fetched, type: integer }
       required: [ total, running, stopped, unknown, templates, down, locked ]
     Guest:
       type: object
       properties:
-        id: { type: string, description: an ID such as `qemu/100` or `lxc/101` }
+        id: { type: string, description: "the guest ID, such as `qemu/100` or `lxc/101`" }
         vmid: { type: integer }
         type:
           type: string
@@ -4768,13 +4768,13 @@ components:
         name: { type: string }
         node: { type: string }
         running:
-          description: null if unknown; false for a frozen VM
+          description: whether the guest is running; false for a frozen VM, null if unknown
           type: [ boolean, "null" ]
         frozen: { description: "QEMU's run state, such as `io-error` or `paused`, if the VM is not executing", type: string }
         shouldRun:
           description: whether onboot or HA requires the guest to run; null if its settings are unknown
           type: [ boolean, "null" ]
-        down: { description: "true if it should be running but is not, unless it is exempted by a tag or by planned work", type: boolean }
+        down: { description: "true if the guest should be running but is not, unless it is exempted by a tag or by planned work", type: boolean }
         template: { type: boolean }
         tags:
           type: array
@@ -4783,7 +4783,7 @@ components:
         haState: { type: string }
         haRequested: { type: string }
         onboot: { type: boolean }
-        order: { description: the position in the startup order, type: number }
+        order: { description: the guest’s position in the startup order, type: number }
         agent: { type: boolean }
         watchdog: { type: string }
         addresses:
@@ -4796,8 +4796,8 @@ components:
         memoryBytes: { type: number }
         memoryMaxBytes: { type: number }
         backedUp: { description: whether an enabled backup job covers the guest, type: boolean }
-        lastBackup: { description: the last successful backup in the task lists, $ref: "#/components/schemas/Past" }
-        ageMs: { type: number, description: the age of this data }
+        lastBackup: { description: the time of the last successful backup in the Proxmox task history, $ref: "#/components/schemas/Past" }
+        ageMs: { type: number, description: the age of the guest’s data in milliseconds }
       required: [ id, vmid, type, name, node, running, shouldRun, template, tags, addresses, uptimeS, cpuRatio, cpus, memoryBytes, memoryMaxBytes, ageMs ]
     HistoryLine:
       type: object
@@ -4816,7 +4816,7 @@ components:
             properties:
               timeS: { type: number, description: Unix time }
               value:
-                description: null if no value was recorded
+                description: the recorded value, or null if there is none
                 type: [ number, "null" ]
             required: [ timeS, value ]
       required: [ name, unit, points ]
@@ -4842,7 +4842,7 @@ components:
             required: [ channel, since ]
           description: channels that are failing
         away:
-          description: failing servers of channels that still have a working one
+          description: servers that are failing while another server in the same channel still works
           type: array
           items:
             type: object
@@ -4852,7 +4852,7 @@ components:
               since: { $ref: "#/components/schemas/Past" }
             required: [ channel, server, since ]
         drill:
-          description: the most recent drill
+          description: the most recent notification drill (end-to-end delivery test)
           type: object
           properties:
             started: { $ref: "#/components/schemas/Past" }

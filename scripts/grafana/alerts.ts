@@ -52,7 +52,7 @@ const SUBJECT_LABELS = [
 export const alertsDashboard = buildDashboard({
   uid: 'proxmox-watchdog-alerts',
   title: 'Proxmox alerts and channels',
-  about: 'Firing alerts, the delivery of notifications, and the health of the watchdog.',
+  about: 'Firing alerts, notification delivery and watchdog health.',
   variables: [],
   sections: [
     {
@@ -89,14 +89,14 @@ export const alertsDashboard = buildDashboard({
           steps: ['green', [1, 'orange']],
           runbook: ['WatchdogChannelFailing'],
         }),
-        statPanel('Messages never delivered', STAT_SIZE, {
-          about: 'Messages that expired or were rejected permanently. `proxmox-watchdog alerts dead` shows them.',
+        statPanel('Undelivered messages', STAT_SIZE, {
+          about: 'Messages that expired or were rejected permanently. Run `proxmox-watchdog alerts dead` to list them.',
           queries: [{ expr: 'sum(proxmox_watchdog_channel_dead_letters) or vector(0)' }],
           steps: ['green', [1, 'red']],
           runbook: ['WatchdogDeadLetters'],
         }),
         statPanel('Missing heartbeats', STAT_SIZE, {
-          about: 'Expected heartbeats that are missing or report a problem.',
+          about: 'Incoming heartbeats that are overdue or report a problem.',
           queries: [{ expr: countOrZero('proxmox_watchdog_heartbeat_in_state{state=~"missing|ill"} == 1') }],
           steps: ['green', [1, 'red']],
           runbook: ['WatchdogHeartbeatMissing'],
@@ -134,45 +134,45 @@ export const alertsDashboard = buildDashboard({
           about: 'Whether each channel accepted its last message.',
           queries: [queryByChannel('proxmox_watchdog_channel_up')],
           states: { 1: ['ok', 'green'], 0: ['failing', 'red'] },
-          nothing: 'No channel is configured',
+          nothing: 'No channels configured',
           runbook: ['WatchdogChannelFailing'],
         }),
         timeSeriesPanel(
           'Deliveries',
           HALF_WIDTH,
           {
-            about: 'Delivered messages, and failed attempts that are retried.',
+            about: 'Successful and failed delivery attempts per channel.',
             queries: [
               deliveriesQuery('result="delivered"', 'delivered'),
               deliveriesQuery('result!="delivered"', 'failed'),
             ],
             decimals: 0,
             min: 0,
-            nothing: 'No channel is configured',
+            nothing: 'No channels configured',
           },
           { bars: true },
         ),
         timeSeriesPanel('Oldest queued message', HALF_WIDTH, {
-          about: 'The age of the oldest message in the queue of each channel.',
+          about: 'The age of the oldest message in each channel’s queue.',
           queries: [queryByChannel('proxmox_watchdog_channel_oldest_queued_age_seconds')],
           unit: 's',
           min: 0,
-          nothing: 'No channel is configured',
+          nothing: 'No channels configured',
         }),
         timelinePanel('Incoming heartbeats', HALF_WIDTH, {
-          about: 'The state of each expected sender.',
+          about: 'The state of each incoming heartbeat.',
           queries: [{ expr: heartbeatState.expr, legend: '{{heartbeat}}' }],
           states: heartbeatState.states,
-          nothing: 'No heartbeat is configured',
+          nothing: 'No heartbeats configured',
           runbook: ['WatchdogHeartbeatMissing'],
         }),
       ],
     },
     {
-      title: 'The watchdog itself',
+      title: 'Watchdog process',
       panels: [
-        timeSeriesPanel('Probe round delay', THIRD_WIDTH, {
-          about: 'How late the last round of probes started.',
+        timeSeriesPanel('Probe loop lag', THIRD_WIDTH, {
+          about: 'The delay between the scheduled and actual start of the latest probes.',
           queries: [{ expr: 'max by (instance) (proxmox_watchdog_loop_lag_seconds)', legend: '{{instance}}' }],
           unit: 's',
           min: 0,

@@ -5,11 +5,11 @@ import { CHECK_FAILING_METRIC } from '../../src/http/metrics/collect-checks.ts'
 import { type PanelSize, type SizedPanel, timelinePanel, timeSeriesPanel } from './panels.ts'
 
 const AREA_TITLES: Readonly<Record<CheckArea, string>> = {
-  cluster: 'Checks of the cluster',
-  nodes: 'Checks of nodes',
-  guests: 'Checks of guests',
-  storage: 'Checks of storage and disks',
-  backups: 'Checks of backups',
+  cluster: 'Cluster checks',
+  nodes: 'Node checks',
+  guests: 'Guest checks',
+  storage: 'Storage and disk checks',
+  backups: 'Backup checks',
 }
 
 /**
@@ -56,7 +56,7 @@ function expressionOf(metric: string, selector: string): string {
 }
 
 const findingsPanel = timelinePanel('Findings', FULL_WIDTH, {
-  about: 'What the checks have found, including findings that ended before their alert fired.',
+  about: 'Problems found by the health checks, including those that cleared before an alert fired.',
   queries: [
     {
       expr: `max without (instance, job) (${CHECK_FAILING_METRIC}{cluster=~"$cluster|"})`,

@@ -41,13 +41,14 @@ const SECTIONS = [
         runbook: ['PveMarginZero'],
       }),
       statPanel('Quorum', STAT_SIZE, {
-        about: 'Without quorum nothing can be started or changed, and HA resets the nodes.',
+        about:
+          'Whether the cluster has quorum. Without quorum, guests cannot be started or changed, and HA will reset the nodes.',
         queries: [{ expr: `max(proxmox_watchdog_cluster_quorate${CLUSTER_SELECTOR})` }],
         states: { 1: ['Yes', 'green'], 0: ['Lost', 'red'] },
         runbook: ['PveQuorumLost'],
       }),
       statPanel('Nodes offline', STAT_SIZE, {
-        about: 'Nodes that are offline in their cluster now.',
+        about: 'The number of cluster nodes that are currently offline.',
         queries: [
           { expr: `count(max by (node) (proxmox_watchdog_cluster_node_online${NODE_SELECTOR}) == 0) or vector(0)` },
         ],
@@ -55,7 +56,7 @@ const SECTIONS = [
         runbook: ['PveNodeOffline'],
       }),
       statPanel('Running guests', STAT_SIZE, {
-        about: 'Virtual machines and containers.',
+        about: 'The number of running VMs and containers.',
         queries: [{ expr: `sum(max by (guest) (proxmox_watchdog_cluster_guest_running${NODE_SELECTOR}))` }],
         runbook: ['PveGuestDown'],
       }),
@@ -74,7 +75,7 @@ const SECTIONS = [
         steps: LOAD_THRESHOLDS,
       }),
       statPanel('Fullest storage', STAT_SIZE, {
-        about: 'The usage of the fullest storage.',
+        about: 'The percentage of space used on the fullest storage.',
         queries: [{ expr: `max(proxmox_watchdog_cluster_storage_used_ratio${NODE_SELECTOR})` }],
         unit: 'percentunit',
         decimals: 0,
@@ -82,7 +83,7 @@ const SECTIONS = [
         runbook: ['PveStorageFull'],
       }),
       statPanel('Guests without backup', STAT_SIZE, {
-        about: 'Guests that no enabled backup job covers.',
+        about: 'Guests that are not included in any enabled backup job.',
         queries: [
           {
             expr: `count(max by (guest) (proxmox_watchdog_cluster_guest_backed_up${CLUSTER_SELECTOR}) == 0) or vector(0)`,
@@ -118,7 +119,8 @@ const SECTIONS = [
         max: 1,
       }),
       barGaugePanel('Busiest guests', HALF_WIDTH, {
-        about: 'The ten guests with the highest CPU usage at the end of the time range, relative to their cores.',
+        about:
+          'The ten guests with the highest CPU usage at the end of the time range, as a percentage of their assigned cores.',
         queries: [{ expr: `topk(10, ${guestMetric('pve_cpu_usage_ratio')})`, legend: '{{name}}' }],
         unit: 'percentunit',
         decimals: 0,
@@ -147,13 +149,13 @@ const SECTIONS = [
     ],
   },
   {
-    title: 'Margin',
+    title: 'Quorum and capacity',
     panels: [
       timeSeriesPanel(
         'Votes',
         HALF_WIDTH,
         {
-          about: 'Quorum is lost when fewer votes are present than needed.',
+          about: 'Votes present and votes needed for quorum. The cluster loses quorum if too few are present.',
           queries: [
             { expr: `max(proxmox_watchdog_cluster_votes_present${CLUSTER_SELECTOR})`, legend: 'present' },
             { expr: `max(proxmox_watchdog_cluster_votes_needed${CLUSTER_SELECTOR})`, legend: 'needed' },
@@ -166,7 +168,7 @@ const SECTIONS = [
         { steps: true },
       ),
       timelinePanel('Members', HALF_WIDTH, {
-        about: 'Which nodes were members of the cluster.',
+        about: 'Cluster membership over time.',
         queries: [{ expr: `max by (node) (proxmox_watchdog_cluster_node_online${NODE_SELECTOR})`, legend: '{{node}}' }],
         states: { 1: ['online', 'green'], 0: ['offline', 'red'] },
         runbook: ['PveNodeOffline'],
@@ -193,8 +195,7 @@ const SECTIONS = [
 export const clusterDashboard = buildDashboard({
   uid: 'proxmox-watchdog-cluster',
   title: 'Proxmox cluster',
-  about:
-    'The quorum margin of the cluster, the state and load of its nodes, guests and storage, and what the checks have measured.',
+  about: 'Quorum, health check results, and the state and load of nodes, guests and storage.',
   variables: [
     labelVariable({ name: 'cluster', label: 'Cluster', values: 'proxmox_watchdog_cluster_quorum_margin, cluster' }),
     labelVariable({

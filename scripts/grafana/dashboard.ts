@@ -88,7 +88,7 @@ const DATA_SOURCE_VARIABLE: Variable = {
  */
 const RUNBOOK_VARIABLE: Variable = {
   name: 'runbook',
-  description: 'Where you read the runbook',
+  description: 'The URL or path of the runbook',
   type: 'constant',
   query: 'docs/runbook.md',
   hide: 2,

@@ -22,7 +22,7 @@ const hostVerdictState = enumStateQuery<Verdict>(
 export const powerDashboard = buildDashboard({
   uid: 'proxmox-watchdog-power',
   title: 'Proxmox hosts and power',
-  about: 'The state and power draw of each host, its power cycles, and the guards that blocked them.',
+  about: 'Host state, power draw, power cycles, and the safety guards that blocked power cycles.',
   variables: [
     labelVariable({
       name: 'cluster',
@@ -40,8 +40,8 @@ export const powerDashboard = buildDashboard({
   sections: [
     {
       panels: [
-        statPanel('Hosts that are not up', STAT_SIZE, {
-          about: 'Hosts that fail their probes, excluding those in maintenance or turned off on purpose.',
+        statPanel('Unhealthy hosts', STAT_SIZE, {
+          about: 'Hosts that are failing their probes, excluding those in maintenance or turned off on purpose.',
           queries: [
             {
               expr: countOrZero(
@@ -60,7 +60,7 @@ export const powerDashboard = buildDashboard({
           runbook: ['ProxmoxPowerCycle'],
         }),
         statPanel('Hosts that need attention', STAT_SIZE, {
-          about: 'Hosts that power cycles did not recover, or whose configured outlet appears to be wrong.',
+          about: 'Hosts that have reached their power cycle limit or appear to be mapped to the wrong outlet.',
           queries: [
             {
               expr: countOrZero(
@@ -84,14 +84,15 @@ export const powerDashboard = buildDashboard({
           states: { 1: ['act', 'green'], 0: ['dry-run', 'orange'] },
           runbook: ['WatchdogDryRunForced'],
         }),
-        statPanel('Refused power cycles', STAT_SIZE, {
-          about: 'How often a guard blocked a power cycle in the time range.',
+        statPanel('Blocked power cycles', STAT_SIZE, {
+          about: 'How often a safety guard blocked a power cycle in the time range.',
           queries: [{ expr: `sum(${GUARD_REFUSALS_EXPR}) or vector(0)` }],
           decimals: 0,
           runbook: ['ProxmoxRecoveryHeld'],
         }),
-        statPanel('Overdue ON', STAT_SIZE, {
-          about: 'How late the watchdog is in turning an outlet back on. Any value above 0 needs attention.',
+        statPanel('Power-on overdue', STAT_SIZE, {
+          about:
+            'How long an outlet has stayed off after it should have been turned back on. Any value above 0 needs attention.',
           queries: [{ expr: 'max(proxmox_watchdog_power_operation_on_overdue_seconds)' }],
           unit: 's',
           decimals: 0,
@@ -116,7 +117,7 @@ export const powerDashboard = buildDashboard({
           runbook: ['ProxmoxHostDown'],
         }),
         timelinePanel('Outlets', HALF_WIDTH, {
-          about: 'Whether each outlet was on.',
+          about: 'The on/off state of each outlet over time.',
           queries: [
             { expr: `max by (${OUTLET_LABELS}) (proxmox_watchdog_outlet_on{${HOST_MATCHERS}})`, legend: OUTLET_LEGEND },
           ],
@@ -155,8 +156,9 @@ export const powerDashboard = buildDashboard({
           steps: ['green', [1, 'orange'], [5, 'red']],
           runbook: ['ProxmoxMaxPowerCycles'],
         }),
-        barGaugePanel('Refusals by guard', HALF_WIDTH, {
-          about: 'Refused power cycles in the time range. Run `proxmox-watchdog explain HOST` for details.',
+        barGaugePanel('Blocked power cycles by guard', HALF_WIDTH, {
+          about:
+            'The number of power cycles that each safety guard blocked in the time range. Run `proxmox-watchdog explain HOST` for details.',
           queries: [
             { expr: orPlaceholderSeries(`sum by (guard) (${GUARD_REFUSALS_EXPR})`, 'guard'), legend: '{{guard}}' },
           ],
@@ -166,7 +168,7 @@ export const powerDashboard = buildDashboard({
           runbook: ['ProxmoxRecoveryHeld'],
         }),
         timelinePanel('Blocking guards', HALF_WIDTH, {
-          about: 'When each guard was blocking a power cycle, by host.',
+          about: 'Periods during which a safety guard blocked a power cycle, by host.',
           queries: [
             {
               expr: orPlaceholderSeries(
@@ -180,7 +182,7 @@ export const powerDashboard = buildDashboard({
           runbook: ['ProxmoxRecoveryHeld'],
         }),
         timeSeriesPanel('Probe duration', HALF_WIDTH, {
-          about: 'The slowest probe of each host. A probe without a reply takes its full timeout.',
+          about: 'The duration of each host’s slowest probe. A probe that gets no response runs until it times out.',
           queries: [
             { expr: `max by (host) (proxmox_watchdog_probe_duration_seconds{${HOST_MATCHERS}})`, legend: '{{host}}' },
           ],

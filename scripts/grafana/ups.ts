@@ -27,20 +27,21 @@ const hostStepState = enumStateQuery<OutageHostStep>(
 export const upsDashboard = buildDashboard({
   uid: 'proxmox-watchdog-ups',
   title: 'Proxmox UPS',
-  about: 'How long the battery lasts, whether that is enough to shut everything down, and how a power failure went.',
+  about: 'Battery runtime, the time needed for a full shutdown, and power failure history.',
   variables: [labelVariable({ name: 'ups', label: 'UPS', values: 'proxmox_watchdog_ups_heard, ups', many: 'each' })],
   sections: [
     {
       panels: [
         statPanel('Power source', STAT_SIZE, {
-          about: 'A UPS that stops responding on battery still counts as on battery.',
+          about:
+            'Whether the UPS is on mains or battery. If it stops responding while on battery, it is assumed to still be on battery.',
           queries: [queryByUps('proxmox_watchdog_ups_on_battery')],
           states: { 0: ['mains', 'green'], 1: ['battery', 'red'] },
           nothing: 'unknown',
           runbook: ['UpsOnBattery', 'UpsNotHeard'],
         }),
         statPanel('Charge', STAT_SIZE, {
-          about: 'The charge level of the battery.',
+          about: 'The battery charge level.',
           queries: [queryByUps('network_ups_tools_battery_charge')],
           unit: 'percent',
           decimals: 0,
@@ -48,7 +49,7 @@ export const upsDashboard = buildDashboard({
           runbook: ['UpsLowBattery'],
         }),
         statPanel('Battery runtime', STAT_SIZE, {
-          about: 'The remaining runtime that the UPS estimates at its current load.',
+          about: 'The remaining runtime at the current load, as estimated by the UPS.',
           queries: [queryByUps('network_ups_tools_battery_runtime')],
           unit: 's',
           decimals: 0,
@@ -59,7 +60,7 @@ export const upsDashboard = buildDashboard({
           queries: [queryByUps('proxmox_watchdog_ups_budget_margin_seconds')],
           unit: 's',
           decimals: 0,
-          nothing: 'nothing is shut down',
+          nothing: 'no shutdown planned',
           steps: ['red', [0, 'green']],
           runbook: ['UpsBudgetTooSmall'],
         }),
@@ -69,14 +70,14 @@ export const upsDashboard = buildDashboard({
       title: 'Battery and load',
       panels: [
         timeSeriesPanel('Charge', HALF_WIDTH, {
-          about: 'The charge level of the battery.',
+          about: 'The battery charge level.',
           queries: [queryByUps('network_ups_tools_battery_charge')],
           unit: 'percent',
           min: 0,
           max: 100,
         }),
         timeSeriesPanel('Runtime and shutdown time', HALF_WIDTH, {
-          about: 'How long the battery lasts, and how long it takes to shut down everything that it powers.',
+          about: 'Battery runtime compared with the time needed to shut down everything that the UPS powers.',
           queries: [
             labelledUpsQuery('network_ups_tools_battery_runtime', 'runtime'),
             labelledUpsQuery('proxmox_watchdog_ups_budget_need_seconds', 'needed'),
@@ -105,13 +106,13 @@ export const upsDashboard = buildDashboard({
       title: 'Power failures',
       panels: [
         timelinePanel('Power', HALF_WIDTH, {
-          about: 'When each UPS was on battery.',
+          about: 'Periods during which each UPS was on battery.',
           queries: [queryByUps('proxmox_watchdog_ups_on_battery')],
           states: { 0: ['mains', 'green'], 1: ['battery', 'red'] },
           runbook: ['PowerFailure'],
         }),
         timelinePanel('Hosts', HALF_WIDTH, {
-          about: 'The progress of each host through the power failure plan.',
+          about: 'Each host’s progress through the shutdown plan.',
           queries: [{ expr: hostStepState.expr, legend: '{{host}}' }],
           states: hostStepState.states,
           runbook: ['PowerFailureHost', 'PowerHostNotBack'],

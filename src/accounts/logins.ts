@@ -73,7 +73,7 @@ export class LoginService implements LoginManager {
     const checked = await this.#throttle.attempt(source, () => verifyPassword(password, user.hash))
     if (!checked.ok) {
       // An unknown name is not logged, because it may be a password typed into the wrong field.
-      this.#warn('password', `A login as ${found.value?.name ?? 'an unknown user'} from ${source} failed.`)
+      this.#warn('password', `Login as ${found.value?.name ?? 'an unknown user'} from ${source} failed.`)
       return checked
     }
     this.#options.log('info', `${user.name} logged in from ${source}.`)
@@ -98,7 +98,7 @@ export class LoginService implements LoginManager {
     if (!person.ok) return this.#logFailure(person)
     const { name, groups } = person
     if (roleOf(groups, openId) === undefined) {
-      const sentence = `${name} has no role in http.openId: the claim ${openId.groupsClaim} is ${JSON.stringify(groups)}.`
+      const sentence = `${name} has no role in http.openId: their ${openId.groupsClaim} claim is ${JSON.stringify(groups)}.`
       return this.#logFailure(failure('no-role', sentence))
     }
     this.#options.log('info', `${name} logged in through ${openId.issuer}.`)
@@ -109,7 +109,7 @@ export class LoginService implements LoginManager {
   #authenticateToken(token: string): AuthenticationResult {
     const found = this.#options.store.token(digest(token))
     if (!found.ok) return { problem: this.#reportUnreadableStore(found) }
-    if (found.value === undefined) return { problem: 'This API token is wrong or was removed.' }
+    if (found.value === undefined) return { problem: 'The API token is invalid or has been removed.' }
     const { name, role, expiresMs } = found.value
     if (expiresMs !== undefined && expiresMs <= this.#options.clock.now().wallMs) {
       const expired = `The API token ${name} expired at ${new Date(expiresMs).toISOString()}.`
@@ -146,7 +146,7 @@ export class LoginService implements LoginManager {
 
   #reportUnreadableStore({ sentence }: Failure): string {
     this.#warn('store', sentence)
-    return 'The accounts cannot be read; the watchdog’s log has the details.'
+    return 'Could not load the user accounts. See the watchdog’s log for details.'
   }
 
   #logFailure(failed: OpenIdFailure): OpenIdFailure {

@@ -73,7 +73,7 @@ export class OpenId {
     use: (provider: client.Configuration, login: ClientAuthenticator) => Promise<Value>,
   ): Promise<Result<Value, OpenIdFailure>> {
     if (this.#callsInFlight >= MAX_OPENID_CALLS) {
-      return failure('unreachable', `${MAX_OPENID_CALLS} logins are already waiting for ${issuer}.`)
+      return failure('unreachable', `${MAX_OPENID_CALLS} logins are already waiting for a response from ${issuer}.`)
     }
     this.#callsInFlight += 1
     let provider: client.Configuration | undefined
@@ -88,7 +88,7 @@ export class OpenId {
       return { ok: true, ...(await use(provider, login)) }
     } catch (error) {
       const code = provider === undefined ? 'unreachable' : 'refused'
-      return failure(code, `A login through ${issuer} failed: ${describeOpenIdError(error)}.`)
+      return failure(code, `Login through ${issuer} failed: ${describeOpenIdError(error)}.`)
     } finally {
       this.#callsInFlight -= 1
     }

@@ -34,13 +34,13 @@ export class LoginThrottle {
     const record = this.#failuresByAddress.get(source) ?? { failures: 0, lastMs: nowMs }
     const waitMs = record.lastMs + delayAfterFailures(record.failures) - nowMs
     if (waitMs > 0) return throttledFailure('Too many failed logins from this address.', waitMs)
-    if (this.#queuedCount >= MAX_QUEUED_LOGINS) return throttledFailure('Too many logins are waiting.', 1000)
+    if (this.#queuedCount >= MAX_QUEUED_LOGINS) return throttledFailure('Too many logins are in progress.', 1000)
     // The attempt is counted as a failure in advance, so that concurrent guesses are throttled too.
     record.failures += 1
     record.lastMs = nowMs
     this.#failuresByAddress.delete(source)
     this.#failuresByAddress.set(source, record)
-    if (!(await this.#checkSerially(check))) return failure('unauthorized', 'The name or the password is wrong.')
+    if (!(await this.#checkSerially(check))) return failure('unauthorized', 'Incorrect username or password.')
     // A successful login does not clear earlier failures. Otherwise a viewer could reset the count between guesses at
     // an operator's password.
     record.failures -= 1

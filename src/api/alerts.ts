@@ -25,8 +25,10 @@ export const delivery = z.object({
         'longer needed. `dead`: rejected permanently, or expired',
     ),
   created: pastTimeSchema,
-  due: futureTimeSchema.optional().describe('the time of the next attempt, while the message is queued'),
-  expires: futureTimeSchema.optional().describe('when the message expires, while it is queued'),
+  due: futureTimeSchema
+    .optional()
+    .describe('when the next delivery attempt is due; set only while the message is queued'),
+  expires: futureTimeSchema.optional().describe('when the message will expire; set only while it is queued'),
   attempts: z.int(),
   plain: z.boolean().describe('whether the message is sent as plain text because the channel rejected its formatting'),
   digest: z.boolean(),
@@ -43,7 +45,7 @@ export const deliveriesQuery = z.strictObject({
   state: z
     .enum(DELIVERY_STATES)
     .optional()
-    .describe('return only deliveries in this state; `dead` selects the dead letters'),
+    .describe('return only deliveries in this state; `dead` selects undeliverable messages'),
   channel: z.string().max(255).optional().describe('return only deliveries to this channel'),
   alert: z.coerce.number().int().min(1).optional().describe('return only deliveries for this alert'),
   before: z.coerce
@@ -51,7 +53,7 @@ export const deliveriesQuery = z.strictObject({
     .int()
     .min(1)
     .optional()
-    .describe('return only entries with a smaller ID, to get the next page'),
+    .describe('return only entries with an ID lower than this; used for pagination'),
   limit: z.coerce
     .number()
     .int()
@@ -69,14 +71,16 @@ export const replayRequest = z
       .min(1)
       .max(MAX_DELIVERIES)
       .optional()
-      .describe('the IDs of the dead letters to replay'),
+      .describe('the IDs of the undeliverable messages to resend'),
     channel: singleLineString(255)
       .optional()
-      .describe('replay all dead letters of this channel; without `ids` or `channel`, all are replayed'),
+      .describe(
+        'resend this channel’s undeliverable messages; if both `ids` and `channel` are omitted, all channels are included',
+      ),
   })
   .refine(({ ids, channel }) => ids === undefined || channel === undefined, {
     path: ['channel'],
-    message: 'give either IDs or a channel, not both',
+    message: 'specify either IDs or a channel, not both',
   })
 
 const stringMap = z.record(z.string(), z.string())
@@ -101,8 +105,8 @@ export const alert = z.object({
   severity: z.enum(ALERT_SEVERITIES),
   name: z.string().describe('the value of the `alertname` label'),
   summary: z.string().describe('a one-line summary'),
-  source: z.enum(ALERT_SOURCES).describe('the origin of the alert; `own` is the watchdog itself'),
-  fingerprint: z.string().describe('the hash of the labels, computed as in Prometheus'),
+  source: z.enum(ALERT_SOURCES).describe('the origin of the alert; `own` means that the watchdog raised it'),
+  fingerprint: z.string().describe('a Prometheus-compatible hash of the alert’s labels'),
   labels: stringMap,
   annotations: stringMap,
   link: z.string().optional().describe('the URL of a page with more information'),
@@ -115,7 +119,7 @@ export const alert = z.object({
     .object({ by: z.enum(['silence', 'inhibition']), id: z.int(), since: pastTimeSchema })
     .optional()
     .describe('the silence or inhibiting alert that suppresses notifications'),
-  reminder: futureTimeSchema.optional().describe('when the next reminder is sent, if it is still firing'),
+  reminder: futureTimeSchema.optional().describe('when the next reminder will be sent if the alert is still firing'),
 })
 export type Alert = z.infer<typeof alert>
 
@@ -130,7 +134,7 @@ export const alertsQuery = z.strictObject({
     .int()
     .min(1)
     .optional()
-    .describe('return only entries with a smaller ID, to get the next page'),
+    .describe('return only entries with an ID lower than this; used for pagination'),
   limit: z.coerce
     .number()
     .int()
@@ -145,9 +149,12 @@ export const timelineEntry = z.object({ at: isoTimestampSchema, kind: z.enum(TIM
 export const alertReport = z.object({
   alert,
   timeline: z.array(timelineEntry).describe('the history of the alert, oldest first'),
-  deliveries: z.array(delivery).describe('the notifications for the alert'),
-  inhibits: z.int().describe('the number of alerts that this one inhibits'),
-  extra: z.record(z.string(), z.unknown()).optional().describe('additional fields from the source, unchanged'),
+  deliveries: z.array(delivery).describe('the alert’s notifications and their delivery status'),
+  inhibits: z.int().describe('the number of other alerts inhibited by this alert'),
+  extra: z
+    .record(z.string(), z.unknown())
+    .optional()
+    .describe('additional fields, exactly as received from the alert’s source'),
 })
 export type AlertReport = z.infer<typeof alertReport>
 
@@ -158,7 +165,7 @@ export const alertChangeResponse = z.object({ ok: z.boolean(), code: z.string(),
 
 export const silence = z.object({
   id: z.int(),
-  matchers: z.array(z.string()).describe('an alert is silenced if all of these match'),
+  matchers: z.array(z.string()).describe('label matchers; an alert is silenced if it matches all of them'),
   started: pastTimeSchema,
   ends: futureTimeSchema,
   by: z.string(),
@@ -174,7 +181,9 @@ export const silenceRequest = z.strictObject({
     .array(singleLineString(1024))
     .min(1)
     .max(32)
-    .describe('as in Alertmanager: `host=pve2`, `alertname!=X`, `host=~"pve.*"`, `!~`'),
+    .describe(
+      'Alertmanager-style label matchers, such as `host=pve2` or `host=~"pve.*"`; the operators are `=`, `!=`, `=~` and `!~`',
+    ),
   forMs: durationMsSchema.describe('the duration of the silence in milliseconds'),
   comment,
 })
@@ -190,7 +199,7 @@ const countsByName = z.record(z.string(), z.int())
 export const notificationChannel = z.object({
   name: z.string(),
   type: z.string(),
-  local: z.boolean().describe('whether the channel works without the site’s internet connection'),
+  local: z.boolean().describe('whether the channel works without an internet connection'),
   failing: z.object({ since: pastTimeSchema, error: codedErrorSchema.optional() }).optional(),
   queued: z.int().describe('the number of queued messages'),
   oldestQueued: pastTimeSchema.optional(),
@@ -206,7 +215,9 @@ export const notificationChannel = z.object({
       }),
     )
     .optional()
-    .describe('the servers of a channel that notifies all of them; `away` is set if the last request failed'),
+    .describe(
+      'the status of each server, if the channel sends to several; `away` is set if the last request to that server failed',
+    ),
 })
 export type NotificationChannel = z.infer<typeof notificationChannel>
 
@@ -217,7 +228,7 @@ export const drillChannelResultSchema = z.object({
     .enum(['accepted', 'read-back', 'returned'])
     .optional()
     .describe(
-      '`accepted`: the channel confirmed the message. `read-back`: it was found in the channel. `returned`: Alertmanager sent it back',
+      'how delivery was verified. `accepted`: the service accepted the message. `read-back`: the message was read back from the channel. `returned`: Alertmanager sent it back through its webhook',
     ),
   latencyMs: z.number().optional(),
   sentence: z.string(),
@@ -250,12 +261,14 @@ export const alertingReportSchema = z.object({
   firing: countsByName.describe('the number of firing alerts, by severity'),
   inbox: z.int().describe('the number of received alerts and events that are waiting to be processed'),
   channels: z.array(notificationChannel),
-  drill: drill.optional().describe('the most recent drill'),
-  drillWorked: pastTimeSchema.optional().describe('when the last fully successful drill started'),
+  drill: drill.optional().describe('the most recent notification drill (end-to-end delivery test)'),
+  drillWorked: pastTimeSchema.optional().describe('when the last fully successful notification drill started'),
   drillDue: futureTimeSchema.optional(),
   heartbeatsOut: z.array(outgoingHeartbeatSchema),
   heartbeatsIn: z.array(incomingHeartbeatSchema),
-  hooks: z.record(z.string(), countsByName).describe('requests to each hook since the process started, by result'),
+  hooks: z
+    .record(z.string(), countsByName)
+    .describe('the number of requests to each webhook since the process started, by result'),
 })
 export type AlertingReport = z.infer<typeof alertingReportSchema>
 
@@ -270,14 +283,17 @@ export const alertingSummarySchema = z.object({
   away: z
     .array(z.object({ channel: z.string(), server: z.string(), since: pastTimeSchema }))
     .optional()
-    .describe('failing servers of channels that still have a working one'),
-  drill: z.object({ started: pastTimeSchema, ok: z.boolean() }).optional().describe('the most recent drill'),
+    .describe('servers that are failing while another server in the same channel still works'),
+  drill: z
+    .object({ started: pastTimeSchema, ok: z.boolean() })
+    .optional()
+    .describe('the most recent notification drill (end-to-end delivery test)'),
 })
 export type AlertingSummary = z.infer<typeof alertingSummarySchema>
 
 export const selfCheck = z.object({
   healthy: z.boolean(),
-  reasons: z.array(z.string()).describe('the reasons why the watchdog is not healthy'),
+  reasons: z.array(z.string()).describe('why the watchdog is unhealthy'),
 })
 
 export const channelTestRequest = z.strictObject({
@@ -285,7 +301,7 @@ export const channelTestRequest = z.strictObject({
 })
 
 export const channelTestResponse = z.object({
-  ok: z.boolean().describe('whether every channel worked'),
+  ok: z.boolean().describe('whether the test succeeded on every channel'),
   legs: z.array(drillChannelResultSchema),
 })
 
@@ -295,7 +311,7 @@ export const ALERT_ROUTES = {
     method: 'GET',
     path: '/api/v1/alerts',
     on: 'both',
-    says: 'Firing and past alerts.',
+    says: 'Lists firing and past alerts.',
     query: alertsQuery,
     answer: alerts,
   },
@@ -310,15 +326,15 @@ export const ALERT_ROUTES = {
     method: 'GET',
     path: '/api/v1/alerting',
     on: 'both',
-    says: 'Returns the health of alerting, including channels, queues, the last notification drill, heartbeats and webhooks.',
+    says: 'Returns the status of the alerting system, including channels, queues, the last notification drill, heartbeats and webhooks.',
     answer: alertingReportSchema,
   },
-  silences: { method: 'GET', path: '/api/v1/silences', on: 'both', says: 'Active silences.', answer: silences },
+  silences: { method: 'GET', path: '/api/v1/silences', on: 'both', says: 'Lists active silences.', answer: silences },
   deliveries: {
     method: 'GET',
     path: '/api/v1/deliveries',
     on: 'both',
-    says: 'Notifications and their delivery state.',
+    says: 'Lists notifications and their delivery status.',
     query: deliveriesQuery,
     answer: deliveries,
   },
@@ -344,7 +360,7 @@ export const ALERT_ROUTES = {
     method: 'POST',
     path: '/api/v1/silences/:id/end',
     on: 'socket',
-    says: 'Ends a silence now; alerts that are still firing are sent.',
+    says: 'Expires a silence immediately. Notifications will be sent for alerts that are still firing.',
     body: endSilenceRequest,
     answer: alertChangeResponse,
     noWith: 409,
@@ -353,7 +369,7 @@ export const ALERT_ROUTES = {
     method: 'POST',
     path: '/api/v1/deliveries/replay',
     on: 'socket',
-    says: 'Queues undeliverable messages (dead letters) for delivery again.',
+    says: 'Requeues undeliverable messages (dead letters).',
     body: replayRequest,
     answer: alertChangeResponse,
     noWith: 409,
@@ -362,7 +378,7 @@ export const ALERT_ROUTES = {
     method: 'POST',
     path: '/api/v1/alerting/test',
     on: 'socket',
-    says: 'Sends a test message through one channel or all, and waits for the results.',
+    says: 'Sends a test message through one or all channels and waits for the results.',
     body: channelTestRequest,
     answer: channelTestResponse,
   },
@@ -370,7 +386,7 @@ export const ALERT_ROUTES = {
     method: 'POST',
     path: '/api/v1/alerting/drill',
     on: 'socket',
-    says: 'Sends a test alert along one delivery path or all, and checks that it arrives.',
+    says: 'Sends a test alert through one or all delivery paths and verifies that it arrives.',
     body: channelTestRequest,
     answer: drill,
   },

@@ -13,7 +13,7 @@ export const finding = z.object({
 })
 export type AuditFinding = z.infer<typeof finding>
 
-const auditResponse = z.object({ findings: z.array(finding).describe('most severe first') })
+const auditResponse = z.object({ findings: z.array(finding).describe('the audit findings, most severe first') })
 
 const DAY_MS = 86_400_000
 
@@ -21,7 +21,7 @@ const clusterParameter = z
   .string()
   .min(1)
   .optional()
-  .describe('required if several clusters have a node with this name')
+  .describe('the cluster name; required if several clusters have a node with the same name')
 
 export const nodeWatchdogQuery = z.strictObject({ cluster: clusterParameter })
 
@@ -34,7 +34,9 @@ export const disarmRequest = z.strictObject({
     .min(60_000)
     .max(30 * DAY_MS)
     .optional()
-    .describe('re-arm after this time, even after a crash; if omitted, the watchdog stays disarmed'),
+    .describe(
+      're-arm after this many milliseconds, even if a crash occurs in the meantime; if omitted, the node’s watchdog stays disarmed',
+    ),
   mode: z.enum(['freeze', 'ignore']).default('freeze').describe('how HA treats its services while it is disarmed'),
   acceptsQuorumLoss: z.boolean().default(false),
 })
@@ -53,7 +55,7 @@ const disarmStateSchema = z.object({
   by: z.string(),
   reason: z.string().optional(),
   since: pastTimeSchema,
-  rearm: futureTimeSchema.optional().describe('when the watchdog is re-armed automatically'),
+  rearm: futureTimeSchema.optional().describe('when the node’s watchdog will be re-armed automatically'),
   settled: z.boolean(),
   note: z.string(),
 })
@@ -70,7 +72,7 @@ const watchdogClientStateSchema = z.enum(['active', 'closed', 'unknown'])
 const nodeWatchdogStatus = nodeWatchdogProgressSchema.extend({
   cluster: z.string(),
   node: z.string(),
-  armed: z.string().describe('the HA state of the whole cluster: armed, standby, disarming, disarmed or unknown'),
+  armed: z.string().describe('the cluster-wide HA state: armed, standby, disarming, disarmed or unknown'),
   online: z.boolean().optional(),
   lrm: z.object({ state: z.string(), watchdog: z.string() }).optional(),
   journal: z
@@ -84,7 +86,7 @@ const nodeWatchdogStatus = nodeWatchdogProgressSchema.extend({
         .describe('the PIDs of the processes that connected to watchdog-mux; disconnects are not logged'),
     })
     .optional()
-    .describe('facts from the node’s journal since it booted'),
+    .describe('information from the node’s journal for the current boot'),
   inside: z
     .object({
       root: z.boolean(),
@@ -105,8 +107,8 @@ const nodeWatchdogStatus = nodeWatchdogProgressSchema.extend({
       configuredModule: z.string().optional(),
     })
     .optional()
-    .describe('facts read from the node over SSH'),
-  trouble: z.array(z.string()).describe('the checks that could not be made, with the reasons'),
+    .describe('information collected from the node over SSH'),
+  trouble: z.array(z.string()).describe('the checks that could not be run, and why'),
   findings: z.array(finding),
 })
 export type NodeWatchdogStatusResponse = z.infer<typeof nodeWatchdogStatus>
@@ -120,14 +122,14 @@ export const AUDIT_ROUTES = {
     method: 'GET',
     path: '/api/v1/audit',
     on: 'socket',
-    says: 'Audits the node watchdogs, the cluster’s fault tolerance and the dependencies of alerting. Takes a few seconds.',
+    says: 'Audits the node watchdogs, cluster fault tolerance and alerting dependencies. Takes a few seconds.',
     answer: auditResponse,
   },
   nodeWatchdog: {
     method: 'GET',
     path: '/api/v1/nodes/:node/watchdog',
     on: 'socket',
-    says: 'Inspects the watchdog of one Proxmox node. Takes a few seconds.',
+    says: 'Inspects a Proxmox node’s watchdog. Takes a few seconds.',
     query: nodeWatchdogQuery,
     answer: nodeWatchdogStatus,
   },
@@ -135,7 +137,7 @@ export const AUDIT_ROUTES = {
     method: 'GET',
     path: '/api/v1/nodes/:node/watchdog/work',
     on: 'socket',
-    says: 'The progress of arming or disarming a node’s watchdog. The node is not contacted.',
+    says: 'Returns the progress of arming or disarming a node’s watchdog, without contacting the node.',
     query: nodeWatchdogQuery,
     answer: nodeWatchdogProgressSchema,
   },
@@ -143,7 +145,7 @@ export const AUDIT_ROUTES = {
     method: 'POST',
     path: '/api/v1/nodes/:node/watchdog/disarm',
     on: 'socket',
-    says: 'Disarms HA in the node’s cluster temporarily, or the node’s watchdog permanently. Responds once the operation has started or was refused.',
+    says: 'Temporarily disarms HA in the node’s cluster, or permanently disarms the node’s watchdog. Responds once the operation has started or been refused.',
     body: disarmRequest,
     answer: nodeWatchdogResponse,
     noWith: 409,
@@ -152,7 +154,7 @@ export const AUDIT_ROUTES = {
     method: 'POST',
     path: '/api/v1/nodes/:node/watchdog/arm',
     on: 'socket',
-    says: 'Re-arms the watchdog of a node. Responds once the operation has started.',
+    says: 'Re-arms a node’s watchdog. Responds once the operation has started.',
     body: armRequest,
     answer: nodeWatchdogResponse,
     noWith: 409,

@@ -4,7 +4,9 @@ import { futureTimeSchema, pastTimeSchema } from './values.ts'
 
 const backupState = z
   .enum(['ok', 'running', 'waiting', 'failed', 'overdue', 'skipped', 'unknown', 'no-job', 'exempt'])
-  .describe('`waiting`: not due yet; `skipped`: missed because of the watchdog’s own power cycle, reboot or shutdown')
+  .describe(
+    '`waiting`: not due yet; `skipped`: missed because the watchdog power-cycled, rebooted or shut down the host',
+  )
 export type BackupState = z.infer<typeof backupState>
 
 export const BACKUP_STATE_WORDS: Readonly<Record<BackupState, { text: string; tone: 'ok' | 'warning' | 'dim' }>> = {
@@ -15,19 +17,19 @@ export const BACKUP_STATE_WORDS: Readonly<Record<BackupState, { text: string; to
   overdue: { text: 'overdue', tone: 'warning' },
   skipped: { text: 'skipped', tone: 'warning' },
   unknown: { text: 'unknown', tone: 'warning' },
-  'no-job': { text: 'in no job', tone: 'warning' },
+  'no-job': { text: 'no backup job', tone: 'warning' },
   exempt: { text: 'not expected', tone: 'dim' },
 }
 
 const guestBackups = z.object({
   cluster: z.string(),
-  id: z.string().describe('such as `qemu/100`'),
+  id: z.string().describe('the guest ID, such as `qemu/100`'),
   vmid: z.int(),
   name: z.string(),
   node: z.string(),
   state: backupState,
-  sentence: z.string().optional().describe('the explanation of the state, if it needs one'),
-  lastGood: pastTimeSchema.optional().describe('the last good backup on any storage'),
+  sentence: z.string().optional().describe('an explanation of the backup state, if needed'),
+  lastGood: pastTimeSchema.optional().describe('the time of the last successful backup to any storage'),
   next: futureTimeSchema.optional(),
   jobs: z.array(
     z.object({
@@ -46,7 +48,7 @@ const guestBackups = z.object({
         error: z.string().optional(),
       }),
     )
-    .describe('the last seven attempts, newest first; `ended` is the end of the whole task'),
+    .describe('the last seven backup attempts, newest first; `ended` is when the entire backup task finished'),
 })
 
 const backupJob = z.object({
@@ -69,7 +71,7 @@ export const BACKUP_ROUTES = {
     method: 'GET',
     path: '/api/v1/backups',
     on: 'both',
-    says: 'The backups of each guest and job, compared with the schedules of the jobs.',
+    says: 'Returns the backup status of each guest and job, checked against the job schedules.',
     answer: backupsSchema,
   },
 } as const satisfies Record<string, Route>

@@ -5,18 +5,18 @@ import type { Route } from './route.ts'
 
 const state = z.enum(CHECK_STATES).describe('`unknown` means that the data is missing or too old')
 const severity = z.enum(ALERT_SEVERITIES)
-const subject = z.string().describe('the object, such as `pve1/tank`; empty for the cluster or server itself')
+const subject = z.string().describe('the checked object, such as `pve1/tank`; empty for the cluster or server itself')
 
 const rowValue = z.object({
   label: z.string(),
-  text: z.string().optional().describe('exactly one of `text`, `ratio`, `bytes` and `timeMs` is given'),
+  text: z.string().optional().describe('exactly one of `text`, `ratio`, `bytes` and `timeMs` is set'),
   ratio: z.number().optional().describe('0 to 1'),
   bytes: z.number().optional(),
   timeMs: z.number().optional().describe('Unix time in milliseconds'),
 })
 
 export const checkResult = z.object({
-  source: z.string().describe('the name of the cluster or Backup Server in the configuration'),
+  source: z.string().describe('the configured name of the cluster or Backup Server'),
   sourceKind: z.enum(['cluster', 'backup-server']),
   name: z.string().describe('the stable name of the check'),
   title: z.string(),
@@ -25,21 +25,24 @@ export const checkResult = z.object({
   findings: z
     .array(
       z.object({
-        alert: z.string().describe('the alert that fires if the finding lasts'),
+        alert: z.string().describe('the alert that will fire if the problem persists'),
         severity,
         subject,
         sentence: z.string(),
-        firstStep: z.string().describe('what to do first'),
-        suppressedBy: z.string().optional().describe('why it is expected now and raises no alert'),
+        firstStep: z.string().describe('the recommended first troubleshooting step'),
+        suppressedBy: z
+          .string()
+          .optional()
+          .describe('why the problem is currently expected and does not raise an alert'),
       }),
     )
     .describe('the problems that the check found'),
   unwatched: z
     .array(z.object({ node: z.string().optional(), what: z.string(), why: z.string() }))
-    .describe('what the check cannot see'),
+    .describe('what the check is unable to monitor, and why'),
   rows: z
     .array(z.object({ subject, name: z.string(), state, severity: severity.optional(), values: z.array(rowValue) }))
-    .describe('the objects that the check looked at'),
+    .describe('the objects that were checked'),
 })
 export type CheckResult = z.infer<typeof checkResult>
 
@@ -50,7 +53,7 @@ export const CHECK_ROUTES = {
     method: 'GET',
     path: '/api/v1/checks',
     on: 'both',
-    says: 'The result of each health check of each cluster and Backup Server, with the values that it read.',
+    says: 'Returns the health check results and measured values for each cluster and Backup Server.',
     answer: checkResults,
   },
 } as const satisfies Record<string, Route>

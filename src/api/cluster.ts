@@ -7,9 +7,9 @@ import { isoTimestampSchema, pastTimeSchema, siteProblemSchema } from './values.
 export const guestSummarySchema = z.object({
   total: z.int().describe('the number of guests, excluding templates'),
   running: z.int(),
-  frozen: z.int().optional().describe('VMs that are paused or frozen; missing if there are none'),
+  frozen: z.int().optional().describe('the number of paused or frozen VMs; missing if there are none'),
   stopped: z.int(),
-  unknown: z.int().describe('guests whose state is unknown because their node is offline or has no quorum'),
+  unknown: z.int().describe('the number of guests in an unknown state because their node is offline or has no quorum'),
   templates: z.int(),
   down: z
     .array(z.string())
@@ -20,17 +20,17 @@ export const guestSummarySchema = z.object({
   notBackedUp: z
     .int()
     .optional()
-    .describe('guests that no enabled backup job covers; missing if the jobs could not be read'),
+    .describe('the number of guests that are not in any enabled backup job; missing if the jobs could not be fetched'),
 })
 export type GuestCountSummary = z.infer<typeof guestSummarySchema>
 
 export const guest = z.object({
-  id: z.string().describe('an ID such as `qemu/100` or `lxc/101`'),
+  id: z.string().describe('the guest ID, such as `qemu/100` or `lxc/101`'),
   vmid: z.int(),
   type: z.enum(['qemu', 'lxc']),
   name: z.string(),
   node: z.string(),
-  running: z.boolean().nullable().describe('null if unknown; false for a frozen VM'),
+  running: z.boolean().nullable().describe('whether the guest is running; false for a frozen VM, null if unknown'),
   frozen: z
     .string()
     .optional()
@@ -42,14 +42,14 @@ export const guest = z.object({
   down: z
     .boolean()
     .optional()
-    .describe('true if it should be running but is not, unless it is exempted by a tag or by planned work'),
+    .describe('true if the guest should be running but is not, unless it is exempted by a tag or by planned work'),
   template: z.boolean(),
   tags: z.array(z.string()),
   lock: z.string().optional(),
   haState: z.string().optional(),
   haRequested: z.string().optional(),
   onboot: z.boolean().optional(),
-  order: z.number().optional().describe('the position in the startup order'),
+  order: z.number().optional().describe('the guest’s position in the startup order'),
   agent: z.boolean().optional(),
   watchdog: z.string().optional(),
   addresses: z.array(z.string()),
@@ -60,8 +60,8 @@ export const guest = z.object({
   memoryBytes: z.number(),
   memoryMaxBytes: z.number(),
   backedUp: z.boolean().optional().describe('whether an enabled backup job covers the guest'),
-  lastBackup: pastTimeSchema.optional().describe('the last successful backup in the task lists'),
-  ageMs: z.number().describe('the age of this data'),
+  lastBackup: pastTimeSchema.optional().describe('the time of the last successful backup in the Proxmox task history'),
+  ageMs: z.number().describe('the age of the guest’s data in milliseconds'),
 })
 export type Guest = z.infer<typeof guest>
 
@@ -69,7 +69,7 @@ export const guests = z.object({
   cluster: z.string(),
   trusted: z
     .boolean()
-    .describe('true if the data is recent and from a node with quorum; otherwise it is the last known state'),
+    .describe('true if the data is recent and comes from a node with quorum; false if it is only the last known state'),
   guests: z.array(guest),
 })
 export type Guests = z.infer<typeof guests>
@@ -78,7 +78,7 @@ const ratio = z.number().describe('0 to 1')
 const viewReliabilitySchema = z
   .enum(['fresh', 'no-quorum', 'stale', 'silent'])
   .describe(
-    'how reliable the node’s data is; with `no-quorum` its data about other nodes may be outdated, and `silent` means that it has never responded',
+    'how reliable the node’s data is. `no-quorum`: its data about other nodes may be outdated. `silent`: the node has never responded',
   )
 
 export const clusterNode = z.object({
@@ -89,9 +89,9 @@ export const clusterNode = z.object({
     .describe('whether the node is online according to a node with quorum; null if unknown'),
   standing: viewReliabilitySchema,
   viewAgeMs: z.number().optional().describe('the time since the node was last polled successfully'),
-  sees: z.array(z.string()).describe('the nodes that this node sees as members'),
-  seenBy: z.array(z.string()).describe('the recently polled nodes that see this node as a member'),
-  notSeenBy: z.array(z.string()).describe('the recently polled nodes that do not see this node as a member'),
+  sees: z.array(z.string()).describe('the cluster members according to this node'),
+  seenBy: z.array(z.string()).describe('the recently polled nodes that report this node as a cluster member'),
+  notSeenBy: z.array(z.string()).describe('the recently polled nodes that do not report this node as a cluster member'),
   losingCostsQuorum: z.boolean().optional(),
   uptimeS: z.number().optional(),
   version: z.string().optional(),
@@ -111,7 +111,10 @@ export const clusterNode = z.object({
   inMaintenance: z.boolean(),
   updatesPending: z.int().optional(),
   rebootRequired: z.boolean().optional(),
-  clockOffsetS: z.number().optional().describe('the node’s clock minus the watchdog’s clock, in seconds'),
+  clockOffsetS: z
+    .number()
+    .optional()
+    .describe('the node’s clock offset in seconds; positive if it is ahead of the watchdog’s clock'),
 })
 export type ClusterNode = z.infer<typeof clusterNode>
 
@@ -122,14 +125,16 @@ export const quorum = z.object({
   votesExpected: z.int(),
   survivesFailures: z
     .int()
-    .describe('how many more nodes can fail in the worst case; at 0 the next failure can cost quorum'),
+    .describe(
+      'how many more node failures the cluster can tolerate in the worst case; 0 means that it may lose quorum on the next failure',
+    ),
   unrecoverableGuests: z
     .array(z.string())
     .optional()
-    .describe('the guests that HA could not restart if their node failed, although the quorum may hold'),
+    .describe('the guests that HA could not restart if their node failed, even if the cluster kept quorum'),
   qdevice: z.enum(['none', 'connected', 'failed', 'unknown']),
   qdeviceVotes: z.int(),
-  qdeviceWords: z.string().optional().describe('the QDevice status as the node reports it'),
+  qdeviceWords: z.string().optional().describe('the QDevice status text reported by the node'),
 })
 export type Quorum = z.infer<typeof quorum>
 
@@ -144,7 +149,7 @@ export const haStatusSchema = z.object({
       sid: z.string(),
       node: z.string(),
       state: z.string(),
-      requested: z.string().optional().describe('the requested state'),
+      requested: z.string().optional().describe('the requested state of the HA service'),
     }),
   ),
 })
@@ -156,8 +161,8 @@ export const clusterStorage = z.object({
   type: z.string(),
   content: z.string(),
   shared: z.boolean(),
-  active: z.boolean().nullable().describe('null if unknown'),
-  full: z.boolean().optional().describe('true if it is over its threshold'),
+  active: z.boolean().nullable().describe('whether the storage is active; null if unknown'),
+  full: z.boolean().optional().describe('true if storage usage exceeds its threshold'),
   usedBytes: z.number(),
   totalBytes: z.number(),
 })
@@ -168,14 +173,11 @@ export const replicationJob = z.object({
   guest: z.int(),
   source: z.string(),
   target: z.string(),
-  lastSync: pastTimeSchema.optional().describe('the last successful sync; missing if there was none'),
+  lastSync: pastTimeSchema.optional().describe('the time of the last successful sync; missing if there was none'),
   failures: z.int().describe('the number of consecutive failures'),
   durationS: z.number(),
   error: z.string().optional(),
-  idle: z
-    .enum(['disabled', 'being removed'])
-    .optional()
-    .describe('the reason why the job is intentionally not running'),
+  idle: z.enum(['disabled', 'being removed']).optional().describe('why the replication job is inactive'),
 })
 export type ReplicationJob = z.infer<typeof replicationJob>
 
@@ -189,26 +191,26 @@ export const runningTask = z.object({
 export type RunningTask = z.infer<typeof runningTask>
 
 export const readFailure = z.object({
-  node: z.string().describe('the node, or the API endpoint if it has never responded'),
+  node: z.string().describe('the node name, or the API endpoint if the node has never responded'),
   section: z.string().optional(),
   code: z.string().describe('a stable error code'),
   sentence: z.string(),
-  lastReadAgeMs: z.number().optional().describe('the age of the last successful read; missing if there was none'),
+  lastReadAgeMs: z.number().optional().describe('the time since the last successful query; missing if there was none'),
 })
 export type ClusterReadFailure = z.infer<typeof readFailure>
 
 export const cluster = z.object({
-  name: z.string().describe('the name of the cluster in the configuration'),
-  ownName: z.string().optional().describe('the name of the cluster in Proxmox'),
+  name: z.string().describe('the configured cluster name'),
+  ownName: z.string().optional().describe('the cluster name reported by Proxmox'),
   trusted: z
     .boolean()
-    .describe('true if the data is recent and from a node with quorum; otherwise it is the last known state'),
-  believed: z.string().optional().describe('the node whose data is used for the cluster-wide state'),
+    .describe('true if the data is recent and comes from a node with quorum; false if it is only the last known state'),
+  believed: z.string().optional().describe('the node used as the source of the cluster-wide state'),
   viewsAgree: z
     .boolean()
     .nullable()
     .describe('whether the nodes agree on the cluster state; null if fewer than two responded'),
-  differences: z.array(z.string()).describe('the points on which the nodes disagree about the cluster state'),
+  differences: z.array(z.string()).describe('the differences between the cluster states that the nodes report'),
   quorum: quorum.optional(),
   nodes: z.array(clusterNode),
   ha: haStatusSchema.optional(),
@@ -217,8 +219,8 @@ export const cluster = z.object({
   replication: z.array(replicationJob),
   tasks: z.array(runningTask).describe('the running tasks'),
   ceph: z.object({ health: z.string(), checks: z.array(z.string()) }).optional(),
-  notRead: z.array(readFailure).describe('the data that could not be read'),
-  troubles: z.array(siteProblemSchema).optional().describe('the problems of the cluster, most severe first'),
+  notRead: z.array(readFailure).describe('the Proxmox API queries that failed'),
+  troubles: z.array(siteProblemSchema).optional().describe('the cluster’s problems, most severe first'),
 })
 export type Cluster = z.infer<typeof cluster>
 
@@ -227,20 +229,25 @@ export type Clusters = z.infer<typeof clusters>
 
 export const historyQuery = z
   .strictObject({
-    cluster: z.string().min(1).max(253).optional().describe('required if there are several clusters'),
+    cluster: z.string().min(1).max(253).optional().describe('the cluster name; required if there are several clusters'),
     target: z
       .string()
       .min(1)
       .max(253)
       .optional()
-      .describe('a node, a guest (by number, ID or name) or `storage/NODE/NAME`; the default is the whole cluster'),
+      .describe(
+        'a node, a guest (by VMID, name, or an ID such as `qemu/100`) or `storage/NODE/NAME`; the default is the whole cluster',
+      ),
     metric: z.enum(HISTORY_METRICS),
     from: z.iso
       .datetime({ offset: true })
       .optional()
       .describe('the start of the range; the default is one hour before `to`'),
     to: z.iso.datetime({ offset: true }).optional().describe('the end of the range; the default is now'),
-    cf: z.enum(['AVERAGE', 'MAX']).default('AVERAGE').describe('the average of each interval, or its highest value'),
+    cf: z
+      .enum(['AVERAGE', 'MAX'])
+      .default('AVERAGE')
+      .describe('whether to return the average or the maximum of each interval'),
   })
   .refine(({ from, to }) => from === undefined || to === undefined || Date.parse(from) < Date.parse(to), {
     path: ['from'],
@@ -257,7 +264,7 @@ export const historyLine = z.object({
   points: z.array(
     z.object({
       timeS: z.number().describe('Unix time'),
-      value: z.number().nullable().describe('null if no value was recorded'),
+      value: z.number().nullable().describe('the recorded value, or null if there is none'),
     }),
   ),
 })
@@ -271,10 +278,13 @@ export const history = z.object({
   cf: z.enum(['AVERAGE', 'MAX']),
   from: isoTimestampSchema,
   to: isoTimestampSchema,
-  timeframe: z.enum(TIMEFRAMES.map(([name]) => name)).describe('the timeframe of the Proxmox round-robin data'),
-  resolutionS: z.number().nullable().describe('the seconds between points; null if there are fewer than two'),
+  timeframe: z.enum(TIMEFRAMES.map(([name]) => name)).describe('the Proxmox RRD timeframe that was queried'),
+  resolutionS: z
+    .number()
+    .nullable()
+    .describe('the interval between data points in seconds; null if there are fewer than two'),
   reaches: z.boolean().describe('false if the range starts before the oldest available data'),
-  firstDataS: z.number().optional().describe('the time of the first point that has a value'),
+  firstDataS: z.number().optional().describe('the Unix time of the first non-null data point'),
   lines: z.array(historyLine),
   missing: z.array(z.string()).describe('a message for each node that has no data or could not be queried'),
 })
@@ -286,21 +296,21 @@ export const CLUSTER_ROUTES = {
     method: 'GET',
     path: '/api/v1/clusters',
     on: 'both',
-    says: 'Each Proxmox cluster with its nodes, quorum margin, HA, storages, disagreements between nodes, and read errors.',
+    says: 'Lists each Proxmox cluster with its nodes, quorum margin, HA status, storage, disagreements between nodes, and failed queries.',
     answer: clusters,
   },
   guests: {
     method: 'GET',
     path: '/api/v1/clusters/:cluster/guests',
     on: 'both',
-    says: 'The guests of one cluster.',
+    says: 'Lists the guests in a cluster.',
     answer: guests,
   },
   history: {
     method: 'GET',
     path: '/api/v1/history',
     on: 'both',
-    says: 'The history of a metric, fetched from the round-robin data of Proxmox.',
+    says: 'Returns the history of a metric from the Proxmox RRD data.',
     query: historyQuery,
     answer: history,
   },

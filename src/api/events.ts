@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { isoTimestampSchema } from './values.ts'
 
 export const event = z.object({
-  id: z.int().optional().describe('increases with each event; missing if the event could not be stored'),
+  id: z.int().optional().describe('an increasing event ID; missing if the event could not be stored'),
   at: isoTimestampSchema,
   code: z.string().describe('a stable code, listed in docs/codes.md'),
   severity: z.enum(['debug', 'info', 'warning', 'critical']),
@@ -11,7 +11,7 @@ export const event = z.object({
   device: z.string().optional(),
   outlet: z.string().optional(),
   operation: z.string().optional().describe('the ID of the related power operation'),
-  guards: z.array(z.string()).optional().describe('codes of the guards that refused'),
+  guards: z.array(z.string()).optional().describe('codes of the safety guards that blocked the power cycle'),
 })
 export type Event = z.infer<typeof event>
 
@@ -25,8 +25,8 @@ export const eventsQuery = z.strictObject({
   code: z.string().max(64).optional().describe('return only events with this code'),
   operation: z.string().max(64).optional().describe('return only events for this power operation'),
   intent: z.string().max(64).optional().describe('former name of `operation`'),
-  since: isoTimestampSchema.optional().describe('return only events from this time on'),
-  after: z.coerce.number().int().min(0).optional().describe('return only events with a greater ID'),
+  since: isoTimestampSchema.optional().describe('return only events at or after this time'),
+  after: z.coerce.number().int().min(0).optional().describe('return only events with an ID higher than this'),
   limit: z.coerce
     .number()
     .int()

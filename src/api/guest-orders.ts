@@ -4,12 +4,12 @@ import type { Route } from './route.ts'
 import { singleLineString } from './values.ts'
 
 export const guestOrderRequest = z.strictObject({
-  by: singleLineString(255).describe('the caller, who is named in the event history'),
-  cluster: singleLineString(255).describe('the name of the cluster in the configuration'),
+  by: singleLineString(255).describe('the caller’s name, which is recorded in the event history'),
+  cluster: singleLineString(255).describe('the configured cluster name'),
   guest: z
     .string()
-    .regex(/^(?:qemu|lxc)\/\d{3,9}$/, 'an ID such as qemu/100 or lxc/101 is expected')
-    .describe('an ID such as `qemu/100` or `lxc/101`'),
+    .regex(/^(?:qemu|lxc)\/\d{3,9}$/, 'expected a guest ID such as qemu/100 or lxc/101')
+    .describe('the guest ID, such as `qemu/100` or `lxc/101`'),
 })
 
 const common = { method: 'POST', on: 'socket', body: guestOrderRequest, answer: orderResponse, noWith: 409 } as const
@@ -18,7 +18,7 @@ export const GUEST_ORDER_ROUTES = {
   startGuest: {
     ...common,
     path: '/api/v1/guests/start',
-    says: 'Starts a stopped guest that is set to start at boot and is not managed by HA. Responds once it runs.',
+    says: 'Starts a stopped guest that is set to start at boot and is not managed by HA. Responds once the guest is running.',
   },
   resumeGuest: {
     ...common,

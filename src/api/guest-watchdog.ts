@@ -5,8 +5,10 @@ import type { Route } from './route.ts'
 const shortString = z.string().min(1).max(200)
 
 const guestSelector = z.strictObject({
-  guest: shortString.describe('the guest’s name, its number, or an ID such as qemu/100'),
-  cluster: shortString.optional().describe('required if the guest’s name or ID exists in more than one cluster'),
+  guest: shortString.describe('the guest’s name, its VMID, or an ID such as qemu/100'),
+  cluster: shortString
+    .optional()
+    .describe('the cluster name; required if the guest’s name or ID exists in more than one cluster'),
 })
 const guestWatchdogRequest = guestSelector.extend({ by: shortString })
 
@@ -20,11 +22,11 @@ const guestWatchdogStatusSchema = z.object({
   node: z.string(),
   verdict: z.enum(WATCHDOG_VERDICTS),
   sentence: z.string(),
-  device: watchdogDeviceSchema.describe('the watchdog device that the VM currently has'),
+  device: watchdogDeviceSchema.describe('the VM’s current watchdog device'),
   pending: z
     .object({ device: watchdogDeviceSchema, sentence: z.string() })
     .optional()
-    .describe('the change that takes effect at the VM’s next start'),
+    .describe('the pending change that will take effect when the VM next starts'),
   inside: z
     .object({
       kernel: z.string(),
@@ -36,7 +38,7 @@ const guestWatchdogStatusSchema = z.object({
   trouble: z.string().optional().describe('why the guest’s operating system could not be inspected'),
   system: z.enum(GUEST_SYSTEMS).optional(),
   resets: z.object({ watchdog: z.number(), probable: z.number(), recovery: z.number() }),
-  untestable: z.string().optional().describe('why a test would be refused now'),
+  untestable: z.string().optional().describe('why the VM’s watchdog cannot be tested right now'),
 })
 export type GuestWatchdogResponse = z.infer<typeof guestWatchdogStatusSchema>
 
@@ -47,7 +49,7 @@ export const GUEST_WATCHDOG_ROUTES = {
     method: 'GET',
     path: '/api/v1/guest-watchdog',
     on: 'socket',
-    says: 'Inspects the watchdog of one VM. Takes a few seconds.',
+    says: 'Inspects a VM’s watchdog. Takes a few seconds.',
     query: guestSelector,
     answer: guestWatchdogStatusSchema,
   },
@@ -57,7 +59,11 @@ export const GUEST_WATCHDOG_ROUTES = {
     on: 'socket',
     says: 'Adds an i6300esb watchdog device to a VM. The VM is not restarted.',
     body: guestWatchdogRequest.extend({
-      action: watchdogActionSchema.optional().describe('the default is the VM’s current action, or `reset`'),
+      action: watchdogActionSchema
+        .optional()
+        .describe(
+          'the action to take when the VM’s watchdog expires; defaults to the current action, or `reset` if there is none',
+        ),
       inside: z.boolean().default(false).describe('also configure systemd in the guest to feed the watchdog'),
     }),
     answer: guestWatchdogStatusSchema,
@@ -66,7 +72,7 @@ export const GUEST_WATCHDOG_ROUTES = {
     method: 'POST',
     path: '/api/v1/guest-watchdog/disable',
     on: 'socket',
-    says: 'Removes the watchdog of a VM. The VM is not restarted.',
+    says: 'Removes a VM’s watchdog. The VM is not restarted.',
     body: guestWatchdogRequest,
     answer: guestWatchdogStatusSchema,
   },
@@ -74,15 +80,15 @@ export const GUEST_WATCHDOG_ROUTES = {
     method: 'POST',
     path: '/api/v1/guest-watchdog/test',
     on: 'socket',
-    says: 'Crashes the kernel of a VM to test its watchdog. Responds once the test has started.',
-    body: guestWatchdogRequest.extend({ confirm: shortString.describe('the name of the VM') }),
+    says: 'Crashes a VM’s kernel to test its watchdog. Responds once the test has started.',
+    body: guestWatchdogRequest.extend({ confirm: shortString.describe('the VM’s name, as confirmation') }),
     answer: watchdogTestSchema,
   },
   guestWatchdogTest: {
     method: 'GET',
     path: '/api/v1/guest-watchdog/last-test',
     on: 'socket',
-    says: 'The progress or result of the last test of a VM’s watchdog.',
+    says: 'Returns the progress or result of a VM’s most recent watchdog test.',
     query: guestSelector,
     answer: watchdogTestSchema,
   },

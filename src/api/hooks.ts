@@ -1,10 +1,10 @@
 import { z } from 'zod'
 
-const stringMap = z.record(z.string().min(1), z.string({ error: 'a string is expected' }))
-const httpUrlSchema = z.url({ protocol: /^https?$/, error: 'an http or https URL is expected' }).max(2048)
+const stringMap = z.record(z.string().min(1), z.string({ error: 'expected a string' }))
+const httpUrlSchema = z.url({ protocol: /^https?$/, error: 'expected an HTTP or HTTPS URL' }).max(2048)
 const timestampWithOffsetSchema = z.iso
-  .datetime({ offset: true, error: 'a time such as 2025-03-01T12:00:00Z is expected' })
-  .refine((text) => !Number.isNaN(Date.parse(text)), 'a time such as 2025-03-01T12:00:00Z is expected')
+  .datetime({ offset: true, error: 'expected a timestamp such as 2025-03-01T12:00:00Z' })
+  .refine((text) => !Number.isNaN(Date.parse(text)), 'expected a timestamp such as 2025-03-01T12:00:00Z')
 
 export const genericAlert = z
   .strictObject({
@@ -12,7 +12,7 @@ export const genericAlert = z
       .enum(['firing', 'resolved', 'notice'])
       .default('notice')
       .describe('a `notice` is sent once; `firing` lasts until the same alert is posted as `resolved`'),
-    title: z.string().min(1).max(255).optional().describe('the name of the alert, unless `labels` has an `alertname`'),
+    title: z.string().min(1).max(255).optional().describe('the alert name, used if `labels` has no `alertname`'),
     labels: stringMap.optional().describe('string labels that identify the alert and determine its routing'),
     severity: z
       .string()
@@ -23,12 +23,14 @@ export const genericAlert = z
     annotations: stringMap.optional().describe('additional strings that are stored with the alert'),
     runbookUrl: httpUrlSchema.optional(),
     link: httpUrlSchema.optional().describe('the URL of a page with more information'),
-    startsAt: timestampWithOffsetSchema.optional().describe('Default: now'),
-    endsAt: timestampWithOffsetSchema.optional().describe('only with `resolved`. Default: now'),
+    startsAt: timestampWithOffsetSchema.optional().describe('when the alert started. Default: now'),
+    endsAt: timestampWithOffsetSchema
+      .optional()
+      .describe('when the alert was resolved; allowed only if `status` is `resolved`. Default: now'),
   })
   .refine((alert) => alert.title !== undefined || (alert.labels?.alertname ?? '') !== '', {
     path: ['title'],
-    error: 'a title, or labels with an alertname, is expected',
+    error: 'either a title or an alertname label is required',
   })
   .refine((alert) => alert.endsAt === undefined || alert.status === 'resolved', {
     path: ['endsAt'],
@@ -40,12 +42,15 @@ export type GenericAlert = z.output<typeof genericAlert>
 export const hookResponse = z.object({
   accepted: z.int().describe('the number of alerts that were stored'),
   rejected: z.int().describe('the number of alerts that could not be parsed and were forwarded as text'),
-  reasons: z.array(z.string()).describe('the problems found, including those in accepted alerts'),
+  reasons: z.array(z.string()).describe('validation errors, including those found in accepted alerts'),
 })
 
 /** The body of a heartbeat. Unknown fields are ignored, because another version of the program may send more. */
 export const heartbeatBody = z.object({
-  status: z.enum(['ok', 'well', 'ill']).default('ok').describe('`ok` and `well` are the same'),
+  status: z
+    .enum(['ok', 'well', 'ill'])
+    .default('ok')
+    .describe('the sender’s health: `ok` (or its alias `well`) if healthy, `ill` if not'),
   reasons: z.array(z.string().max(2000)).max(100).default([]).describe('why the sender is unhealthy'),
   sender: z.string().max(255).optional().describe('the display name of the sender'),
 })
@@ -61,7 +66,9 @@ export const relayRequest = z.object({
 export const relayResponse = z.object({
   states: z
     .record(z.string(), z.enum(['delivered', 'held', 'unknown']))
-    .describe('for each key, whether the event was delivered to a channel, is queued here, or is unknown'),
+    .describe(
+      'for each key, whether the event was delivered to a channel, is queued on this relay (`held`), or is unknown',
+    ),
 })
 
 export type HookRoute = {
@@ -96,14 +103,14 @@ export const HOOKS = {
   heartbeats: {
     method: 'POST or GET',
     path: '/heartbeats/:name',
-    says: 'Receives a heartbeat from the sender with this name. The body is optional, and an invalid body still counts as a heartbeat.',
+    says: 'Receives a heartbeat from the named sender. The body is optional, and an invalid body still counts as a heartbeat.',
     body: heartbeatBody,
     answer: heartbeatResponse,
   },
   relay: {
     method: 'POST',
     path: '/relay/states',
-    says: 'Tells the peer alert relay which notifications this relay has delivered. The request requires the token that both relays share.',
+    says: 'Lets the other alert relay query which notifications this relay has delivered. Requires the token shared by both relays.',
     body: relayRequest,
     answer: relayResponse,
   },

@@ -65,18 +65,18 @@ const COMPONENT_SCHEMAS: Readonly<Record<string, z.ZodType>> = {
 }
 
 const INTRODUCTION = `The same API is served on the HTTP port and on the Unix socket \`control.sock\` in the state directory (mode 0660).
-The socket accepts every call from anyone who may open it. Anyone who reaches the port may read, unless \`http.read\` is
-\`login\` or the operation says otherwise. On the port, a change needs an operator's login or token, and the server sets
-\`by\` from it. See docs/access.md.
+Anyone who can open the socket has full access. Anyone who can reach the port has read access, unless \`http.read\` is
+\`login\` or the operation says otherwise. Changes made over HTTP require an operator login or token, and the server sets
+\`by\` to the authenticated caller. See docs/access.md.
 
-Responses may gain fields. An optional field is missing if it has no value.`
+Future versions may add fields to responses. Optional fields are omitted if they have no value.`
 
 const HOOK_ACCESS_NOTE =
-  'Available only on the HTTP port, and only if the configuration enables it. The endpoint never redirects, and status 200 means that the payload has been written to disk. See docs/hooks.md.'
+  'Available only on the HTTP port, and only if enabled in the configuration. The endpoint never redirects, and status 200 means that the payload has been written to disk. See docs/hooks.md.'
 
 const SECURITY_SCHEMES = {
-  token: { type: 'http', scheme: 'bearer', description: 'An API token from `proxmox-watchdog tokens add`.' },
-  hookToken: { type: 'http', scheme: 'bearer', description: 'The token that the configuration sets for the hook.' },
+  token: { type: 'http', scheme: 'bearer', description: 'An API token created with `proxmox-watchdog tokens add`.' },
+  hookToken: { type: 'http', scheme: 'bearer', description: 'The token configured for the webhook.' },
   hookLogin: { type: 'http', scheme: 'basic' },
   hookQuery: { type: 'apiKey', in: 'query', name: 'token' },
 }
@@ -149,7 +149,7 @@ function healthCheck(operationId: string, healthy: string): OpenApiOperation {
   const content = jsonContent({
     anyOf: [schemaRef('Health'), inputSchema(z.object({ live: z.boolean(), ready: z.boolean() }))],
   })
-  const access = 'If `http.read` is `login`, a caller without a login gets only `live` and `ready`.'
+  const access = 'If `http.read` is `login`, unauthenticated callers receive only `live` and `ready`.'
   return {
     operationId,
     description: `A health check for load balancers and Kubernetes. ${access}\n\n${describeFormerNames('health')}`,
@@ -169,11 +169,11 @@ const OTHER_ROUTES: Readonly<Record<string, OpenApiOperation>> = {
   },
   '/pve': {
     operationId: 'pveMetrics',
-    description: 'The clusters under the metric names of prometheus-pve-exporter. See docs/prometheus-setup.md.',
+    description: 'Cluster metrics with the same names as in prometheus-pve-exporter. See docs/prometheus-setup.md.',
     query: z.object({
-      target: z.string().optional().describe('a cluster or a node; required if there are several clusters'),
-      cluster: z.string().optional().describe('`0` or `false` omits the metrics of the cluster'),
-      node: z.string().optional().describe('`0` or `false` omits the metrics of the node'),
+      target: z.string().optional().describe('the cluster or node to scrape; required if there are several clusters'),
+      cluster: z.string().optional().describe('set to `0` or `false` to omit cluster metrics'),
+      node: z.string().optional().describe('set to `0` or `false` to omit node metrics'),
     }),
     responses: {
       ...METRICS_RESPONSES,
@@ -183,17 +183,20 @@ const OTHER_ROUTES: Readonly<Record<string, OpenApiOperation>> = {
   '/healthz': healthCheck('healthz', 'The probe loop is running and the state database is writable.'),
   '/readyz': healthCheck(
     'readyz',
-    'The probe loop is running, the state database is writable, and the first probe round has finished.',
+    'The probe loop is running, the state database is writable, and the initial probes have finished.',
   ),
   [OPENID_START_PATH]: {
     operationId: 'startOpenId',
-    description: 'Starts a login with OpenID Connect in a browser. Available only on the HTTP port.',
-    query: z.object({ to: z.string().optional().describe('the part of the page to return to, such as `#/alerts/7`') }),
+    description: 'Starts an OpenID Connect login in the browser. Available only on the HTTP port.',
+    query: z.object({
+      to: z.string().optional().describe('the web UI location to return to after login, such as `#/alerts/7`'),
+    }),
     responses: REDIRECT_RESPONSES,
   },
   [OPENID_CALLBACK_PATH]: {
     operationId: 'finishOpenId',
-    description: 'The identity provider sends the browser back to this address. Available only on the HTTP port.',
+    description:
+      'The OpenID Connect callback that the identity provider redirects to after login. Available only on the HTTP port.',
     responses: REDIRECT_RESPONSES,
   },
 }
@@ -202,7 +205,7 @@ const ACCESS_NOTES = {
   both: '',
   port: 'Available only on the HTTP port.',
   socket: 'Available only on the Unix socket.',
-  viewer: 'On the HTTP port, the caller must be logged in or connect from this machine.',
+  viewer: 'On the HTTP port, the caller must be logged in or connect from localhost.',
   operator: 'On the HTTP port, the caller must have the operator role.',
 }
 
@@ -231,7 +234,7 @@ function describeFormerNames(route: string): string {
 
 function errorResponse(): object {
   const rows = Object.entries(API_ERRORS).map(([code, [status, says]]) => `| \`${code}\` | ${status} | ${says} |`)
-  const description = ['The call failed.', '', '| code | status | meaning |', '|---|---|---|', ...rows].join('\n')
+  const description = ['The request failed.', '', '| code | status | meaning |', '|---|---|---|', ...rows].join('\n')
   return { description, content: jsonContent(schemaRef('Error')) }
 }
 

@@ -10,17 +10,19 @@ const instance = z.object({
   hostsUp: z
     .int()
     .optional()
-    .describe('the number of hosts that the instance sees as up; missing without a recent report'),
+    .describe('the number of hosts that the instance reports as up; missing if it has not reported recently'),
   problems: z.array(z.string()),
-  differences: z.array(z.string()).describe('the settings in which its configuration differs from this instance’s'),
+  differences: z
+    .array(z.string())
+    .describe('the settings that differ between the listed instance and the responding instance'),
 })
 export type Instance = z.infer<typeof instance>
 
 export const instancePairSchema = z.object({
-  name: z.string().describe('the name of this instance'),
+  name: z.string().describe('the name of the responding instance'),
   role: z.enum(['leader', 'follower', 'detached']),
   leader: z.object({ name: z.string(), url: z.string().optional(), since: pastTimeSchema.optional() }).optional(),
-  etcdError: z.string().optional().describe('why etcd cannot be used'),
+  etcdError: z.string().optional().describe('why etcd is unavailable'),
   instances: z.array(instance),
 })
 export type Pair = z.infer<typeof instancePairSchema>

@@ -6,21 +6,21 @@ import { durationMsSchema, pastTimeSchema, singleLineString } from './values.ts'
 const patchedGuest = z.strictObject({
   name: singleLineString(255),
   state: z.enum(PATCH_STATES),
-  step: singleLineString(200).optional().describe('the running task, or the one that failed'),
+  step: singleLineString(200).optional().describe('the Ansible task that is running or has failed'),
   error: singleLineString(600).optional(),
   packages: z.int().min(0).optional().describe('the number of packages to update'),
-  held: z.int().min(0).optional().describe('packages that apt held back'),
+  held: z.int().min(0).optional().describe('the number of packages that apt held back'),
   reboot: z.enum(['done', 'due']).optional(),
-  wayBack: singleLineString(600).optional().describe('how to undo the change'),
+  wayBack: singleLineString(600).optional().describe('instructions for rolling back the guest'),
   skipped: singleLineString(200).optional().describe('why the guest cannot be patched'),
 })
 
 export const patchReport = z.strictObject({
-  run: z.string().regex(/^[\w-]{1,64}$/, 'letters, digits, _ and - are expected, at most 64'),
+  run: z.string().regex(/^[\w-]{1,64}$/, 'expected 1 to 64 letters, digits, underscores or hyphens'),
   playbook: singleLineString(255).optional(),
   guests: z.array(patchedGuest).default([]).describe('the guests whose state has changed'),
   ended: z.boolean().optional(),
-  error: singleLineString(600).optional().describe('why the run ended before the playbook finished'),
+  error: singleLineString(600).optional().describe('why the run stopped before the playbook finished'),
 })
 
 export const patchRun = z.object({
@@ -28,7 +28,7 @@ export const patchRun = z.object({
   playbook: z.string().optional(),
   state: z.enum(['running', 'succeeded', 'failed']),
   started: pastTimeSchema,
-  reported: pastTimeSchema.describe('the time of the last report, which is the end time of a finished run'),
+  reported: pastTimeSchema.describe('when the run last reported progress; for a finished run, this is its end time'),
   sentence: z.string(),
   guests: z.array(patchedGuest),
 })
@@ -49,7 +49,7 @@ export const PATCHING_ROUTES = {
     method: 'GET',
     path: '/api/v1/inventory',
     on: 'socket',
-    says: 'The guests as Ansible hosts, in the order in which they are patched.',
+    says: 'Returns the guests as an Ansible inventory, in patching order.',
     answer: z.object({
       hosts: z.array(
         z.object({ name: z.string(), groups: z.array(z.string()), vars: z.record(z.string(), z.unknown()) }),
@@ -60,14 +60,14 @@ export const PATCHING_ROUTES = {
     method: 'GET',
     path: '/api/v1/patching',
     on: 'both',
-    says: 'The last runs of guest patching, newest first.',
+    says: 'Lists recent guest patching runs, newest first.',
     answer: z.object({ runs: z.array(patchRun) }),
   },
   reportPatching: {
     method: 'POST',
     path: '/api/v1/patching/reports',
     on: 'socket',
-    says: 'Records the progress of an Ansible run. When the run ends, its summary is sent once.',
+    says: 'Records the progress of an Ansible run. A single summary notification is sent when the run finishes.',
     body: patchReport,
     answer: patchingResponse,
     noWith: 409,
@@ -77,8 +77,8 @@ export const PATCHING_ROUTES = {
     path: '/api/v1/patching/restore-points',
     on: 'socket',
     says:
-      'Takes a snapshot of a guest or finds a verified backup (`protect`), rolls the guest back, or removes those ' +
-      'snapshots (`release`). Responds when the Proxmox task has ended.',
+      'Takes a snapshot of a guest or finds a verified backup (`protect`), rolls the guest back (`roll-back`), or removes the ' +
+      'pre-patch snapshots (`release`). Responds once the Proxmox task has finished.',
     body: restorePointRequest,
     answer: patchingResponse.extend({
       snapshot: z.string().optional(),

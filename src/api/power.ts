@@ -6,17 +6,20 @@ export const codedErrorSchema = z.object({ code: z.string(), sentence: z.string(
 export const outlet = z.object({
   device: z.string(),
   outlet: z.string().describe('the configured number or name of the outlet; empty for a BMC'),
-  label: z.string().optional().describe('the label from the configuration'),
+  label: z.string().optional().describe('the configured outlet label'),
   alias: z.string().optional().describe('the name of the outlet on the device'),
   host: z.string().optional().describe('the host that the outlet powers'),
   cluster: z.string().optional(),
-  level: z.int().optional().describe('the rank among the host’s power devices: 0 is the primary, 1 the fallback'),
+  level: z
+    .int()
+    .optional()
+    .describe('which of the host’s power devices the outlet belongs to: 0 for the primary, 1 for the fallback'),
   state: z.enum(['on', 'off', 'unknown']),
   watts: z.number().optional(),
   maxWatts: z.number().optional().describe('the configured power limit'),
   overLimit: z.boolean(),
   protected: z.boolean().describe('whether the outlet can only be switched manually, with --protected'),
-  read: pastTimeSchema.optional().describe('when the outlet was last read'),
+  read: pastTimeSchema.optional().describe('when the outlet’s state was last read'),
   offByUs: z.boolean().describe('whether the watchdog turned the outlet off and must turn it on again'),
   deviceTimer: futureTimeSchema.optional().describe('when a timer inside the device will turn the outlet on'),
   offByPersonSince: pastTimeSchema.optional(),
@@ -28,13 +31,13 @@ export type Outlet = z.infer<typeof outlet>
 export const device = z.object({
   name: z.string(),
   driver: z.string(),
-  reachable: z.boolean().nullable().describe('null until the device has been checked'),
+  reachable: z.boolean().nullable().describe('whether the power device is reachable; null until it has been checked'),
   since: pastTimeSchema.optional(),
   failures: z.int().describe('the number of consecutive failed checks'),
   identityOk: z.boolean().optional().describe('whether the device’s identity matches the one recorded on first use'),
   pinned: z.object({ deviceId: z.string(), model: z.string(), since: pastTimeSchema }).optional(),
   lastError: codedErrorSchema.optional(),
-  faults: z.array(codedErrorSchema).optional().describe('faults that make the outlets of hosts unreliable'),
+  faults: z.array(codedErrorSchema).optional().describe('device faults that make the hosts’ outlets unreliable'),
 })
 export type Device = z.infer<typeof device>
 
@@ -46,7 +49,7 @@ export const outletStepSchema = z.object({
   outlet: z.string(),
   step: z.enum(['planned', 'arming', 'turning-off', 'off', 'turning-on', 'settling', 'on']),
   attempts: z.int().describe('the number of attempts at the current step'),
-  state: z.enum(['on', 'off', 'unknown']).optional().describe('the most recently read state'),
+  state: z.enum(['on', 'off', 'unknown']).optional().describe('the last known outlet state'),
   watts: z.number().optional(),
   owesOn: z.boolean().describe('whether the watchdog turned the outlet off and has not yet verified that it is on'),
   deviceTimer: futureTimeSchema.optional(),
@@ -60,8 +63,8 @@ export const operation = z.object({
   purpose: z.string(),
   reason: z.string(),
   barrier: z.enum(['checking', 'all-off', 'holding', 'all-on', 'stuck']),
-  level: z.int().describe('the power devices in use: 0 is the primary, 1 the fallback'),
-  basis: z.array(z.string()).describe('the evidence for the decision'),
+  level: z.int().describe('which power devices are in use: 0 for the primary, 1 for the fallback'),
+  basis: z.array(z.string()).describe('the evidence that led to the power operation'),
   created: pastTimeSchema,
   holdMs: z.number(),
   holdEnds: futureTimeSchema.optional(),
@@ -97,13 +100,13 @@ const switchOrder = z
     goal: z.enum(['on', 'off', 'cycle']),
     reason: reasonSchema,
     protected: z.boolean().default(false).describe('switch the outlet even if it is protected'),
-    verify: z.boolean().optional().describe('run a supervised cycle that verifies the outlet mapping'),
+    verify: z.boolean().optional().describe('run a supervised power cycle that verifies the outlet mapping'),
     holdMs: z
       .int()
       .min(0)
       .max(86_400_000)
       .optional()
-      .describe('the time between OFF and ON; overrides the configured time'),
+      .describe('how long the outlet stays off during a power cycle; overrides the configured value'),
     untilMs: z
       .union([durationMsSchema, z.literal('release')])
       .optional()
@@ -111,11 +114,11 @@ const switchOrder = z
   })
   .refine((order) => order.goal !== 'off' || order.untilMs !== undefined, {
     path: ['untilMs'],
-    message: 'turning off requires a duration in milliseconds, or "release"',
+    message: 'turning the power off requires a duration in milliseconds, or "release"',
   })
   .refine((order) => order.verify !== true || order.goal === 'cycle', {
     path: ['verify'],
-    message: 'only a cycle can verify a mapping',
+    message: 'verifying an outlet mapping requires a power cycle',
   })
 
 export const orderRequestSchema = z.discriminatedUnion('order', [

@@ -7,17 +7,20 @@ import { futureTimeSchema, pastTimeSchema } from './values.ts'
 const severity = z.enum(ALERT_SEVERITIES)
 
 export const problemSchema = z.object({
-  id: z.string().describe('stays the same while the problem lasts, such as `host/pve3`'),
+  id: z.string().describe('an ID such as `host/pve3` that stays the same for as long as the problem persists'),
   kind: z.enum(PROBLEM_KINDS),
-  severity: severity.describe('how to present the problem; planned work is always `info`'),
-  planned: z.boolean().describe('whether this is planned work that has neither failed nor overrun'),
+  severity: severity.describe('the severity to display; planned work is always `info`'),
+  planned: z.boolean().describe('whether this is planned work that has neither failed nor taken longer than expected'),
   title: z.string(),
   detail: z.string().optional(),
-  doing: z.string().optional().describe('what the watchdog is doing about it'),
+  doing: z.string().optional().describe('what the watchdog is doing about the problem'),
   due: z
-    .object({ what: z.string().describe('what happens then, such as `back` or `ends`'), at: futureTimeSchema })
+    .object({
+      what: z.string().describe('a short label for what is expected at that time, such as `back` or `ends`'),
+      at: futureTimeSchema,
+    })
     .optional()
-    .describe('when the current action is expected to end'),
+    .describe('when the current action is expected to finish'),
   needsPerson: z.boolean(),
   action: z.string().optional().describe('what the operator needs to know or do'),
   consequences: z.array(z.object({ sentence: z.string(), severity, alert: z.int().optional() })),
@@ -26,10 +29,12 @@ export const problemSchema = z.object({
   cluster: z.string().optional(),
   guest: z.string().optional(),
   storage: z.string().optional(),
-  alerts: z.array(z.int()).describe('the IDs of its alerts; acknowledging the first acknowledges the problem'),
+  alerts: z
+    .array(z.int())
+    .describe('the IDs of the problem’s alerts; acknowledge the first alert to acknowledge the problem'),
   acknowledgedBy: z.string().optional(),
-  silenced: z.boolean().describe('whether all of its alerts are silenced'),
-  runbook: z.string().optional().describe('the anchor of its section in the runbook'),
+  silenced: z.boolean().describe('whether all of the problem’s alerts are silenced'),
+  runbook: z.string().optional().describe('the anchor of the runbook section for this problem'),
 })
 export type Problem = z.infer<typeof problemSchema>
 
@@ -38,7 +43,7 @@ export const PROBLEM_ROUTES = {
     method: 'GET',
     path: '/api/v1/problems',
     on: 'both',
-    says: 'The current problems and planned work, most important first, each with its consequences.',
+    says: 'Lists current problems and planned work with their consequences, most important first.',
     answer: z.object({ problems: z.array(problemSchema) }),
   },
 } as const satisfies Record<string, Route>

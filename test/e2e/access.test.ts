@@ -31,7 +31,9 @@ test('accounts can be managed before the first start and while the daemon runs, 
     applied: ['http'],
     needsRestart: [],
   })
-  await daemon.reports('operator-asked', ({ sentence }) => sentence.startsWith('web:anna asked for a reload'))
+  await daemon.reports('operator-asked', ({ sentence }) =>
+    sentence.startsWith('web:anna asked for a configuration reload'),
+  )
   expect((await daemon.get('/metrics')).status).toBe(401)
   const token = (await command('tokens add prometheus')).out.trim()
   const prometheus = new Caller(url, { authorization: `Bearer ${token}` })

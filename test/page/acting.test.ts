@@ -47,7 +47,7 @@ test('an action without a login asks for one, and runs only after the right pass
   const page = await visit('', SCREENS.phone)
   await button(page, 'Pause').tap()
   await logIn(dialog(page), 'admin', 'a wrong password')
-  await shows(dialog(page), 'The name or the password is wrong.')
+  await shows(dialog(page), 'Incorrect username or password.')
   await logIn(dialog(page), 'admin')
   await shows(dialog(page), /What will happen/i)
   expect(reported()).not.toContain('admin')

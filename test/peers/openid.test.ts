@@ -67,7 +67,7 @@ it('a viewer is redirected only to the page after login, and the role follows th
 })
 
 it.each([
-  ['guest', 'not in any group', 'the claim groups is ["guests"]'],
+  ['guest', 'not in any group', 'their groups claim is ["guests"]'],
   ['unknown', 'did not confirm', 'access_denied'],
 ])('%s is refused, and the log says why', async (name, words, logged) => {
   await expectRefusal(await callbackFor(name), words)

@@ -142,7 +142,7 @@ describe('reading', () => {
     const stream = await fetch(`${served.url}/api/v1/page/stream`, { headers: viewer.headers })
     expect(stream.status).toBe(200)
     removeAccount(served.directory, 'token', 'viewer')
-    expect((await viewer.call(PAGE)).text).toContain('wrong or was removed')
+    expect((await viewer.call(PAGE)).text).toContain('invalid or has been removed')
     await stream.text()
   })
 })
