@@ -16,7 +16,7 @@ export function exitOnInternalError(log: Pick<Log, 'fatal'>): () => void {
     try {
       log.fatal(
         { trace },
-        'Internal error: the watchdog is exiting. After a restart, it restores power to any outlets that it left off.',
+        'Internal error: the watchdog is exiting. After a restart, it will restore power to any outlets that it left off.',
       )
     } finally {
       process.exit(EXIT_SOFTWARE)

@@ -64,7 +64,7 @@ export async function runDaemon(options: RunOptions): Promise<ExitReason> {
   onStopSignals(
     (signal) => {
       log.info(
-        `${signal}: stopping; outlets that the watchdog turned off are turned on first. A second signal stops it at once.`,
+        `${signal}: stopping. Any outlets that the watchdog turned off will be turned back on first. Send a second signal to exit immediately.`,
       )
       ending.resolve('ok')
     },
@@ -123,7 +123,10 @@ function outletsLeftOffWarnings({ env, stateDirectory }: RunOptions): string[] {
     )
   const more = names.length - MAX_LISTED_OUTLETS
   return more > 0
-    ? [...sentences, `And ${more} more: each outlet that is still off is recorded in a file in ${breadcrumbs.folder}.`]
+    ? [
+        ...sentences,
+        `... and ${more} more. For all outlets that are still off, see the files in ${breadcrumbs.folder}.`,
+      ]
     : sentences
 }
 
@@ -142,7 +145,7 @@ async function superviseSignals(
   process.on('SIGHUP', onReload)
   const { http } = started
   const tcp = http.tcp()
-  if (tcp.ok) log.info(`Serving the page, /metrics, /healthz and /api/v1 on port ${tcp.port}.`)
+  if (tcp.ok) log.info(`Serving the web page, /metrics, /healthz and /api/v1 on port ${tcp.port}.`)
   const end = await ending.promise
   const lastResort = forceExitAfter(FORCE_EXIT_MS)
   const deadline = setTimeout(() => hurry.abort(), GRACEFUL_STOP_TIMEOUT_MS)

@@ -72,7 +72,7 @@ export async function startDaemon(options: StartOptions): Promise<StartedDaemon 
     retentionMs: configuration.history.keepMs,
     now: () => options.clock.now(),
     onUnreadableAlert: ({ table, id, reason }) =>
-      options.log.error(`A stored alert record could not be used and was set aside: ${table}/${id} (${reason}).`),
+      options.log.error(`A stored alert record is invalid and was set aside: ${table}/${id} (${reason}).`),
   })
   const breadcrumbs = openBreadcrumbFolder(configuration.stateDirectory)
   if (!opened.ok && !mustRunWithoutStore(opened, breadcrumbs)) {
@@ -83,7 +83,7 @@ export async function startDaemon(options: StartOptions): Promise<StartedDaemon 
   const found = opened.ok ? opened.found : { unreadable: [], recovered: 'corrupt' as const, sentence: opened.sentence }
   for (const row of found.unreadable) {
     options.log.error(
-      `A row in the state database is invalid and was set aside: ${row.collection}/${row.key} (${row.reason}).`,
+      `A record in the state database is invalid and was set aside: ${row.collection}/${row.key} (${row.reason}).`,
     )
   }
   const daemon = await createDaemon(options, configuration, store, breadcrumbs)
@@ -111,7 +111,7 @@ function stateDirectoryFailure({ code, sentence }: StoreFailure, configuration: 
   const { stateDirectory } = configuration
   if (!UNUSABLE_DIRECTORY_CODES.includes(code)) return { ok: false, code: 'state', sentences: [sentence] }
   const isVolume = code === 'read-only' && stateDirectory === DEFAULT_STATE_DIRECTORY
-  const remedy = isVolume ? 'Mount it read-write.' : stateDirectoryHint(configuration)
+  const remedy = isVolume ? 'Mount the state directory read-write.' : stateDirectoryHint(configuration)
   const owes = openBreadcrumbFolder(stateDirectory).owes()
   const wasRight = owes || existsSync(stateFile(stateDirectory))
   return { ok: false, code: wasRight ? 'state' : 'configuration', sentences: [`${sentence} ${remedy}`] }
@@ -125,7 +125,7 @@ function stateDirectoryHint({ file, stateDirectory }: Configuration): string {
   const own = process.getuid?.()
   const firstLook = 'To try the watchdog as an ordinary user, add `--state-directory ./state`.'
   if (owner === undefined || owner === own) return firstLook
-  return `It belongs to user ${owner}, but the watchdog runs as user ${own}. For a container's volume, run \`chown -R ${own}:${process.getgid?.()}\`. ${firstLook}`
+  return `The directory belongs to user ${owner}, but the watchdog runs as user ${own}. For a container's volume, run \`chown -R ${own}:${process.getgid?.()}\`. ${firstLook}`
 }
 
 function ownerOf(path: string): number | undefined {
@@ -155,12 +155,12 @@ function describeStateLoss(
 ): string | undefined {
   if (found.recovered !== undefined) return `${found.sentence ?? 'The state was corrupt.'} Nothing was deleted.`
   if (found.created === true && breadcrumbs.names().length > 0) {
-    return `There was no state in ${stateDirectory}, only files that record which outlets the watchdog turned off. The state was lost, and a new database was created.`
+    return `The state database in ${stateDirectory} was lost, so a new one was created. Only the files that record which outlets the watchdog turned off were found.`
   }
   if (found.unreadable.length === 0) return undefined
   if (found.unreadable.length === 1)
-    return `1 row of the state in ${stateDirectory} could not be used and was set aside.`
-  return `${found.unreadable.length} rows of the state in ${stateDirectory} could not be used and were set aside.`
+    return `1 record in the state database in ${stateDirectory} is invalid and was set aside.`
+  return `${found.unreadable.length} records in the state database in ${stateDirectory} are invalid and were set aside.`
 }
 
 /**

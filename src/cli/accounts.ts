@@ -17,7 +17,7 @@ export function addUser(cli: Cli, name: string, role: Role): Promise<Exit> {
     const given = await readNewPassword(directory, name)
     if (!given.ok) return given
     const added = await manage.addUser(directory, { name, role, password: given.password })
-    if (added.ok) cli.terminal.out(`The ${role} ${name} can now log in to the watchdog whose state is in ${directory}.`)
+    if (added.ok) cli.terminal.out(`The ${role} ${name} can now log in (state directory: ${directory}).`)
     return added
   })
 }
@@ -112,7 +112,9 @@ async function readNewPassword(directory: string, name: string): Promise<StoreRe
   const password = await askSecret(`New password for ${name}`)
   const again = password === undefined ? undefined : await askSecret('Repeat the password')
   if (password === undefined || again === undefined) return failure('invalid', 'Nothing was changed.')
-  return password === again ? { ok: true, password } : failure('invalid', 'The passwords differ. Nothing was changed.')
+  return password === again
+    ? { ok: true, password }
+    : failure('invalid', 'The passwords do not match. Nothing was changed.')
 }
 
 async function readPipedPassword(): Promise<StoreResult<{ password: string }>> {

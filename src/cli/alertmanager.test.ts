@@ -31,7 +31,7 @@ describe('alertmanager check', () => {
     for (const file of ['not-yaml.yml', 'empty.yml', 'another-file.yml', 'none.yml']) {
       expect(await check(join(GOLDEN, file))).toMatchObject({ code: 78, out: '', err: expect.stringContaining(file) })
     }
-    expect((await check(join(GOLDEN, 'none.yml'))).err).toContain('cannot be read (ENOENT)')
+    expect((await check(join(GOLDEN, 'none.yml'))).err).toMatch(/Could not read .*none\.yml \(ENOENT\)/)
   })
 
   it('alertmanager check accepts the same file encodings as Alertmanager', () => {

@@ -47,7 +47,7 @@ describe('alerts', () => {
     alerting.silenced = []
     expect((await ask('silences')).out).toBe('Nothing is silenced.\n')
     expect((await ask('dead')).out).toContain('not-found: it answered 404: Unknown Webhook')
-    expect((await ask('dead', '--channel', 'phone')).out).toBe('There are no dead letters.\n')
+    expect((await ask('dead', '--channel', 'phone')).out).toBe('There are no dead letters (undeliverable messages).\n')
     expect(deliveries.parse(await json('dead')).deliveries.map(({ id }) => id)).toEqual([22, 19])
   })
 
@@ -83,7 +83,7 @@ describe('alerts', () => {
   ])('alerts %j sends the matching request', async (args, asked) => {
     const { code, out, err } = await ask(...args)
     expect([code, err]).toEqual([0, ''])
-    expect(out).toBe(args[0] === 'silence' ? 'Done. `alerts unsilence 7` ends it.\n' : 'Done.\n')
+    expect(out).toBe(args[0] === 'silence' ? 'Done. To end the silence early, run `alerts unsilence 7`.\n' : 'Done.\n')
     expect(alerting.asked).toEqual([asked])
   })
 

@@ -50,7 +50,9 @@ export async function listDeadLetters(
   const channel = await canonicalName(found.client, 'channel', options.channel)
   const query = { state: 'dead', channel, limit }
   return printReply(cli, await found.client.call('deliveries', { query }), options, ({ deliveries }, canvas) =>
-    deliveries.length === 0 ? 'There are no dead letters.' : deadLettersTable(deliveries, canvas).join('\n'),
+    deliveries.length === 0
+      ? 'There are no dead letters (undeliverable messages).'
+      : deadLettersTable(deliveries, canvas).join('\n'),
   )
 }
 
@@ -89,7 +91,11 @@ export async function createSilence(
   const body = { by: requesterName(cli.env), matchers, forMs: lasting.ms, comment: options.comment }
   const reply = await found.client.call('silence', { body })
   const id = reply.ok && reply.value.ok ? reply.value.id : undefined
-  return printActionResult(cli, reply, id === undefined ? '' : ` \`alerts unsilence ${id}\` ends it.`)
+  return printActionResult(
+    cli,
+    reply,
+    id === undefined ? '' : ` To end the silence early, run \`alerts unsilence ${id}\`.`,
+  )
 }
 
 export async function removeSilence(cli: Cli, id: number): Promise<Exit> {

@@ -15,7 +15,7 @@ export async function durationOf(option: string, text: string): Promise<ParsedDu
   const { parseDuration } = await import('../config/values.ts')
   const ms = parseDuration(text)
   if (ms !== undefined && ms >= 1000 && ms <= MAX_DURATION_MS) return { ok: true, ms: Math.round(ms) }
-  const sentence = `${option} ${text}: a duration such as 90s, 30m or 2h is expected, from 1s to 366d.`
+  const sentence = `${option} ${text}: expected a duration from 1s to 366d, such as 90s, 30m or 2h.`
   return { ok: false, exit: 'usage', sentence }
 }
 
@@ -24,7 +24,7 @@ export function numberArgument(min: number, max: number): (text: string) => numb
   return (text) => {
     const value = Number(text)
     if (/^\d+$/.test(text) && value >= min && value <= max) return value
-    throw new InvalidArgumentError(`A whole number from ${min} to ${max} is expected.`)
+    throw new InvalidArgumentError(`Expected a whole number from ${min} to ${max}.`)
   }
 }
 

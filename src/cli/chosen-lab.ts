@@ -17,14 +17,12 @@ export async function selectLab(
   const number = lab ?? first
   if (number !== undefined && running.includes(number)) {
     if (lab === undefined && others.length > 0) {
-      cli.terminal.err(
-        `Labs ${running.join(', ')} are running. This is lab ${number}; use --lab NUMBER for another one.`,
-      )
+      cli.terminal.err(`Labs ${running.join(', ')} are running. Using lab ${number}; select another with --lab NUMBER.`)
     }
     return { ok: true, paths: labPaths(labDirectory(cli.env, number)) }
   }
   for (const sentence of foreign) cli.terminal.err(sentence)
-  const which = lab === undefined ? 'No lab is running.' : `You have no running lab with the number ${lab}.`
+  const which = lab === undefined ? 'No lab is running.' : `Lab ${lab} is not running under your user.`
   const exit = foreign.length > 0 ? 'noPermission' : 'unavailable'
   return { ok: false, exit, sentence: `${which} Start one in another terminal: proxmox-watchdog lab.` }
 }

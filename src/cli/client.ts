@@ -67,7 +67,7 @@ export class Client {
   }
 
   #incompatibleServerError(what: string): CliFailure {
-    const sentence = `The program on ${this.path} is not compatible with this version (${what}): restart the watchdog after an update.`
+    const sentence = `The program listening on ${this.path} is not compatible with this version (${what}). If you have just upgraded, restart the watchdog.`
     return { ok: false, exit: 'protocol', sentence }
   }
 
@@ -191,7 +191,7 @@ async function readStateDirectory(file: string): Promise<{ directory: string | u
     text = decodeText(readFileSync(file))
   } catch (error) {
     const reason = (error as NodeJS.ErrnoException).code ?? 'unknown'
-    return { sentence: `The configuration ${file} cannot be read (${reason}).` }
+    return { sentence: `Could not read the configuration file ${file} (${reason}).` }
   }
   // Skip the YAML parser if the file does not mention the key, because loading the parser takes longer than most
   // commands.

@@ -163,7 +163,9 @@ describe('without a watchdog', () => {
     expect(await words(['status', '--config', file])).toContain(`${directory}/somewhere/control.sock`)
     expect(await words(['status'], { PROXMOX_WATCHDOG_CONFIG: file })).toContain(`${directory}/somewhere/control.sock`)
     expect(await words(['status'], { STATE_DIRECTORY: '/run/x:/run/y' })).toContain('/run/x/control.sock')
-    expect(await words(['status', '--config', '/nowhere.yaml'])).toContain('/nowhere.yaml cannot be read (ENOENT)')
+    expect(await words(['status', '--config', '/nowhere.yaml'])).toContain(
+      'Could not read the configuration file /nowhere.yaml (ENOENT)',
+    )
   })
 
   it('a command reports a server that is not a watchdog, hangs or disconnects', async () => {
@@ -193,7 +195,11 @@ describe('without a watchdog', () => {
       const path = mkdtempSync(join(directory, name))
       const server = listen(join(path, 'control.sock'))
       const ended = await run(['health', '--state-directory', path])
-      expect(ended, name).toMatchObject({ code, out: '', err: expect.stringMatching(/^(The program on|The watchdog)/) })
+      expect(ended, name).toMatchObject({
+        code,
+        out: '',
+        err: expect.stringMatching(/^(The program listening on|The watchdog)/),
+      })
       await new Promise((resolve) => server.close(resolve))
     }
   })

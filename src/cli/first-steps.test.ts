@@ -26,7 +26,10 @@ const withPassword = { KASA_PASSWORD: PASSWORD }
 describe('discover', () => {
   it('discover lists the outlets of a strip, numbered from 0', async () => {
     const { code, out, err } = await run(['discover', '127.0.0.1', ...ports(), ...account], withPassword)
-    expect([code, err]).toEqual([0, '`proxmox-watchdog init 127.0.0.1` writes a configuration for it.\n'])
+    expect([code, err]).toEqual([
+      0,
+      'To create a configuration for this device, run `proxmox-watchdog init 127.0.0.1`.\n',
+    ])
     const lines = out.split('\n')
     expect(lines[0]).toContain('HS300(US), klap-v2')
     expect(lines[1]).toMatch(/^OUTLET {2}LABEL +ALIAS +STATE/)
@@ -75,14 +78,14 @@ describe('init', () => {
     const hosts = ['--host', 'socket 0=127.0.0.2', '--host', 'socket 1=127.0.0.3']
     const args = ['init', '127.0.0.1', ...ports(), ...account, '--output', file, '--gateway', '127.0.0.1', ...hosts]
     const { code, out } = await run(args, withPassword)
-    expect([code, out]).toEqual([0, expect.stringContaining('mode dry-run')])
+    expect([code, out]).toEqual([0, expect.stringContaining('in dry-run mode')])
     const text = readFileSync(file, 'utf8')
     expect(text).toMatch(/^mode: dry-run$/m)
     expect(text).toContain('127.0.0.2')
     expect(text).not.toContain(PASSWORD)
     const checked = await run(['config', 'check', file], withPassword)
     expect(checked).toMatchObject({ code: 0, err: '' })
-    expect(checked.out).toContain('can be used: mode dry-run, 2 hosts, 1 power device, 1 reference, 0 channels.')
+    expect(checked.out).toContain('is valid: mode dry-run, 2 hosts, 1 power device, 1 reference, 0 channels.')
     expect(checked.out).not.toMatch(/\[(?:api-open|secret-in-clear)\]/)
     const shown = await run(['config', 'show', '--config', file], withPassword)
     expect(shown.code).toBe(0)
@@ -96,7 +99,10 @@ describe('init', () => {
   it('init warns about a host that matches no outlet, and lists the outlet names', async () => {
     const args = ['init', '127.0.0.1', ...ports(), ...account, '-o', '-', '--host', 'pve9=127.0.0.2']
     const { code, err } = await run(args, withPassword)
-    expect([code, err]).toEqual([0, expect.stringMatching(/no outlet is called pve9 \(there are socket 0, .*by hand/i)])
+    expect([code, err]).toEqual([
+      0,
+      expect.stringMatching(/no outlet is called pve9 \(available: socket 0, .*by hand/i),
+    ])
   })
 
   it('init can write to standard output, and writes nothing after an error', async () => {

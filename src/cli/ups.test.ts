@@ -127,7 +127,7 @@ test('ups plan applies the assumptions in its options, and reports risks', async
     code: 64,
     err: 'No UPS is called attic. Configured: rack.\n',
   })
-  expect((await command('ups', 'plan', '--runtime', 'soon')).err).toContain('a duration such as 90s')
+  expect((await command('ups', 'plan', '--runtime', 'soon')).err).toContain('a duration from 1s to 366d, such as 90s')
   const state = served.daemon.current
   const heard = state.upsNow.rack?.heard as NonNullable<NonNullable<(typeof state.upsNow)['rack']>['heard']>
   const low = { ...heard, runtimeMs: 60_000 }

@@ -167,7 +167,7 @@ describe.skipIf(why !== undefined)(`the image${why === undefined ? '' : `: ${why
     chownSync(volume, 10001, 10001)
     expect(await start(':ro')).toMatchObject({
       code: 78,
-      err: expect.stringMatching(/read-only\. Mount it read-write/),
+      err: expect.stringMatching(/read-only\. Mount the state directory read-write/),
     })
     const first = await containers.run(
       'podman',

@@ -90,7 +90,7 @@ function printTourSummary({ narrator, daemon, lab, clock }: TourContext, seen: r
   const violations = lab.state().violations.length
   narrator.printHeading('Summary')
   narrator.plain(
-    `  ${HUNG_HOST} was declared down ${durationText(at('host-down') - hungAt)} after it hung: ${state.policy.failureThreshold} rounds without a reply.`,
+    `  ${HUNG_HOST} was declared down ${durationText(at('host-down') - hungAt)} after it hung, having failed ${state.policy.failureThreshold} checks in a row.`,
   )
   narrator.plain(
     `  Its outlet was verified off ${durationText(at('outlets-off') - at('host-down'))} later, and stayed off for ${durationText(state.policy.offHoldMs)}.`,
@@ -99,7 +99,7 @@ function printTourSummary({ narrator, daemon, lab, clock }: TourContext, seen: r
     `  It responded again ${durationText(at('host-recovered') - at('cycle-done'))} after its outlet was verified on.`,
   )
   narrator.plain(
-    `  Total time to recovery: ${durationText(at('host-recovered') - hungAt)} in the lab, ${durationText((at('host-recovered') - hungAt) / clock.pace)} here.`,
+    `  Total time to recovery: ${durationText(at('host-recovered') - hungAt)} of simulated time, ${durationText((at('host-recovered') - hungAt) / clock.pace)} of real time.`,
   )
   narrator.plain(
     `  Power was cut ${cuts.length === 1 ? 'once' : `${cuts.length} times`} (${[...new Set(cuts)].join(', ')}); no other host was affected.`,
@@ -107,6 +107,6 @@ function printTourSummary({ narrator, daemon, lab, clock }: TourContext, seen: r
   if (violations > 0)
     narrator.plain(`  The strip recorded ${violations} protocol violations. This is an internal error.`)
   narrator.plain(
-    `  The cycle count of ${HUNG_HOST} stays at 1 of ${state.policy.maxCyclesPerOutage} until it has been healthy for ${durationText(state.policy.clearAfterHealthyMs)}.`,
+    `  ${HUNG_HOST} has used 1 of ${state.policy.maxCyclesPerOutage} allowed power cycles. The count will reset once it has been healthy for ${durationText(state.policy.clearAfterHealthyMs)}.`,
   )
 }

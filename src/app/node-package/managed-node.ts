@@ -54,7 +54,7 @@ export class ManagedNode {
       const runs = seen.pve === undefined ? 'is not a Proxmox VE node' : `runs Proxmox VE ${seen.pve}`
       return {
         ok: false,
-        sentence: `${this.name} ${runs}; the package is for versions 7 to 9. List the other nodes in \`nodes.hosts\`.`,
+        sentence: `${this.name} ${runs}; the package supports versions 7 to 9. To skip this host, list only supported nodes in \`nodes.hosts\`.`,
       }
     }
     const files = verb === 'install' ? packageDiff(seen) : []
@@ -87,7 +87,10 @@ export class ManagedNode {
     if (packageDiff(seen).length > 0)
       warn('package', `differs from the version bundled with this watchdog: ${this.#commandHint('install')}`)
     if (settings === undefined)
-      warn('settings', 'the node is not listed under `nodes`, so a power cycle does not wait for its network rescue')
+      warn(
+        'settings',
+        'the node is not listed under `nodes`, so a power cycle will not wait for it to repair its network',
+      )
     else if (settingsDiff(seen, settings).length > 0)
       warn('settings', `differ from the configuration: ${this.#commandHint('configure')}`)
     if (!this.#configuredCluster()?.features.includes('journals'))

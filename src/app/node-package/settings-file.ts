@@ -4,7 +4,8 @@ import { shellWord } from '../../core/visible.ts'
 
 type NodesConfiguration = NonNullable<Configuration['nodes']>
 
-const HEADER = '# Written from `nodes:` of the watchdog. `proxmox-watchdog nodes configure` overwrites changes.'
+const HEADER =
+  '# Generated from the watchdog configuration. `proxmox-watchdog nodes configure` will overwrite any edits.'
 
 /** Renders /etc/default/proxmox-watchdog-node for one node. `client` is the watchdog's address as that node sees it. */
 export function renderSettingsFile(

@@ -124,13 +124,13 @@ function endpointWarnings(
   return [
     ...(trust === 'nothing'
       ? [
-          `Its certificate is not verified, so an impostor could steal the token. Pin it: tls: { fingerprint: '${fingerprint ?? 'SHA-256'}' }`,
+          `The certificate is not verified, so an impostor could steal the token. Pin it: tls: { fingerprint: '${fingerprint ?? 'SHA-256'}' }`,
         ]
       : []),
     ...(clockOffsetS !== undefined && Math.abs(clockOffsetS) > MAX_CLOCK_OFFSET_S
       ? [`The node's clock is ${Math.abs(clockOffsetS)} s ${clockOffsetS > 0 ? 'ahead of' : 'behind'} the watchdog's.`]
       : []),
-    ...(quorate ? [] : ['It has no quorum.']),
+    ...(quorate ? [] : ['The node has no quorum.']),
   ]
 }
 

@@ -113,5 +113,7 @@ function mixedVersionHint(endpoints: readonly EndpointCheck[], major: number): s
   const reported = endpoints.filter(({ version }) => version !== undefined)
   const old = reported.filter(({ version }) => oldestMajorVersion([version]) === major)
   if (old.length === reported.length) return []
-  return [`# Run it on ${old[0]?.node ?? 'the node with the oldest version'}, and check again once all are upgraded.`]
+  return [
+    `# Run this command on ${old[0]?.node ?? 'the node with the oldest version'}, and check again once all nodes are upgraded.`,
+  ]
 }

@@ -63,7 +63,7 @@ export class GuestService {
         name,
         subject,
         holds: false,
-        sentence: 'The cluster of this VM is no longer monitored.',
+        sentence: 'This VM’s cluster is no longer monitored.',
       })
     }
   }

@@ -35,10 +35,10 @@ export type PresentedCertificate = Result<{ certificate: X509Certificate; isTrus
 
 const CONNECTION_ERRORS: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'refused the connection',
-  ENOTFOUND: 'has a name that DNS does not know',
-  EAI_AGAIN: 'has a name that cannot be looked up, because DNS does not respond',
+  ENOTFOUND: 'was not found in DNS',
+  EAI_AGAIN: 'could not be resolved because DNS is not responding',
   EHOSTUNREACH: 'cannot be reached from this machine',
-  ENETUNREACH: 'is in a network to which this machine has no route',
+  ENETUNREACH: 'is on a network that is unreachable from this machine',
   ETIMEDOUT: 'did not respond',
 }
 

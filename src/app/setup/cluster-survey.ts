@@ -153,7 +153,7 @@ export async function findNodeEndpoint(
   const [first] = seen
   if (first === undefined) return undefined
   const trouble = first.found.ok
-    ? `${first.url} presents a certificate that the cluster does not know.`
+    ? `${first.url} presents a certificate that does not match the one reported by the cluster.`
     : first.found.sentence
   return { url: first.url, trust: served?.isCustom ? { fingerprint: served.fingerprint } : 'ca', trouble }
 }

@@ -49,7 +49,7 @@ export function findInstallation(named: string | undefined, env: NodeJS.ProcessE
     return failure('permission', 'Only root can set up the service. Run: sudo proxmox-watchdog setup')
   }
   const read = existsSync(file) ? readConfigurationFile(file) : undefined
-  if (read?.ok === false) return failure('permission', `${file} cannot be read: ${read.sentence}.`)
+  if (read?.ok === false) return failure('permission', `Could not read ${file}: ${read.sentence}.`)
   const installation = new Installation(kind, file, read?.text)
   const trouble = installation.prepare()
   return trouble === undefined ? ({ ok: true, installation } as const) : failure('permission', trouble)
@@ -107,7 +107,7 @@ export class Installation {
         this.kind === 'container'
           ? 'Mount a writable volume there, or edit the file by hand'
           : 'Use sudo, or choose another file with --config'
-      return `${folder} cannot be written (${(error as NodeJS.ErrnoException).code}). ${remedy}.`
+      return `Could not write to ${folder} (${(error as NodeJS.ErrnoException).code}). ${remedy}.`
     }
   }
 

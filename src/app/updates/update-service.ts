@@ -41,6 +41,6 @@ export function blockingAlerts(
     .filter(
       (alert) => alert.muted?.by !== 'silence' && matchers.some((each) => matches(each, labelsForMatching(alert))),
     )
-    .map(({ labels }) => labels.alertname ?? 'an alert without a name')
+    .map(({ labels }) => labels.alertname ?? 'an unnamed alert')
   return [...new Set(names)]
 }

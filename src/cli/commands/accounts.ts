@@ -6,15 +6,15 @@ import type { Cli } from '../cli.ts'
 const loadAccountActions = () => import('../accounts.ts')
 
 const roleOption = (byDefault: Role) =>
-  new Option('--role <role>', 'a viewer may read; an operator may also act')
+  new Option('--role <role>', 'a viewer has read-only access; an operator can also make changes')
     .choices(['viewer', 'operator'])
     .default(byDefault)
 
 export function usersCommand(cli: Cli): Command {
-  const users = new Command('users').description('manage the users of the web page; works without a running watchdog')
+  const users = new Command('users').description('manage web page users; works without a running watchdog')
   users
     .command('add')
-    .description('add a user; the password is asked for, or read from standard input')
+    .description('add a user; prompts for the password, or reads it from standard input')
     .argument('<name>')
     .addOption(roleOption('operator'))
     .action(async (name: string, { role }: { role: Role }) =>
@@ -35,7 +35,7 @@ export function tokensCommand(cli: Cli): Command {
     .description('create a token and print it; it cannot be shown again')
     .argument('<name>', 'a name for the token, shown in events')
     .addOption(roleOption('viewer'))
-    .option('--expires <duration>', 'how long it is valid, such as 90d; by default until it is removed')
+    .option('--expires <duration>', 'how long the token is valid, such as 90d; by default it never expires')
     .action(async (name: string, { role, expires }: { role: Role; expires?: string }) =>
       cli.end(await (await loadAccountActions()).addToken(cli, name, role, expires)),
     )

@@ -11,16 +11,18 @@ type Options = {
 }
 
 export function alertmanagerCommand(cli: Cli): Command {
-  const alertmanager = new Command('alertmanager').description('check an Alertmanager that sends its alerts here')
+  const alertmanager = new Command('alertmanager').description(
+    'check an Alertmanager that sends alerts to the watchdog',
+  )
   alertmanager
     .command('check')
     .description(
       'read an alertmanager.yml, list its problems, and print the receiver to paste; exits with 0 if no alerts would be lost',
     )
     .argument('<file>', 'the alertmanager.yml; - for standard input')
-    .option('--relay-a <url>', 'address of this watchdog, as Alertmanager reaches it')
-    .option('--relay-b <url>', 'address of the second watchdog')
-    .option('--dead-man <alertname>', 'the alert that always fires', 'Watchdog')
+    .option('--relay-a <url>', 'the URL that Alertmanager uses to reach this watchdog')
+    .option('--relay-b <url>', 'the URL of the second watchdog')
+    .option('--dead-man <alertname>', 'the name of the always-firing heartbeat alert', 'Watchdog')
     .option('--probe', 'send one HEAD request to each webhook and report redirects')
     .option('--json', 'print JSON')
     .addHelpText(
@@ -35,7 +37,10 @@ async function runAlertmanagerCheck(cli: Cli, file: string, options: Options): P
   const relays = [options.relayA, options.relayB].filter((relay) => relay !== undefined)
   const wrong = relays.find((relay) => !/^https?:\/\//i.test(relay) || !URL.canParse(relay))
   if (wrong !== undefined) {
-    return fail(cli, { exit: 'usage', sentence: 'The address of a relay must begin with http:// or https://.' })
+    return fail(cli, {
+      exit: 'usage',
+      sentence: 'The URLs for --relay-a and --relay-b must begin with http:// or https://.',
+    })
   }
   const read = await readAlertmanagerFile(file)
   if (!read.ok) return fail(cli, { exit: 'configuration', sentence: read.sentence })
@@ -76,9 +81,9 @@ async function readAlertmanagerFile(file: string) {
     const text = decodeYamlBytes(bytes)
     if (text !== undefined) return readAlertmanager(text, name)
     const why = describeEncodingError(bytes) ?? 'it is not valid UTF-8'
-    return { ok: false, sentence: `${name} cannot be read, and Alertmanager will reject it too: ${why}.` } as const
+    return { ok: false, sentence: `Could not decode ${name}, and Alertmanager will reject it too: ${why}.` } as const
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? 'unknown'
-    return { ok: false, sentence: `${name} cannot be read (${code}).` } as const
+    return { ok: false, sentence: `Could not read ${name} (${code}).` } as const
   }
 }

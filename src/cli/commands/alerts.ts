@@ -4,7 +4,7 @@ import type { Cli } from '../cli.ts'
 
 const parseId = (text: string): number => {
   if (/^[1-9]\d{0,14}$/.test(text)) return Number(text)
-  throw new InvalidArgumentError('A number from the ID column is expected.')
+  throw new InvalidArgumentError('Expected a number from the ID column.')
 }
 const collectIds = (text: string, before: readonly number[] = []): readonly number[] => [...before, parseId(text)]
 const CHANNEL_OPTION_HELP = 'only for this channel'
@@ -31,8 +31,8 @@ export function alertsCommand(cli: Cli): Command {
 function addListCommands(cli: Cli, alerts: Command): void {
   rejectUnknownSubcommands(alerts, alerts.command('list', { isDefault: true }))
     .description('list firing alerts')
-    .option('--all', 'include alerts that have ended')
-    .option('--limit <count>', 'at most this many, newest first', numberArgument(1, 1000), 100)
+    .option('--all', 'include resolved alerts')
+    .option('--limit <count>', 'the maximum number to show, newest first', numberArgument(1, 1000), 100)
     .option('--json', 'print JSON')
     .action(async (options) => {
       const { listAlerts } = await import('../alerts.ts')
@@ -61,7 +61,7 @@ function addAckAndSilenceCommands(cli: Cli, alerts: Command): void {
     })
   alerts
     .command('silence')
-    .description('mute matching alerts for a while; they are still recorded')
+    .description('temporarily mute matching alerts; they are still recorded')
     .argument('<matcher...>', 'name=value, name!=value, name=~pattern or name!~pattern; all of them must match')
     .requiredOption('--for <duration>', 'how long the silence lasts, such as 2h')
     .option('--comment <text>', 'the reason for the silence')
@@ -79,7 +79,7 @@ function addAckAndSilenceCommands(cli: Cli, alerts: Command): void {
     })
   alerts
     .command('unsilence')
-    .description('end a silence now; alerts that are still firing are sent')
+    .description('end a silence now; alerts that are still firing will be sent')
     .argument('<id>', 'the ID of the silence', parseId)
     .action(async (id: number) => {
       const { removeSilence } = await import('../alerts.ts')
@@ -92,7 +92,7 @@ function addDeadLetterCommands(cli: Cli, alerts: Command): void {
     .command('dead')
     .description('list dead letters: messages that were rejected permanently or expired undelivered')
     .option('--channel <name>', CHANNEL_OPTION_HELP)
-    .option('--limit <count>', 'at most this many, newest first', numberArgument(1, 1000), 100)
+    .option('--limit <count>', 'the maximum number to show, newest first', numberArgument(1, 1000), 100)
     .option('--json', 'print JSON')
     .action(async (options) => {
       const { listDeadLetters } = await import('../alerts.ts')
@@ -100,9 +100,9 @@ function addDeadLetterCommands(cli: Cli, alerts: Command): void {
     })
   alerts
     .command('replay')
-    .description('put dead letters back into the queue')
+    .description('retry delivery of dead letters (undeliverable messages)')
     .argument('[id...]', 'the IDs of the dead letters', collectIds)
-    .option('--channel <name>', 'all dead letters of this channel')
+    .option('--channel <name>', 'all dead letters for this channel')
     .option('--all', 'all dead letters')
     .action(async (ids: readonly number[], options) => {
       const { replayDeadLetters } = await import('../alerts.ts')

@@ -18,7 +18,7 @@ Without a running watchdog it checks the clusters directly, and cannot report on
 export function auditCommand(cli: Cli): Command {
   return new Command('audit')
     .description('check the clusters for fencing risks, fragile quorum and weak points in alerting')
-    .option('--all', 'also explain findings of severity info')
+    .option('--all', 'also explain informational findings')
     .option('--json', 'print JSON')
     .option('--offline', 'do not contact a running watchdog; audit directly from the configuration')
     .addHelpText('after', EPILOGUE)

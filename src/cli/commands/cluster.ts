@@ -12,7 +12,7 @@ export function clusterCommand(cli: Cli): Command {
     .description('show the nodes, quorum, HA, guests, storage, replication and tasks of a Proxmox cluster')
     .argument('[name]', 'show only this cluster')
     .option('-w, --watch', 'refresh every second, until Ctrl-C')
-    .option('--json', 'print JSON; with --watch one line per refresh')
+    .option('--json', 'print JSON; with --watch, one line per refresh')
     .addHelpText('after', '\nExamples:\n  proxmox-watchdog cluster\n  proxmox-watchdog cluster home --watch')
     .action(async (name: string | undefined, options: Options) => cli.end(await showClusters(cli, name, options)))
 }

@@ -11,9 +11,9 @@ export function configCommand(cli: Cli): Command {
   config
     .command('check')
     .description('report errors and risks in the configuration; exits with 0 only if there are no errors')
-    .argument('[file]', 'default: --config, or the file that the watchdog would use')
+    .argument('[file]', 'the file to check; defaults to --config, or the file that the watchdog would load')
     .option('--strict', 'treat risks and warnings as errors')
-    .option('--devices', 'ask the power devices for the names, states and faults of their outlets; nothing is switched')
+    .option('--devices', 'query the power devices for outlet names, states and faults; nothing is switched')
     .action(async (file: string | undefined, options: CheckOptions) => cli.end(await checkConfig(cli, file, options)))
   config
     .command('show')
@@ -60,7 +60,7 @@ async function checkConfig(cli: Cli, file: string | undefined, options: CheckOpt
     count(references.length, 'reference'),
     count(alerting.channels.length, 'channel'),
   ]
-  terminal.out(`${configuration.file ?? 'The environment'} can be used: mode ${mode}, ${counts.join(', ')}.`)
+  terminal.out(`${configuration.file ?? 'The environment configuration'} is valid: mode ${mode}, ${counts.join(', ')}.`)
   for (const { sentence } of warnings) terminal.out(`warning: ${sentence}`)
   for (const { code, sentence, remedy } of found) terminal.out(`risk: ${sentence} ${remedy} [${code}]`)
   for (const sentence of unheard) terminal.out(`note: ${sentence}`)

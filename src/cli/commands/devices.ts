@@ -7,7 +7,7 @@ export function devicesCommand(cli: Cli): Command {
   const devices = new Command('devices').description('manage power devices')
   devices
     .command('accept')
-    .description('trust a replacement device in place of the one seen before')
+    .description('trust a replacement device in place of the original')
     .argument('<device>')
     .option('-y, --yes', 'do not ask for confirmation')
     .action(async (device: string, options: { yes?: boolean }) => cli.end(await acceptDevice(cli, device, options)))
@@ -18,7 +18,7 @@ async function acceptDevice(cli: Cli, device: string, options: { readonly yes?: 
   const { confirm } = await import('../confirm.ts')
   const agreed = await confirm(
     cli,
-    `The device that now responds as ${device} will be trusted, and its outlets are assumed to feed the same hosts.`,
+    `The device that now responds as ${device} will be trusted, and its outlets will be assumed to power the same hosts as before.`,
     options.yes === true,
   )
   return agreed.ok ? sendOrder(cli, { order: 'accept-device', device }) : fail(cli, agreed)

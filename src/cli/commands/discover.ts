@@ -7,19 +7,22 @@ import type { Exit } from '../exit-codes.ts'
 type Options = DeviceOptions & { readonly wait: string; readonly json?: boolean }
 
 const PASSWORD_HINT =
-  '\nA password or token is never an argument. It is prompted for, or taken from a variable such as KASA_PASSWORD.'
+  '\nPasswords and tokens cannot be passed as arguments. Enter them at the prompt, or set an environment variable such as KASA_PASSWORD.'
 
 /** Adds the options that `discover`, `init` and `setup` need to connect to a device that is not configured yet. */
 export function addDeviceOptions(command: Command, withPasswordHint = true): Command {
   const port = numberArgument(1, 65_535)
   return command
-    .option('--driver <name>', 'the kind of device, such as shelly or tasmota; for an address, kasa by default')
-    .option('--username <name>', 'the login; for Kasa the TP-Link account (or KASA_USERNAME)')
+    .option(
+      '--driver <name>',
+      'the kind of device, such as shelly or tasmota; defaults to kasa if you specify an address',
+    )
+    .option('--username <name>', 'the username; for Kasa, the TP-Link account (or KASA_USERNAME)')
     .option('--port <port>', 'TCP port, if it is not the default', port)
     .option('--legacy-port <port>', 'TCP port of the legacy Kasa protocol', port)
     .option(
       '--set <key=value>',
-      'any other setting of the driver, such as timeout=10s; may be repeated',
+      'any other driver setting, such as timeout=10s; may be repeated',
       collectRepeatedOption,
     )
     .addHelpText('after', withPasswordHint ? PASSWORD_HINT : '')
@@ -76,7 +79,7 @@ async function showDevice(cli: Cli, address: string, options: Options): Promise<
   ])
   terminal.out(table(columns, rows, canvasOf(terminal)).join('\n'))
   const driver = options.driver === undefined ? '' : ` --driver ${options.driver}`
-  terminal.err(`\`proxmox-watchdog init ${address}${driver}\` writes a configuration for it.`)
+  terminal.err(`To create a configuration for this device, run \`proxmox-watchdog init ${address}${driver}\`.`)
   return 'ok'
 }
 
@@ -120,6 +123,6 @@ async function searchNetwork(cli: Cli, options: Options): Promise<Exit> {
   for (const { address, model, unusable } of found.devices) {
     if (unusable !== undefined) terminal.out(`${address} (${model}) cannot be used: ${unusable}`)
   }
-  terminal.err('`proxmox-watchdog discover ADDRESS --driver DRIVER` lists the outlets of one of them.')
+  terminal.err('To list a device’s outlets, run `proxmox-watchdog discover ADDRESS --driver DRIVER`.')
   return 'ok'
 }

@@ -24,9 +24,9 @@ export function eventsCommand(cli: Cli): Command {
     .option('--code <code>', 'only with this code, such as cycle-begun (docs/codes.md)')
     .option(
       '--since <time>',
-      'only events since this time: 2h, "yesterday 22:00" or 2025-03-01T12:00, as for `history`',
+      'only events since this time: 2h, "yesterday 22:00" or 2025-03-01T12:00 (same formats as `history`)',
     )
-    .option('--limit <count>', 'at most this many', numberArgument(1, MAX_EVENTS), 50)
+    .option('--limit <count>', 'the maximum number of events to show', numberArgument(1, MAX_EVENTS), 50)
     .option('-f, --follow', 'keep printing new events, until Ctrl-C')
     .option('--json', 'one JSON object per line')
     .addHelpText(

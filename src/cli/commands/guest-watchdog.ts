@@ -10,7 +10,7 @@ export function guestWatchdogCommand(cli: Cli): Command {
       .command(verb)
       .description(description)
       .argument('<guest>', 'the name or ID of the VM')
-      .option('--cluster <name>', 'the cluster to use, if several have such a guest')
+      .option('--cluster <name>', 'the cluster to use, if the guest name or ID exists in more than one')
       .option('--json', 'print JSON')
       .action(async (guest: string, _options, self: Command) => {
         const { runGuestWatchdog } = await import('../guest-watchdog.ts')
@@ -18,22 +18,24 @@ export function guestWatchdogCommand(cli: Cli): Command {
         // included.
         cli.end(await runGuestWatchdog(cli, verb, guest, self.optsWithGlobals()))
       })
-  const system = () => new Option('--os <system>', 'print the lines to paste for this system').choices(GUEST_SYSTEMS)
-  add('status', 'show the watchdog device, its driver, whether it is fed, and the remaining setup steps').addOption(
-    system(),
-  )
-  add('enable', 'add an i6300esb device; takes effect at the next start of the VM')
+  const system = () =>
+    new Option('--os <system>', 'print the setup commands for this guest operating system').choices(GUEST_SYSTEMS)
+  add(
+    'status',
+    'show the watchdog device, its driver, whether the guest is feeding it, and the remaining setup steps',
+  ).addOption(system())
+  add('enable', 'add an i6300esb device; takes effect the next time the VM starts')
     .addOption(
       new Option(
         '--action <action>',
         'what happens when the watchdog expires; reset by default for a new device',
       ).choices(WATCHDOG_ACTIONS),
     )
-    .option('--inside', 'also make systemd in the guest feed it, through the guest agent')
+    .option('--inside', 'also use the guest agent to configure systemd in the VM to feed the watchdog device')
     .addOption(system())
     .addHelpText('after', '\nExample:\n  proxmox-watchdog guests watchdog enable web1 --inside')
-  add('disable', 'remove the device; takes effect at the next start of the VM')
-  add('test', 'crash the kernel of the VM, and verify that its watchdog brings it back').option(
+  add('disable', 'remove the device; takes effect the next time the VM starts')
+  add('test', 'crash the VM’s kernel and verify that the watchdog device recovers the VM').option(
     '--confirm <name>',
     'confirm with the name of the VM instead of being prompted',
   )

@@ -26,7 +26,8 @@ async function showHealth(cli: Cli, options: Options): Promise<Exit> {
     return exit
   }
   const { count, durationText } = await import('../../api/words/format.ts')
-  const last = value.lastRound === undefined ? 'no round yet' : `last round ${durationText(value.lastRound.agoMs)} ago`
+  const last =
+    value.lastRound === undefined ? 'no probe round yet' : `last round ${durationText(value.lastRound.agoMs)} ago`
   const lag = `event loop lag ${Math.round(value.loopLagMs)} ms`
   const words = healthy ? 'Healthy' : value.live ? 'Alive, not ready' : 'Unhealthy'
   cli.terminal.out(`${words}: ${count(value.rounds, 'round')}, ${value.lateRounds} late; ${last}, ${lag}.`)

@@ -17,8 +17,8 @@ type Options = {
 }
 
 const EXAMPLES = `
-Times are in the time zone of this machine: 15:00 (the most recent one), "yesterday 15:00", "2 days ago",
-"monday 03:00", 2h (ago), 2025-03-01, 2025-03-01T12:00, 2025-03-01T12:00Z. A day alone with --at is the whole day.
+Times are in the local time zone: 15:00 (the most recent one), "yesterday 15:00", "2 days ago",
+"monday 03:00", 2h (ago), 2025-03-01, 2025-03-01T12:00, 2025-03-01T12:00Z. If --at specifies only a day, the whole day is shown.
 
 Examples:
   proxmox-watchdog history cpu
@@ -32,11 +32,11 @@ export function historyCommand(cli: Cli): Command {
   return new Command('history')
     .description('chart a metric from the history that Proxmox keeps')
     .addArgument(new Argument('[metric]', 'the metric to chart; omit it to list the metrics').choices(HISTORY_METRICS))
-    .argument('[target]', 'a node, a guest by number or name, or storage/NODE/NAME; by default the whole cluster')
+    .argument('[target]', 'a node, a guest by VMID or name, or storage/NODE/NAME; by default the whole cluster')
     .option('--at <time>', 'around this time')
     .option('--from <time>', 'from this time')
     .option('--to <time>', 'to this time')
-    .option('--max', 'the highest value of each interval, not its average')
+    .option('--max', 'chart the maximum of each interval instead of the average')
     .option('--cluster <name>', 'the cluster to use, if there are several')
     .option('--json', 'print JSON')
     .addOption(new Option('--ascii', 'draw with plain characters'))

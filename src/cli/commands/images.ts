@@ -13,7 +13,8 @@ type Options = {
 }
 
 function collectHost(host: string, before?: readonly string[]): string[] {
-  if (/[/@]/.test(host) || !URL.canParse(`http://${host}`)) throw new InvalidArgumentError('Write HOST or HOST:PORT.')
+  if (/[/@]/.test(host) || !URL.canParse(`http://${host}`))
+    throw new InvalidArgumentError('Expected HOST or HOST:PORT.')
   return collectRepeatedOption(host, before)
 }
 

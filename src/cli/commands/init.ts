@@ -15,12 +15,12 @@ type Options = DeviceOptions & {
 
 export function initCommand(cli: Cli): Command {
   const init = new Command('init')
-    .description('write a commented configuration for a power device, in mode dry-run')
-    .argument('<address>', 'the address of the device, as `discover` finds it')
+    .description('write a commented configuration file for a power device, in dry-run mode')
+    .argument('<address>', 'the device’s address, as shown by `discover`')
     .option('-o, --output <file>', 'the file to create; - for standard output', 'proxmox-watchdog.yaml')
     .option(
       '--host <alias=address>',
-      'the address of the host plugged into the outlet with this alias, or NAME=ADDRESS@OUTLET; may be repeated',
+      'an outlet’s alias and the address of the host it powers, or NAME=ADDRESS@OUTLET; may be repeated',
       collectRepeatedOption,
       [],
     )
@@ -32,7 +32,7 @@ export function initCommand(cli: Cli): Command {
     .option('--gateway <address>', 'the address to probe as a network check; by default this machine’s gateway')
     .addHelpText(
       'after',
-      '\n`setup` does this and more, with questions instead of a file to edit.\n\nExamples:\n  proxmox-watchdog init 192.168.1.205 --host pve1=192.168.1.105 --host pve2=192.168.1.106\n  proxmox-watchdog init 192.168.1.206 --driver shelly --host pve1=192.168.1.105@0',
+      '\nFor interactive setup that also covers other features, use `setup` instead.\n\nExamples:\n  proxmox-watchdog init 192.168.1.205 --host pve1=192.168.1.105 --host pve2=192.168.1.106\n  proxmox-watchdog init 192.168.1.206 --driver shelly --host pve1=192.168.1.105@0',
     )
   return addDeviceOptions(init).action(async (address: string, options: Options) =>
     cli.end(await writeInitialConfiguration(cli, address, options)),
@@ -51,7 +51,7 @@ async function writeInitialConfiguration(cli: Cli, address: string, options: Opt
   }
   const wrong = options.host.find((text) => !HOST_OPTION_PATTERN.test(text))
   if (wrong !== undefined) {
-    return fail(cli, { exit: 'usage', sentence: `--host ${wrong}: ALIAS=ADDRESS or NAME=ADDRESS@OUTLET is expected.` })
+    return fail(cli, { exit: 'usage', sentence: `--host ${wrong}: expected ALIAS=ADDRESS or NAME=ADDRESS@OUTLET.` })
   }
   const hosts = options.host.map(parseHost)
   const { macAddress } = await import('../../config/values.ts')
@@ -60,7 +60,7 @@ async function writeInitialConfiguration(cli: Cli, address: string, options: Opt
     if (hosts.some((host) => host.name === name) && macAddress().safeParse(mac).success) continue
     return fail(cli, {
       exit: 'usage',
-      sentence: `--wake-on-lan ${name}: NAME=MAC is expected, with the name of a --host.`,
+      sentence: `--wake-on-lan ${name}: expected NAME=MAC, where NAME is a host specified with --host.`,
     })
   }
   const { discoverDevice } = await import('../discover-device.ts')
@@ -93,7 +93,7 @@ async function writeInitialConfiguration(cli: Cli, address: string, options: Opt
   const written = writeNewFile(options.output, text, 0o644)
   if (!written.ok) return fail(cli, written)
   cli.terminal.out(
-    `${options.output} was written in mode dry-run: the watchdog watches and reports, but switches nothing.`,
+    `Wrote ${options.output} in dry-run mode: the watchdog will monitor and report, but will not switch any outlets.`,
   )
   if (setup.numbering !== undefined) cli.terminal.out(setup.numbering)
   cli.terminal.out(
@@ -118,7 +118,7 @@ function parseHost(text: string): HostOption {
 function warnIfHostUnmatched(cli: Cli, { text, name, outlet }: HostOption, outlets: readonly InitialOutlet[]): void {
   if (outlets.some(({ host }) => host === name)) return
   const aliases = outlets.flatMap(({ alias }) => alias?.trim() || [])
-  const known = aliases.length === 0 ? 'none has a name' : `there are ${aliases.join(', ')}`
+  const known = aliases.length === 0 ? 'the outlets have no names' : `available: ${aliases.join(', ')}`
   const why = outlet === undefined ? `no outlet is called ${name} (${known})` : `there is no free outlet ${outlet}`
   cli.terminal.err(`--host ${text}: ${why}. Add the host under \`hosts\` by hand.`)
 }

@@ -9,7 +9,7 @@ export function inventoryCommand(cli: Cli): Command {
   return new Command('inventory')
     .description('print the guests as a dynamic inventory for Ansible, grouped by node, tag and kind')
     .option('--list', 'all groups and hosts (the default)')
-    .addOption(new Option('--host <name>', 'the variables of one host').conflicts('list'))
+    .addOption(new Option('--host <name>', 'print the variables for one host').conflicts('list'))
     .action(async ({ host }: { host?: string }) => cli.end(await printInventory(cli, host)))
 }
 

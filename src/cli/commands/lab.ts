@@ -13,12 +13,12 @@ type LabRunOptions = {
 
 const MAX_PACE = 60
 const HOST_FAULTS = {
-  hang: 'hang the kernel of a host, so that it draws power but does not respond',
-  wedge: 'hang the services of a host while its kernel still responds',
+  hang: 'hang a host’s kernel, so that the host draws power but does not respond',
+  wedge: 'hang a host’s services while its kernel still responds',
   'cut-net': 'disconnect a host from the network',
-  'hang-card': 'hang the network card of a node while its kernel keeps running',
-  partition: 'cut the cluster network of a node; its API stays reachable',
-  rejoin: 'restore the cluster network of a node',
+  'hang-card': 'hang a node’s network card while its kernel keeps running',
+  partition: 'disconnect a node from the cluster network; its API stays reachable',
+  rejoin: 'reconnect a node to the cluster network',
   heal: 'make a host healthy again',
   shutdown: 'shut a host down cleanly',
   'stay-off': 'set a host’s firmware to stay off when power returns; repeat to undo',
@@ -46,7 +46,7 @@ export function labCommand(cli: Cli): Command {
     .option('--stay', 'keep running after the tour until interrupted (the default on a terminal)')
     .addHelpText(
       'after',
-      '\nSeveral labs can run at once; --lab 2 means the second.\n\nExamples:\n  proxmox-watchdog lab                      the tour\n  proxmox-watchdog lab --no-tour --pace 10\n  proxmox-watchdog lab hang pve2            from another terminal\n  proxmox-watchdog lab strip offline',
+      '\nSeveral labs can run at once; --lab 2 selects the second one.\n\nExamples:\n  proxmox-watchdog lab                      the tour\n  proxmox-watchdog lab --no-tour --pace 10\n  proxmox-watchdog lab hang pve2            from another terminal\n  proxmox-watchdog lab strip offline',
     )
     .action(async (options: LabRunOptions) => {
       const stay = options.stay ?? (!options.tour || cli.terminal.canAsk)
@@ -131,21 +131,21 @@ function upsCommand(cli: Cli): Command {
 
 function discordCommand(cli: Cli): Command {
   return new Command('discord')
-    .description('take the alert channel down, rate-limit it, or bring it back up')
+    .description('take the notification channel down, rate-limit it, or bring it back up')
     .addArgument(new Argument('<how>').choices(['down', 'ratelimit', 'up']))
     .action(async (how: 'down' | 'ratelimit' | 'up') => cli.end(await sendToLab(cli, { kind: `discord-${how}` })))
 }
 
 function qdeviceCommand(cli: Cli): Command {
   return new Command('qdevice')
-    .description('take the QDevice of the cluster down, or bring it back up')
+    .description('take the cluster’s QDevice down, or bring it back up')
     .addArgument(new Argument('<how>').choices(['down', 'up']))
     .action(async (how: 'down' | 'up') => cli.end(await sendToLab(cli, { kind: `qdevice-${how}` })))
 }
 
 function storageCommand(cli: Cli): Command {
   return new Command('storage')
-    .description('fill up a storage of the cluster, or free it again')
+    .description('fill up a Proxmox storage, or free the space again')
     .argument('<storage>', 'local or nas', lowerCaseName)
     .addArgument(new Argument('<how>').choices(['full', 'freed']))
     .action(async (storage: string, how: 'full' | 'freed') =>
@@ -201,7 +201,7 @@ function serviceCommand(cli: Cli): Command {
 
 function memoryCommand(cli: Cli): Command {
   return new Command('memory')
-    .description('use up the memory of a node, or free it again')
+    .description('use up a node’s memory, or free it again')
     .addArgument(new Argument('<how>').choices(['full', 'freed']))
     .addArgument(nodeArgument())
     .action(async (how: 'full' | 'freed', host: string) =>
@@ -211,7 +211,7 @@ function memoryCommand(cli: Cli): Command {
 
 function rootDiskCommand(cli: Cli): Command {
   return new Command('root-disk')
-    .description('fill up the root disk of a node, or free it again')
+    .description('fill up a node’s root disk, or free it again')
     .addArgument(new Argument('<how>').choices(['full', 'freed']))
     .addArgument(nodeArgument())
     .action(async (how: 'full' | 'freed', host: string) => cli.end(await sendToLab(cli, { kind: `root-${how}`, host })))
@@ -219,7 +219,7 @@ function rootDiskCommand(cli: Cli): Command {
 
 function linkCommand(cli: Cli): Command {
   return new Command('link')
-    .description('take the second corosync link of a node down, make it flap, or bring it back up')
+    .description('take a node’s second corosync link down, make it flap, or bring it back up')
     .addArgument(new Argument('<how>').choices(['down', 'flap', 'up']))
     .addArgument(nodeArgument())
     .action(async (how: 'down' | 'flap' | 'up', host: string) =>
@@ -244,7 +244,7 @@ const BACKUP_FAULTS = ['fail', 'hang', 'often', 'miss', 'omit', 'ok'] as const
 
 function backupCommand(cli: Cli): Command {
   return new Command('backup')
-    .description('make backups fail, hang, run every five minutes, miss their time, omit a guest, or succeed')
+    .description('make backups fail, hang, run every five minutes, miss their schedule, omit a guest, or succeed')
     .addArgument(new Argument('<how>').choices(BACKUP_FAULTS))
     .action(async (how: (typeof BACKUP_FAULTS)[number]) => cli.end(await sendToLab(cli, { kind: `backup-${how}` })))
 }
@@ -253,7 +253,7 @@ const PBS_FAULTS = ['verify-fail', 'sync-fail', 'stall', 'lose-snapshots', 'full
 
 function pbsCommand(cli: Cli): Command {
   return new Command('pbs')
-    .description('cause a fault on the Backup Server of `lab --pbs`, or end all of them')
+    .description('inject a fault into the Backup Server (requires `lab --pbs`), or clear all its faults')
     .addArgument(new Argument('<how>').choices(PBS_FAULTS))
     .action(async (fault: (typeof PBS_FAULTS)[number]) => cli.end(await sendToLab(cli, { kind: 'pbs', fault })))
 }
@@ -274,14 +274,14 @@ function hangRebootCommand(cli: Cli): Command {
 export async function startLabRun(cli: Cli, options: LabRunOptions): Promise<Exit> {
   const pace = options.pace === undefined ? undefined : Number(options.pace)
   if (pace !== undefined && !(pace >= 1 && pace <= MAX_PACE)) {
-    return fail(cli, { exit: 'usage', sentence: `--pace takes a number from 1 to ${MAX_PACE}, not ${options.pace}.` })
+    return fail(cli, { exit: 'usage', sentence: `--pace must be a number from 1 to ${MAX_PACE}, not ${options.pace}.` })
   }
   const { STRIP_KINDS } = await import('../../lab/servers/switches/kinds.ts')
   const strip = STRIP_KINDS.get(options.strip ?? 'kasa')
   if (strip === undefined) {
     return fail(cli, {
       exit: 'usage',
-      sentence: `--strip takes one of ${[...STRIP_KINDS.keys()].join(', ')}, not ${options.strip}.`,
+      sentence: `--strip must be one of ${[...STRIP_KINDS.keys()].join(', ')}, not ${options.strip}.`,
     })
   }
   const { runLab } = await import('../../app/lab/run-lab.ts')
@@ -314,7 +314,7 @@ async function sendToLab(
   if (answer === 'unavailable') {
     return fail(cli, {
       exit: 'unavailable',
-      sentence: 'The lab has just ended. Start one in another terminal: proxmox-watchdog lab.',
+      sentence: 'The lab has just exited. Start a new one in another terminal: proxmox-watchdog lab.',
     })
   }
   if (!answer.ok) return fail(cli, { exit: 'no', sentence: answer.sentence })

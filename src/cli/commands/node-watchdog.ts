@@ -33,7 +33,7 @@ export function nodeWatchdogCommand(cli: Cli): Command {
     .command('disarm')
     .description('temporarily disarm HA in the node’s cluster, or permanently stop the node’s watchdog')
     .argument('<node>')
-    .option('--for <duration>', 'arm it again after this time, such as 2h, even after a crash')
+    .option('--for <duration>', 're-arm the watchdog after this time, such as 2h, even after a crash')
     .option('--for-good', 'also stop watchdog-mux on the node and prevent it from restarting; requires SSH')
     .option('--mode <mode>', 'what happens to HA services: freeze or ignore', 'freeze')
     .option('--reason <text>', 'the reason to record in the event history')
@@ -44,7 +44,7 @@ export function nodeWatchdogCommand(cli: Cli): Command {
     .action(async (node: string, options: DisarmOptions) => cli.end(await disarmWatchdog(cli, node, options)))
   command
     .command('arm')
-    .description('arm the watchdog of the node again, and verify the result')
+    .description('re-arm the node’s watchdog and verify the result')
     .argument('<node>')
     .option('--cluster <name>', 'the cluster to use, if several have a node with this name')
     .action(async (node: string, options: { cluster?: string }) =>

@@ -4,7 +4,7 @@ import type { NodesOptions } from '../node-package.ts'
 
 const PACKAGE_SUBCOMMANDS = [
   ['install', 'install or upgrade the package with its settings; shows a diff first'],
-  ['configure', 'write the settings of `nodes:` to the node; shows a diff first'],
+  ['configure', 'write the `nodes:` settings to the node; shows a diff first'],
   ['remove', 'remove the package and everything that it has set up; shows a diff first'],
 ] as const
 
@@ -16,7 +16,7 @@ export function nodesCommand(cli: Cli): Command {
       '\nThese commands use SSH and need no running watchdog.\n\nExamples:\n  proxmox-watchdog nodes install --all\n  proxmox-watchdog nodes status pve2',
     )
   const command = (name: string, description: string) =>
-    nodes.command(name).description(description).argument('[node...]', 'names of hosts').option('--all', 'every node')
+    nodes.command(name).description(description).argument('[node...]', 'host names').option('--all', 'every node')
   for (const [verb, description] of PACKAGE_SUBCOMMANDS) {
     command(verb, description)
       .option('--dry-run', 'only show the diff')
@@ -28,7 +28,7 @@ export function nodesCommand(cli: Cli): Command {
   }
   command(
     'status',
-    'show the state of each component of the package, by default on every node; exits with 0 if all are healthy',
+    'show the status of each package component, by default on every node; exits with 0 if all are healthy',
   )
     .option('--json', 'print JSON')
     .action(async (names: string[], options: NodesOptions) => {

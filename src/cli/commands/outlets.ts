@@ -30,14 +30,14 @@ export function outletsCommand(cli: Cli): Command {
     })
   addSwitchCommand(cli, outlets, 'on', 'turn an outlet on, and cancel any request to keep it off')
   addSwitchCommand(cli, outlets, 'off', 'turn an outlet off for a set time or until it is turned on again')
-    .option('--for <duration>', 'turn it on again after this time, such as 2h')
-    .option('--until-released', 'keep it off until `outlets on`')
+    .option('--for <duration>', 'turn the outlet back on after this time, such as 2h')
+    .option('--until-released', 'keep the outlet off until you run `outlets on`')
   addSwitchCommand(cli, outlets, 'cycle', 'turn off, wait, and turn on').option(
     '--hold <duration>',
-    'how long it stays off',
+    'how long the outlet stays off',
   )
   addSwitchCommand(cli, outlets, 'verify', 'run a supervised power cycle to confirm that the outlet powers the host')
-    .option('--drain', 'move the guests away first, and back afterwards (docs/proving-recovery.md)')
+    .option('--drain', 'migrate the guests off the host first, and back afterwards (docs/proving-recovery.md)')
     .option('--by-load', 'check that the outlet’s power draw rises with a CPU load on the host, without cutting power')
     .option(
       '--accept-risk',

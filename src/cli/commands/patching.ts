@@ -18,9 +18,9 @@ export function patchingCommand(cli: Cli): Command {
     .action(async (options: Options) => cli.end(await showPatchRuns(cli, 'history', options)))
   command
     .command('failed')
-    .description('record a run as failed unless it has ended; patch-guests does this when Ansible dies')
+    .description('mark an unfinished run as failed; patch-guests calls this if Ansible exits unexpectedly')
     .argument('<run>', 'the ID of the run')
-    .argument('<reason>', 'one sentence for the summary')
+    .argument('<reason>', 'a one-sentence reason to show in the summary')
     .action(async (run: string, reason: string) => cli.end(await markRunFailed(cli, run, reason)))
   return command
 }

@@ -8,13 +8,13 @@ type Options = { readonly for?: string; readonly reason: string }
 
 export function pauseCommand(cli: Cli): Command {
   return new Command('pause')
-    .description('pause automatic power cycles for one host or for all; cycles in progress are completed')
+    .description('pause automatic power cycles for one host or for all; cycles already in progress will finish')
     .argument('[host]', 'default: every host')
     .option('--for <duration>', 'resume automatically after this time, such as 2h')
     .option('--reason <text>', 'the reason to record in the event history', 'by hand')
     .addHelpText(
       'after',
-      '\nA pause does not stop the shutdown of hosts in a power failure; `ups postpone` delays that.\n\nExamples:\n  proxmox-watchdog pause --for 2h --reason "moving the rack"\n  proxmox-watchdog pause pve2',
+      '\nHosts will still be shut down in a power failure. To delay that shutdown, use `ups postpone`.\n\nExamples:\n  proxmox-watchdog pause --for 2h --reason "moving the rack"\n  proxmox-watchdog pause pve2',
     )
     .action(async (host: string | undefined, options: Options) => cli.end(await pausePowerCycles(cli, host, options)))
 }

@@ -43,11 +43,11 @@ async function readJson(file: string): Promise<{ readonly value: unknown } | { r
   try {
     text = decodeText(readFileSync(file === '-' ? 0 : file))
   } catch (error) {
-    return { sentence: `${file} cannot be read (${(error as NodeJS.ErrnoException).code ?? 'unknown'}).` }
+    return { sentence: `Could not read ${file} (${(error as NodeJS.ErrnoException).code ?? 'unknown'}).` }
   }
   try {
     return { value: JSON.parse(text) }
   } catch (error) {
-    return { sentence: `${file} is not JSON: ${error instanceof Error ? error.message : String(error)}` }
+    return { sentence: `${file} is not valid JSON: ${error instanceof Error ? error.message : String(error)}` }
   }
 }

@@ -19,11 +19,11 @@ export function proxmoxCommand(cli: Cli): Command {
     )
     .option(
       '--features <list>',
-      'views, agent, journals, updates, start-missed, guest-resets, guest-watchdog, guest-recover, node-watchdog, power, ceph-flags, host-updates; or all, which leaves out guest-resets and guest-watchdog',
+      'the features to grant: views, agent, journals, updates, start-missed, guest-resets, guest-watchdog, guest-recover, node-watchdog, power, ceph-flags, host-updates; or all, which leaves out guest-resets and guest-watchdog',
     )
     .option('--user <user@realm>', 'the user to create', 'watchdog@pve')
     .option('--token <name>', 'the name of the token to create', 'watchdog')
-    .option('--no-token', 'for a user that logs in with a password')
+    .option('--no-token', 'do not create a token; the user logs in with a password')
     .option('--pve <version>', 'major version of Proxmox VE', '9')
     .addHelpText(
       'after',

@@ -5,6 +5,6 @@ import { sendOrder } from '../orders.ts'
 export function resumeCommand(cli: Cli): Command {
   return new Command('resume')
     .description('end a pause; without a host, also leave dry-run mode if the watchdog switched to it automatically')
-    .argument('[host]', 'a host that was paused individually; by default the global pause is ended')
+    .argument('[host]', 'a host that was paused individually; omit it to end the global pause')
     .action(async (host: string | undefined) => cli.end(await sendOrder(cli, { order: 'resume', target: host ?? '*' })))
 }

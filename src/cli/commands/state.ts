@@ -6,10 +6,10 @@ import type { Exit } from '../exit-codes.ts'
 const BACKUP_TIMEOUT_MS = 10 * 60_000
 
 export function stateCommand(cli: Cli): Command {
-  const state = new Command('state').description('back up or export the state of the watchdog')
+  const state = new Command('state').description('back up or export the watchdog’s state')
   state
     .command('backup')
-    .description('make the running watchdog write a consistent copy of its state, as its own user')
+    .description('save a consistent copy of the running watchdog’s state; the file is written by the watchdog’s user')
     .argument('<file>', 'the file to create')
     .action(async (file: string) => cli.end(await backUpState(cli, file)))
   state
@@ -38,7 +38,7 @@ async function backUpState(cli: Cli, file: string): Promise<Exit> {
  */
 const FILES_EXCLUDED_FROM_BACKUP = {
   'accounts.sqlite': 'users and API tokens',
-  known_hosts: 'the SSH host keys of the nodes',
+  known_hosts: 'the nodes’ SSH host keys',
 }
 
 async function filesNotInBackup(directory: string): Promise<string[]> {
@@ -47,7 +47,7 @@ async function filesNotInBackup(directory: string): Promise<string[]> {
   // If the directory cannot be listed, assume that all of the files exist.
   const present = await readdir(directory).catch(() => Object.keys(FILES_EXCLUDED_FROM_BACKUP))
   return [
-    'the configuration file, and the environment variables of the service',
+    'the configuration file and the service’s environment variables',
     'the files that the configuration refers to: secrets, SSH keys, certificates and scripts',
     ...Object.entries(FILES_EXCLUDED_FROM_BACKUP)
       .filter(([name]) => present.includes(name))
