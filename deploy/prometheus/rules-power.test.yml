@@ -144,7 +144,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: home, ups: rack, flag: BYPASS }
             exp_annotations:
-              summary: 'UPS rack is on bypass and gives no protection'
+              summary: 'UPS rack is on bypass and provides no protection'
               description: >-
                 The UPS rack is passing mains power straight through, so its hosts would lose power immediately in an outage.
               runbook_url: docs/runbook.md#upsbypass
@@ -214,7 +214,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: home }
             exp_annotations:
-              summary: 'The power failure plan cannot be carried out as configured'
+              summary: 'The shutdown plan cannot be carried out as configured'
               description: >-
                 The plan would not work in a power failure. Run `proxmox-watchdog ups plan` to see why.
               runbook_url: docs/runbook.md#powerplanimpossible

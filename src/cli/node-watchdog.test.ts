@@ -167,7 +167,7 @@ describe('audit', () => {
     rmSync(folder, { recursive: true })
     expect(code).toBe(2)
     expect(err).toContain('Auditing directly from the configuration.')
-    expect(out).toContain('critical no-channel: No channel is configured.')
+    expect(out).toContain('critical no-channel: No notification channel is configured.')
     expect(out).not.toContain('drill')
   })
 })

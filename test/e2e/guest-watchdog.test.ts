@@ -64,7 +64,9 @@ test('an unfed watchdog is found, set up and tested, a hung VM is recovered, and
     `proxmox_watchdog_guest_resets_total{cluster="main",guest="qemu/${vmid}",cause="watchdog"}`
 
   await expect.poll(metrics.scrape, { interval: 250 }).toContain(`${resets(100)} 0`)
-  expect((await run('audit')).text).toMatch(/web \(100\) has a watchdog that nothing feeds.*watchdog of db/s)
+  expect((await run('audit')).text).toMatch(
+    /web \(100\) has a watchdog device that is not being fed.*is being fed in db/s,
+  )
   expect(await run('guests watchdog status web')).toEqual(
     shows('ok', /blacklisted in .*\(debian\).*RuntimeWatchdogSec/s),
   )
@@ -72,7 +74,7 @@ test('an unfed watchdog is found, set up and tested, a hung VM is recovered, and
   expect(await run('guests watchdog status web --cluster other')).toEqual(shows('no', /No cluster is called other/))
   expect(await run('guests watchdog test web --confirm web')).toEqual(shows('no', /cannot be tested/))
   expect(JSON.parse((await run('guests watchdog enable 100 --inside --json')).text)).toMatchObject({ verdict: 'fed' })
-  expect((await run('audit')).text).not.toContain('nothing feeds')
+  expect((await run('audit')).text).not.toContain('is not being fed')
   expect(await run('guests watchdog test web')).toEqual(shows('usage', /pass --confirm web/))
   expect(await run('guests watchdog test web --confirm db')).toEqual(shows('no', /Nothing was done/))
   expect(await run('guests watchdog test web --confirm web')).toEqual(shows('ok', /Test passed/))

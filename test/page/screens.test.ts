@@ -36,7 +36,7 @@ test('every screen has a heading, fits 320 px and passes axe-core in both themes
   for (const [screen, says] of [
     ['UPS', /How long each host runs.*pve1/],
     ['Events', /The watchdog started/],
-    ['Audit', /Notifications have no fallback.*Only one channel is configured/],
+    ['Audit', /Notifications have no fallback.*Only one notification channel is configured/],
   ] as const) {
     await link(page.getByRole('navigation'), 'More').tap()
     await link(main(page), screen).tap()

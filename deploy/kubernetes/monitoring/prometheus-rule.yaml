@@ -722,7 +722,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: UPS {{ $labels.ups }} is on bypass and gives no protection
+            summary: UPS {{ $labels.ups }} is on bypass and provides no protection
             description: The UPS {{ $labels.ups }} is passing mains power straight through, so its hosts would lose power immediately in an outage.
             runbook_url: docs/runbook.md#upsbypass
         - alert: UpsOff
@@ -802,6 +802,6 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: The power failure plan cannot be carried out as configured
+            summary: The shutdown plan cannot be carried out as configured
             description: The plan would not work in a power failure. Run `proxmox-watchdog ups plan` to see why.
             runbook_url: docs/runbook.md#powerplanimpossible

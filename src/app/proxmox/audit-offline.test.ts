@@ -62,7 +62,7 @@ proxmox:
 
 it.each([
   ['', ['Anyone who can reach port 8000 can read the API and the metrics without a login.']],
-  ['read: everybody', [expect.stringContaining('the page, the API')]],
+  ['read: everybody', [expect.stringContaining('the web page, the API')]],
   ['read: login', []],
   ['listen: 127.0.0.1', []],
   ['listen: 127.0.0.1, url: "https://w.example.org"', [expect.stringContaining('can reach https://w.example.org can')]],

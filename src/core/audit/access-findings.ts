@@ -34,12 +34,7 @@ function endpointFindings({ cluster, endpoints, model }: AuditedCluster): AuditF
   if (unchecked.length > 0) {
     const sentence = `Certificate verification is off for ${list(unchecked)}.`
     found.push(
-      finding(
-        'certificate-unchecked',
-        sentence,
-        'Pin the fingerprint that proxmox-watchdog proxmox check shows.',
-        about,
-      ),
+      finding('certificate-unchecked', sentence, 'Pin the fingerprint shown by proxmox-watchdog proxmox check.', about),
     )
   }
   return found
@@ -60,7 +55,7 @@ function tokenFindings({ cluster, features, permissions, model }: AuditedCluster
   const found: AuditFinding[] = []
   if (lacking.length > 0) {
     const sentence = `The token for cluster ${cluster} lacks ${list(lacking)}.`
-    found.push(finding('token-lacks', sentence, 'Run the commands that proxmox-watchdog proxmox role prints.', about))
+    found.push(finding('token-lacks', sentence, 'Run the commands printed by proxmox-watchdog proxmox role.', about))
   }
   if (more.length > 0) {
     const shown = more.length > 6 ? [...more.slice(0, 6), `${more.length - 6} more`] : more
@@ -69,7 +64,7 @@ function tokenFindings({ cluster, features, permissions, model }: AuditedCluster
       finding(
         'token-too-strong',
         sentence,
-        'Create a new token with the commands that proxmox-watchdog proxmox role prints.',
+        'Create a new token with the commands printed by proxmox-watchdog proxmox role.',
         about,
       ),
     )

@@ -4,7 +4,7 @@ type AuditCodeDefinition = { readonly severity: FindingSeverity; readonly why: s
 export const AUDIT_CODES = {
   'fence-near': {
     severity: 'critical',
-    why: 'The journal shows that the node’s watchdog is about to reset it, and shows no sign that the node has recovered since.',
+    why: 'The journal shows that the node’s watchdog is about to reset the node, with no sign of recovery since.',
   },
   'stale-marker': {
     severity: 'critical',
@@ -44,7 +44,7 @@ export const AUDIT_CODES = {
   },
   'guest-watchdog-unseen': {
     severity: 'info',
-    why: 'Only the guest agent can show whether the watchdog of a VM is fed.',
+    why: 'Only the guest agent can show whether a VM’s watchdog device is being fed.',
   },
   'ha-unrecoverable': {
     severity: 'warning',
@@ -54,8 +54,8 @@ export const AUDIT_CODES = {
     severity: 'info',
     why: 'Whether the guest starts depends on the node that HA chooses, or on something that the watchdog cannot see.',
   },
-  'ha-disarmed': { severity: 'warning', why: 'While HA is disarmed, it recovers no guests when a node fails.' },
-  'rearm-overdue': { severity: 'critical', why: 'Until HA is armed again, it recovers no guests when a node fails.' },
+  'ha-disarmed': { severity: 'warning', why: 'While HA is disarmed, it will not recover guests if a node fails.' },
+  'rearm-overdue': { severity: 'critical', why: 'Until HA is re-armed, it will not recover guests if a node fails.' },
   'quorum-lost': {
     severity: 'critical',
     why: 'Without quorum nothing can be changed, and nodes with active HA reset themselves.',
@@ -70,7 +70,7 @@ export const AUDIT_CODES = {
   },
   'votes-missing': {
     severity: 'warning',
-    why: 'With votes missing, the cluster survives fewer failures.',
+    why: 'With votes missing, the cluster can tolerate fewer failures.',
   },
   'ups-phase-fences': {
     severity: 'critical',
@@ -78,11 +78,11 @@ export const AUDIT_CODES = {
   },
   'not-seen': {
     severity: 'warning',
-    why: 'The watchdog postpones power cycles until it can read the state of the cluster.',
+    why: 'The watchdog postpones power cycles until it can query the cluster state.',
   },
   'runs-on-cluster': {
     severity: 'warning',
-    why: 'The watchdog fails with the node that it runs on, cannot power-cycle that node, and may be migrated or stopped like any guest.',
+    why: 'If the node that runs the watchdog fails, the watchdog goes down too and cannot power-cycle it. The watchdog may also be migrated or stopped like any other guest.',
   },
   'power-device-on-cluster': {
     severity: 'critical',
@@ -92,17 +92,20 @@ export const AUDIT_CODES = {
     severity: 'warning',
     why: 'Without a name server, the watchdog cannot reach power strips, mail servers or chat services by name.',
   },
-  'gateway-on-cluster': { severity: 'warning', why: 'If the gateway fails, no notification leaves the local network.' },
+  'gateway-on-cluster': {
+    severity: 'warning',
+    why: 'If the gateway fails, notifications cannot leave the local network.',
+  },
   'channel-on-cluster': {
     severity: 'warning',
     why: 'A cluster failure could also take down the service that should report it.',
   },
   'all-channels-on-cluster': {
     severity: 'critical',
-    why: 'If the cluster fails, nobody is notified.',
+    why: 'If the cluster fails, you will get no alerts.',
   },
-  'no-channel': { severity: 'critical', why: 'Nobody is notified of any alert.' },
-  'one-channel': { severity: 'warning', why: 'If that channel fails, nobody is notified.' },
+  'no-channel': { severity: 'critical', why: 'You will not receive any alerts.' },
+  'one-channel': { severity: 'warning', why: 'If the only notification channel fails, you will get no alerts.' },
   'nobody-outside': {
     severity: 'warning',
     why: 'If the watchdog or its network fails, alerts stop, and everything appears to be healthy.',
@@ -112,11 +115,11 @@ export const AUDIT_CODES = {
   'no-endpoint': { severity: 'warning', why: 'The cluster is not monitored.' },
   'one-endpoint': {
     severity: 'warning',
-    why: 'If that node fails, the watchdog cannot see the cluster and postpones power cycles.',
+    why: 'If the only endpoint fails, the watchdog cannot query the cluster and will postpone power cycles.',
   },
   'node-without-endpoint': {
     severity: 'info',
-    why: 'The node’s view of the cluster cannot be compared with the views of the other nodes.',
+    why: 'The watchdog cannot compare the cluster state on this node with what the other nodes report.',
   },
   'certificate-unchecked': {
     severity: 'warning',
@@ -129,7 +132,7 @@ export const AUDIT_CODES = {
   },
   'fping-missing': {
     severity: 'info',
-    why: 'The ping command, which is used as a fallback, probes one host at a time, which is slow with many hosts.',
+    why: 'Without fping, the watchdog falls back to ping, which probes one host at a time and is slow with many hosts.',
   },
   'state-on-tmpfs': {
     severity: 'critical',

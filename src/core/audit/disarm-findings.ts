@@ -14,7 +14,7 @@ export function disarmFindings({ cluster, model, disarmed }: AuditedCluster): re
   const found = late.map((row) =>
     finding(
       'rearm-overdue',
-      `${row.node} should have been armed again ${durationText(elapsedMs(row.since, model?.at ?? row.since))} ago: ${row.note}`,
+      `${row.node} should have been re-armed ${durationText(elapsedMs(row.since, model?.at ?? row.since))} ago: ${row.note}`,
       'The watchdog keeps retrying. See proxmox-watchdog proxmox check, or run ha-manager crm-command arm-ha on a node.',
       { cluster, node: row.node },
     ),

@@ -30,6 +30,6 @@ export function failoverFindings({ cluster, failover: facts }: AuditedCluster): 
 function remedyFor({ outcome, betterNodes = [] }: Failover): string {
   if (outcome === 'no-node') return 'Allow another node in its HA rule or group.'
   if (betterNodes.length > 0)
-    return 'Limit it to the nodes that can run it, with a strict HA rule or a restricted group.'
-  return 'Give another node what it needs, such as shared storage, a replica or a mapped device, or remove it from HA.'
+    return 'Use a strict HA rule or a restricted group to limit the guest to nodes that can run it.'
+  return 'Provide what the guest needs on another node, such as shared storage, a replica or a mapped device, or remove the guest from HA.'
 }

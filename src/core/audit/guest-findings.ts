@@ -12,8 +12,8 @@ export function guestFindings({ cluster, guestWatchdogs = [] }: AuditedCluster):
     .map(({ guest, sentence }) =>
       finding(
         'guest-watchdog-unfed',
-        `${guestTitle(guest)} has a watchdog that nothing feeds. ${sentence}`,
-        `Run proxmox-watchdog guests watchdog status ${guest.vmid}, which shows what to do.`,
+        `${guestTitle(guest)} has a watchdog device that is not being fed. ${sentence}`,
+        `Run proxmox-watchdog guests watchdog status ${guest.vmid} to see what to do.`,
         { cluster, node: guest.node },
       ),
     )
@@ -23,7 +23,7 @@ export function guestFindings({ cluster, guestWatchdogs = [] }: AuditedCluster):
     unseen.length > MAX_LISTED_GUESTS
       ? [...unseen.slice(0, MAX_LISTED_GUESTS), `${unseen.length - MAX_LISTED_GUESTS} more`]
       : unseen
-  const sentence = `It is unknown whether anything feeds the watchdog of ${list(names)}.`
+  const sentence = `Could not determine whether the watchdog device is being fed in ${list(names)}.`
   const remedy = 'Run proxmox-watchdog guests watchdog status GUEST to see why.'
   return [...found, finding('guest-watchdog-unseen', sentence, remedy, { cluster })]
 }

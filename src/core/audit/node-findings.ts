@@ -21,7 +21,8 @@ export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFact
   if (held === undefined && client !== true) {
     const troubles = [facts.journalTrouble, facts.insideTrouble].filter((each) => each !== undefined)
     const said = troubles.length > 0 ? ` ${troubles.join(' ')}` : ''
-    const remedy = 'Grant Sys.Syslog on /nodes (proxmox check), and configure ssh for its cluster.'
+    const remedy =
+      'Grant Sys.Syslog on /nodes (see proxmox-watchdog proxmox check), and configure ssh for the node’s cluster.'
     return [
       ...found,
       finding('watchdog-unseen', `The state of the watchdog device on ${node} is unknown.${said}`, remedy, about),
@@ -31,7 +32,7 @@ export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFact
     found.push(
       finding(
         'self-fence-active',
-        `${node} resets itself when it loses quorum for about a minute: HA is active on it.`,
+        `HA is active on ${node}, so the node will reset itself if it loses quorum for about a minute.`,
         `Before you work on its network, run proxmox-watchdog node-watchdog disarm ${node} --for 2h.`,
         about,
       ),
@@ -77,7 +78,7 @@ function imminentResetFindings({ node, journal, inside }: NodeFacts, about: Node
           finding(
             'fence-near',
             journal.fence.sentence,
-            'Check its network and corosync now. This is the last chance to move important guests off the node.',
+            'Check the node’s network and corosync now. This is the last chance to move important guests off the node.',
             about,
           ),
         ]),
@@ -86,7 +87,7 @@ function imminentResetFindings({ node, journal, inside }: NodeFacts, about: Node
           finding(
             'stale-marker',
             `/run/watchdog-mux.active exists on ${node}, but watchdog-mux is not running.`,
-            'Migrate its guests and reboot it. Do not start anything that opens the watchdog device.',
+            'Migrate the guests off the node and reboot it. Do not start anything that opens the watchdog device.',
             about,
           ),
         ]
@@ -133,8 +134,8 @@ function nowayoutFindings(facts: NodeFacts, held: boolean, about: NodeRef): Audi
       ? [
           finding(
             'nowayout',
-            `The watchdog device of ${node} has nowayout set: once it is open it cannot be stopped.`,
-            'Do not stop watchdog-mux there except for a reboot. Remove nowayout from the options of the kernel module.',
+            `The watchdog device on ${node} has nowayout set: once it is open it cannot be stopped.`,
+            'Do not stop watchdog-mux on this node except to reboot. Remove nowayout from the kernel module options.',
             about,
           ),
         ]
@@ -150,7 +151,7 @@ export function softdogFindings({ cluster, nodes }: AuditedCluster): readonly Au
   if (soft.length === 0) return []
   const names = list(soft.map(({ node }) => node))
   const remedy =
-    'A power cycle recovers such a node. To use a hardware watchdog, set WATCHDOG_MODULE in /etc/default/pve-ha-manager.'
+    'A power cycle can still recover a hung node. To use a hardware watchdog, set WATCHDOG_MODULE in /etc/default/pve-ha-manager.'
   const sentence = `The watchdog device on ${names} is softdog, which cannot reset a node whose kernel panics or hangs.`
   return [finding('softdog', sentence, remedy, { cluster })]
 }

@@ -19,19 +19,19 @@ function channelFindings({ channels: names }: AlertingPath): AuditFinding[] {
     return [
       finding(
         'no-channel',
-        'No channel is configured.',
+        'No notification channel is configured.',
         'Configure two channels of different kinds; see docs/alerting.md.',
       ),
     ]
   }
   if (names.length > 1) return []
-  const sentence = `Only one channel is configured: ${names[0]}.`
-  return [finding('one-channel', sentence, 'Add a second channel of another kind, with another provider.')]
+  const sentence = `Only one notification channel is configured: ${names[0]}.`
+  return [finding('one-channel', sentence, 'Add a second channel of a different kind, from a different provider.')]
 }
 
 function externalMonitorFindings({ heartbeats, relay }: AlertingPath): AuditFinding[] {
   if (heartbeats.length > 0 || relay) return []
-  const sentence = 'Nobody is notified if the watchdog itself fails.'
+  const sentence = 'You will not be notified if the watchdog itself fails.'
   return [
     finding(
       'nobody-outside',
@@ -44,24 +44,24 @@ function externalMonitorFindings({ heartbeats, relay }: AlertingPath): AuditFind
 function drillFindings({ drill, nowMs, channels: names }: AlertingPath): AuditFinding[] {
   if (drill === undefined || names.length === 0) return []
   const remedy = 'Run proxmox-watchdog alerts drill to test every channel.'
-  if (drill.lastOk === false) return [finding('drill-failed', 'The last drill failed.', remedy)]
+  if (drill.lastOk === false) return [finding('drill-failed', 'The last alert delivery drill failed.', remedy)]
   if (drill.lastOkMs !== undefined && nowMs - drill.lastOkMs <= WEEK_MS) return []
   const sentence =
     drill.lastOkMs === undefined
-      ? 'No drill has tested the channels yet.'
+      ? 'The notification channels have not been tested with a drill yet.'
       : `The last successful drill was ${durationText(nowMs - drill.lastOkMs)} ago.`
   return [finding('no-drill', sentence, remedy)]
 }
 
 function localMachineFindings({ fping, stateDirectory, stateOnTmpfs, image, openApi }: AlertingPath): AuditFinding[] {
   return [
-    ...(fping ? [] : [finding('fping-missing', 'fping is not installed here.', 'apt install fping')]),
+    ...(fping ? [] : [finding('fping-missing', 'fping is not installed on this machine.', 'apt install fping')]),
     ...(stateOnTmpfs
       ? [
           finding(
             'state-on-tmpfs',
             `${stateDirectory} is on tmpfs and does not survive a reboot of this machine.`,
-            'Put stateDirectory on a disk.',
+            'Move stateDirectory to persistent storage.',
           ),
         ]
       : []),
@@ -79,7 +79,7 @@ function localMachineFindings({ fping, stateDirectory, stateOnTmpfs, image, open
       : [
           finding(
             'api-open',
-            `Anyone who can reach ${openApi.where} can read ${openApi.withPage ? 'the page, ' : ''}the API and the metrics without a login.`,
+            `Anyone who can reach ${openApi.where} can read ${openApi.withPage ? 'the web page, ' : ''}the API and the metrics without a login.`,
             'Set `http: { read: login }`, and give Prometheus a token from `tokens add`.',
           ),
         ]),

@@ -30,7 +30,7 @@ export function missingHeartbeatAlert(
         : `Is the alert that matches ${alertMatchers.join(' and ')} routed to /hooks/alertmanager?`
     return buildHeartbeatAlert(expectation, HEARTBEAT_MISSING, nowMs - quietMs, {
       summary: `${name} has never sent a heartbeat`,
-      description: `${name} has been expected for ${quiet} and has not sent a heartbeat. ${where} It may never have been configured.`,
+      description: `The watchdog has been waiting ${quiet} for the first heartbeat from ${name}. ${where} The sender may not have been set up yet.`,
     })
   }
   const usual =
@@ -39,7 +39,7 @@ export function missingHeartbeatAlert(
       : `One is expected every ${durationText(usualMs)}.`
   return buildHeartbeatAlert(expectation, HEARTBEAT_MISSING, nowMs - quietMs, {
     summary: `${name} has stopped sending heartbeats`,
-    description: `No heartbeat from ${senderDisplayName(name, watched)} for ${quiet}. ${usual} It is down or cannot reach this watchdog, and may be unable to send its own alerts.`,
+    description: `No heartbeat from ${senderDisplayName(name, watched)} for ${quiet}. ${usual} The sender is down or cannot reach this watchdog, and may be unable to send its own alerts.`,
   })
 }
 

@@ -61,7 +61,7 @@ describe('a sender whose heartbeats stop', () => {
     })
     expect(alert?.fingerprint).toBe(fingerprintOf(alert?.labels ?? {}))
     expect(alert?.annotations.description).toBe(
-      'No heartbeat from site for 15 min. One is expected every 5 min. It is down or cannot reach this watchdog, and may be unable to send its own alerts.',
+      'No heartbeat from site for 15 min. One is expected every 5 min. The sender is down or cannot reach this watchdog, and may be unable to send its own alerts.',
     )
     const back = recordHeartbeat(SITE, quiet, HEALTHY, past(50 * MINUTE))
     expect(back.missing).toBeUndefined()
@@ -100,7 +100,7 @@ describe('a sender that never sent a heartbeat', () => {
     expect(forgotten.missing?.annotations).toEqual({
       summary: 'site has never sent a heartbeat',
       description:
-        'site has been expected for 30 min and has not sent a heartbeat. Does the sender call /heartbeats/site? It may never have been configured.',
+        'The watchdog has been waiting 30 min for the first heartbeat from site. Does the sender call /heartbeats/site? The sender may not have been set up yet.',
     })
     const byAlert = { ...SITE, alertMatchers: ['alertname="Watchdog"', 'cluster="a"'] }
     expect(run(byAlert, [], FIRST_HEARTBEAT_TIMEOUT_MS).missing?.annotations.description).toContain(

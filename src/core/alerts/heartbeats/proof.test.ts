@@ -45,7 +45,7 @@ describe('failing health checks', () => {
     ],
     [
       'store',
-      'The state cannot be written: alerts cannot be stored, and no power cycle is started.',
+      'The state database is not writable: alerts cannot be stored, and no power cycles will be started.',
       { storeWritable: false },
     ],
     [
@@ -95,7 +95,7 @@ describe('failing health checks', () => {
       'No alert delivery drill has succeeded for 3 d 0 h; one is due every 24 h.',
       { drill: { everyMs: DAY, expectedSinceMs: NOW - 3 * DAY } },
     ],
-    ['receivers', 'Nobody can be notified: no channel is configured.', { hasChannels: false }],
+    ['receivers', 'Alerts cannot be sent: no notification channel is configured.', { hasChannels: false }],
   ])('the %s check makes the watchdog unhealthy: %s', (part, sentence, facts) => {
     expect(prove(facts)).toEqual({ well: false, early: false, reasons: [sentence] })
     const others = HEALTH_CHECK_NAMES.filter((each) => each !== part)

@@ -80,7 +80,9 @@ const CHECKS: Readonly<Record<HealthCheckName, (facts: HealthFacts, nowMs: numbe
     return rounds.lost > 1 ? [`${rounds.lost} consecutive probe rounds were skipped because a probe is stuck.`] : []
   },
   store: ({ storeWritable }) =>
-    storeWritable ? [] : ['The state cannot be written: alerts cannot be stored, and no power cycle is started.'],
+    storeWritable
+      ? []
+      : ['The state database is not writable: alerts cannot be stored, and no power cycles will be started.'],
   outbox: ({ outbox }, nowMs) => {
     const { oldestCriticalMs, oldestInboxMs } = outbox
     const reasons: string[] = []
@@ -117,5 +119,6 @@ const CHECKS: Readonly<Record<HealthCheckName, (facts: HealthFacts, nowMs: numbe
       `No alert delivery drill has succeeded for ${durationText(ageMs)}; one is due every ${durationText(everyMs)}.`,
     ]
   },
-  receivers: ({ hasChannels }) => (hasChannels ? [] : ['Nobody can be notified: no channel is configured.']),
+  receivers: ({ hasChannels }) =>
+    hasChannels ? [] : ['Alerts cannot be sent: no notification channel is configured.'],
 }

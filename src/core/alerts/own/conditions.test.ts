@@ -48,15 +48,15 @@ const EXAMPLES: readonly Example[] = [
       rig.record('pve2', { outage: outage(rig) })
       return rig.host('pve2', { verdict: 'down', failures: 3, refusals: held.refusals })
     },
-    why: 'No reply in 3 rounds (icmp: 0.4 ms and https:8006: HTTP 200). It is not power-cycled now: Paused by root.',
+    why: 'No reply in 3 rounds (icmp: 0.4 ms and https:8006: HTTP 200). It will not be power-cycled for now: Paused by root.',
     end: (rig) => rig.host('pve2', { verdict: 'up' }),
-    over: 'pve2 answers again after 20 min (2 power cycles).',
+    over: 'pve2 is responding again after 20 min (2 power cycles).',
   },
   {
     name: 'ProxmoxHostUnmatched',
     labels: host,
     begin: (rig) => feedUnmatched(rig, { pve2: 'Set hosts[].node.' }),
-    why: 'Set hosts[].node. Until then it is not power-cycled automatically.',
+    why: 'Set hosts[].node. Until then, the host will not be power-cycled automatically.',
     end: (rig) => feedUnmatched(rig, {}),
     over: 'pve2 is no longer treated as a possible Proxmox node.',
   },
@@ -113,7 +113,7 @@ const EXAMPLES: readonly Example[] = [
       ]),
     why: 'The watchdog turned off outlet strip/1 and has been trying to restore power for 0 s: No reply. The watchdog keeps trying.',
     end: (rig) => rig.change((draft) => draft.put('intents', 'plan-1', undefined)),
-    over: 'Every outlet of pve2 is verified on.',
+    over: 'All outlets for pve2 are confirmed to be on.',
   },
   {
     name: 'ProxmoxMaxPowerCycles',
@@ -121,7 +121,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => rig.record('pve2', { lockout: { at: rig.now, sentence: 'pve2 did not come back.' } }),
     why: 'pve2 did not come back. When the host is fixed, run proxmox-watchdog lockout clear pve2.',
     end: (rig) => rig.record('pve2', { lockout: undefined }),
-    over: 'The lockout of pve2 is cleared: it may be power-cycled again.',
+    over: 'The lockout has been cleared, so pve2 can be power-cycled again.',
   },
   {
     name: 'ProxmoxRecoveryHeld',
@@ -141,7 +141,7 @@ const EXAMPLES: readonly Example[] = [
     },
     why: 'pve2 is down, and only dry-run mode prevents a power cycle. Nothing was switched.',
     end: (rig) => rig.reload({ mode: 'act' }),
-    over: 'pve2 has not recovered, but dry-run mode is no longer what prevents its power cycle.',
+    over: 'pve2 has not recovered, but dry-run mode is no longer blocking a power cycle.',
   },
   {
     name: 'ProxmoxStorm',
@@ -150,7 +150,7 @@ const EXAMPLES: readonly Example[] = [
       for (const name of ['pve2', 'pve3']) rig.host(name, { verdict: 'down', failures: 3 })
       return round(rig, { storms: { home: rig.now } })
     },
-    why: '2 hosts are not responding (pve2 and pve3), and the limit is 1. A shared cause, such as the network, is likely',
+    why: '2 hosts are not responding (pve2 and pve3), and the limit is 1. This suggests a common cause such as a network failure',
     end: (rig) => round(rig, { storms: {} }),
     over: 'Enough hosts in home are responding again, so power cycles can resume.',
   },
@@ -159,9 +159,9 @@ const EXAMPLES: readonly Example[] = [
     labels: host,
     begin: (rig) =>
       rig.record('pve2', { mappingSuspect: { at: rig.now, sentence: 'pve2 answers although it is off.' } }),
-    why: 'pve2 answers although it is off. pve2 is not power-cycled until you run proxmox-watchdog outlets verify pve2.',
+    why: 'pve2 answers although it is off. pve2 will not be power-cycled until you run proxmox-watchdog outlets verify pve2.',
     end: (rig) => rig.record('pve2', { mappingSuspect: undefined }),
-    over: 'The outlet configured for pve2 is no longer suspected to be the wrong one.',
+    over: 'The outlet configured for pve2 is no longer flagged as possibly wrong.',
   },
   {
     name: 'OutletNameMismatch',
@@ -169,7 +169,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => pin(rig, { aliases: { '0': 'pve1', '1': 'NAS', '3': 'pve2' } }),
     why: 'Outlet strip/1 is called “NAS” on the device but is configured for pve2; outlets count from 0, and “pve2” is strip/3. pve2 is not power-cycled automatically through this outlet',
     end: (rig) => rig.record('pve2', { provenOutlets: ['strip/1'] }),
-    over: 'The name of the outlet no longer blocks the recovery of pve2.',
+    over: 'The outlet name no longer blocks the recovery of pve2.',
   },
   {
     name: 'OutletMissing',
@@ -177,7 +177,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => pin(rig, { outlets: ['0', '2', '4', '5'] }),
     why: 'There is no outlet strip/1, which is configured for pve2: strip has outlets 0, 2, 4, 5; outlets count from 0. It cannot be switched',
     end: (rig) => pin(rig, { outlets: ['0', '1', '2', '4', '5'] }),
-    over: 'The configured outlet of pve2 exists.',
+    over: 'The outlet configured for pve2 now exists.',
   },
   {
     name: 'KasaOutletHighPower',
@@ -186,7 +186,7 @@ const EXAMPLES: readonly Example[] = [
       const readings = { '1': { state: 'on' as const, watts: 180.4, at: rig.now } }
       return rig.device({ highPower: { '1': { since: rig.now, told: false } }, readings })
     },
-    why: 'It draws 180 W, but its limit is 150 W.',
+    why: 'It is drawing 180 W, but its limit is 150 W.',
     end: (rig) => rig.device({ highPower: {}, readings: { '1': { state: 'on', watts: 90, at: rig.now } } }),
     over: 'Outlet strip/1 is within its limit again.',
   },
@@ -196,7 +196,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => rig.device({ faults: { '1': [{ code: 'outlet-locked', sentence: 'Cause.', remedy: 'Fix.' }] } }),
     why: 'Cause. Fix.',
     end: (rig) => rig.device({ faults: undefined, readings: { '1': { state: 'on', at: rig.now } } }),
-    over: 'Outlet strip/1 can recover its host again.',
+    over: 'Outlet strip/1 can be used to recover its host again.',
   },
   {
     name: 'OutletTripped',
@@ -212,7 +212,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => rig.device({ faults: { '1': [{ code: 'outlet-stays-off', sentence: 'Cause.', remedy: 'Fix.' }] } }),
     why: 'Cause. Fix.',
     end: (rig) => rig.device({ faults: undefined, readings: { '1': { state: 'on', at: rig.now } } }),
-    over: 'Outlet strip/1 comes back on after a power loss.',
+    over: 'Outlet strip/1 will come back on after a power loss.',
   },
   {
     name: 'PowerDeviceUnreachable',
@@ -249,7 +249,7 @@ const EXAMPLES: readonly Example[] = [
     name: 'PowerDeviceIdentityMismatch',
     labels: { device: 'strip' },
     begin: (rig) => rig.device({ identityOk: false }),
-    why: 'It does not identify itself as 8006AF01, so its outlets are not switched.',
+    why: 'It does not identify itself as 8006AF01, so its outlets will not be switched.',
     end: (rig) => rig.device({ identityOk: true }),
     over: 'strip has the expected identity.',
   },
@@ -257,7 +257,7 @@ const EXAMPLES: readonly Example[] = [
     name: 'WatchdogSelfIsolated',
     labels: {},
     begin: (rig) => round(rig, { isolatedSince: rig.now, referencesAnswer: false }),
-    why: 'The problem may be the watchdog’s own network, so no host is power-cycled until it is resolved.',
+    why: 'The problem may be the watchdog’s own network, so no host will be power-cycled until it is resolved.',
     end: (rig) => round(rig, { isolatedSince: undefined, referencesAnswer: true }),
     over: 'The reference targets are reachable again.',
   },
@@ -269,7 +269,7 @@ const EXAMPLES: readonly Example[] = [
         draft.putRound({ storeOk: false })
         draft.report('store-unavailable', 'The state cannot be written (full): no space.')
       }),
-    why: 'The state cannot be written (full): no space. No new power cycle starts, but outlets that are off are still turned back on.',
+    why: 'The state cannot be written (full): no space. No new power cycles will start, but outlets that are off will still be turned back on.',
     end: (rig) => round(rig, { storeOk: true }),
     over: 'The state database is writable again.',
   },
@@ -285,9 +285,9 @@ const EXAMPLES: readonly Example[] = [
     name: 'WatchdogProbeBroken',
     labels: { probe: 'icmp' },
     begin: (rig) => round(rig, { brokenChannels: ['icmp'] }),
-    why: 'Until it works again, no host that uses it is power-cycled.',
+    why: 'Hosts that use this probe will not be power-cycled until it works again.',
     end: (rig) => round(rig, { brokenChannels: [] }),
-    over: 'The probe icmp works again.',
+    over: 'The probe icmp is working again.',
   },
   {
     name: 'WatchdogConfigurationRefused',
@@ -351,7 +351,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => leftDisarmed(rig, true, 'pve1 does not answer.'),
     why: 'pve1 does not answer.',
     end: (rig) => leftDisarmed(rig, false, ''),
-    over: 'It is armed again.',
+    over: 'The watchdog device is armed again.',
   },
   ...(['WatchdogEtcdUnavailable', 'WatchdogPairDegraded', 'WatchdogPairFlapping', 'WatchdogPairMismatch'] as const).map(
     (name) => {
@@ -389,6 +389,6 @@ describe('each alert', () => {
 test('the summary of a watchdog that is left disarmed names the node and its cluster', () => {
   const { summary } = conditionOf('WatchdogNodeLeftDisarmed')?.condition ?? {}
   expect(summary?.(undefined as never, 'home/pve2', {} as never)).toBe(
-    'The watchdog of pve2 in cluster home is still disarmed',
+    'The watchdog device on pve2 in cluster home is still disarmed',
   )
 })

@@ -40,7 +40,7 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
       if (now?.reachable === true) return `${device} is responding again.`
       return now?.lastError?.code === PROTOCOL_UNSUPPORTED
         ? `${device} is responding, but uses an unsupported protocol.`
-        : `${device} is responding, but refuses the watchdog’s credentials.`
+        : `${device} is responding, but rejected the watchdog’s credentials.`
     },
   },
   PowerDeviceCredentialsRefused: {
@@ -50,7 +50,7 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
       // If the device does not respond at all, it is unknown whether the credentials are valid.
       return now.lastError?.code === CREDENTIALS_REFUSED ? 'holds' : 'unsure'
     }),
-    summary: (_context, device) => `The power device ${device} refuses the watchdog’s credentials`,
+    summary: (_context, device) => `The power device ${device} rejected the watchdog’s credentials`,
     why: (context, device) =>
       `${lastDeviceErrorMessage(context, device)} Its hosts cannot be power-cycled until this is fixed.`,
     end: (_context, device) => `${device} accepts the watchdog’s credentials again.`,
@@ -72,18 +72,18 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
     judge: deviceCheck(({ identityOk }) => (identityOk === undefined ? 'unsure' : identityOk ? 'over' : 'holds')),
     summary: (_context, device) => `The identity of the power device ${device} has changed`,
     why: (context, device) =>
-      `It does not identify itself as ${context.state.pins[device]?.deviceId ?? 'the expected device'}, so its outlets are not switched. If it was replaced, run proxmox-watchdog devices accept ${device}.`,
+      `It does not identify itself as ${context.state.pins[device]?.deviceId ?? 'the expected device'}, so its outlets will not be switched. If it was replaced, run proxmox-watchdog devices accept ${device}.`,
     end: (_context, device) => `${device} has the expected identity.`,
   },
   OutletCannotRecover: outletFaultCondition(
     ['outlet-unreadable', 'outlet-locked', 'outlet-auto-off'],
-    'cannot recover its host',
-    'can recover its host again',
+    'cannot be used to recover its host',
+    'can be used to recover its host again',
   ),
   OutletStaysOff: outletFaultCondition(
     ['outlet-stays-off'],
     'may stay off after a power loss',
-    'comes back on after a power loss',
+    'will come back on after a power loss',
   ),
   OutletTripped: {
     ...outletTrippedCondition,
@@ -106,12 +106,12 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
       const watts = now?.readings[outlet]?.watts
       return watts === undefined || watts > maxWatts ? 'unsure' : 'over'
     },
-    summary: (_context, subject) => `Outlet ${subject} draws more than its limit`,
+    summary: (_context, subject) => `Outlet ${subject} is over its power limit`,
     why(context, subject) {
       const { device, outlet } = splitOutletKey(subject)
       const maxWatts = context.device(device)?.outlets.find((each) => each.outlet === outlet)?.maxWatts
       const watts = context.state.devicesNow[device]?.readings[outlet]?.watts ?? 0
-      return `It draws ${Math.round(watts)} W, but its limit is ${maxWatts ?? 0} W.`
+      return `It is drawing ${Math.round(watts)} W, but its limit is ${maxWatts ?? 0} W.`
     },
     end: (_context, subject) => `Outlet ${subject} is within its limit again.`,
   },

@@ -23,6 +23,6 @@ test('a host that was down and is still seen by its peers is not said to answer 
     begin: (rig) => rig.host('pve2', { verdict: 'down', failures: 3 }),
     why: 'No reply in 3 rounds',
     end: seenOnlyByPeers,
-    over: 'pve2 now counts as wedged: it is not responding to probes, but the other nodes still see it as a member of the cluster.',
+    over: 'pve2 is now considered wedged: it is not responding to probes, but the other nodes still see it as a member of the cluster.',
   })
 })

@@ -60,10 +60,11 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     end(context, host, record) {
       const { now } = hostStateOf(context, host)
       if (now?.verdict === 'wedged') {
-        if (now.contradictedSince !== undefined) return `${host} now counts as wedged: it ${SEEN_ONLY_BY_PEERS_TEXT}.`
+        if (now.contradictedSince !== undefined)
+          return `${host} is now considered wedged: it ${SEEN_ONLY_BY_PEERS_TEXT}.`
         return `${host} is now partly up: its kernel is responding again, but its services are not.`
       }
-      return `${host} answers again after ${formatDowntime(context, record)}${cycleCountSuffix(context.state, host)}.`
+      return `${host} is responding again after ${formatDowntime(context, record)}${cycleCountSuffix(context.state, host)}.`
     },
   },
   ProxmoxHostWedged: {
@@ -97,7 +98,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     }),
     summary: (_context, host) => `The state of ${host} is unknown`,
     why: (context, host) =>
-      `Its probes have been inconclusive for ${count(hostStateOf(context, host).now?.unknownRounds ?? 0, 'round')} (${describeProbeResults(hostStateOf(context, host).now)}). It is not power-cycled while its state is unknown.`,
+      `Its probes have been inconclusive for ${count(hostStateOf(context, host).now?.unknownRounds ?? 0, 'round')} (${describeProbeResults(hostStateOf(context, host).now)}). It will not be power-cycled while its state is unknown.`,
     end: (context, host) =>
       `Its probes are conclusive again: ${host} is ${hostStateOf(context, host).now?.verdict ?? 'being watched'}.`,
   },
@@ -126,7 +127,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     summary: (_context, host) => `Power cycles did not recover ${host}, so the watchdog has stopped trying`,
     why: (context, host) =>
       `${hostStateOf(context, host).record?.lockout?.sentence ?? ''} When the host is fixed, run proxmox-watchdog lockout clear ${host}.`.trim(),
-    end: (_context, host) => `The lockout of ${host} is cleared: it may be power-cycled again.`,
+    end: (_context, host) => `The lockout has been cleared, so ${host} can be power-cycled again.`,
   },
   ProxmoxRecoveryHeld: {
     isTouched: healthChanged,
@@ -166,7 +167,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     end: (context, host) =>
       hostStateOf(context, host).now?.verdict === 'up'
         ? `${host} is responding again.`
-        : `${host} has not recovered, but dry-run mode is no longer what prevents its power cycle.`,
+        : `${host} has not recovered, but dry-run mode is no longer blocking a power cycle.`,
   },
   OutletMappingSuspect: {
     isTouched: hostRecordChanged,
@@ -176,18 +177,18 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     },
     summary: (_context, host) => `${host} may be mapped to the wrong outlet`,
     why: (context, host) =>
-      `${hostStateOf(context, host).record?.mappingSuspect?.sentence ?? ''} ${host} is not power-cycled until you run proxmox-watchdog outlets verify ${host}.`.trim(),
-    end: (_context, host) => `The outlet configured for ${host} is no longer suspected to be the wrong one.`,
+      `${hostStateOf(context, host).record?.mappingSuspect?.sentence ?? ''} ${host} will not be power-cycled until you run proxmox-watchdog outlets verify ${host}.`.trim(),
+    end: (_context, host) => `The outlet configured for ${host} is no longer flagged as possibly wrong.`,
   },
   OutletNameMismatch: outletMismatchCondition(
     'outlet-name-mismatch',
-    (host) => `The outlet of ${host} has a different name on the power device`,
-    (host) => `The name of the outlet no longer blocks the recovery of ${host}.`,
+    (host) => `The outlet for ${host} has a different name on the power device`,
+    (host) => `The outlet name no longer blocks the recovery of ${host}.`,
   ),
   OutletMissing: outletMismatchCondition(
     'outlet-missing',
-    (host) => `The outlet of ${host} does not exist`,
-    (host) => `The configured outlet of ${host} exists.`,
+    (host) => `The outlet configured for ${host} does not exist`,
+    (host) => `The outlet configured for ${host} now exists.`,
   ),
 }
 
@@ -253,10 +254,10 @@ function describeProbeResults(now: LiveHostState | undefined): string {
 function describeRecovery(context: AlertContext, host: string): string {
   const operation = context.operationFor(host)
   if (operation?.barrier === 'checking')
-    return 'A power cycle is planned; the host is probed once more before power is cut.'
+    return 'A power cycle is planned; the host will be probed once more before power is cut.'
   if (operation !== undefined) return 'A power cycle is under way.'
   const why = describeRefusals(hostStateOf(context, host).now)
-  return why === '' ? '' : `It is not power-cycled now: ${why}`
+  return why === '' ? '' : `It will not be power-cycled for now: ${why}`
 }
 
 function describeRefusals(now: LiveHostState | undefined): string {

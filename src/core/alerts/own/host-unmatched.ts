@@ -18,7 +18,7 @@ export const unmatchedHostCondition: Condition = {
     return isEarly || peersConfigured.some((cluster) => peers[cluster] === undefined) ? 'unsure' : 'over'
   },
   summary: (_context, host) => `${host} is not matched to a Proxmox node`,
-  why: ({ state }, host) => `${whyUnmatched(state, host)} Until then it is not power-cycled automatically.`,
+  why: ({ state }, host) => `${whyUnmatched(state, host)} Until then, the host will not be power-cycled automatically.`,
   end({ state }, host) {
     const isNode = Object.values(feedsOf(state).peers).some(({ nodes }) => nodes?.includes(host))
     return isNode

@@ -162,7 +162,7 @@ describe('flapping', () => {
       expect(back(rig).words).toEqual(['ProxmoxHostDown resolved'])
     }
     expect(away(rig).only.annotations.description).toContain(
-      'It has flapped 3 times within an hour, so it keeps firing until it has been stable for 10 min.',
+      'It has flapped 3 times within an hour, so it will keep firing until it has been stable for 10 min.',
     )
     expect(back(rig).words).toEqual([])
     rig.pass(8 * MINUTE)

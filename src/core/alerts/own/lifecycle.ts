@@ -155,7 +155,7 @@ function fireAlertWhenDue(
   context.draft.report('trouble-observed', why, { severity: severity === 'emergency' ? 'critical' : severity })
 }
 
-const FLAPPING_NOTE = `It has flapped ${FLAP_THRESHOLD} times within an hour, so it keeps firing until it has been stable for ${durationText(FLAP_COOLDOWN_MS)}.`
+const FLAPPING_NOTE = `It has flapped ${FLAP_THRESHOLD} times within an hour, so it will keep firing until it has been stable for ${durationText(FLAP_COOLDOWN_MS)}.`
 
 function isAlertFlapping(context: AlertContext, { resolvedAt = [] }: AlertRecord): boolean {
   return resolvedAt.filter((at) => context.sinceMs(at) < FLAP_WINDOW_MS).length >= FLAP_THRESHOLD
@@ -236,15 +236,15 @@ function describeWhyAlertEnded(
   if (isAlertDisabled(context, name)) return 'This alert has been disabled.'
   const host = alert.about === 'host' ? context.host(subject) : undefined
   if (host !== undefined) return `${subject} is now ${outOfServiceReason(context.state, host)}.`
-  if (name === 'KasaOutletHighPower') return `The limit of outlet ${subject} is no longer configured.`
+  if (name === 'KasaOutletHighPower') return `Outlet ${subject} no longer has a power limit.`
   if (alert.about === 'outlet') return `Outlet ${subject} no longer belongs to a configured host.`
-  if (name === 'PowerPlanImpossible') return 'The power failure plan is no longer configured.'
+  if (name === 'PowerPlanImpossible') return 'The shutdown plan is no longer configured.'
   return `${targetDisplayName(subject)} is no longer configured.`
 }
 
 const OUT_OF_SERVICE_REASONS = {
   operator: 'switched off on request',
-  ups: 'controlled by the power failure plan',
+  ups: 'controlled by the shutdown plan',
   maintenance: 'in maintenance',
   update: 'being updated',
 } as const

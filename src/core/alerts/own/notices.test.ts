@@ -44,7 +44,7 @@ describe('each switching is reported once, with its reason', () => {
     })
     expect(only.status).toBe('resolved')
     expect(only.annotations.description).toBe(
-      'Outlet strip/1 of pve2 is verified on. It was ended early: Paused by root.',
+      'Outlet strip/1 of pve2 is verified on. It was cut short: Paused by root.',
     )
   })
 

@@ -152,7 +152,7 @@ function addManualSwitchNotices(context: AlertContext, notices: AlertUpdate[]): 
     // Tripped outlets are reported by the OutletTripped alert instead.
     if (context.state.outlets[key]?.tripped !== undefined) continue
     const of = host === undefined ? '' : ` of ${host}`
-    const why = `Outlet ${key}${of} was turned off by someone else: the watchdog leaves it off.`
+    const why = `Outlet ${key}${of} was turned off by someone else. The watchdog will leave it off.`
     addNotice(context, notices, 'OutletSwitchedByPerson', key, why, 'person-switched-off')
   }
 }
@@ -193,10 +193,10 @@ function firstClauseOf(sentence: string): string {
 const SUMMARIES: Record<NoticeName, (subject: string, sentence: string, code: EventCode) => string> = {
   ProxmoxSwitchedOff: (target) => `${targetDisplayName(target)} is being switched off on request`,
   ProxmoxSwitchedOn: (target) => `${targetDisplayName(target)} is switched on`,
-  ProxmoxPowerCycleCutShort: (target) => `The power operation on ${targetDisplayName(target)} was ended early`,
+  ProxmoxPowerCycleCutShort: (target) => `The power operation on ${targetDisplayName(target)} was cut short`,
   ProxmoxPowerCycleFallback: (target) => `A fallback power device is being used for ${targetDisplayName(target)}`,
   ProxmoxBreadcrumbHonoured: (target) =>
-    `${targetDisplayName(target)} was left off after the state was lost: it is being turned on`,
+    `${targetDisplayName(target)} is being turned back on after the watchdog lost its saved state`,
   ProxmoxBootGateTimedOut: (host) => `${host} started its guests before their storage was ready`,
   ProxmoxNetworkCardReset: (host) => `${host} reset a hung network card`,
   ProxmoxNetworkCardResetFailed: (host) => `${host} could not recover a hung network card`,
@@ -216,7 +216,7 @@ const SUMMARIES: Record<NoticeName, (subject: string, sentence: string, code: Ev
   PowerFailureHost: (host, _sentence, code) =>
     code === 'power-node-back'
       ? `${host} is back after the power failure`
-      : `${host} is being shut down: power failure`,
+      : `${host} is being shut down because of a power failure`,
   PowerFailureTrouble: (_, sentence) => firstClauseOf(sentence),
   UpdateEnded: (_, sentence) => firstClauseOf(sentence),
   ProxmoxRecoveryTestEnded: (_, sentence) => firstClauseOf(sentence),

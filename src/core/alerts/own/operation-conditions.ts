@@ -48,7 +48,7 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
     end(context, target) {
       const word = operationEndMessage(context, target) ?? `The power cycle of ${targetDisplayName(target)} is over.`
       const early = Object.values(context.before.intents).find((operation) => operation.target === target)?.aborted
-      return early === undefined ? word : `${word} It was ended early: ${early.sentence}`
+      return early === undefined ? word : `${word} It was cut short: ${early.sentence}`
     },
   },
   ProxmoxOutletNotOn: {
@@ -72,7 +72,7 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
       const operation = context.operationFor(subject)
       if (operation === undefined) return ''
       const off = operation.legs.filter(({ step }) => step !== 'on')
-      const why = off.find(({ lastError }) => lastError !== undefined)?.lastError?.sentence ?? 'It stays off.'
+      const why = off.find(({ lastError }) => lastError !== undefined)?.lastError?.sentence ?? 'The power is still off.'
       const since =
         operation.turningOnSince === undefined ? '' : ` for ${durationText(context.sinceMs(operation.turningOnSince))}`
       return `The watchdog turned off ${outletList(off)} and has been trying to restore power${since}: ${why} The watchdog keeps trying. Turn it on by hand.`
@@ -81,8 +81,10 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
       if (subject.startsWith(ORPHANED_OUTLET_PREFIX)) return 'No outlet is waiting to be turned on any more.'
       const operation = context.operationFor(subject)
       if (operation?.kind === 'off')
-        return `${targetDisplayName(subject)} now stays off on request: ${operation.reason}.`
-      return operationEndMessage(context, subject) ?? `Every outlet of ${targetDisplayName(subject)} is verified on.`
+        return `${targetDisplayName(subject)} will stay off as requested: ${operation.reason}.`
+      return (
+        operationEndMessage(context, subject) ?? `All outlets for ${targetDisplayName(subject)} are confirmed to be on.`
+      )
     },
   },
 }

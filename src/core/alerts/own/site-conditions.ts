@@ -32,10 +32,10 @@ export const siteConditions: Record<SiteAlertName, Condition> = {
       // Mass host failures are not detected during the startup grace period, so the alert must not resolve then.
       return elapsedMs(round.graceFrom, now) < state.policy.startupGraceMs ? 'unsure' : 'over'
     },
-    summary: (_context, cluster) => `Too many hosts of ${cluster} are not responding`,
+    summary: (_context, cluster) => `Too many hosts in ${cluster} are not responding`,
     why({ state }, cluster) {
       const names = unresponsiveHostNames(state, cluster)
-      return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), and the limit is ${stormLimit(state, cluster)}. A shared cause, such as the network, is likely, so none is power-cycled. If the reference targets stay healthy, one host is power-cycled as a test after ${durationText(state.policy.stormCanaryAfterMs)}.`
+      return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), and the limit is ${stormLimit(state, cluster)}. This suggests a common cause such as a network failure, so power cycles are suspended. If the reference targets stay reachable, one host will be power-cycled as a test after ${durationText(state.policy.stormCanaryAfterMs)}.`
     },
     end: (_context, cluster) => `Enough hosts in ${cluster} are responding again, so power cycles can resume.`,
   },
@@ -47,15 +47,15 @@ export const siteConditions: Record<SiteAlertName, Condition> = {
       return referencesAnswer === true ? 'over' : 'unsure'
     },
     summary: () => 'The watchdog is isolated: none of its reference targets is reachable',
-    why: () => 'The problem may be the watchdog’s own network, so no host is power-cycled until it is resolved.',
+    why: () => 'The problem may be the watchdog’s own network, so no host will be power-cycled until it is resolved.',
     end: () => 'The reference targets are reachable again.',
   },
   WatchdogStateStore: {
     isTouched: roundChanged,
     judge: ({ state }) => (roundOf(state).storeOk ? 'over' : 'holds'),
-    summary: () => 'The state of the watchdog cannot be written',
+    summary: () => 'The watchdog cannot save its state',
     why: ({ draft }) =>
-      `${draft.events.findLast(({ code }) => code === 'store-unavailable')?.sentence ?? ''} No new power cycle starts, but outlets that are off are still turned back on.`.trim(),
+      `${draft.events.findLast(({ code }) => code === 'store-unavailable')?.sentence ?? ''} No new power cycles will start, but outlets that are off will still be turned back on.`.trim(),
     end: () => 'The state database is writable again.',
   },
   WatchdogDryRunForced: {
@@ -77,12 +77,12 @@ export const siteConditions: Record<SiteAlertName, Condition> = {
     why({ state }, probe) {
       const seen = Object.values(state.hostsNow).find(({ latest }) => latest[probe]?.says === 'probe-broken')
       const why = seen?.latest[probe]?.detail
-      return `${why === undefined ? '' : `Error: ${why}. `}Until it works again, no host that uses it is power-cycled.`
+      return `${why === undefined ? '' : `Error: ${why}. `}Hosts that use this probe will not be power-cycled until it works again.`
     },
-    end: (_context, probe) => `The probe ${probe} works again.`,
+    end: (_context, probe) => `The probe ${probe} is working again.`,
   },
   WatchdogConfigurationRefused: raisedCondition(
-    'A new configuration was refused',
+    'A new configuration was rejected',
     'A valid configuration has been loaded.',
   ),
   WatchdogHttpUnavailable: raisedCondition('The watchdog’s HTTP server is unavailable', 'The HTTP server is running.'),
@@ -93,7 +93,10 @@ const checkConditions = Object.fromEntries(
   [...CHECK_ALERTS].map(([name, { firstStep }]): [string, Condition] => [
     name,
     {
-      ...raisedCondition((subject, description) => checkAlertSummary(name, subject, description), 'It is resolved.'),
+      ...raisedCondition(
+        (subject, description) => checkAlertSummary(name, subject, description),
+        'The problem is resolved.',
+      ),
       // An earlier version may have stored a description that already has the advice.
       why: (_context, _subject, record) =>
         `${asSentence(raisedDescriptionOf(record).replace(` ${firstStep}`, ''))} ${firstStep}`,
@@ -121,15 +124,18 @@ export const observedConditions: Record<ObservedAlertName, Condition> = {
     return `VM ${guestTitleFromDescription(description, id.join('/'))} in cluster ${cluster} is hung`
   }, 'The VM is no longer considered hung.'),
   WatchdogUplinkDown: raisedCondition(
-    'The site’s uplink is down: alerts are queued',
+    'The internet connection is down: alerts are queued',
     'External channels can be reached again.',
   ),
   WatchdogDrillFailed: raisedCondition('The alert delivery drill failed', 'The last drill succeeded.'),
-  WatchdogEtcdUnavailable: raisedCondition((name) => `The watchdog ${name} cannot use etcd`, 'etcd can be used again.'),
+  WatchdogEtcdUnavailable: raisedCondition(
+    (name) => `Watchdog instance ${name} cannot use etcd`,
+    'etcd is available again.',
+  ),
   WatchdogPairDegraded: raisedCondition('Not all watchdog instances are healthy', 'All instances are healthy.'),
   WatchdogPairFlapping: raisedCondition(
-    'The leader role keeps switching between the watchdog instances',
-    'The leader role has stopped switching between the watchdog instances.',
+    'Leadership keeps changing between the watchdog instances',
+    'The watchdog instances have a stable leader again.',
   ),
   WatchdogPairMismatch: raisedCondition(
     'The watchdog instances have conflicting configurations, versions or names',
@@ -137,8 +143,8 @@ export const observedConditions: Record<ObservedAlertName, Condition> = {
   ),
   WatchdogNodeLeftDisarmed: raisedCondition((subject) => {
     const [cluster, node = 'a node'] = subject.split('/')
-    return `The watchdog of ${node} in cluster ${cluster} is still disarmed`
-  }, 'It is armed again.'),
+    return `The watchdog device on ${node} in cluster ${cluster} is still disarmed`
+  }, 'The watchdog device is armed again.'),
 }
 
 /** Builds a condition that is raised and cleared explicitly. `end` is the default description of the resolution. */

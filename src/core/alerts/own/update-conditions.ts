@@ -28,7 +28,7 @@ function pausedUpdateCondition(summary: (testName?: string) => string, holds: (r
       const run = activeUpdateRun(state)
       const left = run === undefined ? [] : changesToUndo(run)
       const meanwhile = left.length === 0 ? '' : ` Meanwhile ${list(left)}.`
-      return `${run?.paused?.sentence}${meanwhile} Continue with proxmox-watchdog updates resume, or end it with proxmox-watchdog updates abort.`
+      return `${run?.paused?.sentence}${meanwhile} Continue with proxmox-watchdog updates resume, or cancel with proxmox-watchdog updates abort.`
     },
     end: ({ state }) =>
       activeUpdateRun(state) === undefined ? 'The update has ended.' : 'The state of the rolling update has changed.',

@@ -87,7 +87,7 @@ const EXAMPLES: readonly Example[] = [
       rig.pass(HOUR + 10 * MINUTE)
       return read(rig, { hearing: 'stale', status: [], sentence: 'The driver stands still.' })
     },
-    why: 'The driver stands still. It was on battery when it last responded, and is assumed to still be.',
+    why: 'The driver stands still. It was on battery when it last responded, so the watchdog assumes that it still is.',
     end: (rig) => read(rig, {}),
     over: 'UPS rack is responding again.',
   },
@@ -159,7 +159,7 @@ const EXAMPLES: readonly Example[] = [
       read(rig, { runtimeMs: 30 * MINUTE })
       return show(rig)
     },
-    over: 'The battery of UPS rack lasts long enough for the plan.',
+    over: 'UPS rack now has enough runtime for the shutdown plan.',
   },
   {
     name: 'PowerPlanImpossible',
@@ -167,7 +167,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => show(rig, { lacks }),
     why: 'home: guests cannot be shut down before their node (the API token lacks VM.PowerMgmt on /vms).',
     end: (rig) => show(rig, { lacks: [] }),
-    over: 'The power failure plan can be carried out again.',
+    over: 'The shutdown plan can be carried out again.',
   },
   {
     name: 'PowerNodeNotOff',

@@ -65,7 +65,9 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     why({ state, now }, ups) {
       const unit = state.policy.ups?.units.find(({ name }) => name === ups)
       const isOnBattery = unit !== undefined && powerSourceOf(state, unit, now) === 'battery'
-      const counts = isOnBattery ? ' It was on battery when it last responded, and is assumed to still be.' : ''
+      const counts = isOnBattery
+        ? ' It was on battery when it last responded, so the watchdog assumes that it still is.'
+        : ''
       return `${state.upsNow[ups]?.reading.sentence ?? 'It has never responded.'}${counts}`
     },
     end: (_context, ups) => `UPS ${ups} is responding again.`,
@@ -87,7 +89,11 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     'The UPS no longer reports a worn battery.',
   ),
   UpsOverload: upsProblemCondition('overload', 'is overloaded', 'The UPS is no longer overloaded.'),
-  UpsBypass: upsProblemCondition('bypass', 'is on bypass and gives no protection', 'The UPS is no longer on bypass.'),
+  UpsBypass: upsProblemCondition(
+    'bypass',
+    'is on bypass and provides no protection',
+    'The UPS is no longer on bypass.',
+  ),
   UpsOff: upsProblemCondition('off', 'reports that it is off', 'The UPS no longer reports that it is off.'),
   UpsAlarm: upsProblemCondition('alarm', 'reports an alarm', 'Its alarm has cleared.'),
   UpsTestFailed: upsProblemCondition(
@@ -105,15 +111,15 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     }),
     summary: (_context, ups) => `The battery of UPS ${ups} would not last through a shutdown`,
     why: ({ state }, ups) => runtimeShortfallOf(state, ups) ?? '',
-    end: (_context, ups) => `The battery of UPS ${ups} lasts long enough for the plan.`,
+    end: (_context, ups) => `UPS ${ups} now has enough runtime for the shutdown plan.`,
   },
   PowerPlanImpossible: {
     isTouched: powerSitesChanged,
     judge: ({ state }) =>
       state.policy.ups === undefined ? 'ended' : seriousPlanRisks(state).length > 0 ? 'holds' : 'over',
-    summary: () => 'The power failure plan cannot be carried out as configured',
+    summary: () => 'The shutdown plan cannot be carried out as configured',
     why: ({ state }) => seriousPlanRisks(state).join(' '),
-    end: () => 'The power failure plan can be carried out again.',
+    end: () => 'The shutdown plan can be carried out again.',
   },
   PowerNodeNotOff: {
     isTouched: outagesChanged,
@@ -121,9 +127,9 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     summary: (_context, host) => `${host} did not shut down in time`,
     why: (context, host) =>
       lastEventMessage(context, 'power-node-not-off', host) ??
-      `The shutdown is retried while the battery lasts, and the rest of the power failure plan continues.`,
+      `The watchdog will keep retrying while the battery lasts, and the rest of the shutdown plan will continue.`,
     end: (context, host) =>
-      lastEventMessage(context, 'power-node-off', host) ?? `The power failure plan no longer waits for ${host}.`,
+      lastEventMessage(context, 'power-node-off', host) ?? `The shutdown plan is no longer waiting for ${host}.`,
   },
   PowerReturnStuck: {
     isTouched: outagesChanged,
@@ -133,14 +139,14 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     },
     summary: () => 'The cluster has not fully recovered after the power failure',
     why: (context) => lastEventMessage(context, 'power-return-stuck') ?? 'The watchdog keeps trying.',
-    end: (context) => lastEventMessage(context, 'power-outage-over') ?? 'It is over.',
+    end: (context) => lastEventMessage(context, 'power-outage-over') ?? 'The power failure is over.',
   },
   PowerHostNotBack: {
     isTouched: outagesChanged,
     judge: outageHostCheck(({ toldLate, step }) => (toldLate === true && step === 'starting' ? 'holds' : 'over')),
     summary: (_context, host) => `${host} has not come back after the power failure`,
     why: (context, host) =>
-      lastEventMessage(context, 'power-node-not-back', host) ?? 'Every start method was tried. Start it by hand.',
+      lastEventMessage(context, 'power-node-not-back', host) ?? 'Every start method was tried. Start the host by hand.',
     end: (context, host) =>
       lastEventMessage(context, 'power-node-back', host) ?? `Normal recovery now takes over for ${host}.`,
   },

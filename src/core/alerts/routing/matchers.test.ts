@@ -47,10 +47,10 @@ describe('a matcher', () => {
   })
 
   test.each([
-    ['host', "'host' is not a matcher: name=value, name!=value, name=~regex or name!~regex is expected."],
-    ['', "'' is not a matcher: name=value, name!=value, name=~regex or name!~regex is expected."],
-    ['=pve1', "'=pve1' is not a matcher: name=value, name!=value, name=~regex or name!~regex is expected."],
-    ['a b=c', "'a b=c' is not a matcher: name=value, name!=value, name=~regex or name!~regex is expected."],
+    ['host', "'host' is not a matcher: expected name=value, name!=value, name=~regex or name!~regex."],
+    ['', "'' is not a matcher: expected name=value, name!=value, name=~regex or name!~regex."],
+    ['=pve1', "'=pve1' is not a matcher: expected name=value, name!=value, name=~regex or name!~regex."],
+    ['a b=c', "'a b=c' is not a matcher: expected name=value, name!=value, name=~regex or name!~regex."],
     ['host="pve1', `'host="pve1' has an unclosed quote, or text after the closing quote.`],
     ['host="pve1" x', `'host="pve1" x' has an unclosed quote, or text after the closing quote.`],
     ['host=pv"e', `'host=pv"e' has an unclosed quote, or text after the closing quote.`],

@@ -24,7 +24,7 @@ const MAX_MATCHED_VALUE_LENGTH = 4_096
 export function parseMatcher(text: string): ParsedMatcher {
   const form = MATCHER_SYNTAX.exec(text)
   if (form === null) {
-    return matcherError(text, 'is not a matcher: name=value, name!=value, name=~regex or name!~regex is expected')
+    return matcherError(text, 'is not a matcher: expected name=value, name!=value, name=~regex or name!~regex')
   }
   const [, label = '', op = '=', raw = ''] = form
   const value = unquoteValue(raw)

@@ -31,14 +31,14 @@ export const FEATURES: Readonly<Record<ProxmoxFeature, Feature>> = {
     needs: privilegesOfChecks(),
   },
   agent: {
-    means: 'addresses of guests from their agent, to find the guest that runs the watchdog',
+    means: 'guest addresses from the guest agent, used to find the guest that runs the watchdog',
     needs: [
       { path: '/vms', anyOf: ['VM.GuestAgent.Audit', 'VM.GuestAgent.Unrestricted'], below: true, from: 9 },
       { path: '/vms', anyOf: ['VM.Monitor'], below: true, until: 9 },
     ],
   },
   journals: {
-    means: 'journals: why a node rebooted, the fence countdown, the watchdog audit',
+    means: 'node journals, used to explain reboots, detect imminent fencing and audit watchdog devices',
     needs: [{ path: '/nodes', anyOf: ['Sys.Syslog'], below: true }],
   },
   updates: {
@@ -50,14 +50,14 @@ export const FEATURES: Readonly<Record<ProxmoxFeature, Feature>> = {
     needs: [{ path: '/vms', anyOf: ['VM.PowerMgmt'], below: true }],
   },
   'guest-resets': {
-    means: 'reading files in VMs, to see whether their watchdog is fed and has reset them',
+    means: 'reading files in VMs, to check that their watchdog devices are fed and to detect resets',
     needs: [
       { path: '/vms', anyOf: ['VM.GuestAgent.FileRead', 'VM.GuestAgent.Unrestricted'], below: true, from: 9 },
       { path: '/vms', anyOf: ['VM.Monitor'], below: true, until: 9 },
     ],
   },
   'guest-watchdog': {
-    means: 'adding watchdogs to VMs, and running commands as root in VMs to set them up and test them',
+    means: 'adding watchdog devices to VMs, and running commands as root in the VMs to set up and test the devices',
     needs: [
       { path: '/vms', anyOf: ['VM.Config.HWType'], below: true },
       { path: '/vms', anyOf: ['VM.GuestAgent.Unrestricted'], below: true, from: 9 },
@@ -78,7 +78,7 @@ export const FEATURES: Readonly<Record<ProxmoxFeature, Feature>> = {
   },
   power: {
     means:
-      'shutting guests and nodes down in order on battery, with HA disarmed meanwhile, waking nodes again, and then running replication at once',
+      'disarming HA and shutting down guests and nodes in order during a power failure, then waking the nodes and starting replication',
     needs: [
       { path: '/nodes', anyOf: ['Sys.PowerMgmt'], below: true },
       { path: '/vms', anyOf: ['VM.PowerMgmt'], below: true },

@@ -58,9 +58,9 @@ export function roleCommands(request: RoleRequest): readonly string[] {
 /** Creates the user and token if they are missing. Listing a user's tokens fails if the user does not exist. */
 function userCommands({ user, token }: RoleRequest): readonly string[] {
   const add = `pveum user token list ${user} >/dev/null 2>&1 || pveum user add ${user} --comment "proxmox-watchdog"`
-  if (token === undefined) return ['# The user. Give it a password with: pveum passwd.', add]
+  if (token === undefined) return ['# Create the user. Set its password with pveum passwd.', add]
   return [
-    '# A user that cannot log in, and a token with separate privileges. Its secret is shown only once.',
+    '# Create a user that cannot log in, and a privilege-separated token. The token secret is shown only once.',
     add,
     `pveum user token list ${user} --output-format json | grep -q '"tokenid" *: *"${token}"' ||`,
     `  pveum user token add ${user} ${token} --privsep 1 --comment "proxmox-watchdog"`,
@@ -89,7 +89,7 @@ export function rolesFor({ features, major }: Pick<RoleRequest, 'features' | 'ma
     if (more.length > 0) add(name, path, [...at(path), ...more], true, why)
   }
   const above = at('/').filter((each) => !isAuditPrivilege(each))
-  add('Ha', '/', above, false, 'For HA only. Not propagated, so it gives no access to the consoles of the nodes.')
+  add('Ha', '/', above, false, 'For HA only. Not propagated, so it gives no access to the node consoles.')
   return roles
 }
 
@@ -102,8 +102,16 @@ export function optionalPrivileges(major: number): readonly string[] {
 }
 
 const SUBTREE_ROLES = [
-  ['Nodes', '/nodes', 'On the nodes. It replaces the inherited role, so it repeats its privileges.'],
-  ['Guests', '/vms', 'On the guests. It replaces the inherited role, so it repeats its privileges.'],
+  [
+    'Nodes',
+    '/nodes',
+    'Node privileges. This role overrides the inherited role, so it repeats the inherited privileges.',
+  ],
+  [
+    'Guests',
+    '/vms',
+    'Guest privileges. This role overrides the inherited role, so it repeats the inherited privileges.',
+  ],
   [
     'Storages',
     '/storage',
