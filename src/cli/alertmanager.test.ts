@@ -27,7 +27,7 @@ describe('alertmanager check', () => {
     })
     const lost = await check(join(GOLDEN, 'watchdog-to-null.yml'))
     expect(lost).toMatchObject({ code: 1, err: '' })
-    expect(lost.out).toMatch(/^\/.*watchdog-to-null\.yml:5:17: error watchdog-nowhere: Watchdog goes to null/)
+    expect(lost.out).toMatch(/^\/.*watchdog-to-null\.yml:5:17: error watchdog-nowhere: Watchdog is routed to null/)
     for (const file of ['not-yaml.yml', 'empty.yml', 'another-file.yml', 'none.yml']) {
       expect(await check(join(GOLDEN, file))).toMatchObject({ code: 78, out: '', err: expect.stringContaining(file) })
     }

@@ -152,6 +152,7 @@ export async function followUpdate(cli: Cli, client: Client, afterId: number): P
     if (live.code !== undefined && live.code !== waitsFor) print(now, live.sentence)
     waitsFor = live.code
   }
-  const sentence = 'Stopped following; the update is not aborted. `proxmox-watchdog updates status` shows its progress.'
+  const sentence =
+    'Stopped following the update, but did not abort it. Run `proxmox-watchdog updates status` to see its progress.'
   return fail(cli, { exit: stop.aborted ? 'interrupted' : 'unknownOutcome', sentence })
 }

@@ -125,7 +125,7 @@ test('ups plan applies the assumptions in its options, and reports risks', async
   expect(JSON.parse(out)).toMatchObject({ ends: 'over', mainsBackAfterMs: 180_000, risks: [] })
   expect(await command('ups', 'plan', '--ups', 'attic')).toMatchObject({
     code: 64,
-    err: 'No UPS is called attic. Configured: rack.\n',
+    err: 'There is no UPS named attic. Configured: rack.\n',
   })
   expect((await command('ups', 'plan', '--runtime', 'soon')).err).toContain('a duration from 1s to 366d, such as 90s')
   const state = served.daemon.current
@@ -163,7 +163,9 @@ test('ups plan can read the situation from a file', async () => {
   expect((await command('ups', 'plan', file)).out).toContain('If mains failed now')
   // A variadic option consumes all following arguments.
   expect((await command('ups', 'plan', '--ups', 'rack', file)).out).toContain('If mains failed now')
-  expect((await command('ups', 'plan', '--ups', 'attic', file)).err).toBe('No UPS is called attic. Configured: rack.\n')
+  expect((await command('ups', 'plan', '--ups', 'attic', file)).err).toBe(
+    'There is no UPS named attic. Configured: rack.\n',
+  )
   writeFileSync(file, '{}')
   expect(await command('ups', 'plan', file)).toMatchObject({ code: 1 })
   rmSync(file)
@@ -198,10 +200,12 @@ test('ups test uses a command that the UPS supports', async () => {
     },
   }
   Object.assign(served.daemon, { upsControl: () => control })
-  expect((await command('ups', 'test')).out).toMatch(/^rack has heard test\.battery\.start\.quick\. .* UpsTestFailed\./)
+  expect((await command('ups', 'test')).out).toMatch(
+    /^rack has heard test\.battery\.start\.quick\. .* UpsTestFailed alert/,
+  )
   expect(await command('ups', 'test', 'attic')).toMatchObject({
     code: 64,
-    err: 'No UPS is called attic. Configured: rack.\n',
+    err: 'There is no UPS named attic. Configured: rack.\n',
   })
   expect((await command('ups', 'test', '--deep')).err).toContain('pass --yes to proceed')
   expect(await command('ups', 'test', '--deep', '--yes')).toMatchObject({ code: 1 })

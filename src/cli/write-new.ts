@@ -13,10 +13,10 @@ export function writeNewFile(file: string, text: string, mode = 0o640): Result<u
       code === 'EEXIST'
         ? 'it already exists and will not be overwritten'
         : code === 'ENOENT'
-          ? 'its folder does not exist'
+          ? 'the directory does not exist'
           : code === 'EACCES' || code === 'EPERM' || code === 'EROFS'
             ? 'you do not have permission to write there'
             : `${code ?? error}`
-    return { ok: false, exit: 'cannotCreate', sentence: `${file} cannot be written: ${why}.` }
+    return { ok: false, exit: 'cannotCreate', sentence: `Could not write ${file}: ${why}.` }
   }
 }

@@ -91,7 +91,7 @@ test('a configured repository is cloned, and one that refuses its login is named
   const { code, out, err } = await run(['images', 'check', '--config', join(folder, 'c.yaml')], { TOKEN: 'hunter2' })
   expect([code, err]).toEqual([1, ''])
   expect(out).toMatch(
-    / cluster\/Dockerfile:1\n.*x\.git\n +The repository cannot be cloned: the login is missing or wrong\./,
+    / cluster\/Dockerfile:1\n.*x\.git\n +Could not clone the repository: the credentials are missing or incorrect\./,
   )
   expect(out).not.toContain('hunter2')
   expect([...logins]).toEqual([`Basic ${btoa('me:hunter2')}`])

@@ -210,7 +210,7 @@ describe.skipIf(reason)('the Debian package', () => {
     ])
     expect({ code, output }).toMatchObject({
       code: 0,
-      output: expect.stringMatching(/running in mode dry-run.*The page is at.*pve4/s),
+      output: expect.stringMatching(/running in dry-run mode.*The page is at.*pve4/s),
     })
     for (const secret of [LAB_ROOT.password, webhook, pagePassword])
       expect(cancelled.output + output).not.toContain(secret)
@@ -232,7 +232,7 @@ describe.skipIf(reason)('the Debian package', () => {
     const quicker =
       'rounds: { interval: 6s, failureThreshold: 2 }\nrecovery: { offHold: 2s, bootGrace: 5m, startupGrace: 0s }'
     await debian.root(`echo '${quicker}' >> /etc/proxmox-watchdog/config.yaml`)
-    const acting = await converse('sudo proxmox-watchdog setup act', [['act anyway', 'y']])
+    const acting = await converse('sudo proxmox-watchdog setup act', [['action anyway', 'y']])
     expect(acting).toMatchObject({ code: 0, output: expect.stringContaining('outlets verify pve1') })
     lab.kill('SIGUSR2')
     const events = async () => (await debian.root('sleep 5; proxmox-watchdog events')).output

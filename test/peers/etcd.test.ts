@@ -183,12 +183,12 @@ describe.skipIf(reason)('the real etcd', () => {
     await secure.kill()
     install(server, expired)
     await secure.start()
-    expect(await all(store)).toMatchObject(says(/Its certificate has expired/))
+    expect(await all(store)).toMatchObject(says(/server’s certificate has expired/))
   })
 })
 
 test.each([
-  ['a web page', () => '<html>', /not etcd’s JSON gateway/],
+  ['a web page', () => '<html>', /not an etcd JSON gateway/],
   ['a response with missing fields', () => '{"header":{}}', /response from etcd is incomplete/],
   ['an endless response', () => Buffer.alloc(MAX_RESPONSE_BYTES + 1), /larger than/],
 ])('%s is not mistaken for an empty etcd', async (_, body, words) => {

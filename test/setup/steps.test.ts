@@ -178,14 +178,14 @@ describe('setup ups', () => {
     const unit = (password: string): Exchange[] => [
       ['NUT server', `${address}:${port}`],
       ['User name for upsd', LAB_UPSD_USER.username],
-      ['Password of', password],
+      ['Password for', password],
     ]
     const { exit, output } = await site.setup('ups', {}, [
       ...unit('wrong'),
       ...unit(LAB_UPSD_USER.password),
-      ['Use these hosts and stages', false],
+      ['Use this shutdown plan', false],
       ['Which hosts', ENTER],
-      ['shuts down last', 'pve2'],
+      ['shut down last', 'pve2'],
       ['Time on battery', '2m, 10m'],
       ['MAC addresses', 'pve9=bc:24:11:00:00:09'],
       ['MAC addresses', ENTER],
@@ -240,7 +240,7 @@ test('a failure after the file was written does not claim that nothing has chang
   const options = { pagePasswordFile: site.secret('long enough'), pagePort: 8123, yes: true }
   const { exit, output } = await site.setup('page', options)
   expect([exit, site.written().http.port]).toEqual(['cannotCreate', 8123])
-  expect(output).toMatch(/cannot be used.*had already been written/s)
+  expect(output).toMatch(/Could not access.*has already been saved/s)
 })
 
 describe('with a running watchdog', () => {
@@ -255,11 +255,11 @@ describe('with a running watchdog', () => {
 
   test('setup act lists what is unproven, and switches only after an explicit yes', async () => {
     const { site, mode } = await running()
-    const declined = await site.setup('act', {}, [['act anyway', ENTER]])
+    const declined = await site.setup('act', {}, [['action anyway', ENTER]])
     expect(declined).toMatchObject({ exit: 'no', output: expect.stringMatching(/No heartbeat.*setup notifications/s) })
-    expect((await site.setup('act', {}, [['act anyway', CANCEL]])).exit).toBe('interrupted')
+    expect((await site.setup('act', {}, [['action anyway', CANCEL]])).exit).toBe('interrupted')
     expect(mode()).toBe('dry-run')
-    expect((await site.setup('act', {}, [['act anyway', true]])).exit).toBe('ok')
+    expect((await site.setup('act', {}, [['action anyway', true]])).exit).toBe('ok')
     expect(mode()).toBe('act')
   })
 

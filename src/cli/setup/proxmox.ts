@@ -23,7 +23,7 @@ export async function setUpProxmox(session: Session): Promise<void> {
 
 async function takeOver(session: Session, cluster: ConnectedCluster): Promise<void> {
   const { name, isLoneNode, nodes, version } = cluster.survey
-  const what = isLoneNode ? `${name}, which is in no cluster` : `cluster ${name} with ${count(nodes.length, 'node')}`
+  const what = isLoneNode ? `standalone node ${name}` : `cluster ${name} with ${count(nodes.length, 'node')}`
   session.dialogue.say('good', `Connected to ${what} (Proxmox VE ${version}).`)
   const hostsByNode = await synchronizeNodes(session, cluster)
   session.visitedClusters.add(cluster.name)
@@ -58,7 +58,7 @@ async function connect(session: Session): Promise<ConnectedCluster> {
   const names = session.configuration().proxmox.map(({ cluster }) => cluster)
   const name = known ?? freeName(options.cluster ?? survey.name, (each) => names.includes(each))
   if (!entryName().safeParse(name).success) {
-    throw new SetupStopped('usage', `${name} cannot be the name of a cluster. Choose another with --cluster.`)
+    throw new SetupStopped('usage', `${name} is not a valid cluster name. Choose a different name with --cluster.`)
   }
   if (admin !== undefined) session.administrators.set(name, admin)
   const written = token && { id: token.id, secret: session.secretFile(`${name}-token`, token.secret) }
@@ -81,16 +81,16 @@ async function detectOwnNode(session: Session, cluster: ConnectedCluster, hostsB
   if (host === undefined) return
   if (node !== undefined) markOwnHost(session, host)
   session.ownHost = host
-  const where = inGuest === undefined ? `on ${host}` : `in the guest ${inGuest.guest} on ${host}`
+  const where = inGuest === undefined ? `on ${host}` : `in guest ${inGuest.guest} on ${host}`
   dialogue.say(
     'warning',
-    `The watchdog runs ${where}. It cannot power-cycle that node, and stops with it. A heartbeat tells you when that happens.`,
+    `The watchdog runs ${where}. It cannot power-cycle that node and will stop if the node goes down. Set up a heartbeat to be alerted when that happens.`,
   )
 }
 
 export function markOwnHost(session: Session, host: string): void {
   const names = session.draft.entries(['hosts']).map(({ name }) => String(name))
-  if (!names.includes(host)) throw new SetupStopped('usage', `--runs-on ${host}: one of ${list(names)} is expected.`)
+  if (!names.includes(host)) throw new SetupStopped('usage', `--runs-on ${host}: expected one of ${list(names)}.`)
   session.draft.set(['hosts', names.indexOf(host), 'runsHere'], true)
   session.ownHost = host
 }
@@ -98,12 +98,12 @@ export function markOwnHost(session: Session, host: string): void {
 /** Asks for the machines to watch if there is no cluster to read them from. */
 export async function askForHosts(session: Session): Promise<void> {
   await session.attempt(async () => {
-    const message = 'Machines to watch instead (such as pve1=192.168.1.105, nas=192.168.1.10)'
+    const message = 'Hosts to monitor without Proxmox (for example, pve1=192.168.1.105, nas=192.168.1.10)'
     const pairs = splitList(await session.dialogue.text(message, { option: 'hosts' })).map((pair) => pair.split('='))
-    if (pairs.length === 0) throw new SetupStopped('no', 'There is nothing to watch.')
+    if (pairs.length === 0) throw new SetupStopped('no', 'There are no hosts to monitor.')
     for (const [name = '', address = ''] of pairs) {
       if (!entryName().safeParse(name).success || !isNetworkAddress(address)) {
-        return failed('Give each machine as NAME=ADDRESS, and separate them with commas.')
+        return failed('Enter the hosts as a comma-separated list of NAME=ADDRESS pairs.')
       }
       session.draft.append(['hosts'], watchedHost(name, address))
     }

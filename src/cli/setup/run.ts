@@ -48,7 +48,7 @@ export async function runSetup(
   const skipped = splitList(options.skip ?? '')
   const unknown = skipped.find((name) => !Object.hasOwn(STEP_TABLE, name))
   if (unknown !== undefined) {
-    return fail(cli, { exit: 'usage', sentence: `--skip ${unknown}: one of ${STEPS.join(', ')} is expected.` })
+    return fail(cli, { exit: 'usage', sentence: `--skip ${unknown}: expected one of ${STEPS.join(', ')}.` })
   }
   const found = findInstallation(cli.globals().config, cli.env)
   if (!found.ok) return fail(cli, { exit: 'noPermission', sentence: found.sentence })
@@ -56,7 +56,7 @@ export async function runSetup(
   addServiceEnvironment(installation.file, cli.env)
   const overriding = definedVariableNames(cli.env).find((name) => name === 'HOSTS' || name === 'KASA_IP')
   if (overriding !== undefined) {
-    const sentence = `The variable ${overriding} configures this watchdog and would override what setup writes. Keep using the variables, or remove them and enter the hosts and the strip in setup.`
+    const sentence = `The environment variable ${overriding} is set and would override the configuration that setup writes. Either keep using environment variables, or unset them and enter the hosts and the power strip in setup.`
     return fail(cli, { exit: 'configuration', sentence })
   }
   if (installation.original === undefined && only !== undefined && only !== 'proxmox') {
@@ -69,11 +69,11 @@ export async function runSetup(
   const dialogue = new Dialogue(cli.terminal, options, prompts)
   const reportStop = (sentence: string) => {
     const token = readPendingToken(installation)
-    const kept = token === undefined ? '' : ` The next run continues with the token ${token.id}.`
+    const kept = token === undefined ? '' : ` The next setup run will reuse API token ${token.id}.`
     dialogue.say(
       'error',
       installation.isWritten
-        ? `${sentence}\nThe configuration had already been written.`
+        ? `${sentence}\nThe new configuration has already been saved.`
         : `${sentence}\nThe configuration was not changed.${kept}`,
     )
   }
@@ -104,7 +104,7 @@ export async function runSetup(
     const { syscall, path, code } = error as NodeJS.ErrnoException
     const isFileError = syscall !== undefined && path !== undefined
     if (!(error instanceof SetupStopped) && !isFileError) throw error
-    reportStop(error instanceof SetupStopped ? error.message : `${path} cannot be used (${code}).`)
+    reportStop(error instanceof SetupStopped ? error.message : `Could not access ${path} (${code}).`)
     return error instanceof SetupStopped ? error.exit : 'cannotCreate'
   } finally {
     for (const signal of STOP_SIGNALS) process.off(signal, onSignal)
@@ -123,7 +123,7 @@ async function converse(
   const before = session.configuration()
   if (steps === 'act') {
     const { isProven } = await setUpAct(session)
-    const question = isProven ? 'Let the watchdog act?' : 'Let the watchdog act anyway?'
+    const question = isProven ? 'Allow the watchdog to take action?' : 'Allow the watchdog to take action anyway?'
     return finish(session, {
       before,
       question,
@@ -135,7 +135,7 @@ async function converse(
   }
   const isNew = installation.original === undefined
   if (dialogue.canAsk)
-    dialogue.say('plain', `${installation.file} is written at the end, after you have seen it. Ctrl-C cancels.`)
+    dialogue.say('plain', `You can review ${installation.file} before it is saved. Press Ctrl-C to cancel.`)
   if (isNew) offerService(session)
   let wanted = steps
   for (const step of STEPS) {
@@ -161,12 +161,12 @@ async function converse(
 async function chooseOptionalSteps({ dialogue }: Session, steps: readonly Step[]): Promise<readonly Step[]> {
   const all = [
     { value: 'power', label: 'A smart strip, plug, PDU or BMC', hint: 'to power-cycle a dead host' },
-    { value: 'ups', label: 'A UPS', hint: 'to shut the hosts down in a power failure' },
+    { value: 'ups', label: 'A UPS', hint: 'to shut down hosts during a power failure' },
     { value: 'updates', label: 'SSH access', hint: 'for rolling updates and the node package' },
   ] as const
   const offered = all.filter(({ value }) => steps.includes(value) && !dialogue.hasAny(...OPTIONAL_STEPS[value]))
   if (offered.length === 0) return steps
-  const message = 'What else do you want to set up? (Space selects, Enter continues)'
+  const message = 'What else do you want to set up? (Space to select, Enter to continue)'
   const chosen = await dialogue.multiselect(message, offered, { initial: [], unattended: [] })
   const declined: readonly Step[] = offered.map(({ value }) => value).filter((step) => !chosen.includes(step))
   return steps.filter((step) => !declined.includes(step))

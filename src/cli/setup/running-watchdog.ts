@@ -29,15 +29,15 @@ export async function applyConfiguration(session: Session): Promise<Result<{ isR
   if (kind !== 'service') {
     const start =
       kind === 'container' ? `docker compose ${reloaded.ok ? 'restart' : 'up --detach'}` : session.command('run')
-    const what = reloaded.ok ? 'Some changes need a restart. Start the watchdog again with' : 'Start the watchdog with'
+    const what = reloaded.ok ? 'Some changes require a restart. Restart the watchdog with' : 'Start the watchdog with'
     dialogue.say('warning', `${what}: ${start}`)
     return { ok: true, isRunning: reloaded.ok }
   }
   const isEnabled = reloaded.ok || (await systemctl('enable'))
   if (!isEnabled || !(await systemctl('restart'))) {
-    return { ok: false, sentence: `The service did not start; \`journalctl -u ${UNIT}\` says why.` }
+    return { ok: false, sentence: `The service did not start. Run \`journalctl -u ${UNIT}\` for details.` }
   }
-  dialogue.say('good', `The service is running in mode ${session.configuration().mode}.`)
+  dialogue.say('good', `The service is running in ${session.configuration().mode} mode.`)
   return { ok: true, isRunning: true }
 }
 

@@ -14,7 +14,7 @@ export function offerService({ cli, dialogue, installation }: Session): void {
   if (installation.kind !== 'manual' || cli.globals().config !== undefined || !existsSync('/run/systemd/system')) return
   dialogue.say(
     'warning',
-    'No service is installed, so the watchdog will run only while you keep it running. To get a service that starts at boot, stop here and run:',
+    'The watchdog is not installed as a service, so you will have to start it manually. To install a service that starts at boot, exit setup and run:',
   )
   // The main file is src/main.ts or dist/main.js.
   dialogue.say('copy', serviceCommands(resolve(process.argv[1] ?? '', '../..')).join('\n'))

@@ -19,10 +19,10 @@ import type { Exit } from '../exit-codes.ts'
 import { type Dialogue, SetupStopped } from './dialogue.ts'
 import type { SetupOptions } from './options.ts'
 
-const NEW_FILE = `# The configuration of proxmox-watchdog. Change it with \`proxmox-watchdog setup STEP\`, or by hand.
+const NEW_FILE = `# proxmox-watchdog configuration. Edit it by hand or with \`proxmox-watchdog setup STEP\`.
 # docs/configuration.md describes every key, and \`proxmox-watchdog config check\` reports errors and risks.
 
-# dry-run only reports what the watchdog would do. \`proxmox-watchdog setup act\` lets it act.
+# In dry-run mode, the watchdog only reports what it would do. To let it take action, run \`proxmox-watchdog setup act\`.
 mode: dry-run
 http: { listen: 127.0.0.1 }
 `

@@ -13,13 +13,13 @@ export async function setUpUpdates(session: Session): Promise<void> {
   const { dialogue, draft } = session
   const { proxmox } = session.configuration()
   if (proxmox.length === 0) {
-    dialogue.say('plain', `This step needs Proxmox: ${session.command('setup proxmox')}`)
+    dialogue.say('plain', `This step requires a Proxmox connection. First run: ${session.command('setup proxmox')}`)
     return
   }
   const features = await dialogue.multiselect(
-    'These features log in to the nodes as root over SSH. Which do you want? (Space selects)',
+    'These features require root access to the nodes over SSH. Which do you want to enable? (Space to select)',
     [
-      { value: 'updates', label: 'Rolling updates', hint: 'one node at a time, when you ask for it' },
+      { value: 'updates', label: 'Rolling updates', hint: 'one node at a time, on demand' },
       { value: 'node-package', label: 'The node package', hint: 'waits for storage at boot, repairs the network' },
     ],
     { option: 'sshFor', initial: [], unattended: [] },
@@ -28,11 +28,11 @@ export async function setUpUpdates(session: Session): Promise<void> {
   for (const index of proxmox.keys()) await connectCluster(session, index)
   if (features.includes('updates')) {
     draft.set(['updates'], draft.get(['updates']) ?? {})
-    session.nextCommands.set('updates plan', 'shows what an update of the nodes would do')
+    session.nextCommands.set('updates plan', 'previews a rolling update')
   }
   if (features.includes('node-package')) {
     draft.set(['nodes'], draft.get(['nodes']) ?? {})
-    session.nextCommands.set('nodes install --all', 'installs the package on the nodes')
+    session.nextCommands.set('nodes install --all', 'installs the node package on every node')
   }
 }
 
@@ -51,12 +51,12 @@ async function connectCluster(session: Session, index: number): Promise<void> {
   if ((await tryNodes(session, index)).ok) return
   dialogue.say(
     'plain',
-    `Run this as root on one node of ${proxmox[index]?.cluster}. It lets the watchdog log in to all of them:`,
+    `To let the watchdog log in to all nodes in cluster ${proxmox[index]?.cluster}, run this command as root on any one of them:`,
   )
   dialogue.say('copy', `echo ${shellWord(key.publicKey)} >> ${AUTHORIZED_KEYS}`)
   await session.attempt(async () => {
     const choices = [
-      { value: 'test', label: 'I have run it: test the login' },
+      { value: 'test', label: 'Yes, test the login' },
       { value: 'skip', label: 'Skip this step' },
     ] as const
     if ((await dialogue.select('Has the key been installed?', choices, { unattended: 'test' })) === 'skip')

@@ -16,7 +16,7 @@ export async function setUpUps(session: Session): Promise<void> {
   const { dialogue } = session
   const { name } = await session.attempt(() => addUnit(session))
   if (nodesOf(session).length === 0) {
-    const sentence = 'The UPS is only watched, because hosts are shut down through Proxmox, which is not set up.'
+    const sentence = 'The UPS will only be monitored. To shut down hosts during a power failure, set up Proxmox first.'
     return dialogue.say('warning', sentence)
   }
   if (dialogue.hasAny('upsHosts', 'upsLast', 'upsAfter') || !(await proposePlan(session, name))) {
@@ -34,7 +34,7 @@ async function proposePlan(session: Session, unit: string): Promise<boolean> {
   const last = hasOwnStages(session.draft) ? undefined : likelyLastHost(session)
   if (last !== undefined) setLastHost(session.draft, last)
   showStages(session)
-  const isAccepted = await session.dialogue.confirm('Use these hosts and stages?', true, { unattended: true })
+  const isAccepted = await session.dialogue.confirm('Use this shutdown plan?', true, { unattended: true })
   if (!isAccepted) undo()
   return isAccepted
 }
@@ -44,7 +44,9 @@ function showStages(session: Session): void {
   if (stages.length === 0) return
   session.dialogue.say(
     'plain',
-    ['On battery:', ...stages, 'The stages begin sooner if the battery would not last.'].join('\n'),
+    ['On battery:', ...stages, 'The shutdown stages will start earlier if the battery would otherwise run out.'].join(
+      '\n',
+    ),
   )
 }
 
@@ -53,41 +55,49 @@ function describeUps({ description, variables }: ListedUps): string {
   const parts = [
     variables['device.model'] ?? variables['ups.model'] ?? description,
     charge && `${Math.round(Number(charge))} % charged`,
-    runtime > 0 && `${durationText(runtime * 1000)} of battery`,
+    runtime > 0 && `${durationText(runtime * 1000)} of runtime`,
   ]
   return parts.filter(Boolean).join(', ')
 }
 
 async function addUnit(session: Session): Promise<Attempt<{ name: string }>> {
   const { dialogue, draft } = session
-  const message = 'Address of the NUT server (upsd) of your UPS (Enter skips this step)'
+  const message = 'NUT server (upsd) address for your UPS (leave empty to skip)'
   const isWanted = dialogue.hasAny(...OPTIONAL_STEPS.ups)
   const typed = await dialogue.text(message, { option: 'ups', unattended: isWanted ? undefined : '' })
   if (typed === '') throw new StepSkipped()
   const address = parseAddress(typed)
-  if (address === undefined) return failed('That is not an address. Enter one such as 192.168.1.10.')
+  if (address === undefined) return failed('Invalid address. Enter a hostname or IP address, such as 192.168.1.10.')
   const { host, port = UPSD_PORT } = address
   const listed = await listUpsUnits(host, port)
   if (!listed.ok)
-    return failed(`${listed.sentence} Check the address, and the LISTEN line in its upsd.conf.`, 'unavailable')
+    return failed(`${listed.sentence} Check the address and the LISTEN line in the server’s upsd.conf.`, 'unavailable')
   const [first, second] = listed.value
-  if (first === undefined) return failed(`upsd at ${host} has no UPS. Add one to its ups.conf.`, 'unavailable')
+  if (first === undefined)
+    return failed(`No UPS is configured on the NUT server at ${host}. Add one to its ups.conf.`, 'unavailable')
   const choices = listed.value.map((unit) => ({ value: unit.upsName, label: unit.upsName, hint: describeUps(unit) }))
   const isObvious = second === undefined && !dialogue.has('upsName')
   const upsName = isObvious ? first.upsName : await dialogue.select('Which UPS?', choices, { option: 'upsName' })
   const unit = listed.value.find((each) => each.upsName === upsName) ?? first
   if (unit.variables['ups.status'] === undefined) {
     return failed(
-      `upsd has no readings of ${upsName}. Check that its driver runs: upsc ${upsName}@${host}`,
+      `upsd has no data for ${upsName}. Check that the UPS driver is running: upsc ${upsName}@${host}`,
       'unavailable',
     )
   }
   dialogue.say('good', `Found ${upsName}: ${describeUps(unit)}.`)
 
-  if (dialogue.canAsk) dialogue.say('plain', 'With a login, upsd waits for the hosts before the UPS turns off.')
-  const username = await dialogue.text('User name for upsd (Enter for none)', { option: 'upsUser', unattended: '' })
+  if (dialogue.canAsk)
+    dialogue.say(
+      'plain',
+      'If you enter upsd credentials, NUT will wait for the hosts to shut down before it turns off the UPS.',
+    )
+  const username = await dialogue.text('User name for upsd (leave empty for none)', {
+    option: 'upsUser',
+    unattended: '',
+  })
   const password =
-    username === '' ? '' : await dialogue.secret(`Password of ${username}`, { option: 'upsPasswordFile' })
+    username === '' ? '' : await dialogue.secret(`Password for ${username}`, { option: 'upsPasswordFile' })
   if (username !== '') {
     const tried = await tryUpsLogin({
       name: upsName,
@@ -179,19 +189,19 @@ async function chooseStages(session: Session): Promise<Attempt> {
     label: host,
     hint: host === ownHost ? 'runs the watchdog' : undefined,
   }))
-  const message = 'Which host shuts down last, and starts first?'
+  const message = 'Which host should shut down last and start first?'
   setLastHost(
     draft,
     hosts.length === 1
       ? initial
       : await dialogue.select(message, choices, { option: 'upsLast', initial, unattended: initial }),
   )
-  const question = 'Time on battery until the others shut down, and until the last one does'
+  const question = 'Time on battery before shutdown (first for the other hosts, then for the last host)'
   const times = splitList(await dialogue.text(question, { option: 'upsAfter', initial: '5m, 15m', unattended: '' }))
   if (times.length === 0) return { ok: true }
   const [firstMs, lastMs] = times.map(parseDuration)
   if (times.length !== 2 || firstMs === undefined || lastMs === undefined || lastMs < firstMs) {
-    return failed('Two durations are expected, the shorter one first, such as 5m, 15m.')
+    return failed('Enter two durations, with the shorter one first (for example, 5m, 15m).')
   }
   const primary = primaryHosts(draft)
   const stages = [
@@ -217,20 +227,20 @@ async function askForMacAddresses(session: Session): Promise<Attempt> {
     const names = list(lacking.map(({ name }) => name))
     dialogue.say(
       'plain',
-      `No outlet can start ${names} when mains returns. Wake-on-LAN can, if it is enabled in the firmware.`,
+      `No power device is configured to turn on ${names} when mains power returns. You can use Wake-on-LAN instead if it is enabled in the firmware.`,
     )
   }
   const known = surroundings.macAddresses?.()
   const initial = lacking
     .flatMap(({ name, address }) => (known?.has(address) ? `${name}=${known.get(address)}` : []))
     .join(', ')
-  const typed = await dialogue.text('MAC addresses, as HOST=MAC (leave it empty for none)', {
+  const typed = await dialogue.text('MAC addresses, as HOST=MAC (leave empty for none)', {
     option: 'upsWake',
     initial,
   })
   for (const [host = '', mac] of splitList(typed).map((pair) => pair.split('='))) {
     if (!powered.includes(host) || !macAddress().safeParse(mac).success) {
-      return failed(`HOST=MAC is expected, such as ${powered[0]}=bc:24:11:00:00:01, with commas between the hosts.`)
+      return failed(`Enter a comma-separated list of HOST=MAC pairs, such as ${powered[0]}=bc:24:11:00:00:01.`)
     }
     draft.set(['ups', 'hosts', powered.indexOf(host), 'mac'], mac)
   }

@@ -11,7 +11,7 @@ export type TestOptions = { readonly deep?: boolean; readonly stop?: boolean; re
 /** The UPS driver can be slow to confirm a command. */
 const TIMEOUT_MS = 40_000
 const DEEP_TEST_WARNING =
-  'A deep test drains the battery until it is low. Some UPSes report that like a power failure, which starts the shutdown plan. Reduce the load first if you can.'
+  'A deep test drains the battery until it is low. Some UPSes report the test as a power failure, which would trigger the shutdown plan. Reduce the load first if you can.'
 
 /** Implements `ups test`, which starts or stops a battery test with a command that the UPS supports. */
 export async function testBattery(cli: Cli, ups: string | undefined, options: TestOptions): Promise<Exit> {
@@ -36,7 +36,7 @@ export async function testBattery(cli: Cli, ups: string | undefined, options: Te
   if (!done.ok) return fail(cli, done)
   if (!done.value.ok) return fail(cli, { exit: 'no', sentence: done.value.sentence })
   cli.terminal.out(
-    `${done.value.sentence} The result will appear in \`ups status\`, and a failure raises the alert UpsTestFailed.`,
+    `${done.value.sentence} The result will appear in \`ups status\`, and the UpsTestFailed alert will fire if the test fails.`,
   )
   return 'ok'
 }
@@ -100,6 +100,6 @@ async function selectUps(client: Client, ups: string | undefined): Promise<Resul
   if (names.length === 0) return { ok: false, exit: 'no', sentence: NO_UPS }
   const name = ups ?? (names.length === 1 ? names[0] : undefined)
   if (name !== undefined && names.includes(name)) return { ok: true, name }
-  const sentence = ups === undefined ? 'Which UPS?' : `No UPS is called ${ups}.`
+  const sentence = ups === undefined ? 'Specify a UPS.' : `There is no UPS named ${ups}.`
   return { ok: false, exit: 'usage', sentence: `${sentence} Configured: ${names.join(', ')}.` }
 }

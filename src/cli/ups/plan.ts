@@ -128,7 +128,7 @@ async function readSituationFile(file: string): Promise<Result<{ situation: Situ
     return await validateSituation(JSON.parse(decodeText(readFileSync(file === '-' ? 0 : file))), file)
   } catch (error) {
     const why = (error as NodeJS.ErrnoException).code ?? (error instanceof Error ? error.message : String(error))
-    return { ok: false, exit: 'no', sentence: `${file} cannot be read: ${why}.` }
+    return { ok: false, exit: 'no', sentence: `Could not read ${file}: ${why}.` }
   }
 }
 
@@ -147,7 +147,7 @@ async function parseAssumptions(
 ): Promise<Result<{ supposed: ForecastAssumptions }, CliFailure>> {
   const strange = ups?.find((name) => !known.includes(name))
   if (strange !== undefined) {
-    return { ok: false, exit: 'usage', sentence: `No UPS is called ${strange}. Configured: ${known.join(', ')}.` }
+    return { ok: false, exit: 'usage', sentence: `There is no UPS named ${strange}. Configured: ${known.join(', ')}.` }
   }
   const back = mainsBackAfter === undefined ? undefined : await durationOf('--mains-back-after', mainsBackAfter)
   if (back?.ok === false) return back

@@ -37,9 +37,9 @@ export function likelyRedirectReason(url: string): string | undefined {
   if (protocol === 'https:' && port === '80') return 'it uses https with the http port'
   if (protocol === 'http:' && port === '' && outside)
     return 'it uses http, which public servers usually redirect to https'
-  if (pathname === '/') return 'it has no path, and servers often redirect their root'
+  if (pathname === '/') return 'it has no path, and servers often redirect requests for /'
   if (pathname.endsWith('/') && isRelayHookUrl(url))
-    return 'its path has a trailing slash, which the hook path does not'
+    return 'it ends with a slash, but the relay’s webhook path does not'
   return undefined
 }
 
@@ -56,14 +56,14 @@ export type IncompatibleService = { readonly what: string; readonly answer: stri
 
 const ALERTMANAGER_API: IncompatibleService = {
   what: "Alertmanager's own API, which receives alerts",
-  answer: 'It rejects notifications with HTTP 400',
+  answer: 'That API rejects notifications with HTTP 400',
   remedy:
-    'Use the URL of the service that delivers the notifications. The address of Alertmanager itself belongs in prometheus.yml.',
+    'Use the URL of the service that delivers the notifications. Alertmanager’s own address belongs in prometheus.yml.',
 }
 
 const incompatibleService = (what: string, remedy: string): IncompatibleService => ({
   what,
-  answer: 'It does not accept Alertmanager’s payload format',
+  answer: 'That service does not accept Alertmanager’s payload format',
   remedy,
 })
 

@@ -66,7 +66,8 @@ function parseClassicMatchers(text: string): RawMatchersResult {
   const matchers: RawMatcher[] = []
   for (const part of splitAtCommas(text.replace(/^\{/, '').replace(/\}$/, ''))) {
     const [, name = '', operator, raw = ''] = MATCHER.exec(part) ?? []
-    if (operator === undefined) return { ok: false, sentence: 'this is not a matcher, such as severity="critical"' }
+    if (operator === undefined)
+      return { ok: false, sentence: 'expected a label name, an operator and a value, such as severity="critical"' }
     const value = unquoteValue(raw)
     if (value === undefined) return { ok: false, sentence: 'a double quote is misplaced or missing' }
     matchers.push({ name, operator: operator as Operator, value })

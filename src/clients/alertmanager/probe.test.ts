@@ -56,8 +56,8 @@ describe('probing webhook URLs', () => {
     [301, true, 'error', 'empty GET'],
     [302, true, 'error', 'empty GET'],
     [303, true, 'error', 'empty GET'],
-    [307, true, 'note', 'alerts arrive'],
-    [308, true, 'note', 'alerts arrive'],
+    [307, true, 'note', 'alerts are delivered'],
+    [308, true, 'note', 'alerts are delivered'],
     [308, false, 'error', 'does not follow'],
     [304, true, 'error', 'does not follow'],
   ])(

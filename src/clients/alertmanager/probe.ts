@@ -39,7 +39,7 @@ async function probe(hook: Webhook, url: string, signal: AbortSignal): Promise<A
   if (!answer.ok) {
     return finding('warning', 'url-unreachable', webhookUrlEntry(hook), {
       sentence: `${redactedUrl(url)} is not reachable from this machine: ${answer.sentence}.`,
-      why: 'If Alertmanager cannot reach this URL either, nobody is notified.',
+      why: 'If Alertmanager cannot reach this URL either, no notifications will be delivered.',
       remedy: 'Run this check on the machine that runs Alertmanager.',
     })
   }
@@ -66,12 +66,12 @@ function redirectConsequence(status: number, followed: boolean): Pick<Alertmanag
   if (followed && (status === 307 || status === 308)) {
     return {
       severity: 'note',
-      why: 'Alertmanager follows the redirect and the alerts arrive, but delivery depends on one more URL.',
+      why: 'Alertmanager follows the redirect and the alerts are delivered, but delivery depends on both URLs working.',
     }
   }
   if (followed && [301, 302, 303].includes(status)) {
     const why =
-      'Alertmanager follows the redirect, so the POST becomes an empty GET that counts as delivered: every alert is lost without notice.'
+      'Alertmanager follows the redirect, so the POST becomes an empty GET that counts as delivered. Every alert is silently lost.'
     return { severity: 'error', why }
   }
   return { severity: 'error', why: 'Alertmanager does not follow the redirect, so every notification fails.' }

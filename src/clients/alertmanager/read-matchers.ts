@@ -10,7 +10,7 @@ const NEVER_MATCHES: Matcher = { name: '', operator: '=', value: '' }
 /** Parses a list of matchers and reports the invalid ones. */
 export function matchersOf(list: YamlEntry, notes: FindingCollector): Matcher[] {
   if (list.isPresent && list.value !== null && !Array.isArray(list.value)) {
-    reportInvalidMatcher(list, 'a list is expected', notes)
+    reportInvalidMatcher(list, 'expected a list', notes)
     return [NEVER_MATCHES]
   }
   return list.items().flatMap((entry) => {
@@ -46,16 +46,16 @@ export function parseLegacyMatchers(entry: YamlEntry, operator: Operator, notes:
 
 function reportInvalidMatcher(entry: YamlEntry, sentence: string, notes: FindingCollector): void {
   const remedy = sentence.includes('regular expression')
-    ? 'Use only Go syntax. To exclude values, use a negative matcher such as alertname!~"...".'
+    ? 'Use Go (RE2) regular expression syntax. To exclude values, use a negative matcher such as alertname!~"...".'
     : 'Write the matcher as severity="critical" or alertname=~"Host.*", in single quotes where YAML needs them.'
-  notes.addError(entry, 'matcher-invalid', `A matcher cannot be parsed: ${sentence}.`, remedy)
+  notes.addError(entry, 'matcher-invalid', `Could not parse the matcher: ${sentence}.`, remedy)
 }
 
 function warnIfUntranslatable(entry: YamlEntry, { test, name }: Matcher, notes: FindingCollector): void {
   if (test !== undefined) return
   notes.findings.push(
     finding('warning', 'matcher-not-understood', entry, {
-      sentence: `The regular expression for \`${name}\` cannot be evaluated by this check.`,
+      sentence: `This check cannot evaluate the regular expression for \`${name}\`.`,
       why: 'The expression is treated as never matching, so the findings for this route may be wrong.',
       remedy: 'Check the routing with `amtool config routes test`, or simplify the expression.',
     }),

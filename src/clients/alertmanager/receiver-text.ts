@@ -31,7 +31,7 @@ export function relayReceiverSnippet(
 
 receivers:
   - name: ${RECEIVER_NAME}
-    # Two entries, no load balancer: Alertmanager delivers to each of them and keeps a log for each. The relays agree on
+    # List both relays instead of a load balancer, so that Alertmanager tracks delivery to each. The relays agree on
     # which of them notifies you.
     webhook_configs:
 ${entries.join('')}`
@@ -42,7 +42,7 @@ function webhookEntryYaml(url: string, letter: string): string {
         send_resolved: true
         max_alerts: 0
         http_config:
-          # A redirect would turn the message into an empty one that counts as delivered.
+          # Following a redirect would turn the POST into an empty GET that counts as delivered.
           follow_redirects: false
           authorization:
             type: Bearer

@@ -22,7 +22,7 @@ const KNOWN_ETCD_ERRORS: readonly (readonly [RegExp, EtcdCode, string])[] = [
     'full',
     'etcd is full and rejects writes. Compact and defragment it, then run `etcdctl alarm disarm`.',
   ],
-  [/permission denied/, 'forbidden', 'etcd denies access. Grant the user `readwrite` on `pair.prefix`.'],
+  [/permission denied/, 'forbidden', 'etcd denied access. Grant the user `readwrite` permission on `pair.prefix`.'],
   [
     /invalid auth token|user name is empty|revision .*is old/,
     'login-needed',
@@ -49,7 +49,7 @@ const KNOWN_ETCD_ERRORS: readonly (readonly [RegExp, EtcdCode, string])[] = [
     'too-large',
     'A record exceeds etcd’s request size limit. Raise `--max-request-bytes` in etcd.',
   ],
-  [/requested lease not found/, 'no-lease', 'The lease has expired.'],
+  [/requested lease not found/, 'no-lease', 'The etcd lease has expired.'],
   [/no leader|leader changed|request timed out/, 'no-quorum', 'This etcd member cannot reach a quorum.'],
 ]
 
@@ -60,13 +60,13 @@ export function classifyEtcdError(status: number, said: string): CodedFailure<Et
   if (words !== undefined) return failure('refused', `etcd rejected the request (${words}).`)
   return failure(
     'malformed-answer',
-    `This is not etcd’s JSON gateway (HTTP ${status}). Check the address, and \`--enable-grpc-gateway\`.`,
+    `The endpoint is not an etcd JSON gateway (HTTP ${status}). Check the address and etcd’s \`--enable-grpc-gateway\` flag.`,
   )
 }
 
 export function connectionFailure(code: string, isStale: boolean): CodedFailure<EtcdCode> {
-  if (code === 'CERT_HAS_EXPIRED') return failure('tls', 'Its certificate has expired. Renew it.')
+  if (code === 'CERT_HAS_EXPIRED') return failure('tls', 'The etcd server’s certificate has expired. Renew it.')
   if (/TLS|SSL|CERT|UNABLE_TO|EPROTO/.test(code))
-    return failure('tls', `The secure connection failed (${code}). Check \`pair.tls\`.`)
+    return failure('tls', `The TLS connection failed (${code}). Check \`pair.tls\`.`)
   return failure(isStale ? 'stale-connection' : 'unreachable', `The connection failed (${code}).`)
 }

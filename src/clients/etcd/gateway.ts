@@ -110,7 +110,7 @@ export class EtcdGateway {
       this.#agents.set(endpoint, agent)
       return { ok: true, agent }
     } catch (error) {
-      return failure('tls', `The files of \`pair.tls\` cannot be used: ${(error as Error).message}.`)
+      return failure('tls', `Could not load the files in \`pair.tls\`: ${(error as Error).message}.`)
     }
   }
 }

@@ -23,7 +23,7 @@ test('each image is classified with one HEAD request, and one token is fetched p
   expect(images).toMatchObject([
     { state: 'exists', places: ['Dockerfile:1', 'Dockerfile:2'] },
     { state: 'missing' },
-    { state: 'unknown', why: expect.stringContaining('does not exist, or it needs a login') },
+    { state: 'unknown', why: expect.stringContaining('does not exist, or it requires credentials') },
   ])
   expect([asks(registry, /GET .*manifests/), asks(registry, /token.*app/), asks(registry, /manifests\/2/)]).toEqual([
     0, 1, 1,
@@ -40,7 +40,7 @@ test('a wrong password is tried once and not shown, and the right one works', as
   const registry = Object.assign(await StrictRegistry.with('a:1', 'b:1'), { login: 'me:right' })
   const as = (login: string) => ({ registries: [{ registry: registry.address, login }] })
   const refused = JSON.stringify(await check(registry.dockerfile('a:1', 'b:1'), as('me:hunter2')))
-  expect(refused).toContain('the login is wrong')
+  expect(refused).toContain('the credentials are incorrect')
   expect(refused).not.toContain('hunter2')
   expect(asks(registry, /token/)).toBe(1)
   expect(await states(registry.dockerfile('a:1', 'b:1'), as('me:right'))).toEqual(['exists', 'exists'])

@@ -106,7 +106,8 @@ async function checkReference(
   if (!pulled.ok) return { state: 'unknown', why: pulled.sentence }
   if (!pulled.exists) return { state: 'missing', why: `The registry does not have this ${pin ? 'digest' : 'tag'}.` }
   if (!updates) return { state: 'exists' }
-  if (tag === undefined) return { state: 'exists', updatesUnknown: 'The image has no tag to compare with newer ones.' }
+  if (tag === undefined)
+    return { state: 'exists', updatesUnknown: 'The image has no tag, so newer versions cannot be identified.' }
   const head = pin === undefined ? pulled : await registry.manifest(repository, tag)
   const current =
     head.ok && head.exists && head.digest === undefined ? await registry.pullDigest(repository, tag) : head
@@ -118,12 +119,12 @@ async function checkReference(
   const isTagGone = head.ok && !head.exists
   const reasons = [
     failure?.sentence,
-    isTagGone && 'The registry no longer has the tag of this image.',
+    isTagGone && 'The image’s tag no longer exists in the registry.',
     listed?.ok &&
       !listed.tags.includes(tag) &&
       'The registry’s tag list is incomplete: the current tag is missing from it.',
     unclearTag &&
-      `${unclearTag} has a higher number, but may be another variant or an unrelated tag rather than an update.`,
+      `${unclearTag} has a higher version number, but may be another variant or an unrelated tag rather than an update.`,
     listed === undefined && pin === undefined && 'The image’s tag is not a version, and no digest is pinned.',
   ]
   return {
@@ -133,6 +134,6 @@ async function checkReference(
     newerTag,
     closerTags,
     updatesUnknown: newerTag !== undefined || isPinOutdated ? undefined : reasons.find(Boolean) || undefined,
-    why: failure && `Updates are unknown: ${failure.sentence}`,
+    why: failure && `Could not check for updates: ${failure.sentence}`,
   }
 }

@@ -27,10 +27,10 @@ export async function clone({ url, branch, login }: Repository, folder: string, 
     signal,
   })
   if (end.kind === 'exited' && end.exitCode === 0) return { ok: true }
-  if (end.kind === 'not-started') return { ok: false, sentence: `git cannot be run (${end.code}). Is it installed?` }
+  if (end.kind === 'not-started') return { ok: false, sentence: `Could not run git (${end.code}). Is it installed?` }
   const said = stderr.includes('could not read Username')
-    ? 'the login is missing or wrong'
+    ? 'the credentials are missing or incorrect'
     : /^fatal: (.*)/m.exec(stderr)?.[1]
-  const why = timedOut ? `it took longer than ${durationText(TIMEOUT_MS)}` : (said ?? 'git failed')
-  return { ok: false, sentence: `The repository cannot be cloned: ${why}.` }
+  const why = timedOut ? `git timed out after ${durationText(TIMEOUT_MS)}` : (said ?? 'git failed')
+  return { ok: false, sentence: `Could not clone the repository: ${why}.` }
 }

@@ -73,7 +73,8 @@ export class Registry {
       answer = await greet()
     }
     if (!answer.ok) registry.#fatalFailure = answer
-    else if (answer.status === 404) registry.#fatalFailure = registry.#failure('is not a registry: /v2/ is not found')
+    else if (answer.status === 404)
+      registry.#fatalFailure = registry.#failure('is not a container registry (/v2/ returned HTTP 404)')
     return registry
   }
 
@@ -109,7 +110,7 @@ export class Registry {
       if (!answer.ok) return answer
       if (answer.status !== 200) return this.#httpFailure(answer)
       const tags = parseJsonObject(answer.text)?.tags
-      if (tags !== null && !Array.isArray(tags)) return this.#failure('sent a list of tags that cannot be read')
+      if (tags !== null && !Array.isArray(tags)) return this.#failure('returned an invalid tag list')
       pages.push((tags ?? []).filter((tag) => typeof tag === 'string'))
       const next = /<([^>]+)>\s*;\s*rel="?next/.exec(header(answer, 'link'))?.[1]
       url = next === undefined ? null : URL.parse(next, url.href)
@@ -159,7 +160,7 @@ export class Registry {
     const realm = /^bearer /i.test(challenge) ? URL.parse(field('realm') ?? '') : null
     if (realm === null) return basic === undefined ? this.#httpFailure(refusal) : { ok: true, authorization: basic }
     if (realm.protocol !== 'https:' && this.#origin.startsWith('https:'))
-      return this.#failure('asked for a login without TLS, so no credentials were sent')
+      return this.#failure('requested authentication without TLS, so no credentials were sent')
     realm.searchParams.set('service', field('service') ?? '')
     realm.searchParams.set('scope', field('scope') ?? `repository:${repository}:pull`)
     const answer = await this.#call('GET', realm, basic)
@@ -170,7 +171,9 @@ export class Registry {
     if (answer.status !== 200) return this.#httpFailure(answer)
     const body = parseJsonObject(answer.text)
     const token = body?.token || body?.access_token
-    return typeof token === 'string' ? { ok: true, authorization: `Bearer ${token}` } : this.#failure('sent no token')
+    return typeof token === 'string'
+      ? { ok: true, authorization: `Bearer ${token}` }
+      : this.#failure('did not return an access token')
   }
 
   async #call(
@@ -195,7 +198,7 @@ export class Registry {
     })
     this.#failuresInARow = answer.ok ? 0 : this.#failuresInARow + 1
     if (!answer.ok) {
-      const failure = this.#failure(`cannot be queried: ${answer.sentence}`)
+      const failure = this.#failure(`could not be queried: ${answer.sentence}`)
       if (this.#failuresInARow === MAX_FAILURES_IN_A_ROW) this.#fatalFailure = failure
       return failure
     }
@@ -216,8 +219,10 @@ export class Registry {
   #httpFailure({ status }: HttpResponse): Failure {
     if (status !== 401 && status !== 403) return this.#failure(`returned HTTP ${status}`)
     const cause =
-      this.#registrySettings.login === undefined ? 'it needs a login' : 'the login is wrong or lacks read access'
-    return this.#failure(`denies access: the repository does not exist, or ${cause}`)
+      this.#registrySettings.login === undefined
+        ? 'it requires credentials'
+        : 'the credentials are incorrect or lack read access'
+    return this.#failure(`denied access: the repository does not exist, or ${cause}`)
   }
 
   #failure(what: string): Failure {

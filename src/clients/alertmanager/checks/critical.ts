@@ -11,7 +11,7 @@ export const checkCriticalDelivery: Check = (model) => {
   if (notifying.length === 0) {
     return [
       finding('error', 'critical-nowhere', receiverEntry(first, model.root), {
-        sentence: `A critical alert goes to ${first.receiver}, which notifies nobody.`,
+        sentence: `Critical alerts are routed to ${first.receiver}, which does not send any notifications.`,
         why: 'The most important alerts are never delivered.',
         remedy: 'Add an integration to the default receiver, or route severity="critical" to a receiver that has one.',
       }),
@@ -30,7 +30,7 @@ export const checkCriticalDelivery: Check = (model) => {
         sentence: `Critical alerts to ${way.receiver} are muted at certain times (${names}).`,
         why: always
           ? 'While the route is muted, fewer people are notified.'
-          : 'While the route is muted, nobody is notified.',
+          : 'While the route is muted, you will not be notified of critical alerts.',
         remedy: 'Use quiet hours only on routes for alerts that can wait.',
       },
       'key',
@@ -44,11 +44,11 @@ export const checkInhibitScope: Check = ({ inhibitions }) =>
     .filter(({ equal }) => equal.length === 0)
     .map(({ entry, target, source }) => {
       const critical = target.length === 0 || allMatch(target, SAMPLE_CRITICAL_LABELS)
-      const any = source.length === 0 ? 'Any alert' : 'One alert anywhere'
+      const any = source.length === 0 ? 'Any alert' : 'A single alert'
       return finding(critical ? 'error' : 'warning', 'inhibits-everywhere', entry, {
         sentence: 'This rule has no `equal` labels.',
-        why: `${any} that matches the rule’s source matchers mutes every alert that matches its target matchers${critical ? ', critical alerts too' : ''}, on every host.`,
+        why: `${any} that matches the rule’s source matchers mutes every alert that matches its target matchers${critical ? ', including critical alerts' : ''}, on every host.`,
         remedy:
-          'Name the labels that the source and target alerts must share, such as equal: [host] or equal: [cluster, namespace].',
+          'List the labels that the source and target alerts must share, such as equal: [host] or equal: [cluster, namespace].',
       })
     })

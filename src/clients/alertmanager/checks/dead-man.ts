@@ -25,10 +25,10 @@ export const checkDeadMansSwitch: Check = (model) => {
   if (ways.notifying.length === 0) {
     return [
       finding('error', 'watchdog-nowhere', receiverEntry(first, root), {
-        sentence: `${options.deadMan} goes to ${first.receiver}, which notifies nobody.`,
-        why: 'This alert always fires, so that its absence reveals a failure of Alertmanager, Prometheus or their network. With this route, the failure would go unnoticed.',
+        sentence: `${options.deadMan} is routed to ${first.receiver}, which does not send any notifications.`,
+        why: 'This alert always fires, so that you can detect an Alertmanager, Prometheus or network failure when it stops arriving. With the current routing, such a failure would go unnoticed.',
         remedy:
-          "Give this alert its own route to the relay and to an external dead man's switch, repeated about every minute.",
+          "Add a dedicated route that sends this alert to the relay and to an external dead man's switch about once a minute.",
       }),
     ]
   }
@@ -43,7 +43,7 @@ function sharedRouteFinding({ options, root }: AlertmanagerModel, way: Route): A
     sentence: `${options.deadMan} goes to ${way.receiver} together with ordinary alerts, about every ${formatDuration(effectiveRepeatIntervalMs(way))}.`,
     why: 'People learn to ignore the repeated message, and will not notice when it stops.',
     remedy:
-      'Give this alert its own route, placed before the others, to a service that pages you when the alert stops arriving.',
+      'Add a dedicated route above the others that sends this alert to a service that pages you when it stops arriving.',
   })
 }
 
@@ -60,7 +60,7 @@ function checkDedicatedRoute(model: AlertmanagerModel, way: Route): Alertmanager
         repeat.isPresent ? repeat : way.entry,
         {
           sentence: `${options.deadMan} is sent to ${way.receiver} only about every ${formatDuration(everyMs)}.`,
-          why: 'If the alert stops arriving, detecting the outage takes longer than this interval.',
+          why: 'If the alert stops arriving, it will take at least that long to detect the outage.',
           remedy:
             'Set group_interval: 30s and repeat_interval: 45s on the alert’s route, so that the alert is sent every minute.',
         },

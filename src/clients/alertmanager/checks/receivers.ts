@@ -11,11 +11,11 @@ export const checkRouteReceivers: Check = ({ route, receivers }) => {
     const receiver = entry.get('receiver')
     const name = receiver.text()
     if (receiver.value === null)
-      return [unquotedNullFinding(receiver.path.length > 2 ? 'the route above' : 'nothing', entry)]
+      return [unquotedNullFinding(receiver.path.length > 2 ? 'the parent route' : 'nothing', entry)]
     if (name === undefined || name === '' || names.has(name)) return []
     return [
       finding('error', 'receiver-undefined', receiver, {
-        sentence: `There is no receiver ${name}.`,
+        sentence: `Receiver ${name} is not defined.`,
         why: FILE_REJECTED,
         remedy: 'Define the receiver in `receivers`, or use an existing receiver.',
       }),
@@ -54,7 +54,7 @@ function unnamedReceiverFinding({ entry }: Receiver): AlertmanagerFinding {
 
 function duplicateReceiverFinding({ entry, name }: Receiver): AlertmanagerFinding {
   return finding('error', 'receiver-twice', entry.get('name'), {
-    sentence: `There are two receivers called ${name}.`,
+    sentence: `There are two receivers named ${name}.`,
     why: FILE_REJECTED,
     remedy: 'Merge the integrations of both receivers into one receiver.',
   })
@@ -70,8 +70,8 @@ function unusedReceiverFinding({ entry, name }: Receiver): AlertmanagerFinding {
 
 function emptyReceiverFinding({ entry, name }: Receiver, routes: number): AlertmanagerFinding {
   return finding('note', 'receiver-empty', entry.get('name'), {
-    sentence: `The receiver ${name} notifies nobody, and ${routes === 1 ? 'one route uses' : `${routes} routes use`} it.`,
-    why: 'Alerts that are routed there are silently dropped.',
-    remedy: 'If that is not intended, check the routes that use it.',
+    sentence: `Receiver ${name} has no integrations, but ${routes === 1 ? 'one route uses' : `${routes} routes use`} it.`,
+    why: 'Alerts routed to this receiver are silently dropped.',
+    remedy: 'If this is unintended, check the routes that use the receiver.',
   })
 }

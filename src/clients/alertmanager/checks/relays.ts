@@ -69,12 +69,12 @@ function distinctHosts(hooks: readonly Webhook[]): ReadonlySet<string> {
 function singleRelayFinding(hooks: readonly Webhook[]): AlertmanagerFinding {
   const [hook] = hooks as readonly [Webhook, ...Webhook[]]
   const url = hook.url ?? ''
-  const twice = hooks.length > 1 ? ', with more than one entry' : ''
+  const twice = hooks.length > 1 ? ', although it has several entries for that relay' : ''
   return finding('warning', 'one-relay', webhookUrlEntry(hook), {
-    sentence: `The receiver ${hook.receiver.name} posts to one relay only, ${redactedUrl(url)}${twice}.`,
+    sentence: `Receiver ${hook.receiver.name} posts to only one relay (${redactedUrl(url)})${twice}.`,
     why: looksLikeLoadBalancer(url)
       ? 'The URL looks like a load balancer: each alert reaches only one relay, and is lost if that relay fails.'
-      : 'While that relay is down, nobody is notified, and alerts that fire and resolve in the meantime are lost.',
+      : 'If that relay goes down, you will get no notifications, and alerts that fire and resolve during the outage will be lost.',
     remedy:
       'Run a second relay elsewhere, and give each relay its own entry in `webhook_configs`. The relays agree on which one sends each notification.',
   })
@@ -87,9 +87,9 @@ function noRelayFinding({ root, options }: AlertmanagerModel): AlertmanagerFindi
     'no-relay',
     root.get('receivers'),
     {
-      sentence: 'No receiver posts to a relay of proxmox-watchdog.',
-      why: 'Prometheus alerts then get no fallback channel, no escalation and no delayed delivery.',
-      remedy: 'To use a relay, paste the receiver that this command prints.',
+      sentence: 'No receiver posts to a proxmox-watchdog relay.',
+      why: 'Without a relay, fallback channels, escalation and delayed delivery are not available for Prometheus alerts.',
+      remedy: 'To use a relay, copy the receiver that this command prints into alertmanager.yml.',
     },
     'key',
   )

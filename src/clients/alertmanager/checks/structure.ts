@@ -65,7 +65,7 @@ export const checkTimeIntervals: Check = ({ root, route }) => {
 
 function duplicateIntervalFinding(entry: YamlEntry): AlertmanagerFinding {
   return finding('error', 'time-interval-twice', entry, {
-    sentence: `There are two time intervals called ${entry.text()}.`,
+    sentence: `There are two time intervals named ${entry.text()}.`,
     why: FILE_REJECTED,
     remedy: 'Merge the two definitions into one time interval.',
   })
@@ -77,7 +77,7 @@ function undefinedIntervals(route: Route, known: ReadonlySet<string | undefined>
     .filter((entry) => !known.has(entry.text()))
     .map((entry) =>
       finding('error', 'time-interval-undefined', entry, {
-        sentence: `There is no time interval ${entry.text() ?? 'of this name'}.`,
+        sentence: `The time interval ${entry.text() ?? 'named here'} is not defined.`,
         why: FILE_REJECTED,
         remedy: 'Define the time interval in `time_intervals`.',
       }),
@@ -104,9 +104,9 @@ export const checkRepeatInterval: Check = ({ route }) =>
         repeat.isPresent ? repeat : entry.get('group_interval'),
         {
           sentence: '`repeat_interval` is the same as `group_interval`.',
-          why: 'When the group is next evaluated, the last notification is not yet older than `repeat_interval`, so the notification repeats only every second interval.',
+          why: 'When the group is next evaluated, the last notification is not yet older than `repeat_interval`, so the notification repeats only every other interval.',
           remedy:
-            'Make `repeat_interval` a little shorter than the period that you want, and `group_interval` a fraction of it.',
+            'Set `repeat_interval` slightly below the desired time between notifications, and `group_interval` to a fraction of that time.',
         },
         'key',
       )

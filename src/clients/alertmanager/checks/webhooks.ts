@@ -22,9 +22,9 @@ export const checkSendResolved: Check = (model) =>
           'send-resolved-off',
           entry.get('send_resolved'),
           {
-            sentence: `The ${kind} of ${receiver.name} is not notified when an alert is resolved.`,
+            sentence: `The ${kind} integration in ${receiver.name} is not notified when an alert is resolved.`,
             why: relay
-              ? 'The relay then treats the alert as firing forever, and keeps reminding and escalating.'
+              ? 'The relay will treat the alert as firing forever, and will keep escalating it and sending reminders.'
               : 'Recipients cannot tell whether a problem has been fixed.',
             remedy: 'Set send_resolved: true.',
           },
@@ -60,7 +60,7 @@ export const checkTruncation: Check = (model) =>
         limit,
         {
           sentence: `Each notification to ${hook.receiver.name} is cut off after ${limit.text()} ${limit.text() === '1' ? 'alert' : 'alerts'}.`,
-          why: 'If many alerts fire at once, the remaining ones are only counted, not reported.',
+          why: 'If more alerts fire at once, the extra alerts are counted but left out of the notification.',
           remedy: 'Remove max_alerts, or set it to 0.',
         },
         'key',
@@ -81,7 +81,7 @@ export const checkWebhookUrls: Check = ({ webhooks }) =>
       finding('warning', 'url-may-redirect', webhookUrlEntry(hook), {
         sentence: `${redactedUrl(url)} may respond with a redirect: ${suspicion}.`,
         why: follows
-          ? 'Alertmanager follows redirects, and most of them (301, 302, 303) turn the POST into an empty GET that counts as delivered: the alert is lost without notice.'
+          ? 'Alertmanager follows redirects, and most of them (301, 302, 303) turn the POST into an empty GET that counts as delivered, so the alert is silently lost.'
           : 'Alertmanager does not follow the redirect, so every notification fails.',
         remedy: 'Use the final URL. Run with `--probe` to test it.',
       }),
@@ -93,8 +93,8 @@ function incompatibleServiceFinding(
   { what, answer, remedy }: IncompatibleService,
 ): AlertmanagerFinding {
   return finding('error', 'url-takes-none', entry.get('url'), {
-    sentence: `A webhook of ${receiver.name} posts to ${what}.`,
-    why: `${answer}: nobody is notified.`,
+    sentence: `A webhook in receiver ${receiver.name} posts to ${what}.`,
+    why: `${answer}, so no notifications will be delivered.`,
     remedy,
   })
 }
@@ -112,7 +112,7 @@ export const checkFollowRedirects: Check = (model) =>
         flag === true ? follow : hook.entry,
         {
           sentence: `Alertmanager follows redirects for ${hook.receiver.name}${flag === true ? '' : ', which is the default'}.`,
-          why: 'After a 301, 302 or 303, the POST becomes an empty GET, which counts as delivered: the alert is lost without notice.',
+          why: 'A 301, 302 or 303 redirect turns the POST into an empty GET that counts as delivered, so the alert is silently lost.',
           remedy:
             'Set follow_redirects: false in the webhook’s `http_config`, so that a redirect counts as an error and the notification is retried.',
         },

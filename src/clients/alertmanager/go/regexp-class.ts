@@ -40,7 +40,7 @@ export function characterClass(source: string): RegExpFragment {
   let text = ''
   const first = at
   while (!(source.startsWith(']', at) && at > first)) {
-    if (at >= source.length) throw new InvalidRegExpError('a bracket is not closed')
+    if (at >= source.length) throw new InvalidRegExpError('a closing bracket is missing')
     const rest = source.slice(at)
     const named = posixClass(rest) ?? (/^\\[dDsSwWpP]/.test(rest) ? translateEscape(rest.slice(1), 1) : undefined)
     if (named !== undefined) {
@@ -64,12 +64,13 @@ function posixClass(rest: string): RegExpFragment | undefined {
   if (end < 0) return undefined
   const name = rest.slice(2, end)
   const characters = POSIX_CLASSES[name.replace(/^\^/, '')]
-  if (characters === undefined) throw new InvalidRegExpError('a class such as [:alpha:] has an unknown name')
+  if (characters === undefined)
+    throw new InvalidRegExpError('a POSIX character class (such as [:alpha:]) has an unknown name')
   return { text: name.startsWith('^') ? `^${characters}` : characters, length: end + 2 }
 }
 
 function parseClassCharacter(rest: string): { readonly codePoint: number; readonly length: number } {
-  if (rest === '') throw new InvalidRegExpError('a bracket is not closed')
+  if (rest === '') throw new InvalidRegExpError('a closing bracket is missing')
   if (rest.startsWith('\\')) {
     const { codePoint, length } = parseEscapedCharacter(rest.slice(1))
     return { codePoint, length: length + 1 }
@@ -105,7 +106,7 @@ function unicodeClass(rest: string): RegExpFragment {
   if (name === 'Any') return { text: negated ? '^\\u{0}-\\u{10ffff}' : '\\u{0}-\\u{10ffff}', length }
   const property = name.length <= 2 ? `gc=${name}` : `sc=${name}`
   if (!/^\w+$/.test(name) || !isUnicodeProperty(property)) {
-    throw new InvalidRegExpError('a class such as \\p{Greek} has an unknown name')
+    throw new InvalidRegExpError('a Unicode character class (such as \\p{Greek}) has an unknown name')
   }
   return { text: `\\${negated ? 'P' : 'p'}{${property}}`, length }
 }

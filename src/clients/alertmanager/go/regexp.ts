@@ -59,7 +59,7 @@ class GoRegExpParser {
 
   whole(): string {
     const { text } = this.#parseAlternatives({ i: false, m: false, s: false })
-    if (this.#position < this.#source.length) throw new InvalidRegExpError('a closing parenthesis has no opening one')
+    if (this.#position < this.#source.length) throw new InvalidRegExpError('it has an unmatched closing parenthesis')
     return text
   }
 
@@ -78,7 +78,7 @@ class GoRegExpParser {
       }
       const repetition = this.#parseRepetition()
       if (repetition !== undefined) {
-        if (repeated) throw new InvalidRegExpError('a repetition operator follows another one')
+        if (repeated) throw new InvalidRegExpError('it has two repetition operators in a row')
         pieces.push(this.#applyRepetition(pieces.pop(), repetition))
         repeated = true
         continue
@@ -169,13 +169,13 @@ class GoRegExpParser {
     this.#position += text.length
     if (name !== undefined) this.#registerGroupName(name, python !== undefined)
     const inner = this.#parseAlternatives(applyFlags(flags, on, off))
-    if (!this.#consume(')')) throw new InvalidRegExpError('a parenthesis is not closed')
+    if (!this.#consume(')')) throw new InvalidRegExpError('a closing parenthesis is missing')
     return { text: `(?:${inner.text})`, times: inner.times }
   }
 
   #registerGroupName(name: string, python: boolean): void {
-    if (!/^\w+$/.test(name)) throw new InvalidRegExpError('the name of a group is not valid')
-    if (this.#groupNames.has(name)) throw new InvalidRegExpError('two groups have the same name')
+    if (!/^\w+$/.test(name)) throw new InvalidRegExpError('a capture group has an invalid name')
+    if (this.#groupNames.has(name)) throw new InvalidRegExpError('two capture groups have the same name')
     this.#groupNames.add(name)
     // This syntax needs Go 1.22, and Alertmanager 0.28 is the first release built with it.
     if (!python) this.since = '0.28'

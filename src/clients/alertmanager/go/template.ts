@@ -19,12 +19,12 @@ export function templateError(text: string): string | undefined {
   for (const [index, piece] of text.split('{{').entries()) {
     if (index === 0) continue
     const end = piece.indexOf('}}')
-    if (end < 0) return 'an action {{ is not closed'
+    if (end < 0) return 'a {{ has no closing }}'
     const action = piece
       .slice(0, end)
       .replace(/^-\s|\s-$/g, '')
       .trim()
-    if (action === '') return 'an action {{ }} is empty'
+    if (action === '') return 'it contains an empty {{ }} action'
     if (/^\/\*/.test(action)) continue
     const words = action.replace(/"(?:[^"\\]|\\.)*"|`[^`]*`|'(?:[^'\\]|\\.)*'/g, '""').match(/(?<![\w.$])[A-Za-z_]\w*/g)
     const unknown = words?.find((word) => !BUILTIN_NAMES.has(word))

@@ -12,12 +12,12 @@ export function parseGoUrl(text: string): GoUrl {
   if ([...text].some((character) => character < ' ' || character === '\x7f'))
     return invalidUrl('it contains a control character')
   const [beforeFragment = '', ...fragment] = text.split('#')
-  if (beforeFragment.startsWith(':')) return invalidUrl('it has no scheme such as http://')
+  if (beforeFragment.startsWith(':')) return invalidUrl('it is missing a scheme, such as http://')
   const scheme = /^([A-Za-z][A-Za-z0-9+.-]*):/.exec(beforeFragment)?.[1] ?? ''
   const rest = (scheme === '' ? beforeFragment : beforeFragment.slice(scheme.length + 1)).replace(/\?.*$/s, '')
   if (!rest.startsWith('/')) {
     if (scheme !== '') return { ok: true, scheme: scheme.toLowerCase(), host: '' }
-    if (/^[^/]*:/.test(rest)) return invalidUrl('it has no scheme such as http://')
+    if (/^[^/]*:/.test(rest)) return invalidUrl('it is missing a scheme, such as http://')
   }
   const hasHost = rest.startsWith('//') && (scheme !== '' || !rest.startsWith('///'))
   const authority = hasHost ? (/^\/\/([^/]*)/.exec(rest)?.[1] ?? '') : ''
@@ -32,9 +32,9 @@ function authorityError(authority: string): string | undefined {
   const user = at < 0 ? '' : authority.slice(0, at)
   const host = authority.slice(at + 1)
   if (!/^[A-Za-z0-9\-._:~!$&'()*+,;=%@]*$/.test(user))
-    return 'its user or password contains a character that must be percent-encoded'
+    return 'its user name or password contains a character that must be percent-encoded'
   const port = host.startsWith('[') ? host.slice(host.lastIndexOf(']') + 1) : (/:[^:]*$/.exec(host)?.[0] ?? '')
-  if (host.startsWith('[') && !host.includes(']')) return 'the bracket of its IPv6 address is not closed'
+  if (host.startsWith('[') && !host.includes(']')) return 'its IPv6 address is missing the closing bracket'
   if (!/^(?::[0-9]*)?$/.test(port)) return 'its port is not a number'
   // In a host, a percent sign may only encode a non-ASCII byte or start the zone of an IPv6 address.
   const plain = host.replace(/%(?:25|[89A-Fa-f][0-9A-Fa-f])/g, '')

@@ -11,10 +11,11 @@ type CalendarProblem = { readonly words: string; readonly remedy: string }
 
 const RANGE_SYNTAX_HINTS: Readonly<Record<CalendarRangeKind, string>> = {
   weekdays:
-    "Write a weekday or a range such as monday or 'monday:friday'; a range may not cross the end of the week, which is saturday.",
-  daysOfMonth: "Write a day of the month or a range, such as 1, '1:15' or '-3:-1' for the last three days.",
-  months: "Write a month or a range, such as december, 12 or 'june:august'; a range may not cross the end of the year.",
-  years: "Write a year or a range, such as 2026 or '2026:2028'.",
+    "Specify a weekday or a range, such as monday or 'monday:friday'. A range cannot extend past saturday, the last day of the week.",
+  daysOfMonth: "Specify a day of the month or a range, such as 1, '1:15' or '-3:-1' (the last three days).",
+  months:
+    "Specify a month or a range, such as december, 12 or 'june:august'. A range cannot extend past the end of the year.",
+  years: "Specify a year or a range, such as 2026 or '2026:2028'.",
 }
 
 export function validateRange(text: string, kind: CalendarRangeKind): CalendarProblem | undefined {

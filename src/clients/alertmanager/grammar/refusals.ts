@@ -59,7 +59,7 @@ function validateValue(entry: YamlEntry, type: string, notes: FindingCollector):
 
 function validateList(list: YamlEntry, type: string, notes: FindingCollector): void {
   if (!Array.isArray(list.value)) {
-    const remedy = 'Write each list entry on a line that begins with a dash.'
+    const remedy = 'Put each list entry on its own line, starting with a dash.'
     return notes.addError(list, 'malformed', `${entryDisplayName(list)} is not a list.`, remedy)
   }
   for (const item of list.items()) {
@@ -81,7 +81,7 @@ function validateMap(map: YamlEntry, type: string, notes: FindingCollector): voi
       map,
       'malformed',
       `${entryDisplayName(map)} is not a map.`,
-      'Write `name: value` pairs below this key.',
+      'Add `name: value` pairs under this key.',
     )
   }
   for (const [, value] of map.fields()) {
@@ -99,15 +99,15 @@ function validateStructure(entry: YamlEntry, name: string, notes: FindingCollect
       entry,
       'malformed',
       `${entryDisplayName(entry)} is not a map.`,
-      `Write keys such as ${keys} below it.`,
+      `Add nested keys such as ${keys}.`,
     )
   }
   const known = keyTypesOf(structure)
   for (const [key, value] of entry.fields()) {
     const found = known.get(key)
     if (found === undefined) {
-      const remedy = 'Check its spelling and indentation, or remove it.'
-      notes.addError(value, 'key-unknown', `The key \`${key}\` is not known here.`, remedy, 'key')
+      const remedy = 'Check the key’s spelling and indentation, or remove the key.'
+      notes.addError(value, 'key-unknown', `The key \`${key}\` is not recognized in this section.`, remedy, 'key')
       continue
     }
     if (found.since !== undefined) notes.requireVersion(value, found.since)
@@ -154,5 +154,5 @@ function checkMutuallyExclusive(entry: YamlEntry, keys: readonly string[], notes
   const [first, second] = keys.filter((key) => hasValue(entry, key))
   if (first === undefined || second === undefined) return
   const sentence = `\`${first}\` and \`${second}\` are mutually exclusive.`
-  notes.addError(entry.get(second), 'keys-conflict', sentence, 'Keep one of them.', 'key')
+  notes.addError(entry.get(second), 'keys-conflict', sentence, 'Remove one of the two keys.', 'key')
 }

@@ -19,7 +19,7 @@ export const CROSS_FIELD_RULES: Readonly<Record<string, CrossFieldRule>> = {
   file(entry, notes) {
     if (entry.get('route').value !== undefined && entry.get('route').value !== null) return
     const remedy = 'Add `route:` with a default receiver for the alerts that no other route matches.'
-    notes.addError(entry.get('route'), 'malformed', 'There is no `route`.', remedy)
+    notes.addError(entry.get('route'), 'malformed', 'The top-level `route` is missing.', remedy)
   },
   route(entry, notes) {
     checkLabelNames(entry.get('match'), notes)
@@ -28,7 +28,7 @@ export const CROSS_FIELD_RULES: Readonly<Record<string, CrossFieldRule>> = {
     for (const key of ['group_interval', 'repeat_interval']) {
       const interval = entry.get(key)
       if (parseDuration(interval.text() ?? '') !== 0) continue
-      notes.addError(interval, 'duration-invalid', `\`${key}\` is 0.`, 'Write a duration above 0, such as 5m.')
+      notes.addError(interval, 'duration-invalid', `\`${key}\` is 0.`, 'Use a duration greater than 0, such as 5m.')
     }
   },
   inhibitRule(entry, notes) {
@@ -43,8 +43,8 @@ export const CROSS_FIELD_RULES: Readonly<Record<string, CrossFieldRule>> = {
         notes.addError(
           entry.get(key),
           'time-interval-invalid',
-          `\`${key}\` is not a time of day.`,
-          "Write it as '08:00'.",
+          `\`${key}\` is not a valid time of day.`,
+          "Use the HH:MM format, such as '08:00'.",
         )
       }
       return minute
@@ -64,7 +64,13 @@ export const CROSS_FIELD_RULES: Readonly<Record<string, CrossFieldRule>> = {
       names.slice(0, index).some(([other]) => other.toLowerCase() === name.toLowerCase()),
     )
     if (twice === undefined) return
-    notes.addError(twice[1], 'keys-conflict', `The header ${twice[0]} is given twice.`, 'Keep one of them.', 'key')
+    notes.addError(
+      twice[1],
+      'keys-conflict',
+      `The header ${twice[0]} is set twice.`,
+      'Remove the duplicate header.',
+      'key',
+    )
   },
   responder(entry, notes) {
     const type = entry.get('type').text() ?? ''
@@ -75,28 +81,28 @@ export const CROSS_FIELD_RULES: Readonly<Record<string, CrossFieldRule>> = {
     notes.addError(
       entry,
       'malformed',
-      'The `type` of a responder is not valid.',
-      'Write team, user, escalation or schedule.',
+      'The responder’s `type` is not valid.',
+      'Use team, user, escalation or schedule.',
     )
   },
   wechat: (entry, notes) => checkEnum(entry, 'message_type', ['text', 'markdown'], notes),
   telegram(entry, notes) {
     checkEnum(entry, 'parse_mode', ['Markdown', 'MarkdownV2', 'HTML'], notes)
     if (!/^[-+]?0+$/.test(entry.get('chat_id').text() ?? '')) return
-    notes.addError(entry.get('chat_id'), 'malformed', '`chat_id` is 0.', 'Set this key to the ID of the chat.')
+    notes.addError(entry.get('chat_id'), 'malformed', '`chat_id` is 0.', 'Set this key to the Telegram chat ID.')
   },
   jira: (entry, notes) => checkEnum(entry, 'api_type', ['auto', 'cloud', 'datacenter'], notes),
   victorops(entry, notes) {
     for (const [name, value] of entry.get('custom_fields').fields()) {
       if (!RESERVED_FIELDS.includes(name)) continue
-      notes.addError(value, 'keys-conflict', `\`${name}\` is a reserved field.`, 'Give it another name.', 'key')
+      notes.addError(value, 'keys-conflict', `\`${name}\` is a reserved field.`, 'Rename the field.', 'key')
     }
   },
   sns(entry, notes) {
     // Alertmanager accepts exactly one of these keys, or all three.
     const given = ['target_arn', 'topic_arn', 'phone_number'].filter((key) => hasValue(entry, key)).length
     if (given % 2 === 1) return
-    const sentence = `${entryDisplayName(entry)} does not have exactly one of \`topic_arn\`, \`target_arn\` and \`phone_number\`.`
+    const sentence = `${entryDisplayName(entry)} must have exactly one of \`topic_arn\`, \`target_arn\` and \`phone_number\`.`
     notes.addError(entry, given === 0 ? 'key-missing' : 'keys-conflict', sentence, 'Set exactly one of these keys.')
   },
   sigv4(entry, notes) {
@@ -106,19 +112,25 @@ export const CROSS_FIELD_RULES: Readonly<Record<string, CrossFieldRule>> = {
   webex(entry, notes) {
     const http = entry.get('http_config')
     if (['authorization', 'bearer_token', 'bearer_token_file'].some((key) => hasValue(http, key))) return
-    const remedy = 'Set `http_config.authorization.credentials` to the token of the bot.'
+    const remedy = 'Set `http_config.authorization.credentials` to the bot token.'
     notes.addError(entry, 'key-missing', `${entryDisplayName(entry)} has no \`authorization\`.`, remedy)
   },
   http(entry, notes) {
     checkProxySettings(entry, notes)
     for (const [name, value] of entry.get('http_headers').fields()) {
       if (!RESERVED_HEADERS.test(name)) continue
-      notes.addError(value, 'keys-conflict', `The header ${name} is set by Alertmanager itself.`, 'Remove it.', 'key')
+      notes.addError(
+        value,
+        'keys-conflict',
+        `The header ${name} is set by Alertmanager itself.`,
+        'Remove the header.',
+        'key',
+      )
     }
   },
   authorization(entry, notes) {
     if (entry.get('type').text()?.trim().toLowerCase() !== 'basic') return
-    notes.addError(entry.get('type'), 'malformed', '`type` must not be Basic.', 'Use `basic_auth` for that.')
+    notes.addError(entry.get('type'), 'malformed', '`type` must not be Basic.', 'Use `basic_auth` instead.')
   },
   oauth2(entry, notes) {
     checkProxySettings(entry, notes)
@@ -141,7 +153,7 @@ function checkProxySettings(entry: YamlEntry, notes: FindingCollector): void {
   const others = ['proxy_url', 'no_proxy'].filter((key) => hasValue(entry, key))
   if (fromEnvironment.flag() === true && others.length > 0) {
     const sentence = `\`proxy_from_environment\` and \`${others[0]}\` are mutually exclusive.`
-    return notes.addError(fromEnvironment, 'keys-conflict', sentence, 'Keep one of them.', 'key')
+    return notes.addError(fromEnvironment, 'keys-conflict', sentence, 'Remove one of the two keys.', 'key')
   }
   const orphanedKey = ['no_proxy', 'proxy_connect_header'].find((key) => hasValue(entry, key))
   if (orphanedKey === undefined || fromEnvironment.flag() === true || hasValue(entry, 'proxy_url')) return
@@ -161,7 +173,7 @@ function checkLabelNames(map: YamlEntry, notes: FindingCollector): void {
     notes.addError(
       value,
       'matcher-invalid',
-      `${name === '' ? 'An empty string' : name} is not a label name.`,
+      `${name === '' ? 'An empty string' : name} is not a valid label name.`,
       remedy,
       'key',
     )
@@ -185,7 +197,7 @@ function checkGroupBy(list: YamlEntry, notes: FindingCollector): void {
     if (trouble?.since !== undefined) notes.requireVersion(entry, trouble.since)
     else if (trouble !== undefined) notes.addError(entry, 'malformed', `\`group_by\` ${trouble.words}.`, trouble.remedy)
     if (names.slice(0, index).some(([other]) => other === name)) {
-      notes.addError(entry, 'keys-conflict', `\`group_by\` names ${name} twice.`, 'Remove one of them.')
+      notes.addError(entry, 'keys-conflict', `\`group_by\` lists ${name} twice.`, 'Remove the duplicate label.')
     }
   }
 }
@@ -193,5 +205,5 @@ function checkGroupBy(list: YamlEntry, notes: FindingCollector): void {
 function checkEnum(entry: YamlEntry, key: string, words: readonly string[], notes: FindingCollector): void {
   const text = entry.get(key).text() ?? ''
   if (text === '' || words.includes(text)) return
-  notes.addError(entry.get(key), 'malformed', `\`${key}\` has an unknown value.`, `Write ${words.join(' or ')}.`)
+  notes.addError(entry.get(key), 'malformed', `\`${key}\` has an unknown value.`, `Use ${words.join(' or ')}.`)
 }

@@ -22,7 +22,7 @@ const valueProblem = (words: string, remedy: string, code?: FindingCode): ValueP
   code,
 })
 
-const DURATION_HINT = 'Write the duration with a unit, such as 30s, 5m, 4h or 1d12h.'
+const DURATION_HINT = 'Specify a duration with a unit, such as 30s, 5m, 4h or 1d12h.'
 /** Matches the syntax of Go's `time.ParseDuration`. */
 const GO_DURATION = /^[-+]?(?:0|(?:(?:\d+\.?\d*|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+)$/
 /** These patterns match the number syntax that gopkg.in/yaml.v2 accepts (resolve.go). */
@@ -39,7 +39,7 @@ const urlProblem = (trouble: string | undefined) =>
     ? undefined
     : valueProblem(
         `is not a valid URL: ${trouble}`,
-        'Write the full URL, such as http://10.0.0.7:8000/path.',
+        'Specify the full URL, such as http://10.0.0.7:8000/path.',
         'url-invalid',
       )
 
@@ -49,26 +49,26 @@ export const VALUE_VALIDATORS: Readonly<Record<string, ValueValidator>> = {
   any: () => undefined,
   flag: (_, entry) => {
     if (entry.flag() !== undefined) return undefined
-    return valueProblem('is neither true nor false', 'Write true or false, without quotes.')
+    return valueProblem('is not a boolean', 'Use true or false, without quotes.')
   },
   integer: (text, entry) =>
-    isNumber(text, entry) ? undefined : valueProblem('is not a number', 'Write a number without quotes.'),
+    isNumber(text, entry) ? undefined : valueProblem('is not a number', 'Use a number without quotes.'),
   whole: (text, entry) =>
     isNumber(text, entry) && !text.startsWith('-')
       ? undefined
-      : valueProblem('is not a non-negative number', 'Write a number without quotes.'),
+      : valueProblem('is not a non-negative number', 'Use a number without quotes.'),
   duration: (text) =>
     parseDuration(text) === undefined
-      ? valueProblem('is not a duration', DURATION_HINT, 'duration-invalid')
+      ? valueProblem('is not a valid duration', DURATION_HINT, 'duration-invalid')
       : undefined,
   goDuration: (text, entry) =>
     isNumber(text, entry) || GO_DURATION.test(text)
       ? undefined
-      : valueProblem('is not a duration', 'Write the duration in a form such as 10s or 1m30s.'),
+      : valueProblem('is not a valid duration', 'Specify a duration such as 10s or 1m30s.'),
   timeSpan: (text) =>
     GO_DURATION.test(text)
       ? undefined
-      : valueProblem('is not a duration', 'Write the duration in a form such as 30s, 1m30s or 1h.'),
+      : valueProblem('is not a valid duration', 'Specify a duration such as 30s, 1m30s or 1h.'),
   url: (text) => urlProblem(httpUrlError(text)),
   secretUrl: (text) => (text === '<secret>' ? undefined : urlProblem(httpUrlError(text))),
   anyUrl: (text) => {
@@ -81,7 +81,7 @@ export const VALUE_VALIDATORS: Readonly<Record<string, ValueValidator>> = {
     if (trouble !== undefined) {
       return valueProblem(
         `is not a valid template: ${trouble}`,
-        'Check the braces of the template; only a few functions are available in a URL.',
+        'Check the template’s braces and function names. Only Go’s built-in template functions are available in a URL.',
         'url-invalid',
       )
     }
@@ -91,19 +91,19 @@ export const VALUE_VALIDATORS: Readonly<Record<string, ValueValidator>> = {
   files: (text) =>
     GLOB.test(text)
       ? undefined
-      : valueProblem('is not a file pattern', 'Close each [, or escape a literal one as \\[.'),
+      : valueProblem('is not a valid glob pattern', 'Close each [ with ], or escape a literal bracket as \\[.'),
   hostPort: (text) =>
     text === '' || /^(?:\[[^[\]]*\]|[^:[\]]*):[^:[\]]+$/.test(text)
       ? undefined
-      : valueProblem('is not in the form host:port', 'Write it as mail.example.org:587.'),
+      : valueProblem('is not in the form host:port', 'Specify a host and port, such as mail.example.org:587.'),
   tlsVersion: (text) =>
-    /^TLS1[0-3]$/.test(text) ? undefined : valueProblem('is not a TLS version', 'Write TLS12 or TLS13.'),
+    /^TLS1[0-3]$/.test(text) ? undefined : valueProblem('is not a valid TLS version', 'Use TLS12 or TLS13.'),
   label: (text) => validateLabelName(text),
   location: (text) =>
     isTimeZoneName(text)
       ? undefined
       : valueProblem(
-          'is not a time zone',
+          'is not a valid time zone',
           'Use UTC or a time zone name such as Europe/Berlin, with exact capitalization.',
           'time-interval-invalid',
         ),
@@ -121,9 +121,9 @@ function validateCalendarRange(text: string, kind: Parameters<typeof validateRan
 /** Validates a label name. Since 0.27, any text is valid unless Alertmanager runs in classic mode. */
 export function validateLabelName(name: string): ValueProblem | undefined {
   if (/^[a-zA-Z_][a-zA-Z0-9_]*$/.test(name)) return undefined
-  if (name === '') return valueProblem('is an empty name', 'Name a label, such as host.')
+  if (name === '') return valueProblem('contains an empty label name', 'Specify a label name, such as host.')
   return {
-    words: `names a label (${name}) with characters other than letters, digits and underscores`,
+    words: `contains a label name (${name}) with characters other than letters, digits and underscores`,
     remedy: '',
     since: '0.27',
   }

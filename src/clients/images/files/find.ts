@@ -54,7 +54,9 @@ export function findImages(
       const { code = 'nested too deeply' } = error as NodeJS.ErrnoException
       if (!(error instanceof RangeError) && !Object.hasOwn(error as Error, 'code')) throw error
       const why =
-        code === 'EFBIG' ? `The file is larger than ${MAX_FILE_BYTES / 1024 ** 2} MiB.` : `It cannot be read (${code}).`
+        code === 'EFBIG'
+          ? `The file is larger than ${MAX_FILE_BYTES / 1024 ** 2} MiB.`
+          : `Could not read this path (${code}).`
       unread.push({ place: name, why })
     }
   }
@@ -70,7 +72,7 @@ export function findImages(
       }
       const isParsed = !isTemplate && (isNamed || YAML.test(base) || KUSTOMIZATION.test(base) || isDockerfile(base))
       if (!isParsed && stats.size > MAX_FILE_BYTES) {
-        files.set(path, { path, name, uses: [{ text: base, line: 1, skip: 'is too large to be searched' }] })
+        files.set(path, { path, name, uses: [{ text: base, line: 1, skip: 'is too large to search' }] })
         return
       }
       const text = isParsed ? readTextFile(path) : textIfReadable(path)
@@ -185,12 +187,13 @@ function chartUncertainty(path: string, read: (path: string) => string): string 
   const isDefault = basename(path) === 'values.yaml'
   const replacing = others.find((name) => /\b(?:tag|repository|registry):/.test(read(join(folder, name))))
   if (isDefault && replacing !== undefined) return `${replacing} may replace it`
-  if (!isDefault && /registry: *["']?\w/i.test(read(join(folder, 'values.yaml')))) return 'values.yaml names a registry'
+  if (!isDefault && /registry: *["']?\w/i.test(read(join(folder, 'values.yaml'))))
+    return 'values.yaml specifies a registry'
   const templates = join(folder, 'templates')
   const names = existsSync(templates) ? readdirSync(templates, { recursive: true, encoding: 'utf8' }) : []
   const images = names.flatMap((name) => [...read(join(templates, name)).matchAll(/\bimage:(.*)/g)])
   const isPlain = images.every(([, image = '']) => PLAIN_TEMPLATE.test(image.replace(/[\s"']|\| *quote/g, '')))
-  return isPlain ? undefined : 'the templates of the chart may modify the reference'
+  return isPlain ? undefined : 'the chart’s templates may modify the image reference'
 }
 
 /**

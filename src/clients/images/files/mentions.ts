@@ -55,7 +55,7 @@ export function scanForImageMentions(text: string): ImageMentions {
         uses.push({
           text: word,
           line: index + 1,
-          skip: 'looks like an image, but appears in a file or field that is not supported',
+          skip: 'looks like an image, but appears in an unsupported file type or field',
         })
       if ((builds && (isImage || /^(?:-t|--tag|image)$/.test(before))) || (isSkaffold && isNamed))
         supplied.push(splitReference(word).name)

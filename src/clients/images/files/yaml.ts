@@ -169,7 +169,7 @@ function imagesInValues(holder: YamlValue, outer: ImageDefaults, isList = false)
 function imageFromParts(named: YamlValue, parts: YamlValue, defaults: ImageDefaults): ImageUse {
   if (parts.at('imagePullPolicy').text === 'Never') return createImageUse(named.text, named.line, 'is never pulled')
   // Policy engines such as Kyverno use the `image` key for wildcard patterns, which are not image references.
-  if (/[*?]|^!/.test(named.text)) return createImageUse(named.text, named.line, 'is a pattern')
+  if (/[*?]|^!/.test(named.text)) return createImageUse(named.text, named.line, 'is a wildcard pattern')
   const written = splitReference(named.text)
   if (!defaults.isChart) {
     const isPartial = defaults.isCustom && !written.tag && !written.digest
