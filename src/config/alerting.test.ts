@@ -60,7 +60,7 @@ describe('the alerting configuration', () => {
     const { channels } = accepted('channels: [{ name: chat, type: url, url: { env: CHAT_URL } }]').alerting
     expect(secretsOf(channels[0]?.settings).map(({ path }) => path)).toEqual(['url'])
     expect(refused('channels: [{ name: chat, type: url, url: "discord://token@id" }]')[0]).toContain(
-      'never as the value',
+      'secrets cannot be written inline',
     )
   })
 
@@ -102,15 +102,15 @@ describe('the alerting configuration', () => {
     [`${CHANNELS}alerts: { receivers: [{ name: ops, chain: [chart] }] }`, 'there is no channel called chart'],
     [`${CHANNELS}alerts: { routes: [{ receivers: [opps] }] }`, 'there is no receiver called opps'],
     ['alerts: { routes: [{ match: ["a"], receivers: [] }] }', 'a'],
-    ['alerts: { quietHours: { from: "25:00", to: "07:00" } }', 'a time of day such as "22:00" is expected'],
+    ['alerts: { quietHours: { from: "25:00", to: "07:00" } }', 'expected a time of day such as "22:00"'],
     [
       'alerts: { quietHours: { from: "22:00", to: "07:00", timeZone: Mars/Olympus } }',
-      'the name of a time zone such as Europe/Berlin is expected',
+      'expected a time zone name such as Europe/Berlin',
     ],
     ['alerts: { inhibit: [{ source: [a=b], target: [c=d], equal: [] }] }', 'at least one label is expected'],
-    ['hooks: {}', 'a token, or a username with a password, is expected'],
+    ['hooks: {}', 'set a token, or a username and password'],
     ['hooks: { username: am, token: { env: T } }', 'a username and a password must be set together'],
-    ['heartbeats: [{ name: hc, type: ping, url: { env: U }, every: 5s }]', 'at least 12s is expected'],
+    ['heartbeats: [{ name: hc, type: ping, url: { env: U }, every: 5s }]', 'expected at least 12s'],
     ['deadman: { probe: [{ name: pve1, address: 10.0.0.9 }] }', 'there are two hosts called pve1'],
     [
       'channels: [{ name: chat, type: chatt, webhook: { env: A } }]',

@@ -46,9 +46,9 @@ describe('proxmox in the configuration', () => {
 
   it.each([
     [entry('').replace('https', 'http'), 'https://192.168.1.105:8006'],
-    [entry('', ''), 'either a token or a login is expected'],
-    [entry(', login: { username: a@pam, password: { env: P } }'), 'either a token or a login is expected'],
-    [entry('').replace('!watchdog', ''), 'a token such as watchdog@pve!watchdog is expected'],
+    [entry('', ''), 'expected either `token` or `login`'],
+    [entry(', login: { username: a@pam, password: { env: P } }'), 'expected either `token` or `login`'],
+    [entry('').replace('!watchdog', ''), 'expected a token ID such as watchdog@pve!watchdog'],
     [
       entry('').replace('cluster: home', 'cluster: away'),
       'no host is in a cluster called away (known: home); add `cluster: away` to its nodes under `hosts`',
@@ -57,7 +57,7 @@ describe('proxmox in the configuration', () => {
       `${entry('').slice(0, -1)}, ${entry('').slice('proxmox: ['.length)}`,
       'there are two Proxmox clusters called home',
     ],
-    [entry(', ssh: { keyFile: id_ed25519 }'), 'an absolute path is expected'],
+    [entry(', ssh: { keyFile: id_ed25519 }'), 'expected an absolute path'],
   ])('the Proxmox configuration %s is rejected', (text, message) => {
     expect(refused(text)).toContain(message)
   })

@@ -48,7 +48,7 @@ export class Secret implements Revealable {
     try {
       return decodeText(readFileSync(file))
     } catch (error) {
-      const reason = (error as NodeJS.ErrnoException).code ?? 'cannot be read'
+      const reason = (error as NodeJS.ErrnoException).code ?? 'unknown error'
       throw new SecretMissing(`the file ${file} cannot be read (${reason})`)
     }
   }
@@ -122,7 +122,8 @@ const SAVE_AS_UTF8_REMEDY = 'Save it again as one line of UTF-8.'
 export function findSecretProblem(secret: string, form: SecretForm): SecretProblem | undefined {
   const never = (words: string, remedy = SAVE_AS_UTF8_REMEDY): SecretProblem => ({ usable: false, words, remedy })
   if (secret.includes('\uFFFD')) return never('contains bytes that are not valid UTF-8')
-  if (/[\r\n]/.test(secret)) return never('has more than one line', 'Leave only the secret in it, on one line.')
+  if (/[\r\n]/.test(secret))
+    return never('has more than one line', 'Remove everything except the secret, which must be on one line.')
   if (form !== 'text') return findHeaderProblem(secret, form)
   const remedy = 'If that is not intended, correct the file or variable.'
   if (/^\s|\s$/.test(secret)) {
@@ -160,7 +161,7 @@ function findHeaderProblem(secret: string, form: 'header' | 'token'): SecretProb
   return {
     usable: false,
     words: `contains ${what}, which is not allowed in ${where}`,
-    remedy: 'Copy it again from where it was created.',
+    remedy: 'Copy the secret again from its original source.',
   }
 }
 

@@ -21,7 +21,7 @@ export function showConfiguration(
   const { data, remarks } = fillDefaults(configuration, written, configurationJsonSchema(registries))
   const document = new Document(data, { aliasDuplicateObjects: false })
   const origin = configuration.file === undefined ? 'the environment' : configuration.file
-  document.commentBefore = ` The effective configuration, from ${origin}.`
+  document.commentBefore = ` The effective configuration, loaded from ${origin}.`
   const remarked = remarks.map(({ path, remark }) => ({ node: document.getIn(path, true) as Node | undefined, remark }))
   for (const { node, remark } of remarked) if (isScalar(node)) node.comment = ` ${remark}`
   visit(document, { Collection: (_key, node) => useFlowStyleIfShort(node) })

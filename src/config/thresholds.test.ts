@@ -11,12 +11,9 @@ it('thresholds get their defaults, and overrides keep their selectors apart from
 })
 
 it.each([
-  [{ storageFull: '95%' }, 'a number from 0 to 100, without a percent sign, is expected'],
-  [
-    { overrides: [{ storageFull: 95 }] },
-    'an override needs a `cluster`, `node`, `storage` or `guest` to which it applies',
-  ],
-  [{ overrides: [{ storage: 'local' }] }, 'an override needs a threshold to change, such as `storageFull: 95`'],
+  [{ storageFull: '95%' }, 'expected a number from 0 to 100, without a percent sign'],
+  [{ overrides: [{ storageFull: 95 }] }, 'an override must specify a `cluster`, `node`, `storage` or `guest`'],
+  [{ overrides: [{ storage: 'local' }] }, 'an override must set at least one threshold, such as `storageFull: 95`'],
   [
     { overrides: [{ guest: 100, storageFull: 95 }] },
     '`storageFull` cannot be overridden per guest, only per cluster, storage or node',

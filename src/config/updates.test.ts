@@ -28,7 +28,7 @@ test('updates are off by default, and when enabled do not start, stop guests or 
 test.each([
   [{ hosts: ['pve9'] }, /pve9/],
   [{ hosts: ['pve1', 'pve1'] }, /listed twice/],
-  [{ hosts: ['nas'] }, /needs `ssh`/],
+  [{ hosts: ['nas'] }, /add `ssh` to its cluster/],
   [{ canary: { host: 'nas' } }, /nas/],
   [{ automatic: true }, /add `windows`/],
 ])('updates with %j are refused', (updates, message) => {
@@ -37,5 +37,5 @@ test.each([
 
 test('updates without SSH, or with a bad window, are refused', () => {
   expect(updatesFindings(parse({}, {}))[0]?.message).toMatch(/add `ssh`/)
-  expect(() => parse({ windows: ['at night'] })).toThrow(/a window such as/)
+  expect(() => parse({ windows: ['at night'] })).toThrow(/a time window such as/)
 })

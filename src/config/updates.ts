@@ -25,7 +25,9 @@ export function updatesFindings(parsed: ParsedFile): ConfigFinding[] {
     const path = ['updates', 'hosts', index]
     if (!known.includes(host)) return [{ path, ...describeUnknownName('host', host, known, 'hosts') }]
     if (hosts.indexOf(host) < index) return [{ path, message: `${host} is listed twice` }]
-    return reachable.includes(host) ? [] : [{ path, message: `the cluster of ${host} needs \`ssh\` under \`proxmox\`` }]
+    return reachable.includes(host)
+      ? []
+      : [{ path, message: `${host} is updated over SSH; add \`ssh\` to its cluster under \`proxmox\`` }]
   })
   if (hosts.length === 0) {
     findings.push({
@@ -39,7 +41,7 @@ export function updatesFindings(parsed: ParsedFile): ConfigFinding[] {
   if (automatic && windows.length === 0) {
     findings.push({
       path: ['updates', 'automatic'],
-      message: 'automatic runs start when a window opens; add `windows`',
+      message: 'automatic updates require an update window; add `windows`',
     })
   }
   return findings

@@ -40,7 +40,7 @@ it('`ups.phases` still means `ups.stages`', () => {
 
 it.each([STAGES, '[]'])('`ups.phases` is refused beside `stages: %s`', (stages) => {
   expect(load(`stages: ${stages}`, `phases: ${STAGES}`)).toBe(
-    'c.yaml:6:11: ups.phases: `phases` is the former name of `stages`, and both are given; keep only `stages`',
+    'c.yaml:6:11: ups.phases: `phases` (the former name of `stages`) and `stages` are both set; keep only `stages`',
   )
 })
 

@@ -30,7 +30,7 @@ export function formatDuration(ms: number): string {
 }
 
 /** The error message for an invalid duration. */
-export const DURATION_EXPECTED = 'a duration such as 30s, 10m or 1h30m is expected'
+export const DURATION_EXPECTED = 'expected a duration such as 30s, 10m or 1h30m'
 
 const TEN_YEARS_MS = 3650 * 86_400_000
 
@@ -40,18 +40,18 @@ export const duration = (minMs = 0, maxMs = TEN_YEARS_MS) =>
     .string({ error: DURATION_EXPECTED })
     .regex(DURATION_PATTERN, DURATION_EXPECTED)
     .transform((text) => parseDuration(text) as number)
-    .refine((ms) => ms >= minMs, `at least ${formatDuration(minMs)} is expected`)
-    .refine((ms) => ms <= maxMs, `at most ${formatDuration(maxMs)} is expected`)
+    .refine((ms) => ms >= minMs, `expected at least ${formatDuration(minMs)}`)
+    .refine((ms) => ms <= maxMs, `expected at most ${formatDuration(maxMs)}`)
 
 /** The error message for a secret that was given inline. The value itself is never shown. */
-export const SECRET_EXPECTED = 'a secret is given as { env: NAME } or { file: PATH }, never as the value itself'
+export const SECRET_EXPECTED = 'secrets cannot be written inline; use { env: NAME } or { file: PATH }'
 
 /**
  * Matches the environment variable names that containers accept. Any other text is probably the secret itself, entered
  * by mistake.
  */
 const VARIABLE_NAME_PATTERN = /^[A-Za-z_.-][\w.-]*$/
-export const VARIABLE_EXPECTED = 'the name of an environment variable is expected, never the value itself'
+export const VARIABLE_EXPECTED = 'expected the name of an environment variable, not the secret itself'
 
 /**
  * The schema of a secret, which is `{ env: NAME }` or `{ file: PATH }` and never the value itself. `form` determines
@@ -70,7 +70,7 @@ export const secret = (form: SecretForm = 'text') =>
     )
     .transform((source) => new Secret(source, form))
 
-const TIME_EXPECTED = 'a time of day such as "22:00" is expected'
+const TIME_EXPECTED = 'expected a time of day such as "22:00"'
 
 /** The schema of a time of day such as `"22:00"`. The parsed value is in minutes since midnight. */
 export const timeOfDay = () =>
@@ -91,18 +91,16 @@ export const timeZone = () =>
     } catch {
       return false
     }
-  }, 'the name of a time zone such as Europe/Berlin is expected')
+  }, 'expected a time zone name such as Europe/Berlin')
 
 export const macAddress = () =>
-  z
-    .string()
-    .regex(/^[0-9a-fA-F]{2}(?:[:-][0-9a-fA-F]{2}){5}$/, 'a hardware address such as bc:24:11:00:00:01 is expected')
+  z.string().regex(/^[0-9a-fA-F]{2}(?:[:-][0-9a-fA-F]{2}){5}$/, 'expected a MAC address such as bc:24:11:00:00:01')
 
 export const port = () => z.int().min(1).max(65_535)
 
 /** The start of the error message for an invalid address. */
-export const ADDRESS_EXPECTED_PREFIX = 'a host name or an IP address is expected'
-const ADDRESS_EXPECTED = `${ADDRESS_EXPECTED_PREFIX}, without scheme and port`
+export const ADDRESS_EXPECTED_PREFIX = 'expected a hostname or IP address'
+const ADDRESS_EXPECTED = `${ADDRESS_EXPECTED_PREFIX}, without a scheme or port`
 const HOST_NAME_PATTERN = /^(?=.{1,253}$)[A-Za-z0-9](?:[A-Za-z0-9_-]{0,62})(?:\.[A-Za-z0-9_-]{1,63})*\.?$/
 
 /** Reports whether `text` is an IP address or a host name. A mistyped address such as `192.168.1.300` is neither. */
@@ -112,7 +110,7 @@ export function isNetworkAddress(text: string): boolean {
 
 /** `init` writes this placeholder for addresses that it does not know. */
 const ADDRESS_PLACEHOLDER = 'ADDRESS'
-const PLACEHOLDER_MESSAGE = `${ADDRESS_PLACEHOLDER} is a placeholder: write the IP address or the name of the machine in its place`
+const PLACEHOLDER_MESSAGE = `${ADDRESS_PLACEHOLDER} is a placeholder; replace it with the machine’s IP address or hostname`
 
 export const networkAddress = () =>
   z
@@ -132,7 +130,7 @@ export const RESERVED_NAME_MESSAGE = 'this name is reserved; choose another'
 
 /** The error message for a name with invalid characters. */
 export const NAME_EXPECTED =
-  'a name of letters (a to z), digits, dots, dashes and underscores is expected, beginning with a letter or digit'
+  'expected a name that starts with a letter or digit and contains only letters (a to z), digits, dots, dashes and underscores'
 
 /**
  * The schema of a host, device or reference name. Names appear in metric labels and in keys such as `HOST/PROBE` and
@@ -140,6 +138,6 @@ export const NAME_EXPECTED =
  */
 export const entryName = () =>
   z
-    .string({ error: 'a name is expected' })
+    .string({ error: 'expected a name' })
     .regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/, NAME_EXPECTED)
     .refine(isUsableKey, RESERVED_NAME_MESSAGE)

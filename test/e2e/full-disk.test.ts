@@ -48,7 +48,7 @@ describe.skipIf(reason !== undefined)('a full disk', () => {
     fill(daemon)
     await site.lab.act({ kind: 'hang', host: 'pve1' })
     await daemon.logs(/The state cannot be written \(full\).*disk is full/)
-    await daemon.logs(/pve1 will not be power-cycled for now: [^"]*The state cannot be written/)
+    await daemon.logs(/pve1 will not be power-cycled for now: [^"]*The watchdog cannot save its state/)
     const health = await daemon.get('/healthz')
     expect(health.status).toBe(503)
     expect(JSON.parse(health.text)).toMatchObject({

@@ -66,7 +66,7 @@ test('huge invalid files are rejected on SIGHUP while probe rounds continue', as
   const refused = (why: string) => daemon.reports('configuration-refused', ({ sentence }) => sentence.includes(why))
   for (const [text, why] of [
     [unknownKeys, '`unknown0` is not a known key'],
-    ['['.repeat(MEBIBYTE), 'nested more than 32 deep'],
+    ['['.repeat(MEBIBYTE), 'nested more than 32 levels deep'],
     ['#'.repeat(17 * MEBIBYTE), '(17.0 MiB): the limit is 16 MiB'],
   ] as const) {
     writeFileSync(site.configurationFile, text)

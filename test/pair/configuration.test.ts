@@ -22,12 +22,12 @@ function load(pair: string, site = SITE) {
 test.each([
   ['', /^pair.*endpoints/],
   ['endpoints: 5, tls: {}', /^pair.endpoints/],
-  ['endpoints: [192.0.2.1:2379]', /an address such as https/],
-  ['endpoints: [https://me:sesame@192.0.2.1]', /without login or path/],
+  ['endpoints: [192.0.2.1:2379]', /a URL such as https/],
+  ['endpoints: [https://me:sesame@192.0.2.1]', /without credentials or a path/],
   ['endpoints: [http://192.0.2.1], tls: { caFile: ca }', /must begin with https/],
-  [`${SECURE}, tls: { keyFile: key }`, /expected together/],
+  [`${SECURE}, tls: { keyFile: key }`, /must be set together/],
   [`${SECURE}, lease: 5s`, /a third of `lease`/],
-  [`${SECURE}, login: { username: me, password: sesame }`, /never as the value itself/],
+  [`${SECURE}, login: { username: me, password: sesame }`, /secrets cannot be written inline/],
 ])('pair: { %s } is refused', (pair, said) => {
   expect(() => load(pair)).toThrow(said)
 })

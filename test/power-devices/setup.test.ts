@@ -100,7 +100,7 @@ test.for([
   [['--driver', 'fence'], 'configured by hand'],
   [['--set', 'hunter2'], 'KEY=VALUE'],
   [['--set', 'timeout=[1'], 'KEY=VALUE'],
-  [['--set', 'token=hunter2'], 'never as the value itself'],
+  [['--set', 'token=hunter2'], 'secrets cannot be written inline'],
   [['--set', 'token={ file: /nonexistent }'], '/nonexistent cannot be read'],
   [['--set', 'colour=red'], 'colour'],
   [['--host', 'pve1=127.0.0.2', '--wake-on-lan', 'pve1=bc:24'], 'NAME=MAC'],

@@ -71,7 +71,7 @@ test.each([
   ['bootGate: { ports: ["nas:70000"] }', 'such as nas:445'],
   ['bootGate: { timeout: 2h }', 'at most 1h'],
   ['networkCards: { peers: [nas] }', 'an IP address'],
-  ['networkCards: { offloadsOff: ["eno1; reboot"] }', 'a port or a driver'],
+  ['networkCards: { offloadsOff: ["eno1; reboot"] }', 'a port or driver name'],
   ['watchdogAddress: pi.lan', 'an IP address'],
 ])('nodes: { %s } is refused', (text, words) => {
   expect(() => load(`nodes: { ${text} }`)).toThrow(words)

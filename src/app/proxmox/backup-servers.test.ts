@@ -186,9 +186,9 @@ test('a reload keeps the client of an unchanged server', async () => {
 })
 
 test.each([
-  [`${ENTRY}, ${ENTRY}`, 'two Backup Servers called pbs'],
-  [ENTRY.replace('https', 'http'), 'an address such as'],
-  [ENTRY.replace('!b', ''), 'a token such as'],
+  [`${ENTRY}, ${ENTRY}`, 'two Backup Servers named pbs'],
+  [ENTRY.replace('https', 'http'), 'a URL such as'],
+  [ENTRY.replace('!b', ''), 'a token ID such as'],
 ])('pbs: [%s] is refused', (entries, words) => {
   expect(() => load(entries)).toThrow(words)
 })

@@ -20,7 +20,7 @@ export function heartbeatSchema(heartbeats: Registries['heartbeats']) {
       every: duration(12_000, DAY_MS)
         .prefault('60s')
         .describe(
-          'Time between two heartbeats. Services accept at most five per minute. For `uptime-kuma`, use the heartbeat interval of the monitor; three heartbeats are sent per interval, because Uptime Kuma has no grace period.',
+          'Interval between heartbeats. Services accept at most five per minute. For `uptime-kuma`, use the monitor’s heartbeat interval; three heartbeats are sent per interval, because Uptime Kuma has no grace period.',
         ),
     })
   })
@@ -32,7 +32,7 @@ const expectedHeartbeatSchema = section({
   everyMs: duration(1000, 30 * DAY_MS)
     .optional()
     .describe(
-      'Expected time between two heartbeats. If it is not set, the watchdog infers the interval from the heartbeats that it receives.',
+      'Expected interval between heartbeats. If unset, the watchdog infers the interval from the heartbeats that it receives.',
     ),
   graceMs: duration(0, 30 * DAY_MS)
     .optional()
@@ -42,9 +42,9 @@ const expectedHeartbeatSchema = section({
     .min(1)
     .optional()
     .describe(
-      'Matchers for an alert received at /hooks/alertmanager that counts as the heartbeat, such as `[alertname=Watchdog]`. That alert is not forwarded.',
+      'Label matchers, such as `[alertname=Watchdog]`. A matching alert received at /hooks/alertmanager counts as the heartbeat and is not forwarded.',
     ),
-  token: secret('token').optional().describe('Bearer token of this sender. Default: the token of `hooks`.'),
+  token: secret('token').optional().describe('The bearer token for this sender. Default: `hooks.token`.'),
 })
 
 /** Returns the schema of the dead man's switch, which monitors a watchdog at another site. */
@@ -55,14 +55,14 @@ export function deadmanSchema(probes: Registries['probes']) {
       .max(MAX_ENTRIES)
       .prefault([])
       .describe(
-        'Senders whose heartbeats are expected. An alert fires if one of them stops sending or reports that it is unhealthy.',
+        'The senders to expect heartbeats from. An alert fires if one of them stops sending or reports that it is unhealthy.',
       ),
     probe: z
       .array(
         section({
           name: entryName().describe('The name used for this address in messages.'),
           address: networkAddress().describe('A public address of the monitored site.'),
-          probes: probeList(probes, ['https']).describe('The probes that are used to check this address.'),
+          probes: probeList(probes, ['https']).describe('The probes to run against this address.'),
         }),
       )
       .max(MAX_ENTRIES)
@@ -71,6 +71,6 @@ export function deadmanSchema(probes: Registries['probes']) {
   })
     .prefault({})
     .describe(
-      'Makes this instance a dead man’s switch for a watchdog at another site. It needs only this section and a channel.',
+      'Makes this instance a dead man’s switch for a watchdog at another site. Only this section and a notification channel are required.',
     )
 }

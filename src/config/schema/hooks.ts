@@ -15,10 +15,10 @@ export const hooks = section({
     .min(1024)
     .max(64 * MEBIBYTE)
     .default(4 * MEBIBYTE)
-    .describe('The largest request body that is accepted.'),
+    .describe('Maximum size of a request body.'),
 })
   .refine((given) => given.token !== undefined || given.password !== undefined, {
-    error: 'a token, or a username with a password, is expected: otherwise no caller could authenticate',
+    error: 'set a token, or a username and password, so that callers can authenticate',
   })
   .refine((given) => (given.username === undefined) === (given.password === undefined), {
     path: ['username'],
@@ -36,7 +36,7 @@ export const relay = section({
   waitMs: duration(0, 3_600_000)
     .prefault('0s')
     .describe(
-      'How long this relay holds an incoming alert before asking the other relay whether it was delivered. Use `0s` on the first relay and about `30s` on the second.',
+      'How long to delay an incoming alert before checking whether the other watchdog instance has delivered it. Use `0s` on the first instance and about `30s` on the second.',
     ),
 })
   .optional()

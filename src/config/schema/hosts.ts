@@ -28,7 +28,7 @@ const outletListSchema = () =>
 export function host(probes: Registries['probes']) {
   return section({
     name: entryName().describe('Name of the host, used in messages, metrics and commands.'),
-    address: networkAddress().describe('Host name or IP address to probe. An IP address keeps working if DNS fails.'),
+    address: networkAddress().describe('Hostname or IP address to probe. An IP address keeps working if DNS fails.'),
     cluster: entryName()
       .default('default')
       .describe(
@@ -40,25 +40,25 @@ export function host(probes: Registries['probes']) {
         'The host’s node name in Proxmox, or `none` if the host is not a Proxmox node. Needed only if the node cannot be identified by the host’s name or address.',
       ),
     probes: probeList(probes, DEFAULT_HOST_PROBES).describe(
-      'The probes to run in each round, each given by name or as a map with settings. Any reply counts as a sign of life.',
+      'The probes to run against the host, each specified by name or as a map of settings. Any reply counts as a sign of life.',
     ),
     power: outletListSchema().describe(
-      'The outlets that power the host, one entry per power supply. They are switched together. Without any, the host is only monitored.',
+      'The outlets that power the host, one entry per power supply. They are switched together. If none are listed, the host is only monitored.',
     ),
     fallback: outletListSchema().describe('The device to use if `power` cannot be switched, such as the host’s BMC.'),
     wakeOnLan: section({
       mac: macAddress().describe('MAC address of the network card that wakes the host.'),
       broadcast: z
-        .ipv4('an IPv4 address such as 192.168.1.255 is expected')
+        .ipv4('expected an IPv4 address such as 192.168.1.255')
         .default('255.255.255.255')
         .describe(
-          'Destination of the magic packets. With several networks, use the broadcast address of the host’s network.',
+          'Destination address for Wake-on-LAN packets. If you have several networks, use the broadcast address of the host’s network.',
         ),
-      port: port().default(9).describe('UDP port for the magic packets.'),
+      port: port().default(9).describe('UDP port for Wake-on-LAN packets.'),
     })
       .optional()
       .describe(
-        'Wakes a host that does not boot by itself, after the watchdog restores its power and on `outlets on`.',
+        'Wake-on-LAN settings for a host that does not boot by itself. Used after the watchdog restores power, and by `outlets on`.',
       ),
     runsHere: z
       .boolean()
@@ -83,7 +83,10 @@ export function sharedNodeFindings(
     const owner = owners.get(key)
     if (owner !== undefined) {
       return [
-        { path: ['hosts', index, 'node'], message: `host ${owner} is already node ${node}; correct one of the two` },
+        {
+          path: ['hosts', index, 'node'],
+          message: `node ${node} is already assigned to host ${owner}; change \`node\` on one of the two hosts`,
+        },
       ]
     }
     owners.set(key, name)
@@ -93,8 +96,8 @@ export function sharedNodeFindings(
 
 export function referenceSchema(probes: Registries['probes']) {
   return section({
-    name: entryName().describe('Name of the reference, such as `gateway`.'),
-    address: networkAddress().describe('Host name or IP address to probe.'),
-    probes: probeList(probes, DEFAULT_REFERENCE_PROBES).describe('The probes that are used to check this address.'),
+    name: entryName().describe('Name of the reference target, such as `gateway`.'),
+    address: networkAddress().describe('Hostname or IP address to probe.'),
+    probes: probeList(probes, DEFAULT_REFERENCE_PROBES).describe('The probes to run against this address.'),
   })
 }

@@ -19,12 +19,12 @@ it('http.url loses its trailing slash, and certificate paths are relative to the
 
 it.each([
   ['url: example.org', 'such as https://'],
-  ['url: "https://example.org/?kiosk"', 'without login, query or fragment'],
-  ['url: "https://anna:hunter2@example.org"', 'without login'],
-  ['proxy: { secret: { env: S } }', 'nobody could log in'],
-  ['proxy: { secret: hunter2, viewers: [a] }', 'never as the value itself'],
-  [`openId: { issuer: "https://example.org", ${CLIENT} }`, 'http.url is needed'],
-  [`url: "http://w", openId: { issuer: "http://localhost.example.org", ${CLIENT} }`, 'with https://'],
+  ['url: "https://example.org/?kiosk"', 'without credentials, a query or a fragment'],
+  ['url: "https://anna:hunter2@example.org"', 'without credentials'],
+  ['proxy: { secret: { env: S } }', 'no user can log in'],
+  ['proxy: { secret: hunter2, viewers: [a] }', 'secrets cannot be written inline'],
+  [`openId: { issuer: "https://example.org", ${CLIENT} }`, 'http.url is also required'],
+  [`url: "http://w", openId: { issuer: "http://localhost.example.org", ${CLIENT} }`, 'an https:// URL'],
 ])('http: { %s } is refused', (http, words) => {
   const loaded = load(http)
   const problems = loaded.ok ? '' : formatProblems(loaded.problems)

@@ -4,7 +4,7 @@ import { section } from './section.ts'
 
 const nonEmptyString = z.string().min(1)
 const stringListSchema = z.array(nonEmptyString)
-const headerNameSchema = z.string().regex(/^[\w-]+$/, 'the name of an HTTP header is expected')
+const headerNameSchema = z.string().regex(/^[\w-]+$/, 'expected an HTTP header name')
 
 const isPlainUrl = (url: string) => /^https?:\/\/[^\s?#@/][^\s?#@]*$/i.test(url) && URL.canParse(url)
 const HTTPS_OR_LOOPBACK = /^https:|^http:\/\/(?:localhost|127(?:\.\d+){3}|\[::1\])(?:[:/]|$)/i
@@ -19,7 +19,7 @@ const roles = {
 }
 const hasRole = (given: Record<keyof typeof roles, readonly string[]>) =>
   given.operators.length + given.viewers.length > 0
-const ROLE_EXPECTED = 'a group in `operators` or `viewers` is expected: without one nobody could log in'
+const ROLE_EXPECTED = 'add a group to `operators` or `viewers`; otherwise no user can log in'
 
 const tls = section({
   certificateFile: nonEmptyString.describe('PEM file with the certificate, followed by its chain.'),
@@ -30,8 +30,8 @@ const proxy = section({
   secret: secret('token').describe(
     'The secret that the proxy sends as `X-Proxy-Secret`. The user and group headers are ignored in requests that lack this secret.',
   ),
-  userHeader: headerNameSchema.default('Remote-User').describe('The header with the name of the user.'),
-  groupsHeader: headerNameSchema.default('Remote-Groups').describe('The header with the groups of the user.'),
+  userHeader: headerNameSchema.default('Remote-User').describe('The header that contains the username.'),
+  groupsHeader: headerNameSchema.default('Remote-Groups').describe('The header that contains the user’s groups.'),
   groupsSeparator: nonEmptyString.default(',').describe('The separator between groups in `groupsHeader`.'),
   ...roles,
 }).refine(hasRole, ROLE_EXPECTED)
@@ -39,14 +39,16 @@ const proxy = section({
 const openId = section({
   issuer: z
     .string()
-    .refine((url) => isPlainUrl(url) && HTTPS_OR_LOOPBACK.test(url), 'an address with https:// is expected')
+    .refine((url) => isPlainUrl(url) && HTTPS_OR_LOOPBACK.test(url), 'expected an https:// URL')
     .describe('The issuer URL, exactly as the provider publishes it. Plain HTTP is allowed only for localhost.'),
   clientId: nonEmptyString.describe('The client ID registered with the provider.'),
   clientSecret: secret().describe(
     'The client secret. It is sent as `client_secret_basic`, or as `client_secret_post` if the provider rejects its URL-encoded form.',
   ),
-  label: nonEmptyString.default('single sign-on').describe('The name of the provider on the login button.'),
-  scopes: stringListSchema.default(['profile', 'email', 'groups']).describe('The scopes to ask for, besides `openid`.'),
+  label: nonEmptyString.default('single sign-on').describe('The provider name shown on the login button.'),
+  scopes: stringListSchema
+    .default(['profile', 'email', 'groups'])
+    .describe('The scopes to request in addition to `openid`.'),
   groupsClaim: nonEmptyString
     .default('groups')
     .describe('The claim in the ID token or the user info that lists the user’s groups.'),
@@ -55,14 +57,17 @@ const openId = section({
 
 export const http = section({
   listen: networkAddress().default('0.0.0.0').describe('Address to listen on.'),
-  port: port().default(8000).describe('TCP port of the web page, /metrics, /healthz, /readyz and /api/v1.'),
+  port: port().default(8000).describe('TCP port for the web page, /metrics, /healthz, /readyz and /api/v1.'),
   url: z
     .string()
-    .refine(isPlainUrl, 'an address such as https://watchdog.example.org is expected, without login, query or fragment')
+    .refine(
+      isPlainUrl,
+      'expected a URL such as https://watchdog.example.org, without credentials, a query or a fragment',
+    )
     .transform((url) => new URL(url).href.replace(/\/+$/, ''))
     .optional()
     .describe(
-      'The public URL of the web page, used for links in notifications. Unless it is `localhost` or a loopback address, requests from this machine also need a login.',
+      'The public URL of the web page, used for links in notifications. Unless it points to `localhost` or a loopback address, local requests also require a login.',
     ),
   read: z
     .enum(['local', 'everybody', 'login'])
@@ -73,14 +78,14 @@ export const http = section({
   tls: tls
     .optional()
     .describe(
-      'Serves HTTPS instead of HTTP on the port. The files are read again when they change. A relative path is resolved against the folder of this file.',
+      'Serves HTTPS instead of HTTP on the port. The certificate and key are reloaded when they change. Relative paths are resolved from the configuration file’s directory.',
     ),
   proxy: proxy.optional().describe('Trusts users who were authenticated by a reverse proxy.'),
   openId: openId.optional().describe('Enables login through OpenID Connect. Requires `http.url`.'),
 })
   .refine((given) => given.openId === undefined || given.url !== undefined, {
     path: ['openId'],
-    error: 'http.url is needed too: the provider redirects users back to that address',
+    error: 'http.url is also required, because the provider redirects users back to it',
   })
   .prefault({})
   .describe('Settings and access control for the web page, metrics and HTTP API. See docs/access.md.')

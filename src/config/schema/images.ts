@@ -5,48 +5,45 @@ import { section } from './section.ts'
 
 const credentialFields = {
   username: z.string().min(1).optional().describe('The username to log in with.'),
-  password: secret('token').optional().describe('The password or access token of that user. Read access is enough.'),
+  password: secret('token').optional().describe('The password or access token for `username`. Read access is enough.'),
 }
 const isCompleteLogin = ({ username, password }: { username?: unknown; password?: unknown }) => !username === !password
-const INCOMPLETE_LOGIN = 'a login needs both username and password'
+const INCOMPLETE_LOGIN = 'a username and a password must be set together'
 
 const repositorySchema = section({
   url: z
     .string()
     .regex(
       /^(?:https?|file):\/\/[^@\s]+$/,
-      'an https:// address without a login is expected; use username and password',
+      'expected an https:// URL without credentials; set `username` and `password` instead',
     )
     .describe('URL of the repository: `https://`, `http://` or `file://`.'),
-  branch: z.string().min(1).optional().describe('The branch to check, if not the default one.'),
+  branch: z.string().min(1).optional().describe('The branch to check. Default: the repository’s default branch.'),
   ...credentialFields,
 }).refine(isCompleteLogin, INCOMPLETE_LOGIN)
 
 const registrySchema = section({
   registry: z
     .string()
-    .regex(/^[^/@\s]+$/, 'a host with an optional port is expected, as in an image reference')
+    .regex(/^[^/@\s]+$/, 'expected a registry hostname with an optional port, such as registry.lan:5000')
     .describe('The registry as it appears in image references, such as `docker.io` or `registry.lan:5000`.'),
   url: z
     .string()
-    .refine(
-      (url) => /^https?:\/\/[^/@\s]+\/?$/.test(url) && URL.canParse(url),
-      'http://HOST or https://HOST is expected',
-    )
+    .refine((url) => /^https?:\/\/[^/@\s]+\/?$/.test(url) && URL.canParse(url), 'expected http://HOST or https://HOST')
     .optional()
-    .describe('The URL to query instead, such as a mirror or the same host over `http://`.'),
+    .describe('An alternative URL for the registry, such as a mirror or the same host over `http://`.'),
   tls: tlsSchema().optional(),
   ...credentialFields,
 }).refine(isCompleteLogin, INCOMPLETE_LOGIN)
 
 export const images = section({
-  paths: z.array(z.string().min(1)).prefault([]).describe('Folders and files to search for image references.'),
+  paths: z.array(z.string().min(1)).prefault([]).describe('Directories and files to search for image references.'),
   repositories: z
     .array(repositorySchema)
     .prefault([])
-    .describe('Git repositories, cloned again for each check. Needs `git`.'),
-  everyMs: duration(3_600_000).prefault('1d').describe('Time between checks; at least an hour.'),
-  ignore: z.array(z.string().min(1)).prefault([]).describe('Images and files to leave out; `*` matches any text.'),
+    .describe('Git repositories to search for image references. They are cloned for each check, which requires `git`.'),
+  everyMs: duration(3_600_000).prefault('1d').describe('Interval between checks. Must be at least one hour.'),
+  ignore: z.array(z.string().min(1)).prefault([]).describe('Images and files to exclude; `*` matches any text.'),
   registries: z
     .array(registrySchema)
     .prefault([])
@@ -54,7 +51,7 @@ export const images = section({
 })
   .refine(
     ({ paths, repositories }) => paths?.length + repositories?.length !== 0,
-    'at least one entry under `paths` or `repositories` is expected',
+    'expected at least one entry under `paths` or `repositories`',
   )
   .optional()
   .describe('Reports container images that are missing or have an update (docs/images.md).')

@@ -26,25 +26,25 @@ const targetListSchema = (target: z.ZodString, description: string) =>
 const bootGate = section({
   storages: targetListSchema(entryName(), 'Proxmox storages that must be active.'),
   urls: targetListSchema(
-    z.string().refine(isPlainUrl, 'an http:// or https:// URL without spaces or a login is expected'),
-    'URLs that must answer with 2xx, 401 or 403.',
+    z.string().refine(isPlainUrl, 'expected an http:// or https:// URL without spaces or credentials'),
+    'URLs that must respond with status 2xx, 401 or 403.',
   ),
   truenas: targetListSchema(
     z
       .string()
       .refine(
         (text) => isNetworkAddress(text) || (isPlainUrl(text) && /^https?:\/\/[^/?#]+\/?$/.test(text)),
-        'an address, or a URL without a path such as https://nas:444, is expected',
+        'expected an address or a URL without a path, such as https://nas:444',
       ),
-    'TrueNAS systems whose API must be up: an address, or a URL without a path.',
+    'TrueNAS systems whose API must be up. Each entry is an address or a URL without a path.',
   ),
   nfs: targetListSchema(networkAddress(), 'Servers that must accept connections on port 2049.'),
   iscsi: targetListSchema(networkAddress(), 'Servers that must accept connections on port 3260.'),
   ports: targetListSchema(
-    z.string().refine(isHostAndPort, 'an address with a port, such as nas:445, is expected'),
+    z.string().refine(isHostAndPort, 'expected an address with a port, such as nas:445'),
     'Other TCP ports that must be open, as `HOST:PORT`.',
   ),
-  intervalMs: duration(1_000, MINUTE_MS).prefault('2s').describe('Pause between two attempts.'),
+  intervalMs: duration(1_000, MINUTE_MS).prefault('2s').describe('Delay between attempts.'),
   timeoutMs: duration(1_000, 60 * MINUTE_MS)
     .prefault('5m')
     .describe('The maximum time that a node waits at boot. After that, its guests start anyway and an alert fires.'),
@@ -60,43 +60,44 @@ const networkRescue = section({
     .default(true)
     .describe('Lets the nodes repair their own network. With `mode: dry-run` the nodes only log what they would do.'),
   ignore: z
-    .array(z.string().regex(/^\w[\w.-]{0,14}$/, 'the name of an interface, such as vmbr1, is expected'))
+    .array(z.string().regex(/^\w[\w.-]{0,14}$/, 'expected an interface name such as vmbr1'))
     .prefault([])
     .describe('Network bridges to exclude from automatic repair.'),
   intervalMs: duration(MINUTE_MS, 24 * 60 * MINUTE_MS)
     .prefault('3m')
-    .describe('Minimum time between two repair attempts.'),
+    .describe('Minimum time between repair attempts.'),
   waitMs: duration(0, 60 * MINUTE_MS)
     .prefault('3m')
     .describe('How long to wait for an unreachable node to repair its network before it is power-cycled.'),
 })
 
-const ipAddress = () =>
-  z.string().refine((text) => isIP(text) !== 0 && !text.includes('%'), 'an IP address is expected')
+const ipAddress = () => z.string().refine((text) => isIP(text) !== 0 && !text.includes('%'), 'expected an IP address')
 
 const networkCards = section({
   reset: z
     .boolean()
     .default(false)
     .describe(
-      'Lets a node reset a physical port if the kernel reports a hang on it and no peer responds through it. With `mode: dry-run` the nodes only log what they would do. Not tested on hardware.',
+      'Lets a node reset a physical network port if the kernel reports a hang and no peer is reachable through that port. With `mode: dry-run` the nodes only log what they would do. Not tested on hardware.',
     ),
-  maxResets: z.int().min(1).max(20).default(3).describe('Maximum number of resets of one port in 24 hours.'),
+  maxResets: z.int().min(1).max(20).default(3).describe('Maximum number of resets per port in 24 hours.'),
   peers: z
     .array(ipAddress())
     .max(16)
     .prefault([])
-    .describe('IP addresses that count as peers, besides the other nodes, the default gateway and the watchdog.'),
+    .describe(
+      'IP addresses to use for connectivity checks, in addition to the other nodes, the default gateway and the watchdog.',
+    ),
   offloadsOff: z
-    .array(z.string().regex(/^\w[\w.-]{0,14}$/, 'the name of a port or a driver, such as eno1 or e1000e, is expected'))
+    .array(z.string().regex(/^\w[\w.-]{0,14}$/, 'expected a port or driver name, such as eno1 or e1000e'))
     .prefault([])
-    .describe('Ports or drivers, such as `eno1` or `e1000e`, on which the offloads tso, gso and gro are kept off.'),
+    .describe('Ports or drivers, such as `eno1` or `e1000e`, for which TSO, GSO and GRO offloading is kept disabled.'),
 })
 
 export const nodes = section({
   hosts: z
     .array(entryName())
-    .min(1, 'at least one host is expected')
+    .min(1, 'expected at least one host')
     .optional()
     .describe('The hosts on which the node package is installed. By default, every host of a cluster under `proxmox`.'),
   bootGate: bootGate.prefault({}).describe('What must be ready before a node starts its guests at boot.'),
@@ -106,10 +107,7 @@ export const nodes = section({
   networkCards: networkCards
     .prefault({})
     .describe('Prevents network cards such as the e1000e from hanging, and resets them if they do.'),
-  pinInterfaces: z
-    .boolean()
-    .default(false)
-    .describe('Pin the current names of the network interfaces to their MAC addresses.'),
+  pinInterfaces: z.boolean().default(false).describe('Pin the current network interface names to their MAC addresses.'),
   witnesses: z
     .boolean()
     .default(false)
@@ -119,13 +117,15 @@ export const nodes = section({
   watchdogAddress: ipAddress()
     .optional()
     .describe(
-      'The address to which the nodes send netconsole messages. By default `netconsole.listen`, or else the source address of the SSH connection.',
+      'The address to which the nodes send netconsole messages. Default: `netconsole.listen`, falling back to the SSH connection’s source address.',
     ),
   textfileDirectory: z
     .string()
-    .regex(/^\/\P{Cc}*$/u, 'an absolute path is expected')
+    .regex(/^\/\P{Cc}*$/u, 'expected an absolute path')
     .default('/var/lib/prometheus/node-exporter')
     .describe('The directory of node_exporter’s textfile collector on the nodes.'),
 })
   .optional()
-  .describe('Settings of the package that `proxmox-watchdog nodes install` puts on the nodes (docs/node-package.md).')
+  .describe(
+    'Settings for the package that `proxmox-watchdog nodes install` deploys to the nodes (docs/node-package.md).',
+  )

@@ -8,7 +8,7 @@ const etcdEndpointSchema = z
   .string()
   .refine(
     (url) => /^https?:\/\/[^\s?#@/]+\/?$/.test(url) && URL.canParse(url),
-    'an address such as https://192.168.1.11:2379 is expected, without login or path',
+    'expected a URL such as https://192.168.1.11:2379, without credentials or a path',
   )
 
 const tls = section({
@@ -17,37 +17,35 @@ const tls = section({
   keyFile: nonEmptyString.optional().describe('PEM file with the unencrypted private key.'),
 }).refine(
   ({ certificateFile, keyFile }) => (certificateFile === undefined) === (keyFile === undefined),
-  '`certificateFile` and `keyFile` are expected together',
+  '`certificateFile` and `keyFile` must be set together',
 )
 
 const login = section({
   username: nonEmptyString.describe('An etcd user that has `readwrite` permission on the key prefix.'),
-  password: secret().describe('The password of the etcd user.'),
+  password: secret().describe('The etcd user’s password.'),
 })
 
 export const pair = section({
-  endpoints: z
-    .array(etcdEndpointSchema)
-    .min(1)
-    .max(9)
-    .describe('The client addresses of etcd’s members, tried in this order.'),
+  endpoints: z.array(etcdEndpointSchema).min(1).max(9).describe('The client URLs of the etcd members, tried in order.'),
   prefix: z
     .string()
-    .regex(/^[\w./-]{1,200}$/, 'letters, digits, dots, dashes, underscores and slashes are expected')
+    .regex(/^[\w./-]{1,200}$/, 'expected only letters, digits, dots, dashes, underscores and slashes')
     .default('/proxmox-watchdog')
     .describe('The key prefix in etcd. Instances with the same prefix share one leader.'),
-  name: entryName().optional().describe('The name of this instance. Default: the name of the machine.'),
+  name: entryName().optional().describe('The name of this instance. Default: the machine’s hostname.'),
   observer: z
     .boolean()
     .default(false)
-    .describe('This instance only reports its probe results and never becomes the leader.'),
+    .describe('If true, this instance only reports its probe results and never becomes the leader.'),
   tls: tls
     .optional()
-    .describe('Certificates for https endpoints. A relative path is resolved against the folder of this file.'),
+    .describe('Certificates for https endpoints. Relative paths are resolved from the configuration file’s directory.'),
   login: login.optional().describe('Credentials, if etcd has authentication enabled.'),
   leaseMs: duration(2_000, 300_000)
     .prefault('15s')
-    .describe('How long the leader may fail to renew its lease before another instance takes over.'),
+    .describe(
+      'Duration of the leader’s etcd lease. If the leader does not renew it within this time, another instance takes over.',
+    ),
   timeoutMs: duration(100, 60_000).prefault('2s').describe('The timeout for a request to one etcd endpoint.'),
   witnesses: z
     .int()
@@ -59,7 +57,7 @@ export const pair = section({
     ),
   aloneForMs: duration(0, 86_400_000)
     .prefault('15m')
-    .describe('How long the power cycle of a dead host is delayed if too few other instances have probed it.'),
+    .describe('How long to delay power-cycling a dead host if too few other instances have probed it.'),
   whenAlone: z
     .enum(['act', 'hold'])
     .default('act')
@@ -70,7 +68,7 @@ export const pair = section({
   .refine(({ timeoutMs, leaseMs }) => !(3 * timeoutMs > leaseMs), {
     path: ['timeout'],
     error:
-      'at most a third of `lease` is expected, so that one hanging etcd member does not make the leader lose its lease',
+      'must be at most a third of `lease`, so that one unresponsive etcd member cannot cause the leader to lose its lease',
   })
   .refine(({ tls, endpoints }) => tls === undefined || endpoints.every((url) => url.startsWith('https:')), {
     path: ['tls'],
@@ -78,5 +76,5 @@ export const pair = section({
   })
   .optional()
   .describe(
-    'Runs several instances of the watchdog, of which only the elected leader takes action. Changing this section requires a restart. See docs/pair.md.',
+    'Runs several watchdog instances. Only the elected leader takes action. Changing this section requires a restart. See docs/pair.md.',
   )

@@ -8,22 +8,22 @@ const MAX_SERVERS = 16
 const server = section({
   name: entryName().default('pbs').describe('Name of the server in alerts and metrics.'),
   url: z
-    .url({ protocol: /^https$/, error: 'an address such as https://192.168.1.30:8007 is expected' })
-    .refine((text) => !text.includes('@'), 'an address without a login is expected')
-    .describe('The address of the server’s web interface. The port is 8007 unless it is given.'),
+    .url({ protocol: /^https$/, error: 'expected a URL such as https://192.168.1.30:8007' })
+    .refine((text) => !text.includes('@'), 'expected a URL without credentials')
+    .describe('The URL of the server’s web interface. The port defaults to 8007.'),
   token: section({
     id: z
       .string()
-      .regex(/^[^\s:/!]+@[\w.-]+![\w.-]+$/, 'a token such as watchdog@pbs!watchdog is expected')
-      .describe('User, realm and name of the token.'),
-    secret: secret('token').describe('The secret of the token.'),
+      .regex(/^[^\s:/!]+@[\w.-]+![\w.-]+$/, 'expected a token ID such as watchdog@pbs!watchdog')
+      .describe('The token ID, in the form `USER@REALM!NAME`.'),
+    secret: secret('token').describe('The token secret.'),
   }).describe('A read-only API token; docs/backups.md has the commands that create it.'),
   tls: tlsSchema().optional(),
   mayBeOff: z
     .boolean()
     .default(false)
     .describe(
-      'Set this if the server is sometimes switched off on purpose. No alert then fires while it is unreachable.',
+      'Set this if the server is sometimes switched off on purpose. No alert will fire while it is unreachable.',
     ),
   storages: z
     .array(entryName())
@@ -31,7 +31,7 @@ const server = section({
     .describe(
       'The Proxmox VE storages that are on this server. By default, those with the same address or fingerprint. Use `[]` for a server that only holds copies.',
     ),
-  timeoutMs: duration(500, 120_000).prefault('30s').describe('Timeout for one request.'),
+  timeoutMs: duration(500, 120_000).prefault('30s').describe('Timeout for each request.'),
 })
 
 export const pbs = z
@@ -40,7 +40,7 @@ export const pbs = z
   .superRefine((servers, context) => {
     for (const [index, { name }] of servers.entries()) {
       if (servers.findIndex((other) => other.name === name) === index) continue
-      context.addIssue({ code: 'custom', path: [index], message: `there are two Backup Servers called ${name}` })
+      context.addIssue({ code: 'custom', path: [index], message: `there are two Backup Servers named ${name}` })
     }
   })
   .prefault([])

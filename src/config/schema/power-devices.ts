@@ -10,28 +10,28 @@ const MAX_OUTLETS = 256
 export const outletIdSchema = () =>
   z
     .union([
-      z.int('a whole number is expected').min(0, 'an outlet is numbered from 0').max(100_000),
+      z.int('a whole number is expected').min(0, 'outlet numbers cannot be negative').max(100_000),
       z
         .string()
-        .regex(/^(?!\s)[^\p{Cc}]{1,128}(?<!\s)$/u, 'the name of an outlet is expected, without space around it')
+        .regex(/^(?!\s)[^\p{Cc}]{1,128}(?<!\s)$/u, 'expected an outlet name without leading or trailing spaces')
         .refine(isUsableKey, RESERVED_NAME_MESSAGE),
     ])
     .transform(String)
 
 const outletSchema = section({
   outlet: outletIdSchema().describe(
-    'Number or name of the outlet, as `discover` lists it. Kasa and Shelly count from 0.',
+    'The outlet’s number or name, as listed by `discover`. Kasa and Shelly count from 0.',
   ),
   label: z.string().max(64).optional().describe('A label that describes what is plugged into the outlet.'),
   protected: z
     .boolean()
     .default(false)
     .describe(
-      'A protected outlet is never switched automatically, and manually only with `--protected`. No host may be mapped to it.',
+      'A protected outlet is never switched automatically, and switching it manually requires `--protected`. No host may be mapped to it.',
     ),
   maxWatts: z
     .number()
-    .positive('more than 0 watts are expected')
+    .positive('expected more than 0 watts')
     .max(100_000)
     .default(DEFAULT_MAX_WATTS)
     .describe('An alert fires if the outlet keeps drawing more than this many watts.'),

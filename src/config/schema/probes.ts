@@ -16,7 +16,10 @@ function probeEntry(probes: Registries['probes']): z.ZodType<ProbeEntry> {
     const issue = parsed.error?.issues[0]
     if (issue === undefined) return
     const needed = `\`${issue.path.join('.')}\`: ${issue.message}`
-    context.addIssue({ code: 'custom', message: `a \`${kind}\` probe needs settings, { ${kind}: { ... } }: ${needed}` })
+    context.addIssue({
+      code: 'custom',
+      message: `a \`${kind}\` probe requires settings, written as { ${kind}: { ... } }; ${needed}`,
+    })
   })
   const shape = Object.fromEntries(
     kinds.map((kind) => [kind, (probes[kind] as Registries['probes'][string]).schema.optional()]),
@@ -24,7 +27,7 @@ function probeEntry(probes: Registries['probes']): z.ZodType<ProbeEntry> {
   const withSettings = z
     .strictObject(shape)
     .refine((entry) => Object.keys(entry).length === 1, {
-      error: 'one probe kind is expected in each entry of the list',
+      error: 'each list entry must contain exactly one probe kind',
       // Skip this check if the entry already has an error, so that an unknown kind of probe is not reported twice.
       when: ({ issues }) => issues.length === 0,
     })
@@ -36,7 +39,7 @@ function probeEntry(probes: Registries['probes']): z.ZodType<ProbeEntry> {
 export function probeList(probes: Registries['probes'], fallback: readonly string[]) {
   return z
     .array(probeEntry(probes))
-    .min(1, 'at least one probe is expected')
+    .min(1, 'expected at least one probe')
     .max(MAX_PROBES)
     .prefault(fallback.filter((kind) => Object.hasOwn(probes, kind)))
 }

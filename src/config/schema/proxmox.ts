@@ -12,12 +12,12 @@ const USER_NAME_PATTERN = /^[^\s@!=]+@[A-Za-z][\w.-]*$/
 
 const endpointSchema = section({
   url: z
-    .url({ protocol: /^https$/, error: 'an address such as https://192.168.1.105:8006 is expected' })
+    .url({ protocol: /^https$/, error: 'expected a URL such as https://192.168.1.105:8006' })
     .describe('The API URL of one node. Use the node’s own address, not one that several nodes share.'),
   node: entryName()
     .optional()
     .describe(
-      'The name that the node has in the cluster. The watchdog reports a problem if a different node responds at this URL.',
+      'The node’s name in the cluster. The watchdog reports a problem if a different node responds at this URL.',
     ),
   tls: tlsSchema().optional(),
 })
@@ -25,13 +25,10 @@ const endpointSchema = section({
 const ssh = section({
   user: z
     .string()
-    .regex(/^[a-z_][a-z0-9_-]{0,31}$/, 'the name of a user is expected')
+    .regex(/^[a-z_][a-z0-9_-]{0,31}$/, 'expected a username')
     .default('root')
     .describe('The SSH user.'),
-  keyFile: z
-    .string()
-    .startsWith('/', 'an absolute path is expected')
-    .describe('The private key, without a passphrase.'),
+  keyFile: z.string().startsWith('/', 'expected an absolute path').describe('The private key, without a passphrase.'),
   port: port().default(22).describe('TCP port of sshd.'),
 })
   .optional()
@@ -45,23 +42,23 @@ const clusterSchema = section({
     .describe('Name of the cluster. It must match the `cluster` key of the hosts that are its nodes.'),
   endpoints: z
     .array(endpointSchema)
-    .min(1, 'at least one endpoint is expected')
+    .min(1, 'expected at least one endpoint')
     .max(MAX_ENTRIES)
     .describe('The API endpoints. List every node, so that each can report its own view of the cluster.'),
   token: section({
     id: z
       .string()
-      .regex(TOKEN_ID_PATTERN, 'a token such as watchdog@pve!watchdog is expected')
-      .describe('User, realm and name of the token.'),
-    secret: secret('token').describe('The secret of the token.'),
+      .regex(TOKEN_ID_PATTERN, 'expected a token ID such as watchdog@pve!watchdog')
+      .describe('The token ID, in the form `USER@REALM!NAME`.'),
+    secret: secret('token').describe('The token secret.'),
   })
     .optional()
     .describe('An API token; `proxmox-watchdog proxmox role` prints the commands that create it.'),
   login: section({
     username: z
       .string()
-      .regex(USER_NAME_PATTERN, 'a user such as watchdog@pve is expected')
-      .describe('User and realm.'),
+      .regex(USER_NAME_PATTERN, 'expected a user such as watchdog@pve')
+      .describe('The username, in the form `USER@REALM`.'),
     password: secret().describe('The password.'),
   })
     .optional()
@@ -69,17 +66,17 @@ const clusterSchema = section({
   tls: tlsSchema().optional(),
   pollMs: duration(5_000, 5 * MINUTE_MS)
     .prefault('15s')
-    .describe('Time between two polls of fast-changing data. Other data is polled less often.'),
-  timeoutMs: duration(500, MINUTE_MS).prefault('10s').describe('Timeout for one request.'),
+    .describe('Polling interval for fast-changing data. Other data is polled less often.'),
+  timeoutMs: duration(500, MINUTE_MS).prefault('10s').describe('Timeout for each request.'),
   journals: z
     .boolean()
     .default(true)
     .describe(
-      'Keep a copy of the end of every node’s journal on this machine, so that its last lines survive a crash. Needs Sys.Syslog.',
+      'Keep a local copy of each node’s most recent journal entries, so that they survive a node crash. Requires Sys.Syslog.',
     ),
   ssh,
 }).refine((given) => (given.token === undefined) !== (given.login === undefined), {
-  error: 'either a token or a login is expected',
+  error: 'expected either `token` or `login`',
   path: ['token'],
 })
 
@@ -95,7 +92,7 @@ export const guests = section({
     .default(false)
     .describe(
       'Once per boot, start guests that should have started with their node but did not. They start in order once their ' +
-        'storage is available, if the cluster has quorum and HA does not manage them. Needs VM.PowerMgmt.',
+        'storage is available, if the cluster has quorum and HA does not manage them. Requires VM.PowerMgmt.',
     ),
   watchdogPrivileges: z
     .enum(['none', 'read', 'manage'])
@@ -108,8 +105,8 @@ export const guests = section({
     .boolean()
     .default(false)
     .describe(
-      'Reset a VM whose agent and probes have stopped answering and that has no disk or network activity, unless it ' +
-        'has the tag `no-recover`. Needs VM.PowerMgmt.',
+      'Reset a VM if its guest agent and probes stop responding and it has no disk or network activity, unless it ' +
+        'has the tag `no-recover`. Requires VM.PowerMgmt.',
     ),
   recovery: section({
     afterMs: duration(2 * MINUTE_MS, DAY_MS)
@@ -123,8 +120,13 @@ export const guests = section({
       .min(1)
       .max(100)
       .default(2)
-      .describe('Maximum number of resets of one VM per outage. After that, manual action is needed.'),
-    maxResetsPerDay: z.int().min(1).max(100).default(4).describe('Maximum number of resets of one VM in any 24 hours.'),
+      .describe('Maximum number of times a VM is reset per outage. After that, manual intervention is required.'),
+    maxResetsPerDay: z
+      .int()
+      .min(1)
+      .max(100)
+      .default(4)
+      .describe('Maximum number of times a VM is reset in any 24-hour period.'),
     clearAfterHealthyMs: duration(MINUTE_MS, DAY_MS)
       .prefault('30m')
       .describe('An outage ends once the guest agent has been responding for this long.'),
@@ -141,5 +143,5 @@ export const netconsole = section({
 })
   .optional()
   .describe(
-    'Receives the last kernel messages of the hosts over UDP (docs/reboots.md). Packets from other addresses are ignored.',
+    'Receives the hosts’ last kernel messages over UDP (docs/reboots.md). Packets from other addresses are ignored.',
   )

@@ -19,36 +19,36 @@ export const stateDirectory = z
   .min(1)
   .default(DEFAULT_STATE_DIRECTORY)
   .describe(
-    'The directory for the state, the control socket and the records of outlets that are off. It must survive a reboot. A relative path is resolved against the folder of this file. If it is not set, systemd’s STATE_DIRECTORY is used.',
+    'The directory for the state, the control socket and the records of outlets that are off. It must survive a reboot. Relative paths are resolved from the configuration file’s directory. Default: systemd’s STATE_DIRECTORY.',
   )
 
 export const log = section({
   level: z.enum(['debug', 'info', 'warn', 'error']).default('info').describe('The minimum level of log messages.'),
 })
   .prefault({})
-  .describe('The log on standard output.')
+  .describe('Settings for the log, which is written to standard output.')
 
 export const history = section({
   keepMs: duration(HOUR_MS).prefault('90d').describe('How long events are kept.'),
 })
   .prefault({})
-  .describe('The stored event history.')
+  .describe('Settings for the stored event history.')
 
 export const rounds = section({
   intervalMs: duration(100, HOUR_MS)
     .prefault('30s')
     .describe(
-      'Time from the start of one round of probes to the start of the next. It must be longer than the timeout of every probe.',
+      'How often the hosts are probed, measured from start to start. Must be longer than every probe’s timeout.',
     ),
   failureThreshold: z
     .int()
     .min(1)
     .max(1000)
     .default(3)
-    .describe('Number of consecutive probe rounds without a reply after which a host is considered dead.'),
+    .describe('A host is considered dead after this many consecutive probe intervals without a reply.'),
 })
   .prefault({})
-  .describe('Settings for probe rounds. In each round, all hosts and reference targets are probed once, in parallel.')
+  .describe('Settings for probing. All hosts and reference targets are probed in parallel, once per interval.')
 
 export const onWedged = z.enum(['alert', 'cycle'])
 
@@ -74,16 +74,18 @@ export const recovery = section({
     .min(1)
     .max(100)
     .default(5)
-    .describe('Maximum number of power cycles of one host per outage. After that, manual action is needed.'),
+    .describe(
+      'Maximum number of times a host is power-cycled per outage. After that, manual intervention is required.',
+    ),
   maxCyclesPerDay: z
     .int()
     .min(1)
     .max(100)
     .default(8)
-    .describe('Maximum number of power cycles of one host in any 24 hours.'),
+    .describe('Maximum number of times a host is power-cycled in any 24-hour period.'),
   clearAfterHealthyMs: duration(0, MAX_TIMER_MS)
     .prefault('30m')
-    .describe('An outage ends, and its count of power cycles is reset, once the host has been healthy for this long.'),
+    .describe('An outage ends, and its power cycle count is reset, once the host has been healthy for this long.'),
   cycleSpacingMs: duration(0, DAY_MS)
     .prefault('60s')
     .describe(
@@ -94,7 +96,7 @@ export const recovery = section({
     .describe('What to do if a host’s kernel responds but its services do not: `alert` only, or `cycle`.'),
   heldAlertAfterMs: duration(0, MAX_TIMER_MS)
     .prefault('15m')
-    .describe('An alert fires if a safety check blocks the power cycle of a dead host for longer than this.'),
+    .describe('An alert fires if a safety guard blocks the power cycle of a dead host for longer than this.'),
   standbyWatts: z
     .number()
     .min(0)
@@ -114,4 +116,4 @@ export const recovery = section({
 
 export const deviceCheckIntervalSchema = duration(100, DAY_MS)
   .prefault('60s')
-  .describe('Time between two checks of each power device, to find a broken one before it is needed.')
+  .describe('How often each power device is checked, so that a failure is detected before the device is needed.')

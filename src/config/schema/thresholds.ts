@@ -9,7 +9,7 @@ const SELECTORS = ['node', 'storage', 'guest'] as const
 
 function valueSchema({ unit }: Threshold): z.ZodType<number> {
   if (unit === 'duration') return duration()
-  const error = `a number ${unit === 'percent' ? 'from 0 to 100, without a percent sign,' : 'of at least 0'} is expected`
+  const error = `expected a number ${unit === 'percent' ? 'from 0 to 100, without a percent sign' : 'of at least 0'}`
   return unit === 'percent' ? z.number(error).min(0, error).max(100, error) : z.number(error).min(0, error)
 }
 
@@ -24,13 +24,13 @@ function shapeOf(schemaOf: (threshold: Threshold) => z.ZodType<number | undefine
 const override = z
   .strictObject({
     cluster: entryName().optional().describe('Applies only to this cluster or Backup Server.'),
-    node: entryName().optional().describe('Applies only to this node, by its name in Proxmox.'),
+    node: entryName().optional().describe('Applies only to the Proxmox node with this name.'),
     storage: z.string().min(1).optional().describe('Applies only to the storage, pool or datastore with this name.'),
     guest: z
-      .int('the ID of a guest, such as 100, is expected')
+      .int('expected a VMID such as 100')
       .min(100)
       .optional()
-      .describe('Applies only to the guest with this ID.'),
+      .describe('Applies only to the guest with this VMID.'),
     ...shapeOf((each) =>
       valueSchema(each)
         .optional()
@@ -41,9 +41,9 @@ const override = z
     const report = (message: string, ...path: string[]) => context.addIssue({ code: 'custom', message, path })
     const changed = THRESHOLDS.filter(({ key }) => given[key] !== undefined)
     const selectors = SELECTORS.filter((key) => given[key] !== undefined)
-    if (changed.length === 0) report('an override needs a threshold to change, such as `storageFull: 95`')
+    if (changed.length === 0) report('an override must set at least one threshold, such as `storageFull: 95`')
     if (selectors.length === 0 && given.cluster === undefined) {
-      report('an override needs a `cluster`, `node`, `storage` or `guest` to which it applies')
+      report('an override must specify a `cluster`, `node`, `storage` or `guest`')
     }
     for (const { key, per } of changed) {
       const wrong = selectors.find((selector) => !per.includes(selector))
@@ -63,7 +63,7 @@ export const thresholds = z
       .array(override)
       .max(MAX_OVERRIDES)
       .prefault([])
-      .describe('Different limits for one cluster, node, storage or guest. The most specific entry wins.'),
+      .describe('Threshold overrides for a specific cluster, node, storage or guest. The most specific entry wins.'),
   })
   .optional()
-  .describe('The limits at which the health checks raise their alerts.')
+  .describe('Alert thresholds for the health checks.')

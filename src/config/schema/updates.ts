@@ -9,7 +9,7 @@ const MINUTE_MS = 60_000
 const DAY_MS = 86_400_000
 const MAX_ENTRIES = 1000
 const WINDOW_EXPECTED =
-  'a window such as "saturday 02:00-05:00", "mon-fri 22:00-01:00" or "daily 03:00-04:00" is expected'
+  'expected a time window such as "saturday 02:00-05:00", "mon-fri 22:00-01:00" or "daily 03:00-04:00"'
 
 const updateWindowSchema = z
   .string({ error: WINDOW_EXPECTED })
@@ -21,15 +21,15 @@ const deadlineSchema = (usual: string) => duration(MINUTE_MS, DAY_MS).prefault(u
 
 export const updates = section({
   hosts: nameListSchema()
-    .min(1, 'at least one host is expected')
+    .min(1, 'expected at least one host')
     .optional()
-    .describe('The hosts to update, in this order. Default: all hosts of the Proxmox clusters that have `ssh`.'),
+    .describe('The hosts to update, in this order. Default: all hosts in Proxmox clusters that have `ssh` configured.'),
   windows: z
     .array(updateWindowSchema)
     .max(MAX_ENTRIES)
     .prefault([])
-    .describe('When the update of a host may begin, such as `saturday 02:00-05:00`. Default: at any time.'),
-  timeZone: timeZone().optional().describe('Time zone of the windows. Default: this machine’s time zone.'),
+    .describe('Time windows in which a host update may start, such as `saturday 02:00-05:00`. Default: any time.'),
+  timeZone: timeZone().optional().describe('Time zone for the update windows. Default: this machine’s time zone.'),
   automatic: z
     .boolean()
     .default(false)
@@ -38,7 +38,9 @@ export const updates = section({
     .array(matcherSchema())
     .max(MAX_ENTRIES)
     .prefault(['severity="critical"'])
-    .describe('No host update starts while a firing alert matches one of these. Silenced alerts do not count.'),
+    .describe(
+      'Host updates will not start while a firing alert matches one of these matchers. Silenced alerts are ignored.',
+    ),
   canary: section({
     host: z.string().min(1).describe('The host that is updated first.'),
     pauseMs: duration(0, 7 * DAY_MS)
@@ -51,17 +53,17 @@ export const updates = section({
   changedFiles: z
     .enum(['keep', 'replace'])
     .default('keep')
-    .describe('What to do with a configuration file that both you and its package have changed.'),
+    .describe('What to do if a package upgrade changes a configuration file that you have also modified.'),
   drain: z
     .enum(['when-needed', 'always'])
     .default('when-needed')
     .describe(
-      '`when-needed` moves guests only for a reboot, or for packages that restart corosync, HA or the network.',
+      'When to migrate guests off a host. `when-needed` does so only for a reboot, or for packages that restart corosync, HA or the network.',
     ),
   localDisks: z
     .enum(['stay', 'copy'])
     .default('stay')
-    .describe('`copy` migrates guests together with local disks that are not replicated.'),
+    .describe('How to handle guests with unreplicated local disks. `copy` migrates them along with their disks.'),
   unmovableGuests: z
     .enum(['refuse', 'shut-down'])
     .default('refuse')
@@ -84,16 +86,18 @@ export const updates = section({
     .min(0)
     .max(100)
     .default(50)
-    .describe('No host update starts while the charge of a UPS is below this percentage.'),
+    .describe('Host updates will not start while any UPS battery charge is below this percentage.'),
   twoNodes: z
     .enum(['refuse', 'disarm-ha'])
     .default('refuse')
-    .describe('`disarm-ha` updates a cluster of two nodes without a QDevice, which has no quorum during each reboot.'),
+    .describe(
+      'How to handle a two-node cluster without a QDevice, which loses quorum during each reboot. `disarm-ha` disarms HA and updates it anyway.',
+    ),
   onHungReboot: z
     .enum(['alert', 'cycle'])
     .default('alert')
     .describe(
-      '`cycle` power-cycles a host whose reboot hangs, and boots the previous kernel if its boot loader allows that.',
+      'What to do if a host hangs while rebooting. `cycle` power-cycles it and boots the previous kernel, if the boot loader supports that.',
     ),
   proveRecoveryAfterMs: duration(DAY_MS, 3_650 * DAY_MS)
     .optional()
@@ -103,8 +107,8 @@ export const updates = section({
   waitDeadlineMs: deadlineSchema('45m').describe(
     'How long an update may be blocked by a backup, a lock, Ceph or an alert before it stops.',
   ),
-  migrationDeadlineMs: deadlineSchema('1h').describe('How long one migration may take.'),
-  upgradeDeadlineMs: deadlineSchema('1h').describe('How long the upgrade of one host may take. dpkg is never killed.'),
+  migrationDeadlineMs: deadlineSchema('1h').describe('Timeout for each guest migration.'),
+  upgradeDeadlineMs: deadlineSchema('1h').describe('Timeout for upgrading a host’s packages. dpkg is never killed.'),
   rebootDeadlineMs: deadlineSchema('15m').describe(
     'A host that has not finished rebooting after this time is considered hung.',
   ),

@@ -12,16 +12,16 @@ const percentSchema = () => z.number().min(0).max(100)
 const upsUnitSchema = section(
   {
     name: entryName().describe('Name of the UPS. `ups.hosts` refers to it by this name.'),
-    server: networkAddress().describe('Host name or IP address of upsd.'),
+    server: networkAddress().describe('Hostname or IP address of upsd.'),
     port: port().default(3493).describe('TCP port of upsd.'),
     upsName: z
       .string()
-      .regex(/^[\w.-]{1,64}$/, 'the name of a UPS in upsd is expected, such as ups')
+      .regex(/^[\w.-]{1,64}$/, 'expected a UPS name as configured in upsd, such as ups')
       .default('ups')
-      .describe('The name of the UPS in upsd, as `upsc -l` lists it.'),
+      .describe('The UPS name in upsd, as listed by `upsc -l`.'),
     login: section({
       username: z.string().min(1).describe('A user in upsd.users with `upsmon secondary`.'),
-      password: secret().describe('The password of the upsd user.'),
+      password: secret().describe('The upsd user’s password.'),
     })
       .optional()
       .describe(
@@ -42,7 +42,7 @@ const poweredHostSchema = section({
   host: z.string().min(1).describe('Name of a host.'),
   units: z
     .array(z.string().min(1))
-    .min(1, 'at least one UPS is expected')
+    .min(1, 'expected at least one UPS')
     .max(8)
     .describe('The UPSes that power the host.'),
   onBatteryWhen: z
@@ -54,14 +54,14 @@ const poweredHostSchema = section({
     .max(2)
     .optional()
     .describe(
-      'The methods for shutting the host down. The next one is tried after two failures. Default: those configured for its cluster under `proxmox`.',
+      'The methods for shutting the host down. The next one is tried after two failures. Default: the methods configured for the host’s cluster under `proxmox`.',
     ),
   startBy: z
     .array(z.enum(['firmware', 'wake', 'outlet']))
     .max(3)
     .optional()
     .describe(
-      'The methods for starting the host, tried in order. `firmware` waits for it to power on by itself, `wake` sends a magic packet, and `outlet` power-cycles it once it is confirmed down. Default: all that are available.',
+      'The methods for starting the host, tried in order. `firmware` waits for it to power on by itself, `wake` sends a magic packet, and `outlet` power-cycles it once it is confirmed down. Default: all available methods.',
     ),
   mac: macAddress()
     .optional()
@@ -72,7 +72,7 @@ const poweredHostSchema = section({
 
 export const stageSchema = section(
   {
-    name: entryName().describe('Name of the stage.'),
+    name: entryName().describe('Name of the shutdown stage.'),
     afterMs: duration(0, 24 * HOUR_MS)
       .optional()
       .describe('This shutdown stage begins once the UPS has been on battery for this long.'),
@@ -81,7 +81,7 @@ export const stageSchema = section(
       .describe('This shutdown stage begins when the battery charge falls below this percentage.'),
     runtimeBelowMs: duration(0, 24 * HOUR_MS)
       .optional()
-      .describe('This shutdown stage begins when the estimated runtime of the UPS falls below this duration.'),
+      .describe('This shutdown stage begins when the estimated battery runtime falls below this duration.'),
     shedTags: z
       .array(z.string().min(1))
       .max(MAX_ENTRIES)
@@ -95,7 +95,7 @@ export const stageSchema = section(
   },
   { shedTags: 'shed' },
 ).refine((given) => (given.afterMs ?? given.chargeBelowPercent ?? given.runtimeBelowMs) !== undefined, {
-  error: 'a stage needs a start condition: after, chargeBelow or runtimeBelow',
+  error: 'a shutdown stage requires a start condition: after, chargeBelow or runtimeBelow',
   path: ['after'],
 })
 
@@ -108,23 +108,27 @@ export const ups = section(
       .max(MAX_ENTRIES)
       .prefault([])
       .describe('The UPSes to monitor through upsd (Network UPS Tools).'),
-    hosts: z.array(poweredHostSchema).max(MAX_ENTRIES).prefault([]).describe('Which host is powered by which UPS.'),
+    hosts: z
+      .array(poweredHostSchema)
+      .max(MAX_ENTRIES)
+      .prefault([])
+      .describe('Maps each host to the UPSes that power it.'),
     primary: z
       .array(z.string().min(1))
       .max(MAX_ENTRIES)
       .prefault([])
       .describe('Hosts that shut down last and start first. Default: the first entry of `hosts`.'),
     stages: stageListSchema().describe(
-      'What is shut down, and when. By default, the primary hosts shut down after 15 min and all others after 5 min.',
+      'The shutdown stages, which define what is shut down and when. By default, the primary hosts shut down after 15 min and all others after 5 min.',
     ),
     phases: stageListSchema().meta({
       deprecated: true,
-      description: 'The former name of `stages`. Still accepted, but not together with `stages`.',
+      description: 'The former name of `stages`. It is still accepted, but cannot be combined with `stages`.',
     }),
-    pollMs: duration(200, MINUTE_MS).prefault('1s').describe('Time between two polls of the status of a UPS.'),
+    pollMs: duration(200, MINUTE_MS).prefault('1s').describe('How often the UPS status is polled.'),
     debounceMs: duration(0, 10 * MINUTE_MS)
       .prefault('30s')
-      .describe('A power failure shorter than this is only recorded.'),
+      .describe('Power failures shorter than this are recorded but otherwise ignored.'),
     marginMs: duration(0, HOUR_MS)
       .prefault('2m')
       .describe('The battery runtime to keep as a safety margin when scheduling shutdowns.'),
@@ -136,7 +140,7 @@ export const ups = section(
       .describe('After this time a node is shut down even if guests are still running.'),
     nodeDownMs: duration(5_000, HOUR_MS)
       .prefault('2m')
-      .describe('How long a node is assumed to take to shut down, until that has been measured.'),
+      .describe('A node’s estimated shutdown time, used until the actual time has been measured.'),
     nodeDeadlineMs: duration(30_000, HOUR_MS)
       .prefault('5m')
       .describe('A node that has not shut down after this time is reported.'),
@@ -147,7 +151,7 @@ export const ups = section(
       ),
     stableMs: duration(0, 24 * HOUR_MS)
       .prefault('5m')
-      .describe('How long mains power must last before it counts as restored.'),
+      .describe('How long mains power must be stable before it counts as restored.'),
     returnChargePercent: percentSchema()
       .default(20)
       .describe('Hosts are not started until the battery charge has reached this percentage.'),
@@ -164,7 +168,7 @@ export const ups = section(
   { stableMs: 'stableFor' },
 )
   .refine((given) => given.stages === undefined || given.phases === undefined, {
-    error: '`phases` is the former name of `stages`, and both are given; keep only `stages`',
+    error: '`phases` (the former name of `stages`) and `stages` are both set; keep only `stages`',
     path: ['phases'],
   })
   .prefault({})

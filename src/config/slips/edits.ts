@@ -4,7 +4,7 @@ export type Edit = { readonly index: number; readonly line: string; readonly wor
 /** The message for a leftover Markdown code fence. */
 export const CODE_FENCE_MESSAGE = 'this line is a Markdown code fence; delete it'
 
-export const MISSING_DASH_MESSAGE = 'the dash that begins a list entry is missing'
+export const MISSING_DASH_MESSAGE = 'this list entry is missing its leading dash'
 export const UNBALANCED_MESSAGE = 'the quotes or brackets are not balanced'
 const KEY_PATTERN = /^(?:- +)*["']?[\w.-]+["']?\s*:(?:\s|$)/
 const BRACKETS = { '[': ']', '{': '}' } as const
@@ -32,7 +32,7 @@ export function candidateEdits(lines: readonly string[], index: number): Edit[] 
   put(margin + insertMissingColon(rest), 'a colon is missing')
   put(
     line.replaceAll(/(:\s+\d+),(\d{1,2}\s*[a-z]*)(?=\s*(?:[,}#]|$))/gi, '$1.$2'),
-    'a number takes a decimal point, not a comma',
+    'numbers must use a decimal point, not a comma',
   )
   put(line.replace(/(:\s+)#(?=\w)/, '$1'), 'everything after ` #` is a comment')
   const next = nearbyLines(lines, index, 1)[0]?.trim() ?? ''
@@ -41,11 +41,11 @@ export function candidateEdits(lines: readonly string[], index: number): Edit[] 
   put(margin + closed, UNBALANCED_MESSAGE)
   for (const width of closed === rest ? [] : nearbyIndents(lines, index))
     put(' '.repeat(width) + closed, UNBALANCED_MESSAGE)
-  put(line.replaceAll(/\[\s*(\w+: [^[\]{}]*?)\s*\]/g, '[{ $1 }]'), 'the settings of an entry go in { }')
+  put(line.replaceAll(/\[\s*(\w+: [^[\]{}]*?)\s*\]/g, '[{ $1 }]'), 'an entry’s settings must be enclosed in { }')
   put(line.replaceAll(/(?<=[{,;]\s*\w+: [^\s,;{}]+)(?:\s*;\s*|\s+)(?=\w+: )/g, ', '), 'a comma is missing')
   put(margin + wrapValueInBraces(rest), 'a nested setting must be in { } or on its own line')
   put(margin + quoteValue(rest), 'this value contains special characters and must be quoted')
-  put(margin + straightenQuotes(rest), 'these are typographic quotes instead of straight ones')
+  put(margin + straightenQuotes(rest), 'this line uses curly quotes instead of straight quotes')
   return edits
 }
 

@@ -22,7 +22,7 @@ export function explainMistakes(text: string, { file, judge, knownKeys }: Explai
   const fixed = fixRecurringMistakes(text, judge)
   const habits = fixed.habits.map(({ more, ...edit }): Problem => {
     const { message, ...place } = editToProblem(edit, text, file, knownKeys)
-    const others = more === 0 ? '' : more === 1 ? ' (likewise in another line)' : ` (likewise in ${more} other lines)`
+    const others = more === 0 ? '' : more === 1 ? ' (also on 1 other line)' : ` (also on ${more} other lines)`
     return { ...place, message: message + others }
   })
   const { edits, judged } = repairMistakes(fixed.text, judge)

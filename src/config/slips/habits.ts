@@ -16,10 +16,10 @@ const RECURRING_MISTAKES: readonly RecurringMistake[] = [
   { words: 'the text was copied with its line numbers; remove them', without: stripLineNumbers },
   { words: 'the text was copied with a prefix on each line; remove it', without: stripLinePrefix },
   { words: 'this line is a shell command; delete it', without: stripShellCommands },
-  { words: 'the text was copied from the source of a web page', without: decodeHtmlEntities },
-  { words: 'a comment begins with `#`', without: replaceInEachLine(/^(\s*|[^"']*\s)(?:\/\/|;)(?=\s|$)/, '$1#') },
+  { words: 'the text contains HTML copied from a web page', without: decodeHtmlEntities },
+  { words: 'comments must start with `#`', without: replaceInEachLine(/^(\s*|[^"']*\s)(?:\/\/|;)(?=\s|$)/, '$1#') },
   {
-    words: 'each entry of a list begins with `- `',
+    words: 'list entries must start with `- `',
     without: replaceInEachLine(/^(\s*)(?:[*+•·‣◦▪]|\d+[.)])\s+(?=\S)/, '$1- '),
   },
   { words: 'a space is missing after the dash', without: replaceInEachLine(/^(\s*)-(?=[\w"'{])/, '$1- ') },

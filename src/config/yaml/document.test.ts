@@ -33,7 +33,7 @@ describe('readDocument', () => {
     expect(messages(`a: ${'x'.repeat(MAX_FILE_BYTES)}`)).toEqual([
       'the file is too large (16.0 MiB): the limit is 16 MiB',
     ])
-    const deep = 'lists and maps are nested more than 32 deep'
+    const deep = 'lists and maps are nested more than 32 levels deep'
     for (const sign of ['[', '- ', '? ', '{a: ', '[]: ['].map((sign) => sign.repeat(50_000))) {
       expect(read(sign).problems, sign.slice(0, 6)).toMatchObject([{ message: deep, line: 1 }])
     }
@@ -51,8 +51,8 @@ describe('readDocument', () => {
     const keys = Array.from({ length: 20_000 }, (_, i) => `k${i}: 1\n`)
     expect(messages(keys.join(''))).toEqual([])
     expect(read(`${keys.join('')}k7: 2\na: { b: 1, c: { b: 1 }, 'b': 2 }\n`).problems).toMatchObject([
-      { line: 20_001, column: 1, message: '`k7` is given twice in one map' },
-      { line: 20_002, column: 25, message: '`b` is given twice in one map' },
+      { line: 20_001, column: 1, message: '`k7` appears twice in the same map' },
+      { line: 20_002, column: 25, message: '`b` appears twice in the same map' },
     ])
   })
 
@@ -61,8 +61,8 @@ describe('readDocument', () => {
     const slips = shown('- a: b: c\n'.repeat(300))
     expect(slips).toHaveLength(9)
     expect(slips[7]).toEqual([8, expect.stringContaining('second `: `')])
-    expect(slips[8]).toEqual([undefined, expect.stringMatching(/^and \d+ more places like these$/)])
-    expect(shown('a: 1\n'.repeat(5_000))[8]).toEqual([undefined, 'and at least 992 more places like these'])
+    expect(slips[8]).toEqual([undefined, expect.stringMatching(/^and \d+ more errors like these$/)])
+    expect(shown('a: 1\n'.repeat(5_000))[8]).toEqual([undefined, 'and at least 992 more errors like these'])
     expect(shown(']'.repeat(100_000))).toHaveLength(1)
     expect(shown('---\n'.repeat(100_000))).toEqual([[2, expect.stringContaining('second document')]])
     expect(shown(`a: [${'*x,'.repeat(5_000)}]`)).toHaveLength(9)

@@ -48,7 +48,7 @@ export function readDocument(text: string, file: string, scalar?: ScalarConverte
   }
   if (parsed === undefined || slips.some(({ code }) => code !== 'DUPLICATE_KEY')) return { problems }
   if (parsed.contents === null) {
-    return problems.length > 0 ? { problems } : whole('the file is empty: at least `hosts:` is expected')
+    return problems.length > 0 ? { problems } : whole('the file is empty; it must contain at least `hosts:`')
   }
   const plain = toPlainData(parsed, scalar)
   for (const trouble of plain.troubles.slice(0, MAX_PROBLEMS)) {
@@ -90,5 +90,5 @@ function syntaxProblems(slips: readonly YamlError[], text: string): SyntaxProble
 }
 
 function moreErrorsMessage(count: number, isCutShort = false): string {
-  return `and ${isCutShort ? 'at least ' : ''}${count} more ${count === 1 ? 'place' : 'places'} like these`
+  return `and ${isCutShort ? 'at least ' : ''}${count} more ${count === 1 ? 'error' : 'errors'} like these`
 }

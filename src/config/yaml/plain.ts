@@ -8,7 +8,7 @@ const MAX_DEPTH = 32
  */
 export const MAX_VALUES = 1_000_000
 
-export const TOO_DEEP_MESSAGE = `lists and maps are nested more than ${MAX_DEPTH} deep`
+export const TOO_DEEP_MESSAGE = `lists and maps are nested more than ${MAX_DEPTH} levels deep`
 /**
  * The limit is hard-coded in this message, because formatting `MAX_VALUES` as a number would add 20 ms to the startup
  * time.
@@ -144,7 +144,7 @@ class DocumentConverter {
       const absent = source.items.filter((pair) => isScalar(pair.key) && !Object.hasOwn(plain, String(pair.key.value)))
       Object.assign(plain, this.#convertMap(absent, path, offset))
     } else if (source !== undefined) {
-      this.troubles.push({ offset, path, message: '`<<` takes a map, such as `<<: *name`' })
+      this.troubles.push({ offset, path, message: '`<<` requires a map, such as `<<: *name`' })
     }
   }
 }

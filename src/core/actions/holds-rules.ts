@@ -39,15 +39,17 @@ export const notLeaderRule: HoldRule<'not-leader'> = {
   check: (state) => roundOf(state).pair?.refusal,
 }
 
-export const storeUnavailableRule = (sentence = 'The state cannot be written.'): HoldRule<'store-unavailable'> => ({
+export const storeUnavailableRule = (
+  sentence = 'The watchdog cannot save its state.',
+): HoldRule<'store-unavailable'> => ({
   code: 'store-unavailable',
-  when: 'The state cannot be written.',
+  when: 'The watchdog cannot save its state.',
   check: (state, { stored }) => (stored || roundOf(state).storeOk ? undefined : sentence),
 })
 
 export const dryRun = (sentence: string): HoldRule<'dry-run'> => ({
   code: 'dry-run',
-  when: 'The mode is dry-run.',
+  when: 'The watchdog is in dry-run mode.',
   check(state) {
     if (modeOf(state) === 'act') return undefined
     const forced = metaOf(state).forcedDryRun
@@ -62,10 +64,10 @@ export const dryRun = (sentence: string): HoldRule<'dry-run'> => ({
  */
 export const dryRunAtOutageStartRule: HoldRule = {
   code: 'dry-run',
-  when: 'The mode was dry-run when the power failure began.',
+  when: 'The watchdog was in dry-run mode when the power failure began.',
   check: (state) =>
     (activePowerOutage(state)?.dryRun ?? modeOf(state) === 'dry-run')
-      ? 'The mode is dry-run: steps are reported, but not carried out.'
+      ? 'The watchdog is in dry-run mode, so steps are reported but not carried out.'
       : undefined,
 }
 
@@ -76,14 +78,15 @@ export const dryRunAtOutageStartRule: HoldRule = {
 export const dryRunConfiguredRule: HoldRule = {
   code: 'dry-run',
   when: 'The configured mode is dry-run.',
-  check: ({ policy }) => (policy.mode === 'dry-run' ? 'The mode is dry-run: no stage begins.' : undefined),
+  check: ({ policy }) =>
+    policy.mode === 'dry-run' ? 'The watchdog is in dry-run mode, so no shutdown stage will start.' : undefined,
 }
 
 const REQUEST_DESCRIPTIONS = {
   operator: 'The host is paused.',
   maintenance: 'The host is in maintenance.',
   update: 'The host is being updated.',
-  other: 'Another feature of the watchdog currently controls the host.',
+  other: 'Another watchdog feature currently controls the host.',
 }
 type RequestOwner = keyof typeof REQUEST_DESCRIPTIONS
 
@@ -198,14 +201,14 @@ export const powerFailureRule = (code: string, sentence = 'A power failure is in
 
 export const hostPowerFailureRule: HoldRule<'ups-on-battery'> = {
   code: 'ups-on-battery',
-  when: 'A power failure is in progress, unless mains has returned and the host is back.',
+  when: 'A power failure is in progress. This no longer applies once mains power is restored and the host is back up.',
   check(state, { host = '' }, now) {
     if (!isPowerFailure(state, now)) return undefined
-    if (anyOnBattery(state, now)) return 'The cluster is on battery, so the power failure plan controls the hosts.'
+    if (anyOnBattery(state, now)) return 'The cluster is on battery, so the shutdown plan is in control of the hosts.'
     const outage = activePowerOutage(state)
     const progress = outage?.hosts[host]
     if (outage?.phase === 'returning' && (progress === undefined || isIdle(progress))) return undefined
-    return 'The power failure plan is still running, and will restart the hosts in order.'
+    return 'The shutdown plan is still running and will restart the hosts in order.'
   },
 }
 
@@ -227,13 +230,13 @@ export const upsUnknownRule: HoldRule<'ups-unknown'> = {
     const names = upsesInUnknownState(state, now)
     if (names.length === 0) return undefined
     const responds = names.length === 1 ? 'it responds' : 'they respond'
-    return `The state of UPS ${list(names)} is unknown, so a power failure cannot be ruled out until ${responds} or the batteries have certainly run out.`
+    return `The state of UPS ${list(names)} is unknown, so a power failure cannot be ruled out until ${responds} or enough time has passed for the batteries to run out.`
   },
 }
 
 export const haMustStayDisarmedRule: HoldRule = {
   code: 'power-failure',
-  when: 'The power failure plan may cause the cluster to lose quorum, or is still starting the nodes.',
+  when: 'The shutdown plan may cause the cluster to lose quorum, or is still starting the nodes.',
   check: (state, { cluster = '' }) =>
-    planNeedsHaDisarmed(state, cluster) ? 'HA stays disarmed until the power failure is over.' : undefined,
+    planNeedsHaDisarmed(state, cluster) ? 'HA will stay disarmed until the power failure is over.' : undefined,
 }

@@ -48,11 +48,11 @@ const OPERATOR_HOLDS = {
 
 const SWITCH_HOLDS = {
   leadership: [notLeaderRule],
-  store: [storeUnavailableRule('The state cannot be written, so a power cycle could not be tracked safely.')],
+  store: [storeUnavailableRule('The watchdog cannot save its state, so a power cycle could not be tracked safely.')],
   pause: [hostRequestRule('paused', 'operator', 'recovery')],
   maintenance: [hostRequestRule('maintenance', 'maintenance', 'recovery')],
   battery: [hostPowerFailureRule, upsUnknownRule],
-  'dry-run': [dryRun('The mode is dry-run: actions are only reported, nothing is switched.')],
+  'dry-run': [dryRun('The watchdog is in dry-run mode, so it only reports actions and does not switch any outlets.')],
 } as const
 
 /**
@@ -66,7 +66,7 @@ const SWITCH_ROWS = {
     work: [installingPackagesRule('always'), hostRequestRule('updating', 'update', 'recovery')],
   },
   'switch-update': {
-    what: 'Power-cycle a host whose reboot hangs after an update, or an emptied host in a recovery test',
+    what: 'Power-cycle a host that hangs while rebooting after an update, or a drained host during a recovery test',
     ...SWITCH_HOLDS,
     pause: [hostRequestRule('paused', 'operator', 'update')],
     maintenance: [hostRequestRule('maintenance', 'maintenance', 'update')],
@@ -81,7 +81,7 @@ const SWITCH_ROWS = {
     battery: [hostOnBatteryRule],
   },
   'switch-operator': {
-    what: 'Cut the power of a host at an operator’s request',
+    what: 'Cut power to a host at an operator’s request',
     ...OPERATOR_HOLDS,
     store: SWITCH_HOLDS.store,
     work: [installingPackagesRule('unless-paused')],
@@ -94,8 +94,10 @@ const UPDATE_HOLDS = {
   pause: [blockingRequestRule('paused', 'operator', 'update')],
   maintenance: [blockingRequestRule('paused', 'maintenance', 'update')],
   work: [blockingRequestRule('paused', 'other', 'update')],
-  battery: [powerFailureRule('ups-on-battery', 'A power failure is in progress; the update waits until it is over.')],
-  'dry-run': [{ ...dryRun('The watchdog is in dry-run mode, so it updates nothing.'), lasting: true }],
+  battery: [
+    powerFailureRule('ups-on-battery', 'A power failure is in progress; the update will wait until it is over.'),
+  ],
+  'dry-run': [{ ...dryRun('The watchdog is in dry-run mode, so it will not install updates.'), lasting: true }],
 } as const
 
 const GUEST_HOLDS = {
@@ -110,12 +112,12 @@ const GUEST_HOLDS = {
 export const HOLDS = {
   ...SWITCH_ROWS,
   'power-stage': {
-    what: 'Begin a stage of the power failure plan',
+    what: 'Start a shutdown stage during a power failure',
     ...OPERATOR_HOLDS,
     'dry-run': [dryRunConfiguredRule],
   },
   'power-failure': {
-    what: 'Carry out a step of the power failure plan',
+    what: 'Carry out a step of the shutdown plan',
     ...OPERATOR_HOLDS,
     store: [storeUnavailableRule()],
     'dry-run': [dryRunAtOutageStartRule],
@@ -135,30 +137,30 @@ export const HOLDS = {
   },
   'update-undo': { what: 'Undo an aborted rolling update', ...UPDATE_HOLDS, pause: [], maintenance: [], work: [] },
   'proof-order': {
-    what: 'Accept a recovery test or a load test, which then has the holds of a rolling update',
+    what: 'Accept a recovery test or load test (once started, it follows the same rules as a rolling update)',
     ...UPDATE_HOLDS,
     battery: GUEST_HOLDS.battery,
-    'dry-run': [dryRun('The watchdog is in dry-run mode, so it runs no tests.')],
+    'dry-run': [dryRun('The watchdog is in dry-run mode, so it will not run tests.')],
   },
   'guest-recovery': {
     what: 'Reset a hung VM',
     ...GUEST_HOLDS,
     store: [storeUnavailableRule()],
-    work: [...GUEST_HOLDS.work, guestPatchingRule('The VM may be the one that is being patched.')],
-    'dry-run': [dryRun('The mode is dry-run; otherwise the VM would be reset now.')],
+    work: [...GUEST_HOLDS.work, guestPatchingRule('Guest patching is in progress and may involve this VM.')],
+    'dry-run': [dryRun('The VM would be reset now, but the watchdog is in dry-run mode.')],
   },
   'missed-start': {
-    what: 'Start a guest that a boot did not start',
+    what: 'Start a guest that did not start at boot',
     ...GUEST_HOLDS,
     store: [],
-    'dry-run': [dryRun('The mode is dry-run; otherwise the guest would be started now.')],
+    'dry-run': [dryRun('The guest would be started now, but the watchdog is in dry-run mode.')],
   },
   'guest-order': {
     what: 'Start or resume a guest at an operator’s request',
     ...OPERATOR_HOLDS,
     work: [
       hostRequestRule('updating', 'update', 'recovery'),
-      guestPatchingRule('The guest may be the one that is being patched.'),
+      guestPatchingRule('Guest patching is in progress and may involve this guest.'),
     ],
     battery: GUEST_HOLDS.battery,
   },
@@ -171,15 +173,17 @@ export const HOLDS = {
     store: [],
     work: [anyHostUpdateRule, ...UPDATE_HOLDS.work],
     battery: GUEST_HOLDS.battery,
-    'dry-run': [dryRun('The watchdog is in dry-run mode and changes no guest; --check shows what would be patched.')],
+    'dry-run': [
+      dryRun('The watchdog is in dry-run mode and will not change any guests; --check shows what would be patched.'),
+    ],
   },
   disarm: {
-    what: 'Disarm the watchdog of a node at an operator’s request',
+    what: 'Disarm a node’s watchdog at an operator’s request',
     ...OPERATOR_HOLDS,
     store: [storeUnavailableRule()],
   },
-  'arm-ha': { what: 'Arm HA again after `node-watchdog disarm`', ...OPERATOR_HOLDS, battery: [haMustStayDisarmedRule] },
-  order: { what: 'Start watchdog-mux again, or change or test the watchdog of a VM', ...OPERATOR_HOLDS },
+  'arm-ha': { what: 'Re-arm HA after `node-watchdog disarm`', ...OPERATOR_HOLDS, battery: [haMustStayDisarmedRule] },
+  order: { what: 'Start watchdog-mux again, or change or test a VM’s watchdog device', ...OPERATOR_HOLDS },
 } satisfies Record<string, HoldRow>
 
 export type ActionPurpose = keyof typeof HOLDS
