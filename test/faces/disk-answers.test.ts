@@ -20,8 +20,8 @@ test.each([
     zfsPools,
     zfsPoolsReading,
     [
-      'ZFS pool tank on pve1 is DEGRADED: 1234567890123456789 is UNAVAIL and /dev/nvme0n1p2 is FAULTED. It is being resilvered.',
-      'ZFS pool tank on pve1 has errors. ZFS has counted read, write or checksum errors on /dev/sda1. Its status says: 2 data errors.',
+      'ZFS pool tank on pve1 is DEGRADED: 1234567890123456789 is UNAVAIL and /dev/nvme0n1p2 is FAULTED. The pool is being resilvered.',
+      'ZFS pool tank on pve1 has errors. ZFS has recorded read, write or checksum errors on /dev/sda1. zpool status reports: 2 data errors.',
     ],
   ],
   [thinPools, thinPoolsReading, [expect.stringContaining('thin pool pve/data on pve1 is 86 % full')]],
@@ -29,8 +29,8 @@ test.each([
     diskHealth,
     disksReading,
     [
-      'Disk sda of pve1 (A, serial 1) has used 93 % of its rated life.',
-      'Disk nvme0n1 of pve1 (B, serial 2) has used 112 % of its rated life.',
+      'Disk sda on pve1 (A, serial 1) has used 93 % of its rated life.',
+      'Disk nvme0n1 on pve1 (B, serial 2) has used 112 % of its rated life.',
     ],
   ],
 ])('the check $name understands the answers of real Proxmox code', (check, reading, sentences) => {

@@ -291,7 +291,7 @@ spec:
             severity: warning
           annotations:
             summary: "{{ $labels.service }} is not running on {{ $labels.node }}"
-            description: An essential service of a node, such as pvescheduler or pvestatd, is enabled but not running. Run systemctl status on the node to see why, then start the service.
+            description: An essential service, such as pvescheduler or pvestatd, is enabled on a node but is not running. Run systemctl status on the node to see why, then start the service.
             runbook_url: docs/runbook.md#pveservicedown
         - alert: PveNodeRebooted
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeRebooted"})
@@ -299,7 +299,7 @@ spec:
             severity: critical
           annotations:
             summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} has rebooted unexpectedly"
-            description: A node has rebooted unexpectedly. The alert gives the cause, and resolves after an hour. Check that its guests are running again.
+            description: A node has rebooted unexpectedly. The alert gives the cause, and resolves after an hour. Check that the node’s guests are running again.
             runbook_url: docs/runbook.md#pvenoderebooted
         - alert: PveRebootRequired
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveRebootRequired"})
@@ -307,8 +307,8 @@ spec:
           labels:
             severity: info
           annotations:
-            summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} needs a reboot for its new kernel"
-            description: A newer kernel is installed than the running one. Reboot the node when it suits you.
+            summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} needs a reboot to load its new kernel"
+            description: A node is not running its newest installed kernel. Reboot the node at a convenient time.
             runbook_url: docs/runbook.md#pverebootrequired
         - alert: PveUpdatesPending
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveUpdatesPending"})
@@ -317,7 +317,7 @@ spec:
             severity: info
           annotations:
             summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} has updates to install"
-            description: Package updates are available for a node. Install the updates when it suits you.
+            description: Package updates are available for a node. Install the updates at a convenient time.
             runbook_url: docs/runbook.md#pveupdatespending
         - alert: PveGuestDiskFull
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestDiskFull"})
@@ -360,8 +360,8 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: Ceph in cluster {{ $labels.cluster }} has a warning
-            description: Ceph reports HEALTH_WARN. Muted checks, the watchdog's own `noout` and the effects of a planned reboot are left out. Run ceph health detail on a node.
+            summary: Ceph reports a warning in cluster {{ $labels.cluster }}
+            description: Ceph reports HEALTH_WARN. Muted checks, the watchdog's own `noout` and the effects of a planned reboot are ignored. Run ceph health detail on a node.
             runbook_url: docs/runbook.md#pvecephwarning
         - alert: PveCephError
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveCephError"})
@@ -369,7 +369,7 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: Ceph in cluster {{ $labels.cluster }} has an error
+            summary: Ceph reports an error in cluster {{ $labels.cluster }}
             description: Ceph reports HEALTH_ERR, so guests may be unable to read or write. Run ceph health detail on a node.
             runbook_url: docs/runbook.md#pvecepherror
         - alert: PveDiskFailing
@@ -377,32 +377,32 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: Disk {{ $labels.disk }} of {{ $labels.node }} is failing
-            description: A disk has failed its SMART check. SSDs are asked directly; for spinning disks, the report comes from smartd. Make sure that its data is backed up, then replace the disk.
+            summary: Disk {{ $labels.disk }} on {{ $labels.node }} is failing
+            description: A disk has failed its SMART check. SSDs are queried directly; spinning disks are monitored through smartd. Make sure that the data on the disk is backed up, then replace the disk.
             runbook_url: docs/runbook.md#pvediskfailing
         - alert: PveDiskBadSectors
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveDiskBadSectors"})
           labels:
             severity: warning
           annotations:
-            summary: Disk {{ $labels.disk }} of {{ $labels.node }} has bad sectors
-            description: smartd reports that a disk has unreadable sectors or has failed a self-test. Check its backups and run a long self-test with smartctl. Replace the disk if the number grows.
+            summary: Disk {{ $labels.disk }} on {{ $labels.node }} has bad sectors
+            description: smartd reports that a disk has unreadable sectors or has failed a self-test. Check your backups and run a long self-test with smartctl. Replace the disk if the bad sector count grows.
             runbook_url: docs/runbook.md#pvediskbadsectors
         - alert: PveDiskWorn
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveDiskWorn"})
           labels:
             severity: warning
           annotations:
-            summary: SSD {{ $labels.disk }} of {{ $labels.node }} is worn out
-            description: An SSD has used more of its rated life than `thresholds.ssdWear` allows. Order a replacement, and check that its data is backed up.
+            summary: SSD {{ $labels.disk }} on {{ $labels.node }} is worn out
+            description: An SSD has used more of its rated life than `thresholds.ssdWear` allows. Order a replacement SSD, and check that the data on the worn one is backed up.
             runbook_url: docs/runbook.md#pvediskworn
         - alert: PveDiskIoErrors
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveDiskIoErrors"})
           labels:
             severity: warning
           annotations:
-            summary: Disk {{ $labels.disk }} of {{ $labels.node }} has I/O errors
-            description: The kernel of a node has logged I/O errors on a disk. Run journalctl -k on the node, then check the cable, the power and the SMART data of the disk.
+            summary: Disk {{ $labels.disk }} on {{ $labels.node }} has I/O errors
+            description: A node’s kernel has logged I/O errors on a disk. Run journalctl -k on the node, then check the disk’s cable, power supply and SMART data.
             runbook_url: docs/runbook.md#pvediskioerrors
         - alert: PvePoolStopped
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PvePoolStopped"})
@@ -410,7 +410,7 @@ spec:
             severity: critical
           annotations:
             summary: ZFS pool {{ $labels.pool }} on {{ $labels.node }} has stopped
-            description: The kernel has suspended a ZFS pool, or an LVM thin pool has run out of space, become read-only or failed. Run zpool status or lvs -a on the node. Reconnect the disks or make room before you resume any guest.
+            description: The kernel has suspended a ZFS pool, or an LVM thin pool has run out of space, become read-only or failed. Run zpool status or lvs -a on the node. Reconnect the disks or free up space before you resume any guests.
             runbook_url: docs/runbook.md#pvepoolstopped
         - alert: PveStorageFull
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveStorageFull"})
@@ -428,15 +428,15 @@ spec:
             severity: critical
           annotations:
             summary: Storage {{ with $labels.node }}{{ . }}{{ end }}{{ with $labels.storage }}{{ if or $labels.node }}/{{ end }}{{ . }}{{ end }}{{ if or $labels.node $labels.storage }} in {{ end }}cluster {{ $labels.cluster }} is not active
-            description: A storage that is enabled is not active, and its node has been up for ten minutes. Run pvesm status on the node to see the error.
+            description: An enabled storage is inactive, although its node has been up for at least ten minutes. Run pvesm status on the node to see the error.
             runbook_url: docs/runbook.md#pvestorageinactive
         - alert: PveThinPoolMetadataFull
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveThinPoolMetadataFull"})
           labels:
             severity: warning
           annotations:
-            summary: The metadata of thin pool {{ $labels.pool }} on {{ $labels.node }} is nearly full
-            description: The metadata of an LVM thin pool is fuller than `thresholds.thinMetadataFull` allows. Proxmox shows only its data. Enlarge it with lvextend --poolmetadatasize +1G VG/POOL, or delete snapshots.
+            summary: Thin pool {{ $labels.pool }} on {{ $labels.node }} is low on metadata space
+            description: An LVM thin pool’s metadata usage exceeds `thresholds.thinMetadataFull`. Proxmox shows only the pool’s data usage. Extend the metadata volume with lvextend --poolmetadatasize +1G VG/POOL, or delete snapshots.
             runbook_url: docs/runbook.md#pvethinpoolmetadatafull
         - alert: PveZfsPoolDegraded
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveZfsPoolDegraded"})
@@ -444,7 +444,7 @@ spec:
             severity: critical
           annotations:
             summary: ZFS pool {{ $labels.pool }} on {{ $labels.node }} is degraded
-            description: A ZFS pool, or one of its members, is not ONLINE. Run zpool status on the node, and reconnect or replace the disk that it names.
+            description: A ZFS pool, or one of its members, is not ONLINE. Run zpool status on the node, and reconnect or replace the affected disk.
             runbook_url: docs/runbook.md#pvezfspooldegraded
         - alert: PveZfsErrors
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveZfsErrors"})

@@ -56,10 +56,10 @@ describe('differences between views', () => {
   it('an isolated node is reported, with the view of each side', () => {
     const specs = { pve1: { sees: ['pve1', 'pve2'] }, pve2: { sees: ['pve1', 'pve2'] }, pve3: { sees: ['pve3'] } }
     expect(sentences(specs)).toEqual([
-      'pve1 and pve2 see pve1 as a member, pve3 does not.',
-      'pve1 and pve2 see pve2 as a member, pve3 does not.',
-      'pve3 sees pve3 as a member, pve1 and pve2 do not.',
-      'pve1 and pve2 have quorum, pve3 does not.',
+      'pve1 and pve2 see pve1 as a member, but pve3 does not.',
+      'pve1 and pve2 see pve2 as a member, but pve3 does not.',
+      'pve3 sees pve3 as a member, but pve1 and pve2 do not.',
+      'pve1 and pve2 have quorum, but pve3 does not.',
     ])
     // The isolated node casts no doubt, because the others agree on the members.
     expect(compareViews(buildClusterViews({ specs }), NOW).doubt).toBeUndefined()
@@ -69,22 +69,22 @@ describe('differences between views', () => {
     const most = { sees: ['pve1', 'pve2', 'pve3'] }
     const specs = { pve1: most, pve2: most, pve3: most, pve4: { noReply: true }, pve5: { sees: ['pve4', 'pve5'] } }
     expect(compareViews(buildClusterViews({ nodes: names, specs }), NOW).doubt).toBe(
-      'pve5 sees pve4 as a member, pve1, pve2 and pve3 do not.',
+      'pve5 sees pve4 as a member, but pve1, pve2 and pve3 do not.',
     )
   })
 
   it('a one-way partition is reported', () => {
     const specs = { pve2: { sees: ['pve1', 'pve2'] } }
-    expect(sentences(specs)).toEqual(['pve1 and pve3 see pve3 as a member, pve2 does not.'])
+    expect(sentences(specs)).toEqual(['pve1 and pve3 see pve3 as a member, but pve2 does not.'])
     expect(compareViews(buildClusterViews({ specs }), NOW).doubt).toBe(
-      'pve1 and pve3 see pve3 as a member, pve2 does not.',
+      'pve1 and pve3 see pve3 as a member, but pve2 does not.',
     )
   })
 
   it('two quorate partitions that exclude each other are reported as a split brain', () => {
     const specs = { pve1: { sees: ['pve1'], quorate: true }, pve2: { sees: ['pve2'], quorate: true } }
     const { splitBrain, doubt } = compareViews(buildClusterViews({ nodes: ['pve1', 'pve2'], specs }), NOW)
-    expect(splitBrain).toBe('Split brain: nodes report quorum but do not see each other (pve1 and pve2).')
+    expect(splitBrain).toBe('Split brain: nodes report quorum but cannot see each other (pve1 and pve2).')
     expect(doubt).toBe(splitBrain)
   })
 
@@ -107,7 +107,7 @@ describe('differences between views', () => {
     const gone = { noReply: true }
     expect(sentences({ pve1: now(2, both, 2), pve2: now(14, all), pve3: gone })).toEqual([])
     expect(sentences({ pve1: now(10, both, 40), pve2: now(4, all), pve3: gone })).toEqual([
-      'pve2 sees pve3 as a member, pve1 does not.',
+      'pve2 sees pve3 as a member, but pve1 does not.',
     ])
   })
 

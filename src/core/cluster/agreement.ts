@@ -31,7 +31,7 @@ export type ViewComparison = {
   readonly believed?: string
   readonly differences: readonly ViewDifference[]
   /**
-   * A description of the split brain, if two nodes report quorum but do not see each other. No power may be cut while
+   * A description of the split brain, if two nodes report quorum but cannot see each other. No power may be cut while
    * it lasts.
    */
   readonly splitBrain?: string
@@ -100,7 +100,7 @@ function detectSplitBrain(comparables: readonly ComparableView[]): string | unde
   )
   if (apart.length === 0) return undefined
   const words = apart.map(([a, b]) => `${a.node} and ${b.node}`)
-  return `Split brain: nodes report quorum but do not see each other (${words.join('; ')}).`
+  return `Split brain: nodes report quorum but cannot see each other (${words.join('; ')}).`
 }
 
 function seesMember({ status }: ComparableView, node: string): boolean {

@@ -44,29 +44,30 @@ export function evaluateBootStart(
 ): BootStartVerdict {
   const own = startallTaskOf(guest.node, boot, tasks)
   const sinceS = own?.startS ?? boot.bootedS
-  if (guest.createdS !== undefined && guest.createdS >= sinceS) return unwantedVerdict('it was created after the boot')
+  if (guest.createdS !== undefined && guest.createdS >= sinceS)
+    return unwantedVerdict('it was created after the node booted')
   const about = tasks.filter(
     (task) => isTaskForGuest(task, guest.vmid) && (task.endS ?? Number.POSITIVE_INFINITY) >= sinceS,
   )
   const starts = about.filter((task) => isBootStartTask(task, guest.node, own))
   const other = about.find((task) => !starts.includes(task) && !HARMLESS_TASKS.has(task.type))
-  if (other !== undefined) return unwantedVerdict(`another task has run on it since (${other.type})`)
+  if (other !== undefined) return unwantedVerdict(`another task (${other.type}) has run on it since the node booted`)
   if (tasks.some(({ node, type, startS }) => node === guest.node && BULK_STOP_TASKS.has(type) && startS > sinceS)) {
-    return unwantedVerdict('all guests on its node have been stopped since')
+    return unwantedVerdict('a bulk stop has run on its node since the node booted')
   }
   if (own?.log === 'unread') return { is: 'unread' }
   const logged = own?.log?.guests[guest.vmid]
   if (logged?.ok === false || starts.some((task) => !isRunning(task) && !endedOk(task))) return { is: 'missed' }
-  if (logged !== undefined || starts.length > 0) return unwantedVerdict('its node started it, and it was stopped later')
+  if (logged !== undefined || starts.length > 0) return unwantedVerdict('it was started at boot and stopped later')
   if (own !== undefined && own.log?.whole !== true) {
-    return unsureVerdict(`the startall log of ${guest.node} cannot be read`)
+    return unsureVerdict(`the startall task log on ${guest.node} could not be read`)
   }
   if (own !== undefined && endedOk(own))
-    return unwantedVerdict('it was not on the node, or not set to start at boot, when the node booted')
+    return unwantedVerdict('when the node booted, the guest was on another node or was not set to start at boot')
   // The `startall` task did not run or ended early, for example because quorum was missing. Rely instead on what the
   // watchdog has observed since the node booted.
   if (!boot.steady.includes(guest.id))
-    return unwantedVerdict('it was moved to its node, or set to start at boot, after the boot')
+    return unwantedVerdict('it was only moved to this node or set to start at boot after the node had booted')
   const nodes = [...new Set(tasks.map(({ node }) => node))].filter((node) => !isWhole || node !== guest.node)
   const cut = nodes.find((node) => !taskListReachesBackTo(node, sinceS, tasks))
   return cut === undefined ? { is: 'missed' } : unsureVerdict(truncatedListReason(cut))
@@ -119,7 +120,7 @@ export function whyTaskListIncomplete({ node }: GuestRef, boot: NodeBoot, tasks:
   return isWhole ? undefined : truncatedListReason(node)
 }
 
-const truncatedListReason = (node: string) => `the task list of ${node} does not reach back to the boot`
+const truncatedListReason = (node: string) => `the task history on ${node} does not go back to the last boot`
 
 /** Returns the `startall` task that the node ran at boot. Any later one was started by a user. */
 function startallTaskOf(node: string, { bootedS }: NodeBoot, tasks: readonly Task[]): Task | undefined {

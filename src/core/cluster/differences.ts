@@ -49,7 +49,7 @@ function membershipDifferences(comparables: readonly ComparableView[], name: str
     {
       about: 'membership',
       node: name,
-      sentence: `${nodeNamesOf(seers)} ${conjugateSee(seers)} ${name} as a member, ${nodeNamesOf(deniers)} ${conjugateDoNot(deniers)}.`,
+      sentence: `${nodeNamesOf(seers)} ${conjugateSee(seers)} ${name} as a member, but ${nodeNamesOf(deniers)} ${conjugateDoNot(deniers)}.`,
       isDoubt: others.length > 0 && deniers.some(({ quorate }) => quorate),
     },
   ]
@@ -58,7 +58,7 @@ function membershipDifferences(comparables: readonly ComparableView[], name: str
 function quorumDifferences(comparables: readonly ComparableView[]): RatedDifference[] {
   const [has, hasNot] = partitionConflictingViews(comparables, 'quorum', ({ quorate }) => quorate)
   if (has.length === 0 || hasNot.length === 0) return []
-  const sentence = `${nodeNamesOf(has)} ${has.length > 1 ? 'have' : 'has'} quorum, ${nodeNamesOf(hasNot)} ${conjugateDoNot(hasNot)}.`
+  const sentence = `${nodeNamesOf(has)} ${has.length > 1 ? 'have' : 'has'} quorum, but ${nodeNamesOf(hasNot)} ${conjugateDoNot(hasNot)}.`
   return [{ about: 'quorum', sentence, isDoubt: false }]
 }
 

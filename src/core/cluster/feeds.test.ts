@@ -115,7 +115,7 @@ describe('HA activity', () => {
     const ha = { services: [service('vm:100', 'pve1', 'started')], master: { node: 'pve3', timestampS: 1 } }
     expect(peers({ specs: dead3, ha })).toMatchObject({
       fencedNodes: ['pve3'],
-      haBusy: 'HA is busy: its manager on pve3 is offline and no other node has taken over.',
+      haBusy: 'HA is busy: the HA manager on pve3 is offline and no other node has taken over.',
     })
   })
 
@@ -153,9 +153,9 @@ describe('storage problems', () => {
     expect(ceph('HEALTH_WARN', 'OSDMAP_FLAGS: noout flag(s) set')).toBeUndefined()
     expect(ceph('HEALTH_WARN', 'OSD_DOWN: 2 osds down', 'OSD_HOST_DOWN: 1 host down', 'PG_DEGRADED: x')).toBeUndefined()
     expect(ceph('HEALTH_WARN', 'PG_AVAILABILITY: Reduced data availability')).toBe(
-      'Ceph is HEALTH_WARN: PG_AVAILABILITY: Reduced data availability.',
+      'Ceph reports HEALTH_WARN: PG_AVAILABILITY: Reduced data availability.',
     )
-    expect(ceph('HEALTH_ERR')).toBe('Ceph is HEALTH_ERR.')
+    expect(ceph('HEALTH_ERR')).toBe('Ceph reports HEALTH_ERR.')
   })
 })
 

@@ -41,7 +41,7 @@ function haTransitionFromStatus(ha: HaStatus, isOnline: (node: string) => boolea
       : []),
     // HA does not fence nodes if it has no services.
     ...(ha.services.length === 0 ? [] : lost.map((node) => `${node} is not responding or is about to be fenced`)),
-    ...(masterLost ? [`its manager on ${ha.master?.node} is offline and no other node has taken over`] : []),
+    ...(masterLost ? [`the HA manager on ${ha.master?.node} is offline and no other node has taken over`] : []),
     ...(ha.armed === 'disarming' ? ['it is being disarmed'] : []),
   ]
   const from = [

@@ -65,7 +65,7 @@ describe('an unmatched host', () => {
   it.each(['recovery', 'update', 'ups'] as const)('an unmatched host is not cycled for %s', (purpose) => {
     expect(refusals(feed(healthySiteState(), feedsWith({})).state, purpose)).toContainEqual({
       code: 'peers-unknown',
-      sentence: expect.stringContaining('no host matches pve3. Set hosts[].node'),
+      sentence: expect.stringContaining('no configured host matches pve3. Set hosts[].node'),
     })
   })
 

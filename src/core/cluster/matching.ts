@@ -101,9 +101,9 @@ export function unmatchedHosts(
     if (matched.has(name) || node === NO_NODE || (node === undefined && free.length === 0)) continue
     const problem =
       node === undefined
-        ? `${name} matches no node of cluster ${cluster}, and no host matches ${freeNames}.`
+        ? `${name} does not match any node in cluster ${cluster}, and no configured host matches ${freeNames}.`
         : `${name} is configured as node ${node}, but cluster ${cluster} has no such node.`
-    unmatched.set(name, `${problem} Set hosts[].node to the name of its node, or to none.`)
+    unmatched.set(name, `${problem} Set hosts[].node to the host’s Proxmox node name, or to none.`)
   }
   for (const host of outsiders) {
     if (host.node === NO_NODE) continue
@@ -113,7 +113,7 @@ export function unmatchedHosts(
     if (node === undefined) continue
     unmatched.set(
       host.name,
-      `${host.name} looks like node ${node.name} of cluster ${cluster}, but is configured in another cluster. Set hosts[].cluster to ${cluster}, or hosts[].node to none.`,
+      `${host.name} appears to be node ${node.name} in cluster ${cluster}, but is configured in another cluster. Set hosts[].cluster to ${cluster}, or hosts[].node to none.`,
     )
   }
   return unmatched

@@ -47,7 +47,7 @@ describe('guests that did not start at boot', () => {
   it('missed guests are started once each, in start order and after their delays', () => {
     const first = step(missed)
     expect(first.start && describeLateStart(first.start)).toBe(
-      'g102 (102) did not start when pve1 booted, although it is set to. The watchdog has started it.',
+      'g102 (102) did not start when pve1 booted, although it is set to start at boot. The watchdog has started it.',
     )
     const waiting = step(missed, first.state, first.boots)
     expect(waiting.start).toBeUndefined()
@@ -253,8 +253,8 @@ describe('evidence from the startall task', () => {
 
   it('a missed start is uncertain if the log is unreadable or the task list is truncated', () => {
     const why = (result: ReturnType<typeof last>) => (result?.is === 'unsure' ? result.why : result?.is)
-    expect(why(last(spec([startall('unreadable')])))).toMatch(/^the startall log of pve1 cannot be read$/)
-    const cut = 'the task list of pve1 does not reach back to the boot'
+    expect(why(last(spec([startall('unreadable')])))).toMatch(/^the startall task log on pve1 could not be read$/)
+    const cut = 'the task history on pve1 does not go back to the last boot'
     expect(why(last(spec(other(25))))).toBe(cut)
     expect(why(last(spec(other(25)), { tasks: other(25) }))).toBe('missed')
     expect(why(last(spec([{ ...failed, past: true }, ...other(25)])))).toBe(cut)

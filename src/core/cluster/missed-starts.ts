@@ -118,11 +118,11 @@ export function confirmGuestStart(
 }
 
 export function describeLateStart({ guest, node }: MissedStart): string {
-  return `${guestTitle(guest)} did not start when ${node} booted, although it is set to. The watchdog has started it.`
+  return `${guestTitle(guest)} did not start when ${node} booted, although it is set to start at boot. The watchdog has started it.`
 }
 
 export function describeSkippedStart({ guest, node }: MissedStart, why: string): string {
-  return `${guestTitle(guest)} has not run since ${node} booted. The watchdog is not starting it: ${why}.`
+  return `${guestTitle(guest)} has not run since ${node} booted. The watchdog will not start it: ${why}.`
 }
 
 function hasMissedBootStart(guest: GuestModel, { done }: NodeBoot): boolean {

@@ -69,14 +69,20 @@ const DECLARATIONS = {
     needs: [CLUSTER],
   },
   replication: { what: 'the replication jobs', describes: 'node', ...polled('steady', 4, 16), needs: [GUESTS] },
-  node: { what: 'the load and the clock', describes: 'node', ...polled('steady', 2, 8), needs: [NODES] },
+  node: { what: 'the load and system time', describes: 'node', ...polled('steady', 2, 8), needs: [NODES] },
   storage: { what: 'the storage', describes: 'node', ...polled('steady', 2, 8), needs: [STORAGES] },
   services: { what: 'the services', describes: 'node', ...rarely(5, 30), staggered: true, needs: [NODES] },
   updates: { what: 'the updates', describes: 'node', ...rarely(60, 240), staggered: true, needs: [NODES] },
   certificates: { what: 'the certificates', describes: 'node', ...rarely(60, 240), staggered: true, needs: [] },
   // The guest reader runs on every poll, but reads only the guests whose cached settings are out of date.
-  guests: { what: 'the settings of the guests', describes: 'node', ...rarely(0, 120), needs: [GUESTS] },
-  ceph: { what: 'the health of Ceph', describes: 'cluster', ...polled('slow', 4, 16), once: true, needs: [CLUSTER] },
+  guests: { what: 'the guest settings', describes: 'node', ...rarely(0, 120), needs: [GUESTS] },
+  ceph: {
+    what: 'the Ceph health status',
+    describes: 'cluster',
+    ...polled('slow', 4, 16),
+    once: true,
+    needs: [CLUSTER],
+  },
 } as const satisfies Record<string, SectionDeclaration>
 
 export type Section = keyof typeof DECLARATIONS

@@ -33,9 +33,9 @@ export function blockingCephProblem({
   checks,
 }: NonNullable<ClusterModel['ceph']>['value']): string | undefined {
   const blocking = checks.filter((check) => BLOCKING_CEPH_CHECK.test(check))
-  if (blocking.length > 0) return `Ceph is ${health}: ${list(blocking.slice(0, 3))}.`
+  if (blocking.length > 0) return `Ceph reports ${health}: ${list(blocking.slice(0, 3))}.`
   if (health !== 'HEALTH_ERR') return undefined
-  return `Ceph is HEALTH_ERR${checks.length === 0 ? '' : `: ${list(checks.slice(0, 3))}`}.`
+  return `Ceph reports HEALTH_ERR${checks.length === 0 ? '' : `: ${list(checks.slice(0, 3))}`}.`
 }
 
 export function sharedGuestStorages(storages: readonly StorageModel[]): ReadonlyMap<string, readonly StorageModel[]> {

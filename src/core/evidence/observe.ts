@@ -31,7 +31,7 @@ export function discardEvidenceAfterStall(draft: Draft): void {
   if (monoGap > limit || wallGap > limit) {
     draft.report(
       'watchdog-suspended',
-      `The watchdog was suspended for ${durationText(Math.max(monoGap, wallGap))}. Earlier probe results are discarded, and the start-up grace period restarts.`,
+      `The watchdog was suspended for ${durationText(Math.max(monoGap, wallGap))}. Earlier probe results were discarded, and the startup grace period has restarted.`,
     )
     for (const host of draft.state.policy.hosts) draft.put('hostsNow', host.name, initialHostNow(host.name, draft.now))
     draft.putRound({
@@ -178,14 +178,14 @@ function reportHost(
   if (after.failures > 0 && after.failures < threshold && before.verdict === 'up') {
     draft.report(
       'host-silent',
-      `${host.name} did not answer (${after.failures} of ${threshold}): ${describeEvidence(answers)}.`,
+      `${host.name} did not respond (failed check ${after.failures} of ${threshold}): ${describeEvidence(answers)}.`,
       about,
     )
   }
   if (after.unknownRounds === threshold) {
     draft.report(
       'host-unknown',
-      `The state of ${host.name} has been unknown for ${count(threshold, 'round')}: ${describeEvidence(answers)}.`,
+      `The state of ${host.name} has been unknown for ${count(threshold, 'check')}: ${describeEvidence(answers)}.`,
       about,
     )
   }
@@ -196,7 +196,7 @@ function reportHost(
   } else if (after.verdict === 'down') {
     draft.report(
       'host-down',
-      `${host.name} is down: no reply in ${count(after.failures, 'round')} (${describeEvidence(answers)}).`,
+      `${host.name} is down: no reply to ${count(after.failures, 'check')} (${describeEvidence(answers)}).`,
       about,
     )
   } else if (after.verdict === 'wedged') {
@@ -206,20 +206,20 @@ function reportHost(
         : 'it is not responding to probes, but the other nodes still see it as a member of the cluster'
     draft.report('host-wedged', `${host.name} is wedged: ${why} (${describeEvidence(answers)}).`, about)
   } else if (after.verdict === 'up' && draft.state.hosts[host.name]?.outage === undefined) {
-    draft.report('host-up', `${host.name} answers (${describeEvidence(answers)}).`, about)
+    draft.report('host-up', `${host.name} is responding (${describeEvidence(answers)}).`, about)
   }
 }
 
 /** Returns the reason why a host is expected not to respond, if there is one. */
 function reasonForNoReply(draft: Draft, host: HostPolicy): string | undefined {
   if (offOnPurpose(draft.state, host)) return 'its outlet is off, as requested'
-  if (operationOnTarget(draft.state, host.name) !== undefined) return 'it is being switched'
-  if (isManagedElsewhere(draft.state, host)) return 'planned work on it is in progress'
+  if (operationOnTarget(draft.state, host.name) !== undefined) return 'a power operation is in progress'
+  if (isManagedElsewhere(draft.state, host)) return 'planned work is in progress'
   const stop = feedsOf(draft.state).peers[host.cluster]?.cleanStops[host.name]
   if (stop !== undefined && elapsedMs(stop.at, draft.now) < host.bootGraceMs)
     return stop.kind === 'rebooting' ? 'it is being rebooted' : 'it was shut down cleanly'
   const grace = draft.state.hosts[host.name]?.bootGraceUntil
-  return grace !== undefined && !reached(grace, draft.now) ? 'it was switched on a short while ago' : undefined
+  return grace !== undefined && !reached(grace, draft.now) ? 'it was powered on recently' : undefined
 }
 
 export function describeEvidence(answers: readonly Evidence[]): string {
@@ -250,8 +250,8 @@ export function observeReferences(draft: Draft, number: number, byHost: Evidence
     draft.report(
       'self-isolated',
       configured
-        ? 'No reference target answers. The problem may be the watchdog’s own network, so power cycles are on hold.'
-        : 'No host is responding. The problem may be the watchdog’s own network, so power cycles are on hold.',
+        ? 'No reference target is responding. The problem may be the watchdog’s own network, so power cycles are suspended.'
+        : 'No host is responding. The problem may be the watchdog’s own network, so power cycles are suspended.',
     )
   } else if (round.isolatedSince !== undefined && referencesAnswer === true) {
     const ms = elapsedMs(round.isolatedSince, draft.now)
@@ -283,11 +283,11 @@ function observeBrokenProbes(draft: Draft, byHost: EvidenceByHost): void {
     if (before.includes(channel)) continue
     draft.report(
       'probe-broken',
-      `The probe ${channel} is not working: ${detail}. Until it works again, a missing reply proves nothing.`,
+      `The ${channel} probe is not working: ${detail}. Hosts that use this probe will not be power-cycled until it works again.`,
     )
   }
   for (const channel of before) {
-    if (!broken.has(channel)) draft.report('probe-mended', `The probe ${channel} works again.`)
+    if (!broken.has(channel)) draft.report('probe-mended', `The ${channel} probe is working again.`)
   }
   draft.putRound({ brokenChannels: [...broken.keys()] })
 }

@@ -39,7 +39,7 @@ export const clusterGuards: readonly Guard[] = [
     check: withQuorateView((view, { host }) =>
       // A node that no peer sees already contributes no vote, so cutting its power cannot cost quorum.
       view.costsQuorum.includes(host.name) && view.words?.[host.name]?.seenBy.length !== 0
-        ? `${host.name} may still be voting, and the cluster would lose quorum without it.`
+        ? `${host.name} may still be contributing a vote, and the cluster would lose quorum without it.`
         : undefined,
     ),
   },
@@ -97,7 +97,7 @@ function findPeerView(situation: GuardContext): PeerViewSource {
   if (view === undefined) {
     if (!peersConfigured.includes(host.cluster)) return { from: 'nobody' }
     if (isSingleNode(situation)) return { from: 'alone', view }
-    return { from: 'unheard', sentence: 'Proxmox is configured, but no node has reported its view yet.' }
+    return { from: 'unheard', sentence: 'Proxmox is configured, but no node has reported the cluster status yet.' }
   }
   // A machine that is not a node of the cluster has no peers.
   if (!view.nodes.includes(host.name)) return { from: 'nobody' }
@@ -107,13 +107,13 @@ function findPeerView(situation: GuardContext): PeerViewSource {
   if (ageMs === undefined)
     return { from: 'unheard', sentence: `No other node in ${host.name}’s cluster is responding.` }
   if (!word.quorate && word.elsewhere === undefined) {
-    return { from: 'unheard', sentence: 'None of the other nodes that respond has quorum.' }
+    return { from: 'unheard', sentence: 'None of the other responding nodes has quorum.' }
   }
   if (ageMs > MAX_CLUSTER_VIEW_AGE_MS)
-    return { from: 'unheard', sentence: `The last view of the cluster is ${durationText(ageMs)} old.` }
+    return { from: 'unheard', sentence: `The latest cluster status is ${durationText(ageMs)} old.` }
   const rivals = word.elsewhere === undefined ? undefined : describeRivalPartition(situation, word.elsewhere)
   if (rivals === undefined) return { from: 'peers', view, quorate: word.quorate }
-  const sentence = `None of the other nodes that respond has quorum: they may be cut off from ${rivals}, which could have quorum without them.`
+  const sentence = `None of the other responding nodes has quorum: they may be cut off from ${rivals}, which could have quorum without them.`
   return { from: 'unheard', sentence }
 }
 

@@ -21,10 +21,10 @@ function checkFormerLeader({ state, host, self, now }: GuardContext): string | u
     if (debt === undefined) continue
     // Even if the outlet is on now, the former leader may have turned it off and on again in the meantime.
     if (self?.id === debt.operation && self.kind === 'cycle') {
-      return `The former leader may already have cycled outlet ${key}, so it is not turned off again.`
+      return `The former leader may already have power-cycled outlet ${key}, so the outlet will not be turned off again.`
     }
     if (reached(debt.until, now)) continue
-    return `The former leader may still turn outlet ${key} on, so it cannot be turned off for another ${durationText(elapsedMs(now, debt.until))}.`
+    return `The former leader may still turn outlet ${key} on, so the outlet cannot be turned off for another ${durationText(elapsedMs(now, debt.until))}.`
   }
   return undefined
 }
@@ -55,7 +55,7 @@ function checkEnoughWitnesses({ state, host, now }: GuardContext): string | unde
   const { witnesses, aloneForMs, whenAlone } = pair.policy
   const asked = countWitnesses(pair, host.name)
   if (asked >= witnesses) return undefined
-  const lacking = `${count(witnesses, 'other instance')} must probe ${host.name}, and ${asked === 0 ? 'none' : `only ${asked}`} can`
+  const lacking = `${count(witnesses, 'other instance')} must be able to probe ${host.name}, but ${asked === 0 ? 'none' : `only ${asked}`} can`
   if (whenAlone === 'hold') return `${lacking}.`
   const leftMs = aloneForMs - elapsedMs(pair.aloneSince?.[host.name] ?? now, now)
   return leftMs > 0 ? `${lacking}; the leader will act without confirmation in ${durationText(leftMs)}.` : undefined

@@ -23,7 +23,7 @@ function checkHostAlive({ state, now, host, hostNow }: GuardContext): string | u
   const { intervalMs, failureThreshold } = state.policy
   const ms = elapsedMs(life, now)
   if (ms > (failureThreshold - 0.5) * intervalMs) return undefined
-  return `${host.name} answered ${durationText(ms)} ago.`
+  return `${host.name} responded ${durationText(ms)} ago.`
 }
 
 function lastReplyOf(host: GuardContext['host'], hostNow: GuardContext['hostNow']): At | undefined {
@@ -43,37 +43,37 @@ function checkEvidenceMissing({ state, now, host, hostNow }: GuardContext): stri
   for (const { name, proves } of host.channels) {
     if (proves === 'none') continue
     const latest = hostNow?.latest[name]
-    if (latest === undefined) return `There is no result from the probe ${name} yet.`
-    if (latest.says === 'probe-broken') return `The probe ${name} is not working: ${latest.detail}.`
-    if (elapsedMs(latest.sentAt, now) > 2 * intervalMs) return `The last result of the probe ${name} is too old.`
+    if (latest === undefined) return `The ${name} probe has not returned a result yet.`
+    if (latest.says === 'probe-broken') return `The ${name} probe is not working: ${latest.detail}.`
+    if (elapsedMs(latest.sentAt, now) > 2 * intervalMs) return `The last result from the ${name} probe is too old.`
   }
   const rounds = Math.max(hostNow?.failures ?? 0, hostNow?.wedgedRounds ?? 0)
   if (rounds >= failureThreshold) return undefined
-  return `${host.name} has not missed enough probe rounds in a row to count as down (${rounds} of ${failureThreshold}).`
+  return `${host.name} has not failed enough consecutive checks to be considered down (${rounds} of ${failureThreshold}).`
 }
 
 function checkWedged({ host, hostNow }: GuardContext): string | undefined {
   if (hostNow?.verdict !== 'wedged' || host.onWedged === 'cycle') return undefined
-  return `${host.name} is wedged: its kernel still answers. Set onWedged: cycle to have such a host power-cycled.`
+  return `${host.name} is wedged: its kernel still responds. To power-cycle hosts in this state, set onWedged: cycle.`
 }
 
 function checkSelfIsolated({ state }: GuardContext): string | undefined {
   const { referencesAnswer, isolatedSince, brokenChannels } = roundOf(state)
   if (referencesAnswer === true) return undefined
   if (referencesAnswer === false && isolatedSince === undefined && brokenChannels.length > 0) {
-    return `No reference target could be probed: the probe ${list(brokenChannels)} is not working.`
+    return `No reference target could be probed: the ${list(brokenChannels)} probe is not working.`
   }
   if (referencesAnswer === false)
-    return 'No reference target answered this round: the problem may be the watchdog’s own network.'
-  return 'There is no reference target to distinguish a dead host from a problem in the watchdog’s own network. Configure one.'
+    return 'No reference target responded to the last check: the problem may be the watchdog’s own network.'
+  return 'Without a reference target, the watchdog cannot distinguish a dead host from a problem in its own network. Configure a reference target.'
 }
 
 function checkStartupGrace({ state, now }: GuardContext): string | undefined {
   const { graceFrom, marksUnread } = roundOf(state)
-  if (marksUnread === true) return 'The watchdog is still reading which outlets it turned off before it restarted.'
+  if (marksUnread === true) return 'The watchdog is still checking which outlets it turned off before it restarted.'
   const leftMs = state.policy.startupGraceMs - elapsedMs(graceFrom, now)
   if (leftMs <= 0) return undefined
-  return `The watchdog has only just started or resumed, and waits another ${durationText(leftMs)} before it acts.`
+  return `The watchdog has only just started or resumed, and will wait another ${durationText(leftMs)} before acting.`
 }
 
 function checkBootGrace({ state, now, host, record }: GuardContext): string | undefined {
@@ -84,7 +84,7 @@ function checkBootGrace({ state, now, host, record }: GuardContext): string | un
   // start of this process.
   const leftMs = until.bootId === now.bootId ? elapsedMs(now, until) : host.bootGraceMs - sinceStartMs(state, now)
   if (leftMs <= 0) return undefined
-  return `${host.name} was switched on a short while ago, and has another ${durationText(leftMs)} to boot.`
+  return `${host.name} was powered on recently and has another ${durationText(leftMs)} to boot.`
 }
 
 /**
@@ -109,5 +109,5 @@ function checkNetworkRescue({ now, host, hostNow, self }: GuardContext): string 
   if (host.rescueWaitMs === undefined || hostNow?.verdict !== 'down' || self !== undefined) return undefined
   const leftMs = host.rescueWaitMs - elapsedMs(hostNow.verdictSince, now)
   if (leftMs <= 0) return undefined
-  return `${host.name} may only have lost its address; its own network rescue has ${durationText(leftMs)} left to restore it.`
+  return `${host.name} may only have lost its IP address. Its network rescue service has another ${durationText(leftMs)} to restore the address.`
 }

@@ -56,7 +56,7 @@ describe('GET /api/v1/clusters', () => {
     cluster.known = cutOffViews()
     const [cut] = clustersSchema.parse(await get('/api/v1/clusters')).clusters
     expect(cut?.viewsAgree).toBe(false)
-    expect(cut?.differences.join(' ')).toContain('pve1 and pve2 have quorum, pve3 does not.')
+    expect(cut?.differences.join(' ')).toContain('pve1 and pve2 have quorum, but pve3 does not.')
     expect(cut?.nodes[2]).toMatchObject({ online: false, standing: 'no-quorum', notSeenBy: ['pve1', 'pve2'] })
     cluster.known = nodeDownViews()
     const [down] = clustersSchema.parse(await get('/api/v1/clusters')).clusters

@@ -97,7 +97,7 @@ test('a rolling update is work in progress, and only its report is sent', async 
     await posts(1)
   })
   expect(slack.map(({ severity }) => severity)).toEqual(['info'])
-  expect(site.diary.join('\n')).toContain('host-down: pve1 is not responding: planned work on it is in progress.')
+  expect(site.diary.join('\n')).toContain('host-down: pve1 is not responding: planned work is in progress.')
 })
 
 test('an outage of the NAS explains the guests that it freezes', async () => {

@@ -5,24 +5,24 @@ import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../fra
 import { findNodeByName, samplesOf } from '../frame/subjects.ts'
 import { splitNodeSubject } from './lasting-faults.ts'
 
-const CLOCK_DRIFTS = 'its clock drifts'
+const CLOCK_DRIFTS = 'its clock will drift'
 
 /** The essential services, each with the consequence for a node if it is not running. */
 const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
   ['pve-cluster', 'its configuration in /etc/pve is unavailable'],
   ['pvedaemon', 'its guests cannot be managed'],
   ['pveproxy', 'its web interface and API do not respond'],
-  ['pvestatd', 'the state of its guests and storages is unknown'],
-  ['pvescheduler', 'its backup and replication jobs do not run'],
+  ['pvestatd', 'its guest and storage status is not being updated'],
+  ['pvescheduler', 'its backup and replication jobs will not run'],
   ['corosync', 'it is cut off from the cluster'],
   ['pve-ha-crm', 'it cannot take over as the HA manager'],
   ['pve-ha-lrm', 'HA cannot start or stop its guests'],
   ['pve-firewall', 'its firewall rules are not applied'],
-  ['qmeventd', 'VMs that shut down are not cleaned up'],
+  ['qmeventd', 'VMs will not be cleaned up after they shut down'],
   ['chrony', CLOCK_DRIFTS],
   ['systemd-timesyncd', CLOCK_DRIFTS],
-  ['sshd', 'migration and replication to it fail'],
-  ['cron', 'its periodic tasks, such as ZFS scrubs, do not run'],
+  ['sshd', 'migration and replication to this node will fail'],
+  ['cron', 'its periodic tasks, such as ZFS scrubs, will not run'],
 ])
 
 /** A unit in one of these states is not installed or was turned off on purpose. */
@@ -57,7 +57,7 @@ function suppressionReason(node: NodeModel, { stops, clues }: ClusterContext): s
 const serviceDown: CheckAlert = {
   severity: 'warning',
   about: ['node', 'service'],
-  means: 'An essential service of a node, such as pvescheduler or pvestatd, is enabled but not running.',
+  means: 'An essential service, such as pvescheduler or pvestatd, is enabled on a node but is not running.',
   firstStep: 'Run systemctl status on the node to see why, then start the service.',
   // This is longer than the five-minute polling interval, so a service that restarts during an update does not fire the
   // alert.
@@ -94,7 +94,7 @@ export const essentialServices: Check = {
   alerts: { PveServiceDown: serviceDown },
   metrics: {
     proxmox_watchdog_cluster_node_service_running: {
-      help: 'Whether an essential service of the node is running; absent if it is disabled or not needed.',
+      help: 'Whether an essential service is running on the node; absent if it is disabled or not needed.',
       labels: ['node', 'service'],
       samples: ({ model }) =>
         model.nodes.flatMap((node) =>

@@ -12,7 +12,7 @@ const nodeRebooted: CheckAlert = {
   severity: 'critical',
   about: 'node',
   means: 'A node has rebooted unexpectedly. The alert gives the cause, and resolves after an hour.',
-  firstStep: 'Check that its guests are running again.',
+  firstStep: 'Check that the node’s guests are running again.',
   forMs: 0,
   keepFiringMs: 0,
   everyTime: true,
@@ -30,7 +30,7 @@ const nodeRebooted: CheckAlert = {
   // Right after the watchdog starts, earlier reboots are not known yet.
   isKnown: ({ clues, model }, node) =>
     clues.reboots?.[node] !== undefined || (model.trusted && model.nodes.every(({ name }) => name !== node)),
-  resolution: (node) => `No further unexpected reboot of ${node} was seen.`,
+  resolution: (node) => `No further unexpected reboots have been detected on ${node}.`,
 }
 
 /** Describes an unexpected reboot. The node name is removed from the start of the explanation to avoid repeating it. */

@@ -4,15 +4,15 @@ import { findingsPerNode, findNodeByName, isFieldFresh, nodeResolutionMessage, s
 const rebootRequired: CheckAlert = {
   severity: 'info',
   about: 'node',
-  means: 'A newer kernel is installed than the running one.',
-  firstStep: 'Reboot the node when it suits you.',
+  means: 'A node is not running its newest installed kernel.',
+  firstStep: 'Reboot the node at a convenient time.',
   forMs: HOUR,
   keepFiringMs: 0,
-  summary: (what) => `${what} needs a reboot for its new kernel`,
+  summary: (what) => `${what} needs a reboot to load its new kernel`,
   failing: ({ model }) =>
     findingsPerNode(model.nodes, ({ name, updates, rebootRequired: needed }) =>
       needed === true && updates?.fresh === true
-        ? `${name} needs a reboot: it runs kernel ${updates.value.runningKernel}, but ${updates.value.newestKernel} is installed.`
+        ? `${name} needs a reboot: it is running kernel ${updates.value.runningKernel}, but ${updates.value.newestKernel} is installed.`
         : undefined,
     ),
   isKnown: (context, subject) => {
@@ -26,7 +26,7 @@ const updatesPending: CheckAlert = {
   severity: 'info',
   about: 'node',
   means: 'Package updates are available for a node.',
-  firstStep: 'Install the updates when it suits you.',
+  firstStep: 'Install the updates at a convenient time.',
   forMs: HOUR,
   keepFiringMs: 0,
   summary: (what) => `${what} has updates to install`,
@@ -60,7 +60,7 @@ export const updates: Check = {
         ]),
     },
     node_reboot_required: {
-      help: 'Whether a newer kernel than the running one is installed.',
+      help: 'Whether the node needs a reboot to load a newer installed kernel.',
       labels: ['node'],
       samples: ({ model }) =>
         samplesOf(model.nodes, ({ name, updates, rebootRequired }) => [

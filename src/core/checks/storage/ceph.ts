@@ -36,7 +36,7 @@ type CephOnNode = { readonly node?: string; readonly ceph?: Ceph; readonly searc
  */
 export const cephOnOtherNode: Reading<CephOnNode> = {
   name: 'ceph-on-other-node',
-  what: 'the health of Ceph',
+  what: 'the Ceph health status',
   per: 'source',
   everyMs: 2 * MINUTE,
   needs: [{ path: '/', anyOf: ['Sys.Audit', 'Datastore.Audit'], below: false }],
@@ -91,7 +91,7 @@ function isRemoved(context: ClusterContext): boolean {
 }
 
 function describeResolution(_subject: string, context: ClusterContext): string {
-  if (isRemoved(context)) return 'Ceph is no longer set up.'
+  if (isRemoved(context)) return 'Ceph is no longer configured.'
   return healthOf(context)?.status === 'HEALTH_OK' ? 'Ceph is healthy again.' : 'Ceph now reports only a warning.'
 }
 
@@ -101,12 +101,12 @@ const cephWarning: CheckAlert = {
   severity: 'warning',
   about: 'cluster',
   means:
-    "Ceph reports HEALTH_WARN. Muted checks, the watchdog's own `noout` and the effects of a planned reboot are left out.",
+    "Ceph reports HEALTH_WARN. Muted checks, the watchdog's own `noout` and the effects of a planned reboot are ignored.",
   firstStep: FIRST_STEP,
   forMs: 5 * MINUTE,
   keepFiringMs: 2 * MINUTE,
   expectedInPowerFailure: true,
-  summary: (what) => `Ceph in ${what} has a warning`,
+  summary: (what) => `Ceph reports a warning in ${what}`,
   failing(context) {
     const health = healthOf(context)
     if (health?.status !== 'HEALTH_WARN' && health?.status !== 'unknown') return []
@@ -131,7 +131,7 @@ const cephError: CheckAlert = {
   forMs: MINUTE,
   keepFiringMs: 2 * MINUTE,
   expectedInPowerFailure: true,
-  summary: (what) => `Ceph in ${what} has an error`,
+  summary: (what) => `Ceph reports an error in ${what}`,
   failing(context) {
     const health = healthOf(context)
     return health?.status === 'HEALTH_ERR' ? [{ subject: '', sentence: describeHealth(health, context.source) }] : []
@@ -152,7 +152,7 @@ export const cephHealth: Check = {
   alerts: { PveCephWarning: cephWarning, PveCephError: cephError },
   metrics: {
     proxmox_watchdog_cluster_ceph_health: {
-      help: "Ceph's health without muted checks and the watchdog's own noout: 0 is healthy, 1 a warning, 2 an error.",
+      help: "Ceph health (0 = healthy, 1 = warning, 2 = error), ignoring muted checks and the watchdog's own noout flag.",
       labels: [],
       samples: (context) => samplesOf([healthOf(context)], (health) => [{}, health && LEVELS[health.status]]),
     },

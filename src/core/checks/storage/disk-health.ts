@@ -21,14 +21,14 @@ const SSD_WEAR: Threshold = {
   unit: 'percent',
   default: 90,
   per: ['node'],
-  describe: 'How much of its rated life an SSD may have used before PveDiskWorn fires.',
+  describe: 'PveDiskWorn fires when an SSD has used more than this percentage of its rated life.',
 }
 const BAD_SECTORS: Threshold = {
   key: 'badSectors',
   unit: 'count',
   default: 0,
   per: ['node'],
-  describe: 'How many pending or uncorrectable sectors a disk may have before PveDiskBadSectors fires.',
+  describe: 'PveDiskBadSectors fires when a disk has more than this number of pending or uncorrectable sectors.',
 }
 
 /** The latest message from smartd about one kind of fault on a disk. */
@@ -135,18 +135,17 @@ function reportedDisks(context: ClusterContext, matches: (report: Report, node: 
 const diskFailing: CheckAlert = {
   severity: 'critical',
   about: ['node', 'disk'],
-  means:
-    'A disk has failed its SMART check. SSDs are asked directly; for spinning disks, the report comes from smartd.',
-  firstStep: 'Make sure that its data is backed up, then replace the disk.',
+  means: 'A disk has failed its SMART check. SSDs are queried directly; spinning disks are monitored through smartd.',
+  firstStep: 'Make sure that the data on the disk is backed up, then replace the disk.',
   forMs: 0,
   keepFiringMs: 0,
-  summary: (_, { node, disk }) => `Disk ${disk} of ${node} is failing`,
+  summary: (_, { node, disk }) => `Disk ${disk} on ${node} is failing`,
   failing(context) {
     const asked = disksOf(context)
       .filter(isFailing)
       .map(({ subject, node, name, health }) => ({
         subject,
-        sentence: `${diskLabel(context, node, name)} has the SMART status ${health?.replace(/!$/, '')}.`,
+        sentence: `${diskLabel(context, node, name)} reports SMART status ${health?.replace(/!$/, '')}.`,
       }))
     const reported = reportedDisks(
       context,
@@ -167,10 +166,11 @@ const badSectors: CheckAlert = {
   severity: 'warning',
   about: ['node', 'disk'],
   means: 'smartd reports that a disk has unreadable sectors or has failed a self-test.',
-  firstStep: 'Check its backups and run a long self-test with smartctl. Replace the disk if the number grows.',
+  firstStep:
+    'Check your backups and run a long self-test with smartctl. Replace the disk if the bad sector count grows.',
   forMs: 0,
   keepFiringMs: 0,
-  summary: (_, { node, disk }) => `Disk ${disk} of ${node} has bad sectors`,
+  summary: (_, { node, disk }) => `Disk ${disk} on ${node} has bad sectors`,
   failing: (context) =>
     reportedDisks(context, ({ kind, disk, text = '' }, node) => {
       // The firmware of some SSDs briefly reports a single pending sector every few days.
@@ -188,17 +188,17 @@ const badSectors: CheckAlert = {
     )
     return (Boolean(reports?.length) && isWithdrawn) || isDiskGone(context, node, name, since, sentence)
   }),
-  resolution: diskResolution('PveDiskBadSectors', 'has no bad sectors above the limit'),
+  resolution: diskResolution('PveDiskBadSectors', 'no longer exceeds the bad sector threshold'),
 }
 
 const diskWorn: CheckAlert = {
   severity: 'warning',
   about: ['node', 'disk'],
   means: 'An SSD has used more of its rated life than `thresholds.ssdWear` allows.',
-  firstStep: 'Order a replacement, and check that its data is backed up.',
+  firstStep: 'Order a replacement SSD, and check that the data on the worn one is backed up.',
   forMs: 0,
   keepFiringMs: 0,
-  summary: (_, { node, disk }) => `SSD ${disk} of ${node} is worn out`,
+  summary: (_, { node, disk }) => `SSD ${disk} on ${node} is worn out`,
   failing: (context) =>
     disksOf(context)
       .filter(({ node, wearPercent = 0 }) => wearPercent > context.threshold(SSD_WEAR, { node }))
@@ -211,7 +211,7 @@ const diskWorn: CheckAlert = {
     if (!context.model.nodes.some((each) => each.name === node)) return context.model.trusted
     return context.read(disksReading, node).state !== 'unknown' && (findDisk(context, node, name)?.misses ?? 0) === 0
   },
-  resolution: diskResolution('PveDiskWorn', 'is not worn beyond the limit'),
+  resolution: diskResolution('PveDiskWorn', 'no longer exceeds the wear threshold'),
 }
 
 const MODELS_WITHOUT_SMART = /qemu|vmware|vbox|virtual|logical.volume|perc|raid|flash|usb|sd.?card|reader|unknown/i
@@ -239,7 +239,7 @@ export const diskHealth: Check = {
       .map(({ node, name }) => ({
         node,
         what: `the health of SSD ${name}`,
-        why: `It does not report its SMART status. Run smartctl -H /dev/${name} on the node to see why.`,
+        why: `The SSD is not reporting its SMART status. Run smartctl -H /dev/${name} on the node to see why.`,
       })),
   metrics: {
     proxmox_watchdog_cluster_disk_failing: {
@@ -254,7 +254,7 @@ export const diskHealth: Check = {
       },
     },
     proxmox_watchdog_cluster_disk_wear_ratio: {
-      help: 'The share of its rated life that the SSD has used. It can exceed 1.',
+      help: "Fraction of the SSD's rated life that has been used. Can exceed 1.",
       labels: ['node', 'disk'],
       samples: (context) =>
         samplesOf(disksOf(context), ({ node, name, wearPercent }) => [
@@ -274,7 +274,7 @@ export const diskHealth: Check = {
           text:
             disk.misses > 0
               ? 'unknown'
-              : (disk.health ?? (context.clues.ignoresJournals ? 'not checked' : 'watched by smartd')),
+              : (disk.health ?? (context.clues.ignoresJournals ? 'not checked' : 'monitored by smartd')),
         },
         ...(disk.wearPercent === undefined ? [] : [{ label: 'Wear', ratio: disk.wearPercent / 100 }]),
       ],

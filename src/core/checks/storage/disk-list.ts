@@ -176,11 +176,11 @@ export function findDisk(context: ClusterContext, node: string, name: string): D
 }
 
 /**
- * Returns a label such as `Disk sda of pve1 (WDC_WD40EFRX, serial WX11)`, which lets a user identify the physical disk.
+ * Returns a label such as `Disk sda on pve1 (WDC_WD40EFRX, serial WX11)`, which lets a user identify the physical disk.
  */
 export function diskLabel(context: ClusterContext, node: string, name: string): string {
   const disk = findDisk(context, node, name)
-  return `Disk ${name} of ${node}${disk === undefined ? '' : ` (${disk.model}, serial ${disk.serial})`}`
+  return `Disk ${name} on ${node}${disk === undefined ? '' : ` (${disk.model}, serial ${disk.serial})`}`
 }
 
 /**
@@ -203,9 +203,9 @@ export function diskResolution(alert: CheckAlertName, recovered: string): CheckA
     const { since = context.now, sentence } = context.open(alert).find((each) => each.subject === subject) ?? {}
     const disk = findDisk(context, node, name)
     if (disk === undefined)
-      return `${node} does not list disk ${name}, and no longer reports its fault. If you did not remove it, it may have failed completely.`
+      return `Disk ${name} is not listed on ${node}, and its fault is no longer reported. If you did not remove the disk, it may have failed completely.`
     return isDiskReplaced(context, node, name, since, sentence)
-      ? `Disk ${name} of ${node} is now a different disk (${disk.model}, serial ${disk.serial}).`
+      ? `Disk ${name} on ${node} has been replaced by a different disk (${disk.model}, serial ${disk.serial}).`
       : `${diskLabel(context, node, name)} ${recovered}.`
   }
 }

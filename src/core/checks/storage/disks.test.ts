@@ -173,7 +173,7 @@ describe('smartd', () => {
       judged(firing('PveDiskFailing', 'sda', 30 * 86_400), disks).resolved.length
     expect([[HDD], [entry('sda', 'hdd', 'S2')], []].map(resolved)).toEqual([0, 1, 1])
     expect(judged(firing('PveDiskFailing', 'sda'), [entry('sda', 'hdd', 'S2')]).observations[0]?.sentence).toBe(
-      'Disk sda of pve1 is now a different disk (Model, serial S2).',
+      'Disk sda on pve1 has been replaced by a different disk (Model, serial S2).',
     )
   })
 

@@ -11,7 +11,7 @@ const IO_ERRORS_QUIET: Threshold = {
   unit: 'duration',
   default: 24 * HOUR,
   per: ['node'],
-  describe: 'How long a disk must go without I/O errors in the kernel log before PveDiskIoErrors ends.',
+  describe: 'How long a disk must go without I/O errors in the kernel log before PveDiskIoErrors resolves.',
 }
 
 /** `at` is the time of the disk's last error. */
@@ -58,18 +58,18 @@ function hasEnded(context: ClusterContext, node: string, disk: string, at: At, s
 const diskIoErrors: CheckAlert = {
   severity: 'warning',
   about: ['node', 'disk'],
-  means: 'The kernel of a node has logged I/O errors on a disk.',
-  firstStep: 'Run journalctl -k on the node, then check the cable, the power and the SMART data of the disk.',
+  means: 'A node’s kernel has logged I/O errors on a disk.',
+  firstStep: 'Run journalctl -k on the node, then check the disk’s cable, power supply and SMART data.',
   forMs: 0,
   keepFiringMs: 0,
   expectedInPowerFailure: true,
-  summary: (_, { node, disk }) => `Disk ${disk} of ${node} has I/O errors`,
+  summary: (_, { node, disk }) => `Disk ${disk} on ${node} has I/O errors`,
   failing: (context) =>
     errorsOf(context)
       .filter(({ node, disk, at }) => !hasEnded(context, node, disk, at))
       .map(({ node, disk }) => ({
         subject: `${node}/${disk}`,
-        sentence: `${diskLabel(context, node, disk)} has failed to read or write, and the kernel has logged I/O errors.`,
+        sentence: `${diskLabel(context, node, disk)} has had read or write failures: the kernel has logged I/O errors.`,
       })),
   isKnown: endsWhen('PveDiskIoErrors', (context, { subject, since, sentence }) => {
     const [node, disk] = splitNodeSubject(subject)
@@ -91,7 +91,7 @@ export const diskErrors: Check = {
   alerts: { PveDiskIoErrors: diskIoErrors },
   metrics: {
     proxmox_watchdog_cluster_disk_io_error_timestamp_seconds: {
-      help: 'When the kernel last logged an I/O error on the disk; absent if it has not since the watchdog started.',
+      help: 'When the kernel last logged an I/O error on the disk; absent if there has been none since the watchdog started.',
       labels: ['node', 'disk'],
       samples: (context) =>
         samplesOf(errorsOf(context), ({ node, disk, at }) => [{ node, disk }, Math.floor(at.wallMs / 1000)]),

@@ -24,7 +24,7 @@ const THIN_MODE = /thin: (\d+:\d+): switching pool to ([a-z-]+)/
 const ZFS_SUSPENDED = /Pool '([^']+)' has encountered an uncorrectable I\/O failure/
 
 const MEANINGS: Readonly<Record<string, string>> = {
-  suspended: 'is suspended after an I/O failure that it could not correct',
+  suspended: 'is suspended after an uncorrectable I/O failure',
   'out-of-data-space': 'has run out of space',
   'read-only': 'has become read-only, usually because its metadata is full or damaged',
   fail: 'has failed',
@@ -65,7 +65,8 @@ const poolStopped: CheckAlert = {
   severity: 'critical',
   about: ['node', 'pool'],
   means: 'The kernel has suspended a ZFS pool, or an LVM thin pool has run out of space, become read-only or failed.',
-  firstStep: 'Run zpool status or lvs -a on the node. Reconnect the disks or make room before you resume any guest.',
+  firstStep:
+    'Run zpool status or lvs -a on the node. Reconnect the disks or free up space before you resume any guests.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (_, { node, pool }) => `${poolLabel(node, pool)} has stopped`,
@@ -92,7 +93,7 @@ export const stoppedPools: Check = {
   alerts: { PvePoolStopped: poolStopped },
   metrics: {
     proxmox_watchdog_cluster_pool_stopped: {
-      help: 'Present, with the value 1, for each pool that the kernel has reported as stopped.',
+      help: 'Set to 1 for each ZFS or LVM thin pool that the kernel has reported as stopped; absent otherwise.',
       labels: ['node', 'pool'],
       samples: (context) =>
         samplesOf(affectedSubjects(context, 'PvePoolStopped', poolStopped), (subject) => {

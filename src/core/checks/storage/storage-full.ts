@@ -15,7 +15,7 @@ const STORAGE_FULL: Threshold = {
   unit: 'percent',
   default: 90,
   per: ['storage', 'node'],
-  describe: 'A storage is reported when more than this percentage of it is used.',
+  describe: 'PveStorageFull fires when storage usage exceeds this percentage.',
 }
 
 /** A shared storage has one limit for all nodes. */
@@ -77,7 +77,7 @@ export const storageSpace: Check = {
   alerts: { PveStorageFull: storageFull },
   metrics: {
     proxmox_watchdog_cluster_storage_used_ratio: {
-      help: 'Used fraction of the storage, from 0 to 1.',
+      help: 'Fraction of storage capacity in use, from 0 to 1.',
       labels: ['node', 'storage'],
       samples: ({ model }) =>
         samplesOf(model.storages, (each) => [{ node: each.node, storage: each.storage }, usedRatioOf(each)]),

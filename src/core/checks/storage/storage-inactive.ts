@@ -7,7 +7,7 @@ import { isActiveOrRemoved, seriesOfStorage, storageResolutionMessage, storagesO
 const storageInactive: CheckAlert = {
   severity: 'critical',
   about: 'storage',
-  means: 'A storage that is enabled is not active, and its node has been up for ten minutes.',
+  means: 'An enabled storage is inactive, although its node has been up for at least ten minutes.',
   firstStep: 'Run pvesm status on the node to see the error.',
   forMs: 2 * MINUTE,
   keepFiringMs: MINUTE,
@@ -35,10 +35,9 @@ const storageInactive: CheckAlert = {
   },
   isKnown: (context, subject) => isActiveOrRemoved(context.model, subject) || isExempt(subject, context),
   resolution: (subject, context) =>
-    storageResolutionMessage(isExempt(subject, context) ? 'on a Backup Server that may be off' : 'active again')(
-      subject,
-      context,
-    ),
+    storageResolutionMessage(
+      isExempt(subject, context) ? 'on a Backup Server that is allowed to be offline' : 'active again',
+    )(subject, context),
 }
 
 /** Reports whether the storage is on a Backup Server that is configured with `mayBeOff`. */
@@ -64,7 +63,7 @@ function suppressionReason(
   { model: { nodes, backups }, stops, clues }: ClusterContext,
 ): string | undefined {
   if (type === 'pbs' && clues.serversThatMayBeOff?.length && backups?.value.serverStorages === undefined) {
-    return 'It may be on a Backup Server that is off on purpose.'
+    return 'The storage may be on a Backup Server that is intentionally powered off.'
   }
   const isStoppingOrBooting = (name: string): boolean =>
     stops[name] !== undefined ||

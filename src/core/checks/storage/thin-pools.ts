@@ -15,7 +15,7 @@ const THIN_METADATA_FULL: Threshold = {
   unit: 'percent',
   default: 80,
   per: ['node'],
-  describe: 'How full the metadata of an LVM thin pool may be before PveThinPoolMetadataFull fires.',
+  describe: 'PveThinPoolMetadataFull fires when an LVM thin pool’s metadata usage exceeds this percentage.',
 }
 
 /**
@@ -57,17 +57,17 @@ const metadataFull: CheckAlert = {
   severity: 'warning',
   about: ['node', 'pool'],
   means:
-    'The metadata of an LVM thin pool is fuller than `thresholds.thinMetadataFull` allows. Proxmox shows only its data.',
-  firstStep: 'Enlarge it with lvextend --poolmetadatasize +1G VG/POOL, or delete snapshots.',
+    'An LVM thin pool’s metadata usage exceeds `thresholds.thinMetadataFull`. Proxmox shows only the pool’s data usage.',
+  firstStep: 'Extend the metadata volume with lvextend --poolmetadatasize +1G VG/POOL, or delete snapshots.',
   forMs: 0,
   keepFiringMs: 0,
-  summary: (_, { node, pool }) => `The metadata of thin pool ${pool} on ${node} is nearly full`,
+  summary: (_, { node, pool }) => `Thin pool ${pool} on ${node} is low on metadata space`,
   failing: (context) =>
     poolsOf(context)
       .filter(({ node, metadataRatio }) => metadataRatio * 100 > context.threshold(THIN_METADATA_FULL, { node }))
       .map(({ subject, name, node, metadataRatio }) => ({
         subject,
-        sentence: `The metadata of thin pool ${name} on ${node} is ${Math.floor(metadataRatio * 100)} % full. When it runs out, the pool becomes read-only and may need a repair.`,
+        sentence: `Thin pool ${name} on ${node} has used ${Math.floor(metadataRatio * 100)} % of its metadata space. If the space runs out, the pool will become read-only and may need to be repaired.`,
       })),
   // Keep the alert open while the pool is inactive. A pool that has run out of metadata space often cannot be activated
   // after the next boot.
@@ -79,7 +79,7 @@ const metadataFull: CheckAlert = {
     const pool = poolsOf(context).find((each) => each.subject === subject)
     return pool === undefined
       ? `Thin pool ${name} on ${node} no longer exists.`
-      : `The metadata of thin pool ${name} on ${node} is now ${Math.floor(pool.metadataRatio * 100)} % full.`
+      : `Thin pool ${name} on ${node} is now using ${Math.floor(pool.metadataRatio * 100)} % of its metadata space.`
   },
 }
 
@@ -97,7 +97,7 @@ export const thinPools: Check = {
     }),
   metrics: {
     proxmox_watchdog_cluster_thin_pool_metadata_used_ratio: {
-      help: 'How full the metadata of the LVM thin pool is, from 0 to 1.',
+      help: "Fraction of the LVM thin pool's metadata space in use, from 0 to 1.",
       labels: ['node', 'pool'],
       samples: (context) =>
         samplesOf(poolsOf(context), ({ node, name, metadataRatio }) => [

@@ -44,7 +44,8 @@ const ZFS_ERRORS: Threshold = {
   unit: 'count',
   default: 0,
   per: ['node'],
-  describe: 'How many read, write and checksum errors a member of a ZFS pool may have before PveZfsErrors fires.',
+  describe:
+    'PveZfsErrors fires when a device in a ZFS pool has more than this number of read, write and checksum errors.',
 }
 
 /** `AVAIL` and `INUSE` are the states of spares. */
@@ -133,7 +134,8 @@ function describeDegradedPool(pool: ZfsPool, node: string): string {
   const named = unhealthyMembers(pool).filter(({ name }) => name !== pool.name)
   const members = shortList(named.map(({ name, state }) => `${name} is ${state}`))
   const joiner = stateOf(pool) === 'ONLINE' ? ', but ' : ': '
-  const resilver = pool.details?.scan.startsWith('resilver in progress') === true ? ' It is being resilvered.' : ''
+  const resilver =
+    pool.details?.scan.startsWith('resilver in progress') === true ? ' The pool is being resilvered.' : ''
   return `ZFS pool ${pool.name} on ${node} is ${stateOf(pool)}${members === '' ? '' : joiner}${members}.${resilver}`
 }
 
@@ -149,11 +151,11 @@ function describeErrors(pool: ZfsPool, tolerated: number): string[] {
   return [
     ...(members.length === 0
       ? []
-      : [`ZFS has counted read, write or checksum errors on ${shortList(members.map(({ name }) => name))}.`]),
+      : [`ZFS has recorded read, write or checksum errors on ${shortList(members.map(({ name }) => name))}.`]),
     ...(scanErrors(pool) === 0
       ? []
       : [`The last ${kind} found ${count(scanErrors(pool), 'error')} that it could not repair.`]),
-    ...(dataErrors === undefined ? [] : [`Its status says: ${dataErrors}.`]),
+    ...(dataErrors === undefined ? [] : [`zpool status reports: ${dataErrors}.`]),
   ]
 }
 
@@ -184,7 +186,7 @@ const poolDegraded: CheckAlert = {
   severity: 'critical',
   about: ['node', 'pool'],
   means: 'A ZFS pool, or one of its members, is not ONLINE.',
-  firstStep: 'Run zpool status on the node, and reconnect or replace the disk that it names.',
+  firstStep: 'Run zpool status on the node, and reconnect or replace the affected disk.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (_, { node, pool }) => `ZFS pool ${pool} on ${node} is degraded`,
@@ -193,7 +195,7 @@ const poolDegraded: CheckAlert = {
       .filter((pool) => !isHealthy(pool))
       .map((pool) => ({ subject: pool.subject, sentence: describeDegradedPool(pool, pool.node) })),
   isKnown: isPoolKnown,
-  resolution: poolResolution('is ONLINE again, with all its members'),
+  resolution: poolResolution('and all its members are ONLINE again'),
 }
 
 const poolErrors: CheckAlert = {
