@@ -36,7 +36,7 @@ paths:
                 type: object
                 properties:
                   version: { type: string }
-                  at: { type: string, format: date-time, description: "a point in time, UTC" }
+                  at: { type: string, format: date-time, description: a timestamp in UTC }
                   started: { $ref: "#/components/schemas/Past" }
                   configuration: { type: string, description: "the path of the configuration file, or `environment`" }
                   mode:
@@ -53,7 +53,7 @@ paths:
                     required: [ number, intervalMs ]
                   health: { $ref: "#/components/schemas/Health" }
                   pair:
-                    description: the leader and the state of each instance; missing if this instance runs alone
+                    description: the leader and the state of each instance; omitted for a standalone instance
                     type: object
                     properties:
                       name: { type: string, description: the name of the responding instance }
@@ -157,7 +157,7 @@ paths:
                         runbook: { description: the anchor of the runbook section for this problem, type: string }
                       required: [ id, kind, severity, planned, title, needsPerson, consequences, since, alerts, silenced ]
                   troubles:
-                    description: the problems with hosts, power and clusters, most severe first; `problems` has superseded it
+                    description: the problems with hosts, power and clusters, most severe first; superseded by `problems`
                     type: array
                     items:
                       type: object
@@ -165,10 +165,10 @@ paths:
                         severity:
                           type: string
                           enum: [ critical, warning ]
-                        sentence: { type: string, description: a message that starts with the problem }
+                        sentence: { type: string, description: a description of the problem }
                       required: [ severity, sentence ]
                   unprotected:
-                    description: the parts of the set-up that are still missing, each with the command that completes it
+                    description: the remaining setup steps, each with the command to run
                     type: array
                     items:
                       type: object
@@ -191,7 +191,7 @@ paths:
                   otherOutlets:
                     type: array
                     items: { $ref: "#/components/schemas/Outlet" }
-                    description: outlets that power no host
+                    description: outlets that are not assigned to a host
                   operations:
                     type: array
                     items: { $ref: "#/components/schemas/PowerOperation" }
@@ -346,7 +346,7 @@ paths:
       tags: [ events ]
       operationId: stream
       description: |-
-        Streams new events as server-sent events, with the event’s ID in `id` and its JSON in `data`. With `after`, stored events are sent first, so that none is missed after a reconnect.
+        Streams new events as server-sent events, with the event’s ID in `id` and its JSON in `data`. With `after`, stored events are sent first, so that no events are missed after reconnecting.
 
         Available only on the Unix socket.
 
@@ -389,7 +389,7 @@ paths:
       tags: [ orders ]
       operationId: orders
       description: |-
-        Submits an order to switch power, pause, resume, start or end maintenance, clear a lockout, accept a replaced device, or postpone a power failure stage.
+        Submits a command to switch power, pause, resume, start or end maintenance, clear a lockout, accept a replaced device, or postpone a power failure stage.
 
         On the HTTP port, the caller must have the operator role.
 
@@ -596,7 +596,7 @@ paths:
     get:
       tags: [ openapi.json ]
       operationId: openApi
-      description: The description of this API in OpenAPI 3.1.
+      description: The OpenAPI 3.1 specification of this API.
       responses:
         "200":
           description: Success.
@@ -736,7 +736,7 @@ paths:
                     items:
                       type: object
                       properties:
-                        at: { type: string, format: date-time, description: "a point in time, UTC" }
+                        at: { type: string, format: date-time, description: a timestamp in UTC }
                         kind:
                           type: string
                           enum: [ fired, changed, escalated, note, muted, unmuted, acknowledged, sent, failed, resolved ]
@@ -1224,8 +1224,8 @@ paths:
                   cf:
                     type: string
                     enum: [ AVERAGE, MAX ]
-                  from: { type: string, format: date-time, description: "a point in time, UTC" }
-                  to: { type: string, format: date-time, description: "a point in time, UTC" }
+                  from: { type: string, format: date-time, description: a timestamp in UTC }
+                  to: { type: string, format: date-time, description: a timestamp in UTC }
                   timeframe:
                     type: string
                     enum: [ hour, day, week, month, year ]
@@ -1365,7 +1365,7 @@ paths:
                 properties:
                   cluster: { type: string }
                   node: { type: string }
-                  host: { description: the name of the node’s host in the configuration, type: string }
+                  host: { description: the configured host name of the node, type: string }
                   reboots:
                     type: array
                     items: { $ref: "#/components/schemas/Reboot" }
@@ -1792,14 +1792,14 @@ paths:
       tags: [ what-if ]
       operationId: whatIfAll
       description: |-
-        Predicts what would happen if each host failed now, the worst first. Nothing is changed.
+        Predicts what would happen if each host failed now, with the most severe results first. Nothing is changed.
 
         On the HTTP port, the caller must be logged in or connect from localhost.
       parameters:
         - name: fresh
           in: query
           required: false
-          description: read the HA rules, bridges and guest configurations again, instead of using the last poll
+          description: read the HA rules, bridges and guest configurations again, instead of using the data from the last poll
           schema:
             type: string
             enum: [ "true", "false" ]
@@ -1820,8 +1820,8 @@ paths:
                         severity:
                           type: string
                           enum: [ ok, info, warning, critical ]
-                          description: that of the worst line
-                        summary: { type: string, description: one line for a list of hosts }
+                          description: the highest severity in `lines`
+                        summary: { type: string, description: a one-line summary for use in host lists }
                         lines:
                           type: array
                           items:
@@ -1838,16 +1838,16 @@ paths:
                         unseen:
                           type: array
                           items: { type: string }
-                          description: what the prediction could not see
+                          description: information that was unavailable for the prediction
                         recovery:
                           type: object
                           properties:
                             outcome:
                               type: string
                               enum: [ power-cycle, delayed, blocked, already-down ]
-                            noticeMs: { type: number, description: from the failure until the host counts as down }
-                            backMs: { description: "from the failure until the host is back, if nothing holds up its power cycle", type: number }
-                            isMeasured: { type: boolean, description: whether the time to boot was measured; otherwise it is the configured limit }
+                            noticeMs: { type: number, description: the time from the failure until the host is considered down }
+                            backMs: { description: "the time from the failure until the host is back online, assuming that nothing delays the power cycle", type: number }
+                            isMeasured: { type: boolean, description: "true if the boot time was measured, false if the configured limit was used instead" }
                             outlets:
                               type: array
                               items: { type: string }
@@ -1859,10 +1859,10 @@ paths:
                                   code: { type: string }
                                   sentence: { type: string }
                                 required: [ code, sentence ]
-                              description: the guards that would object
+                              description: the safety guards that would block the power cycle
                           required: [ outcome, noticeMs, isMeasured, outlets, holds ]
                         quorum:
-                          description: absent unless the host is one of several nodes
+                          description: whether the cluster would keep quorum; omitted unless the host is part of a multi-node cluster
                           type: string
                           enum: [ holds, lost, unknown ]
                         ceph:
@@ -1878,10 +1878,10 @@ paths:
                               outcome:
                                 type: string
                                 enum: [ restarts, uncertain, not-restarted, waits, stays-off ]
-                                description: without HA, a guest `waits` for its node, or `stays-off` because it does not start at boot
-                              target: { description: "the node on which HA starts it, if that can be predicted", type: string }
+                                description: what would happen to the guest; without HA, this is `waits` (down until its node is back) or `stays-off` (not set to start at boot)
+                              target: { description: "the node on which HA would start the guest, if that can be predicted", type: string }
                               reason: { type: string }
-                              replicaAgeMs: { description: the age of the replica from which it starts, type: number }
+                              replicaAgeMs: { description: the age of the replica from which the guest would start, type: number }
                             required: [ id, name, outcome ]
                       required: [ host, severity, summary, lines, unseen, recovery, guests ]
                 required: [ hosts ]
@@ -1902,7 +1902,7 @@ paths:
         - name: fresh
           in: query
           required: false
-          description: read the HA rules, bridges and guest configurations again, instead of using the last poll
+          description: read the HA rules, bridges and guest configurations again, instead of using the data from the last poll
           schema:
             type: string
             enum: [ "true", "false" ]
@@ -1918,8 +1918,8 @@ paths:
                   severity:
                     type: string
                     enum: [ ok, info, warning, critical ]
-                    description: that of the worst line
-                  summary: { type: string, description: one line for a list of hosts }
+                    description: the highest severity in `lines`
+                  summary: { type: string, description: a one-line summary for use in host lists }
                   lines:
                     type: array
                     items:
@@ -1936,16 +1936,16 @@ paths:
                   unseen:
                     type: array
                     items: { type: string }
-                    description: what the prediction could not see
+                    description: information that was unavailable for the prediction
                   recovery:
                     type: object
                     properties:
                       outcome:
                         type: string
                         enum: [ power-cycle, delayed, blocked, already-down ]
-                      noticeMs: { type: number, description: from the failure until the host counts as down }
-                      backMs: { description: "from the failure until the host is back, if nothing holds up its power cycle", type: number }
-                      isMeasured: { type: boolean, description: whether the time to boot was measured; otherwise it is the configured limit }
+                      noticeMs: { type: number, description: the time from the failure until the host is considered down }
+                      backMs: { description: "the time from the failure until the host is back online, assuming that nothing delays the power cycle", type: number }
+                      isMeasured: { type: boolean, description: "true if the boot time was measured, false if the configured limit was used instead" }
                       outlets:
                         type: array
                         items: { type: string }
@@ -1957,10 +1957,10 @@ paths:
                             code: { type: string }
                             sentence: { type: string }
                           required: [ code, sentence ]
-                        description: the guards that would object
+                        description: the safety guards that would block the power cycle
                     required: [ outcome, noticeMs, isMeasured, outlets, holds ]
                   quorum:
-                    description: absent unless the host is one of several nodes
+                    description: whether the cluster would keep quorum; omitted unless the host is part of a multi-node cluster
                     type: string
                     enum: [ holds, lost, unknown ]
                   ceph:
@@ -1976,10 +1976,10 @@ paths:
                         outcome:
                           type: string
                           enum: [ restarts, uncertain, not-restarted, waits, stays-off ]
-                          description: without HA, a guest `waits` for its node, or `stays-off` because it does not start at boot
-                        target: { description: "the node on which HA starts it, if that can be predicted", type: string }
+                          description: what would happen to the guest; without HA, this is `waits` (down until its node is back) or `stays-off` (not set to start at boot)
+                        target: { description: "the node on which HA would start the guest, if that can be predicted", type: string }
                         reason: { type: string }
-                        replicaAgeMs: { description: the age of the replica from which it starts, type: number }
+                        replicaAgeMs: { description: the age of the replica from which the guest would start, type: number }
                       required: [ id, name, outcome ]
                 required: [ host, severity, summary, lines, unseen, recovery, guests ]
         default: { $ref: "#/components/responses/Error" }
@@ -2351,7 +2351,7 @@ paths:
                 type: object
                 properties:
                   schedule:
-                    description: missing if updates are not configured
+                    description: the update schedule; omitted if updates are not configured
                     type: object
                     properties:
                       hosts:
@@ -2363,28 +2363,28 @@ paths:
                         readOnly: true
                         type: array
                         items: { type: string }
-                      opens: { description: when the next window opens; missing while a run may start, $ref: "#/components/schemas/Future" }
+                      opens: { description: when the next update window opens; omitted if an update can start now, $ref: "#/components/schemas/Future" }
                     required: [ hosts, automatic, windows ]
                   run:
-                    description: the active run, or else the most recent one
+                    description: the active run, or the most recent one if none is active
                     type: object
                     properties:
                       id: { type: string }
                       kind:
-                        description: a test installs nothing
+                        description: the type of run; tests do not install any packages
                         type: string
                         enum: [ update, recovery-test, load-test ]
                       by: { type: string }
                       state:
                         type: string
                         enum: [ running, waiting, paused, stopped, aborting, aborted, finished ]
-                        description: "`waiting` continues by itself; `paused` (by a person) and `stopped` (by a failure) need `resume`"
+                        description: a `waiting` run continues automatically; a run that is `paused` (by an operator) or `stopped` (by a failure) must be continued with `resume`
                       code: { description: "why the run is waiting, paused or stopped", type: string }
                       sentence: { type: string, description: "what the run is doing, or how it ended" }
                       securityOnly: { type: boolean }
                       started: { $ref: "#/components/schemas/Past" }
                       ended: { $ref: "#/components/schemas/Past" }
-                      leftMs: { description: "the remaining time, estimated from the finished hosts", type: number }
+                      leftMs: { description: "the remaining time, estimated from the hosts that have already finished", type: number }
                       leftovers:
                         readOnly: true
                         description: the temporary changes that an active run has not undone yet
@@ -2427,25 +2427,25 @@ paths:
                                     enum: [ leaving, away, back, left ]
                                 required: [ guest, name, way, sentence, step ]
                             test:
-                              description: the test of the host’s recovery or outlet, if the run includes one
+                              description: the host’s recovery test or load test, if the run includes one
                               type: object
                               properties:
-                                stage: { description: the current step of the test; missing while guests are being moved and after the test has ended, type: string }
-                                passed: { description: "missing while the test has no result, and if it was aborted", type: boolean }
+                                stage: { description: the current step of the test; omitted while guests are being moved and after the test has ended, type: string }
+                                passed: { description: whether the test passed; omitted if it has no result yet or was aborted, type: boolean }
                                 code: { type: string }
                             notes:
                               readOnly: true
                               type: array
                               items: { type: string }
                           required: [ host, step, since, result, rebootReasons, guests, notes ]
-                        description: in the order in which they are updated
+                        description: the hosts, in update order
                     required: [ id, by, state, sentence, securityOnly, started, leftovers, hosts ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/updates/history:
     get:
       tags: [ updates ]
       operationId: updateHistory
-      description: The last rolling updates, newest first.
+      description: Recent rolling updates, newest first.
       responses:
         "200":
           description: Success.
@@ -2461,20 +2461,20 @@ paths:
                       properties:
                         id: { type: string }
                         kind:
-                          description: a test installs nothing
+                          description: the type of run; tests do not install any packages
                           type: string
                           enum: [ update, recovery-test, load-test ]
                         by: { type: string }
                         state:
                           type: string
                           enum: [ running, waiting, paused, stopped, aborting, aborted, finished ]
-                          description: "`waiting` continues by itself; `paused` (by a person) and `stopped` (by a failure) need `resume`"
+                          description: a `waiting` run continues automatically; a run that is `paused` (by an operator) or `stopped` (by a failure) must be continued with `resume`
                         code: { description: "why the run is waiting, paused or stopped", type: string }
                         sentence: { type: string, description: "what the run is doing, or how it ended" }
                         securityOnly: { type: boolean }
                         started: { $ref: "#/components/schemas/Past" }
                         ended: { $ref: "#/components/schemas/Past" }
-                        leftMs: { description: "the remaining time, estimated from the finished hosts", type: number }
+                        leftMs: { description: "the remaining time, estimated from the hosts that have already finished", type: number }
                         leftovers:
                           readOnly: true
                           description: the temporary changes that an active run has not undone yet
@@ -2517,18 +2517,18 @@ paths:
                                       enum: [ leaving, away, back, left ]
                                   required: [ guest, name, way, sentence, step ]
                               test:
-                                description: the test of the host’s recovery or outlet, if the run includes one
+                                description: the host’s recovery test or load test, if the run includes one
                                 type: object
                                 properties:
-                                  stage: { description: the current step of the test; missing while guests are being moved and after the test has ended, type: string }
-                                  passed: { description: "missing while the test has no result, and if it was aborted", type: boolean }
+                                  stage: { description: the current step of the test; omitted while guests are being moved and after the test has ended, type: string }
+                                  passed: { description: whether the test passed; omitted if it has no result yet or was aborted, type: boolean }
                                   code: { type: string }
                               notes:
                                 readOnly: true
                                 type: array
                                 items: { type: string }
                             required: [ host, step, since, result, rebootReasons, guests, notes ]
-                          description: in the order in which they are updated
+                          description: the hosts, in update order
                       required: [ id, by, state, sentence, securityOnly, started, leftovers, hosts ]
                 required: [ runs ]
         default: { $ref: "#/components/responses/Error" }
@@ -2568,7 +2568,7 @@ paths:
                 properties:
                   securityOnly: { type: boolean }
                   startsInMs: { type: number }
-                  takesMs: { type: number, description: a rough estimate }
+                  takesMs: { type: number, description: a rough estimate of the total duration }
                   objections:
                     readOnly: true
                     type: array
@@ -2589,7 +2589,7 @@ paths:
                         canary: { type: boolean }
                         runsWatchdog: { type: boolean }
                         packages:
-                          description: missing if the host could not be checked
+                          description: the packages to update; omitted if the host could not be checked
                           readOnly: true
                           type: array
                           items:
@@ -2653,7 +2653,7 @@ paths:
       tags: [ recovery-tests ]
       operationId: planProof
       description: |-
-        Shows what a test of a host’s recovery would do, and what blocks it. Changes nothing.
+        Shows what a recovery test of a host would do, and what would block it, without changing anything.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -2666,8 +2666,8 @@ paths:
               type: object
               properties:
                 host: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$" }
-                byLoad: { description: "only check that the outlet’s power draw rises with a CPU load, without cutting power", type: boolean }
-                drain: { description: "with `byLoad`: move the guests away first, as a recovery test always does", type: boolean }
+                byLoad: { description: "only check that the outlet’s power draw rises under CPU load, without cutting power", type: boolean }
+                drain: { description: "with `byLoad`: move the guests off the host first, as a recovery test always does", type: boolean }
                 acceptRisk: { description: "turn off an unverified outlet, accepting that another machine may lose power", type: boolean }
               required: [ host ]
               additionalProperties: false
@@ -2685,7 +2685,7 @@ paths:
                   host: { type: string }
                   objections:
                     readOnly: true
-                    description: the problems that block the test; it begins only if there are none
+                    description: the problems that block the test; the test can start only if this list is empty
                     type: array
                     items:
                       type: object
@@ -2716,7 +2716,7 @@ paths:
                     readOnly: true
                     type: array
                     items: { type: string }
-                  takesMs: { type: number, description: a rough estimate }
+                  takesMs: { type: number, description: a rough estimate of the total duration }
                 required: [ kind, host, objections, warnings, guests, steps, takesMs ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/recovery-tests/run:
@@ -2724,7 +2724,7 @@ paths:
       tags: [ recovery-tests ]
       operationId: runProof
       description: |-
-        Moves the guests off a host, power-cycles it and moves them back. The test is shown, paused and aborted like an update.
+        Moves the guests off a host, power-cycles it and moves them back. Use the update endpoints to monitor, pause or abort the test.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -2737,8 +2737,8 @@ paths:
               type: object
               properties:
                 host: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$" }
-                byLoad: { description: "only check that the outlet’s power draw rises with a CPU load, without cutting power", type: boolean }
-                drain: { description: "with `byLoad`: move the guests away first, as a recovery test always does", type: boolean }
+                byLoad: { description: "only check that the outlet’s power draw rises under CPU load, without cutting power", type: boolean }
+                drain: { description: "with `byLoad`: move the guests off the host first, as a recovery test always does", type: boolean }
                 acceptRisk: { description: "turn off an unverified outlet, accepting that another machine may lose power", type: boolean }
                 by: { type: string, pattern: "^[\\w.:@-]{1,64}$" }
               required: [ host, by ]
@@ -2824,7 +2824,7 @@ paths:
       tags: [ updates ]
       operationId: pauseUpdate
       description: |-
-        Pauses the update. A migration, upgrade or reboot that has begun will finish.
+        Pauses the update. A migration, upgrade or reboot that is already in progress will be allowed to finish.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -2868,7 +2868,7 @@ paths:
       tags: [ updates ]
       operationId: resumeUpdate
       description: |-
-        Continues an update that is paused or has stopped.
+        Resumes a paused or stopped update.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -2913,7 +2913,7 @@ paths:
       tags: [ updates ]
       operationId: abortUpdate
       description: |-
-        Puts the current host back into service and ends the update.
+        Puts the current host back into service and aborts the update.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -2926,7 +2926,7 @@ paths:
               type: object
               properties:
                 by: { type: string, pattern: "^[\\w.:@-]{1,64}$" }
-                force: { description: end the run immediately without undoing its changes, type: boolean }
+                force: { description: abort the run immediately without undoing its changes, type: boolean }
               required: [ by ]
               additionalProperties: false
       responses:
@@ -3191,7 +3191,7 @@ paths:
                         supply:
                           type: string
                           enum: [ mains, battery, unknown ]
-                        since: { description: when the UPS switched to this supply, $ref: "#/components/schemas/Past" }
+                        since: { description: when the UPS switched to its current power source, $ref: "#/components/schemas/Past" }
                         heard: { type: boolean, description: whether the UPS responded recently }
                         why: { description: why the UPS is not responding, type: string }
                         status:
@@ -3211,12 +3211,12 @@ paths:
                     type: object
                     properties:
                       id: { type: string }
-                      started: { type: string, format: date-time, description: "a point in time, UTC" }
-                      ended: { type: string, format: date-time, description: "a point in time, UTC" }
+                      started: { type: string, format: date-time, description: a timestamp in UTC }
+                      ended: { type: string, format: date-time, description: a timestamp in UTC }
                       stage:
                         type: string
                         enum: [ on-battery, returning, over ]
-                        description: the state of the power failure as a whole
+                        description: the overall state of the power failure
                       dryRun: { type: boolean }
                       stages:
                         type: array
@@ -3227,9 +3227,9 @@ paths:
                             postponedTo: { description: "when the stage begins, if an operator has postponed it", $ref: "#/components/schemas/Future" }
                             begun: { $ref: "#/components/schemas/Past" }
                             why: { type: string }
-                            committed: { type: boolean, description: whether the stage will be completed even if mains returns }
+                            committed: { type: boolean, description: whether the stage will be completed even if mains power returns }
                             finished: { $ref: "#/components/schemas/Past" }
-                            waits: { description: why the stage is deferred until the last stage, type: string }
+                            waits: { description: why this shutdown stage is deferred until the final stage, type: string }
                           required: [ name, committed ]
                         description: the stages of the shutdown plan
                       hosts:
@@ -3261,13 +3261,13 @@ paths:
                             ha: { type: string }
                             ceph: { type: string }
                           required: [ cluster, ha, ceph ]
-                      report: { description: "a summary, once the power failure is over", type: string }
+                      report: { description: "a summary of the power failure, available once it is over", type: string }
                       story:
                         type: array
                         items:
                           type: object
                           properties:
-                            at: { type: string, format: date-time, description: "a point in time, UTC" }
+                            at: { type: string, format: date-time, description: a timestamp in UTC }
                             sentence: { type: string }
                           required: [ at, sentence ]
                     required: [ id, started, stage, dryRun, stages, hosts, guests, clusters, story ]
@@ -3277,12 +3277,12 @@ paths:
                       type: object
                       properties:
                         id: { type: string }
-                        started: { type: string, format: date-time, description: "a point in time, UTC" }
-                        ended: { type: string, format: date-time, description: "a point in time, UTC" }
+                        started: { type: string, format: date-time, description: a timestamp in UTC }
+                        ended: { type: string, format: date-time, description: a timestamp in UTC }
                         stage:
                           type: string
                           enum: [ on-battery, returning, over ]
-                          description: the state of the power failure as a whole
+                          description: the overall state of the power failure
                         dryRun: { type: boolean }
                         stages:
                           type: array
@@ -3293,9 +3293,9 @@ paths:
                               postponedTo: { description: "when the stage begins, if an operator has postponed it", $ref: "#/components/schemas/Future" }
                               begun: { $ref: "#/components/schemas/Past" }
                               why: { type: string }
-                              committed: { type: boolean, description: whether the stage will be completed even if mains returns }
+                              committed: { type: boolean, description: whether the stage will be completed even if mains power returns }
                               finished: { $ref: "#/components/schemas/Past" }
-                              waits: { description: why the stage is deferred until the last stage, type: string }
+                              waits: { description: why this shutdown stage is deferred until the final stage, type: string }
                             required: [ name, committed ]
                           description: the stages of the shutdown plan
                         hosts:
@@ -3327,13 +3327,13 @@ paths:
                               ha: { type: string }
                               ceph: { type: string }
                             required: [ cluster, ha, ceph ]
-                        report: { description: "a summary, once the power failure is over", type: string }
+                        report: { description: "a summary of the power failure, available once it is over", type: string }
                         story:
                           type: array
                           items:
                             type: object
                             properties:
-                              at: { type: string, format: date-time, description: "a point in time, UTC" }
+                              at: { type: string, format: date-time, description: a timestamp in UTC }
                               sentence: { type: string }
                             required: [ at, sentence ]
                       required: [ id, started, stage, dryRun, stages, hosts, guests, clusters, story ]
@@ -3345,7 +3345,7 @@ paths:
       tags: [ ups ]
       operationId: lookAtUps
       description: |-
-        Polls every UPS now, for example after upsmon saw a change. Decisions depend only on the readings, not on this request.
+        Polls every UPS now, for example after upsmon detects a change. Decisions depend only on the readings, not on this request.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -3366,7 +3366,7 @@ paths:
       tags: [ ups ]
       operationId: rehearseUps
       description: |-
-        Checks access to every UPS, API, shell and power device that the power failure plan needs, without changing anything.
+        Checks access to every UPS, API, shell and power device that the shutdown plan needs, without changing anything.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -3384,7 +3384,7 @@ paths:
                     items:
                       type: object
                       properties:
-                        about: { type: string, description: "the UPS, cluster or host" }
+                        about: { type: string, description: "the UPS, cluster or host that was checked" }
                         result:
                           type: string
                           enum: [ ok, hint, failed ]
@@ -3397,7 +3397,7 @@ paths:
       tags: [ ups ]
       operationId: upsCommands
       description: |-
-        The instant commands of a UPS.
+        Lists the NUT instant commands that a UPS supports.
 
         On the HTTP port, the caller must be logged in or connect from localhost.
       parameters:
@@ -3440,7 +3440,7 @@ paths:
       tags: [ ups ]
       operationId: upsCommand
       description: |-
-        Runs a command on a UPS, such as a test of its battery, and waits until its driver has accepted it.
+        Runs a command on a UPS, such as a battery test, and waits for the UPS driver to accept it.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -3485,7 +3485,7 @@ paths:
       tags: [ ups ]
       operationId: upsSet
       description: |-
-        Sets a variable of a UPS, and waits until its driver has accepted it.
+        Sets a UPS variable and waits for the UPS driver to accept the value.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -3531,7 +3531,7 @@ paths:
       tags: [ ups ]
       operationId: upsForce
       description: |-
-        Sets the forced shutdown (FSD) flag of a UPS in upsd. Every system that monitors the UPS shuts down now, even on mains.
+        Sets the forced shutdown (FSD) flag of a UPS in upsd. Every system that monitors the UPS will shut down immediately, even on mains power.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -3575,7 +3575,7 @@ paths:
       tags: [ session ]
       operationId: session
       description: |-
-        The caller’s identity and permissions, and the available login methods. It needs no login.
+        The caller’s identity and permissions, and the available login methods. Does not require authentication.
 
         Available only on the HTTP port.
       responses:
@@ -4023,7 +4023,7 @@ components:
           type: string
           enum: [ up, wedged, down, unknown ]
         since: { $ref: "#/components/schemas/Past" }
-        failures: { type: integer, description: the number of consecutive rounds without a reply }
+        failures: { type: integer, description: the number of consecutive checks without a response }
         failureThreshold: { type: integer }
         lastLife: { $ref: "#/components/schemas/Past" }
         probes:
@@ -4038,7 +4038,7 @@ components:
             wouldCycles: { type: integer, description: power cycles that were only reported because of dry-run mode }
             recovered: { $ref: "#/components/schemas/Past" }
           required: [ id, started, cycles, wouldCycles ]
-        maxCycles: { type: integer, description: the limit of power cycles in one outage }
+        maxCycles: { type: integer, description: the maximum number of power cycles per outage }
         cyclesInDay: { type: integer, description: power cycles in the last 24 hours }
         lockout:
           type: object
@@ -4052,10 +4052,10 @@ components:
           properties:
             verified: { $ref: "#/components/schemas/Past" }
             proven:
-              description: the outlets that a verified cycle or a recovery has shown to power the host
+              description: the outlets that are confirmed to power the host, either by a test or by a real recovery
               type: array
               items: { type: string }
-            verifying: { description: the deadline for the host to respond in a supervised cycle, $ref: "#/components/schemas/Future" }
+            verifying: { description: the deadline for the host to respond during a supervised power cycle, $ref: "#/components/schemas/Future" }
             suspect:
               type: object
               properties:
@@ -4067,7 +4067,7 @@ components:
               type: array
               items: { $ref: "#/components/schemas/Refusal" }
         recoveryProof:
-          description: the last test or real recovery that brought the host back; missing if none applies to its outlets
+          description: the last test or real recovery that brought the host back; omitted if there has been none with the host’s current outlets
           type: object
           properties:
             proved: { $ref: "#/components/schemas/Past" }
@@ -4078,11 +4078,11 @@ components:
               type: array
               items: { type: string }
               description: the outlets that were cycled
-            noticeMs: { description: from the last reply until the host counted as down, type: number }
-            bootMs: { description: from power-on until the host responded, type: number }
-            readyMs: { description: from power-on until the node had quorum and its storages, type: number }
-            downMs: { description: how long the host was out of reach, type: number }
-            drainMs: { description: how long it took to move the guests away, type: number }
+            noticeMs: { description: the time from the last response until the host was considered down, type: number }
+            bootMs: { description: the time from power-on until the host responded, type: number }
+            readyMs: { description: the time from power-on until the node had quorum and its storage was available, type: number }
+            downMs: { description: how long the host was unreachable, type: number }
+            drainMs: { description: how long it took to move the guests off the host, type: number }
             returnMs: { description: how long it took to move the guests back, type: number }
           required: [ proved, by, outlets ]
         runsHere: { type: boolean }
@@ -4096,7 +4096,7 @@ components:
           description: the guards that currently block a power cycle
         heldSince: { $ref: "#/components/schemas/Past" }
         next:
-          description: missing for a healthy host with nothing pending
+          description: the next planned step; omitted if the host is healthy and nothing is pending
           type: object
           properties:
             sentence: { type: string }
@@ -4110,7 +4110,7 @@ components:
         proves:
           type: string
           enum: [ kernel, userland, none ]
-          description: the part of the host that a reply proves to be alive
+          description: which layer of the host must be running for this probe to get a response
         says:
           type: string
           enum: [ life, silence, probe-broken ]
@@ -4258,7 +4258,7 @@ components:
       type: object
       properties:
         id: { description: an increasing event ID; missing if the event could not be stored, type: integer }
-        at: { type: string, format: date-time, description: "a point in time, UTC" }
+        at: { type: string, format: date-time, description: a timestamp in UTC }
         code: { type: string, description: "a stable code, listed in docs/codes.md" }
         severity:
           type: string
@@ -4277,18 +4277,18 @@ components:
       type: object
       properties:
         live: { type: boolean, description: whether the probe loop is running and the state can be written }
-        ready: { type: boolean, description: whether the watchdog is live and has finished its first round }
+        ready: { type: boolean, description: whether the watchdog is live and has finished probing the hosts for the first time }
         reasons:
           type: array
           items: { type: string }
-          description: a message for each problem
-        loopLagMs: { type: number, description: how late the last round started }
+          description: the reasons why the watchdog is not live or not ready
+        loopLagMs: { type: number, description: the delay between the scheduled and actual start of the last run of the probe loop }
         lastRound: { $ref: "#/components/schemas/Past" }
-        rounds: { type: integer, description: the number of probe rounds since the process started }
-        lateRounds: { type: integer, description: probe rounds that started late or were skipped }
+        rounds: { type: integer, description: how many times the probe loop has run since startup }
+        lateRounds: { type: integer, description: how many runs of the probe loop started late or were skipped }
         storeWritable: { type: boolean }
         proved:
-          description: the result of the self-check that outgoing heartbeats report
+          description: the self-check result that is reported in outgoing heartbeats
           type: object
           properties:
             healthy: { type: boolean }
@@ -4297,7 +4297,7 @@ components:
               items: { type: string }
               description: why the watchdog is unhealthy
           required: [ healthy, reasons ]
-        alerting: { description: the health of alerting, $ref: "#/components/schemas/AlertingBrief" }
+        alerting: { description: the health of the alerting system, $ref: "#/components/schemas/AlertingBrief" }
       required: [ live, ready, reasons, loopLagMs, rounds, lateRounds, storeWritable ]
     HookAnswer:
       type: object
@@ -4526,7 +4526,7 @@ components:
               severity:
                 type: string
                 enum: [ critical, warning ]
-              sentence: { type: string, description: a message that starts with the problem }
+              sentence: { type: string, description: a description of the problem }
             required: [ severity, sentence ]
       required: [ name, trusted, viewsAgree, differences, nodes, guests, storages, replication, tasks, notRead ]
     ClusterNode:
@@ -4881,14 +4881,14 @@ components:
     Past:
       type: object
       properties:
-        at: { type: string, format: date-time, description: "a point in time, UTC" }
-        agoMs: { type: number, description: milliseconds since then }
+        at: { type: string, format: date-time, description: a timestamp in UTC }
+        agoMs: { type: number, description: milliseconds elapsed since `at` }
       required: [ at, agoMs ]
     Future:
       type: object
       properties:
-        at: { type: string, format: date-time, description: "a point in time, UTC" }
-        inMs: { type: number, description: milliseconds until then; negative if overdue }
+        at: { type: string, format: date-time, description: a timestamp in UTC }
+        inMs: { type: number, description: milliseconds remaining until `at`; negative if overdue }
       required: [ at, inMs ]
     Reboot:
       type: object
@@ -4896,7 +4896,7 @@ components:
         cause:
           type: string
           enum: [ quorum-loss-fence, ha-client-expired, ha-client-died, watchdog-daemon-stopped, watchdog-daemon-crashed, watchdog-reset, host-stall, network-card-hang, hardware-error, panic, power-loss, hard-reset, own-cycle, clean-reboot, clean-shutdown, update, abrupt-undetermined, cannot-tell ]
-          description: a stable code; docs/reboots.md explains each cause and what to do
+          description: a stable code for the reboot cause; docs/reboots.md explains each code and what to do
         confidence:
           type: string
           enum: [ certain, probable, possible ]
@@ -4910,7 +4910,7 @@ components:
               source:
                 type: string
                 enum: [ previous, current, copy, netconsole, peers, watchdog ]
-                description: "`previous` and `current` are the journals before and after the reboot, and `copy` is the watchdog’s copy"
+                description: "`previous` and `current` are the journals before and after the reboot, and `copy` is the watchdog’s copy of the journal"
               text: { type: string }
             required: [ source, text ]
           description: the log lines that show the cause
@@ -4923,12 +4923,12 @@ components:
           items:
             type: string
             enum: [ quorum-loss-fence, ha-client-expired, ha-client-died, watchdog-daemon-stopped, watchdog-daemon-crashed, watchdog-reset, host-stall, network-card-hang, hardware-error, panic, power-loss, hard-reset, own-cycle, clean-reboot, clean-shutdown, update, abrupt-undetermined, cannot-tell ]
-          description: other causes that leave the same evidence
+          description: other causes that are consistent with the same evidence
         before:
           description: why the node was down before its power was cut
           type: string
           enum: [ quorum-loss-fence, ha-client-expired, ha-client-died, watchdog-daemon-stopped, watchdog-daemon-crashed, watchdog-reset, host-stall, network-card-hang, hardware-error, panic, power-loss, hard-reset, own-cycle, clean-reboot, clean-shutdown, update, abrupt-undetermined, cannot-tell ]
-        boot: { type: integer, description: "the position of the reboot: -1 is the most recent, and -2 is the one before it" }
+        boot: { type: integer, description: "the reboot index: -1 is the most recent, and -2 is the one before it" }
         bootId: { description: the ID of the new boot, type: string }
         began: { description: when the new boot began, $ref: "#/components/schemas/Past" }
         lastLife: { description: the last sign of life before the reboot, $ref: "#/components/schemas/Past" }
@@ -4937,7 +4937,7 @@ components:
       type: object
       properties:
         user:
-          description: missing without a login
+          description: the logged-in user; omitted if the caller is not logged in
           type: object
           properties:
             name: { type: string }
@@ -4948,9 +4948,9 @@ components:
               type: string
               enum: [ password, token, proxy, openid ]
           required: [ name, role, via ]
-        mayRead: { type: boolean, description: whether the caller may view the page }
+        mayRead: { type: boolean, description: whether the caller may view the status page }
         mayAct: { type: boolean }
-        csrf: { description: to be sent as `X-CSRF-Token` with every POST; API tokens need none, type: string }
+        csrf: { description: the token to send in the `X-CSRF-Token` header of every POST; not required with an API token, type: string }
         logins:
           type: object
           properties:
@@ -4962,7 +4962,7 @@ components:
                 label: { type: string }
               required: [ label ]
           required: [ password ]
-        problem: { description: why the last login by OpenID Connect or by the proxy was refused, type: string }
+        problem: { description: why the last OpenID Connect or proxy login was rejected, type: string }
       required: [ mayRead, mayAct, logins ]
     Error:
       type: object

@@ -7,7 +7,7 @@ const causes = Object.keys(REBOOT_CAUSES) as [RebootCause, ...RebootCause[]]
 const cause = z.enum(causes)
 
 export const rebootVerdict = z.object({
-  cause: cause.describe('a stable code; docs/reboots.md explains each cause and what to do'),
+  cause: cause.describe('a stable code for the reboot cause; docs/reboots.md explains each code and what to do'),
   confidence: z
     .enum(['certain', 'probable', 'possible'])
     .describe('`certain` means that the logs state the cause, and `possible` means a plausible guess'),
@@ -18,20 +18,20 @@ export const rebootVerdict = z.object({
         source: z
           .enum(['previous', 'current', 'copy', 'netconsole', 'peers', 'watchdog'])
           .describe(
-            '`previous` and `current` are the journals before and after the reboot, and `copy` is the watchdog’s copy',
+            '`previous` and `current` are the journals before and after the reboot, and `copy` is the watchdog’s copy of the journal',
           ),
         text: z.string(),
       }),
     )
     .describe('the log lines that show the cause'),
   missing: z.array(z.string()).describe('unavailable evidence that could have narrowed down the cause'),
-  couldBe: z.array(cause).describe('other causes that leave the same evidence'),
+  couldBe: z.array(cause).describe('other causes that are consistent with the same evidence'),
   before: cause.optional().describe('why the node was down before its power was cut'),
 })
 export type RebootVerdictReport = z.infer<typeof rebootVerdict>
 
 export const reboot = rebootVerdict.extend({
-  boot: z.int().describe('the position of the reboot: -1 is the most recent, and -2 is the one before it'),
+  boot: z.int().describe('the reboot index: -1 is the most recent, and -2 is the one before it'),
   bootId: z.string().optional().describe('the ID of the new boot'),
   began: pastTimeSchema.describe('when the new boot began'),
   lastLife: pastTimeSchema.optional().describe('the last sign of life before the reboot'),
@@ -41,7 +41,7 @@ export type Reboot = z.infer<typeof reboot>
 export const reboots = z.object({
   cluster: z.string(),
   node: z.string(),
-  host: z.string().optional().describe('the name of the node’s host in the configuration'),
+  host: z.string().optional().describe('the configured host name of the node'),
   reboots: z.array(reboot).describe('newest first'),
 })
 export type Reboots = z.infer<typeof reboots>

@@ -12,7 +12,7 @@ export function renderCodesReference(): string {
   const alerts = Object.entries<AlertDefinition>(BUILT_IN_ALERTS).map(([name, alert]) => {
     const after =
       alert.kind === 'notice'
-        ? 'immediately, one time'
+        ? 'once, immediately'
         : alert.forMs === 0
           ? 'immediately'
           : `after ${durationText(alert.forMs)}`
@@ -25,7 +25,7 @@ programs may rely on them.
 
 ## Guards
 
-A guard is a reason not to cut power. It never prevents turning power on. [holds.md](holds.md) shows which of them also hold back other actions.
+A guard is a safety check that can block a power cut. Guards never prevent turning power on. [holds.md](holds.md) shows which guards also block other actions.
 
 | code | meaning |
 |---|---|
@@ -41,7 +41,7 @@ ${happenings.join('\n')}
 
 ## Alerts
 
-The alerts that the watchdog raises itself ([alerting.md](alerting.md)). \`alerts.disable\` takes their names.
+The alerts that the watchdog raises itself ([alerting.md](alerting.md)). \`alerts.disable\` accepts these names.
 
 | alert | severity | sent | meaning |
 |---|---|---|---|

@@ -28,7 +28,7 @@ export const backupRequest = z.strictObject({
   file: z
     .string()
     .max(4096)
-    .startsWith('/', 'an absolute path is expected')
+    .startsWith('/', 'expected an absolute path')
     .describe('the path of the backup file, which must not exist yet'),
 })
 
@@ -76,7 +76,7 @@ export const ROUTES = {
     on: 'socket',
     says:
       'Streams new events as server-sent events, with the event’s ID in `id` and its JSON in `data`. ' +
-      'With `after`, stored events are sent first, so that none is missed after a reconnect.',
+      'With `after`, stored events are sent first, so that no events are missed after reconnecting.',
     query: streamQuery,
     answer: event,
     stream: true,
@@ -85,7 +85,7 @@ export const ROUTES = {
     method: 'POST',
     path: '/api/v1/orders',
     on: 'socket',
-    says: 'Submits an order to switch power, pause, resume, start or end maintenance, clear a lockout, accept a replaced device, or postpone a power failure stage.',
+    says: 'Submits a command to switch power, pause, resume, start or end maintenance, clear a lockout, accept a replaced device, or postpone a power failure stage.',
     body: orderRequestSchema,
     answer: orderResponse,
     noWith: 409,
@@ -117,7 +117,7 @@ export const ROUTES = {
     method: 'GET',
     path: '/api/v1/openapi.json',
     on: 'both',
-    says: 'The description of this API in OpenAPI 3.1.',
+    says: 'The OpenAPI 3.1 specification of this API.',
     answer: z.unknown(),
   },
   ...PROBLEM_ROUTES,

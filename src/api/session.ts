@@ -9,15 +9,18 @@ export const session = z.object({
       via: z.enum(['password', 'token', 'proxy', 'openid']),
     })
     .optional()
-    .describe('missing without a login'),
-  mayRead: z.boolean().describe('whether the caller may view the page'),
+    .describe('the logged-in user; omitted if the caller is not logged in'),
+  mayRead: z.boolean().describe('whether the caller may view the status page'),
   mayAct: z.boolean(),
-  csrf: z.string().optional().describe('to be sent as `X-CSRF-Token` with every POST; API tokens need none'),
+  csrf: z
+    .string()
+    .optional()
+    .describe('the token to send in the `X-CSRF-Token` header of every POST; not required with an API token'),
   logins: z.object({
     password: z.boolean().describe('false until an account has been created with `users add`'),
     openId: z.object({ label: z.string() }).optional().describe('the identity provider, if one is configured'),
   }),
-  problem: z.string().optional().describe('why the last login by OpenID Connect or by the proxy was refused'),
+  problem: z.string().optional().describe('why the last OpenID Connect or proxy login was rejected'),
 })
 export type Session = z.infer<typeof session>
 
@@ -32,7 +35,7 @@ export const SESSION_ROUTES = {
     method: 'GET',
     path: '/api/v1/session',
     on: 'port',
-    says: 'The caller’s identity and permissions, and the available login methods. It needs no login.',
+    says: 'The caller’s identity and permissions, and the available login methods. Does not require authentication.',
     answer: session,
   },
   login: {

@@ -36,7 +36,7 @@ const upsPolicySchema = z
       const amount = policy[name]
       if (amount === undefined && policy.hosts.length === 0) continue
       if (typeof amount === 'number' && amount >= 0) continue
-      context.addIssue({ code: 'custom', path: [name], message: 'a number of 0 or more is expected' })
+      context.addIssue({ code: 'custom', path: [name], message: 'expected a non-negative number' })
     }
   })
 

@@ -9,21 +9,23 @@ import { futureTimeSchema, isoTimestampSchema, pastTimeSchema, siteProblemSchema
 
 export const health = z.object({
   live: z.boolean().describe('whether the probe loop is running and the state can be written'),
-  ready: z.boolean().describe('whether the watchdog is live and has finished its first round'),
-  reasons: z.array(z.string()).describe('a message for each problem'),
-  loopLagMs: z.number().describe('how late the last round started'),
+  ready: z.boolean().describe('whether the watchdog is live and has finished probing the hosts for the first time'),
+  reasons: z.array(z.string()).describe('the reasons why the watchdog is not live or not ready'),
+  loopLagMs: z.number().describe('the delay between the scheduled and actual start of the last run of the probe loop'),
   lastRound: pastTimeSchema.optional(),
-  rounds: z.int().describe('the number of probe rounds since the process started'),
-  lateRounds: z.int().describe('probe rounds that started late or were skipped'),
+  rounds: z.int().describe('how many times the probe loop has run since startup'),
+  lateRounds: z.int().describe('how many runs of the probe loop started late or were skipped'),
   storeWritable: z.boolean(),
-  proved: selfCheck.optional().describe('the result of the self-check that outgoing heartbeats report'),
-  alerting: alertingSummarySchema.optional().describe('the health of alerting'),
+  proved: selfCheck.optional().describe('the self-check result that is reported in outgoing heartbeats'),
+  alerting: alertingSummarySchema.optional().describe('the health of the alerting system'),
 })
 export type Health = z.infer<typeof health>
 
 export const probe = z.object({
   name: z.string(),
-  proves: z.enum(['kernel', 'userland', 'none']).describe('the part of the host that a reply proves to be alive'),
+  proves: z
+    .enum(['kernel', 'userland', 'none'])
+    .describe('which layer of the host must be running for this probe to get a response'),
   says: z.enum(['life', 'silence', 'probe-broken']).optional(),
   detail: z.string().optional(),
   noSuchName: z.boolean().optional().describe('whether the host’s address is a name that does not resolve'),
@@ -41,7 +43,7 @@ export const host = z.object({
   cluster: z.string(),
   verdict: z.enum(['up', 'wedged', 'down', 'unknown']),
   since: pastTimeSchema.optional(),
-  failures: z.int().describe('the number of consecutive rounds without a reply'),
+  failures: z.int().describe('the number of consecutive checks without a response'),
   failureThreshold: z.int(),
   lastLife: pastTimeSchema.optional(),
   probes: z.array(probe),
@@ -54,7 +56,7 @@ export const host = z.object({
       recovered: pastTimeSchema.optional(),
     })
     .optional(),
-  maxCycles: z.int().describe('the limit of power cycles in one outage'),
+  maxCycles: z.int().describe('the maximum number of power cycles per outage'),
   cyclesInDay: z.int().describe('power cycles in the last 24 hours'),
   lockout: z.object({ since: pastTimeSchema, sentence: z.string() }).optional(),
   bootGraceUntil: futureTimeSchema.optional(),
@@ -63,8 +65,10 @@ export const host = z.object({
     proven: z
       .array(z.string())
       .optional()
-      .describe('the outlets that a verified cycle or a recovery has shown to power the host'),
-    verifying: futureTimeSchema.optional().describe('the deadline for the host to respond in a supervised cycle'),
+      .describe('the outlets that are confirmed to power the host, either by a test or by a real recovery'),
+    verifying: futureTimeSchema
+      .optional()
+      .describe('the deadline for the host to respond during a supervised power cycle'),
     suspect: z.object({ since: pastTimeSchema, sentence: z.string() }).optional(),
     doubts: z.array(guardRefusalSchema).optional().describe('device readings that contradict the configured outlets'),
   }),
@@ -73,21 +77,28 @@ export const host = z.object({
       proved: pastTimeSchema,
       by: z.enum(['test', 'recovery']),
       outlets: z.array(z.string()).describe('the outlets that were cycled'),
-      noticeMs: z.number().optional().describe('from the last reply until the host counted as down'),
-      bootMs: z.number().optional().describe('from power-on until the host responded'),
-      readyMs: z.number().optional().describe('from power-on until the node had quorum and its storages'),
-      downMs: z.number().optional().describe('how long the host was out of reach'),
-      drainMs: z.number().optional().describe('how long it took to move the guests away'),
+      noticeMs: z.number().optional().describe('the time from the last response until the host was considered down'),
+      bootMs: z.number().optional().describe('the time from power-on until the host responded'),
+      readyMs: z
+        .number()
+        .optional()
+        .describe('the time from power-on until the node had quorum and its storage was available'),
+      downMs: z.number().optional().describe('how long the host was unreachable'),
+      drainMs: z.number().optional().describe('how long it took to move the guests off the host'),
       returnMs: z.number().optional().describe('how long it took to move the guests back'),
     })
     .optional()
-    .describe('the last test or real recovery that brought the host back; missing if none applies to its outlets'),
+    .describe(
+      'the last test or real recovery that brought the host back; omitted if there has been none with the host’s current outlets',
+    ),
   runsHere: z.boolean(),
   watchedOnly: z.boolean().describe('true if the host has no power device'),
   outlets: z.array(outlet),
   holds: z.array(guardRefusalSchema).describe('the guards that currently block a power cycle'),
   heldSince: pastTimeSchema.optional(),
-  next: nextStepSchema.optional().describe('missing for a healthy host with nothing pending'),
+  next: nextStepSchema
+    .optional()
+    .describe('the next planned step; omitted if the host is healthy and nothing is pending'),
 })
 export type Host = z.infer<typeof host>
 
@@ -121,7 +132,7 @@ export const status = z.object({
   health,
   pair: instancePairSchema
     .optional()
-    .describe('the leader and the state of each instance; missing if this instance runs alone'),
+    .describe('the leader and the state of each instance; omitted for a standalone instance'),
   referencesAnswer: z.boolean().nullable(),
   selfIsolated: pastTimeSchema.optional().describe('when the last reference target stopped responding'),
   storms: z.array(z.object({ cluster: z.string(), since: pastTimeSchema })),
@@ -130,15 +141,15 @@ export const status = z.object({
   troubles: z
     .array(siteProblemSchema)
     .optional()
-    .describe('the problems with hosts, power and clusters, most severe first; `problems` has superseded it'),
+    .describe('the problems with hosts, power and clusters, most severe first; superseded by `problems`'),
   unprotected: z
     .array(z.object({ code: z.enum(PROTECTION_GAP_CODES), sentence: z.string(), command: z.string() }))
     .optional()
-    .describe('the parts of the set-up that are still missing, each with the command that completes it'),
+    .describe('the remaining setup steps, each with the command to run'),
   hosts: z.array(host),
   references: z.array(referenceTargetSchema),
   devices: z.array(device),
-  otherOutlets: z.array(outlet).describe('outlets that power no host'),
+  otherOutlets: z.array(outlet).describe('outlets that are not assigned to a host'),
   operations: z.array(operation).describe('power operations in progress'),
   requests: z.array(powerRequestSchema).describe('active power requests'),
   events: z.array(event).describe('the most recent events, oldest first'),

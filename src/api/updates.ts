@@ -43,31 +43,39 @@ const hostUpdate = z.object({
       stage: z
         .string()
         .optional()
-        .describe('the current step of the test; missing while guests are being moved and after the test has ended'),
-      passed: z.boolean().optional().describe('missing while the test has no result, and if it was aborted'),
+        .describe('the current step of the test; omitted while guests are being moved and after the test has ended'),
+      passed: z
+        .boolean()
+        .optional()
+        .describe('whether the test passed; omitted if it has no result yet or was aborted'),
       code: z.string().optional(),
     })
     .optional()
-    .describe('the test of the host’s recovery or outlet, if the run includes one'),
+    .describe('the host’s recovery test or load test, if the run includes one'),
   notes: messageListSchema,
 })
 export type HostUpdateResponse = z.infer<typeof hostUpdate>
 
 const updateRun = z.object({
   id: z.string(),
-  kind: z.enum(['update', 'recovery-test', 'load-test']).optional().describe('a test installs nothing'),
+  kind: z
+    .enum(['update', 'recovery-test', 'load-test'])
+    .optional()
+    .describe('the type of run; tests do not install any packages'),
   by: z.string(),
   state: z
     .enum(RUN_STATES)
-    .describe('`waiting` continues by itself; `paused` (by a person) and `stopped` (by a failure) need `resume`'),
+    .describe(
+      'a `waiting` run continues automatically; a run that is `paused` (by an operator) or `stopped` (by a failure) must be continued with `resume`',
+    ),
   code: z.string().optional().describe('why the run is waiting, paused or stopped'),
   sentence: z.string().describe('what the run is doing, or how it ended'),
   securityOnly: z.boolean(),
   started: pastTimeSchema,
   ended: pastTimeSchema.optional(),
-  leftMs: z.number().optional().describe('the remaining time, estimated from the finished hosts'),
+  leftMs: z.number().optional().describe('the remaining time, estimated from the hosts that have already finished'),
   leftovers: messageListSchema.describe('the temporary changes that an active run has not undone yet'),
-  hosts: z.array(hostUpdate).describe('in the order in which they are updated'),
+  hosts: z.array(hostUpdate).describe('the hosts, in update order'),
 })
 export type UpdateRunResponse = z.infer<typeof updateRun>
 
@@ -77,18 +85,20 @@ const updates = z.object({
       hosts: z.array(z.string()).readonly(),
       automatic: z.boolean(),
       windows: messageListSchema,
-      opens: futureTimeSchema.optional().describe('when the next window opens; missing while a run may start'),
+      opens: futureTimeSchema
+        .optional()
+        .describe('when the next update window opens; omitted if an update can start now'),
     })
     .optional()
-    .describe('missing if updates are not configured'),
-  run: updateRun.optional().describe('the active run, or else the most recent one'),
+    .describe('the update schedule; omitted if updates are not configured'),
+  run: updateRun.optional().describe('the active run, or the most recent one if none is active'),
 })
 export type Updates = z.infer<typeof updates>
 
 const updatePlan = z.object({
   securityOnly: z.boolean(),
   startsInMs: z.number(),
-  takesMs: z.number().describe('a rough estimate'),
+  takesMs: z.number().describe('a rough estimate of the total duration'),
   objections: updateBlockersSchema,
   hosts: z
     .array(
@@ -100,7 +110,7 @@ const updatePlan = z.object({
           .array(z.object({ name: z.string(), from: z.string().optional(), to: z.string() }))
           .readonly()
           .optional()
-          .describe('missing if the host could not be checked'),
+          .describe('the packages to update; omitted if the host could not be checked'),
         rebootReasons: messageListSchema,
         ifRebootHangs: z.string().optional(),
         guests: z.array(guestPlacementSchema).readonly(),
@@ -128,7 +138,7 @@ export const UPDATE_REQUESTS = {
   resume: z.strictObject({ by: callerNameSchema, now: skipWindowFlag }),
   abort: z.strictObject({
     by: callerNameSchema,
-    force: z.boolean().optional().describe('end the run immediately without undoing its changes'),
+    force: z.boolean().optional().describe('abort the run immediately without undoing its changes'),
   }),
 }
 
@@ -137,8 +147,11 @@ export const proofOptions = z.strictObject({
   byLoad: z
     .boolean()
     .optional()
-    .describe('only check that the outlet’s power draw rises with a CPU load, without cutting power'),
-  drain: z.boolean().optional().describe('with `byLoad`: move the guests away first, as a recovery test always does'),
+    .describe('only check that the outlet’s power draw rises under CPU load, without cutting power'),
+  drain: z
+    .boolean()
+    .optional()
+    .describe('with `byLoad`: move the guests off the host first, as a recovery test always does'),
   acceptRisk: z
     .boolean()
     .optional()
@@ -149,11 +162,13 @@ export const proofRequest = proofOptions.extend({ by: callerNameSchema })
 const proofPlan = z.object({
   kind: z.enum(['recovery-test', 'load-test']),
   host: z.string(),
-  objections: updateBlockersSchema.describe('the problems that block the test; it begins only if there are none'),
+  objections: updateBlockersSchema.describe(
+    'the problems that block the test; the test can start only if this list is empty',
+  ),
   warnings: messageListSchema,
   guests: z.array(guestPlacementSchema).readonly(),
   steps: messageListSchema,
-  takesMs: z.number().describe('a rough estimate'),
+  takesMs: z.number().describe('a rough estimate of the total duration'),
 })
 export type ProofPlanResponse = z.infer<typeof proofPlan>
 
@@ -182,7 +197,7 @@ export const UPDATE_ROUTES = {
     method: 'GET',
     path: '/api/v1/updates/history',
     on: 'both',
-    says: 'The last rolling updates, newest first.',
+    says: 'Recent rolling updates, newest first.',
     answer: z.object({ runs: z.array(updateRun) }),
   },
   planUpdate: {
@@ -197,7 +212,7 @@ export const UPDATE_ROUTES = {
     method: 'POST',
     path: '/api/v1/recovery-tests/plan',
     on: 'socket',
-    says: 'Shows what a test of a host’s recovery would do, and what blocks it. Changes nothing.',
+    says: 'Shows what a recovery test of a host would do, and what would block it, without changing anything.',
     body: proofOptions,
     answer: proofPlan,
   },
@@ -205,13 +220,16 @@ export const UPDATE_ROUTES = {
     method: 'POST',
     path: '/api/v1/recovery-tests/run',
     on: 'socket',
-    says: 'Moves the guests off a host, power-cycles it and moves them back. The test is shown, paused and aborted like an update.',
+    says: 'Moves the guests off a host, power-cycles it and moves them back. Use the update endpoints to monitor, pause or abort the test.',
     body: proofRequest,
     answer: updateOrderResponse,
     noWith: 409,
   },
   runUpdate: orderRoute('run', 'Starts a rolling update.'),
-  pauseUpdate: orderRoute('pause', 'Pauses the update. A migration, upgrade or reboot that has begun will finish.'),
-  resumeUpdate: orderRoute('resume', 'Continues an update that is paused or has stopped.'),
-  abortUpdate: orderRoute('abort', 'Puts the current host back into service and ends the update.'),
+  pauseUpdate: orderRoute(
+    'pause',
+    'Pauses the update. A migration, upgrade or reboot that is already in progress will be allowed to finish.',
+  ),
+  resumeUpdate: orderRoute('resume', 'Resumes a paused or stopped update.'),
+  abortUpdate: orderRoute('abort', 'Puts the current host back into service and aborts the update.'),
 } as const satisfies Record<string, Route>

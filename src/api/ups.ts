@@ -5,7 +5,7 @@ import { futureTimeSchema, isoTimestampSchema, pastTimeSchema } from './values.t
 const upsUnitSchema = z.object({
   name: z.string(),
   supply: z.enum(['mains', 'battery', 'unknown']),
-  since: pastTimeSchema.optional().describe('when the UPS switched to this supply'),
+  since: pastTimeSchema.optional().describe('when the UPS switched to its current power source'),
   heard: z.boolean().describe('whether the UPS responded recently'),
   why: z.string().optional().describe('why the UPS is not responding'),
   status: z.array(z.string()).describe('the NUT status flags, such as OL, OB and LB'),
@@ -22,22 +22,22 @@ const shutdownStageSchema = z.object({
   postponedTo: futureTimeSchema.optional().describe('when the stage begins, if an operator has postponed it'),
   begun: pastTimeSchema.optional(),
   why: z.string().optional(),
-  committed: z.boolean().describe('whether the stage will be completed even if mains returns'),
+  committed: z.boolean().describe('whether the stage will be completed even if mains power returns'),
   finished: pastTimeSchema.optional(),
-  waits: z.string().optional().describe('why the stage is deferred until the last stage'),
+  waits: z.string().optional().describe('why this shutdown stage is deferred until the final stage'),
 })
 
 const powerOutageSchema = z.object({
   id: z.string(),
   started: isoTimestampSchema,
   ended: isoTimestampSchema.optional(),
-  stage: z.enum(['on-battery', 'returning', 'over']).describe('the state of the power failure as a whole'),
+  stage: z.enum(['on-battery', 'returning', 'over']).describe('the overall state of the power failure'),
   dryRun: z.boolean(),
   stages: z.array(shutdownStageSchema).describe('the stages of the shutdown plan'),
   hosts: z.array(z.object({ host: z.string(), step: z.string(), since: pastTimeSchema, error: z.string().optional() })),
   guests: z.array(z.object({ guest: z.string(), name: z.string(), node: z.string(), step: z.string() })),
   clusters: z.array(z.object({ cluster: z.string(), ha: z.string(), ceph: z.string() })),
-  report: z.string().optional().describe('a summary, once the power failure is over'),
+  report: z.string().optional().describe('a summary of the power failure, available once it is over'),
   story: z.array(z.object({ at: isoTimestampSchema, sentence: z.string() })),
 })
 export type UpsOutage = z.infer<typeof powerOutageSchema>
@@ -55,18 +55,18 @@ const upsCommandResponse = z.object({ ok: z.boolean(), code: z.string(), sentenc
 export const upsCommandsQuery = z.strictObject({ ups: z.string().min(1) })
 export const upsCommandRequest = z.strictObject({
   ups: z.string().min(1),
-  command: z.string().regex(/^[\w.-]{1,128}$/, 'a command such as test.battery.start.quick is expected'),
+  command: z.string().regex(/^[\w.-]{1,128}$/, 'expected a command such as test.battery.start.quick'),
 })
 
 export const upsSetRequest = z.strictObject({
   ups: z.string().min(1),
-  variable: z.string().regex(/^[\w.-]{1,128}$/, 'a variable such as battery.charge.low is expected'),
+  variable: z.string().regex(/^[\w.-]{1,128}$/, 'expected a variable such as battery.charge.low'),
   value: z.string().max(256),
 })
 export const upsForceRequest = z.strictObject({ ups: z.string().min(1) })
 
 export const rehearsalResultSchema = z.object({
-  about: z.string().describe('the UPS, cluster or host'),
+  about: z.string().describe('the UPS, cluster or host that was checked'),
   result: z.enum(['ok', 'hint', 'failed']),
   sentence: z.string(),
 })
@@ -84,21 +84,21 @@ export const UPS_ROUTES = {
     method: 'POST',
     path: '/api/v1/ups/look',
     on: 'socket',
-    says: 'Polls every UPS now, for example after upsmon saw a change. Decisions depend only on the readings, not on this request.',
+    says: 'Polls every UPS now, for example after upsmon detects a change. Decisions depend only on the readings, not on this request.',
     answer: z.object({ ok: z.boolean() }),
   },
   rehearseUps: {
     method: 'POST',
     path: '/api/v1/ups/rehearse',
     on: 'socket',
-    says: 'Checks access to every UPS, API, shell and power device that the power failure plan needs, without changing anything.',
+    says: 'Checks access to every UPS, API, shell and power device that the shutdown plan needs, without changing anything.',
     answer: z.object({ parts: z.array(rehearsalResultSchema) }),
   },
   upsCommands: {
     method: 'GET',
     path: '/api/v1/ups/commands',
     on: 'socket',
-    says: 'The instant commands of a UPS.',
+    says: 'Lists the NUT instant commands that a UPS supports.',
     query: upsCommandsQuery,
     answer: upsCommandResponse.extend({ commands: z.array(z.string()) }),
     noWith: 409,
@@ -107,7 +107,7 @@ export const UPS_ROUTES = {
     method: 'POST',
     path: '/api/v1/ups/command',
     on: 'socket',
-    says: 'Runs a command on a UPS, such as a test of its battery, and waits until its driver has accepted it.',
+    says: 'Runs a command on a UPS, such as a battery test, and waits for the UPS driver to accept it.',
     body: upsCommandRequest,
     answer: upsCommandResponse,
     noWith: 409,
@@ -116,7 +116,7 @@ export const UPS_ROUTES = {
     method: 'POST',
     path: '/api/v1/ups/set',
     on: 'socket',
-    says: 'Sets a variable of a UPS, and waits until its driver has accepted it.',
+    says: 'Sets a UPS variable and waits for the UPS driver to accept the value.',
     body: upsSetRequest,
     answer: upsCommandResponse,
     noWith: 409,
@@ -125,7 +125,7 @@ export const UPS_ROUTES = {
     method: 'POST',
     path: '/api/v1/ups/fsd',
     on: 'socket',
-    says: 'Sets the forced shutdown (FSD) flag of a UPS in upsd. Every system that monitors the UPS shuts down now, even on mains.',
+    says: 'Sets the forced shutdown (FSD) flag of a UPS in upsd. Every system that monitors the UPS will shut down immediately, even on mains power.',
     body: upsForceRequest,
     answer: upsCommandResponse,
     noWith: 409,

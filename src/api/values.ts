@@ -1,6 +1,6 @@
 import { z } from 'zod'
 
-export const isoTimestampSchema = z.iso.datetime().describe('a point in time, UTC')
+export const isoTimestampSchema = z.iso.datetime().describe('a timestamp in UTC')
 
 /**
  * A time in the past. `at` is for display. `agoMs` comes from the monotonic clock, so it stays correct if the wall
@@ -8,13 +8,13 @@ export const isoTimestampSchema = z.iso.datetime().describe('a point in time, UT
  */
 export const pastTimeSchema = z.object({
   at: isoTimestampSchema,
-  agoMs: z.number().describe('milliseconds since then'),
+  agoMs: z.number().describe('milliseconds elapsed since `at`'),
 })
 export type PastTime = z.infer<typeof pastTimeSchema>
 
 export const futureTimeSchema = z.object({
   at: isoTimestampSchema,
-  inMs: z.number().describe('milliseconds until then; negative if overdue'),
+  inMs: z.number().describe('milliseconds remaining until `at`; negative if overdue'),
 })
 export type FutureTime = z.infer<typeof futureTimeSchema>
 
@@ -24,10 +24,10 @@ export type FutureTime = z.infer<typeof futureTimeSchema>
  */
 export const callerNameSchema = z
   .string()
-  .regex(/^[\w.:@-]{1,64}$/, 'letters, digits and . : @ _ - are expected, at most 64')
+  .regex(/^[\w.:@-]{1,64}$/, 'expected 1 to 64 letters, digits or the characters . : @ _ -')
 
 const ONE_LINE = /^\P{Cc}*$/u
-const ONE_LINE_EXPECTED = 'one line of text is expected'
+const ONE_LINE_EXPECTED = 'expected a single line of text'
 
 /**
  * Returns a schema for one line of text. Control characters are rejected, because they would end up in tables and logs.
@@ -43,6 +43,6 @@ export const durationMsSchema = z
 
 export const siteProblemSchema = z.object({
   severity: z.enum(['critical', 'warning']),
-  sentence: z.string().describe('a message that starts with the problem'),
+  sentence: z.string().describe('a description of the problem'),
 })
 export type SiteProblem = z.infer<typeof siteProblemSchema>

@@ -6,22 +6,31 @@ const severity = z.enum(WHAT_IF_SEVERITIES)
 
 export const whatIf = z.object({
   host: z.string(),
-  severity: severity.describe('that of the worst line'),
-  summary: z.string().describe('one line for a list of hosts'),
+  severity: severity.describe('the highest severity in `lines`'),
+  summary: z.string().describe('a one-line summary for use in host lists'),
   lines: z.array(z.object({ topic: z.enum(WHAT_IF_TOPICS), severity, sentence: z.string() })),
-  unseen: z.array(z.string()).describe('what the prediction could not see'),
+  unseen: z.array(z.string()).describe('information that was unavailable for the prediction'),
   recovery: z.object({
     outcome: z.enum(RECOVERY_OUTCOMES),
-    noticeMs: z.number().describe('from the failure until the host counts as down'),
+    noticeMs: z.number().describe('the time from the failure until the host is considered down'),
     backMs: z
       .number()
       .optional()
-      .describe('from the failure until the host is back, if nothing holds up its power cycle'),
-    isMeasured: z.boolean().describe('whether the time to boot was measured; otherwise it is the configured limit'),
+      .describe(
+        'the time from the failure until the host is back online, assuming that nothing delays the power cycle',
+      ),
+    isMeasured: z
+      .boolean()
+      .describe('true if the boot time was measured, false if the configured limit was used instead'),
     outlets: z.array(z.string()),
-    holds: z.array(z.object({ code: z.string(), sentence: z.string() })).describe('the guards that would object'),
+    holds: z
+      .array(z.object({ code: z.string(), sentence: z.string() }))
+      .describe('the safety guards that would block the power cycle'),
   }),
-  quorum: z.enum(['holds', 'lost', 'unknown']).optional().describe('absent unless the host is one of several nodes'),
+  quorum: z
+    .enum(['holds', 'lost', 'unknown'])
+    .optional()
+    .describe('whether the cluster would keep quorum; omitted unless the host is part of a multi-node cluster'),
   ceph: z.enum(['writable', 'blocked', 'unknown']).optional(),
   guests: z.array(
     z.object({
@@ -29,10 +38,12 @@ export const whatIf = z.object({
       name: z.string(),
       outcome: z
         .enum(GUEST_OUTCOMES)
-        .describe('without HA, a guest `waits` for its node, or `stays-off` because it does not start at boot'),
-      target: z.string().optional().describe('the node on which HA starts it, if that can be predicted'),
+        .describe(
+          'what would happen to the guest; without HA, this is `waits` (down until its node is back) or `stays-off` (not set to start at boot)',
+        ),
+      target: z.string().optional().describe('the node on which HA would start the guest, if that can be predicted'),
       reason: z.string().optional(),
-      replicaAgeMs: z.number().optional().describe('the age of the replica from which it starts'),
+      replicaAgeMs: z.number().optional().describe('the age of the replica from which the guest would start'),
     }),
   ),
 })
@@ -42,7 +53,9 @@ export const whatIfQuery = z.strictObject({
   fresh: z
     .enum(['true', 'false'])
     .optional()
-    .describe('read the HA rules, bridges and guest configurations again, instead of using the last poll'),
+    .describe(
+      'read the HA rules, bridges and guest configurations again, instead of using the data from the last poll',
+    ),
 })
 
 /** Like the audit, these routes reveal weak points, so they are not part of the public read-only API. */
@@ -51,7 +64,7 @@ export const WHAT_IF_ROUTES = {
     method: 'GET',
     path: '/api/v1/what-if',
     on: 'socket',
-    says: 'Predicts what would happen if each host failed now, the worst first. Nothing is changed.',
+    says: 'Predicts what would happen if each host failed now, with the most severe results first. Nothing is changed.',
     query: whatIfQuery,
     answer: z.object({ hosts: z.array(whatIf) }),
   },

@@ -64,7 +64,9 @@ test('a few breadcrumbs are processed at startup, oldest first, and unreadable o
   expect(owed.hasPendingOutlets('strip')).toBe(false)
   await owed.run()
   expect(events).toEqual([])
-  expect(notes).toEqual([expect.stringMatching(/^1 breadcrumb cannot be read: odd\.json\. An outlet .* Check that/)])
+  expect(notes).toEqual([
+    expect.stringMatching(/^1 outlet recovery file cannot be read: odd\.json\. An outlet .* Check that/),
+  ])
 })
 
 test('thousands of breadcrumbs are processed in batches after startup, configured outlets first and then by age', async () => {
@@ -84,7 +86,7 @@ test('thousands of breadcrumbs are processed in batches after startup, configure
   expect(sleeps()).toBeGreaterThan(100)
   expect(notes).toHaveLength(1)
   expect(notes[0]).toMatch(
-    /^200 breadcrumbs .* and 192 more\. .* 1333 outlets whose device is no longer configured: .* and 1325 more\./,
+    /^200 outlet recovery files .* and 192 more\. .* 1333 outlets whose device is no longer configured: .* and 1325 more\./,
   )
   expect(notes[0]?.length).toBeLessThan(1_500)
 })

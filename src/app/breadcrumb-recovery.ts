@@ -151,15 +151,15 @@ export class BreadcrumbRecovery {
   #reportUnrecoverable(unreadable: readonly string[], orphans: readonly string[]): void {
     const sentences: string[] = []
     if (unreadable.length > 0) {
-      const count = unreadable.length === 1 ? '1 breadcrumb' : `${unreadable.length} breadcrumbs`
+      const count = unreadable.length === 1 ? '1 outlet recovery file' : `${unreadable.length} outlet recovery files`
       sentences.push(
-        `${count} cannot be read: ${abbreviateList(unreadable)}. An outlet that the watchdog turned off may still be off. Check that everything that should be on is on, then remove the unreadable files from ${this.#parts.breadcrumbs.folder}.`,
+        `${count} cannot be read: ${abbreviateList(unreadable)}. An outlet that the watchdog turned off may still be off. Check that all your equipment has power, then remove the unreadable files from ${this.#parts.breadcrumbs.folder}.`,
       )
     }
     if (orphans.length > 0) {
       const count = orphans.length === 1 ? '1 outlet' : `${orphans.length} outlets`
       sentences.push(
-        `The watchdog turned off ${count} whose device is no longer configured: ${abbreviateList(orphans)}. Restore power by hand, then remove the files that record those outlets from ${this.#parts.breadcrumbs.folder}.`,
+        `The watchdog turned off ${count} whose device is no longer configured: ${abbreviateList(orphans)}. Restore power manually, then remove the corresponding files from ${this.#parts.breadcrumbs.folder}.`,
       )
     }
     if (sentences.length > 0) this.#parts.note('breadcrumb-orphaned', sentences.join(' '))

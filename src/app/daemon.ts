@@ -275,7 +275,7 @@ export class RunningDaemon implements Daemon {
   }
 
   get #alerts(): AlertService {
-    if (this.#alertService === undefined) throw new TypeError('the alert service is used before `loaded`')
+    if (this.#alertService === undefined) throw new TypeError('the alert service was used before `loaded` resolved')
     return this.#alertService
   }
 

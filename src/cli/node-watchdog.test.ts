@@ -69,11 +69,11 @@ describe('node-watchdog', () => {
   it('node-watchdog disarm --for and arm print each step', async () => {
     const { code, out, err } = await command('node-watchdog', 'disarm', 'pve1', '--for', '30d', '--yes')
     expect(code).toBe(0)
-    expect(err).toContain('will be disarmed for the whole cluster of pve1')
+    expect(err).toContain('will be disarmed for the whole cluster that pve1 belongs to')
     await expect(steps(out)).toMatchFileSnapshot(golden('node-watchdog-disarm'))
     expect(ha.armed).toBe('disarmed')
     const status = await command('node-watchdog', 'status', 'pve1')
-    expect(status.out).toMatch(/requested +disarmed, armed again in 29 d \d+ h, requested by cli:anna, done\./)
+    expect(status.out).toMatch(/requested +disarmed, will be re-armed in 29 d \d+ h, requested by cli:anna, done\./)
     const armed = await command('node-watchdog', 'arm', 'pve1')
     expect(armed).toMatchObject({ code: 0, err: '' })
     expect(steps(armed.out)).toContain('pve1: HA in cluster home is armed again.')

@@ -39,11 +39,13 @@ test('without an `updates` section, every updates command explains how to add it
 
 test('updates plan lists each host and guest, and fails if anything blocks the update', async () => {
   const { daemon, updates } = await open(new UpdatingDaemon({ updates: { canary: { host: 'pve2' } } }))
-  expect(await updates('plan')).toEqual(says('ok', /^An update of 3 hosts.*pve2 \(canary\).*gpu.*reboot pve2.*pve1: /s))
+  expect(await updates('plan')).toEqual(
+    says('ok', /^An update of 3 hosts.*pve2 \(updated first\).*gpu.*reboot pve2.*pve1: /s),
+  )
   expect(JSON.parse((await updates('plan', '--json')).text)).toEqual(daemon.night.plan())
   daemon.night.alerts = ['Disk\u001b[2JFull']
   const against = await updates('plan', '--only', 'pve3', '--packages')
-  expect(against).toEqual(says('no', /^1 problem blocks.*Disk.* -> /s))
+  expect(against).toEqual(says('no', /^1 problem is blocking.*Disk.* -> /s))
   expect(against.text).not.toContain('\u001b')
 })
 

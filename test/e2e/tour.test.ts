@@ -12,7 +12,7 @@ const RED = `${ESCAPE}[31m`
 
 /** Returns the lines of the story and its summary, without the times that differ from run to run. */
 function storyOf(text: string): string[] {
-  const [, story = ''] = /What happens.*\n([\s\S]*?healthy for 30 min\.)/.exec(text) ?? []
+  const [, story = ''] = /Timeline \(lab time.*\n([\s\S]*?healthy for 30 min\.)/.exec(text) ?? []
   return story
     .replaceAll(/\n {12}/g, ' ')
     .split('\n')

@@ -79,7 +79,7 @@ test('a reload that is still reading after 5 min is refused', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   const reading = readInChildProcess(file, {}, never)
   vi.advanceTimersByTime(300_000)
-  expect(await reading).toEqual({ ok: false, sentence: 'reading it took longer than 5 min and was aborted.' })
+  expect(await reading).toEqual({ ok: false, sentence: 'reading the configuration timed out after 5 min.' })
 })
 
 test('a reload reads with a heap of 1 GiB, and is refused if that process dies', async () => {

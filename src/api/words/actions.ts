@@ -38,24 +38,24 @@ function outletLabelSuffix({ label, alias }: Outlet): string {
 export function switchSentence(wanted: SwitchGoal, { untilMs, holdMs }: SwitchDurations, release: string): string {
   switch (wanted) {
     case 'on':
-      return 'It will be turned on.'
+      return 'Power will be turned on.'
     case 'off':
       return untilMs === 'release' || untilMs === undefined
-        ? `It will be turned off and stay off until ${release}.`
-        : `It will be turned off, and on again after ${durationText(untilMs)}.`
+        ? `Power will be turned off and stay off until ${release}.`
+        : `Power will be turned off, then back on after ${durationText(untilMs)}.`
     case 'cycle':
-      return `It will be turned off, kept off for ${holdMs === undefined ? 'the configured time' : durationText(holdMs)}, and turned on again.`
+      return `Power will be turned off, kept off for ${holdMs === undefined ? 'the configured time' : durationText(holdMs)}, and turned on again.`
     case 'verify':
-      return 'It will be turned off briefly and on again. The test passes if the host stops responding and then comes back.'
+      return 'Power will be turned off briefly, then back on. The test passes if the host stops responding and then comes back.'
   }
 }
 
 export function disarmWarning(node: string, forGood: boolean): string {
-  const whole = `If HA is in use, it will be disarmed for the whole cluster of ${node}. Until it is armed again, guests are not recovered when a node fails.`
+  const whole = `If HA is in use, it will be disarmed for the whole cluster that ${node} belongs to. Until HA is re-armed, guests will not be recovered if a node fails.`
   if (!forGood) return whole
-  return `${whole} In addition, watchdog-mux on ${node} will be stopped and masked: HA cannot run services on that node until it is armed again.`
+  return `${whole} In addition, watchdog-mux on ${node} will be stopped and masked: that node cannot run HA services until it is re-armed.`
 }
 
 export function forcedShutdownWarning(ups: string): string {
-  return `Everything on UPS ${ups} will be shut down now, even on mains, by the watchdog and by every upsmon that monitors the UPS. The primary upsmon may then cut the power. The forced shutdown flag stays set until upsd is restarted.`
+  return `Everything on UPS ${ups} will be shut down now, even on mains power, by the watchdog and by every upsmon that monitors the UPS. The primary upsmon may then cut the power. The forced shutdown flag stays set until upsd is restarted.`
 }

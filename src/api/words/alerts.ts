@@ -40,7 +40,7 @@ export function describeAlertStatus(alert: Alert): string {
 /** Describes the pending notification. A muted or acknowledged alert has none, and a separate sentence explains why. */
 function describePendingNotification({ notified, reminder, muted, acknowledged }: Alert): string[] {
   if (muted !== undefined || acknowledged !== undefined) return []
-  if (!notified) return ['nobody notified yet']
+  if (!notified) return ['no notification sent yet']
   return reminder === undefined ? [] : [`next reminder ${formatTimeUntil(reminder.inMs)}`]
 }
 
@@ -61,7 +61,7 @@ export function deliveryRemarks(delivery: Delivery): string {
     state === 'delivered' && delivered !== undefined ? `within ${durationText(created.agoMs - delivered.agoMs)}` : '',
     digest ? 'in the digest' : '',
     plain ? 'as plain text' : '',
-    state === 'queued' && due !== undefined ? `next try ${formatTimeUntil(due.inMs)}` : '',
+    state === 'queued' && due !== undefined ? `next attempt ${formatTimeUntil(due.inMs)}` : '',
     state === 'delivered' ? '' : describeDeliveryError(delivery),
   ]
   return parts.filter((part) => part !== '').join('; ')

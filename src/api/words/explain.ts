@@ -16,7 +16,7 @@ export function describeFailedRounds({ failures, failureThreshold, lastLife }: H
   const life =
     lastLife === undefined ? 'no sign of life seen yet' : `last sign of life ${durationText(lastLife.agoMs)} ago`
   if (failures === 0) return [life]
-  return [`${life}; no reply for ${count(failures, 'round')} (down after ${failureThreshold})`]
+  return [`${life}; no reply for ${count(failures, 'check')} (down after ${failureThreshold})`]
 }
 
 /** Describes the outlets, power cycles and lockout of a host. `between` separates the facts about one outlet. */
@@ -36,7 +36,8 @@ export function powerSentences({ host }: HostReport, between = '  '): string[] {
   const isProven = verified !== undefined || host.outlets.every((outlet) => proven.includes(outletName(outlet)))
   if (suspect !== undefined) lines.push(`the outlet mapping may be wrong: ${suspect.sentence}`)
   else if (verifying !== undefined) lines.push('a supervised power cycle is waiting for the host to respond')
-  else if (!isProven) lines.push(`not verified to power ${host.name}; test it with \`outlets verify ${host.name}\``)
+  else if (!isProven)
+    lines.push(`the outlet mapping of ${host.name} is not verified; test it with \`outlets verify ${host.name}\``)
   if (host.recoveryProof !== undefined) lines.push(`recovery ${describeRecoveryProof(host.recoveryProof)}`)
   return lines
 }

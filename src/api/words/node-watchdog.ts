@@ -25,7 +25,7 @@ function describeHaState({ armed, lrm, journal }: NodeWatchdogStatusResponse): s
       ? ''
       : `; its LRM is ${lrm.state}${lrm.watchdog === 'unknown' ? '' : `, watchdog ${lrm.watchdog}`}`
   const detail = journal?.crm === 'active' ? '; it opened the watchdog as the HA manager' : ''
-  return `${armed === 'unknown' ? 'unknown whether armed (before pve-ha-manager 5.1.3)' : armed}${local}${detail}`
+  return `${armed === 'unknown' ? 'armed state unknown (requires pve-ha-manager 5.1.3 or later)' : armed}${local}${detail}`
 }
 
 function describeDevice({ inside, journal }: NodeWatchdogStatusResponse): string {
@@ -44,17 +44,17 @@ function describeDevice({ inside, journal }: NodeWatchdogStatusResponse): string
     return `${name} (${facts.filter((each) => each !== undefined).join(', ')})`
   })
   const there = inside.deviceNode ? devices.join(', ') || '/dev/watchdog exists' : 'none'
-  if (!inside.root) return `${there}; only root can see which process holds it`
-  const holders = inside.holders.map(({ command, pid, device }) => `${command} (PID ${pid}) holds ${device}`)
-  return `${there}; ${holders.length === 0 ? 'no process holds it' : holders.join(', ')}`
+  if (!inside.root) return `${there}; only root can see which process has it open`
+  const holders = inside.holders.map(({ command, pid, device }) => `${command} (PID ${pid}) has ${device} open`)
+  return `${there}; ${holders.length === 0 ? 'no process has it open' : holders.join(', ')}`
 }
 
 function describeClients({ inside, journal }: NodeWatchdogStatusResponse): string {
   if (inside !== undefined)
-    return inside.marker ? 'connected: HA feeds the watchdog, and the node is reset if HA stops' : 'none'
+    return inside.marker ? 'connected: HA feeds the watchdog, and the node will be reset if HA stops' : 'none'
   if (journal === undefined) return 'not known'
   const active = journal.lrm === 'active' || journal.crm === 'active'
-  return active ? 'HA opened the watchdog (from its journal)' : 'none, according to its journal'
+  return active ? 'HA opened the watchdog, according to the journal' : 'none, according to the journal'
 }
 
 function describeSystemdUnits({ inside }: NodeWatchdogStatusResponse): string[] {
@@ -69,7 +69,7 @@ export function describeDisarmRequest({
   settled,
   note,
 }: NonNullable<NodeWatchdogStatusResponse['request']>): string {
-  const when = rearm === undefined ? (forGood ? 'permanently' : '') : `armed again ${formatTimeUntil(rearm.inMs)}`
+  const when = rearm === undefined ? (forGood ? 'permanently' : '') : `will be re-armed ${formatTimeUntil(rearm.inMs)}`
   const progressLabel = settled ? 'done' : 'in progress'
   const words = [goal, when, `requested by ${by}`, progressLabel].filter((each) => each !== '')
   return `${words.join(', ')}. ${note}`

@@ -16,7 +16,9 @@ export function outletRemarks(outlet: Outlet): string {
     outlet.protected ? 'protected' : '',
     outlet.overLimit ? `over its limit of ${outlet.maxWatts} W` : '',
     outlet.offByUs ? 'turned off by the watchdog, will be turned on again' : '',
-    outlet.deviceTimer === undefined ? '' : `its own timer turns it on ${formatTimeUntil(outlet.deviceTimer.inMs)}`,
+    outlet.deviceTimer === undefined
+      ? ''
+      : `the device’s timer will turn it on ${formatTimeUntil(outlet.deviceTimer.inMs)}`,
     outlet.offOnPurpose === undefined ? '' : `off at the request of ${outlet.offOnPurpose.by}`,
     outlet.offByPersonSince === undefined
       ? ''
@@ -26,7 +28,7 @@ export function outletRemarks(outlet: Outlet): string {
 }
 
 function describeOffCause({ tripped }: Outlet): string {
-  return tripped === undefined ? 'by hand' : `by its device (${tripped})`
+  return tripped === undefined ? 'by hand' : `by the power device (${tripped})`
 }
 
 export function deviceState({ reachable, lastError }: Device): string {
@@ -51,10 +53,10 @@ export function operationTitle(operation: Operation): string {
 
 /** Describes the current step of a power operation in a few words, for a progress line that is redrawn often. */
 export function describeOperationStep(operation: Operation): string {
-  if (operation.barrier === 'checking') return 'checking once more before anything is switched'
+  if (operation.barrier === 'checking') return 'running final checks before switching'
   if (operation.barrier === 'all-off') return 'turning off'
   if (operation.barrier === 'holding')
-    return operation.holdEnds === undefined ? 'off' : `off, on ${formatTimeUntil(operation.holdEnds.inMs)}`
+    return operation.holdEnds === undefined ? 'off' : `off, back on ${formatTimeUntil(operation.holdEnds.inMs)}`
   if (operation.barrier === 'stuck') return 'failed to turn on, retrying'
   return 'turning on'
 }
@@ -82,7 +84,7 @@ export const DEFAULT_REASON = 'by hand'
 function describePowerRequest({ goal, purpose, by, ends, reason }: PowerRequest): string {
   const reasonSuffix = reason === '' || reason === DEFAULT_REASON ? '' : `: ${reason}`
   // The end time is omitted, because the power failure plan keeps renewing its requests.
-  if (purpose === 'ups') return `${goal === 'hands-off' ? 'controlled' : goal} by the power failure plan${reasonSuffix}`
+  if (purpose === 'ups') return `${goal === 'hands-off' ? 'controlled' : goal} by the shutdown plan${reasonSuffix}`
   if (purpose === 'update' && goal === 'hands-off' && reason.endsWith(' test'))
     return `out of service for ${reason} (requested by ${by})`
   const what = goal === 'hands-off' ? (PAUSE_LABELS_BY_PURPOSE[purpose] ?? purpose) : goal

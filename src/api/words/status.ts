@@ -4,8 +4,8 @@ import { count, durationText, formatTimeUntil } from './format.ts'
 import { outletName, outletRemarks } from './power.ts'
 
 export function healthySentence(hosts: readonly Host[], hasLooked: boolean): string {
-  if (hosts.length === 0) return 'No host is watched.'
-  if (!hasLooked) return 'Waiting for the results of the first probe round.'
+  if (hosts.length === 0) return 'No hosts are being monitored.'
+  if (!hasLooked) return 'Waiting for the first probe results.'
   return hosts.length === 1 ? `${hosts[0]?.name} is up.` : `All ${hosts.length} hosts are up.`
 }
 
@@ -13,7 +13,8 @@ export function dryRunNotice({ mode, dryRunForced, configuration }: Status): str
   if (mode === 'act') return []
   const how =
     configuration === 'environment' ? 'set MODE=act' : `run \`setup act\`, or set mode: act in ${configuration}`
-  const why = dryRunForced === undefined ? `To enable them, ${how}.` : `${dryRunForced} \`resume\` ends this.`
+  const why =
+    dryRunForced === undefined ? `To enable them, ${how}.` : `${dryRunForced} Run \`resume\` to leave dry-run mode.`
   return [`DRY RUN: power cycles are only reported, not carried out. ${why}`]
 }
 
@@ -75,15 +76,16 @@ export function hostSortRank(host: Host, remarks: readonly string[] = []): numbe
 
 export function deliveryProblems({ channels, failing, away = [], queued, dead, drill }: AlertingSummary): string[] {
   return [
-    ...(channels === 0 ? ['nobody is notified, since no channel is configured'] : []),
+    ...(channels === 0 ? ['no notification channel is configured'] : []),
     ...failing.map(({ channel, since }) => `channel ${channel} has been failing for ${durationText(since.agoMs)}`),
     ...away.map(
-      ({ channel, server, since }) => `${server} of ${channel} has been unreachable for ${durationText(since.agoMs)}`,
+      ({ channel, server, since }) =>
+        `server ${server} of channel ${channel} has been unreachable for ${durationText(since.agoMs)}`,
     ),
     ...(queued === 0 || failing.length === 0
       ? []
       : [`${count(queued, 'message')} ${queued === 1 ? 'is waiting' : 'are waiting'}`]),
-    ...(dead === 0 ? [] : [`${count(dead, 'message')} never arrived (\`alerts dead\`)`]),
+    ...(dead === 0 ? [] : [`${count(dead, 'message')} could not be delivered (see \`alerts dead\`)`]),
     ...(drill?.ok === false ? [`the last drill, ${durationText(drill.started.agoMs)} ago, FAILED`] : []),
   ]
 }

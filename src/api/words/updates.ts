@@ -18,7 +18,7 @@ export const RUN_TONES: Record<UpdateRunResponse['state'], Tone> = {
 }
 
 export function scheduleSentence({ automatic, windows, opens }: NonNullable<Updates['schedule']>): string {
-  const how = automatic ? 'Updates start automatically' : 'Updates are started by hand'
+  const how = automatic ? 'Updates start automatically' : 'Updates are started manually'
   if (windows.length === 0) return `${how}.`
   const when = opens === undefined ? 'A window is open now.' : `The next window opens in ${formatEstimate(opens.inMs)}.`
   return `${how}, and run ${list(windows)}. ${when}`
@@ -111,10 +111,10 @@ export function planVerdict(plan: UpdatePlan): { readonly tone: Tone; readonly s
   const { hosts, startsInMs, takesMs, securityOnly } = plan
   const against = objectionCount(plan)
   if (against > 0)
-    return { tone: 'critical', sentence: `${count(against, 'problem blocks', 'problems block')} an update now.` }
+    return { tone: 'critical', sentence: `${count(against, 'problem is', 'problems are')} blocking the update.` }
   const due = hosts.filter(({ steps }) => steps.length > 0).length
   if (due === 0) return { tone: 'ok', sentence: `No ${securityOnly ? 'security ' : ''}updates are due.` }
-  const when = startsInMs > 0 ? `when the window opens in ${formatEstimate(startsInMs)}` : 'at once'
+  const when = startsInMs > 0 ? `when the window opens in ${formatEstimate(startsInMs)}` : 'immediately'
   const what = `${securityOnly ? 'A security' : 'An'} update of ${count(due, 'host')}`
   return {
     tone: 'ok',
@@ -133,7 +133,7 @@ export function describePlannedHost({
   rebootReasons,
   takesMs,
 }: PlannedHost): string {
-  const name = `${host}${runsWatchdog ? ' (runs the watchdog)' : canary ? ' (canary)' : ''}`
+  const name = `${host}${runsWatchdog ? ' (runs the watchdog)' : canary ? ' (updated first)' : ''}`
   if (packages === undefined) return `${name}: could not be checked`
   const work = describeHostUpdateWork(packages.length, rebootReasons)
   if (work.length === 0) return `${name}: up to date`

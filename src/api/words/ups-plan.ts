@@ -3,10 +3,10 @@ import type { Forecast, ForecastCluster, ForecastTimelineEntry } from '../../cor
 import type { StagePolicy } from '../../core/state/ups-policy.ts'
 import { sanitizeLine } from '../../core/visible.ts'
 
-export const FORECAST_UNFINISHED = 'In this forecast, the power failure is still not over after a day.'
+export const FORECAST_UNFINISHED = 'The forecast stops after one day, with the power failure still in progress.'
 
 export function planTitle(forecast: Forecast): string {
-  const what = forecast.isLive ? 'How the power failure continues' : 'If mains failed now'
+  const what = forecast.isLive ? 'Forecast for the current power failure' : 'If mains failed now'
   const dry = forecast.mode === 'dry-run' ? ' (dry-run: this would only be reported)' : ''
   return `${what}${dry}`
 }

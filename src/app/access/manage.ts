@@ -54,7 +54,10 @@ function addAccount(directory: string, account: Omit<Account, 'createdMs'>): Sto
   if (refused !== undefined) return refused
   const added = withAccounts(directory, (store) => store.add({ ...account, createdMs: Date.now() }))
   if (!added.ok || added.value) return added
-  return failure('exists', `A ${kind} called ${name} already exists: choose another name, or remove it first.`)
+  return failure(
+    'exists',
+    `A ${kind} called ${name} already exists. Choose another name, or remove the existing ${kind} first.`,
+  )
 }
 
 function noSuchAccount(kind: AccountKind, name: string) {
@@ -70,7 +73,7 @@ function checkName(name: string) {
   if (ACCOUNT_NAME.test(name)) return undefined
   return failure(
     'invalid',
-    'A name must start with a letter or digit, and may have up to 48 letters (a to z), digits and the characters . @ _ -',
+    'A name must start with a letter or digit, be at most 48 characters long, and contain only letters (a to z), digits and the characters . @ _ -',
   )
 }
 

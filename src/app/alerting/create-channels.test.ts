@@ -37,7 +37,7 @@ describe('a channel written as one URL', () => {
   })
 
   it.each([
-    ['nonsense-hunter2', 'the URL of the channel is not a valid URL'],
+    ['nonsense-hunter2', 'the channel URL is not a valid URL'],
     ['gopher://hunter2', 'has an unknown scheme'],
     ['ntfy://', ''],
     ['telegram://hunter2@telegram', ''],

@@ -28,6 +28,6 @@ export function observationToInput({ code, sentence, channel }: AlertObservation
 
 /** Returns the input that resolves the dead-letter alert of a channel. */
 export function deadLettersClearedInput(channel: string): Input {
-  const sentence = `${channel} has no dead letters left.`
+  const sentence = `${channel} has no undelivered messages left.`
   return { kind: 'observed', name: 'WatchdogDeadLetters', subject: channel, holds: false, sentence }
 }

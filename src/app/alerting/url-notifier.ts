@@ -15,13 +15,13 @@ export function driverOfUrl(secret: Revealable): Result<{ driver: ChannelDriver;
     if (!(error instanceof SecretMissing)) throw error
     return failure('secret-missing', error.message)
   }
-  if (!URL.canParse(text)) return failure('rejected', 'the URL of the channel is not a valid URL')
+  if (!URL.canParse(text)) return failure('rejected', 'the channel URL is not a valid URL')
   const url = new URL(text)
   const scheme = url.protocol.slice(0, -1)
   const driver = Object.values(REGISTRIES.channels).find(({ schemes }) => schemes.includes(scheme))
   if (driver?.fromUrl === undefined) {
     const known = Object.values(REGISTRIES.channels).flatMap(({ schemes }) => schemes)
-    return failure('rejected', `the URL of the channel has an unknown scheme; use one of: ${known.join(', ')}`)
+    return failure('rejected', `the channel URL has an unknown scheme; use one of: ${known.join(', ')}`)
   }
   return { ok: true, driver, url }
 }
@@ -99,6 +99,6 @@ function parseChannelUrl(secret: Revealable): Result<{ driver: ChannelDriver; se
   const found = driverOfUrl(secret)
   if (!found.ok) return found
   const read = found.driver.fromUrl?.(found.url)
-  if (read?.ok !== true) return failure('rejected', read?.sentence ?? 'the URL of the channel cannot be used')
+  if (read?.ok !== true) return failure('rejected', read?.sentence ?? 'the channel URL cannot be used')
   return { ok: true, driver: found.driver, settings: read.settings }
 }

@@ -10,7 +10,7 @@ const READ_ERROR_MESSAGES: Readonly<Record<string, string>> = {
   ENOENT: 'there is no such file',
   EACCES: 'this user is not allowed to read it (it contains no secrets, so you can run `sudo chmod a+r` on it)',
   EISDIR: 'it is a folder',
-  ENOTDIR: 'a part of its path is not a folder',
+  ENOTDIR: 'part of its path is not a folder',
   ELOOP: 'it is a symbolic link to itself',
   ETIMEDOUT: `it is a pipe, and reading from it timed out after ${durationText(PIPE_READ_TIMEOUT_MS)}`,
 }

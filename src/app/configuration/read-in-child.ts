@@ -51,7 +51,7 @@ export function readInChildProcess(
     stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
   })
   const late = setTimeout(() => {
-    refuse(`reading it took longer than ${durationText(MAX_READ_MS)} and was aborted.`)
+    refuse(`reading the configuration timed out after ${durationText(MAX_READ_MS)}.`)
   }, MAX_READ_MS)
   const stopped = () => refuse('the watchdog is stopping.')
   signal.addEventListener('abort', stopped, { once: true })
@@ -60,9 +60,9 @@ export function readInChildProcess(
     Object.assign(env, answer.addedEnv)
     resolve(decodeReply(answer))
   })
-  child.on('error', ({ message }) => refuse(`it could not be read in a separate process (${message}).`))
+  child.on('error', ({ message }) => refuse(`could not read the configuration in a separate process (${message}).`))
   child.on('exit', () =>
-    refuse(`reading it took more than ${MAX_HEAP_MIB} MiB of memory, or the reading process was killed.`),
+    refuse(`the process reading the configuration was killed or needed more than ${MAX_HEAP_MIB} MiB of memory.`),
   )
   return promise.finally(() => {
     clearTimeout(late)

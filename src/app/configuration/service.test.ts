@@ -24,9 +24,9 @@ EMPTY=
 })
 
 it.each([
-  ['UTF-16', Buffer.from('\uFEFFA=1\r\n', 'utf16le'), 'all of it, since it is in UTF-16'],
-  ['a code page', Buffer.from('A=1\nB=\xfc\n', 'latin1'), 'since line 2 contains a character'],
-  ['a mark before the first assignment', Buffer.from('\uFEFFA=1\n'), 'its first line'],
+  ['UTF-16', Buffer.from('\uFEFFA=1\r\n', 'utf16le'), 'the whole file because it is encoded in UTF-16'],
+  ['a code page', Buffer.from('A=1\nB=\xfc\n', 'latin1'), 'because line 2 contains a character'],
+  ['a mark before the first assignment', Buffer.from('\uFEFFA=1\n'), 'the first line'],
   ['a mark before a comment', Buffer.from('\uFEFF# a\nA=1\n'), undefined],
   ['a code page in a comment', Buffer.from('# \xfc\nA=1\n', 'latin1'), undefined],
 ])('the parts of an environment file that systemd ignores are detected: %s', (_, bytes, words) => {

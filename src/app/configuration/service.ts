@@ -47,17 +47,17 @@ export function environmentFileProblem(): { readonly file: string; readonly word
  * invalid UTF-8 character makes it ignore the whole file.
  */
 export function ignoredBySystemd(bytes: Uint8Array): string | undefined {
-  if (bytes.includes(0)) return 'all of it, since it is in UTF-16'
+  if (bytes.includes(0)) return 'the whole file because it is encoded in UTF-16'
   if (!isUtf8(bytes)) {
     const lines = Buffer.from(bytes)
       .toString('latin1')
       .split(/\r\n?|\n/)
     const odd = lines.findIndex((line) => /^\s*[^#;\s]/.test(line) && !isUtf8(Buffer.from(line, 'latin1')))
-    if (odd >= 0) return `all of it, since line ${odd + 1} contains a character that is not UTF-8`
+    if (odd >= 0) return `the whole file because line ${odd + 1} contains a character that is not UTF-8`
   }
   const isMarked = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf
   return isMarked && /^\s*\w+\s*=/.test(decodeText(bytes))
-    ? 'its first line, since it starts with a byte order mark'
+    ? 'the first line because it starts with a byte order mark'
     : undefined
 }
 

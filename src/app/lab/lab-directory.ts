@@ -133,7 +133,7 @@ function distrustReason(found: Stats, isSocket: boolean): string | undefined {
 
 function distrustMessage(directory: string, path: string, trouble: string): string {
   const where = path === directory ? directory : `${path} in the lab's folder`
-  return `${where} cannot be trusted: ${trouble}. It is ignored.`
+  return `${where} cannot be trusted: ${trouble}. It will be ignored.`
 }
 
 /** Returns an error message if the lab directory is a symbolic link or belongs to another user. */

@@ -243,7 +243,7 @@ const SUGGESTED_COMMANDS = [
   ['lab strip offline', 'disconnect the power strip; undo with lab strip online'],
   ['cluster', 'show nodes, quorum, HA and guests; then try lab partition pve1'],
   ['lab guest app3 stop', 'stop a guest; also try lab storage nas full, lab qdevice down, lab backup fail'],
-  ['lab disk fail', 'let a disk of a ZFS mirror die; also try lab guest web1 freeze'],
+  ['lab disk fail', 'fail a disk in a ZFS mirror; also try lab guest web1 freeze'],
   ['lab mains off', 'start a power failure; see ups status and ups plan; end it with lab mains on'],
   ['updates run', 'update the nodes one by one; try updates plan or lab hang-reboot pve2 first'],
   ['outlets verify pve2 --drain', 'test the recovery of a host; try lab swap-plug pve2 first'],
@@ -272,7 +272,7 @@ function printIntroduction(site: LabSession, started: StartedDaemon, narrator: N
   )
   narrator.printColumns([
     ...hosts.map(({ name, address, httpsPort }): LabelledRow => {
-      const remark = name === 'nas' ? ' (protected, only watched)' : ''
+      const remark = name === 'nas' ? ' (protected, monitored only)' : ''
       return [name, `https://${address}:${httpsPort} outlet ${outletKey(outletRefOf(lab, name))}${remark}`]
     }),
     ...lab.world.strips.map(({ name, outlets }): LabelledRow => {
@@ -289,9 +289,9 @@ function printIntroduction(site: LabSession, started: StartedDaemon, narrator: N
       ]
     }),
     ['gateway', `${gateway.address}:${gateway.port}, the reference target`],
-    ['discord', `${channel.address}, where alerts arrive`],
+    ['discord', `${channel.address}, receives the alerts`],
     ['metrics', tcp.ok ? `http://127.0.0.1:${tcp.port}/metrics` : `none: ${tcp.sentence}`],
   ])
   printStatusPageLogin(site, started, narrator)
-  narrator.printHeading('What happens (in minutes and seconds of lab time)')
+  narrator.printHeading('Timeline (lab time, in minutes and seconds)')
 }

@@ -146,7 +146,7 @@ describe('rendering of alerts', () => {
         paint,
       )
     })
-    expect(briefs[0]).toContain('b:9093 of am has been unreachable for 5 min')
+    expect(briefs[0]).toContain('server b:9093 of channel am has been unreachable for 5 min')
     expect(briefs[1]).toContain('channel am has been failing for 1 h')
     expect(briefs[1]).not.toContain('b:9093')
   })

@@ -78,7 +78,7 @@ export function operationLines(operation: Operation, { paint, columns }: Canvas)
       leg.attempts > 1 ? `try ${leg.attempts}` : '',
       leg.deviceTimer === undefined
         ? ''
-        : `its own timer turns it on ${formatTimeUntil(leg.deviceTimer.inMs)} at the latest`,
+        : `the device’s timer will turn it on ${formatTimeUntil(leg.deviceTimer.inMs)} at the latest`,
       leg.lastError === undefined ? '' : paint('red', leg.lastError.sentence),
     ]
     lines.push(`  ${parts.filter((part) => part !== '').join('  ')}`)

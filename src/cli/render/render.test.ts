@@ -164,7 +164,7 @@ describe('rendering of status and explain', () => {
     const record = { host: 'pve1', cycleTimes: [], provenOutlets: ['strip/0'] }
     const explained = (hosts: typeof state.hosts) =>
       renderExplanation(hostReportOf(daemonWith({ ...state, hosts }), 'pve1')!, bare)
-    expect(explained({})).toContain('not verified to power pve1')
+    expect(explained({})).toContain('the outlet mapping of pve1 is not verified')
     expect(explained({ pve1: record })).not.toContain('not verified')
   })
 
@@ -193,9 +193,7 @@ describe('rendering of status and explain', () => {
   })
 
   it('status warns if nobody is notified, and omits alerts if alerting is unavailable', () => {
-    expect(statusText(healthySiteState(), {})).toContain(
-      'Alerts: none; nobody is notified, since no channel is configured.',
-    )
+    expect(statusText(healthySiteState(), {})).toContain('Alerts: none; no notification channel is configured.')
     const daemon = daemonWith(healthySiteState())
     daemon.alerting = undefined
     const text = renderStatus(statusSchema.parse(statusOf(daemon, [])), bare)
@@ -214,7 +212,7 @@ describe('rendering of status and explain', () => {
     const forced = healthySiteState({
       meta: { meta: { key: 'meta', epoch: 1, nextId: 1, forcedDryRun: 'The state was lost.' } },
     })
-    expect(statusText(forced)).toMatch(/\nDRY RUN: .* The state was lost\. `resume` ends this\./)
+    expect(statusText(forced)).toMatch(/\nDRY RUN: .* The state was lost\. Run `resume` to leave dry-run mode\./)
     expect(statusText(healthySiteState())).not.toContain('DRY RUN')
   })
 

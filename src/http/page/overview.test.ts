@@ -56,7 +56,7 @@ test.each<[string, Partial<FakeDaemon>, string, string]>([
     'the first round',
     { current: healthySiteState({ hostsNow: {} }), wrong: { ready: false } },
     'unknown',
-    'Waiting for the results of the first probe round.',
+    'Waiting for the first probe results.',
   ],
 ])('the headline for %s has the right tone and text', async (_, situation, tone, sentence) => {
   expect((await look(situation)).headline).toMatchObject({ tone, sentence })
@@ -136,7 +136,7 @@ test('a failing channel, a missing channel and broken alerting are each reported
   expect((await look({ alerting: alertingWithProblems() })).undelivered[0]?.sentence).toMatch(
     /^Channel \S+ has been failing for/,
   )
-  expect((await look()).undelivered[0]?.sentence).toBe('Nobody is notified, since no channel is configured.')
+  expect((await look()).undelivered[0]?.sentence).toBe('No notification channel is configured.')
   const alerting = new FakeAlerting()
   alerting.status = () => {
     throw new Error('broken')

@@ -14,7 +14,7 @@ test('concurrent requests share one forecast, and a power failure triggers a new
   expect(one.ok && one.plan.timeline.map(({ sentence }) => sentence).join()).toContain('Stage secondaries begins')
   site.world.mains(false)
   site.run(2 * MINUTE)
-  expect(await forecast()).toMatchObject({ plan: { title: 'How the power failure continues' } })
+  expect(await forecast()).toMatchObject({ plan: { title: 'Forecast for the current power failure' } })
 })
 
 test('a forecast is cancelled when it takes too long, or when the watchdog stops', async ({ onTestFinished }) => {
