@@ -125,7 +125,7 @@ describe('history', () => {
   })
 
   it.each([
-    [['history', 'cpu', '--at', 'soon'], /^--at soon: a time such as 2h \(ago\), 15:00/],
+    [['history', 'cpu', '--at', 'soon'], /^--at soon: expected a time such as 2h \(ago\), 15:00/],
     [['history', 'cpu', '--at', 'now', '--from', '-2h'], /cannot be combined with/],
     [['history', 'cpu', '--from', '2999-01-01'], /is in the future/],
     [['history', 'cpu', '--from', '-1h', '--to', '-2h'], /--from must be before --to/],

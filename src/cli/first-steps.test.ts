@@ -143,9 +143,9 @@ describe('config', () => {
     const { code, out } = await run(['config', 'check', '--devices', file], withPassword)
     expect(code).toBe(0)
     expect(out).toMatch(
-      /^risk: Outlet strip\/1 is called “socket 1” on the device but is configured for socket-0; .*count from 0/m,
+      /^risk: Outlet strip\/1 is called “socket 1” on the device but is configured for socket-0; .*numbered from 0/m,
     )
-    expect(out).toMatch(/^risk: There is no outlet strip\/6, which is configured for socket-5: .*\[outlet-missing\]$/m)
+    expect(out).toMatch(/^risk: Outlet strip\/6 is configured for socket-5 but does not exist: .*\[outlet-missing\]$/m)
     expect(out).not.toContain('note:')
   })
 

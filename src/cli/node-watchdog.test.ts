@@ -96,7 +96,7 @@ describe('node-watchdog', () => {
     ha.armed = 'unknown'
     const { code, err } = await command('node-watchdog', 'disarm', 'pve1', '--for', '2h', '--yes')
     expect(code).toBe(1)
-    expect(err).toContain('Refused: HA before pve-ha-manager 5.1.3 (Proxmox VE 9.2)')
+    expect(err).toContain('Refused: Disarming HA through the API requires pve-ha-manager 5.1.3 (Proxmox VE 9.2)')
     expect(err).toContain('ha-manager set vm:100 --state ignored')
     ha.armed = 'armed'
     ha.queuedFailures = [{ ok: false, code: 'forbidden', sentence: 'It needs Sys.Console on /.' }]

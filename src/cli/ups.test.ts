@@ -116,7 +116,7 @@ test('ups plan shows its times, votes and assumptions', async () => {
   expect(out).toMatch(/^pve2 {2}secondaries {2}1 in 3 min {2}2 min {2}11 min/m)
   expect(out).toContain('Quorum is lost after stage secondaries (pve2): 1 of 2 required votes left.')
   expect(out).toMatch(/^ {3}5:00 {2}Stage secondaries begins/m)
-  expect(out).toContain('Assumptions\n  - mains is back 5 min after the last shutdown')
+  expect(out).toContain('Assumptions\n  - mains power returns 5 min after the last shutdown')
 })
 
 test('ups plan applies the assumptions in its options, and reports risks', async () => {

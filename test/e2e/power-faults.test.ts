@@ -66,7 +66,7 @@ describe.concurrent('a strip that cannot be used', () => {
     const daemon = await site.startWatching()
     await site.lab.act({ kind: 'swap-identity', strip: 'strip', deviceId: OTHER })
     const { sentence } = await daemon.reports('identity-mismatch')
-    expect(sentence).toMatch(new RegExp(`identifies itself as ${OTHER}.*Nothing is switched on it`))
+    expect(sentence).toMatch(new RegExp(`identifies itself as ${OTHER}.*Its outlets will not be switched`))
     await site.lab.act({ kind: 'hang', host: 'pve1' })
     await refusedBecause(daemon, 'identity-mismatch')
     expect(site.lab.state().switchings).toEqual([])
@@ -85,7 +85,9 @@ describe.concurrent('a strip that cannot be used', () => {
     }))
     const daemon = await site.startWatching()
     const { sentence } = await daemon.reports('outlet-name-mismatch', ({ host }) => host === 'pve1')
-    expect(sentence).toContain('is called “PVE3 server” on the device but is configured for pve1; outlets count from 0')
+    expect(sentence).toContain(
+      'is called “PVE3 server” on the device but is configured for pve1; outlets are numbered from 0',
+    )
     expect(await daemon.reports('outlet-missing')).toMatchObject({ host: 'pve3', severity: 'critical' })
     await site.lab.act({ kind: 'hang', host: 'pve1' })
     await refusedBecause(daemon, 'outlet-name-mismatch')
@@ -183,7 +185,7 @@ describe.concurrent('a strip that vanishes between OFF and ON', () => {
     expect(failed).toMatchObject({
       severity: 'critical',
       host: 'pve2',
-      sentence: expect.stringMatching(/keeps trying.*Turn it on by hand/),
+      sentence: expect.stringMatching(/will keep trying.*Turn the power on manually/),
     })
     expect(await daemon.reports('on-overdue')).toMatchObject({ severity: 'critical', host: 'pve2' })
     expect(site.outlet(1)?.on).toBe(false)

@@ -19,6 +19,6 @@ test('`outlets on` wakes a host that has no power device, once a reload has adde
   await site.lab.act({ kind: 'hold-power-button', host: 'pve1' })
 
   const ended = await run(['outlets', 'on', 'pve1', '--yes', '--state-directory', site.stateDirectory])
-  expect(ended).toMatchObject({ code: 0, out: expect.stringContaining(`packets are sent to pve1 (${mac})`) })
+  expect(ended).toMatchObject({ code: 0, out: expect.stringContaining(`Sending Wake-on-LAN packets to pve1 (${mac})`) })
   await expect.poll(() => site.lab.state().hosts[0]?.state).toBe('up')
 })

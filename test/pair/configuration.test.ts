@@ -52,7 +52,7 @@ test('differences between configurations are reported, except for machine-specif
   expect(against(`${SITE.replace('outlet: 0', 'outlet: 1')}\nrecovery: { cycleSpacing: 1s }`)).toBe(
     'The configurations of wd1 and wd2 differ in hosts.pve1 and recovery.cycleSpacing.',
   )
-  expect(against(SITE, 'wd1')).toMatch(/Two instances are called wd1/)
+  expect(against(SITE, 'wd1')).toMatch(/Two instances are named wd1/)
 })
 
 test('the alert about etcd ends once the watchdog runs without `pair`', () => {

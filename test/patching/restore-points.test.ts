@@ -69,7 +69,7 @@ test('a fresh, verified backup is the restore point if snapshots are impossible'
 
 test.each([
   [105, 'Its newest verified backup is'],
-  [106, 'None of its backups is verified'],
+  [106, 'None of its backups has been verified'],
   [107, 'snapshot feature is not available. No backup is visible'],
   [103, 'is locked (backup)'],
   [108, 'is not running'],

@@ -38,7 +38,8 @@ function checkProofStillWantsCut(context: GuardContext): string | undefined {
   const { run, proof } = test
   if (run.paused !== undefined || run.abortedBy !== undefined) return 'The recovery test was paused or aborted.'
   if (proof.cut?.epoch !== metaOf(state).epoch) return `The watchdog has restarted since it checked ${host.name}.`
-  if (self.level !== 0 || self.mappingHash !== proof.mappingHash) return 'These are not the outlets under test.'
+  if (self.level !== 0 || self.mappingHash !== proof.mappingHash)
+    return 'These outlets are not the ones that the recovery test checked.'
   if (proof.evidence === undefined || (proof.evidence === 'proven' && !arePrimaryOutletsProven(state, host)))
     return `It is no longer certain that these outlets power ${host.name}.`
   return checkRequestAge(context)

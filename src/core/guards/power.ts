@@ -56,7 +56,7 @@ function checkAlreadyBooting({ state, host }: GuardContext): string | undefined 
   )
   const sum = watts.reduce((all, one) => all + one, 0)
   return sum > state.policy.standbyWatts
-    ? `${host.name} draws ${sum.toFixed(0)} W, which shows that it is booting.`
+    ? `${host.name} is drawing ${sum.toFixed(0)} W, so it appears to be booting.`
     : undefined
 }
 
@@ -74,7 +74,7 @@ function checkProtectedOutlet({ state, host, self }: GuardContext): string | und
   )
   if (ref === undefined) return undefined
   const label = outletOf(state, ref)?.label
-  return `Outlet ${outletKey(ref)}${label === undefined ? '' : ` (${label})`} is protected: it is switched only by hand with --protected.`
+  return `Outlet ${outletKey(ref)}${label === undefined ? '' : ` (${label})`} is protected. It can only be switched manually, with --protected.`
 }
 
 function checkRunsWatchdog({ state, host, purpose }: GuardContext): string | undefined {
@@ -96,7 +96,7 @@ function checkRunsWatchdog({ state, host, purpose }: GuardContext): string | und
 function checkDeviceIdentity({ state, host }: GuardContext): string | undefined {
   const bad = allOutlets(host).find(({ device }) => state.devicesNow[device]?.identityOk === false)
   if (bad === undefined) return undefined
-  return `${bad.device} is not the device that was pinned. If it was replaced, run proxmox-watchdog devices accept ${bad.device}.`
+  return `${bad.device} does not match its pinned identity. If it was replaced, run proxmox-watchdog devices accept ${bad.device}.`
 }
 
 function checkDeviceReachable({ state, host, self }: GuardContext): string | undefined {
@@ -106,7 +106,7 @@ function checkDeviceReachable({ state, host, self }: GuardContext): string | und
     const error = state.devicesNow[device]?.lastError
     return `${device}: ${error?.sentence ?? 'not checked yet'}`
   })
-  return `No power device of ${host.name} can be used (${reasons.join('; ')}).`
+  return `${host.name} has no usable power device (${reasons.join('; ')}).`
 }
 
 /**
@@ -119,14 +119,14 @@ function checkCycleInFlight({ state, now, host, self, purpose }: GuardContext): 
     if (operation.id === self?.id) continue
     if (isStart && allowsConcurrentStart(operation, allOutlets(host))) continue
     if (hasFinishedCutting(operation) && !sharesDevice(operation, allOutlets(host))) continue
-    return `The ${OPERATION_NAMES[operation.kind]} of ${operation.target} is in progress, and only one host is switched at a time.`
+    return `The ${OPERATION_NAMES[operation.kind]} of ${operation.target} is in progress, and only one host can be switched at a time.`
   }
   if (isStart || purpose === 'operator' || (self !== undefined && self.barrier !== 'checking')) return undefined
   const ended = metaOf(state).lastCycleEndedAt
   if (ended === undefined) return undefined
   const leftMs = state.policy.cycleSpacingMs - sinceMs(state, ended, now)
   if (leftMs <= 0) return undefined
-  return `A power cycle ended a moment ago; the next may begin in ${durationText(leftMs)}.`
+  return `A power cycle has just finished. The next one can start in ${durationText(leftMs)}.`
 }
 
 /**
@@ -203,7 +203,7 @@ function checkStandbyDraw({ state, host }: GuardContext): string | undefined {
     total += reading.watts
   }
   if (total > limit) return undefined
-  return `${host.name} draws only ${total.toFixed(1)} W, so it was shut down or its power supply has failed.`
+  return `${host.name} is drawing only ${total.toFixed(1)} W, so it was shut down or its power supply has failed.`
 }
 
 export function countCyclesInLastDay(state: State, record: HostRecord, now: At): number {
@@ -224,6 +224,6 @@ function checkCycleLimit({ state, now, record, self }: GuardContext): string | u
     return `${count(cycles, 'power cycle')} did not help, and the limit for one outage has been reached.`
   const recent = countCyclesInLastDay(state, record, now)
   if (recent >= maxCyclesPerDay)
-    return `The host has had ${count(recent, 'power cycle')} within a day, which is the limit.`
+    return `The host has reached the daily limit, with ${count(recent, 'power cycle')} in the last 24 hours.`
   return undefined
 }

@@ -72,7 +72,7 @@ const stormRefusal = memoized((counted: UnresponsiveSummary) => ({
 }))
 
 function describeUnresponsive({ names, limit }: UnresponsiveSummary): string {
-  return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), and the limit is ${limit}`
+  return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), which exceeds the limit of ${limit}`
 }
 
 /**
@@ -116,5 +116,5 @@ function findStormCanary({
 }
 
 export function describeStorm(names: readonly string[], limit: number, ms: number): string {
-  return `${describeUnresponsive({ names, limit })}. No host is power-cycled; if the reference targets stay healthy, one will be cycled as a test in ${durationText(ms)}.`
+  return `${describeUnresponsive({ names, limit })}. Power cycles are suspended. If the reference targets stay healthy, one host will be power-cycled as a test in ${durationText(ms)}.`
 }

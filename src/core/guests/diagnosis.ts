@@ -28,12 +28,15 @@ export function diagnose(facts: WatchdogFacts): Diagnosis {
   if (sample.state === 'watchdog') return { verdict: 'paused', sentence: pausedVmAdvice(sample.vmid) }
   if (settings.current === undefined) {
     if (settings.next === undefined) return { verdict: 'none', sentence: 'It has no watchdog device.' }
-    return { verdict: 'pending', sentence: 'Its watchdog device is added the next time Proxmox starts it.' }
+    return { verdict: 'pending', sentence: 'The watchdog device will be added the next time Proxmox starts the VM.' }
   }
   if (sample.state !== 'running') return { verdict: 'not-running', sentence: `Its status is ${sample.state}.` }
   if (settings.isWindows) return { verdict: 'unfed', sentence: 'Windows has no driver for this watchdog device.' }
   if (settings.current.model !== 'i6300esb') {
-    return { verdict: 'unknown', sentence: `Only an i6300esb can be checked, not an ${settings.current.model}.` }
+    return {
+      verdict: 'unknown',
+      sentence: `Only the i6300esb watchdog model can be checked, but this VM uses ${settings.current.model}.`,
+    }
   }
   if (boot === undefined) return { verdict: 'unknown', sentence: `The guest cannot be inspected. ${trouble}`.trim() }
   if (boot.timer === undefined) return { verdict: 'unfed', sentence: whyNoDriver(facts.inspection) }
@@ -41,7 +44,7 @@ export function diagnose(facts: WatchdogFacts): Diagnosis {
 }
 
 export function pausedVmAdvice(vmid: number): string {
-  return `Its watchdog expired and paused it. To restart it, run on its node: qm reset ${vmid} && qm resume ${vmid}`
+  return `The watchdog expired and paused the VM. To restart the VM, run this on its node: qm reset ${vmid} && qm resume ${vmid}`
 }
 
 function whyNoDriver(inspection: GuestInspection | undefined): string {
@@ -74,8 +77,8 @@ export function restartAdvice(guest: GuestModel, { current, next }: WatchdogSett
   if (isSameDevice(current, next)) return undefined
   return (
     `The change takes effect when Proxmox next starts the VM: run qm reboot ${guest.vmid} on ${guest.node}. ` +
-    `${guestTitle(guest)} is then down for one shutdown and one boot. ` +
-    'A reboot from inside, a reset or a live migration is not enough.'
+    `${guestTitle(guest)} will be unavailable while it shuts down and boots. ` +
+    'A reboot from inside the VM, a reset or a live migration is not enough.'
   )
 }
 

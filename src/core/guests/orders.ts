@@ -30,7 +30,7 @@ export function guestOrderRefusal(order: GuestOrder, guest: GuestModel, model: C
   // on the same disk.
   if (guest.lock !== undefined) return { code: 'locked', sentence: `${name} is locked (${guest.lock}).` }
   if (guest.task !== undefined)
-    return { code: 'task', sentence: `A ${guest.task.type} task is running for ${name}. Wait until it has ended.` }
+    return { code: 'task', sentence: `A ${guest.task.type} task is running for ${name}. Wait for it to finish.` }
   const trouble = guestStorageProblem(guest, model) ?? fullStorageProblem(guest, model)
   return trouble === undefined ? undefined : { code: 'storage', sentence: `${trouble} Repair the storage first.` }
 }
@@ -42,7 +42,7 @@ function describeWrongState(order: GuestOrder, guest: GuestModel): string {
     if (!guest.running) return `${name} is stopped, so it cannot be resumed.`
     return status === 'running'
       ? `${name} is not frozen.`
-      : `${name} cannot continue from the state ${status}. Reset it in Proxmox.`
+      : `${name} cannot be resumed from state ${status}. Reset it in Proxmox.`
   }
   if (guest.running) return `${name} has already been started.`
   return isManagedByHa(guest)

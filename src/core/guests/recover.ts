@@ -78,7 +78,7 @@ export function guestStorageProblem(
 ): string | undefined {
   const here = storages.filter((each) => each.node === node)
   const needed = needs.length > 0 ? needs : here.filter(storesGuestDisks).map(({ storage }) => storage)
-  if (needed.length === 0) return `The storages of ${node} are unknown.`
+  if (needed.length === 0) return `No storage information is available for ${node}.`
   const inactive = needed.find((name) => !here.some(({ storage, active }) => storage === name && active === true))
   if (inactive !== undefined) return `Storage ${inactive} is not active on ${node}.`
   if (ceph?.value.checks.some((check) => check.startsWith('SLOW_OPS'))) return 'Ceph has slow operations.'
@@ -127,7 +127,7 @@ function perGuestHold({ record, signs }: GuestMonitorState, { policy, now }: Rec
   if (!within(signs.excusedAt, policy.afterMs)) return undefined
   return {
     code: 'settling',
-    sentence: `A condition that may have stalled the VM has just ended, so it is given ${durationText(policy.afterMs)} to recover.`,
+    sentence: `A condition that may have stalled the VM has just cleared, so the VM is being given ${durationText(policy.afterMs)} to recover.`,
   }
 }
 

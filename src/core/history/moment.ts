@@ -5,7 +5,7 @@ export type Moment = { readonly wallMs: number; readonly length: 'moment' | 'day
 
 /** The error text for input that is not a valid time. */
 export const INVALID_TIME_HINT =
-  'a time such as 2h (ago), 15:00, "yesterday 15:00", "monday 03:00", "2 days ago" or 2025-03-01T12:00 is expected'
+  'expected a time such as 2h (ago), 15:00, "yesterday 15:00", "monday 03:00", "2 days ago" or 2025-03-01T12:00'
 
 const WEEKDAYS = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday']
 const FILLER_WORDS = new Set(['at', 'on', 'last', 'the'])

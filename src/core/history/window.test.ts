@@ -34,7 +34,7 @@ describe('the time range', () => {
     [{ at: '15:00', to: 'now' }, /cannot be combined with/],
     [{ at: 'today 15:00' }, /future/],
     [{ to: '2999-01-01' }, /future/],
-    [{ from: 'whenever' }, /^--from whenever: a time such as/],
+    [{ from: 'whenever' }, /^--from whenever: expected a time such as/],
     [{ from: '11:00', to: '10:00' }, /before/],
   ])('the options %j are rejected', (asked, sentence) => {
     expect(window(asked)).toMatch(sentence)

@@ -47,7 +47,7 @@ export function unreportedImageNotices(
     // A failure to look up newer versions is reported only for version tags, because tags such as `latest` are tracked
     // by their digest instead.
     else if (checked.updatesUnknown !== undefined && /:v?\d[^/]*$/.test(image) && !image.includes('@'))
-      fail(`Updates of ${image}`, checked.updatesUnknown, REGISTRY_FAILURES_TO_REPORT)
+      fail(`Updates for ${image}`, checked.updatesUnknown, REGISTRY_FAILURES_TO_REPORT)
     news.push(...imageChangeNotices(checked, last))
     kept.set(image, {
       image,

@@ -22,8 +22,8 @@ export function rearmIfExpired(row: DisarmRow, observation: Pick<DisarmObservati
   if (row.goal === 'armed' || row.rearmAt === undefined || !reached(row.rearmAt, observation.now)) return row
   const isLate = row.settledAt === undefined && !row.forGood
   const sentence = isLate
-    ? `Do not start work on ${row.node}: the requested time ran out before HA had released every watchdog. It is being armed again.`
-    : 'The requested time has passed, so the watchdog is being armed again.'
+    ? `Do not start work on ${row.node}: the disarm period expired before HA had released every watchdog. The node’s watchdog is being re-armed.`
+    : 'The disarm period has expired, so the node’s watchdog is being re-armed.'
   return withGoalArmed(row, observation, sentence)
 }
 
@@ -53,13 +53,13 @@ function nextDisarmingStep(row: DisarmRow, observation: DisarmObservation): Disa
   const waiting = row.haAsked || isPersons ? awaitRelease(row, observation) : undefined
   if (waiting !== undefined) return waiting
   if (row.forGood) return stepPermanentDisarm(row, observation)
-  const until = 'Until it is armed again, no node fences itself, and HA does not start or move guests.'
+  const until = 'Until HA is re-armed, nodes will not fence themselves, and HA will not start or move guests.'
   const mode = observation.owners.find(({ undoes }) => undoes)?.mode
   const before = isPersons
-    ? ' It was disarmed by hand before, so the watchdog will not arm it at the deadline.'
+    ? ' HA had already been disarmed manually, so it will not be re-armed automatically.'
     : mode === undefined
       ? ''
-      : ` It was disarmed before, and stays in mode ${mode}.`
+      : ` HA was already disarmed and will stay in mode ${mode}.`
   return { do: 'settle', sentence: `HA in cluster ${row.cluster} is disarmed for work on ${node}. ${until}${before}` }
 }
 
@@ -94,7 +94,7 @@ function nextArmingStep(row: DisarmRow, observation: DisarmObservation): DisarmS
   }
   return row.haAsked
     ? restoreHa(row, observation)
-    : finishedStep(row, 'The watchdog of the node is back in its previous state.')
+    : finishedStep(row, 'The node’s watchdog has been restored to its previous state.')
 }
 
 function restoreWatchdogMux({ node }: DisarmRow, { inside, now }: DisarmObservation): DisarmStep | undefined {
@@ -104,7 +104,7 @@ function restoreWatchdogMux({ node }: DisarmRow, { inside, now }: DisarmObservat
   if (isWatchdogMuxMasked(facts)) return muxActionStep('unmask-mux', `Unmasking watchdog-mux on ${node}.`)
   if (isWatchdogMuxRunning(facts)) return undefined
   if (facts.marker) {
-    const sentence = `A stale /run/watchdog-mux.active keeps watchdog-mux on ${node} from starting. Reboot the node.`
+    const sentence = `A stale /run/watchdog-mux.active is preventing watchdog-mux on ${node} from starting. Reboot the node.`
     return { do: 'wait', sentence }
   }
   return muxActionStep('start-mux', `Starting watchdog-mux on ${node}.`)
@@ -126,7 +126,7 @@ function restoreHa(row: DisarmRow, observation: DisarmObservation): DisarmStep {
 }
 
 export function staysDisarmedMessage(cluster: string, reason: string): string {
-  return `HA in cluster ${cluster} stays disarmed for ${reason}, and is armed again after that.`
+  return `HA in cluster ${cluster} stays disarmed for ${reason} and will be re-armed afterwards.`
 }
 
 function finishedStep({ node }: DisarmRow, sentence: string): DisarmStep {

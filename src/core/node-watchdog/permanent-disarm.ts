@@ -41,7 +41,7 @@ function stopWatchdogMux(row: DisarmRow, observation: DisarmObservation, facts: 
     return { do: 'wait', sentence: `watchdog-mux on ${node} still has clients. Waiting for them to disconnect.` }
   if (!isWatchdogMuxMasked(facts))
     return muxActionStep('mask-mux', `Masking watchdog-mux on ${node}, so that it stays off after a reboot.`)
-  return muxActionStep('stop-mux', `Stopping watchdog-mux on ${node}: it has no clients.`)
+  return muxActionStep('stop-mux', `Stopping watchdog-mux on ${node} now that it has no clients.`)
 }
 
 function verifyDeviceClosed({ node }: DisarmRow, facts: NodeWatchdogFacts): DisarmStep {
@@ -58,7 +58,7 @@ function verifyDeviceClosed({ node }: DisarmRow, facts: NodeWatchdogFacts): Disa
     return { do: 'wait', sentence }
   }
   if (facts.modules.some(({ name }) => name === 'softdog')) {
-    return muxActionStep('unload-softdog', `Unloading softdog on ${node}: the device is closed.`)
+    return muxActionStep('unload-softdog', `Unloading softdog on ${node} now that the watchdog device is closed.`)
   }
   const kept = facts.deviceNode ? 'closed and inactive; its driver stays loaded' : 'closed and removed'
   return { do: 'settle', sentence: `watchdog-mux on ${node} is stopped and masked, and the device is ${kept}.` }

@@ -47,7 +47,7 @@ function checkPermanentDisarm(request: DisarmTarget, observation: DisarmObservat
   if (!observation.reached) {
     return disarmRefusal(
       'no-inside',
-      `Stopping watchdog-mux on ${node} permanently requires SSH. Configure ssh for its cluster.`,
+      `SSH access is required to permanently stop watchdog-mux on ${node}. Configure ssh for its cluster.`,
     )
   }
   if (!observation.online) return disarmRefusal('node-away', `${node} is offline in cluster ${request.cluster}.`)
@@ -79,8 +79,8 @@ export function checkMuxCanStop(node: string, facts: NodeWatchdogFacts): Hold<Di
   if (unstoppable.length > 0 || facts.devices.length === 0) {
     const sure = unstoppable.some(({ nowayout }) => nowayout === true)
     const sentence = sure
-      ? `The watchdog device of ${node} cannot be stopped once it runs (nowayout): stopping watchdog-mux would reset the node.`
-      : `It is unknown whether the watchdog device of ${node} can be stopped: stopping watchdog-mux might reset the node.`
+      ? `The watchdog device on ${node} cannot be stopped once it has started (nowayout), so stopping watchdog-mux would reset the node.`
+      : `Could not determine whether the watchdog device on ${node} can be stopped, so stopping watchdog-mux might reset the node.`
     return disarmRefusal('nowayout', sentence)
   }
   return undefined
@@ -93,8 +93,8 @@ export function checkMuxCanStop(node: string, facts: NodeWatchdogFacts): Hold<Di
 function stillHeldRefusal(cluster: string, { holding }: DisarmObservation): Hold<DisarmRefusal> {
   const hold = holding.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'
   const sentence =
-    `HA in cluster ${cluster} no longer manages any service, but ${list(holding)} still ${hold}: an LRM releases it after ` +
-    `${durationText(LRM_IDLE_MS)} without a service. Until then, losing quorum resets the node. Try again before you start work.`
+    `HA in cluster ${cluster} no longer manages any service, but ${list(holding)} still ${hold}. An LRM releases its watchdog after ` +
+    `${durationText(LRM_IDLE_MS)} without a service. Until then, losing quorum would reset the node. Try again before you start work.`
   return disarmRefusal('not-released', sentence)
 }
 
@@ -105,7 +105,7 @@ function stillHeldRefusal(cluster: string, { holding }: DisarmObservation): Hold
 function haTooOldRefusal(services: readonly string[]): Hold<DisarmRefusal> {
   const commands = services.map((sid) => `ha-manager set ${sid} --state ignored`)
   const sentence =
-    'HA before pve-ha-manager 5.1.3 (Proxmox VE 9.2) cannot be disarmed through the API. Run on any node: ' +
+    'Disarming HA through the API requires pve-ha-manager 5.1.3 (Proxmox VE 9.2) or later. Instead, run on any node: ' +
     `${commands.join('; ')}. Each LRM releases its watchdog about 10 min later and logs "watchdog closed (disabled)". ` +
     `To arm HA again, set ${list(services)} back to started.`
   return disarmRefusal('too-old', sentence)

@@ -19,7 +19,7 @@ const IDENTIFY_TRIES = 3
 const MAX_STORED_CYCLE_TIMES = 32
 /** The margin between the end of the off time and the deadline for the outlet to be on. */
 const POWER_ON_DEADLINE_MARGIN_MS = 60_000
-const MAPPING_CHANGED_MESSAGE = 'The configuration of its outlets has changed.'
+const MAPPING_CHANGED_MESSAGE = 'The host’s outlet configuration has changed.'
 
 /** Runs the checks before power is cut: it identifies the devices, probes the host again and rechecks the guards. */
 export function runChecksBeforePowerCut(draft: Draft, operation: PowerOperation): void {
@@ -33,7 +33,7 @@ export function runChecksBeforePowerCut(draft: Draft, operation: PowerOperation)
       draft,
       operation,
       'host-alive',
-      `${operation.target} answered the final probe (${operation.finalProbe.sentence}).`,
+      `${operation.target} responded to the final probe (${operation.finalProbe.sentence}).`,
     )
   }
   for (const [index, leg] of operation.legs.entries()) {
@@ -42,7 +42,7 @@ export function runChecksBeforePowerCut(draft: Draft, operation: PowerOperation)
         draft,
         operation,
         'identity-mismatch',
-        `${leg.ref.device} is not the device that was pinned.`,
+        `${leg.ref.device} does not match its pinned identity.`,
       )
     }
     if (leg.identityOk === true || leg.command !== undefined) continue
@@ -77,7 +77,7 @@ function decidePowerCut(draft: Draft, operation: PowerOperation): void {
   const unread = operation.legs.find(({ before }) => before === undefined || before.state === 'unknown')
   if (unread !== undefined) {
     const key = outletKey(unread.ref)
-    return cancelOperation(draft, operation, 'power-device-unreachable', `The state of outlet ${key} cannot be read.`)
+    return cancelOperation(draft, operation, 'power-device-unreachable', `Could not read the state of outlet ${key}.`)
   }
   const refusals = blockingGuards(draft, operation)
   if (refusals.length > 0) {
@@ -135,7 +135,7 @@ function beginPowerCut(draft: Draft, operation: PowerOperation): void {
   const what = operation.kind === 'cycle' ? 'power-cycled' : 'switched off'
   draft.report(
     code,
-    `${operation.target} is being ${what} by ${outletList(operation.legs)}${cycles}: ${operation.reason}.`,
+    `${operation.target} is being ${what} via ${outletList(operation.legs)}${cycles}: ${operation.reason}.`,
     {
       host: operation.target,
       intent: operation.id,
@@ -225,7 +225,7 @@ export function tryFallbackDevice(draft: Draft, operation: PowerOperation, reaso
   draft.put('intents', operation.id, undefined)
   draft.report(
     'cycle-fallback',
-    `The fallback power device of ${operation.target} is used instead (${list(refs.map(outletKey))}): ${reason}`,
+    `Using the fallback power device for ${operation.target} (${list(refs.map(outletKey))}): ${reason}`,
     {
       host: operation.target,
       intent: operation.id,

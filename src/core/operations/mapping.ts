@@ -42,7 +42,7 @@ function checkMapping(draft: Draft, operation: PowerOperation, byHost: EvidenceB
     return abortForWrongMapping(
       draft,
       operation,
-      `${operation.target} still answers although its outlet ${outlets()} is off.`,
+      `${operation.target} is still responding although its outlet ${outlets()} is off.`,
     )
   }
   if (own.some(({ says }) => says === 'silence') && operation.sawSilence !== true) {

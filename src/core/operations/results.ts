@@ -63,7 +63,7 @@ function handleIdentifyResult(draft: Draft, operation: PowerOperation, command: 
   const reading = result.reading
   const identityOk = checkIdentity(draft, device, result.identity, reading === undefined ? {} : { [outlet]: reading })
   draft.put('devicesNow', device, { ...deviceNowOf(draft, device), reachable: true, identityOk, failures: 0 })
-  const mismatch = { code: 'identity-mismatch', sentence: `${device} is not the device that was pinned.` }
+  const mismatch = { code: 'identity-mismatch', sentence: `${device} does not match its pinned identity.` }
   updateOutletProgress(draft, operation.id, command.leg, {
     identityOk,
     ...(operation.barrier === 'all-off' ? { attempts: 0 } : {}),

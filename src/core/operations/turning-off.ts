@@ -46,7 +46,7 @@ function stepOutletOff(draft: Draft, operation: PowerOperation, index: number): 
   if (leg.command !== undefined || leg.step === 'off') return
   if (leg.nextAt !== undefined && !reached(leg.nextAt, draft.now)) return draft.wakeBy(leg.nextAt)
   if (leg.attempts >= MAX_POWER_OFF_ATTEMPTS || (leg.offTries ?? 0) >= MAX_POWER_OFF_ATTEMPTS) {
-    const sentence = `Outlet ${outletKey(leg.ref)} could not be turned off: ${leg.lastError?.sentence ?? 'it stays on.'}`
+    const sentence = `Outlet ${outletKey(leg.ref)} could not be turned off: ${leg.lastError?.sentence ?? 'it is still on.'}`
     return putOperation(draft, operation.id, { aborted: { code: 'off-failed', sentence } })
   }
   // The device's identity is checked again after a restart, or after the operation was reassigned to a request with
@@ -96,7 +96,7 @@ export function handleIneffectiveOff(
     putOperation(draft, operation.id, { finalProbe: { ...operation.finalProbe, spent: true } })
   if ((leg.offTries ?? 0) < MAX_POWER_OFF_ATTEMPTS) {
     const next =
-      operation.finalProbe === undefined ? '' : `, and ${operation.target} is probed again before the next try`
+      operation.finalProbe === undefined ? '' : `, and ${operation.target} will be probed again before the next attempt`
     draft.report('off-not-landed', `Outlet ${outletKey(leg.ref)} is still on${next}: ${why}`, {
       host: operation.target,
       intent: operation.id,
@@ -124,7 +124,13 @@ export function handleReadDuringOff(
     nextAt: later(draft.now, REREAD_INTERVAL_MS),
   })
   if (mayLand || state === 'unknown') return draft.wakeIn(REREAD_INTERVAL_MS)
-  handleIneffectiveOff(draft, operation, index, leg.lastError?.sentence ?? 'the OFF had no effect.', REREAD_INTERVAL_MS)
+  handleIneffectiveOff(
+    draft,
+    operation,
+    index,
+    leg.lastError?.sentence ?? 'the OFF command had no effect.',
+    REREAD_INTERVAL_MS,
+  )
 }
 
 export function recordOffConfirmed(draft: Draft, operation: PowerOperation, index: number): void {
@@ -154,7 +160,7 @@ export function abortAndRestorePower(draft: Draft, operation: PowerOperation): v
   const { code, sentence } = operation.aborted as { code: string; sentence: string }
   draft.report(
     'cycle-cut-short',
-    `The ${OPERATION_NAMES[operation.kind]} of ${operation.target} was ended early, and power is being restored: ${sentence}`,
+    `The ${OPERATION_NAMES[operation.kind]} of ${operation.target} was aborted, and power is being restored: ${sentence}`,
     {
       host: operation.target,
       intent: operation.id,

@@ -116,10 +116,10 @@ function reportPowerOnFailure(draft: Draft, operation: PowerOperation, since: At
   const about = { host: operation.target, intent: operation.id }
   if (failing.length > 0 && operation.onFailedTold !== true) {
     const outlets = list(failing.map(({ ref }) => outletKey(ref)))
-    const why = failing[0]?.lastError?.sentence ?? 'it stays off.'
+    const why = failing[0]?.lastError?.sentence ?? 'it is still off.'
     draft.report(
       'on-failed',
-      `${failing.length === 1 ? 'Outlet' : 'Outlets'} ${outlets} of ${operation.target} cannot be turned on: ${why} The watchdog keeps trying. Turn it on by hand.`,
+      `${failing.length === 1 ? 'Outlet' : 'Outlets'} ${outlets} of ${operation.target} cannot be turned on: ${why} The watchdog will keep trying. Turn the power on manually.`,
       about,
     )
     putOperation(draft, operation.id, { onFailedTold: true })
@@ -129,7 +129,7 @@ function reportPowerOnFailure(draft: Draft, operation: PowerOperation, since: At
   putOperation(draft, operation.id, { barrier: 'stuck' })
   draft.report(
     'on-overdue',
-    `${operation.target} should have been turned on ${durationText(overdueMs)} ago. The watchdog keeps trying. Turn it on by hand.`,
+    `${operation.target} should have been turned on ${durationText(overdueMs)} ago. The watchdog will keep trying. Turn the power on manually.`,
     about,
   )
 }

@@ -63,7 +63,7 @@ export function resendWakeOnLan(draft: Draft, host: HostPolicy, { lastLifeAt }: 
   draft.effect({ kind: 'wake-on-lan', host: host.name, ...to })
   draft.wakeIn(RESEND_MS)
   if (sentAt !== undefined) return
-  const sentence = `Wake-on-LAN packets are sent to ${host.name} (${to.mac}) until it replies, for up to ${durationText(host.bootGraceMs)}.`
+  const sentence = `Sending Wake-on-LAN packets to ${host.name} (${to.mac}) until it responds, for up to ${durationText(host.bootGraceMs)}.`
   draft.report('wake-on-lan-sent', sentence, { host: host.name })
 }
 

@@ -23,5 +23,5 @@ export function refuseOperatorRequest(
 
 export function unknownHostMessage(draft: Draft, name: string): string {
   const names = draft.state.policy.hosts.map((host) => host.name)
-  return `There is no host ${name}. Configured: ${names.length === 0 ? 'none' : list(names.slice(0, 20))}.`
+  return `There is no host named ${name}. Configured hosts: ${names.length === 0 ? 'none' : list(names.slice(0, 20))}.`
 }

@@ -12,13 +12,13 @@ export function handlePostponeRequest(draft: Draft, order: Extract<OperatorReque
   const outage = activePowerOutage(state)
   if (ups === undefined || outage?.phase !== 'on-battery') {
     const sentence = anyOnBattery(state, now)
-      ? 'The UPS has only just gone on battery, and the power failure plan has not begun yet. Try again in a moment.'
+      ? 'The UPS has only just gone on battery, and the shutdown plan has not started yet. Try again in a moment.'
       : 'No UPS is on battery, so there is nothing to postpone.'
     return refuseOperatorRequest(draft, order, 'no-power-failure', sentence)
   }
   const planned = computePostponement(state, outage, now, order.forMs)
   if (!planned.ok) return refuseOperatorRequest(draft, order, planned.code, planned.sentence)
-  const dryRun = outage.dryRun ? ' The mode is dry-run, so the stage is only reported.' : ''
+  const dryRun = outage.dryRun ? ' The watchdog is in dry-run mode, so the shutdown will only be reported.' : ''
   const sentence = `${postponementSentence(planned, order.forMs)}${dryRun}`
   const edit = new OutageEditor(draft, ups, outage)
   edit.set({ stages: planned.stages })
@@ -34,6 +34,6 @@ export function handlePostponeRequest(draft: Draft, order: Extract<OperatorReque
 export function pauseDuringOutageWarning({ policy }: State): string[] {
   if (policy.ups === undefined) return []
   return [
-    'A pause does not stop the shutdown of hosts in a power failure. To delay that, use Postpone on the page or `proxmox-watchdog ups postpone DURATION`.',
+    'Pausing does not prevent hosts from being shut down during a power failure. To delay the shutdown, use Postpone on the web page or `proxmox-watchdog ups postpone DURATION`.',
   ]
 }

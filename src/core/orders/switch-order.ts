@@ -38,7 +38,7 @@ export function handleSwitchRequest(draft: Draft, order: SwitchOrder): void {
       draft,
       order,
       'stopping',
-      'The watchdog is stopping: it starts no new power operations.',
+      'The watchdog is stopping and will not start any new power operations.',
     )
   }
   const target = resolveSwitchTarget(draft, order)
@@ -74,7 +74,7 @@ function resolveSwitchTarget(draft: Draft, order: SwitchOrder): string | undefin
   }
   const ref: DeviceRef = { device: order.target.slice(0, slash), outlet: order.target.slice(slash + 1) }
   if (deviceOf(draft.state, ref.device) === undefined) {
-    refuseOperatorRequest(draft, order, 'unknown-device', `There is no power device ${ref.device}.`)
+    refuseOperatorRequest(draft, order, 'unknown-device', `There is no power device named ${ref.device}.`)
     return undefined
   }
   if (!hasOutlet(draft, ref)) {
@@ -185,7 +185,7 @@ function wakeHostOnRequest(draft: Draft, order: SwitchOrder, host: HostPolicy): 
   draft.report('claim-made', `${order.by} asked for ${name} to be turned on: ${asClause(order.reason)}.`, {
     host: name,
   })
-  respondToOperator(draft, true, 'turning-on', `${name} is being woken.`)
+  respondToOperator(draft, true, 'turning-on', `${name} is being started with Wake-on-LAN.`)
 }
 
 function turnOn(draft: Draft, order: SwitchOrder, target: string): void {
@@ -235,7 +235,7 @@ function requestPowerCycle(draft: Draft, order: SwitchOrder, target: string): vo
       draft,
       order,
       'unknown-host',
-      `Only the outlet of a configured host can be verified, not ${order.target}.`,
+      `${order.target} is not a configured host, so its outlet cannot be verified.`,
     )
   }
   const holdMs = order.holdMs ?? (verify ? VERIFICATION_OFF_TIME_MS : undefined)
@@ -245,7 +245,7 @@ function requestPowerCycle(draft: Draft, order: SwitchOrder, target: string): vo
     holdMs,
     ...(verify ? { verifiesMapping: true } : {}),
   })
-  respondToOperator(draft, true, 'cycling', `The ${verify ? 'supervised ' : ''}power cycle of ${order.target} begins.`)
+  respondToOperator(draft, true, 'cycling', `Starting a ${verify ? 'supervised ' : ''}power cycle of ${order.target}.`)
 }
 
 function createOperatorRequest(

@@ -68,7 +68,7 @@ function resumeRecovery(draft: Draft, order: Extract<OperatorRequest, { order: '
   if (order.target === '*' && forced !== undefined) draft.putMeta({ forcedDryRun: undefined })
   const what = order.target === '*' ? 'all hosts' : order.target
   const did = pauses.length > 0 || (order.target === '*' && forced !== undefined)
-  const sentence = did ? `Recovery of ${what} is resumed.` : `Recovery of ${what} was not paused.`
+  const sentence = did ? `Recovery of ${what} has resumed.` : `Recovery of ${what} was not paused.`
   if (did) draft.report('claim-ended', `${order.by}: ${sentence}`, order.target === '*' ? {} : { host: order.target })
   respondToOperator(draft, true, 'resumed', sentence)
 }
@@ -101,7 +101,7 @@ function endMaintenanceRequests(draft: Draft, host: string): number {
 function endMaintenance(draft: Draft, order: Extract<OperatorRequest, { order: 'maintenance-end' }>): void {
   if (!requireKnownHost(draft, order, order.host)) return
   const ended = endMaintenanceRequests(draft, order.host)
-  const sentence = ended > 0 ? `The maintenance of ${order.host} has ended.` : `${order.host} was not in maintenance.`
+  const sentence = ended > 0 ? `${order.host} is no longer in maintenance.` : `${order.host} was not in maintenance.`
   if (ended > 0) draft.report('claim-ended', `${order.by}: ${sentence}`, { host: order.host })
   respondToOperator(draft, true, 'maintenance-ended', sentence)
 }
@@ -122,7 +122,7 @@ function clearLockout(draft: Draft, order: Extract<OperatorRequest, { order: 'cl
   // again.
   const host = hostOf(draft.state, order.host)
   const doubts = host === undefined ? [] : outletConflicts(draft.state, host).map((doubt) => ` ${doubt.sentence}`)
-  const sentence = `Cleared ${list(cleared)} of ${order.host}.${doubts.join('')}`
+  const sentence = `Cleared ${list(cleared)} for ${order.host}.${doubts.join('')}`
   draft.report('lockout-cleared', `${order.by}: ${sentence}`, { host: order.host })
   respondToOperator(draft, true, 'cleared', sentence)
 }
@@ -136,7 +136,7 @@ function acceptDevice(draft: Draft, order: Extract<OperatorRequest, { order: 'ac
       draft,
       order,
       'unknown-device',
-      `There is no power device ${order.device}. Configured: ${list(names) || 'none'}.`,
+      `There is no power device named ${order.device}. Configured devices: ${list(names) || 'none'}.`,
     )
   }
   const owed = Object.values(draft.state.intents).find(({ legs }) =>
@@ -153,7 +153,7 @@ function acceptDevice(draft: Draft, order: Extract<OperatorRequest, { order: 'ac
   draft.put('pins', order.device, undefined)
   const now = draft.state.devicesNow[order.device]
   if (now !== undefined) draft.put('devicesNow', order.device, { ...now, identityOk: undefined })
-  const sentence = `The next device that answers as ${order.device} will be pinned. Verify each of its hosts: proxmox-watchdog outlets verify HOST.`
+  const sentence = `The identity of ${order.device} will be pinned the next time it responds. Verify each of its hosts: proxmox-watchdog outlets verify HOST.`
   draft.report('identity-accepted', `${order.by}: ${sentence}`, { device: order.device })
   for (const host of policyIndex(draft.state.policy).hostsOfDevice(order.device)) {
     const suspect = {

@@ -25,7 +25,10 @@ describe('turning on a host that is down while its outlet is on', () => {
 
   it('turning on a dead host that has power wakes it if it has Wake-on-LAN', () => {
     const result = turnOn({ wakeOnLan: { mac: '02:00:00:00:00:04', broadcast: '192.0.2.255', port: 9 } })
-    expect(result).toMatchObject({ answer: { ok: true, sentence: 'pve4 is being woken.' }, operations: [] })
+    expect(result).toMatchObject({
+      answer: { ok: true, sentence: 'pve4 is being started with Wake-on-LAN.' },
+      operations: [],
+    })
     expect(result.effects).toContainEqual(expect.objectContaining({ kind: 'wake-on-lan', host: 'pve4' }))
   })
 

@@ -25,7 +25,7 @@ export function instanceProblemsOf(state: State): string[] {
   return [
     ...(storeOk ? [] : ['cannot write its state']),
     ...(isolatedSince === undefined ? [] : ['cannot reach any reference target']),
-    ...brokenChannels.map((probe) => `cannot use the probe ${probe}`),
+    ...brokenChannels.map((probe) => `cannot use the ${probe} probe`),
     ...unreachable.slice(0, MAX_LISTED_UNREACHABLE_DEVICES).map((name) => `cannot reach ${name}`),
   ]
 }
@@ -82,10 +82,10 @@ export function describeInstanceMismatch(own: Member, others: readonly Member[])
     const parts = differingConfigSections(own, other)
     const isTwin = [own, ...others.slice(0, index)].some(({ name }) => name === other.name)
     return [
-      ...(isTwin ? [`Two instances are called ${other.name}: set \`pair.name\`.`] : []),
+      ...(isTwin ? [`Two instances are named ${other.name}. Set a unique \`pair.name\` on each.`] : []),
       ...(other.version === own.version
         ? []
-        : [`${other.name} runs version ${other.version}, ${own.name} ${own.version}.`]),
+        : [`${other.name} runs version ${other.version}, but ${own.name} runs ${own.version}.`]),
       ...(parts.length === 0
         ? []
         : [`The configurations of ${own.name} and ${other.name} differ in ${abbreviatedList(parts)}.`]),
@@ -112,7 +112,7 @@ export function describeDegradedInstances(
   }
   if (others.length < witnesses) {
     sentences.push(
-      `\`pair.witnesses\` is ${witnesses}, but ${count(others.length, 'other instance runs', 'other instances run')}.`,
+      `\`pair.witnesses\` is ${witnesses}, but ${count(others.length, 'other instance is running', 'other instances are running')}.`,
     )
   }
   return sentences.length === 0 ? undefined : sentences.join(' ')

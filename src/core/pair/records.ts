@@ -103,7 +103,7 @@ export function whyEtcdPrefixUnusable(entries: EtcdEntries): string | undefined 
   const head = entries.get(HEAD_KEY)
   const format = parseTypedRecord(head, { format: 'number' })?.format
   if (typeof format === 'number' && format > ETCD_FORMAT_VERSION) {
-    return `A newer version has written format ${format} to etcd, and this one reads format ${ETCD_FORMAT_VERSION}. Upgrade this instance.`
+    return `A newer version of the watchdog has written data in format ${format} to etcd, but this version only supports format ${ETCD_FORMAT_VERSION}. Upgrade this instance.`
   }
   const isForeign =
     (head !== undefined && parseHead(head) === undefined) ||

@@ -38,7 +38,7 @@ export function recordTakeover(draft: Draft, { name, from, leaseMs }: Takeover):
   const open = Object.values(draft.state.intents).filter(({ barrier }) => barrier !== 'checking')
   for (const { legs } of open) for (const leg of legs) forgetReading(draft, leg)
   const names = list(open.map(({ kind, target }) => `the ${OPERATION_NAMES[kind]} of ${target}`))
-  const carries = open.length === 0 ? '' : ` It resumes ${names}.`
+  const carries = open.length === 0 ? '' : ` It is resuming ${names}.`
   if (from === undefined || from === name) draft.report('pair-leading', `${name} is now the leader.${carries}`)
   else draft.report('pair-failover', `${name} has taken over from ${from}.${carries}`)
 }

@@ -37,7 +37,7 @@ export function usableBackup(backups: readonly StoredBackup[], maxAgeMs: number,
   }
   const [newest] = backups.filter(({ verified }) => verified).sort((a, b) => b.createdS - a.createdS)
   if (newest === undefined)
-    return { ok: false, sentence: 'None of its backups is verified by a Proxmox Backup Server.' }
+    return { ok: false, sentence: 'None of its backups has been verified by Proxmox Backup Server.' }
   const ageMs = now.wallMs - newest.createdS * 1000
   if (ageMs <= maxAgeMs) return { ok: true, volume: newest.volume }
   return {

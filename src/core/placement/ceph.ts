@@ -23,13 +23,13 @@ export function cephWithout({ model, settings, ceph: layout }: FailoverFacts, no
   const isInUse = [...(settings?.storages.values() ?? [])].some(({ cephPool }) => cephPool !== undefined)
   if (model.ceph === undefined && !isInUse) return undefined
   if (layout === undefined || model.ceph?.fresh !== true) {
-    return { outcome: 'unknown', reason: 'its monitors, OSDs and pools have not been read' }
+    return { outcome: 'unknown', reason: 'the Ceph monitors, OSDs and pools have not been queried' }
   }
   const { monitors, osds, pools } = layout
   const gone = new Set([node, ...model.nodes.filter(({ online }) => online === false).map(({ name }) => name)])
   const left = monitors.filter(({ host, inQuorum }) => inQuorum && !gone.has(host)).length
   if (left * 2 <= monitors.length) {
-    return { outcome: 'blocked', reason: `it is left with ${left} of ${count(monitors.length, 'monitor')}` }
+    return { outcome: 'blocked', reason: `only ${left} of ${count(monitors.length, 'monitor')} would remain` }
   }
   const hosts = new Set(osds.map(({ host }) => host))
   const missing = new Set(osds.filter(({ host, up }) => !up || gone.has(host)).map(({ host }) => host))
@@ -38,7 +38,7 @@ export function cephWithout({ model, settings, ceph: layout }: FailoverFacts, no
   if (blocked.length > 0) {
     const reasons = blocked.map(
       ({ name, size, minSize }) =>
-        `pool ${name} is left with ${count(copiesOf(size), 'copy', 'copies')} and needs ${minSize}`,
+        `pool ${name} would have ${count(copiesOf(size), 'copy', 'copies')} but needs ${minSize}`,
     )
     const outcome = blocked.every(({ hasCustomRule }) => hasCustomRule) ? 'unknown' : 'blocked'
     return { outcome, reason: list(reasons), pools: blocked.map(({ name }) => name) }
@@ -47,6 +47,6 @@ export function cephWithout({ model, settings, ceph: layout }: FailoverFacts, no
   const isAllUp = osds.every(({ up }) => up) && monitors.every(({ inQuorum }) => inQuorum)
   const degradedChecks = model.ceph.value.checks.filter(isCephDegradedBy)
   if (isAllUp && degradedChecks.length > 0)
-    return { outcome: 'unknown', reason: `it is degraded already (${degradedChecks[0]})` }
+    return { outcome: 'unknown', reason: `Ceph is already degraded (${degradedChecks[0]})` }
   return { outcome: 'writable' }
 }

@@ -202,9 +202,12 @@ class Recovery {
     if (guest.ha?.requestState === 'stopped') return undefined
     const shortage = memoryShortage(guest.row.memoryMaxBytes, Math.max(0, this.#freeBytes(node)))
     this.#guestBytes.set(node, (this.#guestBytes.get(node) ?? 0) + guest.row.memoryMaxBytes)
-    if (this.#site.settings === undefined) return unread('the HA rules have not been read')
+    if (this.#site.settings === undefined) return unread('the HA rules have not been fetched')
     if (anywhere.length > 0 || shortage === undefined) return anywhere[0]
-    return { kind: 'doubt', reason: `${node} ${shortage} if all its guests use theirs, and may then kill one of them` }
+    return {
+      kind: 'doubt',
+      reason: `${node} ${shortage} if all its guests use their full allocation, and may then kill one of them`,
+    }
   }
 }
 
@@ -262,6 +265,9 @@ function lostStorages(site: FailoverSite, node: string): ReadonlyMap<string, Obs
 
 /** Returns a clause that explains why HA would not restart a guest. */
 export function whyNotRestarted({ reason, betterNodes = [] }: Failover): string {
-  const better = betterNodes.length === 0 ? '' : `. ${list(betterNodes)} could run it, but HA does not check that`
+  const better =
+    betterNodes.length === 0
+      ? ''
+      : `. ${list(betterNodes)} could run it, but HA does not take that into account when choosing a node`
   return `${reason}${better}`
 }

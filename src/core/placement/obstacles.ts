@@ -37,11 +37,12 @@ export function obstaclesAnywhere(
   lost: ReadonlyMap<string, Obstacle>,
 ): readonly Obstacle[] {
   const { startNeeds: needs, node } = guest
-  if (needs === undefined) return [unread('its configuration has not been read')]
+  if (needs === undefined) return [unread('its configuration has not been fetched')]
   const found = needs.disks.flatMap((disk) => lost.get(disk.storage) ?? diskObstacle(site, guest, disk) ?? [])
-  if (needs.ties.length > 0) found.push(fails(`it uses ${list(needs.ties)} of ${node}`, true))
+  if (needs.ties.length > 0) found.push(fails(`it uses ${list(needs.ties)} on ${node}`, true))
   // QEMU starts the VM even if a passed-through USB device is missing.
-  if (needs.usbDevices.length > 0) found.push(doubt(`it starts without its USB device (${list(needs.usbDevices)})`))
+  if (needs.usbDevices.length > 0)
+    found.push(doubt(`it would start without its USB device (${list(needs.usbDevices)})`))
   return found
 }
 
@@ -51,12 +52,12 @@ function diskObstacle(site: FailoverSite, guest: GuestModel, disk: GuestNeeds['d
   if (source === undefined) return unread(`its storage ${storage} is not listed`)
   // Proxmox creates a missing cloud-init disk when the VM starts.
   if (source.shared || kind === 'cloud-init') return undefined
-  if (kind === 'iso') return doubt(`it starts only if the other node has the same CD image on ${storage}`)
+  if (kind === 'iso') return doubt(`it would start only if the other node has the same ISO image on ${storage}`)
   if (!replicates && REPLICATING_TYPES.includes(source.type)) {
     return fails(`one of its disks on ${storage} is excluded from replication`, true)
   }
   const jobs = REPLICATING_TYPES.includes(source.type) ? jobsOf(site, guest) : []
-  if (jobs === undefined) return unread('its replication jobs have not been read')
+  if (jobs === undefined) return unread('its replication jobs have not been fetched')
   if (jobs.length === 0) return fails(`its disk is on ${storage} and is not replicated`, true)
   return jobs.some(hasReplica) ? undefined : fails('its replication has never finished', true)
 }

@@ -67,11 +67,11 @@ function describeEffect(effect: Effect): string {
     case 'command':
       return describeCommand(effect.command)
     case 'probe':
-      return `probe ${list(effect.hosts)} once more, outside the rounds`
+      return `probe ${list(effect.hosts)} again, in addition to the regular checks`
     case 'wake-on-lan':
       return `send a Wake-on-LAN packet to ${effect.host} (${effect.mac})`
     case 'breadcrumb-remove':
-      return `remove the record of the outlets that ${effect.intent} turned off: none is waiting to be turned on`
+      return `remove the record of the outlets that ${effect.intent} turned off, because none of them still needs to be turned on`
     case 'action':
       return describeAction(effect.action)
     case 'update-action':
@@ -89,9 +89,9 @@ function describeCommand({ op, ref, armSeconds }: Command): string {
     case 'read':
       return `read outlet ${key}`
     case 'arm':
-      return `arm the timer inside ${ref.device} to turn outlet ${ref.outlet} on after ${durationText((armSeconds ?? 0) * 1000)}`
+      return `arm the built-in timer on ${ref.device} to turn outlet ${ref.outlet} on after ${durationText((armSeconds ?? 0) * 1000)}`
     case 'disarm':
-      return `disarm the timer inside ${ref.device} for outlet ${ref.outlet}`
+      return `disarm the built-in timer on ${ref.device} for outlet ${ref.outlet}`
     case 'off':
       return `turn outlet ${key} OFF`
     case 'on':

@@ -162,7 +162,7 @@ function beginOperation(draft: Draft, request: PowerRequest): void {
   const refs = off.length > 0 ? off : (subject?.levels[level] ?? [])
   if (refs.length === 0) {
     endRequest(draft, request.id)
-    draft.report('order-refused', `${request.target} has no outlet that could be switched.`, { host: request.target })
+    draft.report('order-refused', `${request.target} has no outlet that can be switched.`, { host: request.target })
     return
   }
   createOperation(draft, request, level, refs)
@@ -219,7 +219,7 @@ export function createOperation(
   if (operation.kind === 'cycle') {
     draft.report(
       'cycle-planned',
-      `A power cycle of ${request.target} is planned (${outletList(operation.legs)}): ${request.reason}. The host is probed once more before anything is switched.`,
+      `A power cycle of ${request.target} is planned (${outletList(operation.legs)}): ${request.reason}. The host will be probed again before anything is switched.`,
       { host: request.target, intent: operation.id },
     )
   }
@@ -279,7 +279,7 @@ function reportOrphanedOutlet(draft: Draft, key: string, by: string): void {
   draft.put('outlets', key, undefined)
   draft.report(
     'breadcrumb-orphaned',
-    `Outlet ${key} was turned off at the request of ${by}; that request has ended, but its device is not configured any more. Turn it on by hand.`,
+    `Outlet ${key} was turned off at the request of ${by}. That request has ended, but the power device is no longer configured. Turn the outlet on manually.`,
     parseOutletKey(key),
   )
 }

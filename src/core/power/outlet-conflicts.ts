@@ -39,7 +39,7 @@ export function outletConflict(facts: OutletFacts, host: HostPolicy, ref: Device
   if (pin === undefined) return undefined
   if (pin.outlets !== undefined && !pin.outlets.includes(ref.outlet)) {
     const has = [`${ref.device} has ${describeOutletRange(pin.outlets)}`, ...zeroBasedHint(pin)].join('; ')
-    const sentence = `There is no outlet ${outletKey(ref)}, which is configured for ${host.name}: ${has}.`
+    const sentence = `Outlet ${outletKey(ref)} is configured for ${host.name} but does not exist: ${has}.`
     return { code: 'outlet-missing', ref, sentence }
   }
   if (facts.hosts[host.name]?.provenOutlets?.includes(outletKey(ref)) === true) return undefined
@@ -79,7 +79,7 @@ function describeNameConflict(
 
 /** Returns a hint if the device numbers its outlets from 0, because the labels printed on a strip start at 1. */
 function zeroBasedHint({ aliases, outlets }: PinnedDeviceIdentity): string[] {
-  return outlets?.includes('0') === true || aliases['0'] !== undefined ? ['outlets count from 0'] : []
+  return outlets?.includes('0') === true || aliases['0'] !== undefined ? ['outlets are numbered from 0'] : []
 }
 
 function describeOutletRange(outlets: readonly string[]): string {
@@ -109,8 +109,8 @@ export function reportOutletConflicts(
 }
 
 export function remedyFor(code: OutletConflict['code'], host: string): string {
-  if (code === 'outlet-missing') return 'It cannot be switched: correct `outlet` in the configuration.'
-  return `${host} is not power-cycled automatically through this outlet until that is resolved: correct \`outlet\` in the configuration, or the name on the device, or run proxmox-watchdog outlets verify ${host}.`
+  if (code === 'outlet-missing') return 'The outlet cannot be switched. Correct `outlet` in the configuration.'
+  return `${host} will not be power-cycled automatically through this outlet until the conflict is resolved. Correct \`outlet\` in the configuration, rename the outlet on the device, or run proxmox-watchdog outlets verify ${host}.`
 }
 
 /**

@@ -5,10 +5,10 @@ import { policyIndex } from '../state/policy-index.ts'
 import type { LiveDeviceState, OutletRecord } from '../state/types.ts'
 
 const FAULT_MESSAGES: Readonly<Record<OutletFaultKind, readonly [effect: string, remedy: string]>> = {
-  unreadable: ['is never power-cycled', 'Use a device or a driver that reports the state of its outlets.'],
-  locked: ['cannot be switched', 'Unlock it in the settings of the device.'],
-  tripped: ['has tripped the protection of its device', 'Check the device and its load before you turn it on.'],
-  'auto-off': ['turns itself off after it is turned on', 'Disable that timer in the settings of the device.'],
+  unreadable: ['will never be power-cycled', 'Use a device or a driver that reports the state of its outlets.'],
+  locked: ['cannot be switched', 'Unlock it in the device settings.'],
+  tripped: ['has tripped the device’s protection', 'Check the device and its load before you turn it on.'],
+  'auto-off': ['turns itself off after it is turned on', 'Disable the auto-off timer in the device settings.'],
   'stays-off': [
     'may stay off after its device loses power',
     'Set the device to turn it on, or to restore its last state.',
@@ -61,5 +61,5 @@ export function tripCauseOf(reading: Reading | undefined): string | undefined {
 
 /** Describes who turned off an outlet that the watchdog did not turn off, such as `by someone else`. */
 export function turnedOffBy(record: Pick<OutletRecord, 'tripped'> | undefined): string {
-  return record?.tripped === undefined ? 'by someone else' : `by the protection of its device (${record.tripped})`
+  return record?.tripped === undefined ? 'by someone else' : `by the device’s protection (${record.tripped})`
 }

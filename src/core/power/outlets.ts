@@ -97,7 +97,7 @@ export function observeDevice(
 ): void {
   const before = deviceNowOf(draft, device)
   if (before.troubleTold) {
-    draft.report('power-device-back', `The power device ${device} answers again.`, { device })
+    draft.report('power-device-back', `The power device ${device} is responding again.`, { device })
   }
   const identityOk = identity === undefined ? before.identityOk : checkIdentity(draft, device, identity, taken, areAll)
   // Readings from a device with the wrong identity are ignored.
@@ -189,7 +189,7 @@ export function checkIdentity(
     if (draft.state.devicesNow[device]?.identityOk !== false) {
       draft.report(
         'identity-mismatch',
-        `${device} identifies itself as ${identity.deviceId} (${identity.model}), but ${pin.deviceId} (${pin.model}) was pinned. Nothing is switched on it. If it was replaced, run proxmox-watchdog devices accept ${device}.`,
+        `${device} identifies itself as ${identity.deviceId} (${identity.model}), but ${pin.deviceId} (${pin.model}) was pinned. Its outlets will not be switched. If it was replaced, run proxmox-watchdog devices accept ${device}.`,
         { device },
       )
     }
@@ -256,7 +256,7 @@ export function markMappingSuspect(draft: Draft, host: string, sentence: string)
   })
   draft.report(
     'mapping-suspect',
-    `${sentence} ${host} is not power-cycled until the mapping is verified: proxmox-watchdog outlets verify ${host}.`,
+    `${sentence} ${host} will not be power-cycled until its outlet mapping is verified: proxmox-watchdog outlets verify ${host}.`,
     { host },
   )
 }
@@ -287,7 +287,7 @@ function recordExternalSwitch(draft: Draft, ref: DeviceRef, reading: Reading): v
       const of = about.host === undefined ? '' : ` of ${about.host}`
       draft.report(
         'person-switched-off',
-        `Outlet ${key}${of} was turned off ${turnedOffBy({ tripped })}: the watchdog leaves it off.`,
+        `Outlet ${key}${of} was turned off ${turnedOffBy({ tripped })}. The watchdog will leave it off.`,
         about,
       )
     }
@@ -371,7 +371,10 @@ function trackHighPowerDraw(
     const known = before.highPower[outlet]
     if (watts === undefined || maxWatts === undefined || watts <= maxWatts) {
       if (known?.told === true) {
-        draft.report('high-power-over', `Outlet ${device}/${outlet} is within its limit again.`, { device, outlet })
+        draft.report('high-power-over', `Outlet ${device}/${outlet} is back within its power limit.`, {
+          device,
+          outlet,
+        })
       }
       continue
     }
@@ -381,7 +384,7 @@ function trackHighPowerDraw(
     if (isReported && known?.told !== true) {
       draft.report(
         'high-power',
-        `Outlet ${device}/${outlet} has drawn more than its limit of ${maxWatts} W for ${durationText(ms)}: ${Math.round(watts)} W now.`,
+        `Outlet ${device}/${outlet} has drawn more than its limit of ${maxWatts} W for ${durationText(ms)} (currently ${Math.round(watts)} W).`,
         { device, outlet },
       )
     }

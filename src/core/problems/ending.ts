@@ -23,7 +23,8 @@ export function endingOf(site: Site, { cause, goneMs }: ProblemRecord, members: 
     !isCauseFiring(members)
   ) {
     const title = `${host} is back after ${roughDuration(atMs - cause.sinceMs)}`
-    if (cause.planned) return { atMs, title: `${host} is up, and the work on it is over`, lines: [], isClean: true }
+    if (cause.planned)
+      return { atMs, title: `${host} is up, and the planned work has finished`, lines: [], isClean: true }
     const moved = guestEffects(site, host, cluster).filter(({ severity }) => severity === 'info')
     const lines = [
       whatWasDone(members),
@@ -91,7 +92,7 @@ function whyItFailed(site: Site, { cluster = '', sinceMs }: Cause, host: string)
   if (reboot === undefined || reboot.at.wallMs < sinceMs) return []
   const { cause, before = cause, confidence } = reboot.verdict
   if (INCONCLUSIVE_CAUSES.has(before))
-    return [`The logs do not show why it failed. For the details, run proxmox-watchdog why ${node}.`]
+    return [`The logs do not show why it failed. For details, run proxmox-watchdog why ${node}.`]
   const label = confidence === 'certain' && before === cause ? 'Cause' : 'Likely cause'
   return [`${label}: ${REBOOT_CAUSES[before]} For the evidence, run proxmox-watchdog why ${node}.`]
 }

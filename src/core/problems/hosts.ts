@@ -110,7 +110,7 @@ function describeRecovery(site: Site, host: HostPolicy, seen: LiveHostState): Pi
   const cycles = record?.outage?.cycles ?? 0
   const counted = (cycle: number) => `Power-cycling it (${cycle} of ${state.policy.maxCyclesPerOutage})`
   if (operation?.barrier === 'stuck' || operation?.onFailedTold === true)
-    return { doing: 'The watchdog keeps trying to turn its outlet on' }
+    return { doing: 'The watchdog is still trying to turn its outlet on' }
   if (operation !== undefined) {
     const due = expectedReturn(site, operation, host.bootGraceMs)
     if (operation.purpose !== 'recovery') return { doing: `${SWITCHING[operation.kind]} on request`, due }
@@ -163,7 +163,7 @@ function keptOff(target: string, requests: readonly PowerRequest[]): Situation |
   const request = requests.find(({ goal }) => goal === 'off')
   if (request === undefined) return undefined
   const account = describeRequest(request, 'ends')
-  const doing = account.due === undefined ? 'It stays off until it is switched on' : 'It stays off for now'
+  const doing = account.due === undefined ? 'It will stay off until it is switched on' : 'It will stay off for now'
   return { ...account, title: `${nameOf(target)} is switched off on request`, doing }
 }
 
@@ -217,7 +217,7 @@ function stoppedCleanly({ state, now }: Site, { name, cluster, bootGraceMs }: Ho
     const { verdict, verdictSince = now } = state.hostsNow[name] ?? {}
     const isStarting = verdict === 'up' && verdictSince.wallMs > stop.at.wallMs
     if (isStarting) return { ...common, title: `${name} is starting`, doing: 'Waiting for it to rejoin its cluster' }
-    if (!isReboot) return { ...common, title: `${name} was shut down cleanly`, doing: 'The watchdog leaves it off' }
+    if (!isReboot) return { ...common, title: `${name} was shut down cleanly`, doing: 'The watchdog will leave it off' }
     const due = { what: 'back', atMs: now.wallMs + leftMs } as const
     return { ...common, title: `${name} is rebooting`, doing: 'Waiting for it to boot', due }
   }
@@ -257,7 +257,7 @@ function withStorms({ state }: Site, causes: readonly Cause[]): readonly Cause[]
       title: namesAre(hosts, 'down'),
       detail: 'They stopped responding at the same time, so they probably share a cause.',
       doing: 'Power cycles are suspended',
-      action: 'Check the network and the power that they have in common.',
+      action: 'Check their shared network and power supply.',
     }
     merged = [storm, ...merged.filter((cause) => !parts.has(cause))]
   }
@@ -272,7 +272,7 @@ function unknownCause(unknown: readonly LiveHostState[]): readonly Cause[] {
     {
       ...{ id: 'unknown', kind: 'unknown', planned: false, severity: 'warning', hosts },
       title: `The state of ${someNames(hosts)} is unknown`,
-      doing: 'No host is power-cycled while its state is unknown',
+      doing: 'Hosts will not be power-cycled while their state is unknown',
       host: hosts.length === 1 ? first.host : undefined,
       sinceMs: first.verdictSince.wallMs,
     },
@@ -285,8 +285,8 @@ function pauseCauses({ state }: Site): readonly Cause[] {
     ...describeRequest(request, 'ends'),
     id: `pause/${target}`,
     kind: 'pause',
-    title: target === '*' ? 'Recovery is paused' : `The recovery of ${target} is paused`,
-    doing: 'Failures are reported, but nothing is power-cycled',
+    title: target === '*' ? 'Recovery is paused' : `Recovery of ${target} is paused`,
+    doing: 'Failures are reported, but nothing will be power-cycled',
     host: target === '*' ? undefined : target,
   }))
 }

@@ -192,7 +192,7 @@ describe('a temporary disarm', () => {
     await service.disarm(TWO_HOURS)
     await pass(clock, 3 * HOUR, 600_000)
     expect([ha.asked, store.load()]).toEqual([[], []])
-    expect(reported[1]).toContain('will not arm it at the deadline')
+    expect(reported[1]).toContain('will not be re-armed automatically')
     await service.disarm(TWO_HOURS)
     await pass(clock, 20_000)
     await service.arm({ node: 'pve1', by: 'cli:anna' })

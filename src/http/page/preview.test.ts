@@ -161,6 +161,8 @@ test('a postponement says when the stage will begin, and a pause says that it do
     call: { path: ROUTES.orders.path, body: { order: 'postpone', forMs: 600_000 } },
   })
   const pause = { order: 'pause', target: '*', reason: 'test' } as const
-  expect((await during(pause)).against).toEqual([expect.stringContaining('does not stop the shutdown')])
+  expect((await during(pause)).against).toEqual([
+    expect.stringContaining('does not prevent hosts from being shut down'),
+  ])
   expect((await preview({ order: 'postpone', forMs: 600_000 })).refused?.code).toBe('no-power-failure')
 })

@@ -148,7 +148,7 @@ export const STATE_STORIES = {
   async 'an older version names the newer one, and leaves its rows alone'(site) {
     site.a.about = { version: '2.0.0', settings: {} }
     await site.open()
-    assert.match(site.b.pair.status().mismatch ?? '', /a runs version 2.0.0, b 1.0.0/)
+    assert.match(site.b.pair.status().mismatch ?? '', /a runs version 2.0.0, but b runs 1.0.0/)
     const newer = JSON.stringify({ host: 'pve1', cycleTimes: [], colour: 'red' })
     site.etcd.write({
       expect: {},

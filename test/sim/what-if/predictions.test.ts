@@ -73,7 +73,14 @@ test('what happens to random clusters in the lab is what was predicted', { timeo
   const causes = [
     ...['is not replicated', 'has no replica', 'starts from a replica', 'lacks storage', 'is not active'],
     ...['lacks the bridge', 'lacks the mapped resource', 'local device', 'bind mount', 'less memory'],
-    ...['allows it only on', 'keeps it apart', 'HA is disarmed', 'Ceph blocks', 'reset', 'HA does not check that'],
+    ...[
+      'allows it only on',
+      'keeps it apart',
+      'HA is disarmed',
+      'Ceph blocks',
+      'reset',
+      'HA does not take that into account',
+    ],
   ]
   expect(causes.filter((cause) => !reasons.some((sentence) => sentence.includes(cause)))).toEqual([])
 })

@@ -77,7 +77,7 @@ describe('what-if', () => {
     const replicated = { ...DB, storage: 'tank' }
     const replications = [{ id: '101-0', target: 'pve3' }]
     expect(textOf(siteWith([replicated], { replications }).predict('pve2'))).toContain(
-      'HA cannot restart db1 (101): pve1 has no replica of its disks. pve3 could run it, but HA does not check that.',
+      'HA cannot restart db1 (101): pve1 has no replica of its disks. pve3 could run it, but HA does not take that into account when choosing a node.',
     )
     const lucky = siteWith([replicated, { ...WEB, node: 'pve1' }], { replications }).predict('pve2')
     expect([lucky.severity, lucky.guests[0]?.target]).toEqual(['warning', 'pve3'])
@@ -108,7 +108,7 @@ describe('what-if', () => {
   })
 
   test.each([
-    [{ ide2: 'local-lvm:iso/debian.iso,media=cdrom' }, 'uncertain', 'same CD image'],
+    [{ ide2: 'local-lvm:iso/debian.iso,media=cdrom' }, 'uncertain', 'same ISO image'],
     [
       { ide2: 'none,media=cdrom', usb0: 'spice', serial0: 'socket', unused0: 'local-lvm:vm-100-disk-1' },
       'restarts',
@@ -156,8 +156,8 @@ describe('what-if', () => {
   })
 
   test.each([
-    ['/cluster/ha/resources', 'HA rules have not been read'],
-    ['/nodes/pve2/qemu/100/config', 'configuration has not been read'],
+    ['/cluster/ha/resources', 'HA rules have not been fetched'],
+    ['/nodes/pve2/qemu/100/config', 'configuration has not been fetched'],
     ['/cluster/ha/status/current', 'status of HA has not been read'],
     ['/nodes/pve1/ceph/pool', 'is on Ceph'],
   ])('a restart is not promised if %s cannot be read', (unreadable, reason) => {

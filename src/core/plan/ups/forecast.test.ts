@@ -150,7 +150,7 @@ describe('the forecast of a power failure', () => {
   it('the simulated watchdog goes down with its own host and resumes when that has booted', () => {
     const found = forecast({ runsHere: 'pve1' })
     expect(found.ends).toBe('over')
-    expect(found.supposed.join(' ')).toContain('pve1, which runs the watchdog, starts by itself')
+    expect(found.supposed.join(' ')).toContain('pve1, which runs the watchdog, starts automatically')
     expect(minute(found, 'power-node-back', 'pve1')).toBeGreaterThan(20)
   })
 
@@ -196,7 +196,7 @@ describe('the forecast of a power failure', () => {
     const { runtimeMs: _, chargePercent: __, ...mute } = heard as NonNullable<typeof heard>
     const state = { ...site.state, upsNow: { rack: { unit: 'rack', reading: mute, heard: mute, told: [] } } }
     const lasts = forecastOutage(state, site.now()) as Forecast
-    expect(lasts.supposed.join(' ')).toContain('UPS rack reports no runtime, and its battery does not run out')
+    expect(lasts.supposed.join(' ')).toContain('UPS rack never runs out of battery (it reports no runtime)')
     expect(minute(lasts, 'power-stage-begun')).toBe(5)
     const ends = forecastOutage(state, site.now(), { runtimeMs: 8 * MINUTE * MS }) as Forecast
     expect(minute(ends, 'power-stage-begun')).toBeLessThan(5)

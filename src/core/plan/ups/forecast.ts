@@ -167,7 +167,7 @@ function timelineOf(run: ForecastRun, { backAtMs, empty }: SimulationResult): re
     return { afterMs, code: 'supposed', sentence: `The battery of UPS ${unit} is empty.` }
   })
   const back: ForecastTimelineEntry[] =
-    backAtMs === undefined ? [] : [{ afterMs: backAtMs, code: 'supposed', sentence: 'Mains is back (assumed).' }]
+    backAtMs === undefined ? [] : [{ afterMs: backAtMs, code: 'supposed', sentence: 'Mains power returns (assumed).' }]
   // At equal times, an assumed event is listed before the plan's reaction to it.
   return [...emptied, ...lost, ...back, ...reported].sort((a, b) => a.afterMs - b.afterMs)
 }
@@ -190,11 +190,13 @@ function describeAssumptions(
     .filter(({ cluster, guest }) => measuredMs(state, guestDurationKey(cluster, guest.guest)) === undefined)
   return [
     supposed.mainsBackAfterMs === undefined
-      ? `mains is back ${durationText(MAINS_RETURN_DELAY_MS)} after the last shutdown`
-      : `mains is back ${durationText(supposed.mainsBackAfterMs)} after it failed`,
+      ? `mains power returns ${durationText(MAINS_RETURN_DELAY_MS)} after the last shutdown`
+      : `mains power returns ${durationText(supposed.mainsBackAfterMs)} after it failed`,
     ...(supposed.runtimeMs === undefined
-      ? withoutRuntime.map(({ unit }) => `UPS ${unit} reports no runtime, and its battery does not run out`)
-      : [`each battery lasts ${durationText(supposed.runtimeMs)} at the present load, whatever its UPS reports`]),
+      ? withoutRuntime.map(({ unit }) => `UPS ${unit} never runs out of battery (it reports no runtime)`)
+      : [
+          `each battery lasts ${durationText(supposed.runtimeMs)} at the current load, regardless of what its UPS reports`,
+        ]),
     `an empty battery recharges in ${durationText(ASSUMED_CHARGING_MS)}`,
     ...(unmeasured.length === 0
       ? []
@@ -204,7 +206,9 @@ function describeAssumptions(
     ...(unbooted.length === 0
       ? []
       : [`booting takes ${durationText(ASSUMED_BOOT_MS)} for ${list(unbooted.map(({ host }) => host))}`]),
-    ...(run.own === undefined ? [] : [`${run.own}, which runs the watchdog, starts by itself once mains is back`]),
+    ...(run.own === undefined
+      ? []
+      : [`${run.own}, which runs the watchdog, starts automatically when mains power returns`]),
     'Wake-on-LAN and outlets work, and a host that lost power boots when power returns',
   ]
 }
