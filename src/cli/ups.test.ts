@@ -149,7 +149,7 @@ test('ups plan shows routine steps only in its JSON', async () => {
   shown(0, true)
   const { out } = await command('ups', 'plan')
   const json = (await command('ups', 'plan', '--json')).out
-  for (const routine of ['on pve2 is shut down', 'finished after', 'Starting pve2']) {
+  for (const routine of ['on pve2 has shut down', 'finished after', 'Starting pve2']) {
     expect(json).toContain(routine)
     expect(out).not.toContain(routine)
   }

@@ -29,11 +29,15 @@ test('what-if, the audit and the status show a guest that HA could not restart, 
     .poll(() => textOf('cluster'), patiently)
     .toMatch(/survives \d more failures?, but HA could not restart db1/)
   const problem = 'HA cannot restart db1 (101): its disk is on local and is not replicated.'
-  expect(await textOf('what-if', 'PVE2')).toMatch(/^If pve2 fails now Noticed after .* dry-run mode\. Quorum holds\./)
+  expect(await textOf('what-if', 'PVE2')).toMatch(
+    /^If pve2 fails now The failure would be detected after .* dry-run mode\. The cluster would keep quorum\./,
+  )
   expect(await textOf('what-if', 'pve2')).toContain(problem)
   expect(await textOf('audit')).toContain(`ha-unrecoverable: If pve2 fails, ${problem}`)
   expect(await textOf('what-if')).toMatch(/ pve2 HA cannot restart db1 \(101\);/)
-  expect(await textOf('what-if', 'nas')).toContain('nas serves the storage nas, so web1 (100) hangs until it is back.')
+  expect(await textOf('what-if', 'nas')).toContain(
+    'nas serves the storage nas, so web1 (100) would hang until it is back.',
+  )
   const unknown = await command('what-if', 'pve9')
   expect([unknown.code === 0, unknown.err]).toEqual([false, expect.stringContaining('No host called pve9')])
 

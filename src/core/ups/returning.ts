@@ -24,7 +24,7 @@ const REPLICATE_LIMIT_MS = 20_000
 const REPLICATION_CATCH_UP_MS = 30 * 60_000
 
 const MAINS_UNCONFIRMED_MESSAGE =
-  'No UPS reports that mains is back, but the batteries cannot have lasted this long. The machine that runs upsd may be off.'
+  'No UPS reports that mains is back, but it must be, because the batteries could not have lasted this long. The machine that runs upsd may be off.'
 
 /** Switches between the shutdown and restart phases as mains fails and returns. */
 export function trackMainsState(edit: OutageEditor): void {
@@ -66,7 +66,7 @@ function beginRestoreIfMainsStable(edit: OutageEditor): void {
     else
       edit.report(
         'power-mains-unsaid',
-        `${MAINS_UNCONFIRMED_MESSAGE} Whatever was shut down will be started in ${patience}.`,
+        `${MAINS_UNCONFIRMED_MESSAGE} Everything that was shut down will be started in ${patience}.`,
       )
     edit.draft.wakeIn(policy.stableMs)
     return
@@ -96,7 +96,7 @@ function beginRestore(edit: OutageEditor): void {
 function handleRepeatedMainsFailure(edit: OutageEditor): void {
   edit.report(
     'power-relapsed',
-    'Mains failed again before everything was back: the stages start over for whatever is running.',
+    'Mains failed again before everything was back. The shutdown plan is starting over for everything that is running.',
   )
   edit.set({
     phase: 'on-battery',
@@ -215,13 +215,13 @@ function reportStuck(edit: OutageEditor, missing: readonly HostProgress[]): void
   ]
   edit.report(
     'power-return-stuck',
-    `The cluster is not fully back: ${stuck.length === 0 ? 'replication has not caught up' : list(stuck.slice(0, 8))}. The watchdog keeps trying.`,
+    `The cluster is not fully back: ${stuck.length === 0 ? 'replication has not caught up' : list(stuck.slice(0, 8))}. The watchdog will keep trying.`,
   )
 }
 
 function describeWait(edit: OutageEditor, { fed }: HostProgress): string {
   if (mayStart(edit, fed)) return 'is waiting for other hosts to start first'
-  return `waits until UPS ${list(fed.units)} is on mains and has ${edit.policy.returnChargePercent} % charge`
+  return `will not start until UPS ${list(fed.units)} is on mains and has ${edit.policy.returnChargePercent} % charge`
 }
 
 function errorSuffix(error: string | undefined): string {

@@ -60,7 +60,7 @@ function haRisks(site: PowerPlanCluster, policy: UpsPolicy): readonly PlanRisk[]
     const left = site.nodes.filter(({ node }) => !gone.includes(node))
     const votes = votesWithout(site, gone)
     if (own.length === 0 || left.length === 0 || votes === undefined || votes.left >= votes.needed) continue
-    const sentence = `Cluster ${cluster} would lose quorum without ${list(own)} in stage ${name} (${votes.left} of ${votes.needed} required votes), and HA cannot be disarmed: ${asClause(ha.why ?? 'no method is available')}. That stage waits for the last one, and all nodes shut down together.`
+    const sentence = `Cluster ${cluster} would lose quorum without ${list(own)} in stage ${name} (${votes.left} of ${votes.needed} required votes), and HA cannot be disarmed: ${asClause(ha.why ?? 'no method is available')}. That stage will be delayed until the last one, so all nodes will shut down together.`
     return [{ code: 'ha-stays-armed', subject: cluster, sentence, grave: true }]
   }
   return []
@@ -75,7 +75,7 @@ const MISSING_PRIVILEGE_EFFECTS = {
 
 function accessRisks({ cluster, lacks = [] }: PowerPlanCluster): readonly PlanRisk[] {
   if (lacks.length === 0) return []
-  const sentence = `${cluster}: ${list(lacks.map((each) => `${MISSING_PRIVILEGE_EFFECTS[each.for]} (${each.sentence})`))}. Run proxmox-watchdog proxmox role for the commands that grant access.`
+  const sentence = `${cluster}: ${list(lacks.map((each) => `${MISSING_PRIVILEGE_EFFECTS[each.for]} (${each.sentence})`))}. Run proxmox-watchdog proxmox role to print the commands that grant access.`
   return [{ code: 'no-access', subject: cluster, sentence, grave: lacks.some((each) => each.for !== 'ceph') }]
 }
 
@@ -89,11 +89,11 @@ function hostRisks(
   if (!isStaged) return []
   const risks: PlanRisk[] = []
   if (shutdownBy.length === 0) {
-    const sentence = `There is no way to shut ${host} down: it runs until its battery is empty.`
+    const sentence = `There is no way to shut ${host} down, so it will run until the UPS battery is empty.`
     risks.push({ code: 'no-way-down', subject: host, sentence, grave: true })
   }
   if (runsWatchdog(state, { host })) {
-    const sentence = `${host} runs the watchdog, so it shuts down last. Only its firmware can start it again, and only after a power cut. Let upsmon on the primary cut the UPS after the shutdown (POWERDOWNFLAG), and set the firmware to boot when power returns.`
+    const sentence = `${host} runs the watchdog, so it will shut down last. Only its firmware can start it again, and only after a power cut. Configure the primary upsmon to turn off the UPS after the shutdown (POWERDOWNFLAG), and set the firmware to boot when power returns.`
     risks.push({ code: 'carries-us', subject: host, sentence, grave: false })
   } else if (comeback?.by === 'nothing') {
     risks.push({ code: 'no-way-up', subject: host, sentence: `${comeback.sentence} ${comeback.remedy}`, grave: true })
@@ -105,11 +105,11 @@ function hostRisks(
 export function budgetRisk(state: State, policy: UpsPolicy, unit: string): PlanRisk | undefined {
   const { needMs = 0, runtimeMs = 0, marginMs } = batteryBudgetOf(state, policy, unit) ?? {}
   if (marginMs === undefined || marginMs >= 0) return undefined
-  const sentence = `UPS ${unit} has ${durationText(runtimeMs)} of runtime, but shutting down its hosts takes ${durationText(needMs)} plus a margin of ${durationText(policy.marginMs)}. Shutdown starts as soon as mains fails, and may not finish.`
+  const sentence = `UPS ${unit} has ${durationText(runtimeMs)} of runtime, but shutting down its hosts takes ${durationText(needMs)} plus a margin of ${durationText(policy.marginMs)}. The shutdown will start as soon as mains fails, and may not finish.`
   return { code: 'too-short', subject: unit, sentence, grave: true }
 }
 
-const NO_START_METHOD_REMEDY = 'Give it `mac` in `ups.hosts`, or an outlet (`power`).'
+const NO_START_METHOD_REMEDY = 'Set the host’s `mac` in `ups.hosts`, or assign it an outlet (`power`).'
 
 /**
  * Returns how each host of a shutdown stage would be restarted, going through the stages in reverse. Proxmox can wake a
@@ -170,7 +170,7 @@ function wakeByPeerMethod(
   const nothing = (sentence: string): RestartMethod => ({ by: 'nothing', sentence, remedy: NO_START_METHOD_REMEDY })
   if (!startBy.includes('wake')) {
     return nothing(
-      `${host} can only be started by its firmware, and only if it loses power, so it stays off if mains returns before the battery is empty.`,
+      `${host} can only be started by its firmware, and only if it loses power. It will stay off if mains returns before the battery is empty.`,
     )
   }
   const site = sites.find(({ nodes }) => nodes.some((node) => node.host === host))

@@ -115,7 +115,7 @@ function cephFlagsOf({ checks }: Ceph): readonly string[] {
  */
 function powerPlanHaStateOf(model: ClusterModel, lacks: PowerPlanCluster['lacks']): PowerPlanHaState {
   const ha = model.ha?.value
-  if (ha === undefined) return { quiet: false, way: 'none', why: 'the HA status could not be read', services: [] }
+  if (ha === undefined) return { quiet: false, way: 'none', why: 'the HA status could not be fetched', services: [] }
   const services = ha.services
     .filter(({ state, requestState }) => state !== 'ignored' && requestState !== 'ignored')
     .map(({ sid, requestState }) => ({ sid, request: requestState ?? 'started' }))

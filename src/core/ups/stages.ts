@@ -39,7 +39,7 @@ function reportUrgentShutdown(edit: OutageEditor): void {
     if (hurry === undefined) continue
     if (outage.urgent?.code === hurry.because) return
     edit.set({ urgent: { at: now, code: hurry.because, sentence: hurry.sentence } })
-    const what = outage.dryRun ? 'In mode act, all remaining hosts would be' : 'All remaining hosts are being'
+    const what = outage.dryRun ? 'In act mode, all remaining hosts would be' : 'All remaining hosts are being'
     return edit.report('power-outage-urgent', `${what} shut down now, in order: ${hurry.sentence}.`)
   }
 }
@@ -71,7 +71,7 @@ function reportStageBlockedByDryRun(edit: OutageEditor, index: number, due: DueR
   const stage = edit.outage.stages[index]
   if (stage === undefined || stage.why !== undefined) return
   edit.setStage(index, { why: due.sentence })
-  const sentence = `Stage ${stage.name} is due (${due.sentence}), but does not begin while the mode is dry-run.`
+  const sentence = `Stage ${stage.name} is due (${due.sentence}), but will not begin in dry-run mode.`
   edit.report('power-stage-would-begin', sentence)
 }
 
@@ -113,8 +113,8 @@ function beginStage(edit: OutageEditor, index: number, due: DueReason, own: read
   const names = own.map(({ host }) => host.host)
   const shed = stage.plan.shedTags
   const what = [
-    ...(shed.length === 0 ? [] : [`guests tagged ${list(shed)} shut down`]),
-    ...(names.length === 0 ? [] : [`${list(names)} ${names.length === 1 ? 'shuts' : 'shut'} down, guests first`]),
+    ...(shed.length === 0 ? [] : [`shutting down guests tagged ${list(shed)}`]),
+    ...(names.length === 0 ? [] : [`shutting down ${list(names)}, guests first`]),
   ].join('; ')
   if (due.because === 'budget' && stage.plan.afterMs !== undefined) {
     edit.report(
@@ -123,7 +123,7 @@ function beginStage(edit: OutageEditor, index: number, due: DueReason, own: read
     )
   }
   if (edit.outage.dryRun) {
-    edit.report('power-stage-would-begin', `In mode act, stage ${stage.name} would begin (${due.sentence}): ${what}.`)
+    edit.report('power-stage-would-begin', `In act mode, stage ${stage.name} would begin (${due.sentence}): ${what}.`)
   } else edit.report('power-stage-begun', `Stage ${stage.name} begins (${due.sentence}): ${what}.`)
 }
 

@@ -50,7 +50,7 @@ function abandonOutage(draft: Draft): void {
   const left = missing.length === 0 ? '' : ` Check ${list(missing)}.`
   draft.report(
     'power-outage-over',
-    `No UPS is configured any more: the power failure plan has stopped. Start whatever it shut down by hand.${left}`,
+    `The shutdown plan has stopped because no UPS is configured any more. Manually start anything that was shut down.${left}`,
     { severity: 'critical' },
   )
 }
@@ -130,10 +130,10 @@ function outageStartMessage(edit: OutageEditor, units: readonly string[]): strin
   const afterMs = stage?.plan.afterMs
   const next =
     stage === undefined
-      ? ' No stage is configured: nothing is shut down.'
+      ? ' No shutdown stage is configured, so nothing will be shut down.'
       : afterMs === undefined
         ? ''
-        : ` ${outage.dryRun ? 'The mode is dry-run: steps are reported, but not carried out.' : `If it lasts, stage ${stage.name} begins in ${durationText(Math.max(0, elapsedMs(now, later(outage.startedAt, afterMs))))}.`}`
+        : ` ${outage.dryRun ? 'The watchdog is in dry-run mode, so steps will be reported but not carried out.' : `If the outage continues, stage ${stage.name} will begin in ${durationText(Math.max(0, elapsedMs(now, later(outage.startedAt, afterMs))))}.`}`
   const on = policy.hosts.filter(({ units: own }) => own.some((unit) => units.includes(unit))).map(({ host }) => host)
   return `Power failure: UPS ${list(units)} ${units.length === 1 ? 'is' : 'are'} powering ${list(on)}.${next}`
 }

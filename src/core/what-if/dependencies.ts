@@ -13,7 +13,7 @@ const ROLES: Readonly<Record<AlertingDependency['what'], (name: string) => strin
   'name-server': () => 'is this watchdog’s name server',
   gateway: () => 'is this watchdog’s gateway',
   'power-device': (name) => `runs the power device ${name}`,
-  channel: (name) => `runs the channel ${name}`,
+  channel: (name) => `runs the server for notification channel ${name}`,
   relay: () => 'runs the other relay',
   heartbeat: (name) => `receives the heartbeat ${name}`,
 }
@@ -33,9 +33,9 @@ export function describeDependencies(
     if (owner === undefined) return []
     const hasSpare = what === 'name-server' && relied.some((each) => each.what === what && ownerOf(each) === undefined)
     const ending = owner.comesBack
-      ? ', and is away until HA has restarted it'
+      ? ', and would be unavailable until HA restarts it'
       : hasSpare
-        ? ', but there is another'
+        ? ', but another one is available'
         : ''
     const sentence = `${owner.title} ${ROLES[what](name)}${ending}.`
     if (ending !== '') return [{ topic: 'watchdog', severity: 'info', sentence }]
@@ -44,7 +44,7 @@ export function describeDependencies(
   const lost = relied.filter((each) => each.what === 'channel' && ownerOf(each)?.comesBack === false)
   if (channels.length > 0 && channels.every((channel) => lost.some(({ name }) => name === channel))) {
     const sentence = 'No notification channel would be available, so no alerts would be sent.'
-    statements.push({ topic: 'watchdog', severity: 'critical', sentence, brief: 'nobody is notified' })
+    statements.push({ topic: 'watchdog', severity: 'critical', sentence, brief: 'no alerts are sent' })
   }
   return home === undefined ? statements : [describeOwnFailure(input, home), ...statements]
 }
@@ -53,12 +53,13 @@ function describeOwnFailure({ state, path }: WhatIfInput, { title, comesBack }: 
   const say = (severity: Statement['severity'], rest: string, brief?: string): Statement => ({
     ...{ topic: 'watchdog', severity, sentence: `This watchdog runs on ${title}${rest}.`, brief },
   })
-  if (roundOf(state).pair !== undefined) return say('info', '. Another instance takes over if etcd keeps its majority')
-  if (comesBack) return say('info', ', and is away until HA has restarted it')
+  if (roundOf(state).pair !== undefined)
+    return say('info', '. Another instance would take over as long as etcd keeps quorum')
+  if (comesBack) return say('info', ', and would be unavailable until HA restarts it')
   const brief = 'the watchdog stops'
   if (path.heartbeats.length > 0 || path.relay)
-    return say('warning', ' and stops. Its heartbeat or relay reports that', brief)
-  return say('critical', ' and stops, so nobody is notified', brief)
+    return say('warning', ' and would stop. Its heartbeat or relay would report the outage', brief)
+  return say('critical', ' and would stop, so you would get no alerts', brief)
 }
 
 /**
@@ -81,7 +82,7 @@ export function describeServedStorages(facts: FailoverFacts, casualties: readonl
       return [{ topic: 'storage', severity: 'warning', sentence: soThat(unread, 'may hang') }]
     if (users.length === 0)
       return [{ topic: 'storage', severity: 'info', sentence: `${start}, which no other running guest uses.` }]
-    const sentence = soThat(users, users.length === 1 ? 'hangs' : 'hang')
+    const sentence = soThat(users, 'would hang')
     const severity = server.comesBack ? 'warning' : 'critical'
     return [{ topic: 'storage', severity, sentence, brief: `guests on ${list(served)} hang` }]
   })

@@ -28,7 +28,7 @@ export function predictGuests(site: FailoverSite, node: string, whyNoHa: string 
     const about = { guest, id: guest.id, name: guestTitle(guest) }
     if (!isManagedByHa(guest)) return [{ ...about, outcome: guest.onboot === false ? 'stays-off' : 'waits' }]
     if (site.model.ha?.fresh !== true || guest.ha === undefined) {
-      return [{ ...about, outcome: 'uncertain', reason: 'the status of HA has not been read' }]
+      return [{ ...about, outcome: 'uncertain', reason: 'the HA status has not been fetched' }]
     }
     if (whyNoHa !== undefined || failover === undefined) {
       const { state, requestState } = guest.ha
@@ -69,14 +69,14 @@ export function describeGuests(guests: readonly GuestPrediction[], host: string)
   const down = [...waiting, ...off]
   return [
     ...[...Map.groupBy(restarted, ({ target }) => target)].map(([target, those]) =>
-      say('ok', `HA restarts ${namesOf(those)} on ${target ?? 'another node'}.`, `HA restarts ${few(restarted)}`),
+      say('ok', `HA would restart ${namesOf(those)} on ${target ?? 'another node'}.`, `HA restarts ${few(restarted)}`),
     ),
     ...guests.flatMap(describeReplica),
     ...restarted.flatMap(({ name, failover }) => {
       const risk = failover?.latentRisk?.()
       return risk === undefined
         ? []
-        : say('warning', `On another day, HA may choose a node on which ${name} cannot start: ${risk}.`)
+        : say('warning', `Under different conditions, HA may choose a node on which ${name} cannot start: ${risk}.`)
     }),
     ...byReason(lost).map(([reason, those]) =>
       say('critical', `HA cannot restart ${subject(those, reason)} ${reason}.`, `HA cannot restart ${few(lost)}`),
@@ -93,7 +93,7 @@ export function describeGuests(guests: readonly GuestPrediction[], host: string)
       : [
           say(
             'info',
-            `${namesOf(waiting)} ${verb(waiting, 'stay')} down until ${host} is back.`,
+            `${namesOf(waiting)} would stay down until ${host} is back.`,
             `${few(down)} ${verb(down, 'stay')} down`,
           ),
         ]),
@@ -102,7 +102,7 @@ export function describeGuests(guests: readonly GuestPrediction[], host: string)
       : [
           say(
             'info',
-            `${namesOf(off)} ${verb(off, 'stay')} down even when ${host} is back, because "Start at boot" is not set.`,
+            `${namesOf(off)} would stay down even after ${host} is back, because "Start at boot" is not set.`,
             `${few(down)} ${verb(down, 'stay')} down`,
           ),
         ]),
@@ -113,7 +113,7 @@ function describeReplica({ name, failover, replicaAgeMs }: GuestPrediction): Sta
   const replica = failover?.replica
   if (replica === undefined || replicaAgeMs === undefined) return []
   const trouble = replica.idle ?? (replica.failures > 0 ? 'failing' : undefined)
-  const sentence = `${name} starts from a replica, and loses the changes of the last ${roughly(replicaAgeMs)}`
+  const sentence = `${name} would start from a replica and lose the last ${roughly(replicaAgeMs)} of changes`
   return trouble === undefined
     ? [say('info', `${sentence}.`)]
     : [say('warning', `${sentence}, because replication job ${replica.id} is ${trouble}.`, 'a replica is out of date')]

@@ -77,7 +77,7 @@ function stateAfter({ state, now, path }: WhatIfInput, failure: Failure, noticeM
   for (const { what, name, addresses } of path.relied) {
     const device = what === 'power-device' ? state.devicesNow[name] : undefined
     if (device === undefined || !addresses.some(isLost)) continue
-    const lastError = { code: 'unreachable', sentence: `it fails with ${host.name}` }
+    const lastError = { code: 'unreachable', sentence: `it would fail together with ${host.name}` }
     draft.put('devicesNow', name, { ...device, reachable: false, lastError })
   }
   const round = roundOf(state)
@@ -186,36 +186,40 @@ export function describeRecovery({ state, now }: WhatIfInput, failure: Failure, 
     ...{ topic: 'power', severity, sentence, brief },
   })
   if (outcome === 'already-down') {
-    return say('warning', `${host.name} is down already. Run proxmox-watchdog explain ${host.name}.`, 'down already')
+    return say('warning', `${host.name} is already down. Run proxmox-watchdog explain ${host.name}.`, 'already down')
   }
-  const noticed = `Noticed after ${durationText(noticeMs)}`
+  const noticed = `The failure would be detected after ${durationText(noticeMs)}`
   if (outcome === 'blocked') {
     const lasting = holds.filter(({ code }) => !TEMPORARY_GUARDS.includes(code))
     if (lasting.some(({ code }) => code === 'runs-here')) {
-      return say('warning', 'Not power-cycled by this watchdog, which runs on it.', 'not power-cycled')
+      return say('warning', 'The host would not be power-cycled, because this watchdog runs on it.', 'not power-cycled')
     }
     if (lasting.some(({ code }) => code === 'unmapped')) {
-      return say('info', `${noticed}, but not power-cycled, because it has no power device.`, 'not power-cycled')
+      return say(
+        'info',
+        `${noticed}, but the host would not be power-cycled, because it has no power device.`,
+        'not power-cycled',
+      )
     }
     const why = list([...new Set(lasting.map(({ code }) => BLOCKED_BECAUSE[code]))])
-    return say('warning', `${noticed}, but not power-cycled, because ${why}.`, 'not power-cycled')
+    return say('warning', `${noticed}, but the host would not be power-cycled, because ${why}.`, 'not power-cycled')
   }
   const proof = lastProofOf(state, host)
   const isProved = proof !== undefined && outlets.every((outlet) => proof.outlets.includes(outlet))
   const agoMs = now.wallMs - (proof?.at.wallMs ?? 0)
   const ago = agoMs < 2 * DAY_MS ? roughly(agoMs) : `${Math.floor(agoMs / DAY_MS)} days`
-  const cycled = `power-cycled by ${list(outlets)} (${isProved ? `proved ${ago} ago` : 'never proved'})`
+  const cycled = `the host would be power-cycled via ${list(outlets)} (${isProved ? `verified ${ago} ago` : 'never verified'})`
   if (hasFailedToBootInTest(state, host.name))
     return say(
       'warning',
-      `${noticed} and ${cycled}, but it did not come back by itself in its last test.`,
+      `${noticed}, and ${cycled}. However, it did not boot by itself in its last test.`,
       'may not boot',
     )
   if (outcome === 'delayed') {
     const waits = holds.map(({ code }) => BLOCKED_BECAUSE[code])
     const why = list([...(movesWatchdog ? ['HA has to restart the watchdog first'] : []), ...waits])
-    return say('info', `${noticed} and ${cycled}, but later than usual, because ${why}.`, 'power-cycled with a delay')
+    return say('info', `${noticed}, and ${cycled}, but later than usual, because ${why}.`, 'power-cycled with a delay')
   }
   const back = isMeasured ? `back after about ${roughly(backMs)}` : `back within ${roughly(backMs)}`
-  return say(isProved ? 'ok' : 'info', `${noticed} and ${cycled}; ${back}.`, back)
+  return say(isProved ? 'ok' : 'info', `${noticed}, and ${cycled}. It would be ${back}.`, back)
 }

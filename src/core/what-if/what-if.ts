@@ -140,7 +140,7 @@ function qdeviceLostWith(model: ClusterModel, node: string) {
   if (guest === undefined && !nodes.some((each) => each.name === node && runsQdevice(model, asServer(each))))
     return undefined
   const lostVotes = (votes?.find((each) => each.node === node)?.votes ?? 1) + margin.qdeviceVotes
-  const sentence = `${guest === undefined ? node : guestTitle(guest)} runs the QDevice, whose vote is lost too.`
+  const sentence = `${guest === undefined ? node : guestTitle(guest)} runs the QDevice, so the QDevice vote would be lost too.`
   const statement: Statement = { topic: 'quorum', severity: 'warning', sentence }
   return { costsQuorum: margin.presentVotes - lostVotes < margin.neededVotes, statement }
 }
@@ -153,6 +153,8 @@ function selfFencingNodes({ nodes }: ClusterModel): readonly string[] {
   return nodes.filter(({ online, lrm }) => online === true && lrm?.watchdog === 'active').map(({ name }) => name)
 }
 
+const wouldReset = (names: string, count: number) => `${names} would reset ${count === 1 ? 'itself' : 'themselves'}`
+
 function describeQuorum({ model, settings }: WhatIfCluster, node: string, costsQuorum: boolean): Statement[] {
   const fencing = selfFencingNodes(model)
   if (costsQuorum) {
@@ -160,8 +162,8 @@ function describeQuorum({ model, settings }: WhatIfCluster, node: string, costsQ
     const resets = `${list(rest)} ${rest.length === 1 ? 'resets itself' : 'reset themselves'}`
     const sentence =
       rest.length === 0
-        ? 'Quorum is lost. The guests of the other nodes keep running, but none can be started or changed.'
-        : `Quorum is lost. ${resets} after about a minute, which stops the guests there too.`
+        ? 'Quorum would be lost. Guests on the other nodes would keep running, but none could be started or changed.'
+        : `Quorum would be lost. After about a minute, ${wouldReset(list(rest), rest.length)}, which would stop the guests there too.`
     return [
       {
         topic: 'quorum',
@@ -171,17 +173,17 @@ function describeQuorum({ model, settings }: WhatIfCluster, node: string, costsQ
       },
     ]
   }
-  const holds: Statement = { topic: 'quorum', severity: 'ok', sentence: 'Quorum holds.' }
+  const holds: Statement = { topic: 'quorum', severity: 'ok', sentence: 'The cluster would keep quorum.' }
   if (settings?.corosyncLinks !== 1 || fencing.length === 0) return [holds]
-  const sentence = `Corosync has only one link. If that network fails instead, ${namesOf(fencing.map((name) => ({ name })))} ${fencing.length === 1 ? 'resets itself' : 'reset themselves'}.`
+  const sentence = `Corosync has only one link. If that network failed instead, ${wouldReset(namesOf(fencing.map((name) => ({ name }))), fencing.length)}.`
   return [holds, { topic: 'quorum', severity: 'info', sentence }]
 }
 
 function describeCeph({ outcome, reason }: CephOutlook): Statement {
-  if (outcome === 'writable') return { topic: 'ceph', severity: 'ok', sentence: 'Ceph stays writable.' }
+  if (outcome === 'writable') return { topic: 'ceph', severity: 'ok', sentence: 'Ceph would stay writable.' }
   if (outcome === 'unknown')
-    return { topic: 'ceph', severity: 'warning', sentence: `Ceph may block: ${reason}.`, brief: 'Ceph may block' }
-  const sentence = `Ceph blocks, and the guests that use it hang on every node: ${reason}.`
+    return { topic: 'ceph', severity: 'warning', sentence: `Ceph may block I/O: ${reason}.`, brief: 'Ceph may block' }
+  const sentence = `Ceph would block I/O, and the guests that use it would hang on every node: ${reason}.`
   return { topic: 'ceph', severity: 'critical', sentence, brief: 'Ceph blocks' }
 }
 
@@ -192,16 +194,16 @@ function unseenOfCluster(cluster: WhatIfCluster, guests: readonly GuestPredictio
   const isHidden = guests.some(({ reason }) => reason?.includes('the watchdog cannot see') === true)
   const custom = model.ceph === undefined ? [] : (ceph?.pools.filter(({ hasCustomRule }) => hasCustomRule) ?? [])
   const sentences = [
-    settings === undefined && 'The HA rules, the corosync links and the servers of storages have not been read.',
-    unread.length > 0 && `The configuration of ${unread.length} of its guests has not been read.`,
+    settings === undefined && 'The HA rules, corosync links and storage server addresses have not been fetched.',
+    unread.length > 0 && `The configuration of ${unread.length} of the node’s guests has not been fetched.`,
     isHidden &&
       `Bridges and mapped resources are visible only with SDN.Audit and Mapping.Audit. ${grantCommand}`.trim(),
     moved.length > 0 &&
       settings !== undefined &&
       settings.scheduler !== 'basic' &&
-      `HA uses the ${settings.scheduler} scheduler, whose choice of a node cannot be predicted, so every allowed node was checked.`,
+      `HA uses the ${settings.scheduler} scheduler. Its choice of node cannot be predicted, so every allowed node was checked.`,
     custom.length > 0 &&
-      `Ceph’s placement rule for ${list(custom.map(({ name }) => name))} is not the default. One copy on each host was assumed.`,
+      `Ceph’s placement rule for ${list(custom.map(({ name }) => name))} is not the default. This prediction assumes one copy per host.`,
   ]
   return sentences.filter((sentence) => sentence !== false)
 }

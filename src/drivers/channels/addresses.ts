@@ -1,6 +1,6 @@
 import { z } from 'zod'
 
-const INVALID_SERVER_MESSAGE = 'the address of the server is expected, such as https://push.example.org'
+const INVALID_SERVER_MESSAGE = 'expected a server URL such as https://push.example.org'
 
 /** Returns the schema of a server URL with an optional base path. Trailing slashes are removed. */
 export const serverUrlSchema = () =>

@@ -39,7 +39,7 @@ export function failureFromStatus(answer: HttpResponse, words = ''): SendFailure
     return sendFailure('too-large', 'plain', `the message${size} is too large: ${said}`)
   }
   if (status >= 300 && status < 400) {
-    return sendFailure('rejected', 'never', `${said}, a redirect, which is not followed: give the final address`)
+    return sendFailure('rejected', 'never', `${said}; redirects are not followed, so configure the final URL`)
   }
   if (status >= 400) return sendFailure('rejected', 'plain', said)
   return sendFailure('malformed-answer', 'later', said, { mayHaveArrived: true })

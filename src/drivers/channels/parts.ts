@@ -86,9 +86,14 @@ function rateLimitFailure(restMs: number): PostFailure {
 }
 
 function slowServiceFailure(): PostFailure {
-  return sendFailure('timeout', 'later', 'the server is slow, so the remaining posts are sent in the next attempt', {
-    retryAfterMs: 0,
-  })
+  return sendFailure(
+    'timeout',
+    'later',
+    'the server is slow, so the remaining posts will be sent in the next attempt',
+    {
+      retryAfterMs: 0,
+    },
+  )
 }
 
 /** Packs consecutive items into as few groups as possible, and at least one. An oversized item gets its own group. */

@@ -56,7 +56,7 @@ export function alertLines(alert: MessageAlert, message: Pick<Message, 'timeZone
 /** A built-in alert has only a relative path if the address of the page is not configured. */
 function describeRunbook(url: string): string {
   if (!url.startsWith(`${BUILT_IN_RUNBOOK_PATH}#`)) return url
-  return `/runbook${url.slice(BUILT_IN_RUNBOOK_PATH.length)} on the watchdog’s page (set http.url to get a link)`
+  return `/runbook${url.slice(BUILT_IN_RUNBOOK_PATH.length)} in the watchdog’s web UI (set http.url to get a link)`
 }
 
 /** Formats the times of a problem, for example `Since 2026-03-01 02:10, updated 02:14`. */

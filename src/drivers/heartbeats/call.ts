@@ -77,7 +77,7 @@ export function outcomeFromStatus({ status, retryAfterMs }: HttpResponse): Heart
   if (status >= 200 && status < 300) return HEARTBEAT_ACCEPTED
   const said = `the server returned HTTP ${status}`
   if (status >= 300 && status < 400) {
-    return heartbeatFailure('rejected', `${said}, a redirect, which is not followed: give the final address`)
+    return heartbeatFailure('rejected', `${said}; redirects are not followed, so configure the final URL`)
   }
   if (status === 401 || status === 403) return heartbeatFailure('credentials-refused', `${said}: access was denied`)
   if (status === 404 || status === 410) return heartbeatFailure('not-found', `${said}: the address was not found`)

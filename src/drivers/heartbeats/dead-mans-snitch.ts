@@ -18,10 +18,10 @@ import { reportLine, truncateUtf8 } from './report-text.ts'
 /** The configuration of a `dead-mans-snitch` heartbeat. */
 export const schema = z.strictObject({
   token: secret('token').describe(
-    'The token of the snitch: the part after the last slash of its check-in URL. Anyone who has it can report the watchdog as healthy.',
+    'The snitch token: the part after the last slash of its check-in URL. Anyone who has it can report the watchdog as healthy.',
   ),
   base: z
-    .url({ protocol: /^https?$/, error: 'the address of a server is expected, such as https://nosnch.in' })
+    .url({ protocol: /^https?$/, error: 'expected a server URL such as https://nosnch.in' })
     .prefault('https://nosnch.in')
     .describe('The base URL for check-ins.'),
   ...httpSettings(),
@@ -59,7 +59,7 @@ class DeadMansSnitch implements HeartbeatSender {
       const { base, token, timeout, tls } = this.#settings
       const server = parseSecretUrl(base)
       if (server === undefined)
-        return heartbeatFailure('bad-address', 'its address does not begin with https:// or http://')
+        return heartbeatFailure('bad-address', 'the configured URL does not begin with https:// or http://')
       const url = appendPath(server, token.reveal())
       url.searchParams.set('m', truncateUtf8(reportLine(report), MAX_MESSAGE_BYTES))
       url.searchParams.set('s', report.well ? '0' : '1')
@@ -71,7 +71,7 @@ class DeadMansSnitch implements HeartbeatSender {
       })
       if (!answer.ok) return noResponseFailure(answer)
       if (answer.status === 404) {
-        return heartbeatFailure('not-found', "Dead Man's Snitch has no snitch with this token (404): copy it again")
+        return heartbeatFailure('not-found', "Dead Man's Snitch has no snitch with this token (404): check the token")
       }
       return outcomeFromStatus(answer)
     })

@@ -26,14 +26,14 @@ export const schema = z
       .describe(
         'The ping URL of the check as shown in Healthchecks, in either the UUID or the slug format. Keep it secret: anyone who has it can report the watchdog as healthy.',
       ),
-    pingKey: secret('token').optional().describe('The ping key of the project, as an alternative to `url`.'),
+    pingKey: secret('token').optional().describe('The project’s ping key, as an alternative to `url`.'),
     slug: z
       .string()
-      .regex(/^[a-z0-9_-]{1,100}$/, 'a slug of a-z, 0-9, hyphens and underscores is expected')
+      .regex(/^[a-z0-9_-]{1,100}$/, 'a slug can contain only a-z, 0-9, hyphens and underscores')
       .optional()
       .describe('The slug of the check. Required with `pingKey`.'),
     base: z
-      .url({ protocol: /^https?$/, error: 'the address of a server is expected, such as https://hc-ping.com' })
+      .url({ protocol: /^https?$/, error: 'expected a server URL such as https://hc-ping.com' })
       .prefault('https://hc-ping.com')
       .describe('The base URL for pings, used with `pingKey`. For a self-hosted server, use `https://HOST/ping`.'),
     create: z
@@ -44,7 +44,7 @@ export const schema = z
   })
   .refine(({ url, pingKey, slug }) => (url === undefined) !== (pingKey === undefined && slug === undefined), {
     path: ['url'],
-    error: 'a ping URL is expected, or a ping key with a slug, and not both',
+    error: 'set either a ping URL or a ping key with a slug, not both',
   })
   .refine(({ pingKey, slug }) => (pingKey === undefined) === (slug === undefined), {
     path: ['slug'],
@@ -142,13 +142,13 @@ export class Healthchecks implements HeartbeatSender {
     if (status === 409) {
       return heartbeatFailure(
         'ambiguous',
-        'several checks of the project have this slug (409), and none was pinged: give one of them another slug, or use the URL with its uuid',
+        'several checks in the project have this slug (409), so none was pinged: make the slug unique, or use the check’s UUID ping URL',
       )
     }
     if (status === 400) {
       return heartbeatFailure(
         'rejected',
-        'Healthchecks does not recognise the address as a check (400): copy its ping URL again',
+        'Healthchecks does not recognise this ping URL (400): copy it from the check again',
       )
     }
     // Healthchecks responds with a word or two of plain text. Anything else is probably a login page or a proxy.
@@ -166,7 +166,7 @@ export class Healthchecks implements HeartbeatSender {
       this.#settings.slug === undefined ? 'no check with this address' : 'no check with this ping key and slug'
     const remedy =
       this.#settings.slug === undefined || this.#settings.create
-        ? 'copy its ping URL again'
+        ? 'copy the check’s ping URL again'
         : 'create the check, or set `create: true`'
     return `Healthchecks has ${what} (${status}): ${remedy}`
   }

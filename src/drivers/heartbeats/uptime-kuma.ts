@@ -21,7 +21,7 @@ import { reportLine, truncateUtf8 } from './report-text.ts'
 /** The configuration of an `uptime-kuma` heartbeat. */
 export const schema = z.strictObject({
   url: secret('token').describe(
-    'The push URL of a monitor of type Push, as Uptime Kuma shows it (`https://HOST/api/push/TOKEN...`). Keep it secret: anyone who has it can report the watchdog as healthy.',
+    'The Push monitor’s URL, as shown in Uptime Kuma (`https://HOST/api/push/TOKEN...`). Keep it secret: anyone who has it can report the watchdog as healthy.',
   ),
   ...httpSettings(),
 })

@@ -29,7 +29,7 @@ export const schema = z.strictObject({
     .enum(['GET', 'POST', 'PUT', 'HEAD'])
     .default('GET')
     .describe(
-      'The HTTP method. POST and PUT send a short text that says that the watchdog is healthy or lists its problems.',
+      'The HTTP method. POST and PUT send a short text body that either reports the watchdog as healthy or lists its problems.',
     ),
   token: secret('token')
     .optional()

@@ -72,7 +72,7 @@ test('nothing is sent to a watchdog whose certificate does not match the pin', a
 })
 
 test.each([
-  [404, 'not-found', /expects no heartbeat named site\.a \(404\)/],
+  [404, 'not-found', /does not expect a heartbeat named site\.a \(404\)/],
   [401, 'credentials-refused', /401/],
   [503, 'server-error', /503/],
 ])('status %i from the other watchdog is explained', async (answered, code, sentence) => {

@@ -16,7 +16,7 @@ import {
 import { truncateUtf8 } from './report-text.ts'
 
 const INVALID_ADDRESS_MESSAGE =
-  'the address of the other watchdog is expected, such as https://watch.example.org:8000, without credentials, query or fragment'
+  'expected the other watchdog’s URL, such as https://watch.example.org:8000, without credentials, query or fragment'
 
 /** The configuration of a `watchdog` heartbeat. */
 export const schema = z.strictObject({
@@ -67,7 +67,7 @@ class WatchdogHeartbeat implements HeartbeatSender {
       const { url, expectedAs, token, timeout, tls } = this.#settings
       const server = parseSecretUrl(url)
       if (server === undefined)
-        return heartbeatFailure('bad-address', 'its address does not begin with https:// or http://')
+        return heartbeatFailure('bad-address', 'the other watchdog’s URL does not begin with https:// or http://')
       const answer = await this.#call({
         url: appendPath(server, 'heartbeats', expectedAs).href,
         body: JSON.stringify({
@@ -84,7 +84,7 @@ class WatchdogHeartbeat implements HeartbeatSender {
       if (answer.status === 404) {
         return heartbeatFailure(
           'not-found',
-          `the other watchdog expects no heartbeat named ${expectedAs} (404): add it to its deadman.expect`,
+          `the other watchdog does not expect a heartbeat named ${expectedAs} (404): add this name to its deadman.expect`,
         )
       }
       return outcomeFromStatus(answer)

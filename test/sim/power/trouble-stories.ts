@@ -232,7 +232,7 @@ about('in a power failure,', () => {
       site.run(30 * MINUTE)
       expect(
         site.events.find(({ code, host }) => code === 'power-node-shutting-down' && host === 'pve1')?.sentence,
-      ).toBe('pve1 is shutting down, and vm100 with it.')
+      ).toBe('pve1 is shutting down, which will also stop vm100.')
       comesBack(site)
     },
   )

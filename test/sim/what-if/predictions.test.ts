@@ -71,13 +71,13 @@ test('what happens to random clusters in the lab is what was predicted', { timeo
   const countOf = (outcome: string) => outcomes.filter((each) => each === outcome).length
   expect(countOf('uncertain')).toBeLessThan(0.15 * (countOf('restarts') + countOf('not-restarted')))
   const causes = [
-    ...['is not replicated', 'has no replica', 'starts from a replica', 'lacks storage', 'is not active'],
+    ...['is not replicated', 'has no replica', 'would start from a replica', 'lacks storage', 'is not active'],
     ...['lacks the bridge', 'lacks the mapped resource', 'local device', 'bind mount', 'less memory'],
     ...[
       'allows it only on',
       'keeps it apart',
       'HA is disarmed',
-      'Ceph blocks',
+      'Ceph would block',
       'reset',
       'HA does not take that into account',
     ],

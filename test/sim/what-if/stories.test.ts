@@ -59,13 +59,13 @@ describe('what-if', () => {
     const all = whatIfEachFails({ ...input, state })
     expect(JSON.stringify(state)).toBe(before)
     expect(textOf(all[0] as WhatIf).split('\n')).toEqual([
-      'Noticed after 1 min 30 s and power-cycled by strip/1 (proved 12 days ago); back after about 13 min.',
-      'Quorum holds.',
-      'Corosync has only one link. If that network fails instead, pve2 resets itself.',
-      'Ceph stays writable.',
-      'HA restarts web1 (100) on pve1.',
+      'The failure would be detected after 1 min 30 s, and the host would be power-cycled via strip/1 (verified 12 days ago). It would be back after about 13 min.',
+      'The cluster would keep quorum.',
+      'Corosync has only one link. If that network failed instead, pve2 would reset itself.',
+      'Ceph would stay writable.',
+      'HA would restart web1 (100) on pve1.',
       'HA cannot restart db1 (101): its disk is on local-lvm and is not replicated.',
-      'app3 (103) and c4 (104) stay down until pve2 is back.',
+      'app3 (103) and c4 (104) would stay down until pve2 is back.',
       'c4 (104) is this watchdog’s name server.',
     ])
     expect(all.map(({ host, severity }) => `${host} ${severity}`)).toEqual(['pve2 critical', 'pve1 info', 'pve3 info'])
@@ -94,7 +94,7 @@ describe('what-if', () => {
     ])
     site.pass(174 * MINUTE)
     expect(textOf(site.predict('pve2'))).toContain(
-      'loses the changes of the last 3 h, because replication job 101-0 is failing.',
+      'lose the last 3 h of changes, because replication job 101-0 is failing.',
     )
   })
 
@@ -158,7 +158,7 @@ describe('what-if', () => {
   test.each([
     ['/cluster/ha/resources', 'HA rules have not been fetched'],
     ['/nodes/pve2/qemu/100/config', 'configuration has not been fetched'],
-    ['/cluster/ha/status/current', 'status of HA has not been read'],
+    ['/cluster/ha/status/current', 'HA status has not been fetched'],
     ['/nodes/pve1/ceph/pool', 'is on Ceph'],
   ])('a restart is not promised if %s cannot be read', (unreadable, reason) => {
     const site = siteWith([WEB], { ceph: true, storages: [{ name: 'ceph', type: 'rbd', shared: true }] })
@@ -190,7 +190,9 @@ describe('what-if', () => {
       expect(predict(host, 'pve2')).toMatchObject({ quorum: 'lost', guests: [{ outcome: 'not-restarted' }, {}] })
       expect(predict(host, 'pve1').quorum).toBe('holds')
     }
-    expect(textOf(predict('192.0.2.53', 'pve2'))).toContain('c4 (104) runs the QDevice, whose vote is lost too.')
+    expect(textOf(predict('192.0.2.53', 'pve2'))).toContain(
+      'c4 (104) runs the QDevice, so the QDevice vote would be lost too.',
+    )
   })
 
   test('a served storage is not called unused while the configuration of a running guest is unread', () => {
@@ -206,7 +208,7 @@ describe('what-if', () => {
     const storages = [{ name: 'nas', type: 'nfs', shared: true, servedBy: 'pve2' }]
     const text = textOf(siteWith([WEB, { vmid: 102, name: 'wiki', node: 'pve1' }], { storages }).predict('pve2'))
     expect(text).toContain('HA cannot restart web1 (100): its storage nas is served by pve2 itself.')
-    expect(text).toContain('pve2 serves the storage nas, so wiki (102) hangs until it is back.')
+    expect(text).toContain('pve2 serves the storage nas, so wiki (102) would hang until it is back.')
   })
 })
 
@@ -245,7 +247,7 @@ describe('the predicted power cycle', () => {
     const path = { ownAddresses: ['192.0.2.53'] }
     const alone = siteWith([DNS]).predict('pve2', path)
     expect([alone.severity, ...codesOf(alone)]).toEqual(['critical', 'blocked', 'runs-here'])
-    expect(textOf(alone)).toContain('This watchdog runs on c4 (104) and stops, so nobody is notified.')
+    expect(textOf(alone)).toContain('This watchdog runs on c4 (104) and would stop, so you would get no alerts.')
     expect(codesOf(siteWith([{ ...DNS, ha: 'started' }]).predict('pve2', path))).toEqual(['delayed'])
   })
 
@@ -273,7 +275,7 @@ describe('the predicted power cycle', () => {
   test('dry-run blocks the power cycle, and a start-up grace period only delays it', () => {
     const site = siteWith([DNS])
     expect(textOf(predictIn(site, ({ policy }) => ({ policy: { ...policy, mode: 'dry-run' } })))).toContain(
-      'but not power-cycled, because the watchdog is in dry-run mode.',
+      'but the host would not be power-cycled, because the watchdog is in dry-run mode.',
     )
     expect(codesOf(predictIn(site, ({ policy }) => ({ policy: { ...policy, startupGraceMs: HOUR } })))).toEqual([
       'delayed',
@@ -283,7 +285,7 @@ describe('the predicted power cycle', () => {
 
   test('nobody is notified if the only channel runs on the host', () => {
     const { summary } = siteWith([DNS]).predict('pve2', { channels: ['ntfy'], relied: [relying('channel', 'ntfy')] })
-    expect(summary).toMatch(/^nobody is notified/)
+    expect(summary).toMatch(/^no alerts are sent/)
   })
 })
 

@@ -19,7 +19,7 @@ describe('risks of the power failure plan', () => {
     const [risk] = of({ world: { ...haTwo, haWay: 'none' } })
     expect(risk).toMatchObject({ code: 'ha-stays-armed', subject: 'main', grave: true })
     expect(risk?.sentence).toBe(
-      'Cluster main would lose quorum without pve2 in stage secondaries (1 of 2 required votes), and HA cannot be disarmed: Sys.Console is missing. That stage waits for the last one, and all nodes shut down together.',
+      'Cluster main would lose quorum without pve2 in stage secondaries (1 of 2 required votes), and HA cannot be disarmed: Sys.Console is missing. That stage will be delayed until the last one, so all nodes will shut down together.',
     )
     expect(codes({ world: { ...haTwo, haWay: 'none', qdevice: true } })).toEqual([])
     const all = [{ name: 'all', afterMs: 60_000, shedTags: [], hosts: ['pve1', 'pve2'] }]
@@ -36,7 +36,7 @@ describe('risks of the power failure plan', () => {
         subject: 'main',
         grave: true,
         sentence:
-          'main: no node can be shut down through the API (the API token lacks Sys.PowerMgmt on /nodes). Run proxmox-watchdog proxmox role for the commands that grant access.',
+          'main: no node can be shut down through the API (the API token lacks Sys.PowerMgmt on /nodes). Run proxmox-watchdog proxmox role to print the commands that grant access.',
       },
     ])
   })
@@ -62,7 +62,7 @@ describe('risks of the power failure plan', () => {
     expect(codes({ fed: { pve2: wake, pve3: wake } })).toEqual([])
     const [first] = of({ fed: all })
     expect(first?.sentence).toBe(
-      'pve1 cannot be started by Wake-on-LAN: no other node of its cluster would be running to send the packet. Give it `mac` in `ups.hosts`, or an outlet (`power`).',
+      'pve1 cannot be started by Wake-on-LAN: no other node of its cluster would be running to send the packet. Set the host’s `mac` in `ups.hosts`, or assign it an outlet (`power`).',
     )
     // A node that stays up can wake all others, and so can the one that runs the watchdog.
     const stages = [{ name: 'some', afterMs: 60_000, shedTags: [], hosts: ['pve1', 'pve2'] }]

@@ -74,7 +74,7 @@ export function recordGuestBlocked(edit: OutageEditor, key: string, why: string)
   const what = `${guestTitle(guest.name, guest.guest)} on ${guest.node} cannot be ${isStop ? 'shut down' : 'started'} now`
   edit.report(
     'power-guest-held-up',
-    `${what}: ${asClause(why)}. The watchdog retries, and continues with the other guests.`,
+    `${what}: ${asClause(why)}. The watchdog will retry, and is continuing with the other guests.`,
   )
 }
 

@@ -106,6 +106,6 @@ function giveUpStartingGuest(edit: OutageEditor, key: string, guest: GuestProgre
   const why = error === undefined ? '' : `: ${asClause(error)}`
   edit.report(
     'power-guest-not-back',
-    `${guestTitle(guest.name, guest.guest)} ran before the power failure but is still not running ${durationText(GUEST_START_DEADLINE_MS)} after its node came back${why}.`,
+    `${guestTitle(guest.name, guest.guest)} was running before the power failure but is still not running ${durationText(GUEST_START_DEADLINE_MS)} after its node came back${why}.`,
   )
 }

@@ -201,7 +201,7 @@ export function recordGuestStopped(edit: OutageEditor, guest: GuestProgress): vo
   if (stopAskedAt !== undefined && ask.attempts === 1) {
     recordDuration(edit.draft, guestDurationKey(guest.cluster, guest.guest), elapsedMs(stopAskedAt, edit.now))
   }
-  edit.report('power-guest-stopped', `${guestTitle(guest.name, guest.guest)} on ${guest.node} is shut down.`)
+  edit.report('power-guest-stopped', `${guestTitle(guest.name, guest.guest)} on ${guest.node} has shut down.`)
 }
 
 /**

@@ -42,7 +42,7 @@ export function releaseHaWatchdogs(edit: OutageEditor, name: string): HaReleaseS
     const isAsked = feedsOf(edit.state).peersConfigured.includes(name)
     if (!isAsked && cluster.haWay === undefined) return recordNothingToRelease(edit, name)
     return isHaReleaseOverdue(edit, cluster.haSince)
-      ? recordReleaseFailed(edit, name, 'the HA status was never read')
+      ? recordReleaseFailed(edit, name, 'the HA status could not be fetched')
       : waitForHaRelease(edit, cluster)
   }
   // A status that shows HA as inactive is trusted only if the plan has not changed HA before. If the plan has just
@@ -92,15 +92,18 @@ function wasReadAfterRequest({ askedAt }: Attempt, { at, trusted }: PowerPlanClu
 function awaitLrms(edit: OutageEditor, { cluster }: ClusterProgress, followedAt: At): HaReleaseState {
   const leftMs = LRM_IDLE_MS + edit.policy.haDeadlineMs - elapsedMs(followedAt, edit.now)
   if (leftMs <= 0)
-    return recordReleaseFailed(edit, cluster, `${describeWatchdogHolders(edit, cluster)} longer than expected`)
+    return recordReleaseFailed(
+      edit,
+      cluster,
+      `${watchdogHolders(edit, cluster)} did not release the HA watchdog in time`,
+    )
   edit.draft.wakeIn(leftMs)
   return 'holding'
 }
 
-function describeWatchdogHolders(edit: OutageEditor, cluster: string): string {
+function watchdogHolders(edit: OutageEditor, cluster: string): string {
   const holding = edit.site(cluster)?.ha.holding ?? []
-  if (holding.length === 0) return 'LRMs hold their watchdogs'
-  return `${list(holding)} ${holding.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'}`
+  return holding.length === 0 ? 'the LRMs' : list(holding)
 }
 
 function requestHaRelease(edit: OutageEditor, cluster: ClusterProgress, site: PowerPlanCluster): HaReleaseState {
@@ -156,7 +159,7 @@ export function recordServicesIgnored(edit: OutageEditor, name: string): void {
   if (edit.site(name)?.ha.disarmed === true) return
   edit.report(
     'power-ha-letting-go',
-    `HA in cluster ${name} has stopped managing its resources, but ${describeWatchdogHolders(edit, name)} for up to ${durationText(LRM_IDLE_MS)} more. Until then, nodes will shut down all at once, unless the remaining nodes keep quorum.`,
+    `HA in cluster ${name} has stopped managing its resources, but ${watchdogHolders(edit, name)} will keep the HA watchdog active for up to ${durationText(LRM_IDLE_MS)} more. Until then, nodes will shut down all at once, unless the remaining nodes keep quorum.`,
   )
 }
 
@@ -188,7 +191,7 @@ export function armHa(edit: OutageEditor, name: string): boolean {
     edit.setCluster(name, { ha: 'rearmed', haAsk: NO_ATTEMPT })
     edit.report(
       'power-ha-left',
-      `HA in cluster ${name} stays disarmed for ${next.reason}, and is armed again after that.`,
+      `HA in cluster ${name} will stay disarmed for ${next.reason}, and will be armed again afterwards.`,
     )
     return true
   }

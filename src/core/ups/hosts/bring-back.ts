@@ -193,7 +193,7 @@ function backOffAfterFailedStart(edit: OutageEditor, host: HostProgress): void {
     const took = host.startBegunAt === undefined ? '' : ` after ${durationText(elapsedMs(host.startBegunAt, edit.now))}`
     const ways = host.fed.startBy.length === 0 ? 'no start method is configured' : 'all start methods have been tried'
     const why = host.ask.lastError === undefined ? '' : ` (${asClause(host.ask.lastError)})`
-    edit.report('power-node-not-back', `${host.host} has not come back${took}: ${ways}${why}. Start it by hand.`, {
+    edit.report('power-node-not-back', `${host.host} has not come back${took}: ${ways}${why}. Start it manually.`, {
       host: host.host,
     })
   }

@@ -85,7 +85,7 @@ function isShutdownSuspendedByBlackout(edit: OutageEditor, host: HostProgress): 
 /** Leaves a rebooted host running. Its guests that did not start with it are still started when mains is stable. */
 function recordHostRebooted(edit: OutageEditor, host: HostProgress): void {
   edit.setHost(host.host, { step: 'running', since: edit.now, onAt: edit.now, ready: undefined, ask: NO_ATTEMPT })
-  const sentence = `${host.host} has booted since its stage began and is no longer on battery, so it is left running.`
+  const sentence = `${host.host} has rebooted since its shutdown stage began and is no longer on battery, so it will be left running.`
   edit.report('power-node-back', sentence, { host: host.host })
 }
 
@@ -140,11 +140,11 @@ function isDeferred(
     return false
   const stage = edit.outage.stages[host.stage]
   if (stage !== undefined && stage.deferred === undefined) {
-    const without = `without ${list(going.map((one) => one.host))} the rest would lose quorum and fence itself`
+    const without = `without ${list(going.map((one) => one.host))} the remaining nodes would lose quorum and fence themselves`
     const sentence =
       ha === 'refused'
-        ? `Stage ${stage.name} is delayed until the last stage: HA in cluster ${host.cluster} stays armed, and ${without}.`
-        : `Stage ${stage.name} waits up to ${durationText(msUntilLrmsIdle(edit, host.cluster))} for every LRM in cluster ${host.cluster} to release its watchdog, or until the last stage: ${without}.`
+        ? `Stage ${stage.name} is delayed until the last stage: HA in cluster ${host.cluster} is still armed, and ${without}.`
+        : `Stage ${stage.name} will wait up to ${durationText(msUntilLrmsIdle(edit, host.cluster))} for every LRM in cluster ${host.cluster} to release its watchdog, or until the last stage: ${without}.`
     edit.setStage(host.stage, { deferred: sentence })
     edit.report('power-stage-deferred', sentence)
   }
@@ -208,7 +208,7 @@ function awaitsUpgrade(edit: OutageEditor, host: HostProgress): boolean {
 function describeGuestOutcome(edit: OutageEditor, { host }: HostProgress): string {
   const guests = edit.guestsOn(host)
   const left = guests.filter(({ step }) => step === 'left').map(({ name }) => name)
-  if (left.length > 0) return `, and ${list(left)} with it`
+  if (left.length > 0) return `, which will also stop ${list(left)}`
   return guests.some(({ step }) => step === 'stopped') ? ': its guests are down' : ''
 }
 
@@ -299,7 +299,7 @@ function recordHostOff(edit: OutageEditor, host: HostProgress): void {
   if (tookMs !== undefined && host.step === 'shutting-down')
     recordDuration(edit.draft, nodeDurationKey(host.host), tookMs)
   const after = tookMs === undefined ? '' : ` ${durationText(tookMs)} after the shutdown command`
-  edit.report('power-node-off', `${host.host} is verified off${after}.`, { host: host.host })
+  edit.report('power-node-off', `${host.host} was confirmed to be off${after}.`, { host: host.host })
 }
 
 function recordShutdownOverdue(edit: OutageEditor, host: HostProgress, from: At): void {
@@ -308,7 +308,7 @@ function recordShutdownOverdue(edit: OutageEditor, host: HostProgress, from: At)
   const way = host.fed.shutdownBy.length === 0 ? ' No shutdown method is configured for it.' : why
   edit.report(
     'power-node-not-off',
-    `${host.host} has still not powered off ${durationText(elapsedMs(from, edit.now))} after the shutdown command. The plan continues without it; the command is repeated while the battery lasts.${way}`,
+    `${host.host} has still not powered off ${durationText(elapsedMs(from, edit.now))} after the shutdown command. The shutdown plan will continue, and the command will be retried while the battery lasts.${way}`,
     { host: host.host },
   )
 }

@@ -112,7 +112,7 @@ function whyBatteryForbidsDelay(ahead: readonly UpcomingStage[], isNew: boolean)
     }
     const isUnread = feedsOf(state).peersConfigured.includes(host.cluster) && !state.powerSites[host.cluster]
     if (isUnread && (isNew || elapsedMs(roundOf(state).graceFrom, now) > CLUSTER_STATUS_WAIT_MS)) {
-      const sentence = `The guests of cluster ${host.cluster} could not be read, so the time to shut them down is unknown.`
+      const sentence = `Could not list the guests in cluster ${host.cluster}, so the time needed to shut them down is unknown.`
       return failure('peers-unknown', sentence)
     }
   }
@@ -140,5 +140,5 @@ export function postponementSentence({ stage, beginsInMs, delayMs, furtherMs }: 
     delayMs < forMs
       ? `There is not enough battery left to postpone it by the full ${durationText(forMs)}.`
       : `There is enough battery left to postpone it by another ${durationText(furtherMs)}.`
-  return `${begins} ${limit} The stage begins earlier if the battery drains faster or the UPS stops responding.`
+  return `${begins} ${limit} The stage will begin earlier if the battery drains faster or the UPS stops responding.`
 }

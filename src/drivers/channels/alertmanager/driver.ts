@@ -15,7 +15,7 @@ const MAX_SERVERS = 8
 const publicSettings = {
   servers: z
     .array(serverUrlSchema())
-    .min(1, 'at least one address is expected')
+    .min(1, 'at least one address is required')
     .max(MAX_SERVERS)
     .refine((all) => new Set(all).size === all.length, 'an address is listed twice')
     .describe(
@@ -26,7 +26,7 @@ const publicSettings = {
     .string()
     .min(1)
     .max(200)
-    .regex(/^[^:]*$/, 'a user without a colon is expected')
+    .regex(/^[^:]*$/, 'the user name cannot contain a colon')
     .optional()
     .describe('The user name for basic authentication.'),
   tls: tlsSchema().optional(),
@@ -86,8 +86,8 @@ export const alertmanagerDriver = {
 
 /** Parses `alertmanager://user:password@host:9093/path`, which uses http, or `alertmanagers://`, which uses https. */
 export function fromUrl(url: URL): ShortUrlResult<AlertmanagerSettings> {
-  if (url.search !== '' || url.hash !== '') return invalidShortUrl('nothing is expected after the path')
-  if (url.host === '') return invalidShortUrl('an Alertmanager host name is expected')
+  if (url.search !== '' || url.hash !== '') return invalidShortUrl('the URL cannot have a query or a fragment')
+  if (url.host === '') return invalidShortUrl('expected an Alertmanager hostname')
   const user = tryDecode(url.username)
   const password = tryDecode(url.password)
   if (user === undefined || password === undefined)

@@ -97,7 +97,7 @@ describe('a cluster', () => {
     const host = new URL(a.server.url).host
     expect(await send([a.server.url, b.server.url])).toMatchObject({
       ok: true,
-      note: `1 of 2 Alertmanagers did not accept it: ${host}: the server returned HTTP 500: Internal Server Error`,
+      note: `1 of 2 Alertmanagers did not accept the message: ${host}: the server returned HTTP 500: Internal Server Error`,
     })
     expect(b.manners.alerts.size).toBe(1)
   })

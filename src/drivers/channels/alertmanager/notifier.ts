@@ -76,7 +76,7 @@ export class AlertmanagerNotifier implements Notifier {
   /** Checks whether any server has the alert. Alertmanager forgets resolved alerts quickly. */
   async readBack(ref: string, signal: AbortSignal): Promise<ReadBackResult> {
     const { alertname, fingerprint } = parseJsonObject(ref) ?? {}
-    if (typeof alertname !== 'string') return { ok: false, sentence: 'the message has no usable id' }
+    if (typeof alertname !== 'string') return { ok: false, sentence: 'the message has no usable ID' }
     try {
       const filter = encodeURIComponent(`alertname=${quoteMatcherValue(alertname)}`)
       const answers = await Promise.all(
@@ -85,7 +85,7 @@ export class AlertmanagerNotifier implements Notifier {
       const lists = answers.map(parseFingerprints)
       if (lists.some((alerts) => alerts?.includes(fingerprint))) return { ok: true, found: true }
       if (lists.some((alerts) => alerts !== undefined)) return { ok: true, found: false }
-      return { ok: false, sentence: 'no Alertmanager listed its alerts' }
+      return { ok: false, sentence: 'could not fetch the alerts from any Alertmanager' }
     } catch (error) {
       if (error instanceof SecretMissing) return { ok: false, sentence: error.message }
       throw error
@@ -115,7 +115,11 @@ export class AlertmanagerNotifier implements Notifier {
     const without = refusals.length + late.length
     if (without === 0) return { ok: true, ref }
     if (first === undefined || without < outcomes.length) {
-      return { ok: true, ref, note: `${without} of ${outcomes.length} Alertmanagers did not accept it: ${sentence}` }
+      return {
+        ok: true,
+        ref,
+        note: `${without} of ${outcomes.length} Alertmanagers did not accept the message: ${sentence}`,
+      }
     }
     return { ...first, sentence, mayHaveArrived: refusals.some(({ mayHaveArrived }) => mayHaveArrived) }
   }

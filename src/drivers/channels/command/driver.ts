@@ -9,14 +9,14 @@ const PROGRAM_PATTERN = /^(?:\/[^\0]+|[^/\0\s][^/\0]*)$/
 export const schema = z.strictObject({
   command: z
     .array(z.string().regex(NO_NUL_BYTES))
-    .min(1, 'the program and its arguments are expected, such as [/usr/local/bin/page, --loud]')
+    .min(1, 'expected a program and its arguments, such as [/usr/local/bin/page, --loud]')
     .refine(
       (words) => PROGRAM_PATTERN.test(words[0] ?? ''),
-      'the program is expected as a full path or as a name in the PATH',
+      'the program must be an absolute path or a command name on the PATH',
     )
     .describe(
       'The program to run and its arguments, as a list (no shell), for example a script that controls a modem. It gets the ' +
-        'message as JSON on its standard input, and in the environment WATCHDOG_ALERT_TITLE, WATCHDOG_ALERT_STATUS ' +
+        'message as JSON on its standard input, and the environment variables WATCHDOG_ALERT_TITLE, WATCHDOG_ALERT_STATUS ' +
         '(firing, resolved or notice), WATCHDOG_ALERT_SEVERITY, WATCHDOG_ALERT_KIND (alerts, digest, drill or test), ' +
         'WATCHDOG_ALERT_KEY (the same for every attempt) and WATCHDOG_ALERT_TEXT. Exit code 0 means delivered. Codes 69 ' +
         'and 75 are temporary failures, 64 and 65 reject the message permanently, and any other code is retried.',
@@ -25,13 +25,13 @@ export const schema = z.strictObject({
     .record(
       z
         .string()
-        .regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'the name of a variable is expected')
+        .regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'expected an environment variable name')
         .refine((name) => !name.startsWith('WATCHDOG_'), 'variables named WATCHDOG_... are set by the watchdog'),
       z.union([z.string().regex(NO_NUL_BYTES), secret()]),
     )
     .prefault({})
     .describe(
-      'Environment variables for the program, such as a password given as a secret. It inherits PATH, HOME and TZ from the watchdog.',
+      'Environment variables for the program, such as a password given as a secret. The program inherits PATH, HOME and TZ from the watchdog.',
     ),
   timeout: duration(100, 600_000).prefault('30s').describe('How long the program may take before it is killed.'),
 })

@@ -6,8 +6,8 @@ import type { SettingsOf } from '../../../ports/settings.ts'
 import { parseUrlOptions } from '../short-url.ts'
 
 /** The ID must be quoted, because YAML would round a long number to a different thread ID. */
-const INVALID_ID_MESSAGE = 'a Discord ID is expected, as quoted digits such as "1234567890123456789"'
-const INVALID_MENTION_MESSAGE = 'everyone, here, role:ID or user:ID is expected'
+const INVALID_ID_MESSAGE = 'expected a Discord ID in quotes, such as "1234567890123456789"'
+const INVALID_MENTION_MESSAGE = 'expected everyone, here, role:ID or user:ID'
 
 /**
  * The configuration of a `discord` channel. For the limits, see https://docs.discord.com/developers/resources/webhook
@@ -41,7 +41,7 @@ export const schema = z.strictObject({
     .optional()
     .describe("Name to post under instead of the webhook's own."),
   avatar: z
-    .url({ protocol: /^https?$/, error: 'an image URL is expected' })
+    .url({ protocol: /^https?$/, error: 'expected an image URL' })
     .optional()
     .describe("URL of an avatar to show instead of the webhook's own."),
   timeout: duration(100).default(10_000).describe('The timeout for one request.'),
@@ -80,10 +80,11 @@ const IGNORED_URL_PARAMETERS = [
 export function fromUrl(url: URL): ShortUrlResult<DiscordSettings> {
   const { hostname: id, username: token } = url
   if (!/^\d+$/.test(id) || !/^[\w-]+$/.test(token)) {
-    return { ok: false, sentence: 'discord://TOKEN@ID is expected, the two parts of the URL of a webhook' }
+    return { ok: false, sentence: 'expected discord://TOKEN@ID, with the token and ID from the webhook URL' }
   }
   const options = parseUrlOptions(url, URL_PARAMETER_ALIASES, IGNORED_URL_PARAMETERS)
-  if (options === undefined) return { ok: false, sentence: 'only thread_id, username and avatar may follow the ?' }
+  if (options === undefined)
+    return { ok: false, sentence: 'the only supported query parameters are thread_id, username and avatar' }
   const [thread, username, avatar] = [options.get('thread')?.trim(), options.get('username'), options.get('avatar')]
   const parsed = schema.omit({ webhook: true }).safeParse({ thread, username, avatar })
   if (!parsed.success) {

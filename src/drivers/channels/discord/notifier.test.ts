@@ -166,7 +166,7 @@ describe('service failures', () => {
     const refusal = refusalIn(await send())
     expect(refusal).toMatchObject({ code: 'not-found', advice: 'never' })
     expect(refusal.sentence).toBe(
-      'the server returned HTTP 400: Unknown Channel (10003): its channel has no such thread',
+      'the server returned HTTP 400: Unknown Channel (10003): the thread does not exist in the webhook’s channel',
     )
   })
 })

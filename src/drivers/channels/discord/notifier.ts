@@ -105,7 +105,7 @@ type Webhook = {
   address(path: string, query?: Readonly<Record<string, string>>): string
 }
 
-const INVALID_WEBHOOK_MESSAGE = 'the webhook is not of the form https://discord.com/api/webhooks/ID/TOKEN'
+const INVALID_WEBHOOK_MESSAGE = 'the webhook URL is not of the form https://discord.com/api/webhooks/ID/TOKEN'
 
 const WEBHOOK_PATH_PATTERN = /^(.*\/api)(?:\/v\d+)?\/webhooks\/(\d+)\/([\w-]+)\/?$/
 
@@ -249,7 +249,7 @@ function failureFromResponse(answer: HttpResponse, said: DiscordResponse | undef
     return sendFailure('rate-limited', 'later', sentence, { retryAfterMs: retryDelayMs(answer, said) })
   }
   if (code === ERROR_CODES.channel)
-    return sendFailure('not-found', 'never', `${sentence}: its channel has no such thread`)
+    return sendFailure('not-found', 'never', `${sentence}: the thread does not exist in the webhook’s channel`)
   if (code === ERROR_CODES.forum || code === ERROR_CODES.archived) return sendFailure('rejected', 'never', sentence)
   // A temporarily banned IP address gets an HTML error page from the proxy in front of Discord.
   if (answer.status === 403 && said === undefined) return sendFailure('rejected', 'later', sentence)

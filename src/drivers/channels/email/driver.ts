@@ -25,7 +25,7 @@ export function effectiveSecurity({ security, port }: Pick<EmailSettings, 'secur
 
 /** Matches a bare envelope address in plain ASCII, without a display name or quoting. */
 const ADDRESS_PATTERN = /^[\w.!#$%&'*+/=?^`{|}~-]{1,64}@[A-Za-z0-9](?:[A-Za-z0-9.-]{0,251}[A-Za-z0-9])?$/
-const INVALID_ADDRESS_MESSAGE = 'an e-mail address is expected, such as admin@example.org'
+const INVALID_ADDRESS_MESSAGE = 'expected an e-mail address such as admin@example.org'
 const MAX_RECIPIENTS = 50
 
 const emailAddressSchema = () =>
@@ -33,7 +33,7 @@ const emailAddressSchema = () =>
 
 /** The settings that are not secret. They are also used to validate a short URL. */
 const publicSettings = {
-  host: networkAddress().describe('The mail server that accepts the messages, by name or address.'),
+  host: networkAddress().describe('The mail server’s hostname or IP address.'),
   port: port()
     .optional()
     .describe(
@@ -54,21 +54,23 @@ const publicSettings = {
     .optional()
     .describe('The user to log in as. Omit it if the server requires no login.'),
   from: emailAddressSchema().describe(
-    'The sender address. Its domain is also used in the Message-IDs that group mails into threads.',
+    'The sender address. Its domain is also used in the Message-IDs that group messages into threads.',
   ),
   to: z
     .array(emailAddressSchema())
-    .min(1, 'at least one address is expected')
+    .min(1, 'at least one address is required')
     .max(MAX_RECIPIENTS)
     .refine((all) => new Set(all).size === all.length, 'an address is listed twice')
     .describe(
-      'The recipients. A message counts as delivered once the server accepts it for one of them. A temporarily rejected recipient gets ' +
-        'it later. A permanently rejected one is listed in the timeline of the alert. Give anyone who must always be ' +
-        'reached a separate channel.',
+      'The recipients. A message counts as delivered once the server accepts it for one of them. Temporarily rejected recipients are ' +
+        'retried later. Permanently rejected ones are listed in the alert’s timeline. Use a separate channel for anyone who ' +
+        'must always be reached.',
     ),
-  helo: networkAddress().optional().describe('The name to send in EHLO. The default is the name of this machine.'),
+  helo: networkAddress().optional().describe('The name to send in EHLO. The default is this machine’s hostname.'),
   tls: tlsSchema().optional(),
-  timeout: duration(1_000, 600_000).default(60_000).describe('The timeout for the whole SMTP session of one message.'),
+  timeout: duration(1_000, 600_000)
+    .default(60_000)
+    .describe('The timeout for sending one message, covering the whole SMTP session.'),
 }
 
 const publicSchema = z.strictObject(publicSettings)
@@ -144,11 +146,10 @@ export function fromUrl(url: URL): ShortUrlResult<EmailSettings> {
   const options = parseUrlOptions(url, URL_PARAMETER_ALIASES, IGNORED_URL_PARAMETERS)
   // The unknown parameter is not quoted, because a missing `&` could make a password part of its name.
   if (options === undefined)
-    return invalidShortUrl(`only ${Object.keys(URL_PARAMETER_ALIASES).join(', ')} may follow the ?`)
+    return invalidShortUrl(`the only supported query parameters are ${Object.keys(URL_PARAMETER_ALIASES).join(', ')}`)
   if (url.protocol === 'smtps:' && options.get('security'))
     return invalidShortUrl('security cannot be set with smtps://, which always uses TLS')
-  if (url.pathname !== '' && url.pathname !== '/')
-    return invalidShortUrl('nothing is expected between the host and the ?')
+  if (url.pathname !== '' && url.pathname !== '/') return invalidShortUrl('the URL cannot have a path')
   const auth = options.get('auth')?.toLowerCase()
   if (auth === 'oauth2') return invalidShortUrl('OAuth2 login is not supported')
   const [user, password] = auth === 'none' ? ['', ''] : [tryDecode(url.username), tryDecode(url.password)]

@@ -269,7 +269,7 @@ describe('rejections', () => {
 
   it('a mail above the announced size limit is reported as too large', async () => {
     const server = await mailServer('none', {}, { size: 1_000 })
-    const sentence = 'the mail exceeds the size limit of the mail server, which is 1,000 bytes'
+    const sentence = 'the message exceeds the mail server’s size limit of 1,000 bytes'
     expect(await send(server.port, 'none')).toMatchObject({ code: 'too-large', advice: 'plain', sentence })
     expect(await send(server.port, 'none', { plain: true })).toMatchObject({ ok: true })
     const small = await mailServer('none', {}, { size: 100 })

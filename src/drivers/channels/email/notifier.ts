@@ -313,12 +313,13 @@ export type Attempt = { readonly plain: boolean; readonly timeoutMs: number; rea
 function classifySmtpFailure(trouble: SmtpFailure, tried: Attempt): SendFailure {
   const { stage, why, handed, replyCode } = trouble
   const arrived = { mayHaveArrived: handed }
-  if (why === 'stopped') return sendFailure('aborted', 'later', 'the call was cancelled', arrived)
+  if (why === 'stopped') return sendFailure('aborted', 'later', 'sending was cancelled', arrived)
   if (why === 'timeout') {
     const sentence = `the mail server timed out after ${durationText(tried.timeoutMs)}, ${STAGE_PHRASES[stage]}`
     return sendFailure('timeout', 'later', sentence, arrived)
   }
-  if (why === 'untrusted') return sendFailure('tls', 'later', trouble.sentence ?? 'the mail server cannot be trusted')
+  if (why === 'untrusted')
+    return sendFailure('tls', 'later', trouble.sentence ?? 'the mail server’s certificate is not trusted')
   return replyCode === undefined ? classifyConnectionError(trouble, tried) : classifyReply(replyCode, trouble, tried)
 }
 
@@ -333,12 +334,8 @@ function classifyConnectionError(
   if (code === 'EAUTH')
     return sendFailure('credentials-refused', 'later', 'the mail server offers no supported login method')
   if (code === 'EMESSAGE') {
-    const max = maxBytes === undefined ? '' : `, which is ${maxBytes.toLocaleString('en')} bytes`
-    return sendFailure(
-      'too-large',
-      plain ? 'never' : 'plain',
-      `the mail exceeds the size limit of the mail server${max}`,
-    )
+    const max = maxBytes === undefined ? '' : ` of ${maxBytes.toLocaleString('en')} bytes`
+    return sendFailure('too-large', plain ? 'never' : 'plain', `the message exceeds the mail server’s size limit${max}`)
   }
   if (code === 'EPROTOCOL') {
     return sendFailure('malformed-answer', 'later', 'the mail server does not speak SMTP', { mayHaveArrived: handed })

@@ -21,7 +21,7 @@ export const schema = z.strictObject({
 
 export type GotifySettings = SettingsOf<typeof schema>
 
-const URL_FORMAT = 'gotify://HOST/TOKEN, with any base path before the token, and ?disabletls=yes without TLS'
+const URL_FORMAT = 'gotify://HOST/TOKEN, with any base path before the token, and ?disabletls=yes for plain HTTP'
 
 const URL_PARAMETER_ALIASES = { disabletls: 'disabletls', insecureskipverify: 'insecureskipverify' }
 /** `useheader` can be ignored because the token is always sent in a header. */
@@ -47,10 +47,9 @@ function fromUrl(url: URL): ShortUrlResult<GotifySettings> {
   const token = tryDecode(segments.at(-1) ?? '')
   const options = parseUrlOptions(url, URL_PARAMETER_ALIASES, IGNORED_URL_PARAMETERS)
   if (url.host === '') return wrong('the host is missing')
-  if (url.username !== '' || url.password !== '') return wrong('no user or password may come before the host')
-  if (token === undefined || !/^[\x21-\x7e]{1,200}$/.test(token))
-    return wrong('the last part of the path has to be the token')
-  if (options === undefined) return wrong('only disabletls and insecureskipverify are allowed after the question mark')
+  if (url.username !== '' || url.password !== '') return wrong('the URL cannot contain a user or password')
+  if (token === undefined || !/^[\x21-\x7e]{1,200}$/.test(token)) return wrong('the path must end with the token')
+  if (options === undefined) return wrong('the only supported query parameters are disabletls and insecureskipverify')
   const isPlain = options.isYes('disabletls', false)
   const skipsVerification = options.isYes('insecureskipverify', false)
   if (isPlain === undefined) return wrong('disabletls must be yes or no')

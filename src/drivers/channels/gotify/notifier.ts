@@ -54,7 +54,7 @@ export class GotifyNotifier implements Notifier {
 
   async #findMessage(ref: string, signal: AbortSignal): Promise<ReadBackResult> {
     const id = Number(ref)
-    if (!Number.isSafeInteger(id)) return { ok: false, sentence: 'the message has no usable id' }
+    if (!Number.isSafeInteger(id)) return { ok: false, sentence: 'the message has no usable ID' }
     try {
       const token = this.#settings.clientToken?.reveal() ?? ''
       // Gotify returns the newest message whose ID is lower than `since`.

@@ -14,15 +14,15 @@ export const schema = z
     server: serverUrlSchema().prefault('https://ntfy.sh').describe('The ntfy server.'),
     topic: z
       .union([
-        z.string().regex(TOPIC_PATTERN, 'a topic has 1 to 64 letters, digits, dashes and underscores'),
+        z.string().regex(TOPIC_PATTERN, 'a topic must be 1 to 64 letters, digits, dashes or underscores'),
         secret('token'),
       ])
       .describe(
-        'The ntfy topic to publish to. On a public server, anyone who knows the topic can read the messages, so give it as a secret.',
+        'The ntfy topic to publish to. On a public server, anyone who knows the topic can read the messages, so specify it as a secret.',
       ),
     token: secret('token').optional().describe('An access token, if the server requires one.'),
     username: z.string().min(1).optional().describe('A user name to use with `password` instead of a token.'),
-    password: secret().optional().describe('Password of the user.'),
+    password: secret().optional().describe('The password for `username`.'),
     tls: tlsSchema().optional(),
     timeout: duration(100, 60_000).prefault('10s').describe('The timeout for sending one message.'),
   })
@@ -41,7 +41,7 @@ export type NtfySettings = SettingsOf<typeof schema> & {
 }
 
 const URL_FORMAT =
-  'ntfy://HOST/TOPIC, with USER:PASSWORD@ before the host or ?token=TOKEN, and ?scheme=http without TLS'
+  'ntfy://HOST/TOPIC, with USER:PASSWORD@ before the host or ?token=TOKEN, and ?scheme=http for plain HTTP'
 
 const URL_PARAMETER_ALIASES = {
   scheme: 'scheme',
@@ -91,12 +91,15 @@ function fromUrl(url: URL): ShortUrlResult<NtfySettings> {
   if (url.host === '') return wrong('the host is missing')
   if (topic === undefined || !TOPIC_PATTERN.test(topic)) return wrong('exactly one topic must follow the host')
   if (options === undefined) {
-    return wrong('only scheme, token, disabletls, disabletlsverification, cache, firebase and email may follow the ?')
+    return wrong(
+      'the only supported query parameters are scheme, token, disabletls, disabletlsverification, cache, firebase and email',
+    )
   }
   const [isPlain, trustsAnybody] = [options.isYes('disabletls', false), options.isYes('unverified', false)]
   const scheme = isPlain === true ? 'http' : (options.get('scheme') ?? 'https')
   if (scheme !== 'https' && scheme !== 'http') return wrong('scheme must be http or https')
-  if (isPlain === undefined || trustsAnybody === undefined) return wrong('disabletls... must be yes or no')
+  if (isPlain === undefined || trustsAnybody === undefined)
+    return wrong('disabletls and disabletlsverification must be yes or no')
   if (username === undefined || password === undefined) return wrong('the user or the password is not percent-encoded')
   if (username !== '' && password === '') return wrong('the password is missing')
   // As in other ntfy clients, a password without a user name is treated as an access token.

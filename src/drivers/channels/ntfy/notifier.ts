@@ -110,7 +110,7 @@ export class NtfyNotifier implements Notifier {
    */
   async readBack(ref: string, signal: AbortSignal): Promise<ReadBackResult> {
     const [, id, time] = /^([A-Za-z0-9]+) (\d+)(?: [A-Za-z0-9]+)?$/.exec(ref) ?? []
-    if (id === undefined || time === undefined) return { ok: false, sentence: 'the message has no usable id' }
+    if (id === undefined || time === undefined) return { ok: false, sentence: 'the message has no usable ID' }
     try {
       const access = this.#credentials()
       const { topic, secrets } = access

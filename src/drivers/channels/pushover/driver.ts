@@ -10,22 +10,22 @@ const DEVICE_LIST_PATTERN = /^[A-Za-z0-9_-]{1,25}(?:,[A-Za-z0-9_-]{1,25})*$/
 
 export const schema = z.strictObject({
   token: secret('token').describe('The API token of your Pushover application.'),
-  user: secret('token').describe('Key of the user or group to notify.'),
+  user: secret('token').describe('The user key or group key to send notifications to.'),
   device: z
     .string()
-    .regex(DEVICE_LIST_PATTERN, 'names of devices, separated by commas, are expected')
+    .regex(DEVICE_LIST_PATTERN, 'expected a comma-separated list of device names')
     .optional()
     .describe('The devices to notify, separated by commas. By default, all devices of the user are notified.'),
   sound: z
     .string()
-    .regex(/^[A-Za-z0-9_-]{1,30}$/, 'the name of a sound is expected')
+    .regex(/^[A-Za-z0-9_-]{1,30}$/, 'expected a sound name')
     .optional()
     .describe('The sound to play instead of the user’s default.'),
   untilAcknowledged: z
     .enum(['never', 'emergency', 'critical'])
     .prefault('emergency')
     .describe(
-      'The lowest severity at which Pushover repeats a message until it is acknowledged on a phone (its priority 2). Below that severity, critical alerts have priority 1, which bypasses the quiet hours of the phone.',
+      'The lowest severity at which Pushover repeats a message until it is acknowledged on a phone (Pushover priority 2). Below that severity, critical alerts have priority 1, which bypasses the phone’s quiet hours.',
     ),
   repeatEvery: duration(30_000, 10_800_000)
     .prefault('1m')
@@ -39,7 +39,7 @@ export const schema = z.strictObject({
 
 export type PushoverSettings = SettingsOf<typeof schema>
 
-const URL_FORMAT = 'pushover://shoutrrr:TOKEN@USER, with ?devices=ONE,OTHER for some of the devices only'
+const URL_FORMAT = 'pushover://shoutrrr:TOKEN@USER, with ?devices=ONE,OTHER to notify only those devices'
 const KEY_PATTERN = /^[A-Za-z0-9]{1,64}$/
 
 /** The channel driver for Pushover, which repeats the most urgent messages until they are acknowledged. */
@@ -60,10 +60,10 @@ function fromUrl(url: URL): ShortUrlResult<PushoverSettings> {
   const wrong = (why: string) => ({ ok: false, sentence: `${why}; expected ${URL_FORMAT}` }) as const
   const token = tryDecode(url.password)
   const options = parseUrlOptions(url, { devices: 'device' }, ['priority', 'title'])
-  if (token === undefined || !KEY_PATTERN.test(token)) return wrong('the token of the application is missing')
-  if (!KEY_PATTERN.test(url.host)) return wrong('the key of the user is missing')
+  if (token === undefined || !KEY_PATTERN.test(token)) return wrong('the application token is missing')
+  if (!KEY_PATTERN.test(url.host)) return wrong('the user key is missing')
   if (url.pathname !== '' && url.pathname !== '/') return wrong('a path is not allowed')
-  if (options === undefined) return wrong('only devices is allowed after the question mark')
+  if (options === undefined) return wrong('the only supported query parameter is devices')
   const device = options.get('device') ?? ''
   if (device !== '' && !DEVICE_LIST_PATTERN.test(device))
     return wrong('devices must be a comma-separated list of names')

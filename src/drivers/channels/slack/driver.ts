@@ -5,9 +5,8 @@ import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
 import type { SettingsOf } from '../../../ports/settings.ts'
 import { parseUrlOptions } from '../short-url.ts'
 
-const INVALID_THREAD_MESSAGE = 'the timestamp of a message is expected, in quotes, such as "1503435956.000247"'
-const INVALID_MENTION_MESSAGE =
-  'channel, here, user:ID or group:ID is expected, with the id of a member or a user group'
+const INVALID_THREAD_MESSAGE = 'expected a message timestamp in quotes, such as "1503435956.000247"'
+const INVALID_MENTION_MESSAGE = 'expected channel, here, user:ID or group:ID, where ID is a member ID or user group ID'
 
 /** The configuration of a `slack` channel. */
 export const schema = z.strictObject({
@@ -60,11 +59,12 @@ export function fromUrl(url: URL): ShortUrlResult<SlackSettings> {
   const isHook = username === 'hook' && hostname === 'webhook'
   const parts = isHook ? password.split(/[-,/]/) : [hostname, ...pathname.split('/').slice(1)]
   if ((!isHook && password !== '') || parts.length !== 3 || parts.some((part) => !/^[A-Za-z0-9]+$/.test(part))) {
-    const sentence = 'slack://hook:T-B-X@webhook is expected, with the three parts of the URL of an incoming webhook'
+    const sentence =
+      'expected slack://hook:T-B-X@webhook, where T, B and X are the last three parts of the incoming webhook URL'
     return { ok: false, sentence }
   }
   const options = parseUrlOptions(url, { thread_ts: 'thread' }, IGNORED_URL_PARAMETERS)
-  if (options === undefined) return { ok: false, sentence: 'only thread_ts may follow the ?' }
+  if (options === undefined) return { ok: false, sentence: 'the only supported query parameter is thread_ts' }
   const parsed = schema.omit({ webhook: true }).safeParse({ thread: options.get('thread') })
   if (!parsed.success) return { ok: false, sentence: `thread_ts: ${parsed.error.issues[0]?.message}` }
   const webhook = new InMemorySecret(`https://hooks.slack.com/services/${parts.join('/')}`)

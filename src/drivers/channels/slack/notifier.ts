@@ -29,7 +29,11 @@ export class SlackNotifier implements Notifier {
       const { mention, timeout, webhook } = this.#settings
       const url = URL.parse(webhook.reveal().trim())
       if (url === null || !/^https?:$/.test(url.protocol)) {
-        return sendFailure('rejected', 'later', 'the webhook is not of the form https://hooks.slack.com/services/T/B/X')
+        return sendFailure(
+          'rejected',
+          'later',
+          'the webhook URL is not of the form https://hooks.slack.com/services/T/B/X',
+        )
       }
       const before = readProgress(progress)
       const isSent = isAllSent(before, message.alerts.length)

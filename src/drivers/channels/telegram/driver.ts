@@ -6,7 +6,7 @@ import type { SettingsOf } from '../../../ports/settings.ts'
 import { parseUrlOptions } from '../short-url.ts'
 
 const INVALID_CHAT_MESSAGE =
-  'the id of a chat such as -1001234567890 or the name of a channel such as @my_alerts is expected, followed by :THREAD for a topic'
+  'expected a chat ID such as -1001234567890 or a channel name such as @my_alerts, followed by :THREAD for a topic'
 const CHAT_PATTERN = /^(?:-?\d{1,16}|@[A-Za-z]\w{3,31})(?::\d{1,10})?$/
 
 const chatSchema = () =>
@@ -27,8 +27,11 @@ export const schema = z.strictObject({
   threadId: z.int().min(1).optional().describe('The topic to send to in chats that do not specify one.'),
   silent: z.boolean().default(false).describe('Send messages without a notification sound.'),
   apiUrl: z
-    .url({ protocol: /^https?$/, error: 'an http or https URL is expected' })
-    .refine((address) => !/[?#]|^\w+:\/\/[^/]*@/.test(address), 'an address without user, ? and # is expected')
+    .url({ protocol: /^https?$/, error: 'expected an HTTP or HTTPS URL' })
+    .refine(
+      (address) => !/[?#]|^\w+:\/\/[^/]*@/.test(address),
+      'the URL cannot contain credentials, a query or a fragment',
+    )
     .default('https://api.telegram.org')
     .describe('The URL of the Bot API, if you host your own server.'),
   timeout: duration(100).default(10_000).describe('The timeout for one request.'),
@@ -58,12 +61,12 @@ const IGNORED_URL_PARAMETERS = ['preview', 'parsemode', 'title']
 export function fromUrl(url: URL): ShortUrlResult<TelegramSettings> {
   const { username, password, hostname } = url
   if (hostname !== 'telegram' || !/^\d+$/.test(username) || !/^[\w-]+$/.test(password)) {
-    return { ok: false, sentence: 'telegram://TOKEN@telegram?chats=ID is expected, with the token of the bot' }
+    return { ok: false, sentence: 'expected telegram://TOKEN@telegram?chats=ID, where TOKEN is the bot token' }
   }
   const options = parseUrlOptions(url, URL_PARAMETER_ALIASES, IGNORED_URL_PARAMETERS)
   const chats = (options?.get('chats') ?? '').split(',').filter((chat) => chat !== '')
   if (options === undefined || url.search === '') {
-    return { ok: false, sentence: 'only chats and notification may follow the ?' }
+    return { ok: false, sentence: 'the only supported query parameters are chats and notification' }
   }
   const silent = options.isYes('notification', true) === false
   const parsed = schema.omit({ token: true }).safeParse({ chats, silent })

@@ -221,7 +221,7 @@ describe('several chats', () => {
     const refusal = refusalIn(await send())
     expect(refusal).toMatchObject({ code: 'rejected', advice: 'never' })
     expect(refusal.sentence).toBe(
-      '2 of 3 chats received it; chat -200: the server returned HTTP 403: Forbidden: bot was kicked from the supergroup chat',
+      '2 of 3 chats received the message; chat -200: the server returned HTTP 403: Forbidden: bot was kicked from the supergroup chat',
     )
     await send({ progress: refusal.progress ?? '' })
     expect(manners.messages.map(({ chat }) => chat)).toEqual([A, C])

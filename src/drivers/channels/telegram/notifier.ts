@@ -119,7 +119,9 @@ export class TelegramNotifier implements Notifier {
     return {
       ...refusal,
       sentence:
-        all === 1 ? refusal.sentence : `${sent} of ${all} chats received it; chat ${first.chat}: ${refusal.sentence}`,
+        all === 1
+          ? refusal.sentence
+          : `${sent} of ${all} chats received the message; chat ${first.chat}: ${refusal.sentence}`,
       // The shortest delay is enough, because chats with a longer rate limit are skipped on the retry.
       ...(waits.length === 0 ? {} : { retryAfterMs: Math.min(...waits) }),
       mayHaveArrived: refusals.some(({ refusal: { mayHaveArrived } }) => mayHaveArrived),
@@ -274,7 +276,11 @@ function failureFromResponse(answer: HttpResponse, said: TelegramResponse | unde
   // The bot was removed from this chat or blocked in it. Other chats may still work.
   if (status === 403) return sendFailure('rejected', 'never', sentence)
   if (status === 404)
-    return sendFailure('not-found', 'never', `${sentence}: there is no such bot, or no Bot API at its address`)
+    return sendFailure(
+      'not-found',
+      'never',
+      `${sentence}: the bot does not exist, or apiUrl does not point to a Bot API server`,
+    )
   return failureFromStatus(answer, words)
 }
 

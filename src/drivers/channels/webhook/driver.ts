@@ -15,20 +15,17 @@ const RESERVED_HEADERS =
 export const schema = z
   .strictObject({
     url: z
-      .union([
-        z.string().refine(isWebAddress, 'an address that begins with http:// or https:// is expected'),
-        secret('token'),
-      ])
+      .union([z.string().refine(isWebAddress, 'expected a URL that begins with http:// or https://'), secret('token')])
       .describe(
-        'The URL to which each message is posted as JSON. If the URL contains a token or password, give it as a secret.',
+        'The URL to which each message is posted as JSON. If the URL contains a token or password, specify it as a secret.',
       ),
     token: secret('token').optional().describe('A token that is sent as `Authorization: Bearer TOKEN`.'),
     headers: z
       .record(
         z
           .string()
-          .regex(HEADER_NAME, 'the name of a header is expected')
-          .refine((name) => !RESERVED_HEADERS.test(name), 'this header is set by the program itself'),
+          .regex(HEADER_NAME, 'expected a header name')
+          .refine((name) => !RESERVED_HEADERS.test(name), 'this header is set by the watchdog'),
         z.union([
           z.string().regex(HEADER_VALUE, 'a header value must be one line of printable ASCII'),
           secret('header'),
@@ -39,7 +36,7 @@ export const schema = z
     signingSecret: secret()
       .optional()
       .describe(
-        'The secret for signing each message with `X-Watchdog-Signature: t=SECONDS,v1=HEX`, the HMAC-SHA256 of the seconds, a dot and the body.',
+        'The secret for signing each message with `X-Watchdog-Signature: t=SECONDS,v1=HEX`. HEX is the HMAC-SHA256 of `SECONDS.BODY`.',
       ),
     tls: tlsSchema().optional(),
     timeout: duration(100, 60_000).prefault('10s').describe('The timeout for one request.'),
@@ -122,7 +119,7 @@ export function fromUrl(url: URL): ShortUrlResult<WebhookSettings> {
   const scheme = protocol === 'generic+http:' || (protocol === 'generic:' && disableTls) ? 'http' : 'https'
   const user = url.username === '' && url.password === '' ? '' : `${url.username}:${url.password}@`
   const address = `${scheme}://${user}${host}${url.pathname}${kept.length === 0 ? '' : `?${kept.join('&')}`}`
-  if (!URL.canParse(address)) return invalidShortUrl('it is not a valid address; expected generic://HOST/PATH')
+  if (!URL.canParse(address)) return invalidShortUrl('the URL is not valid; expected generic://HOST/PATH')
   const method = METHODS.find((one) => one === (options.get('method') || 'POST').toUpperCase())
   if (method === undefined) return invalidShortUrl(`method must be one of ${METHODS.join(', ')}`)
   if (!/^(?:json)?$/i.test(options.get('template') ?? '')) return invalidShortUrl('the only supported template is json')

@@ -39,7 +39,7 @@ export class CommandDevice implements PowerDevice {
       const run = await runCommand(this.name, this.#settings, 'identify', '', signal)
       if ('error' in run) return deviceFailure(run.error)
       const printed = parseIdentifyOutput(run.stdout)
-      if (printed === undefined) return malformedOutputFailure('the identify command did not print one line')
+      if (printed === undefined) return malformedOutputFailure('the identify command did not print exactly one line')
       if (id !== undefined && printed !== id) {
         const sentence = `the identify command printed ${printed}, but ${id} is configured`
         return deviceFailure({ code: 'identity-mismatch', sentence, mayHaveLanded: false })

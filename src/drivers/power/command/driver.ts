@@ -8,13 +8,13 @@ const PROGRAM_PATTERN = /^(?:\/[^\0]+|[^/\0\s][^/\0]*)$/
 const argvSchema = () =>
   z
     .array(z.string().regex(NO_NUL_BYTES))
-    .min(1, 'the program and its arguments are expected, such as [/usr/local/bin/outlet, --quiet]')
+    .min(1, 'expected a program and its arguments, such as [/usr/local/bin/outlet, --quiet]')
     .refine(
       (words) => PROGRAM_PATTERN.test(words[0] ?? ''),
-      'the program is expected as a full path or as a name in the PATH',
+      'the program must be an absolute path or a command name on the PATH',
     )
 
-const singleLineSchema = () => z.string().regex(/^[^\r\n\0]+$/, 'one line of text is expected')
+const singleLineSchema = () => z.string().regex(/^[^\r\n\0]+$/, 'expected a single line of text')
 
 /** The configuration of a `command` power device. Outlet labels and limits are configured outside the driver. */
 export const schema = z.strictObject({
@@ -30,15 +30,15 @@ export const schema = z.strictObject({
         }),
       ],
       {
-        error: 'a program with its arguments is expected, or one for each of status, off and on',
+        error: 'expected a program with its arguments, or one each for status, off and on',
       },
     )
     .describe(
       'The program to run and its arguments, as a list (no shell). A single list is run with the action (status, off or on) and ' +
-        'the outlet as its last two arguments. Alternatively, give one list each for status, off, on and optionally identify. These are ' +
+        'the outlet as its last two arguments. Alternatively, specify one list each for status, off, on and optionally identify. These are ' +
         'run as given, with {outlet} replaced in the arguments. The environment always contains WATCHDOG_ACTION, WATCHDOG_OUTLET ' +
-        'and WATCHDOG_DEVICE. Exit code 0 is success; 69 means that the device is not responding, 77 that it refuses the ' +
-        'credentials. status prints one line: on or off, followed by the watts if there is a meter (on 61.5). It is ' +
+        'and WATCHDOG_DEVICE. Exit code 0 is success; 69 means that the device is not responding, 77 that it rejected the ' +
+        'credentials. status prints one line: on or off, followed by the watts if there is a meter (on 61.5). status is ' +
         'required, because an acknowledged command may not have taken effect. identify prints one line, the ' +
         'identity of the device.',
     ),
@@ -54,13 +54,13 @@ export const schema = z.strictObject({
     .record(
       z
         .string()
-        .regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'the name of a variable is expected')
+        .regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'expected an environment variable name')
         .refine((name) => !name.startsWith('WATCHDOG_'), 'variables named WATCHDOG_... are set by the watchdog'),
       z.union([z.string().regex(NO_NUL_BYTES), secret()]),
     )
     .default({})
     .describe(
-      'Environment variables for the program, such as a password given as a secret. It inherits PATH, HOME and TZ from the watchdog.',
+      'Environment variables for the program, such as a password given as a secret. The program inherits PATH, HOME and TZ from the watchdog.',
     ),
   id: singleLineSchema()
     .max(200)

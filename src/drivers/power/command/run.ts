@@ -34,7 +34,7 @@ export async function runCommand(
       env[name] = value instanceof Secret ? value.reveal() : value
     } catch (error) {
       if (!(error instanceof SecretMissing)) throw error
-      return notRunError(`the ${action} command was not run: the variable ${name}: ${error.message}`)
+      return notRunError(`the ${action} command was not run: could not set the variable ${name}: ${error.message}`)
     }
     if (env[name].includes('\0'))
       return notRunError(`the ${action} command was not run: the variable ${name} contains a NUL byte`)
@@ -91,7 +91,7 @@ function classifyRun(outcome: ChildOutcome, action: CommandAction, secrets: read
   if (outcome.truncated)
     return error(
       'malformed-answer',
-      `the ${action} command printed more than ${MAX_OUTPUT_BYTES / 1024} KiB; one line is expected`,
+      `the ${action} command printed more than ${MAX_OUTPUT_BYTES / 1024} KiB; expected a single line`,
     )
   return { stdout: outcome.stdout }
 }
